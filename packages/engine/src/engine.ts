@@ -128,6 +128,8 @@ export class Engine {
   readonly #state: State;
   readonly #context: PlanContext;
   readonly #payloads: EntryPayloads;
+  /** Requests of several steps of which one has had effects: the last one may have none. */
+  readonly #begun = new WeakSet<RequestId>();
   #isCycleOpen = false;
   #isFrozen = false;
 
@@ -197,6 +199,7 @@ export class Engine {
   /**
    * Decides one command and applies its effects at once. Inside a cycle. A request whose id is
    * remembered gets its first outcome and has no effects; one with effects is remembered.
+   * @param request the same object for all steps of a command.
    */
   plan(command: Command, request?: RequestId): Outcome {
     this.#assertOpen();
@@ -209,7 +212,9 @@ export class Engine {
     }
     const effectsBefore = head.effectCount;
     const outcome = planCommand(this.#context, command);
-    if (head.effectCount > effectsBefore) this.#remember(request, outcome, command);
+    if (head.effectCount === effectsBefore && !this.#begun.has(request)) return outcome;
+    if ('next' in outcome && outcome.next !== undefined) this.#begun.add(request);
+    else this.#remember(request, outcome, command);
     return outcome;
   }
 
@@ -276,15 +281,15 @@ export class Engine {
   }
 
   /**
-   * Ends the cycle. Undefined when nothing had an effect: then the index stays unused. An entry that `isWanted`
-   * for its own sake is made all the same.
+   * Ends the cycle. Undefined when nothing had an effect or was remembered: then the index stays unused. An entry
+   * that `isWanted` for its own sake is made all the same.
    */
   closeCycle(isWanted = false): EntryParts | undefined {
     this.#assertOpen();
     this.#isCycleOpen = false;
     const { head, payload } = this.#context;
     let parts: EntryParts | undefined;
-    if (head.effectCount > 0 || isWanted) {
+    if (!head.isEmpty || isWanted) {
       parts = { head: head.finish(), payload: finished(payload) };
       this.#endEntry(parts.head);
     } else {

@@ -1,4 +1,4 @@
-import { hash128, encodeUtf8 } from '@queen-ts/base';
+import { hash128, encodeUtf8, parseUuid } from '@queen-ts/base';
 import { PUSH_STATUS } from '@queen-ts/protocol';
 import type { Command, Id128, Outcome, OutcomeOf, RequestId } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
@@ -7,7 +7,7 @@ import type { Engine } from '../engine.ts';
 import { ENGINE_LIMITS_DEFAULT } from '../limits.ts';
 import { ackCommand, EngineDriver, popCommand, pushCommand } from '../testing.ts';
 import type { PopFields, PushItem } from '../testing.ts';
-import { setMode } from '../testing/pop-mode.ts';
+import { setMode, take, withShared } from '../testing/pop-mode.ts';
 
 const HOUR_S = 3600;
 
@@ -359,5 +359,56 @@ describe('the memory of requests', () => {
     driver.wait(HOUR_S);
     driver.push({ queue: 'q' });
     expect(driver.replica.counters().recentRequests).toBe(0);
+  });
+});
+
+describe('a request whose last step has no effect', () => {
+  /** Takes one message back, with a step for each of those in flight. */
+  function reclaim(driver: EngineDriver, id: Id128, betweenSteps = (): unknown => undefined) {
+    const command = {
+      kind: 'reclaim',
+      queue: 'q',
+      group: 'g',
+      partition: undefined,
+      worker: undefined,
+      messages: Uint32Array.from(id),
+      reason: '',
+    } as const;
+    const request = clientKey('k');
+    let outcome = plan(driver, command, request) as OutcomeOf<'reclaim'>;
+    while (outcome.next !== undefined) {
+      betweenSteps();
+      const step = { ...command, from: outcome.next, countedBefore: outcome.released };
+      outcome = plan(driver, step, request) as OutcomeOf<'reclaim'>;
+    }
+    return { command, outcome };
+  }
+
+  function withThreeInFlight(): { readonly driver: EngineDriver; readonly first: Id128 } {
+    const driver = withShared(3, {}, { ackStepCostBytes: 1 });
+    return { driver, first: parseUuid(take(driver, 3).messages[0]!.messageId)! };
+  }
+
+  test('is remembered for what the steps before it did, by replicas too', () => {
+    const { driver, first } = withThreeInFlight();
+    const { command, outcome } = reclaim(driver, first);
+    expect(outcome.released).toBe(1);
+    expect(take(driver, 3).messages).toHaveLength(1);
+    expect(reclaim(driver, first).outcome).toEqual(outcome);
+    expect(take(driver, 3).messages).toEqual([]);
+    expect(onReplica(driver, command, clientKey('k'))).toEqual(outcome);
+  });
+
+  test('stays out of the log when no step had one', () => {
+    const { driver } = withThreeInFlight();
+    const entryCount = driver.entries.length;
+    reclaim(driver, driver.mintId());
+    expect(driver.entries).toHaveLength(entryCount);
+  });
+
+  test('is not remembered as a success when its queue went meanwhile', () => {
+    const { driver, first } = withThreeInFlight();
+    expect(reclaim(driver, first, () => driver.deleteQueue('q')).outcome.found).toBe(false);
+    expect(reclaim(driver, first).outcome.found).toBe(false);
   });
 });

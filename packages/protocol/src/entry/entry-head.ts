@@ -44,6 +44,11 @@ export class EntryWriter {
     return this.#effectCount;
   }
 
+  /** Whether neither an effect nor an outcome was written since {@link open}. */
+  get isEmpty(): boolean {
+    return this.#effectCount === 0 && this.#outcomes.length === 0;
+  }
+
   /** Starts a new entry; what was written before is dropped. */
   open(entry: { readonly nowUs: number; readonly firstPartition: number }): void {
     this.#nowUs = entry.nowUs;

@@ -26,6 +26,8 @@ export function writeReceiptOutcome(writer: ByteWriter, outcome: ReceiptOutcome)
       writeSettle(writer, outcome);
       return true;
     case 'setMode':
+      // A later step may be refused; the bytes can only tell of success.
+      if (outcome.result !== 'done' && outcome.result !== 'draining') return false;
       writer.u8(TAG.setMode);
       writer.u8(outcome.result === 'draining' ? 1 : 0);
       writeConsumption(writer, outcome.previous);
@@ -37,6 +39,7 @@ export function writeReceiptOutcome(writer: ByteWriter, outcome: ReceiptOutcome)
       writer.varint(outcome.keyCount);
       return true;
     case 'reclaim':
+      if (!outcome.found) return false;
       writer.u8(TAG.reclaim);
       writer.varint(outcome.released);
       return true;
