@@ -106,7 +106,8 @@ async function putMode(edge: Edge, exchange: Exchange, body: Uint8Array): Promis
 
 /** Back to order, without options. */
 async function deleteMode(edge: Edge, exchange: Exchange): Promise<Response> {
-  const asked = queryOf(exchange).text('inFlight') ?? 'refuse';
+  const query = queryOf(exchange);
+  const asked = query.text('inFlight') ?? 'refuse';
   const rule = InFlightRules.safeParse(asked);
   if (!rule.success)
     throw new QueryError('query parameter inFlight must be refuse, drain or force');
@@ -119,8 +120,8 @@ async function deleteMode(edge: Edge, exchange: Exchange): Promise<Response> {
       replacesOptions: true,
       inFlight: rule.data,
       drainTimeoutMs: DRAIN_TIMEOUT_MS,
-      expectedVersion: undefined,
-      isDryRun: false,
+      expectedVersion: query.unsigned('expectedVersion'),
+      isDryRun: query.boolean('dryRun') === true,
     },
   );
 }

@@ -476,3 +476,14 @@ test('a partition that is not there is not called a missing queue', async () => 
   edge.driver.deleteQueue('q');
   expect(await release({})).toMatchObject({ code: 'no_such_queue' });
 });
+
+test('a deletion of the mode heeds dryRun and expectedVersion', async () => {
+  await share(1);
+  const [message] = await take();
+  const remove = (query: string) => edge.send('DELETE', `${GROUP}/mode?inFlight=force&${query}`);
+  expect((await remove('dryRun=true')).body).toMatchObject({ mode: 'ordered', version: 2 });
+  expect((await remove('expectedVersion=7')).body).toMatchObject({ code: 'version_conflict' });
+  expect(codes(await ack([{ receipt: message!.receipt }]))).toEqual(['ok']);
+  await remove('expectedVersion=1');
+  expect(await edge.get(`${GROUP}/mode`)).toMatchObject({ mode: 'ordered' });
+});

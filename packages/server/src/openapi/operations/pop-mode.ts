@@ -135,6 +135,16 @@ const MODES: readonly Operation[] = [
         description: 'What happens while messages are in flight.',
         schema: { type: 'string', enum: ['refuse', 'drain', 'force'], default: 'refuse' },
       },
+      {
+        name: 'expectedVersion',
+        description: 'Refused unless it is the version now.',
+        schema: { type: 'integer' },
+      },
+      {
+        name: 'dryRun',
+        description: 'Answers as if, and changes nothing.',
+        schema: { type: 'boolean', default: false },
+      },
     ],
     answers: {
       ...CHANGE_ANSWERS,
