@@ -4,6 +4,7 @@ import { formatTimestampMs } from '@queen-ts/base';
 import { IN_FLIGHT_STATES, readGroupMode, readInFlight } from '@queen-ts/engine';
 import type { GroupMode, InFlightCounts, InFlightMessage } from '@queen-ts/engine';
 import {
+  BrokerError,
   CONSUMPTION,
   consumptionName,
   messageWords,
@@ -198,6 +199,7 @@ function readAfter(text: string | undefined): { partition: number; offset: numbe
 
 async function reclaim(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
   const place = placeOf(exchange);
+  refuseFieldsInQuery(exchange);
   const { hashKey } = edge.broker;
   const sent = readOptionalBody(ReclaimBody, body) ?? {};
   const { workerId, transactionIds } = sent;
@@ -215,6 +217,15 @@ async function reclaim(edge: Edge, exchange: Exchange, body: Uint8Array): Promis
     return noQueue('there is no such queue, or no such group in it');
   const error = 'there is no such queue, or no such partition in it';
   return json({ success: false, code: 'no_such_partition', error }, 404);
+}
+
+/** The list is narrowed by its query. A release that overlooked the same would take everybody's messages. */
+function refuseFieldsInQuery(exchange: Exchange): void {
+  const query = queryOf(exchange);
+  const name = Object.keys(ReclaimBody.shape).find((it) => query.text(it) !== undefined);
+  if (name === undefined) return;
+  const message = `${name} belongs into the JSON body, not the query: nothing was released`;
+  throw new BrokerError('bad_request', message);
 }
 
 async function rotateKey(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {

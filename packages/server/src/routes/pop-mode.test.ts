@@ -487,3 +487,14 @@ test('a deletion of the mode heeds dryRun and expectedVersion', async () => {
   await remove('expectedVersion=1');
   expect(await edge.get(`${GROUP}/mode`)).toMatchObject({ mode: 'ordered' });
 });
+
+test.each(['workerId', 'partition', 'transactionIds'])(
+  'a release with %s in its query is refused, not taken for one of all messages',
+  async (name) => {
+    await share(2);
+    await take();
+    const { status, body } = await edge.send('POST', `${GROUP}/inflight/release?${name}=other`);
+    expect([status, (body as Json)['error']]).toEqual([400, expect.stringContaining(name)]);
+    expect(await counted()).toEqual([2, 0, 0]);
+  },
+);
