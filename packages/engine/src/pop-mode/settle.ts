@@ -220,6 +220,8 @@ function end(
   const error = command.errors?.[item] ?? null;
   const ended = endMessage(context, row, { group, reason, error });
   if (ended === undefined) {
+    // No letter tells why, so the message has to.
+    if (error) context.emit({ ...readHandout(context.state, row), error: shortened(error) });
     outcome.results[item] = SETTLED_AS.RETRY_SCHEDULED;
     outcome.visibleUs[item] = context.state.handouts.visibleUs.get(row);
     return;

@@ -202,6 +202,16 @@ test('while a disk is full a rejected message stays, and is filed once there is 
   ]);
 });
 
+test('the error of a rejection stays with a message whose dead letter finds no room', async () => {
+  await share(1);
+  const [message] = await take();
+  edge.driver.isDiskFull = true;
+  const rejection = { receipt: message!.receipt, status: 'dlq', error: 'no image' };
+  await ack([rejection]);
+  const items = [{ state: 'waiting', lastError: 'no image' }];
+  expect(await edge.get(`${GROUP}/inflight`)).toMatchObject({ items });
+});
+
 describe('a seek', () => {
   test('to the end skips what is left between settled messages', async () => {
     await share(7);
