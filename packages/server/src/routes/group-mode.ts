@@ -215,7 +215,7 @@ async function reclaim(edge: Edge, exchange: Exchange, body: Uint8Array): Promis
   if (found) return json({ success: true, released });
   if (command.partition === undefined)
     return noQueue('there is no such queue, or no such group in it');
-  const error = 'there is no such queue, or no such partition in it';
+  const error = 'there is no such queue, or no such group or partition in it';
   return json({ success: false, code: 'no_such_partition', error }, 404);
 }
 

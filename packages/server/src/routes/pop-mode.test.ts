@@ -482,6 +482,8 @@ test('a partition that is not there is not called a missing queue', async () => 
   const other = '/api/v1/consumer-groups/other/queues/q/inflight/release';
   const { error } = (await edge.send('POST', other, {})).body as Json;
   expect(error).toContain('no such group');
+  const narrowed = (await edge.send('POST', other, { partition: 'Default' })).body as Json;
+  expect(narrowed['error']).toContain('no such group');
   expect(await release({ partition: 'nope' })).toMatchObject({ code: 'no_such_partition' });
   edge.driver.deleteQueue('q');
   expect(await release({})).toMatchObject({ code: 'no_such_queue' });
