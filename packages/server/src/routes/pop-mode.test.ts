@@ -510,3 +510,43 @@ test.each(['workerId', 'partition', 'transactionIds'])(
     expect(await counted()).toEqual([2, 0, 0]);
   },
 );
+
+test('a message that fails for days is treated like a young one', async () => {
+  await share(1, { retryLimit: 3 });
+  for (const outcome of [...Array<string>(3).fill('retry_scheduled'), 'dead_lettered']) {
+    const [message] = await take();
+    expect(await ack([{ receipt: message!.receipt, status: 'failed' }])).toMatchObject([
+      { outcome },
+    ]);
+    edge.driver.wait(86_400);
+    sweep();
+  }
+});
+
+test('two pops at once under one attemptId get the same deliveries', async () => {
+  await share(4);
+  const both = await Promise.all([take(2, '&attemptId=a'), take(2, '&attemptId=a')]);
+  const [one, other] = both.map((messages) => messages.map(({ receipt }) => receipt));
+  expect(one).toEqual(other);
+  expect(await counted()).toEqual([2, 0, 0]);
+});
+
+test('an empty pop that asks for conflation is told of the conflict', async () => {
+  await share(1);
+  await take();
+  const answer = await edge.send('GET', '/api/v1/pop/queue/q?consumerGroup=g&conflation=true');
+  expect(answer).toMatchObject({ status: 200, body: { messages: [], conflationConflict: true } });
+});
+
+test('an expired receipt that a transaction requires for no ack fences nothing', async () => {
+  await share(2);
+  const [expired] = await take(1, '&invisibleMs=100');
+  const { receipt, partitionId, transactionId } = (await take(1))[0]!;
+  edge.driver.wait(1);
+  const { body } = await edge.send('POST', '/api/v1/transaction', {
+    operations: [{ type: 'ack', partitionId, transactionId, consumerGroup: 'g' }],
+    requiredLeases: [expired!.receipt, receipt],
+  });
+  expect(body).toMatchObject({ success: true });
+  expect(await take()).toMatchObject([{ offset: 0, deliveryAttempt: 2 }]);
+});
