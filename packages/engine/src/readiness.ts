@@ -171,7 +171,10 @@ export function noteLost(state: State, cursorRow: number): void {
  * once, when the end of a delivery is noticed: a lower limit leaves those that wait another try.
  */
 export function isSpent(state: State, row: number, group: GroupState): boolean {
-  return state.spent.has(row) || (state.handouts.isLeased(row) && isAtLimit(state, row, group));
+  const { handouts, spent } = state;
+  // A row stays noted until a sweep: it may have been freed since, or have become another message's.
+  const isNoted = spent.has(row) && handouts.isClaimed(row);
+  return (isNoted || handouts.isLeased(row)) && isAtLimit(state, row, group);
 }
 
 /** Whether a message was delivered as often as its group wants it to be. */

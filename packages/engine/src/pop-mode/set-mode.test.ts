@@ -234,3 +234,12 @@ describe('the mode of a group', () => {
     expect(rotate()).toMatchObject({ keyId: 17, keyCount: 2 });
   });
 });
+
+test('a message at maxDeliveries starts anew after a time in order, also before the next sweep', () => {
+  const driver = withShared(1, { maxDeliveries: 1 });
+  take(driver, 1);
+  driver.wait(60);
+  setMode(driver, { ...TO_ORDERED, inFlight: 'force' });
+  setMode(driver);
+  expect(take(driver, 1).messages).toHaveLength(1);
+});
