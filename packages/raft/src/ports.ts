@@ -97,6 +97,8 @@ export interface LogArchive {
    * May run beside `append`, not beside `purge` or itself.
    */
   reclaim(): Promise<boolean>;
+  /** Bytes that were purged and whose space was not given back yet, about. */
+  unreclaimedBytes(): number;
 }
 
 /**

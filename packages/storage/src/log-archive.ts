@@ -69,6 +69,10 @@ export class LevelLogArchive implements LogArchive {
     return this.#exclusive(() => this.#reclaim());
   }
 
+  unreclaimedBytes(): number {
+    return this.#purged.bytes;
+  }
+
   /** The start of the log has moved, durably. */
   extend(lastIndex: number): void {
     assert(lastIndex >= this.#lastIndex, () => `archive ${this.#lastIndex} to ${lastIndex}`);

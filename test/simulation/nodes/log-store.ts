@@ -13,6 +13,7 @@ export class SimLogStore implements LogStore {
     next: (from, toExclusive) => this.#nextArchived(from, toExclusive),
     purge: (records) => this.#purge(records),
     reclaim: () => Promise.resolve(true),
+    unreclaimedBytes: () => 0,
   };
   readonly #disk: SimDisk;
   readonly #user: StoreUser;

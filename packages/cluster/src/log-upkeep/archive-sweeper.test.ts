@@ -155,6 +155,20 @@ describe('the archive', () => {
     expect(cluster.failures).toEqual([]);
   });
 
+  it('gives space back later when it cannot at once, though nothing more dies', async () => {
+    const cluster = await TestCluster.start(EAGER, SHORT);
+    const { broker, id } = cluster.leader();
+    const { archive } = cluster.disks.get(id)!.log;
+    const refusal = vi.spyOn(archive, 'reclaim').mockResolvedValue(false);
+    await configure(cluster);
+    await work(cluster, new SeededRng(7), 80, new History());
+    await cluster.time.pass(10_000_000);
+    expect(refusal).toHaveBeenCalled();
+    refusal.mockRestore();
+    await cluster.time.pass(1_000_000);
+    expect(broker.status().log.reclaimsTotal).toBe(1);
+  });
+
   it('is read again only when something has died', async () => {
     const cluster = await TestCluster.start(EAGER, SHORT);
     await work(cluster, new SeededRng(13), 60, new History());

@@ -59,7 +59,6 @@ export class ArchiveSweeper {
   #isWaiting = false;
   /** What was kept of records when parts of them were purged last, in bytes: nothing new until that changes. */
   readonly #partlyPurged = new Map<number, number>();
-  #unreclaimedBytes = 0;
   /** Counts resets: what was begun before one does not go on. */
   #generation = 0;
   #cancel: () => void = () => {};
@@ -108,6 +107,12 @@ export class ArchiveSweeper {
     return isDiskFull() ? limits.startMoveUs : limits.sweepPauseUs;
   }
 
+  get #isReclaimDue(): boolean {
+    const { log, limits } = this.#parts;
+    const bytes = log.archive?.unreclaimedBytes() ?? 0;
+    return bytes > 0 && bytes >= limits.reclaimBytesMin;
+  }
+
   #later(delayUs: number): void {
     if (this.#isStopped) return;
     this.#cancel();
@@ -127,7 +132,8 @@ export class ArchiveSweeper {
       this.#isPassOver = isWhole;
       if (isWhole && log.firstIndex > 1) this.#counters.passesTotal += 1;
       this.#isWaiting = this.#found.length > 0 && (isWhole || isFull);
-      if (this.#isWaiting) return this.#purgeWhenCovered();
+      // Also with nothing found: the store may have put off giving space back.
+      if (this.#isWaiting || (isWhole && this.#isReclaimDue)) return this.#purgeWhenCovered();
       const restUs = (clock.monotonicUs() - startUs) * limits.sweepRestFactor;
       this.#later(isWhole ? this.#pauseUs : Math.max(1000, restUs));
     } catch (error) {
@@ -191,12 +197,15 @@ export class ArchiveSweeper {
 
   #purgeWhenCovered(): void {
     const { checkpoints, limits, onFailure } = this.#parts;
-    if (checkpoints.coveredIndex < this.#judgedIndex) return this.#later(limits.startMoveUs);
-    this.#purging = this.#purge(this.#generation).then(
+    const isCovered = checkpoints.coveredIndex >= this.#judgedIndex;
+    if (!isCovered && !this.#isReclaimDue) return this.#later(limits.startMoveUs);
+    // On an idle node the wait has no end: what was purged before does not wait with it.
+    const work = isCovered ? this.#purge(this.#generation) : this.#reclaim();
+    this.#purging = work.then(
       () => {
         this.#purging = undefined;
         // A pass that was cut short, because much was found, goes on at once.
-        this.#later(this.#isPassOver ? this.#pauseUs : limits.startMoveUs);
+        this.#later(isCovered && this.#isPassOver ? this.#pauseUs : limits.startMoveUs);
       },
       (error: unknown) => onFailure(error),
     );
@@ -210,15 +219,15 @@ export class ArchiveSweeper {
       const purgedBytes = await archive.purge(records);
       this.#counters.purgedRecordsTotal += records.filter(({ kept }) => kept.length === 0).length;
       this.#counters.purgedBytesTotal += purgedBytes;
-      this.#unreclaimedBytes += purgedBytes;
       if (generation !== this.#generation) return;
     }
     this.#judgedIndex = 0;
     this.#isWaiting = false;
-    if (archive === undefined || this.#unreclaimedBytes < limits.reclaimBytesMin) return;
-    if (!(await archive.reclaim())) return;
-    this.#unreclaimedBytes = 0;
-    this.#counters.reclaimsTotal += 1;
+    if (this.#isReclaimDue) await this.#reclaim();
+  }
+
+  async #reclaim(): Promise<void> {
+    if ((await this.#parts.log.archive?.reclaim()) === true) this.#counters.reclaimsTotal += 1;
   }
 }
 

@@ -48,6 +48,7 @@ export class MemoryLogStore implements LogStore {
   #staged: StagedInstall | undefined;
   #onDurable: (() => void) | undefined;
   #purgedBytesTotal = 0;
+  #reclaimedBytesTotal = 0;
   readonly archive: LogArchive = {
     next: (from, toExclusive) => this.#nextArchived(from, toExclusive),
     purge: async (records) => {
@@ -55,7 +56,11 @@ export class MemoryLogStore implements LogStore {
       await Promise.resolve();
       return this.purgeNow(records);
     },
-    reclaim: () => Promise.resolve(true),
+    reclaim: () => {
+      this.#reclaimedBytesTotal = this.#purgedBytesTotal;
+      return Promise.resolve(true);
+    },
+    unreclaimedBytes: () => this.#purgedBytesTotal - this.#reclaimedBytesTotal,
   };
 
   constructor() {
