@@ -5,10 +5,11 @@ import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { randomBelow, SeededRng } from '@queen-ts/base';
-import type { LogStore, PayloadRange } from '@queen-ts/raft';
+import type { LogStore, PayloadRange, PurgedRecord } from '@queen-ts/raft';
 import { describe, expect, it, vi } from 'vitest';
 
 import { hasSystemCode } from './errors.ts';
+import type { LevelLogStore } from './log-store.ts';
 import {
   entriesOf,
   entryOf,
@@ -37,6 +38,18 @@ async function logBytes(path: string): Promise<number> {
 
 function indexes(from: number, toExclusive: number): number[] {
   return Array.from({ length: toExclusive - from }, (_, i) => from + i);
+}
+
+/** Appends and archives records 1 to `count`, of 200 KB each. */
+async function fill(log: LogStore, count: number): Promise<void> {
+  for (let from = 1; from <= count; from += 10) {
+    await log.append(entriesOf(from, from + 10, { payloadBytes: 200_000 }));
+  }
+  await log.compact?.(count);
+}
+
+function whole(gone: readonly number[]): PurgedRecord[] {
+  return gone.map((index) => ({ index, kept: [] }));
 }
 
 describe('the archive', () => {
@@ -75,6 +88,20 @@ describe('the archive', () => {
       await log.archive?.purge(indexes(1, 191).map((index) => ({ index, kept: [] })));
       expect(await log.archive?.reclaim()).toBe(true);
       expect(await logBytes(path)).toBeLessThan(before * 0.25);
+      await directory.close();
+    });
+  });
+
+  it('gives the disk back what a snapshot still saw when it was purged', async () => {
+    await withTemporaryDirectory(async (path) => {
+      const { directory, log } = await openBoth(path, SMALL);
+      await fill(log, 20);
+      const view = (log as LevelLogStore).view();
+      await log.archive?.purge(whole(indexes(1, 19)));
+      await log.archive?.reclaim();
+      await view.close();
+      await log.archive?.reclaim();
+      expect(await logBytes(path)).toBeLessThan(1_000_000);
       await directory.close();
     });
   });

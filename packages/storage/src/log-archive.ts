@@ -37,6 +37,7 @@ export interface LogArchiveParts {
 /** {@link LogArchive} on LevelDB. */
 export class LevelLogArchive implements LogArchive {
   readonly #parts: LogArchiveParts;
+  readonly #views: ReadonlySet<unknown>;
   /** Last archived index: the durable start of the log. */
   #lastIndex: number;
   /** What was purged since space was given back last; what an earlier process purged is not known. */
@@ -44,8 +45,12 @@ export class LevelLogArchive implements LogArchive {
   #running: Promise<unknown> | undefined;
   #isClosed = false;
 
-  /** @param lastIndex the start of the log as the durable bound says. */
-  constructor(parts: LogArchiveParts, lastIndex: number) {
+  /**
+   * @param lastIndex the start of the log as the durable bound says.
+   * @param views those that are open on the database, kept up to date by the log.
+   */
+  constructor(parts: LogArchiveParts, lastIndex: number, views: ReadonlySet<unknown>) {
+    this.#views = views;
     this.#parts = parts;
     this.#lastIndex = lastIndex;
   }
@@ -135,6 +140,8 @@ export class LevelLogArchive implements LogArchive {
     if (bytes === 0) return true;
     // LevelDB reads what it rewrites, and may end the process where a table is damaged.
     if (guard.uncheckedCount > 0) return false;
+    // LevelDB would write again what a view still sees, beside its delete, where no merge finds it.
+    if (this.#views.size > 0) return false;
     try {
       const sizeBytes = await db.approximateSize(logKey(from, 0), logKey(to + 1, 0));
       if (bytes < RECLAIM_SHARE * sizeBytes) return false;

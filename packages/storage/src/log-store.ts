@@ -63,7 +63,7 @@ export class LevelLogStore implements LogStore {
     this.#installer = installer;
     this.#log = log;
     this.#start = log.bound.start;
-    this.#archive = new LevelLogArchive(log, log.bound.start.index);
+    this.#archive = new LevelLogArchive(log, log.bound.start.index, this.#views);
     this.#last = log.last;
     this.#durableIndex = log.last.index;
     log.guard.start();
@@ -302,7 +302,7 @@ export class LevelLogStore implements LogStore {
     );
     this.#log = log;
     this.#start = start;
-    this.#archive = new LevelLogArchive(log, start.index);
+    this.#archive = new LevelLogArchive(log, start.index, this.#views);
     this.#last = log.last;
     this.#durableIndex = log.last.index;
     log.guard.start();
