@@ -106,6 +106,18 @@ describe('the archive', () => {
     });
   });
 
+  it('gives the disk back what was purged on both sides of much that stays', async () => {
+    await withTemporaryDirectory(async (path) => {
+      const { directory, log } = await openBoth(path, SMALL);
+      await fill(log, 250);
+      await log.archive?.purge(whole([1, ...indexes(200, 250)]));
+      await log.archive?.reclaim();
+      expect(await logBytes(path)).toBeLessThan(42_000_000);
+      expect(log.archive?.unreclaimedBytes()).toBeLessThan(300_000);
+      await directory.close();
+    });
+  }, 30_000);
+
   it('is not rewritten for little', async () => {
     await withTemporaryDirectory(async (path) => {
       const filled = await openBoth(path, SMALL);

@@ -8,7 +8,10 @@ import { StorageError } from './errors.ts';
 import type { FailureLatch } from './failure-latch.ts';
 import { encodeHoles } from './holes.ts';
 import { HOLES_CHUNK, logKey, ORIGIN_INDEX, PAYLOAD_CHUNK_BYTES } from './keys.ts';
+import { WRITE_BUFFER_BYTES } from './log-database.ts';
 import type { LogDatabase, LogWrite } from './log-database.ts';
+import { joinSpans, spanOver, splitSpans } from './purged-spans.ts';
+import type { PurgedSpan } from './purged-spans.ts';
 import type { RecordHeader } from './record.ts';
 import type { RecordReader } from './record-reader.ts';
 import type { TableGuard } from './table-guard.ts';
@@ -41,7 +44,9 @@ export class LevelLogArchive implements LogArchive {
   /** Last archived index: the durable start of the log. */
   #lastIndex: number;
   /** What was purged since space was given back last; what an earlier process purged is not known. */
-  #purged = { from: Infinity, to: 0, bytes: 0 };
+  #purged: readonly PurgedSpan[] = [];
+  /** Nothing was purged since the start, or since space was given back. */
+  #isFirstPurge = true;
   #running: Promise<unknown> | undefined;
   #isClosed = false;
 
@@ -75,7 +80,7 @@ export class LevelLogArchive implements LogArchive {
   }
 
   unreclaimedBytes(): number {
-    return this.#purged.bytes;
+    return spanOver(this.#purged).bytes;
   }
 
   /** The start of the log has moved, durably. */
@@ -95,6 +100,7 @@ export class LevelLogArchive implements LogArchive {
     const { db, reader, guard, latch, path } = this.#parts;
     const operations: LogWrite[] = [];
     const gone: number[] = [];
+    const spans: PurgedSpan[] = [];
     let deletedBytes = 0;
     let previous = 0;
     for (const { index, kept } of records) {
@@ -105,58 +111,70 @@ export class LevelLogArchive implements LogArchive {
       previous = index;
       const header = this.#verified(() => reader.header(index));
       const holes = this.#verified(() => reader.holes(header));
-      if (kept.length === 0) {
-        deletedBytes += pushRecordDeletes(operations, header, holes);
-        gone.push(index);
-      } else {
-        deletedBytes += pushHoles(operations, header, { holes, kept });
-      }
+      const bytes =
+        kept.length === 0
+          ? pushRecordDeletes(operations, header, holes)
+          : pushHoles(operations, header, { holes, kept });
+      if (kept.length === 0) gone.push(index);
+      if (bytes > 0) spans.push({ from: index, to: index, bytes });
+      deletedBytes += bytes;
     }
     if (operations.length === 0) return 0;
     reader.purges.mark(gone, operations);
     for (const { index } of records) reader.forget(index, index + 1);
     try {
       // A value and its delete that get into a table together stay there: no later level is merged with it.
-      const mayFlush = this.#purged.bytes === 0 && guard.uncheckedCount === 0;
+      const mayFlush = this.#isFirstPurge && guard.uncheckedCount === 0;
       if (mayFlush) await db.compactRange(NOWHERE, NOWHERE);
       // Not synced: after a crash all of the batch is there again, or none of it.
       await db.batch(operations, { sync: false });
     } catch (error) {
       throw latch.trip(`purging ${path}`, error);
     }
-    const { from, to, bytes } = this.#purged;
-    const first = records[0]?.index ?? Infinity;
-    this.#purged = {
-      from: Math.min(from, first),
-      to: Math.max(to, previous),
-      bytes: bytes + deletedBytes,
-    };
+    this.#purged = joinSpans([...this.#purged, ...spans]);
+    this.#isFirstPurge = false;
     return deletedBytes;
   }
 
   async #reclaim(): Promise<boolean> {
-    const { db, guard, latch, path } = this.#parts;
-    const { from, to, bytes } = this.#purged;
-    if (bytes === 0) return true;
+    const { guard, latch, path } = this.#parts;
+    const spans = this.#purged;
+    if (spans.length === 0) return true;
     // LevelDB reads what it rewrites, and may end the process where a table is damaged.
     if (guard.uncheckedCount > 0) return false;
     // LevelDB would write again what a view still sees, beside its delete, where no merge finds it.
     if (this.#views.size > 0) return false;
     try {
-      const sizeBytes = await db.approximateSize(logKey(from, 0), logKey(to + 1, 0));
-      if (bytes < RECLAIM_SHARE * sizeBytes) return false;
-      // In steps, so that closing does not wait for all of it.
-      const stepCount = Math.ceil(sizeBytes / RECLAIM_STEP_BYTES);
-      const step = Math.ceil((to + 1 - from) / Math.max(1, stepCount));
-      for (let at = from; at <= to; at += step) {
-        if (this.#isClosed) return false;
-        await db.compactRange(logKey(at, 0), logKey(Math.min(at + step, to + 1), 0));
-      }
+      await this.#rewrite(spans, 0);
     } catch (error) {
       throw latch.trip(`compacting ${path}`, error);
     }
-    this.#purged = { from: Infinity, to: 0, bytes: 0 };
-    return true;
+    return this.#purged.length < spans.length;
+  }
+
+  /**
+   * Rewrites the range over some spans if that is worth it, else the parts of it that are.
+   * @param sizeBytesMin a smaller range is judged as if it were so large.
+   */
+  async #rewrite(spans: readonly PurgedSpan[], sizeBytesMin: number): Promise<void> {
+    const { db } = this.#parts;
+    const { from, to, bytes } = spanOver(spans);
+    if (bytes < RECLAIM_SHARE * sizeBytesMin) return;
+    const sizeBytes = await db.approximateSize(logKey(from, 0), logKey(to + 1, 0));
+    if (bytes < RECLAIM_SHARE * sizeBytes) {
+      // However small a part is, it costs a whole table.
+      for (const part of splitSpans(spans)) await this.#rewrite(part, WRITE_BUFFER_BYTES);
+      return;
+    }
+    // In steps, so that closing does not wait for all of it.
+    const stepCount = Math.ceil(sizeBytes / RECLAIM_STEP_BYTES);
+    const step = Math.ceil((to + 1 - from) / Math.max(1, stepCount));
+    for (let at = from; at <= to; at += step) {
+      if (this.#isClosed) return;
+      await db.compactRange(logKey(at, 0), logKey(Math.min(at + step, to + 1), 0));
+    }
+    this.#purged = this.#purged.filter((span) => !spans.includes(span));
+    this.#isFirstPurge = true;
   }
 
   async #exclusive<T>(run: () => Promise<T>): Promise<T> {
