@@ -118,6 +118,38 @@ describe('the archive', () => {
     });
   }, 30_000);
 
+  it('gives the disk back what an earlier process purged, once', async () => {
+    await withTemporaryDirectory(async (path) => {
+      const first = await openBoth(path, SMALL);
+      await fill(first.log, 20);
+      await saveLastTerm(first);
+      await first.log.archive?.purge(whole(indexes(1, 19)));
+      await first.directory.close();
+      const manual = new ManualSchedule();
+      const second = await openBoth(path, { ...SMALL, schedule: manual.schedule });
+      const isReclaimed = async (): Promise<boolean | undefined> => {
+        manual.runAll();
+        return second.log.archive?.reclaim();
+      };
+      await vi.waitUntil(isReclaimed, { timeout: 20_000, interval: 1 });
+      expect(await logBytes(path)).toBeLessThan(1_000_000);
+      await second.directory.close();
+      const third = await openBoth(path, SMALL);
+      expect(third.log.archive?.unreclaimedBytes()).toBe(0);
+      await third.directory.close();
+    });
+  }, 30_000);
+
+  it.each([0, 20, 32])('passes over a torn note of %i bytes about purged space', async (size) => {
+    await withTemporaryDirectory(async (path) => {
+      await (await openBoth(path, SMALL)).directory.close();
+      await writeFile(join(path, 'log', 'unreclaimed'), new Uint8Array(size).fill(1));
+      const { directory, log } = await openBoth(path, SMALL);
+      expect(log.archive?.unreclaimedBytes()).toBe(0);
+      await directory.close();
+    });
+  });
+
   it('is not rewritten for little', async () => {
     await withTemporaryDirectory(async (path) => {
       const filled = await openBoth(path, SMALL);

@@ -15,6 +15,7 @@ import type { PurgedSpan } from './purged-spans.ts';
 import type { RecordHeader } from './record.ts';
 import type { RecordReader } from './record-reader.ts';
 import type { TableGuard } from './table-guard.ts';
+import { readUnreclaimedNote, writeUnreclaimedNote } from './unreclaimed-note.ts';
 
 /**
  * Part of a range that must have been purged before the range is rewritten, so that a byte that is given
@@ -43,8 +44,8 @@ export class LevelLogArchive implements LogArchive {
   readonly #views: ReadonlySet<unknown>;
   /** Last archived index: the durable start of the log. */
   #lastIndex: number;
-  /** What was purged since space was given back last; what an earlier process purged is not known. */
-  #purged: readonly PurgedSpan[] = [];
+  /** What was purged and still takes space, also by an earlier process. */
+  #purged: readonly PurgedSpan[];
   /** Nothing was purged since the start, or since space was given back. */
   #isFirstPurge = true;
   #running: Promise<unknown> | undefined;
@@ -57,6 +58,7 @@ export class LevelLogArchive implements LogArchive {
   constructor(parts: LogArchiveParts, lastIndex: number, views: ReadonlySet<unknown>) {
     this.#views = views;
     this.#parts = parts;
+    this.#purged = readUnreclaimedNote(parts.path);
     this.#lastIndex = lastIndex;
   }
 
@@ -122,7 +124,10 @@ export class LevelLogArchive implements LogArchive {
     if (operations.length === 0) return 0;
     reader.purges.mark(gone, operations);
     for (const { index } of records) reader.forget(index, index + 1);
+    this.#purged = joinSpans([...this.#purged, ...spans]);
     try {
+      // First: a crash in between leaves too much noted, which costs only a rewrite.
+      await writeUnreclaimedNote(path, this.#purged);
       // A value and its delete that get into a table together stay there: no later level is merged with it.
       const mayFlush = this.#isFirstPurge && guard.uncheckedCount === 0;
       if (mayFlush) await db.compactRange(NOWHERE, NOWHERE);
@@ -131,7 +136,6 @@ export class LevelLogArchive implements LogArchive {
     } catch (error) {
       throw latch.trip(`purging ${path}`, error);
     }
-    this.#purged = joinSpans([...this.#purged, ...spans]);
     this.#isFirstPurge = false;
     return deletedBytes;
   }
@@ -157,7 +161,7 @@ export class LevelLogArchive implements LogArchive {
    * @param sizeBytesMin a smaller range is judged as if it were so large.
    */
   async #rewrite(spans: readonly PurgedSpan[], sizeBytesMin: number): Promise<void> {
-    const { db } = this.#parts;
+    const { db, path } = this.#parts;
     const { from, to, bytes } = spanOver(spans);
     if (bytes < RECLAIM_SHARE * sizeBytesMin) return;
     const sizeBytes = await db.approximateSize(logKey(from, 0), logKey(to + 1, 0));
@@ -175,6 +179,7 @@ export class LevelLogArchive implements LogArchive {
     }
     this.#purged = this.#purged.filter((span) => !spans.includes(span));
     this.#isFirstPurge = true;
+    await writeUnreclaimedNote(path, this.#purged);
   }
 
   async #exclusive<T>(run: () => Promise<T>): Promise<T> {
