@@ -1,7 +1,7 @@
 // What only a real database shows of the archive: space that comes back, tables that were not verified,
 // damage inside of it, and its state after many purges.
 
-import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
+import { readdir, readFile, stat, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { randomBelow, SeededRng } from '@queen-ts/base';
@@ -18,6 +18,9 @@ import {
   saveLastTerm,
   withTemporaryDirectory,
 } from './testing/fixtures.ts';
+
+// Everything stays real, but for one answer about the room on the disk.
+vi.mock('node:fs/promises', { spy: true });
 
 const SMALL = { writeBufferBytes: 262_144, cacheBytes: 0 };
 
@@ -146,6 +149,19 @@ describe('the archive', () => {
       await writeFile(join(path, 'log', 'unreclaimed'), new Uint8Array(size).fill(1));
       const { directory, log } = await openBoth(path, SMALL);
       expect(log.archive?.unreclaimedBytes()).toBe(0);
+      await directory.close();
+    });
+  });
+
+  it('is not rewritten without room for what stays of it', async () => {
+    await withTemporaryDirectory(async (path) => {
+      const { directory, log } = await openBoth(path, SMALL);
+      await fill(log, 20);
+      await log.archive?.purge(whole(indexes(1, 21).filter((index) => index % 2 === 0)));
+      const nearlyFull = Object.assign(await statfs(path), { bsize: 1000, bavail: 1000 });
+      vi.mocked(statfs).mockResolvedValueOnce(nearlyFull);
+      expect(await log.archive?.reclaim()).toBe(false);
+      expect(await log.archive?.reclaim()).toBe(true);
       await directory.close();
     });
   });

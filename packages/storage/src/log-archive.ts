@@ -1,6 +1,8 @@
 // The records below the log's start. They lie in the same database under the same keys; any of them
 // may be purged once nothing in it is retained, and the map of purges says which were.
 
+import { statfs } from 'node:fs/promises';
+
 import { assert } from '@queen-ts/base';
 import type { ArchivedRecord, LogArchive, PayloadRange, PurgedRecord } from '@queen-ts/raft';
 
@@ -25,6 +27,9 @@ const RECLAIM_SHARE = 0.25;
 
 /** What is rewritten in one go, about. */
 const RECLAIM_STEP_BYTES = 134_217_728;
+
+/** What one merge of LevelDB reads at most, about: a table, and the ten or eleven below that it overlaps. */
+const MERGE_BYTES_MAX = 12 * WRITE_BUFFER_BYTES;
 
 /** An empty range: compacting it only writes what is in memory into a table. */
 const NOWHERE = logKey(ORIGIN_INDEX, 0);
@@ -170,6 +175,10 @@ export class LevelLogArchive implements LogArchive {
       for (const part of splitSpans(spans)) await this.#rewrite(part, WRITE_BUFFER_BYTES);
       return;
     }
+    // A merge writes what stays before it frees anything, and one that finds no room ends the node.
+    const keptShare = 1 - bytes / Math.max(bytes, sizeBytes);
+    const { bavail, bsize } = await statfs(path);
+    if (bavail * bsize < keptShare * Math.min(sizeBytes, MERGE_BYTES_MAX)) return;
     // In steps, so that closing does not wait for all of it.
     const stepCount = Math.ceil(sizeBytes / RECLAIM_STEP_BYTES);
     const step = Math.ceil((to + 1 - from) / Math.max(1, stepCount));
