@@ -1,7 +1,7 @@
 // Little-endian byte codecs for log records and frames: a growable writer and a reader that checks
 // every bound. Formats built on them are described at the heads of their own files.
 
-import { assert } from './assert.ts';
+import { assert, InvariantError } from './assert.ts';
 import { decodeUtf8, encodeUtf8 } from './utf8.ts';
 
 /**
@@ -50,7 +50,7 @@ export function copyBytes(
 /** Bytes that an integer in [0, 2^53) takes as a varint. */
 function varintSize(value: number): number {
   let size = 1;
-  for (let rest = value; rest >= 0x80; rest /= 0x80) size += 1;
+  for (let limit = 0x80; limit <= value && size < VARINT_SIZE_MAX; limit *= 0x80) size += 1;
   return size;
 }
 
@@ -59,13 +59,9 @@ function varintSize(value: number): number {
  * Returns the position behind it.
  */
 export function putVarint(target: Uint8Array, from: number, value: number): number {
-  if (!isUnsigned(value, Number.MAX_SAFE_INTEGER)) assert(false, () => `varint ${value}`);
+  if (value !== (value & 0x7fff_ffff)) return putLargeVarint(target, from, value);
   let at = from;
-  let rest = value;
-  for (; rest >= 0x8000_0000; rest = Math.floor(rest / 0x80)) {
-    target[at] = (rest % 0x80) | 0x80;
-    at += 1;
-  }
+  let rest = value | 0;
   for (; rest >= 0x80; rest >>>= 7) {
     target[at] = (rest & 0x7f) | 0x80;
     at += 1;
@@ -74,10 +70,18 @@ export function putVarint(target: Uint8Array, from: number, value: number): numb
   return at + 1;
 }
 
+/** Apart, so that the usual one is done in integers. */
+function putLargeVarint(target: Uint8Array, from: number, value: number): number {
+  if (!isUnsigned(value)) outOfRange('varint', value);
+  for (let i = 0; i < 4; i++) target[from + i] = (value >>> (7 * i)) | 0x80;
+  return putVarint(target, from + 4, Math.floor(value / 2 ** 28));
+}
+
 /** Writes values one after the other into a buffer that grows by doubling. */
 export class ByteWriter {
   #bytes: Uint8Array;
-  #view: DataView;
+  /** Made when it is asked for: V8 keeps a small array in its heap only while nothing views it. */
+  #view: DataView | undefined;
   #length = 0;
   readonly #sizeMax: number;
 
@@ -87,7 +91,6 @@ export class ByteWriter {
    */
   constructor(options: { readonly capacity?: number; readonly sizeMax?: number } = {}) {
     this.#bytes = new Uint8Array(options.capacity ?? CAPACITY_DEFAULT);
-    this.#view = new DataView(this.#bytes.buffer);
     this.#sizeMax = options.sizeMax ?? 2 ** 32;
   }
 
@@ -103,6 +106,7 @@ export class ByteWriter {
 
   /** A view of {@link bytes}; replaced with it. */
   get view(): DataView {
+    this.#view ??= new DataView(this.#bytes.buffer);
     return this.#view;
   }
 
@@ -120,34 +124,38 @@ export class ByteWriter {
 
   /** Writes an integer in [0, 2^8). */
   u8(value: number): void {
-    assert(isUnsigned(value, 0xff), () => `u8 ${value}`);
+    if (value !== (value & 0xff)) outOfRange('u8', value);
     const at = this.reserve(1);
     this.#bytes[at] = value;
   }
 
   /** Writes an integer in [0, 2^16). */
   u16(value: number): void {
-    assert(isUnsigned(value, 0xffff), () => `u16 ${value}`);
+    if (value !== (value & 0xffff)) outOfRange('u16', value);
     const at = this.reserve(2);
-    this.#view.setUint16(at, value, true);
+    this.view.setUint16(at, value, true);
   }
 
   /** Writes an integer in [0, 2^32). */
   u32(value: number): void {
-    assert(isUnsigned(value, 0xffffffff), () => `u32 ${value}`);
+    if (value !== value >>> 0) outOfRange('u32', value);
     const at = this.reserve(4);
-    this.#view.setUint32(at, value, true);
+    this.view.setUint32(at, value, true);
   }
 
   /** Writes an integer in [0, 2^53) as a float64. */
   uint53(value: number): void {
-    assert(isUnsigned(value, Number.MAX_SAFE_INTEGER), () => `uint53 ${value}`);
+    if (!isUnsigned(value)) outOfRange('uint53', value);
     const at = this.reserve(8);
-    this.#view.setFloat64(at, value, true);
+    this.view.setFloat64(at, value, true);
   }
 
   /** Writes an integer in [0, 2^53) in one to eight bytes (LEB128). */
   varint(value: number): void {
+    if (this.#length + VARINT_SIZE_MAX <= this.#bytes.length) {
+      this.#length = putVarint(this.#bytes, this.#length, value);
+      return;
+    }
     const at = this.reserve(varintSize(value));
     putVarint(this.#bytes, at, value);
   }
@@ -171,6 +179,11 @@ export class ByteWriter {
     return this.#bytes.subarray(0, this.#length);
   }
 
+  /** Returns a copy of what was written. Of a writer of up to 64 bytes that costs less than a view. */
+  copy(): Uint8Array {
+    return this.#bytes.slice(0, this.#length);
+  }
+
   /** Forgets what was written and keeps the buffer. */
   clear(): void {
     this.#length = 0;
@@ -184,7 +197,7 @@ export class ByteWriter {
     const bytes = new Uint8Array(capacity);
     bytes.set(this.written());
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer);
+    this.#view = undefined;
   }
 }
 
@@ -236,7 +249,7 @@ export class ByteReader {
   uint53(): number {
     const value = this.#view.getFloat64(this.skip(8), true);
     // -0 is no integer we write, and it would not compare as itself in a digest.
-    if (!isUnsigned(value, Number.MAX_SAFE_INTEGER) || Object.is(value, -0)) {
+    if (!isUnsigned(value) || Object.is(value, -0)) {
       throw new CodecError(`${value} is not an unsigned safe integer`);
     }
     return value;
@@ -244,6 +257,22 @@ export class ByteReader {
 
   /** Reads a varint; its only accepted form is the shortest. */
   varint(): number {
+    // Up to four bytes, which nearly all are, it stays a small integer and needs no floats.
+    const bytes = this.#bytes;
+    const end = Math.min(this.#at + 4, this.#end);
+    let value = 0;
+    for (let at = this.#at, shift = 0; at < end; at++, shift += 7) {
+      const byte = bytes[at]!;
+      value |= (byte & 0x7f) << shift;
+      if (byte >= 0x80) continue;
+      if (byte === 0 && shift > 0) break;
+      this.#at = at + 1;
+      return value;
+    }
+    return this.#anyVarint();
+  }
+
+  #anyVarint(): number {
     let value = 0;
     let scale = 1;
     for (let size = 1; size <= VARINT_SIZE_MAX; size++) {
@@ -289,6 +318,11 @@ export class ByteReader {
   }
 }
 
-function isUnsigned(value: number, max: number): boolean {
-  return Number.isSafeInteger(value) && value >= 0 && value <= max;
+function isUnsigned(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0;
+}
+
+/** Not an `assert`, whose message would be a closure for every number that is written. */
+function outOfRange(type: string, value: number): never {
+  throw new InvariantError(`${type} ${value}`);
 }

@@ -7,6 +7,7 @@ export { hash32, hash128, HASH_WORDS } from './hash.ts';
 export type { HashKey } from './hash.ts';
 export { randomBelow, SeededRng } from './rng.ts';
 export type { Rng } from './rng.ts';
+export { Slab } from './slab.ts';
 export {
   formatTimestampMs,
   formatTimestampUs,
@@ -14,7 +15,7 @@ export {
   TIMESTAMP_US_SIZE,
   writeTimestampUs,
 } from './timestamp.ts';
-export { decodeUtf8, encodeUtf8, skipNonAscii, utf8Size } from './utf8.ts';
+export { decodeUtf8, encodeUtf8, skipNonAscii, utf8Size, writeUtf8 } from './utf8.ts';
 export {
   formatUuid,
   idPlus,

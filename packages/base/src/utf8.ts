@@ -41,6 +41,11 @@ export function encodeUtf8(text: string): Uint8Array {
   return bytes;
 }
 
+/** Writes what {@link encodeUtf8} returns to `target`, which has room for three bytes a UTF-16 unit; returns its size. */
+export function writeUtf8(text: string, target: Uint8Array): number {
+  return ENCODER.encodeInto(text, target).written;
+}
+
 /** Returns the size in bytes of `text` in UTF-8, unpaired surrogates counted as U+FFFD. */
 export function utf8Size(text: string): number {
   let size = text.length;

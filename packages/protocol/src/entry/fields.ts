@@ -32,7 +32,7 @@ export function writeTime(writer: ByteWriter, timeUs: number, nowUs: number): vo
 /** Reads a time written relative to the same `nowUs`. */
 export function readTime(reader: ByteReader, nowUs: number): number {
   const zigzag = reader.varint();
-  const timeUs = nowUs + (zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2);
+  const timeUs = nowUs + ((zigzag & 1) === 0 ? zigzag / 2 : -(zigzag + 1) / 2);
   if (!Number.isSafeInteger(timeUs)) throw new CodecError(`time ${timeUs}`);
   return timeUs;
 }
