@@ -130,12 +130,12 @@ export function settleExamined(context: PlanContext, examined: ExaminedTarget): 
   const { command, target, verdicts } = work;
   const result = settle(context, settling, room);
   if (result.stoppedAt !== undefined) refuseFrom(settling.marks, verdicts, result.stoppedAt);
-  for (const item of target.items) {
-    if (verdicts.errors[item] !== ACK_ERROR.NONE) continue;
-    const isSignal = asksForDeadLetter(command.statuses[item]!);
-    verdicts.deadLettered[item] = isSignal && result.deadLettered > 0 ? 1 : 0;
-  }
-  if (result.isReleased) for (const item of target.items) verdicts.leaseReleased[item] = 1;
+  target.items.forEach((item) => {
+    if (result.isReleased) verdicts.leaseReleased[item] = 1;
+    if (verdicts.errors[item] !== ACK_ERROR.NONE) return;
+    const isFiled = result.deadLettered > 0 && asksForDeadLetter(command.statuses[item]!);
+    verdicts.deadLettered[item] = isFiled ? 1 : 0;
+  });
 }
 
 /** What is delivered again because there was no room for its dead letter, or for one before it. */

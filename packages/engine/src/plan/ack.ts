@@ -56,17 +56,17 @@ function restOf(context: PlanContext, command: AckCommand): AckRest {
     assert(from instanceof AckRest, 'an ack goes on where no step ended');
     return from;
   }
-  const verdicts = newVerdicts(command);
+  const verdicts = newVerdicts(context, command);
   return new AckRest(targetsOf(context, command, { verdicts, byLease: true }), verdicts);
 }
 
 /** Verdicts of a command before anything is decided: success. */
-export function newVerdicts({ itemCount }: AckCommand): AckVerdicts {
+export function newVerdicts({ slab }: PlanContext, { itemCount }: AckCommand): AckVerdicts {
   return {
-    errors: new Uint8Array(itemCount),
-    leaseReleased: new Uint8Array(itemCount),
-    deadLettered: new Uint8Array(itemCount),
-    noops: new Uint8Array(itemCount),
+    errors: slab.bytes(itemCount),
+    leaseReleased: slab.bytes(itemCount),
+    deadLettered: slab.bytes(itemCount),
+    noops: slab.bytes(itemCount),
   };
 }
 

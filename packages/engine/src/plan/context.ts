@@ -1,7 +1,7 @@
 // What planning works with: the state it reads, the entry it writes, and scratch memory. An effect is
 // written and applied in one step, so the state always is what the entry so far makes of it.
 
-import { ByteWriter } from '@queen-ts/base';
+import { ByteWriter, Slab } from '@queen-ts/base';
 import { BLOCK_LINKS_SIZE_MAX, EntryWriter } from '@queen-ts/protocol';
 import type { Effect, EncodedLinks, LinkedBlock } from '@queen-ts/protocol';
 import { applyEffect } from '../apply/apply.ts';
@@ -23,6 +23,8 @@ export class PlanContext {
   payload = new ByteWriter({ capacity: 0 });
   /** Scratch for the outcome that is remembered. */
   readonly outcomeBytes = new ByteWriter({ capacity: 256 });
+  /** For the columns of outcomes. */
+  readonly slab = new Slab();
   /** Matches the ids of ack targets. */
   readonly matcher: IdMatcher;
   /** Whether dead letters have to wait: they copy messages, and a disk is full. */

@@ -111,9 +111,11 @@ export class IdMatcher {
     const command = this.#command!;
     const at = this.#items[position]! * ID_WORDS;
     if (!isMinted) return block.keyEquals(ordinal, command.txnHashes, at);
-    const [a, b, c, d] = this.#id;
+    const id = this.#id;
     const { txnUuids: ids } = command;
-    return ids[at] === a && ids[at + 1] === b && ids[at + 2] === c && ids[at + 3] === d;
+    return (
+      ids[at] === id[0] && ids[at + 1] === id[1] && ids[at + 2] === id[2] && ids[at + 3] === id[3]
+    );
   }
 
   #buildChains(): void {

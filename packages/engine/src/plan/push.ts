@@ -54,7 +54,7 @@ interface Push {
 export function planPush(context: PlanContext, command: PushCommand): PushOutcome | Refused {
   const refusal = refusePaused(context) ?? refuseUnsealed(context, command);
   if (refusal !== undefined) return refusal;
-  const push = newPush(command);
+  const push = newPush(context, command);
   const groupsEnd = command.groupColumns.length;
   for (let group = 0; group < groupsEnd; group += PUSH_GROUP.WIDTH) planGroup(context, push, group);
   if (push.hasRepeats) answerRepeats(push);
@@ -70,7 +70,7 @@ export function checkPush(
   context: PlanContext,
   command: PushCommand,
 ): { readonly reason: 'duplicate' | ErrorCode; readonly message: string } | undefined {
-  const push = newPush(command);
+  const push = newPush(context, command);
   let refusal: ItemError | undefined = undefined;
   const { groupColumns } = command;
   for (let group = 0; group < groupColumns.length; group += PUSH_GROUP.WIDTH) {
@@ -83,13 +83,13 @@ export function checkPush(
   return refusal === undefined ? undefined : { reason: refusal.code, message: refusal.message };
 }
 
-function newPush(command: PushCommand): Push {
+function newPush({ slab }: PlanContext, command: PushCommand): Push {
   const { itemCount } = command;
   return {
     command,
-    statuses: new Uint8Array(itemCount),
-    offsets: new Float64Array(itemCount),
-    messageIds: new Uint32Array(itemCount * ID_WORDS),
+    statuses: slab.bytes(itemCount),
+    offsets: slab.floats(itemCount),
+    messageIds: slab.words(itemCount * ID_WORDS),
     errors: undefined,
     stored: 0,
     hasRepeats: false,

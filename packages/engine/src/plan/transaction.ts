@@ -80,7 +80,7 @@ function examineAck(
   command: AckCommand,
   { budget, required }: { readonly budget: AckBudget; readonly required: RequiredReceipts },
 ): ExaminedAck {
-  const verdicts = newVerdicts(command);
+  const verdicts = newVerdicts(context, command);
   const targets: ExaminedTarget[] = [];
   const paired: PairedItems[] = [];
   for (const target of targetsOf(context, command, { verdicts, byLease: false })) {

@@ -1,7 +1,7 @@
 // Reads ack items into columns: partition numbers, leases, hashes of transaction ids, statuses. A bad
 // value fails its item at planning and not the request. One object serves many requests.
 
-import { decodeUtf8, hash128, readUuidText, UUID_TEXT_SIZE } from '@queen-ts/base';
+import { decodeUtf8, hash128, readUuidText, Slab, UUID_TEXT_SIZE } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
 import { ACK_LEASE, ACK_STATUS, ID_WORDS, NO_PARTITION } from '../commands.ts';
 import type { AckCommand, AckStatus } from '../commands.ts';
@@ -98,6 +98,7 @@ export class AckItems {
   /** Start and size of each transaction id's JSON text; size 0 when it is no string. */
   echoSpans = new Uint32Array(ITEMS_INITIAL * 2);
 
+  readonly #slab = new Slab();
   readonly #spans = new MemberSpans(ITEM_NAMES, FIELD.TRANSACTION_ID);
   #partitions = new Uint32Array(ITEMS_INITIAL);
   #leaseKinds = new Uint8Array(ITEMS_INITIAL);
@@ -186,12 +187,12 @@ export class AckItems {
     const errors = this.#errors;
     return {
       itemCount: count,
-      partitions: this.#partitions.slice(0, count),
-      leaseKinds: this.#leaseKinds.slice(0, count),
-      leaseIds: this.#leaseIds.slice(0, words),
-      txnHashes: this.#txnHashes.slice(0, words),
-      txnUuids: this.#txnUuids.slice(0, words),
-      statuses: this.#statuses.slice(0, count),
+      partitions: this.#slab.copyWords(this.#partitions, count),
+      leaseKinds: this.#slab.copyBytes(this.#leaseKinds, count),
+      leaseIds: this.#slab.copyWords(this.#leaseIds, words),
+      txnHashes: this.#slab.copyWords(this.#txnHashes, words),
+      txnUuids: this.#slab.copyWords(this.#txnUuids, words),
+      statuses: this.#slab.copyBytes(this.#statuses, count),
       errors:
         errors.size === 0
           ? undefined

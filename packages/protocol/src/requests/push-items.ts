@@ -8,6 +8,7 @@ import {
   hash32,
   hash128,
   readUuidText,
+  Slab,
   UUID_TEXT_SIZE,
 } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
@@ -47,6 +48,8 @@ export interface PushItemsContext {
 /** The columns of one request; their meaning is that of `PushCommand`. */
 export class PushItems {
   readonly scanner = new JsonScanner();
+  /** For the columns that commands keep. */
+  readonly slab = new Slab();
   /** Number of items read. */
   count = 0;
   /** `PUSH_ITEM.WIDTH` words an item. */

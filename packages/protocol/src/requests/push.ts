@@ -96,16 +96,16 @@ export function pushCommandOf(
   items: PushItems,
   { mintIds, producerSub }: Pick<PushContext, 'mintIds' | 'producerSub'>,
 ): PushCommand {
-  const { count, queues, scanner, traceIds } = items;
+  const { count, queues, scanner, slab, traceIds } = items;
   const { groupColumns, order } = orderByGroup(items);
   return {
     kind: 'push',
     itemCount: count,
     queues,
     body: scanner.bytes,
-    text: items.text.slice(0, items.textSize),
-    itemColumns: items.columns.slice(0, count * PUSH_ITEM.WIDTH),
-    txnHashes: items.hashes.slice(0, count * ID_WORDS),
+    text: slab.copyBytes(items.text, items.textSize),
+    itemColumns: slab.copyWords(items.columns, count * PUSH_ITEM.WIDTH),
+    txnHashes: slab.copyWords(items.hashes, count * ID_WORDS),
     groupColumns,
     order,
     idBase: mintIds(count),
@@ -116,8 +116,8 @@ export function pushCommandOf(
 
 /** Counting sort of the item positions by group; stable, so request order holds inside a group. */
 function orderByGroup(items: PushItems): Pick<PushCommand, 'groupColumns' | 'order'> {
-  const { count, groupOf, groups } = items;
-  const groupColumns = new Uint32Array(groups.count * PUSH_GROUP.WIDTH);
+  const { count, groupOf, groups, slab } = items;
+  const groupColumns = slab.words(groups.count * PUSH_GROUP.WIDTH);
   for (let position = 0; position < count; position++) {
     groupColumns[groupOf[position]! * PUSH_GROUP.WIDTH + PUSH_GROUP.ORDER_COUNT]! += 1;
   }
@@ -133,7 +133,7 @@ function orderByGroup(items: PushItems): Pick<PushCommand, 'groupColumns' | 'ord
     next[group] = start;
     start += groupColumns[to + PUSH_GROUP.ORDER_COUNT]!;
   }
-  const order = new Uint32Array(count);
+  const order = slab.words(count);
   for (let position = 0; position < count; position++) {
     const group = groupOf[position]!;
     order[next[group]!++] = position;

@@ -41,9 +41,9 @@ export class BodyBytes {
     this.#sizeBytes = end;
   }
 
-  /** The whole body. */
+  /** The whole body; never a Buffer, whose `subarray` is slower and which would be a second type to its readers. */
   finish(): Uint8Array {
-    return this.#bytes.subarray(0, this.#sizeBytes);
+    return new Uint8Array(this.#bytes.buffer, this.#bytes.byteOffset, this.#sizeBytes);
   }
 
   #grow(needed: number): void {
