@@ -5,7 +5,7 @@ import type { Clock } from '@queen-ts/base';
 import type { Watch } from '@queen-ts/ephemeral';
 import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../broker.ts';
-import { Cancellation } from '../member/cancellation.ts';
+import { Cancellation } from '../cancellation.ts';
 import type { Scheduler } from '../scheduler.ts';
 
 /** How long an owner that could not be asked is left alone, in microseconds. */

@@ -25,6 +25,7 @@ import type {
   RequestOptions,
   WriteCommand,
 } from '../broker.ts';
+import { Cancellation } from '../cancellation.ts';
 import { laneOf } from '../command-queue.ts';
 import type { Lane } from '../command-queue.ts';
 import type { NodeBroker } from '../node-broker.ts';
@@ -39,7 +40,6 @@ import {
 import { claimOf, emptyOutcome } from '../request.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { Transport } from '../transport/transport.ts';
-import { Cancellation } from './cancellation.ts';
 import { ForwardBudget } from './forward-budget.ts';
 import type { ForwardLimits } from './forward-budget.ts';
 import { forwardCallOf } from './forward-counters.ts';
@@ -361,8 +361,9 @@ export class MemberBroker implements Broker {
 
 /** Bytes that the encoded command takes, roughly: saves the copies of a growing buffer. */
 function sizeHintOf(command: WriteCommand): number {
-  if (command.kind !== 'push') return 1024;
-  const { body, text, itemColumns, txnHashes, order, groupColumns } = command;
-  const words = itemColumns.length + txnHashes.length + order.length + groupColumns.length;
-  return body.length + text.length + words * 4 + 512;
+  let size = 512;
+  for (const value of Object.values(command)) {
+    if (ArrayBuffer.isView(value)) size += value.byteLength;
+  }
+  return size;
 }

@@ -29,6 +29,9 @@ export const CALL = {
   EPHEMERAL: 9,
 } as const;
 
+/** Room for the outcome of a push of 150 messages, or of an ack of 800. */
+const ANSWER_SIZE_HINT = 4096;
+
 /** A write, prepared by the node that received it. */
 export interface SubmitCall {
   readonly command: Command;
@@ -75,7 +78,7 @@ export interface PeerAnswer {
 
 /** Encodes an answer. */
 export function encodeAnswer({ index, value }: PeerAnswer): Uint8Array {
-  return encodeValue({ index, value });
+  return encodeValue({ index, value }, ANSWER_SIZE_HINT);
 }
 
 /** Encodes an operating error; the asker throws it. */

@@ -8,7 +8,7 @@
 //   name = varint: 0, then varint size, UTF-8 | n, the n-th of MEMBER_NAMES
 //   Numbers little-endian.
 
-import { ByteReader, ByteWriter, CodecError } from '@queen-ts/base';
+import { ByteReader, ByteWriter, CodecError, Slab } from '@queen-ts/base';
 import { MEMBER_NAMES } from './member-names.ts';
 
 const TAG = {
@@ -35,6 +35,9 @@ const DEPTH_MAX = 16;
 const NAME_NUMBERS: ReadonlyMap<string, number> = new Map(
   MEMBER_NAMES.map((name, i) => [name, i + 1]),
 );
+
+/** Columns of numbers belong to commands and outcomes, which are gone with their answer. */
+const COLUMNS = new Slab();
 
 /** Encodes a value of null, undefined, booleans, numbers, strings, typed arrays, arrays, maps, records. */
 export function encodeValue(value: unknown, sizeHint = 256): Uint8Array {
@@ -213,7 +216,7 @@ function readUtf16(reader: ByteReader): string {
 function readWords(reader: ByteReader): Uint32Array {
   const count = reader.varint();
   const bytes = reader.raw(count * Uint32Array.BYTES_PER_ELEMENT);
-  const words = new Uint32Array(count);
+  const words = COLUMNS.words(count);
   bytesOf(words).set(bytes);
   return words;
 }
@@ -221,7 +224,7 @@ function readWords(reader: ByteReader): Uint32Array {
 function readFloats(reader: ByteReader): Float64Array {
   const count = reader.varint();
   const bytes = reader.raw(count * Float64Array.BYTES_PER_ELEMENT);
-  const floats = new Float64Array(count);
+  const floats = COLUMNS.floats(count);
   bytesOf(floats).set(bytes);
   return floats;
 }

@@ -1,8 +1,9 @@
 // Turns one outgoing message into frames, lazily: a large message is checksummed and handed to the
 // socket a piece at a time, and its data is never copied into one buffer.
 
+import type { Slab } from '@queen-ts/base';
 import { crc32 } from 'node:zlib';
-import { encodeFrame, FRAME_HEADER_SIZE, FRAME_KIND, writeFrameHeader } from './frame.ts';
+import { FRAME_HEADER_SIZE, FRAME_KIND, writeFrameHeader } from './frame.ts';
 import type { FrameHeader, FrameKind } from './frame.ts';
 
 /** Messages with at most this much data travel in one frame. */
@@ -32,14 +33,17 @@ export function outgoingSize(message: OutgoingMessage): number {
 /** Gives out the frames of one message, in order. */
 export class FrameWriter {
   readonly #message: OutgoingMessage;
+  readonly #slab: Slab;
   #isHeadOut = false;
   #dataOut = 0;
   /** The next byte of data: part and position in it. */
   #part = 0;
   #at = 0;
 
-  constructor(message: OutgoingMessage) {
+  /** @param slab that of the connection, whose frames are gone in the order in which they were made. */
+  constructor(message: OutgoingMessage, slab: Slab) {
     this.#message = message;
+    this.#slab = slab;
   }
 
   /** True when every frame was given out. */
@@ -51,20 +55,13 @@ export class FrameWriter {
   next(): readonly Uint8Array[] {
     if (this.#isHeadOut) return this.#dataFrame();
     this.#isHeadOut = true;
-    const { kind, head, dataSize } = this.#message;
-    if (dataSize === 0) return [encodeFrame(kind, head)];
-    if (dataSize <= INLINE_DATA_BYTES_MAX) return [this.#inlineFrame()];
-    const bytes = new Uint8Array(FRAME_HEADER_SIZE + head.length);
-    bytes.set(head, FRAME_HEADER_SIZE);
-    const header = { kind, hasMore: true, bodySize: head.length, bodyCrc: crc32(head) };
-    writeFrameHeader(bytes, header);
-    return [bytes];
-  }
-
-  #inlineFrame(): Uint8Array {
     const { kind, head, parts, dataSize } = this.#message;
+    if (dataSize > INLINE_DATA_BYTES_MAX) {
+      return [this.#joined({ kind, hasMore: true, bodySize: head.length }, [head])];
+    }
     this.#dataOut = dataSize;
-    return joinFrame(kind, [head, ...parts], head.length + dataSize);
+    const bodySize = head.length + dataSize;
+    return [this.#joined({ kind, hasMore: false, bodySize }, [head, ...parts])];
   }
 
   #dataFrame(): readonly Uint8Array[] {
@@ -83,23 +80,27 @@ export class FrameWriter {
     }
     const bodySize = DATA_FRAME_BYTES - room;
     this.#dataOut += bodySize;
-    if (pieces.length > PIECES_MAX) return [joinFrame(FRAME_KIND.data, pieces, bodySize)];
+    if (pieces.length > PIECES_MAX)
+      return [this.#joined({ kind: FRAME_KIND.data, hasMore: false, bodySize }, pieces)];
     const bodyCrc = pieces.reduce((crc, piece) => crc32(piece, crc), 0);
-    const header = new Uint8Array(FRAME_HEADER_SIZE);
+    const header = this.#slab.bytes(FRAME_HEADER_SIZE);
     writeFrameHeader(header, { kind: FRAME_KIND.data, hasMore: false, bodySize, bodyCrc });
     return [header, ...pieces];
   }
-}
 
-function joinFrame(kind: FrameKind, pieces: readonly Uint8Array[], bodySize: number): Uint8Array {
-  const bytes = new Uint8Array(FRAME_HEADER_SIZE + bodySize);
-  let at = FRAME_HEADER_SIZE;
-  for (const piece of pieces) {
-    bytes.set(piece, at);
-    at += piece.length;
+  /** A frame in one buffer. */
+  #joined(
+    { kind, hasMore, bodySize }: Omit<FrameHeader, 'bodyCrc'>,
+    pieces: readonly Uint8Array[],
+  ): Uint8Array {
+    const bytes = this.#slab.bytes(FRAME_HEADER_SIZE + bodySize);
+    let at = FRAME_HEADER_SIZE;
+    for (const piece of pieces) {
+      bytes.set(piece, at);
+      at += piece.length;
+    }
+    const bodyCrc = crc32(bytes.subarray(FRAME_HEADER_SIZE));
+    writeFrameHeader(bytes, { kind, hasMore, bodySize, bodyCrc });
+    return bytes;
   }
-  const bodyCrc = crc32(bytes.subarray(FRAME_HEADER_SIZE));
-  const header: FrameHeader = { kind, hasMore: false, bodySize, bodyCrc };
-  writeFrameHeader(bytes, header);
-  return bytes;
 }

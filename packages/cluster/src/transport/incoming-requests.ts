@@ -4,6 +4,7 @@
 import { InvariantError } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
 import type { NodeId } from '@queen-ts/raft';
+import { Cancellation } from '../cancellation.ts';
 import type { RequestFrame, ResponseFrame, ResponseStatus } from './request-codec.ts';
 import type { TransportLimits } from './transport-limits.ts';
 import type { PeerRequest } from './transport.ts';
@@ -32,7 +33,7 @@ const NO_BYTES = new Uint8Array(0);
 /** One per bulk connection that a peer dialed. */
 export class IncomingRequests {
   readonly #parts: IncomingRequestsParts;
-  readonly #running = new Map<number, AbortController>();
+  readonly #running = new Map<number, Cancellation>();
   #isOver = false;
 
   constructor(parts: IncomingRequestsParts) {
@@ -51,12 +52,12 @@ export class IncomingRequests {
       this.#parts.respond({ id, status: 'overloaded', bytes: NO_BYTES });
       return;
     }
-    const controller = new AbortController();
-    this.#running.set(id, controller);
+    const cancellation = new Cancellation();
+    this.#running.set(id, cancellation);
     load.count += 1;
     load.bytes += bytes.length;
     const deadlineUs = clock.monotonicUs() + frame.timeoutUs;
-    const request = { from, kind, bytes, deadlineUs, signal: controller.signal };
+    const request = { from, kind, bytes, deadlineUs, signal: cancellation };
     const finish = (status: ResponseStatus, answer: Uint8Array): void => {
       load.count -= 1;
       load.bytes -= bytes.length;
@@ -75,19 +76,19 @@ export class IncomingRequests {
 
   /** The asker waits no longer. */
   cancel(id: number): void {
-    const controller = this.#running.get(id);
+    const cancellation = this.#running.get(id);
     // Answered already: the two crossed on the way.
-    if (controller === undefined) return;
+    if (cancellation === undefined) return;
     this.#running.delete(id);
-    controller.abort();
+    cancellation.abort();
   }
 
   /** The connection is gone, and with it every asker. */
   abortAll(): void {
     this.#isOver = true;
-    const controllers = [...this.#running.values()];
+    const cancellations = [...this.#running.values()];
     this.#running.clear();
-    for (const controller of controllers) controller.abort();
+    for (const cancellation of cancellations) cancellation.abort();
   }
 
   #finish(response: ResponseFrame): void {

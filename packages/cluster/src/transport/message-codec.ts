@@ -67,7 +67,7 @@ export function encodeMessage(message: Message): OutgoingMessage {
   assert(dataSize <= FORMAT_LIMITS.messageBytesMax, () => `message of ${dataSize} bytes of data`);
   const isControl = channelOf(message) === 'control';
   const kind = isControl ? FRAME_KIND.controlMessage : FRAME_KIND.bulkMessage;
-  return { kind, head: writer.written(), parts, dataSize };
+  return { kind, head: writer.copy(), parts, dataSize };
 }
 
 /**

@@ -58,7 +58,7 @@ export function encodeResponse(response: ResponseFrame): OutgoingMessage {
 export function encodeCancel(id: number): OutgoingMessage {
   const writer = new ByteWriter({ capacity: HEAD_CAPACITY });
   writer.varint(id);
-  return { kind: FRAME_KIND.cancel, head: writer.written(), parts: [], dataSize: 0 };
+  return { kind: FRAME_KIND.cancel, head: writer.copy(), parts: [], dataSize: 0 };
 }
 
 /** Reads a request's head; the reader may hold its bytes behind it. Throws CodecError. */
@@ -92,5 +92,5 @@ function withBytes(
   bytes: Uint8Array,
 ): OutgoingMessage {
   writer.varint(bytes.length);
-  return { kind, head: writer.written(), parts: [bytes], dataSize: bytes.length };
+  return { kind, head: writer.copy(), parts: [bytes], dataSize: bytes.length };
 }

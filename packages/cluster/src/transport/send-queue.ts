@@ -1,6 +1,6 @@
 // What waits to be sent on one connection, bounded by bytes.
 
-import { assert } from '@queen-ts/base';
+import { assert, Slab } from '@queen-ts/base';
 import { Fifo } from '../fifo.ts';
 import { FrameWriter, outgoingSize } from './frame-writer.ts';
 import type { OutgoingMessage } from './frame-writer.ts';
@@ -17,6 +17,7 @@ const ALWAYS = (): boolean => true;
 export class SendQueue {
   readonly #bytesMax: number;
   readonly #items = new Fifo<Queued>();
+  readonly #slab = new Slab();
   #bytes = 0;
   /** The frames of the first item, once sending it began. */
   #writer: FrameWriter | undefined;
@@ -62,7 +63,7 @@ export class SendQueue {
     while (this.#writer === undefined) {
       const item = this.#items.peek();
       if (item === undefined) return undefined;
-      if (item.begin()) this.#writer = new FrameWriter(item.message);
+      if (item.begin()) this.#writer = new FrameWriter(item.message, this.#slab);
       else this.#drop();
     }
     const frame = this.#writer.next();

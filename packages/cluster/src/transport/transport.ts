@@ -21,7 +21,7 @@ export interface PeerRequest {
   /** When the asker gives up, in monotonic microseconds of this node's clock. */
   readonly deadlineUs: number;
   /** Aborts when the asker gave up or cannot be answered any more: undo what may be undone. */
-  readonly signal: AbortSignal;
+  readonly signal: CancelSignal;
 }
 
 /** What a node does with what arrives. Calls never happen inside a call of the transport. */

@@ -1,5 +1,6 @@
 // Messages through the real frames without a connection.
 
+import { Slab } from '@queen-ts/base';
 import type { Message } from '@queen-ts/raft';
 import { FrameReader } from '../frame-reader.ts';
 import { FrameWriter } from '../frame-writer.ts';
@@ -13,7 +14,7 @@ import type { ConnectionClass } from '../transport.ts';
 
 /** The bytes of a message on the wire, and where its frames begin. */
 export function framesOf(message: OutgoingMessage): { bytes: Uint8Array; starts: number[] } {
-  const writer = new FrameWriter(message);
+  const writer = new FrameWriter(message, new Slab());
   const pieces: Uint8Array[] = [];
   const starts: number[] = [];
   let size = 0;

@@ -1,6 +1,6 @@
 // A light AbortSignal with its controller in one: thousands of pops wait in a node.
 
-import type { CancelSignal } from '../broker.ts';
+import type { CancelSignal } from './broker.ts';
 
 /** Aborts once; takes any number of listeners, each of them called once. */
 export class Cancellation implements CancelSignal {
