@@ -4,7 +4,6 @@
 import { assert } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import type { PayloadReader } from '@queen-ts/protocol';
-import { Fifo } from './fifo.ts';
 import type { Settlement } from './planner.ts';
 
 /** One planned entry. */
@@ -17,10 +16,9 @@ export interface InFlightEntry {
 
 /** Planned entries in log order; doubles as the reader of payloads that the log has not seen yet. */
 export class InFlight implements PayloadReader {
-  readonly #entries = new Fifo<InFlightEntry>();
-  readonly #byIndex = new Map<number, InFlightEntry>();
+  /** A handful: `entriesInFlightMax`. */
+  readonly #entries: InFlightEntry[] = [];
   #log: PayloadReader | undefined;
-  #newest: InFlightEntry | undefined;
 
   /** Gives the reader of the payloads that are not in flight; before that there are none. */
   attach(log: PayloadReader): void {
@@ -28,47 +26,38 @@ export class InFlight implements PayloadReader {
   }
 
   get size(): number {
-    return this.#entries.size;
+    return this.#entries.length;
   }
 
   /** The entry that everything planned so far can have observed; undefined when none is in flight. */
   get newest(): InFlightEntry | undefined {
-    return this.#newest;
+    return this.#entries.at(-1);
   }
 
   /** The entry that waits longest; undefined when none is in flight. */
   get oldest(): InFlightEntry | undefined {
-    return this.#entries.peek();
+    return this.#entries[0];
   }
 
   /** Adds an entry behind the others. */
   add(entry: InFlightEntry): void {
-    const last = this.#newest?.index ?? 0;
+    const last = this.newest?.index ?? 0;
     assert(entry.index > last, () => `entry ${entry.index} planned after ${last}`);
     this.#entries.push(entry);
-    this.#byIndex.set(entry.index, entry);
-    this.#newest = entry;
   }
 
   /** Takes the oldest entry if it has this index. */
   take(index: number): InFlightEntry | undefined {
-    const entry = this.#entries.peek();
-    if (entry === undefined || entry.index !== index) return undefined;
-    this.#entries.shift();
-    this.#byIndex.delete(index);
-    if (this.#newest === entry) this.#newest = undefined;
-    return entry;
+    return this.oldest?.index === index ? this.#entries.shift() : undefined;
   }
 
   /** Takes everything, oldest first. */
   drain(): InFlightEntry[] {
-    this.#byIndex.clear();
-    this.#newest = undefined;
-    return this.#entries.drain();
+    return this.#entries.splice(0);
   }
 
   payload(range: { index: number; from: number; toExclusive: number }): Uint8Array {
-    const entry = this.#byIndex.get(range.index);
+    const entry = this.#entries.find(({ index }) => index === range.index);
     if (entry !== undefined) return entry.payload.subarray(range.from, range.toExclusive);
     assert(this.#log !== undefined, () => `payload of entry ${range.index} before the log is open`);
     try {

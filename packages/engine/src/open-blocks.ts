@@ -26,7 +26,7 @@ export class OpenBlocks {
   readonly #payload: PayloadReader;
   readonly #index: BlockIndex;
   /** By the place of the block, in the order of use. */
-  readonly #kept = new Map<string, KeptBlock>();
+  #kept = new Map<string, KeptBlock>();
   #keptBytes = 0;
   /** The block that was used last. */
   #newest: KeptBlock | undefined = undefined;
@@ -60,7 +60,8 @@ export class OpenBlocks {
   /** Lets go of all blocks: their bytes are only lent. */
   endCycle(): void {
     this.#isKeeping = false;
-    this.#kept.clear();
+    // Not `clear`: the table that an old Map leaves behind keeps its values until a full collection.
+    if (this.#kept.size > 0) this.#kept = new Map();
     this.#newest = undefined;
     this.#keptBytes = 0;
   }

@@ -1,25 +1,54 @@
 // The newest entries of the log in memory, so that replication, applying and fresh reads never touch
 // LevelDB. Bounded by bytes; entries whose append is still in flight are kept whatever they cost,
 // because they can be read nowhere else.
+//
+// Only the very newest are kept as they came. The bytes of the others move to a ring, so that their buffers
+// die young: V8 collects its whole heap for every 64 MiB of buffers that grow old (ADR 0021).
 
 import { assert } from '@queen-ts/base';
-import type { Entry } from '@queen-ts/raft';
+import type { Entry, EntryType } from '@queen-ts/raft';
 
-/** Fixed cost counted per entry beside its bytes: the object and its two views. */
+import { ByteRing } from './byte-ring.ts';
+
+/** Fixed cost counted per entry beside its bytes: the objects that describe it. */
 const ENTRY_OVERHEAD_BYTES = 256;
 
-/** A contiguous run of entries that ends at the last index of the log. */
+/** An entry moves to the ring when so many bytes follow it: consumers that keep up are done with it by then. */
+const FRESH_BYTES = 1_048_576;
+
+/** A larger entry stays as it came: copying it would hold up the thread. */
+const MOVED_BYTES_MAX = 4_194_304;
+
+/** One entry that is held. */
+interface Slot {
+  readonly term: number;
+  readonly type: EntryType;
+  /** Where head and payload begin and end in the stream of the bytes of all entries. */
+  readonly headAt: number;
+  readonly payloadAt: number;
+  readonly endAt: number;
+  /** Undefined once its bytes are in the ring. */
+  entry: Entry | undefined;
+}
+
+/** A contiguous run of entries that ends at the last index of the log. What it returns never changes. */
 export class EntryCache {
   readonly #sizeBytesMax: number;
-  /** Entry at position i has index `#firstIndex + i - #start`; positions before #start are dead. */
-  #entries: (Entry | undefined)[] = [];
+  readonly #freshBytes: number;
+  readonly #ring: ByteRing;
+  /** Slot at position i has index `#firstIndex + i - #start`; positions before #start are dead. */
+  #slots: (Slot | undefined)[] = [];
   #start = 0;
   #firstIndex = 0;
+  /** Entries before this one have had their turn to move. */
+  #freshIndex = 0;
   #sizeBytes = 0;
 
   /** @param sizeBytesMax bound on heads, payloads and a fixed overhead per entry. */
   constructor(sizeBytesMax: number) {
     this.#sizeBytesMax = sizeBytesMax;
+    this.#freshBytes = Math.min(FRESH_BYTES, sizeBytesMax / 4);
+    this.#ring = new ByteRing(sizeBytesMax);
   }
 
   /** Bytes held now. */
@@ -27,32 +56,58 @@ export class EntryCache {
     return this.#sizeBytes;
   }
 
+  /** Bytes of head and payload of the entry at `index`, or `undefined` when it is not held. */
+  sizeOf(index: number): number | undefined {
+    const slot = this.#slot(index);
+    return slot && slot.endAt - slot.headAt;
+  }
+
   /** The entry at `index`, or `undefined` when it is not held. */
   get(index: number): Entry | undefined {
-    if (index < this.#firstIndex) return undefined;
-    return this.#entries[index - this.#firstIndex + this.#start];
+    const slot = this.#slot(index);
+    if (slot === undefined || slot.entry !== undefined) return slot?.entry;
+    const { term, type, headAt, payloadAt, endAt } = slot;
+    const head = this.#ring.read(headAt, payloadAt);
+    return { term, index, type, head, payload: this.#ring.read(payloadAt, endAt) };
+  }
+
+  /** Bytes [from, toExclusive) of an entry's payload, or `undefined` when it is not held. */
+  payload(range: { index: number; from: number; toExclusive: number }): Uint8Array | undefined {
+    const { index, from, toExclusive } = range;
+    const slot = this.#slot(index);
+    if (slot === undefined) return undefined;
+    const { entry, payloadAt, endAt } = slot;
+    assert(
+      from >= 0 && from <= toExclusive && toExclusive <= endAt - payloadAt,
+      () => `payload [${from}, ${toExclusive}) of ${endAt - payloadAt} bytes at ${index}`,
+    );
+    if (entry !== undefined) return entry.payload.subarray(from, toExclusive);
+    return this.#ring.read(payloadAt + from, payloadAt + toExclusive);
   }
 
   /** Adds the entry after the last one. */
   push(entry: Entry): void {
-    const count = this.#entries.length - this.#start;
-    if (count === 0) this.#firstIndex = entry.index;
+    const { term, index, type, head, payload } = entry;
+    const count = this.#slots.length - this.#start;
+    if (count === 0) this.#firstIndex = index;
     assert(
-      entry.index === this.#firstIndex + count,
-      () => `entry ${entry.index} after ${this.#firstIndex + count - 1} in the cache`,
+      index === this.#firstIndex + count,
+      () => `entry ${index} after ${this.#firstIndex + count - 1} in the cache`,
     );
-    this.#entries.push(entry);
-    this.#sizeBytes += costOf(entry);
+    const headAt = this.#endAt;
+    const payloadAt = headAt + head.length;
+    const slot = { term, type, headAt, payloadAt, endAt: payloadAt + payload.length, entry };
+    this.#slots.push(slot);
+    this.#sizeBytes += costOf(slot);
   }
 
   /** Drops the entries at and after `from`. */
   truncate(from: number): void {
-    while (this.#entries.length > this.#start) {
-      const last = this.#entries[this.#entries.length - 1];
-      if (last === undefined || last.index < from) break;
-      this.#entries.pop();
-      this.#sizeBytes -= costOf(last);
+    const keptCount = Math.max(0, from - this.#firstIndex);
+    for (const slot of this.#slots.splice(this.#start + keptCount)) {
+      this.#sizeBytes -= costOf(slot!);
     }
+    this.#freshIndex = Math.min(this.#freshIndex, from);
   }
 
   /** Drops the oldest entries until the bound holds, but none after `durableIndex`. */
@@ -61,6 +116,8 @@ export class EntryCache {
       if (!this.#dropOldest()) break;
     }
     this.#cutDead();
+    // Within the bound no two entries that are held share a byte of the ring.
+    if (this.#sizeBytes <= this.#sizeBytesMax) this.#moveToRing();
   }
 
   /** Drops the entries up to and including `toIndex`. */
@@ -71,10 +128,32 @@ export class EntryCache {
     this.#cutDead();
   }
 
+  get #endAt(): number {
+    return this.#slots.at(-1)?.endAt ?? 0;
+  }
+
+  #slot(index: number): Slot | undefined {
+    if (index < this.#firstIndex) return undefined;
+    return this.#slots[index - this.#firstIndex + this.#start];
+  }
+
+  #moveToRing(): void {
+    const freshAt = this.#endAt - this.#freshBytes;
+    this.#freshIndex = Math.max(this.#freshIndex, this.#firstIndex);
+    for (; ; this.#freshIndex++) {
+      const slot = this.#slot(this.#freshIndex);
+      if (slot?.entry === undefined || slot.endAt > freshAt) return;
+      if (slot.endAt - slot.headAt > MOVED_BYTES_MAX) continue;
+      this.#ring.write(slot.headAt, slot.entry.head);
+      this.#ring.write(slot.payloadAt, slot.entry.payload);
+      slot.entry = undefined;
+    }
+  }
+
   #dropOldest(): boolean {
-    const oldest = this.#entries[this.#start];
+    const oldest = this.#slots[this.#start];
     if (oldest === undefined) return false;
-    this.#entries[this.#start] = undefined;
+    this.#slots[this.#start] = undefined;
     this.#start++;
     this.#firstIndex++;
     this.#sizeBytes -= costOf(oldest);
@@ -83,12 +162,12 @@ export class EntryCache {
 
   /** Cuts the dead prefix off when it is half of the array: constant work per entry. */
   #cutDead(): void {
-    if (this.#start <= 64 || this.#start * 2 <= this.#entries.length) return;
-    this.#entries = this.#entries.slice(this.#start);
+    if (this.#start <= 64 || this.#start * 2 <= this.#slots.length) return;
+    this.#slots = this.#slots.slice(this.#start);
     this.#start = 0;
   }
 }
 
-function costOf(entry: Entry): number {
-  return entry.head.byteLength + entry.payload.byteLength + ENTRY_OVERHEAD_BYTES;
+function costOf({ headAt, endAt }: Slot): number {
+  return endAt - headAt + ENTRY_OVERHEAD_BYTES;
 }

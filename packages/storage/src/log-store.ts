@@ -100,34 +100,27 @@ export class LevelLogStore implements LogStore {
     this.#checkReadable(range.from);
     const end = range.toExclusive;
     assert(end <= this.lastIndex + 1, () => `read to ${end} after ${this.lastIndex}`);
+    const { cache } = this.#log;
     const entries: Entry[] = [];
     let sizeBytes = 0;
     for (let index = range.from; index < end; index++) {
-      const cached = this.#log.cache.get(index);
-      const record = cached === undefined ? this.#verified((r) => r.record(index)) : undefined;
-      sizeBytes +=
-        cached === undefined
-          ? (record?.header.headBytes ?? 0) + (record?.header.payloadBytes ?? 0)
-          : cached.head.byteLength + cached.payload.byteLength;
+      const cachedBytes = cache.sizeOf(index);
+      const record = cachedBytes === undefined ? this.#verified((r) => r.record(index)) : undefined;
+      sizeBytes += record ? record.header.headBytes + record.header.payloadBytes : cachedBytes!;
       if (entries.length > 0 && sizeBytes > range.maxBytes) break;
-      if (cached !== undefined) entries.push(cached);
-      else if (record !== undefined) entries.push(this.#verified((r) => r.entry(record)));
+      entries.push(record ? this.#verified((r) => r.entry(record)) : cache.get(index)!);
     }
     return entries;
   }
 
-  payload({ index, from, toExclusive }: { index: number; from: number; toExclusive: number }) {
+  payload(range: { index: number; from: number; toExclusive: number }): Uint8Array {
     this.#checkOpen();
+    const { index, from, toExclusive } = range;
     assert(index <= this.lastIndex, () => `payload of ${index} after ${this.lastIndex}`);
-    const cached = this.#log.cache.get(index);
-    if (cached === undefined) {
-      return this.#verified((reader) => reader.payload(reader.header(index), from, toExclusive));
-    }
-    assert(
-      from >= 0 && from <= toExclusive && toExclusive <= cached.payload.byteLength,
-      () => `payload [${from}, ${toExclusive}) of ${cached.payload.byteLength} bytes at ${index}`,
+    return (
+      this.#log.cache.payload(range) ??
+      this.#verified((reader) => reader.payload(reader.header(index), from, toExclusive))
     );
-    return cached.payload.subarray(from, toExclusive);
   }
 
   async append(entries: readonly Entry[]): Promise<void> {
