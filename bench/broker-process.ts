@@ -12,7 +12,11 @@ import { processUse } from './process-use.ts';
 import { beforeFoldersGo } from './temporary-folder.ts';
 
 /** As `npm start` has it. */
-export const BROKER_NODE_FLAGS = ['--max-semi-space-size=8', '--heap-growing-percent=200'];
+export const BROKER_NODE_FLAGS = [
+  '--max-semi-space-size=8',
+  '--heap-growing-percent=200',
+  '--no-allocation-site-pretenuring',
+];
 const START_MS_MAX = 60_000;
 const POLL_MS = 250;
 const HEALTH_POLL_MS = 20;

@@ -9,6 +9,14 @@
  * small as a node's is reached every few hundred requests of some 30 KB: marking took a quarter of the
  * CPU time of such pushes. Letting the heap grow to three times what is alive makes that rare.
  *
+ * When most objects of one place in the code survive a collection, as those of requests that wait for one
+ * commit may, V8 makes that place allocate in the old generation from then on. Dead there, they keep their
+ * requests and buffers alive: 600 KB were promoted by each collection instead of 15 KB (ADR 0021).
+ *
  * `deploy/docker/Dockerfile` and `docs/operating/running.md` have the same flags.
  */
-export const BROKER_NODE_FLAGS = ['--max-semi-space-size=8', '--heap-growing-percent=200'];
+export const BROKER_NODE_FLAGS = [
+  '--max-semi-space-size=8',
+  '--heap-growing-percent=200',
+  '--no-allocation-site-pretenuring',
+];
