@@ -37,9 +37,13 @@ describe('renderAck', () => {
     );
   });
 
-  it('writes a verdict like the one before as if it stood alone', () => {
+  it.each([
+    ['of different sizes', (i: number) => `{"transactionId":"${'t'.repeat(i)}"}`],
+    ['of one size', (i: number) => `{"transactionId":"${1000 + i * 7}"}`],
+    ['that are missing', () => '{}'],
+  ])('writes a verdict like the one before as if it stood alone: ids %s', (_name, itemOf) => {
     // Every change between neighbours, and none, in each column.
-    const flags = [0, 0, 1, 1, 2, 3, 3, 7, 15, 15, 14, 0, 8, 8, 9, 1, 0];
+    const flags = [0, 0, 1, 1, 2, 3, 3, 7, 15, 15, 14, 0, 8, 8, 9, 1, ...new Uint8Array(100)];
     const column = (bit: number): Uint8Array => Uint8Array.from(flags, (it) => (it >> bit) & 1);
     const columns = {
       errors: column(0).map((it) => (it === 1 ? ACK_ERROR.INVALID_LEASE : ACK_ERROR.NONE)),
@@ -47,7 +51,7 @@ describe('renderAck', () => {
       deadLettered: column(2),
       noops: column(3),
     };
-    const ids = flags.map((_, i) => `{"transactionId":"${'t'.repeat(i)}"}`);
+    const ids = flags.map((_, i) => itemOf(i));
     const answer = JSON.parse(
       render(columns, `{"acknowledgments":[${ids.join(',')}]}`),
     ) as object[];

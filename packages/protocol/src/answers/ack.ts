@@ -11,7 +11,7 @@ import { ACK_ERROR } from '../outcomes.ts';
 import type { AckOutcome } from '../outcomes.ts';
 import { RECEIPT_CODE, receiptCodeName } from '../receipt-codes.ts';
 import type { AckEcho } from '../requests/ack.ts';
-import { fragment, JsonWriter } from './json-writer.ts';
+import { digitCount, fragment, JsonWriter } from './json-writer.ts';
 
 const INDEX = fragment('{"index":');
 const TRANSACTION_ID = fragment(',"transactionId":');
@@ -49,19 +49,39 @@ export function renderAck(outcome: AckOutcome, echo: AckEcho): Uint8Array {
   const count = outcome.errors.length;
   const writer = new JsonWriter(2 + count * ELEMENT_SIZE_HINT);
   writer.raw(OPEN_ARRAY);
-  let verdictStart = 0;
+  let start = 0;
   for (let position = 0; position < count; position++) {
-    const verdictEnd = writer.size;
-    if (position > 0) writer.raw(COMMA);
-    writeIndex(writer, echo, position);
-    const start = writer.size;
-    if (position > 0 && isSameVerdict(outcome, echo, position)) {
-      writer.again(verdictStart, verdictEnd);
-    } else writeVerdict(writer, outcome, { item: position, echo, position });
-    verdictStart = start;
+    const end = writer.size;
+    if (isNextOfRun(outcome, echo, position)) writeNext(writer, start, echo, position);
+    else {
+      if (position > 0) writer.raw(COMMA);
+      writeIndex(writer, echo, position);
+      writeVerdict(writer, outcome, { item: position, echo, position });
+    }
+    start = end;
   }
   writer.raw(CLOSE_ARRAY);
   return writer.finish();
+}
+
+/**
+ * Whether an element, with the comma before it, is the one before but for the last digit of its index
+ * and a transaction id of the same size.
+ */
+function isNextOfRun(outcome: AckOutcome, echo: AckEcho, position: number): boolean {
+  if (position === 1 || position % 10 === 0) return false;
+  const isSameSize = echo.spans[position * 2 + 1] === echo.spans[position * 2 - 1];
+  return isSameSize && isSameVerdict(outcome, echo, position);
+}
+
+/** Writes the element that follows the last one, which starts at `from`, in a run. */
+function writeNext(writer: JsonWriter, from: number, echo: AckEcho, position: number): void {
+  const indexEnd = writer.size + COMMA.length + INDEX.length + digitCount(position);
+  writer.again(from, writer.size);
+  writer.countUp(indexEnd - 1);
+  const start = echo.spans[position * 2]!;
+  const end = start + echo.spans[position * 2 + 1]!;
+  writer.overwrite(indexEnd + TRANSACTION_ID.length, echo.body, start, end);
 }
 
 /** Whether an item's verdict is that of the one before. */

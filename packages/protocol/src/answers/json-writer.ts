@@ -2,14 +2,15 @@
 // answers have. It does not check that the pieces make a document; the routes' tests do.
 
 import { copyBytes, encodeUtf8, TIMESTAMP_US_SIZE, UUID_TEXT_SIZE } from '@queen-ts/base';
-import { writeTimestampUs, writeUuidText } from '@queen-ts/base';
+import { writeTimestampUs, writeUtf8, writeUuidText } from '@queen-ts/base';
 import { BACKSLASH, IN_STRING, STRING_CLASS } from '../json/characters.ts';
 
-const DIGITS_MAX = 16;
 /** Up to this size a loop beats `set`: commas and brackets are most of what is written. */
 const LOOP_SIZE_MAX = 8;
 /** Bytes of `\u001f`, the longest escape. */
 const ESCAPE_SIZE_MAX = 6;
+/** Bytes of one UTF-16 unit, at most. */
+const UTF8_SIZE_MAX = 3;
 const DIGIT_9 = 0x39;
 const LETTER_A = 0x61;
 const HEX_DIGITS = encodeUtf8('0123456789abcdef');
@@ -17,6 +18,13 @@ const HEX_DIGITS = encodeUtf8('0123456789abcdef');
 /** Returns the bytes of a constant piece of an answer. */
 export function fragment(text: string): Uint8Array {
   return encodeUtf8(text);
+}
+
+/** Decimal digits of an integer in [0, 2^53). */
+export function digitCount(value: number): number {
+  let count = 1;
+  for (let power = 10; power <= value; power *= 10) count += 1;
+  return count;
 }
 
 /** A growing answer. */
@@ -59,6 +67,12 @@ export class JsonWriter {
     this.#bytes[at] = digit === DIGIT_9 ? LETTER_A : digit + 1;
   }
 
+  /** Writes bytes [from, toExclusive), which are few, over those at `at`. */
+  overwrite(at: number, bytes: Uint8Array, from: number, toExclusive: number): void {
+    const target = this.#bytes;
+    for (let i = from; i < toExclusive; i++) target[at - from + i] = bytes[i]!;
+  }
+
   /** Appends the id at `words[wordsAt]` as text, without quotes. */
   uuid(words: ArrayLike<number>, wordsAt: number): void {
     const at = this.#reserve(UUID_TEXT_SIZE);
@@ -73,16 +87,14 @@ export class JsonWriter {
 
   /** Appends an integer in [0, 2^53). */
   integer(value: number): void {
-    const start = this.#reserve(DIGITS_MAX);
-    let size = 1;
-    for (let rest = value; rest >= 10; rest = Math.floor(rest / 10)) size += 1;
+    const size = digitCount(value);
+    const start = this.#reserve(size);
     let rest = value;
     for (let at = start + size - 1; at >= start; at--) {
       const quotient = Math.floor(rest / 10);
       this.#bytes[at] = 0x30 + (rest - quotient * 10);
       rest = quotient;
     }
-    this.#at = start + size;
   }
 
   /** Appends valid UTF-8 [from, toExclusive) as the inside of a JSON string. */
@@ -103,9 +115,15 @@ export class JsonWriter {
     this.#at = to;
   }
 
+  /** Appends text that is a piece of JSON already. */
+  json(text: string): void {
+    const at = this.#reserve(text.length * UTF8_SIZE_MAX);
+    this.#at = at + writeUtf8(text, this.#bytes.subarray(at));
+  }
+
   /** Appends a value of any JSON type through JSON.stringify: names, texts of errors. */
   value(value: unknown): void {
-    this.raw(encodeUtf8(JSON.stringify(value)));
+    this.json(JSON.stringify(value));
   }
 
   /** Returns the answer. The writer must not be used again. */

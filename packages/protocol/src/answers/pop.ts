@@ -67,10 +67,10 @@ export function* renderPop(
   const spans = yield* openSpans(claims, payloads, opener);
   const group = JSON.stringify(outcome.group);
   const firstLease = mode === undefined ? lease : (receipts.tokenOf(claims[0], 0) ?? lease);
-  const head = encodeUtf8(headOf(claims[0], { queue, lease: firstLease, group }));
+  const head = headOf(claims[0], { queue, lease: firstLease, group });
   const writer = new JsonWriter(sizeHint(spans, head.length, group.length));
-  writer.raw(head);
-  let tail = head;
+  writer.json(head);
+  let tail = '';
   let tailClaim: Claim | undefined;
   for (const [position, span] of spans.entries()) {
     if (position > 0) writer.raw(COMMA);
@@ -80,7 +80,7 @@ export function* renderPop(
     }
     if (span.claim !== tailClaim) {
       tailClaim = span.claim;
-      tail = encodeUtf8(messageTail(span.claim, { lease, group }));
+      tail = messageTail(span.claim, { lease, group });
     }
     writeSpan(writer, span, tail);
   }
@@ -88,7 +88,7 @@ export function* renderPop(
     (conflation ? ',"conflation":true' : '') +
     (conflationConflict ? ',"conflationConflict":true' : '') +
     (mode === undefined ? '' : `,"mode":"${mode}"`);
-  writer.raw(encodeUtf8(`],"partitionsClaimed":${claims.length}${flags}}`));
+  writer.json(`],"partitionsClaimed":${claims.length}${flags}}`);
   return writer.finish();
 }
 
@@ -145,7 +145,8 @@ function* openSpans(
 }
 
 function sizeHint(spans: readonly OpenSpan[], headSize: number, groupSize: number): number {
-  let size = headSize + 100;
+  // Text asks for three times its length before it is written.
+  let size = 3 * headSize + 100;
   for (const { claim, count, frames } of spans) {
     const fixed = MESSAGE_SIZE_HINT + groupSize + claim.partition.length;
     size += frames.bytes.length + count * fixed;
@@ -153,7 +154,7 @@ function sizeHint(spans: readonly OpenSpan[], headSize: number, groupSize: numbe
   return size;
 }
 
-function writeSpan(writer: JsonWriter, span: OpenSpan, tail: Uint8Array): void {
+function writeSpan(writer: JsonWriter, span: OpenSpan, tail: string): void {
   const { baseOffset, block, count, first, frames } = span;
   const producer = producerOf(block);
   const id = new Uint32Array(4);
@@ -175,7 +176,7 @@ function writeSpan(writer: JsonWriter, span: OpenSpan, tail: Uint8Array): void {
     if (i > 0) writer.again(tailStart, tailEnd);
     else {
       writeAppend(writer, block, producer);
-      writer.raw(tail);
+      writer.json(tail);
     }
     tailStart = payloadEnd;
     tailEnd = writer.size;
@@ -223,9 +224,9 @@ function writeHandedOut(
     writeAppend(writer, block, producer);
     const lease = receipts.tokenOf(claim, before + i) ?? '';
     const deliveryAttempt = claim.handouts!.attempts[before + i]!;
-    writer.raw(encodeUtf8(messageTail({ ...claim, deliveryAttempt }, { lease, group })));
+    writer.json(messageTail({ ...claim, deliveryAttempt }, { lease, group }));
     writer.integer(baseOffset + first + i);
-    writer.raw(encodeUtf8(receipts.membersOf(claim, before + i, lease)));
+    writer.json(receipts.membersOf(claim, before + i, lease));
   }
 }
 

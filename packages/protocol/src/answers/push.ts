@@ -5,7 +5,7 @@ import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '../commands.ts';
 import type { PushCommand } from '../commands.ts';
 import { PUSH_STATUS } from '../outcomes.ts';
 import type { PushOutcome } from '../outcomes.ts';
-import { fragment, JsonWriter } from './json-writer.ts';
+import { digitCount, fragment, JsonWriter } from './json-writer.ts';
 
 const INDEX = fragment('{"index":');
 const MESSAGE_ID = fragment(',"message_id":"');
@@ -77,7 +77,7 @@ function isNextOfRun(outcome: PushOutcome, command: PushCommand, position: numbe
 function writeNext(writer: JsonWriter, from: number, toExclusive: number, position: number): void {
   const start = writer.size;
   writer.again(from, toExclusive);
-  const indexEnd = start + INDEX.length + String(position).length;
+  const indexEnd = start + INDEX.length + digitCount(position);
   const idEnd = indexEnd + MESSAGE_ID.length + UUID_TEXT_SIZE;
   writer.countUp(indexEnd - 1);
   writer.countUp(idEnd - 1);
