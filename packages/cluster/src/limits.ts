@@ -56,7 +56,7 @@ export interface BrokerLimits {
   readonly deadlineResolutionUs: number;
   /** A checkpoint is taken when the log grew by this, or by the size of the last one if that is more. */
   readonly checkpointLogBytesMin: number;
-  /** `stop` takes one when a start would have to replay this much of the log. */
+  /** `stop` takes one when a start would have to replay this much of the log: 1 MiB can be 150,000 effects. */
   readonly checkpointStopBytesMin: number;
   /** Time that encoding a checkpoint gets in one turn of the event loop. */
   readonly checkpointSliceUs: number;
@@ -99,7 +99,7 @@ export const BROKER_LIMITS_DEFAULT: BrokerLimits = {
   popReplyMarginUs: 50_000,
   deadlineResolutionUs: 20_000,
   checkpointLogBytesMin: 64 * 1024 * 1024,
-  checkpointStopBytesMin: 8 * 1024 * 1024,
+  checkpointStopBytesMin: 1024 * 1024,
   checkpointSliceUs: 2000,
   fullDiskCheckpointUs: 5_000_000,
   checkpointRestFactor: 9,
