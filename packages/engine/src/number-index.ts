@@ -14,12 +14,7 @@ interface Page {
 }
 
 /** The rows of an index at the moment it was frozen. */
-export interface FrozenNumbers {
-  /** Numbers present. */
-  readonly size: number;
-  /** Every row, in ascending order of numbers. */
-  rows(): Generator<number>;
-}
+export type FrozenNumbers = Pick<NumberIndex, 'size' | 'get' | 'next' | 'rows'>;
 
 /** Map from number (>= 1) to row (>= 1); row 0 means absent. */
 export class NumberIndex {

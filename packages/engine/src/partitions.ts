@@ -76,13 +76,18 @@ export class Partitions {
   add(partition: NewPartition): number {
     const row = this.#allocate();
     this.#put(row, partition);
+    this.tail.set(row, 0);
+    this.logStart.set(row, 0);
+    this.retainedBytes.set(row, 0);
+    this.lastAppendUs.set(row, 0);
+    this.activeUs.set(row, partition.createdUs);
     this.names.insert(partition.queue, partition.name, 0, partition.name.length, row);
     return row;
   }
 
   /**
    * Adds a row whose name is `nameLength` bytes of `bytes` from `nameStart` on. It cannot be found by
-   * name before {@link NameIndex.indexRestored}.
+   * name before {@link NameIndex.indexRestored}. The caller sets its offsets, its size and when it was last used.
    */
   restore(
     partition: Omit<NewPartition, 'name'> & {
@@ -137,12 +142,7 @@ export class Partitions {
     this.number.set(row, partition.number);
     this.queue.set(row, partition.queue);
     this.ordinal.set(row, partition.ordinal);
-    this.tail.set(row, 0);
-    this.logStart.set(row, 0);
-    this.retainedBytes.set(row, 0);
-    this.lastAppendUs.set(row, 0);
     this.createdUs.set(row, partition.createdUs);
-    this.activeUs.set(row, partition.createdUs);
     this.numbers.set(partition.number, row);
   }
 

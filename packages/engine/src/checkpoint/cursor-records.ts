@@ -125,6 +125,5 @@ export class CursorReader {
 }
 
 function idOf(words: readonly FrozenColumn[], row: number): Id128 {
-  const [a, b, c, d] = words;
-  return [a!.get(row), b!.get(row), c!.get(row), d!.get(row)];
+  return [words[0]!.get(row), words[1]!.get(row), words[2]!.get(row), words[3]!.get(row)];
 }

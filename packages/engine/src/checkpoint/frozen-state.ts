@@ -14,7 +14,7 @@ import {
 import { writeEphemeralQueue } from './ephemeral-records.ts';
 import { PIECE_BYTES, RECORD, takePiece } from './format.ts';
 import type { RowCounts } from './format.ts';
-import { writeHandouts, writeKeys } from './handout-records.ts';
+import { hasHandouts, writeHandouts, writeKeys } from './handout-records.ts';
 import { writePartition } from './partition-records.ts';
 import { freezeQueues, writeGroup, writeQueue } from './queue-records.ts';
 import { freezeRequests, writeRequests } from './request-records.ts';
@@ -115,16 +115,18 @@ export class FrozenState {
     for (const _ of links.build()) yield NOTHING;
     const frozen = { partitions, blocks: this.#blocks };
     const before = { number: 0, createdUs: this.#nowUs };
-    for (const row of partitions.numbers.rows()) {
+    const { numbers } = partitions;
+    for (let partition = numbers.next(0); partition !== 0; partition = numbers.next(partition)) {
+      const row = numbers.get(partition);
       writePartition(writer, frozen, row, before);
-      const partition = before.number;
       for (const cursorRow of links.of(row)) {
         const nowUs = this.#nowUs;
         writeCursor(writer, this.#cursors, { row: cursorRow, partition, nowUs });
+        if (writer.length >= PIECE_BYTES) yield takePiece(writer);
+        if (!hasHandouts(this.#handouts, cursorRow)) continue;
         const group = this.#cursors.keys.groups.get(cursorRow);
         const at = { cursorRow, partition, group, nowUs };
         for (const _ of writeHandouts(writer, this.#handouts, at)) yield takePiece(writer);
-        if (writer.length >= PIECE_BYTES) yield takePiece(writer);
       }
       if (writer.length >= PIECE_BYTES) yield takePiece(writer);
     }

@@ -69,7 +69,12 @@ export function readKeys(reader: ByteReader, state: State): void {
   state.receiptKeys = readAs(reader, state, EFFECT.RECEIPT_KEYS).keys;
 }
 
-/** Writes the hand-outs of a cursor; yields whenever a piece is full. */
+/** Whether {@link writeHandouts} has anything to say of a cursor. */
+export function hasHandouts(frozen: FrozenHandouts, cursorRow: number): boolean {
+  return frozen.turn(cursorRow) !== 0 || frozen.first(cursorRow) !== 0;
+}
+
+/** Writes the hand-outs of a cursor that has some; yields whenever a piece is full. */
 export function* writeHandouts(
   writer: ByteWriter,
   frozen: FrozenHandouts,
@@ -83,7 +88,6 @@ export function* writeHandouts(
   const { cursorRow, partition, group, nowUs } = at;
   const turn = frozen.turn(cursorRow);
   let row = frozen.first(cursorRow);
-  if (turn === 0 && row === 0) return;
   const fresh = row === 0 ? 0 : frozen.fresh(cursorRow);
   writer.u8(RECORD.HANDOUTS);
   writeEffect(writer, { kind: EFFECT.HANDOUT_RESET, partition, group, turn, fresh }, nowUs);

@@ -283,7 +283,9 @@ export class U48Column {
     if (low === undefined || high === undefined) throw missingRow(row, this.#rowCount);
     const value = low[row & CHUNK_MASK];
     if (value === undefined) throw missingRow(row, this.#rowCount);
-    return (high[row & CHUNK_MASK] as number) * U32_RANGE + value;
+    // Most values have no high bits: they stay integers to the compiler.
+    const above = high[row & CHUNK_MASK] as number;
+    return above === 0 ? value : above * U32_RANGE + value;
   }
 
   /** Stores an integer in [0, 2^48) in an ensured row. */
@@ -292,11 +294,8 @@ export class U48Column {
     const low = this.#writable[position] ?? this.#ownChunk(row);
     const high = this.#highs[position] as Uint16Array;
     if ((row & CHUNK_MASK) >= low.length) throw missingRow(row, this.#rowCount);
-    if (!(value >= 0 && value <= U48_MAX && Number.isSafeInteger(value))) {
-      throw outOfRange('U48Column', row, value);
-    }
+    high[row & CHUNK_MASK] = value === value >>> 0 ? 0 : highBits(row, value);
     low[row & CHUNK_MASK] = value >>> 0;
-    high[row & CHUNK_MASK] = Math.floor(value / U32_RANGE);
   }
 
   /** Makes rows [0, rowCount) usable; new rows are zero. */
@@ -352,6 +351,13 @@ export class U48Column {
     this.#writable[position] = low;
     return low;
   }
+}
+
+/** Bits 32 to 47 of a value for a {@link U48Column}. */
+function highBits(row: number, value: number): number {
+  if (value >= 0 && value <= U48_MAX && Number.isInteger(value))
+    return Math.floor(value / U32_RANGE);
+  throw outOfRange('U48Column', row, value);
 }
 
 /** Rows after the next growth: the first chunk is not full yet, or another one is added. */

@@ -5,10 +5,8 @@ import { assert } from '@queen-ts/base';
 import { U32Column } from './chunked-columns.ts';
 import type { FrozenColumn } from './chunked-columns.ts';
 import { hashPair } from './hash.ts';
+import { inSteps } from './in-steps.ts';
 import { homeOf, RowTable } from './row-table.ts';
-
-/** Rows that one step of {@link CursorIndex.indexRestored} hashes. */
-const INDEX_STEP_ROWS = 8192;
 
 /** Hash of a key: any 32-bit integer. */
 export type CursorHash = (partitionRow: number, groupRow: number) => number;
@@ -87,11 +85,12 @@ export class CursorIndex {
   *indexRestored(count: number): Generator<void> {
     const hashes = new Uint32Array(count);
     const rows = new Uint32Array(count);
-    for (let row = 1; row <= count; row += 1) {
-      rows[row - 1] = row;
-      hashes[row - 1] = this.#hash(this.#partitions.get(row), this.#groups.get(row)) >>> 0;
-      if (row % INDEX_STEP_ROWS === 0) yield;
-    }
+    yield* inSteps(count, (from, toExclusive) => {
+      for (let row = from + 1; row <= toExclusive; row += 1) {
+        rows[row - 1] = row;
+        hashes[row - 1] = this.#hash(this.#partitions.get(row), this.#groups.get(row)) >>> 0;
+      }
+    });
     yield* this.#table.fill(hashes, rows);
   }
 

@@ -10,6 +10,7 @@ import { copyBytes, equalBytes, readU32, writeU32 } from './bytes.ts';
 import { U32Column } from './chunked-columns.ts';
 import type { FrozenColumn } from './chunked-columns.ts';
 import { hashBytes } from './hash.ts';
+import { inSteps } from './in-steps.ts';
 import { homeOf, RowTable } from './row-table.ts';
 
 /** Bytes in front of the name in a record. */
@@ -17,9 +18,6 @@ const HEAD_SIZE = 8;
 
 /** Where the row is in a record. */
 const ROW_AT = 4;
-
-/** Rows that one step of {@link NameIndex.indexRestored} hashes. */
-const INDEX_STEP_ROWS = 4096;
 
 /** Longest name in bytes. */
 export const NAME_INDEX_BYTES_MAX = ARENA_RECORD_BYTES_MAX - HEAD_SIZE;
@@ -113,18 +111,20 @@ export class NameIndex {
   *indexRestored(count: number): Generator<void> {
     const hashes = new Uint32Array(count);
     const refs = new Uint32Array(count);
-    for (let row = 1; row <= count; row += 1) {
-      refs[row - 1] = this.#refOf(row);
-      hashes[row - 1] = this.#hashOf(row);
-      if (row % INDEX_STEP_ROWS === 0) yield;
-    }
+    yield* inSteps(count, (from, toExclusive) => {
+      for (let row = from + 1; row <= toExclusive; row += 1) {
+        const ref = this.#refOf(row);
+        refs[row - 1] = ref;
+        hashes[row - 1] = this.#hashOf(ref);
+      }
+    });
     yield* this.#table.fill(hashes, refs);
   }
 
   /** Takes a named row's name away. */
   remove(row: number): void {
     const ref = this.#refOf(row);
-    this.#table.remove(this.#hashOf(row), ref);
+    this.#table.remove(this.#hashOf(ref), ref);
     this.#arena.free(ref);
     this.#refs.set(row, 0);
   }
@@ -201,9 +201,11 @@ export class NameIndex {
     return readU32(chunk, at) === scope && equalBytes(chunk, at + HEAD_SIZE, bytes, start, length);
   }
 
-  #hashOf(row: number): number {
-    const chunk = this.nameChunk(row);
-    return this.#hash(this.scopeOf(row), chunk, this.nameStart(row), this.nameLength(row)) >>> 0;
+  #hashOf(ref: number): number {
+    const chunk = this.#arena.chunkOf(ref);
+    const at = this.#arena.startOf(ref);
+    const length = this.#arena.lengthOf(ref) - HEAD_SIZE;
+    return this.#hash(readU32(chunk, at), chunk, at + HEAD_SIZE, length) >>> 0;
   }
 
   #refOf(row: number): number {

@@ -5,6 +5,7 @@
 // can stall.
 
 import { assert } from '@queen-ts/base';
+import { inSteps } from './in-steps.ts';
 
 /** Slots of a segment from which on it splits instead of growing. */
 const SEGMENT_SLOTS_MAX = 4096;
@@ -14,9 +15,6 @@ const SEGMENT_SLOTS_MIN = 16;
 
 /** Rows for which one segment is reserved at most: with room to deviate from an even spread. */
 const SEGMENT_ROWS_RESERVED = 2816;
-
-/** Rows that one step of {@link RowTable.fill} looks at. */
-const FILL_STEP_ROWS = 8192;
 
 /** Directory bits. The position in a segment uses the other 16 bits of the hash. */
 const DEPTH_MAX = 16;
@@ -77,32 +75,30 @@ export class RowTable {
     this.#depth = depth;
     this.#directory = Array.from({ length: 2 ** depth }, () => new RowSegment(depth, perSegment));
     this.#slotCount = perSegment * 2 ** depth;
-    const order = new Uint32Array(length);
-    const ends = new Uint32Array(2 ** depth);
+    const sorted = new Uint32Array(length * 2);
+    // Rows of each segment; then where its next one goes.
+    const places = new Uint32Array(2 ** depth);
     // Two shifts, because a shift by 32 is a shift by 0.
-    for (let i = 0; i < length; i += 1) {
-      const position = ((hashes[i] as number) >>> 1) >>> (31 - depth);
-      ends[position] = (ends[position] as number) + 1;
-      if (i % FILL_STEP_ROWS === 0) yield;
-    }
+    const shift = 31 - depth;
+    yield* inSteps(length, (from, toExclusive) => {
+      for (let i = from; i < toExclusive; i += 1) places[(hashes[i]! >>> 1) >>> shift]! += 1;
+    });
     let start = 0;
-    for (let position = 0; position < ends.length; position += 1) {
-      const count = ends[position] as number;
-      ends[position] = start;
+    for (const [position, count] of places.entries()) {
+      places[position] = start;
       start += count;
     }
-    for (let i = 0; i < length; i += 1) {
-      const position = ((hashes[i] as number) >>> 1) >>> (31 - depth);
-      const at = ends[position] as number;
-      order[at] = i;
-      ends[position] = at + 1;
-      if (i % FILL_STEP_ROWS === 0) yield;
-    }
-    for (let at = 0; at < length; at += 1) {
-      const i = order[at] as number;
-      this.insert(hashes[i] as number, rows[i] as number);
-      if (at % FILL_STEP_ROWS === 0) yield;
-    }
+    yield* inSteps(length, (from, toExclusive) => {
+      for (let i = from; i < toExclusive; i += 1) {
+        const at = places[(hashes[i]! >>> 1) >>> shift]!++;
+        sorted[at * 2] = hashes[i]!;
+        sorted[at * 2 + 1] = rows[i]!;
+      }
+    });
+    yield* inSteps(length, (from, toExclusive) => {
+      for (let at = from; at < toExclusive; at += 1)
+        this.insert(sorted[at * 2]!, sorted[at * 2 + 1]!);
+    });
   }
 
   /** Adds a row under a hash. The row must not be in the table under it. */
