@@ -24,7 +24,7 @@ interface Connections {
 const MANY: Connections = { producers: 16, consumers: 8 };
 const FEW: Connections = { producers: 4, consumers: 4 };
 
-/** From so many partitions on there is one run. */
+/** From so many partitions on there is one run: each fills a queue of its own. */
 const FILL_ONCE_PARTITIONS = 100_000;
 
 const { shapes, seconds, runCount, json } = readToolOptions(
@@ -64,6 +64,13 @@ async function measure(
   const cluster = await BrokerCluster.found();
   try {
     const results: LoadResult[] = [];
+    const isFilledOnce = partitions > FILL_ONCE_PARTITIONS;
+    // Of several runs the first, in which V8 compiles, is rarely the median. A single one is as long as all of them
+    // and leaves out the same time.
+    const times =
+      isFilledOnce && runCount > 1
+        ? [`--warmup-seconds=${seconds}`, `--seconds=${seconds * (runCount - 1)}`]
+        : [`--seconds=${seconds}`];
     // Queues stay: deleting one is no part of the next run.
     const shape =
       '--prefill=on --batch=100 --size=256 --pop-batch=1000 --pop-partitions=10 --keep=on';
@@ -72,12 +79,11 @@ async function measure(
       `--partitions=${partitions}`,
       `--producers=${producers}`,
       `--consumers=${consumers}`,
-      `--seconds=${seconds}`,
+      ...times,
       `--url=${cluster.urls.join(',')}`,
       `--pids=${cluster.pids.join(',')}`,
     ]);
-    // Every run fills a queue of its own, which takes the most time when it is big.
-    const count = partitions > FILL_ONCE_PARTITIONS ? 1 : runCount;
+    const count = isFilledOnce ? 1 : runCount;
     while (results.length < count) {
       process.stderr.write(
         `${partitions} partitions, ${producers + consumers} connections, run ${results.length + 1}\n`,

@@ -11,7 +11,7 @@ import { textTable } from '../text-table.ts';
 import { readToolOptions, wholeNumber } from '../tool-options.ts';
 import { contestants } from './contestants.ts';
 import type { Contestant } from './contestants.ts';
-import { LOADS, wantedFigures } from './loads.ts';
+import { LOADS, SINGLES, wantedFigures } from './loads.ts';
 import type { NamedLoad } from './loads.ts';
 import type { PeerRates } from './peer.ts';
 
@@ -67,6 +67,8 @@ async function measure({ key, name, missing, use }: Contestant): Promise<void> {
   measured.set(key, loads);
   try {
     await use(async (run) => {
+      // Else the first load alone would pay for compiling, in brokers and clients alike.
+      await run({ ...SINGLES.load, seconds: 2 * seconds, warmupSeconds });
       for (const named of LOADS) {
         const rates = await run({ ...named.load, seconds, warmupSeconds });
         loads.set(named, [...(loads.get(named) ?? []), rates]);
