@@ -5,7 +5,7 @@
 //   npm run bench:efficiency -- --partitions 200,10000,1000000 --seconds 20 --runs 3 --json efficiency.json
 
 import { BrokerCluster } from '../broker-cluster.ts';
-import type { Figure } from '../figure.ts';
+import type { Bar, Figure } from '../figure.ts';
 import { readOptions } from '../load/options.ts';
 import type { LoadResult } from '../load/result.ts';
 import { runLoad } from '../load/run.ts';
@@ -21,10 +21,17 @@ interface Connections {
   readonly consumers: number;
 }
 
+/** Equal runs, one after the other. */
+interface Runs extends Connections {
+  readonly partitions: number;
+  readonly count: number;
+  readonly seconds: number;
+}
+
 const MANY: Connections = { producers: 16, consumers: 8 };
 const FEW: Connections = { producers: 4, consumers: 4 };
 
-/** From so many partitions on there is one run: each fills a queue of its own. */
+/** From so many partitions on there is one long run: each fills a queue of its own. */
 const FILL_ONCE_PARTITIONS = 100_000;
 
 const { shapes, seconds, runCount, json } = readToolOptions(
@@ -44,62 +51,49 @@ const { shapes, seconds, runCount, json } = readToolOptions(
 );
 const figures: Figure[] = [];
 const details: LoadResult[] = [];
-for (const [position, partitions] of shapes.entries()) {
-  const many = await measure(partitions, MANY);
-  const name = `P10 three nodes, CPU a million messages, ${partitions.toLocaleString('en-US')} partitions`;
-  figures.push({ ...figureOf(many), name, bar: EFFICIENCY_BAR });
-  details.push(...many);
-  if (position > 0) continue;
-  const few = await measure(partitions, FEW);
-  figures.push({ ...figureOf(few), name: 'the same with 8 connections', bar: undefined });
-  details.push(...few);
+const cluster = await BrokerCluster.found();
+try {
+  for (const [position, partitions] of shapes.entries()) {
+    const several = { partitions, ...MANY, count: runCount, seconds };
+    const single = { ...several, count: 1, seconds: seconds * runCount };
+    // What V8 spends on compiling is spent once, however many messages follow: it is shown, and not judged.
+    if (position === 0) await measure(`the first ${single.seconds} s of new processes`, single);
+    const name = `P10 three nodes, CPU a million messages, ${partitions.toLocaleString('en-US')} partitions`;
+    await measure(name, partitions > FILL_ONCE_PARTITIONS ? single : several, EFFICIENCY_BAR);
+    if (position === 0) await measure('the same with 8 connections', { ...several, ...FEW });
+  }
+} finally {
+  await cluster.end();
 }
 conclude({ figures, details }, json);
 
-/** Some runs against one cluster: each has a queue of its own. */
-async function measure(
-  partitions: number,
-  { producers, consumers }: Connections,
-): Promise<readonly LoadResult[]> {
-  const cluster = await BrokerCluster.found();
-  try {
-    const results: LoadResult[] = [];
-    const isFilledOnce = partitions > FILL_ONCE_PARTITIONS;
-    // Of several runs the first, in which V8 compiles, is rarely the median. A single one is as long as all of them
-    // and leaves out the same time.
-    const times =
-      isFilledOnce && runCount > 1
-        ? [`--warmup-seconds=${seconds}`, `--seconds=${seconds * (runCount - 1)}`]
-        : [`--seconds=${seconds}`];
-    // Queues stay: deleting one is no part of the next run.
-    const shape =
-      '--prefill=on --batch=100 --size=256 --pop-batch=1000 --pop-partitions=10 --keep=on';
-    const load = readOptions([
-      ...shape.split(' '),
-      `--partitions=${partitions}`,
-      `--producers=${producers}`,
-      `--consumers=${consumers}`,
-      ...times,
-      `--url=${cluster.urls.join(',')}`,
-      `--pids=${cluster.pids.join(',')}`,
-    ]);
-    const count = isFilledOnce ? 1 : runCount;
-    while (results.length < count) {
-      process.stderr.write(
-        `${partitions} partitions, ${producers + consumers} connections, run ${results.length + 1}\n`,
-      );
-      const result = await runLoad(load, showSecond);
-      requireSound(result);
-      results.push(result);
-    }
-    return results;
-  } finally {
-    await cluster.end();
+/** Adds the figure of some runs, each of which has a queue of its own. */
+async function measure(name: string, runs: Runs, bar?: Bar): Promise<void> {
+  // Queues stay: deleting one is no part of the next run.
+  const shape =
+    '--prefill=on --batch=100 --size=256 --pop-batch=1000 --pop-partitions=10 --keep=on';
+  const load = readOptions([
+    ...shape.split(' '),
+    `--partitions=${runs.partitions}`,
+    `--producers=${runs.producers}`,
+    `--consumers=${runs.consumers}`,
+    `--seconds=${runs.seconds}`,
+    `--url=${cluster.urls.join(',')}`,
+    `--pids=${cluster.pids.join(',')}`,
+  ]);
+  const results: LoadResult[] = [];
+  while (results.length < runs.count) {
+    process.stderr.write(`${name}, run ${results.length + 1}\n`);
+    const result = await runLoad(load, showSecond);
+    requireSound(result);
+    results.push(result);
   }
+  figures.push({ ...figureOf(results), name, bar });
+  details.push(...results);
 }
 
 function figureOf(results: readonly LoadResult[]): Omit<Figure, 'name' | 'bar'> {
-  const costs = results.map(({ cluster }) => cluster?.cpuSecondsPerMillion ?? Number.NaN);
+  const costs = results.map((result) => result.cluster?.cpuSecondsPerMillion ?? Number.NaN);
   const rate = median(results.map(({ ackedPerSecond }) => ackedPerSecond));
   return {
     measured: median(costs),
