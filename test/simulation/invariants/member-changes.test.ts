@@ -11,8 +11,10 @@ const TERM = 3;
 let check: MemberChanges;
 /** What the leader's store holds. */
 let stored: Entry[];
+let firstIndex: number;
 
 beforeEach(() => {
+  firstIndex = 1;
   check = new MemberChanges();
   stored = [membership(1, 1, [1, 2, 3, 4]), noop(2, 2)];
 });
@@ -45,6 +47,7 @@ function membership(index: number, term: number, voters: number[], learners: num
 /** Node 2, the leader, hands out entries with this commit index. */
 function handOut(commitIndex: number, ...entries: Entry[]): string | undefined {
   const log = {
+    firstIndex,
     memberships: stored.filter(({ type }) => type === 'membership'),
     term: (index: number) => stored.find((entry) => entry.index === index)?.term,
   };
@@ -98,6 +101,11 @@ it.each([true, false])('finds overlapping changes, the first one stored: %s', (i
   if (isStored) stored.push(noop(3), first);
   expect(handOut(3, noop(3), first)).toBeUndefined();
   expect(handOut(3, membership(5, TERM, [1, 2]))).toMatch(/5: membership 4 is not committed/);
+});
+
+it('does not compare with an archived membership, whose successors may be purged', () => {
+  firstIndex = 9;
+  expect(handOut(9, noop(9), membership(10, TERM, [1, 2]))).toBeUndefined();
 });
 
 it('finds a change of two voters', () => {

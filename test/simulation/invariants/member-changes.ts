@@ -10,7 +10,7 @@ import type { Invariant } from './invariant.ts';
 
 /** What is asked of a leader's process. */
 interface Sender {
-  readonly log: Pick<SimLogStore, 'memberships' | 'term'> | undefined;
+  readonly log: Pick<SimLogStore, 'firstIndex' | 'memberships' | 'term'> | undefined;
 }
 
 /**
@@ -80,10 +80,11 @@ function flawOf(entry: Entry, knowledge: Knowledge): string | undefined {
 
 /**
  * The membership that an entry replaces, as far as it is still there. What the leader took over from
- * earlier terms is in its store: it asks for votes only after that.
+ * earlier terms is in its store: it asks for votes only after that. One of the archive says nothing:
+ * a later one may have been purged.
  */
 function membershipBefore({ index }: Entry, { log, known }: Knowledge): Entry | undefined {
-  const stored = log?.memberships.findLast((other) => other.index < index);
+  const stored = log?.memberships.findLast((it) => it.index >= log.firstIndex && it.index < index);
   const { newest } = known;
   return newest !== undefined && newest.index > (stored?.index ?? 0) ? newest : stored;
 }
