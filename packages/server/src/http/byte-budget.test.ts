@@ -207,3 +207,19 @@ describe('small and large requests', () => {
     expect(budget.usedBytes).toBe(0);
   });
 });
+
+test('a body that has begun goes before those that have not, which are refused in time', async () => {
+  const budget = budgetOf();
+  const [overdrawn, begun, leaving] = [takeNow(budget, 2), takeNow(budget, 2), takeNow(budget, 5)];
+  for (let i = 0; i < 7; i++) takeNow(budget, 10);
+  expect(overdrawn.widen(4)).toBeUndefined();
+  const log: string[] = [];
+  ask(budget.open(), 4, 'new', log);
+  ask(begun, 4, 'begun', log);
+  leaving.release();
+  await settled();
+  expect(log).toEqual(['begun in']);
+  expect(begun.widen(6)).toBeUndefined();
+  await vi.advanceTimersByTimeAsync(100);
+  expect(log).toEqual(['begun in', 'new overloaded']);
+});

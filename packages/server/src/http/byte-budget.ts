@@ -4,6 +4,8 @@
 //
 // Small and large requests wait in lines of their own. Large ones leave a share to the small ones;
 // while large ones wait, small ones have no more than that share: neither can shut out the other.
+// Among small ones, bodies that have begun go first. Else a flood would fill the room with first pieces,
+// and each request would wait its time anew for every piece instead of being refused.
 
 import { BrokerError } from '@queen-ts/protocol';
 
@@ -41,9 +43,10 @@ export class ByteBudget {
   readonly #smallShare: number;
   readonly #smallBytesMax: number;
   readonly #holdMs: number;
+  readonly #begunLine = new Set<Waiter>();
   readonly #smallLine = new Set<Waiter>();
   readonly #largeLine = new Set<Waiter>();
-  /** Those in either line who hold a part of their body. */
+  /** Those in any line who hold a part of their body. */
   readonly #holders = new Set<Waiter>();
   #smallBytes = 0;
   #largeBytes = 0;
@@ -65,7 +68,7 @@ export class ByteBudget {
 
   /** Requests in line. */
   get waiterCount(): number {
-    return this.#smallLine.size + this.#largeLine.size;
+    return this.#begunLine.size + this.#smallLine.size + this.#largeLine.size;
   }
 
   /** A grant for a request that has taken nothing yet. */
@@ -75,8 +78,9 @@ export class ByteBudget {
 
   /** Called by {@link Grant}: takes room now, or waits for it; rejects with `overloaded`. */
   take(grant: Grant, bytes: number): Promise<void> | undefined {
-    const line = this.#isLarge(bytes) ? this.#largeLine : this.#smallLine;
-    if ((line.size === 0 && this.#fits(grant, bytes)) || this.#overdraws(grant)) {
+    const line = this.#lineOf(grant, bytes);
+    const isFirst = line.size === 0 && (line !== this.#smallLine || this.#begunLine.size === 0);
+    if ((isFirst && this.#fits(grant, bytes)) || this.#overdraws(grant)) {
       this.#move(grant, bytes);
       return undefined;
     }
@@ -96,14 +100,19 @@ export class ByteBudget {
   }
 
   #admitWaiters(): void {
-    this.#admitLine(this.#smallLine);
+    this.#admitSmall();
     this.#admitLine(this.#largeLine);
     for (const waiter of this.#holders) {
       if (!this.#overdraws(waiter.grant)) break;
       this.#admit(waiter);
     }
-    // Nothing large waits any longer: the room beyond their share is open to small ones again.
-    if (this.#largeLine.size === 0) this.#admitLine(this.#smallLine);
+    // Those that kept small ones waiting, or to their share, may be gone now.
+    this.#admitSmall();
+  }
+
+  #admitSmall(): void {
+    this.#admitLine(this.#begunLine);
+    if (this.#begunLine.size === 0) this.#admitLine(this.#smallLine);
   }
 
   #admitLine(line: Set<Waiter>): void {
@@ -124,6 +133,11 @@ export class ByteBudget {
     waiter.line.delete(waiter);
     this.#holders.delete(waiter);
     waiter.grant.waiter = undefined;
+  }
+
+  #lineOf(grant: Grant, bytes: number): Set<Waiter> {
+    if (this.#isLarge(bytes)) return this.#largeLine;
+    return grant.bytes > 0 ? this.#begunLine : this.#smallLine;
   }
 
   #isLarge(bytes: number): boolean {
