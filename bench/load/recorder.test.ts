@@ -14,3 +14,9 @@ it('counts errors by operation, status and code, and times what succeeded', () =
   expect(decodeLatencies(latencies.push).maxValue).toBe(250);
   expect(recorder.take()).toMatchObject({ errors: {}, counts: { push: 0 } });
 });
+
+it('shows a delay of many minutes as what it is', () => {
+  const recorder = new Recorder();
+  recorder.answer('push', 201, 600e6, Buffer.from('[]'));
+  expect(decodeLatencies(recorder.take().latencies.push).maxValue / 600e6).toBeCloseTo(1, 2);
+});

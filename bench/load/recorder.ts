@@ -20,8 +20,8 @@ export interface IntervalSample {
   readonly latencies: Readonly<Record<Operation, string>>;
 }
 
-/** Longest latency that is told apart: a minute. */
-const LATENCY_US_MAX = 60_000_000;
+/** Longest latency that is told apart: a day. */
+const LATENCY_US_MAX = 86_400_000_000;
 const SIGNIFICANT_DIGITS = 3;
 /** What the broker names its errors by, and where it is looked for. */
 const CODE = /"code":"(\w+)"/;
