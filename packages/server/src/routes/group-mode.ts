@@ -222,10 +222,13 @@ async function reclaim(edge: Edge, exchange: Exchange, body: Uint8Array): Promis
 /** The list is narrowed by its query. A release that overlooked the same would take everybody's messages. */
 function refuseFieldsInQuery(exchange: Exchange): void {
   const query = queryOf(exchange);
-  const name = Object.keys(ReclaimBody.shape).find((it) => query.text(it) !== undefined);
+  const fields = Object.keys(ReclaimBody.shape);
+  const name = [...fields, 'state', 'limit', 'after'].find((it) => query.text(it) !== undefined);
   if (name === undefined) return;
-  const message = `${name} belongs into the JSON body, not the query: nothing was released`;
-  throw new BrokerError('bad_request', message);
+  const why = fields.includes(name)
+    ? 'belongs into the JSON body, not the query'
+    : 'narrows only the list';
+  throw new BrokerError('bad_request', `${name} ${why}: nothing was released`);
 }
 
 async function rotateKey(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {

@@ -500,7 +500,7 @@ test('a deletion of the mode heeds dryRun and expectedVersion', async () => {
   expect(await edge.get(`${GROUP}/mode`)).toMatchObject({ mode: 'ordered' });
 });
 
-test.each(['workerId', 'partition', 'transactionIds'])(
+test.each(['workerId', 'partition', 'transactionIds', 'state', 'limit', 'after'])(
   'a release with %s in its query is refused, not taken for one of all messages',
   async (name) => {
     await share(2);
