@@ -207,12 +207,14 @@ export class Engine {
     const { head, limits } = this.#context;
     const repeated = recall(this.#state, command, request);
     if (repeated !== undefined) return repeated;
-    if (request.isClientKey && this.#state.clientRequests.bytes >= limits.clientRequestBytesMax) {
+    const hasBegun = this.#begun.has(request);
+    const isNewKey = request.isClientKey && !hasBegun;
+    if (isNewKey && this.#state.clientRequests.bytes >= limits.clientRequestBytesMax) {
       return tooManyKeys();
     }
     const effectsBefore = head.effectCount;
     const outcome = planCommand(this.#context, command);
-    if (head.effectCount === effectsBefore && !this.#begun.has(request)) return outcome;
+    if (head.effectCount === effectsBefore && !hasBegun) return outcome;
     if ('next' in outcome && outcome.next !== undefined) this.#begun.add(request);
     else this.#remember(request, outcome, command);
     return outcome;

@@ -399,6 +399,19 @@ describe('a request whose last step has no effect', () => {
     expect(onReplica(driver, command, clientKey('k'))).toEqual(outcome);
   });
 
+  test('is finished when other keys fill the memory after its first effect', () => {
+    const driver = withShared(3, {}, { ackStepCostBytes: 1, clientRequestBytesMax: 60_000 });
+    const first = parseUuid(take(driver, 3).messages[0]!.messageId)!;
+    let keyCount = 0;
+    const { outcome } = reclaim(driver, first, () => {
+      const other = () => push(driver, [{ queue: 'other' }]);
+      while (plan(driver, other(), clientKey(`k${keyCount}`)).kind !== 'refused') keyCount += 1;
+    });
+    expect(keyCount).toBeGreaterThan(0);
+    expect(outcome).toMatchObject({ kind: 'reclaim', released: 1 });
+    expect(reclaim(driver, first).outcome).toEqual(outcome);
+  });
+
   test('stays out of the log when no step had one', () => {
     const { driver } = withThreeInFlight();
     const entryCount = driver.entries.length;
