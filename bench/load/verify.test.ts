@@ -59,3 +59,9 @@ it('judges the order of each consumer where several share a partition', () => {
   expect(twice).toMatchObject({ duplicates: 2, outOfOrder: 0 });
   expect(verify(PUSHED, early, shared)).toMatchObject({ lost: 2 });
 });
+
+it('finds messages in the wrong order within one pop', () => {
+  const atUs = 7;
+  const fields = Float64Array.of(0, 2, 2, atUs, 0, 0, 2, atUs);
+  expect(verify(PUSHED, [{ group: 0, fields }], ONE)).toMatchObject({ outOfOrder: 1, lost: 0 });
+});

@@ -82,9 +82,8 @@ function runsByPartition(
       else known.push(run);
     }
   }
-  // A pop may hold several runs of one partition, of the same moment.
-  for (const runs of byPartition.values())
-    runs.sort((a, b) => a.atUs - b.atUs || a.first - b.first);
+  // Runs of one pop are of the same moment: the sort is stable, so they stay as they were delivered.
+  for (const runs of byPartition.values()) runs.sort((a, b) => a.atUs - b.atUs);
   return byPartition;
 }
 
