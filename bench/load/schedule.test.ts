@@ -31,3 +31,15 @@ it('gives the hot partition its share of the messages', () => {
 it('pushes without a pause when there is no rate', () => {
   expect(scheduleOf({ ...LOAD, rate: 0 }, 1).intervalUs).toBe(0);
 });
+
+it.each([0, 60])(
+  'keeps the rate with fewer partitions than producers, with %i %% in one',
+  (hot) => {
+    const load = { ...LOAD, partitions: 2, hot };
+    const busy = [0, 1, 2, 3]
+      .map((it) => scheduleOf(load, it))
+      .filter((it) => it.partitions.length > 0);
+    const rate = busy.reduce((sum, it) => sum + (1e6 * load.batch) / it.intervalUs, 0);
+    expect(rate).toBeCloseTo(load.rate);
+  },
+);

@@ -15,7 +15,9 @@ type Shape = Pick<LoadOptions, 'partitions' | 'producers' | 'rate' | 'batch' | '
 
 /** Of producer `position`. With a hot partition, the first producer has that one and nothing else. */
 export function scheduleOf(load: Shape, position: number): Schedule {
-  const { partitions, producers, rate, batch, hot } = load;
+  const { partitions, rate, batch, hot } = load;
+  // A producer without a partition pushes nothing, so it gets no share of the rate.
+  const producers = Math.min(load.producers, partitions);
   const interval = (share: number): number => (rate === 0 ? 0 : (1e6 * batch) / (rate * share));
   if (hot === 0) {
     return {
