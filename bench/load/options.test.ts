@@ -12,6 +12,7 @@ it.each([
   ['--hot=10', '--hot wants a percentage up to 99, and a --rate'],
   ['--hot=10 --rate=5 --producers=1', '--hot wants two producers and two partitions'],
   ['--ack=transaction --groups=2', '--ack=transaction wants one group and one queue'],
+  ['--ack=transaction --consumers=0', '--ack=transaction wants consumers'],
   ['--slow-consumers=5', '--slow-consumers are some of the --consumers'],
   ['--mode=ephemeral --queues=2', '--mode=ephemeral wants one queue'],
   ['--mode=ephemeral --dedup=on', '--mode=ephemeral has no --dedup'],

@@ -200,6 +200,7 @@ function refuseContradictions(load: LoadOptions): void {
       load.ack === 'transaction' && (groups > 1 || queues > 1),
       '--ack=transaction wants one group and one queue',
     ],
+    [load.ack === 'transaction' && load.consumers === 0, '--ack=transaction wants consumers'],
     [load.slowConsumers > load.consumers, '--slow-consumers are some of the --consumers'],
     ...ephemeralContradictions(load),
   ];
