@@ -58,7 +58,9 @@ export async function produce(options: ProducerOptions): Promise<readonly Pushed
     const scheduledUs = intervalUs === 0 ? nowUs() : dueUs;
     dueUs += intervalUs;
     const waitMs = (scheduledUs - nowUs()) / 1000;
-    if (waitMs >= 1) await delay(waitMs);
+    // The wait fails only when it is aborted.
+    if (waitMs >= 1) await delay(waitMs, undefined, { signal }).catch(() => undefined);
+    if (signal.aborted) break;
     const places = Array.from(
       { length: load.pushPartitions },
       (_, i) => (turn + i) % partitions.length,

@@ -46,3 +46,8 @@ it.each(['durable', 'ephemeral'])('says so when no broker answers: %s', async (m
     stderr: `no broker answers at ${url}: start one with "npm start", or name another with --url\n`,
   });
 });
+
+it('does not wait for pushes that are due after the end', async () => {
+  const run = await runLoad(broker.queueName('rare'), '--rate 1 --producers 1 --batch 20');
+  expect(run.stdout).toContain('verified 20 deliveries: lost 0');
+});
