@@ -1,7 +1,8 @@
 // `npm run bench -- --url …`: loads a cluster, verifies every message, prints what it measured. Exit code 1
 // when a message was lost, repeated or out of order, 2 for a wrong command line, or a cluster that does not answer.
 
-import { writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
 import { processUse } from '../process-use.ts';
 import { readToolOptions } from '../tool-options.ts';
 import { LOAD_OPTIONS, loadOptions } from './options.ts';
@@ -23,8 +24,11 @@ process.exitCode = await main().catch((error: unknown) => {
 async function main(): Promise<number> {
   const options = readToolOptions('npm run bench -- [options]', LOAD_OPTIONS, (values) => {
     const load = loadOptions(values);
-    // A process that is not there is told before the load, not after.
+    // A process or a folder that is not there is told before the load, not after.
     processUse(load.pids);
+    for (const file of [load.jsonFile, load.htmlFile]) {
+      if (file !== undefined) refuseUnwritable(file);
+    }
     return load;
   });
   const isTerminal = process.stderr.isTTY;
@@ -37,4 +41,14 @@ async function main(): Promise<number> {
   }
   if (options.htmlFile !== undefined) writeFileSync(options.htmlFile, htmlReport(result));
   return isSound(result.verification) ? 0 : 1;
+}
+
+function refuseUnwritable(file: string): void {
+  try {
+    accessSync(existsSync(file) ? file : dirname(file), constants.W_OK);
+  } catch (cause) {
+    throw new Error(`${file} cannot be written: ${(cause as NodeJS.ErrnoException).code}`, {
+      cause,
+    });
+  }
 }

@@ -51,3 +51,9 @@ it('does not wait for pushes that are due after the end', async () => {
   const run = await runLoad(broker.queueName('rare'), '--rate 1 --producers 1 --batch 20');
   expect(run.stdout).toContain('verified 20 deliveries: lost 0');
 });
+
+it.each(['json', 'html'])('says before the load that --%s cannot be written', async (name) => {
+  const run = await runLoad(broker.queueName('unwritten'), `--${name} no-such-folder/result`);
+  expect(run).toMatchObject({ code: 2, stdout: '' });
+  expect(run.stderr).toMatch(/^no-such-folder\/result cannot be written: ENOENT .*\n$/);
+});
