@@ -151,6 +151,10 @@ describe('the chart', () => {
     );
   });
 
+  it('writes large numbers of the environment without an exponent', () => {
+    expect(read('helm/queen-ts/templates/statefulset.yaml')).toContain('toJson $value');
+  });
+
   it('probes, secures and mounts like the kustomize base', () => {
     const template = chart.find(({ name }) => name === 'statefulset.yaml')?.text ?? '';
     const base = read('kubernetes', 'statefulset.yaml');

@@ -76,7 +76,8 @@ spec:
                   key: raft-token
             {{- range $name, $value := .Values.env }}
             - name: {{ $name }}
-              value: {{ $value | quote }}
+              {{- /* Quoted as it is, 268435456 of a values file would be "2.68435456e+08". */}}
+              value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
