@@ -155,6 +155,13 @@ describe('the chart', () => {
     expect(read('helm/queen-ts/templates/statefulset.yaml')).toContain('toJson $value');
   });
 
+  it('has only the service of the members scraped', () => {
+    const label = 'app.kubernetes.io/component: members';
+    const services = read('helm/queen-ts/templates/services.yaml').split('---');
+    expect(services.map((text) => text.includes(label))).toEqual([false, true]);
+    expect(read('helm/queen-ts/templates/policies.yaml')).toContain(label);
+  });
+
   it('probes, secures and mounts like the kustomize base', () => {
     const template = chart.find(({ name }) => name === 'statefulset.yaml')?.text ?? '';
     const base = read('kubernetes', 'statefulset.yaml');

@@ -41,6 +41,8 @@ metadata:
 spec:
   selector:
     matchLabels: {{- include "queen-ts.selector" . | nindent 6 }}
+      # Both services lead to every pod: one of them, or each figure is there twice.
+      app.kubernetes.io/component: members
   endpoints:
     - port: http
       path: /metrics/prometheus

@@ -20,6 +20,7 @@ kind: Service
 metadata:
   name: {{ include "queen-ts.name" . }}-members
   labels: {{- include "queen-ts.labels" . | nindent 4 }}
+    app.kubernetes.io/component: members
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
