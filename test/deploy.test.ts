@@ -192,3 +192,10 @@ it('every setting is one that the server documents', () => {
   expect(settings.size).toBeGreaterThan(5);
   for (const setting of settings) expect(documented, setting).toContain(`\`${setting}\``);
 });
+
+it.each(['kubernetes', 'helm/queen-ts/templates'])(
+  '%s gives pods no variables of services',
+  (folder) => {
+    expect(read(folder, 'statefulset.yaml')).toContain('enableServiceLinks: false');
+  },
+);

@@ -13,6 +13,8 @@ spec:
     spec:
       terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
+      # Kubernetes would set a variable for each port of a service, named like settings of a node.
+      enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 1000

@@ -19,6 +19,8 @@ spec:
     spec:
       terminationGracePeriodSeconds: {{ .Values.terminationGracePeriodSeconds }}
       automountServiceAccountToken: false
+      # Kubernetes would set a variable for each port of a service, named like settings of a node.
+      enableServiceLinks: false
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
