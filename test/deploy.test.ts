@@ -199,3 +199,7 @@ it.each(['kubernetes', 'helm/queen-ts/templates'])(
     expect(read(folder, 'statefulset.yaml')).toContain('enableServiceLinks: false');
   },
 );
+
+it('the image leaves out the Node that the repository pins', () => {
+  expect(read('docker', 'Dockerfile')).toContain('rm -r node_modules/node ');
+});

@@ -3,8 +3,9 @@
 FROM node:24 AS build
 WORKDIR /build
 COPY . .
-# The install scripts of the pinned Node are not needed here: the image brings its own.
 RUN npm ci --no-audit --no-fund && npm run build && npm prune --omit=dev --no-audit --no-fund
+# The pinned Node only builds: the image brings its own.
+RUN rm -r node_modules/node node_modules/.bin/node
 
 FROM node:24-slim
 ENV NODE_ENV=production \
