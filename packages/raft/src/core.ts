@@ -101,7 +101,7 @@ export class Core {
 
   /**
    * This node's disk is not the one that was admitted under its id. It may hold fewer promises than
-   * were made in its name, so it neither votes nor campaigns (I10).
+   * were made in its name, so it does not campaign, and its votes do not count (I10).
    */
   get isIdentityRefused(): boolean {
     const bound = memberOf(this.memberships.latest, this.id)?.incarnation ?? 0;

@@ -3,6 +3,7 @@
 import { assert } from '@queen-ts/base';
 import { campaign, campaignForTransfer } from './candidate.ts';
 import type { Core } from './core.ts';
+import { withholdsVotes } from './identity.ts';
 import type {
   AppendMessage,
   Heartbeat,
@@ -32,7 +33,7 @@ export function stepVoteRequest(core: Core, message: VoteRequest): void {
   }
   if (!preVote && message.term > core.term) core.becomeFollower(message.term, 0);
   const mayGrant =
-    !core.isIdentityRefused && core.log.isUpToDate(message.lastIndex, message.lastTerm);
+    !withholdsVotes(core) && core.log.isUpToDate(message.lastIndex, message.lastTerm);
   if (preVote) {
     const granted = mayGrant && message.term > core.term;
     // A granting reply echoes the term asked for; a refusal tells the sender ours.

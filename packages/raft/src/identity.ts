@@ -23,11 +23,21 @@ export function refuseIdentity(core: Core, message: Message): void {
   });
 }
 
-/** This node's answers are not counted: it stops voting and campaigning until it is re-admitted. */
+/**
+ * Whether this node answers no to every candidate. Once it has a log, a leader has taken it back, and may have
+ * promoted it in an entry that is not here yet: then the candidate's record decides whether the vote counts.
+ */
+export function withholdsVotes(core: Core): boolean {
+  return core.isIdentityRefused && core.log.lastIndex === 0;
+}
+
+/** This node's answers are not counted: it stops campaigning until it is re-admitted. */
 export function stepIdentityConflict(core: Core, message: IdentityConflict): void {
-  const bound = memberOf(core.memberships.latest, core.id)?.incarnation;
-  // Old news from before this disk was admitted, or meant for an earlier disk.
-  if (bound === core.incarnation || message.refusedIncarnation !== core.incarnation) return;
+  if (message.refusedIncarnation !== core.incarnation) return;
+  const self = memberOf(core.memberships.latest, core.id);
+  const isLearner = self?.role === 'learner' && core.log.lastIndex > 0;
+  // Old news from before this disk was taken back, or from a node that has not heard of it.
+  if (isLearner || self?.incarnation === core.incarnation) return;
   core.wasIdentityRefused = true;
   if (core.role !== 'follower') core.becomeFollower(core.term, 0);
 }

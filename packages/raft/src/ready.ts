@@ -18,7 +18,7 @@ export interface SoftState {
    * be matched by (term, index) or given up (I14).
    */
   readonly term: number;
-  /** Another member told this node that its disk is not the one that was admitted. It cannot vote. */
+  /** Another member told this node that its disk is not the one that was admitted. Its votes do not count. */
   readonly isIdentityRefused: boolean;
 }
 

@@ -73,4 +73,9 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'I7 no answer from old state',
     what: 'a partition was offered to nobody whose lease timer had fired before the time was set back',
   },
+  {
+    seed: 388146195,
+    property: 'liveness',
+    what: 'a node with a new disk believed a removed member that refused it, and withheld the vote that was needed',
+  },
 ];
