@@ -25,8 +25,7 @@
 //
 // Nothing in it says which node wrote it: equal logs make equal states.
 
-import { crc32 } from 'node:zlib';
-
+import { crc32 } from '@node-rs/crc32';
 import { assert } from '@queen-ts/base';
 import { CHECKPOINT_PIECE_BYTES_MAX, type CheckpointMeta, type LogPosition } from '@queen-ts/raft';
 

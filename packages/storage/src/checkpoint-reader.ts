@@ -2,8 +2,8 @@
 // names the file; whether an older checkpoint or the log can stand in is decided elsewhere.
 
 import { open, type FileHandle } from 'node:fs/promises';
-import { crc32 } from 'node:zlib';
 
+import { crc32 } from '@node-rs/crc32';
 import {
   CHECKPOINT_PIECE_BYTES_MAX,
   type CheckpointMeta,

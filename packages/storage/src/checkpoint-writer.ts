@@ -3,8 +3,8 @@
 
 import { open, rename, rm, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { crc32 } from 'node:zlib';
 
+import { crc32 } from '@node-rs/crc32';
 import { assert } from '@queen-ts/base';
 import type { CheckpointMeta, CheckpointWriter, LogPosition } from '@queen-ts/raft';
 

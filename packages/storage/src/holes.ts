@@ -8,7 +8,7 @@
 //   8       8     index of the record
 //   16      n     bit i % 8 of byte i / 8: chunk i + 1 is purged; n = ceil(chunks / 8)
 
-import { crc32 } from 'node:zlib';
+import { crc32 } from '@node-rs/crc32';
 
 import { readU64, viewOf, writeU64 } from './big-endian.ts';
 

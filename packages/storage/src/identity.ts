@@ -4,8 +4,8 @@
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { crc32 } from 'node:zlib';
 
+import { crc32 } from '@node-rs/crc32';
 import type { Rng } from '@queen-ts/base';
 import type { NodeId } from '@queen-ts/raft';
 

@@ -9,8 +9,7 @@
 //   8       8     node id
 //   16      8     incarnation
 
-import { crc32 } from 'node:zlib';
-
+import { crc32 } from '@node-rs/crc32';
 import { ClassicLevel } from 'classic-level';
 
 import { readU64, viewOf, writeU64 } from './big-endian.ts';

@@ -11,8 +11,7 @@
 //
 // A page that does not exist says that nothing of it was purged.
 
-import { crc32 } from 'node:zlib';
-
+import { crc32 } from '@node-rs/crc32';
 import { assert } from '@queen-ts/base';
 
 import { viewOf, writeU64 } from './big-endian.ts';

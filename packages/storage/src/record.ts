@@ -18,8 +18,7 @@
 // The checksum covers the payload checksums and the previous record's checksum, so the last record's
 // checksum stands for the whole log. Reading and writing of values is left to the store.
 
-import { crc32 } from 'node:zlib';
-
+import { crc32 } from '@node-rs/crc32';
 import { assert } from '@queen-ts/base';
 import type { Entry, EntryType } from '@queen-ts/raft';
 

@@ -19,8 +19,8 @@
 //   40      …     body, then zeros
 
 import { open } from 'node:fs/promises';
-import { crc32 } from 'node:zlib';
 
+import { crc32 } from '@node-rs/crc32';
 import { assert } from '@queen-ts/base';
 
 import { readU64, viewOf, writeU64 } from './big-endian.ts';

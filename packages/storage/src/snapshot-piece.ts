@@ -17,8 +17,7 @@
 //
 // The checksums form a chain, so that a piece is accepted only after those it was sent after.
 
-import { crc32 } from 'node:zlib';
-
+import { crc32 } from '@node-rs/crc32';
 import type { LogPosition } from '@queen-ts/raft';
 
 import { readU64, viewOf, writeU64 } from './big-endian.ts';

@@ -10,7 +10,8 @@
 import { readFileSync } from 'node:fs';
 import { rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { crc32 } from 'node:zlib';
+
+import { crc32 } from '@node-rs/crc32';
 
 import { readU64, viewOf, writeU64 } from './big-endian.ts';
 import { hasSystemCode } from './errors.ts';

@@ -1,8 +1,8 @@
 // Cuts a byte stream into verified frames. Keeps at most one unfinished frame; the bytes of `data`
 // frames are passed on as they arrive, everything else only when its checksum was right.
 
+import { crc32 } from '@node-rs/crc32';
 import { assert } from '@queen-ts/base';
-import { crc32 } from 'node:zlib';
 import { FRAME_HEADER_SIZE, FRAME_KIND, readFrameHeader } from './frame.ts';
 import type { FrameHeader } from './frame.ts';
 import { PeerProtocolError } from './peer-protocol-error.ts';

@@ -1,8 +1,8 @@
 // Turns one outgoing message into frames, lazily: a large message is checksummed and handed to the
 // socket a piece at a time, and its data is never copied into one buffer.
 
+import { crc32 } from '@node-rs/crc32';
 import type { Slab } from '@queen-ts/base';
-import { crc32 } from 'node:zlib';
 import { FRAME_HEADER_SIZE, FRAME_KIND, writeFrameHeader } from './frame.ts';
 import type { FrameHeader, FrameKind } from './frame.ts';
 

@@ -6,7 +6,7 @@
 // little-endian (docs/format/peer-protocol.md). The header proves itself, so that a damaged size is
 // noticed before anything is allocated or waited for.
 
-import { crc32 } from 'node:zlib';
+import { crc32 } from '@node-rs/crc32';
 import { PeerProtocolError } from './peer-protocol-error.ts';
 
 /** The one format version so far; raised when a node can no longer be read by the one before. */

@@ -98,7 +98,8 @@ export class FramedSocket {
     if (!this.#isCorked) {
       this.#isCorked = true;
       this.#socket.cork();
-      queueMicrotask(() => {
+      // Not a microtask: the answers of one commit come from chains of promises of different lengths.
+      process.nextTick(() => {
         this.#isCorked = false;
         this.#socket.uncork();
       });
