@@ -11,6 +11,7 @@ import type { BrokerProcess } from './broker-process.ts';
 import type { LoadOptions } from './load/options.ts';
 import type { LoadResult, Second } from './load/result.ts';
 import { drainBacklog, runLoad } from './load/run.ts';
+import { inSources } from './profile-sources.ts';
 import { summarize } from './profile-summary.ts';
 import type { Profile, Share } from './profile-summary.ts';
 import { textTable } from './text-table.ts';
@@ -74,7 +75,7 @@ async function profileOf(node: BrokerProcess, drive: Drive): Promise<Profile> {
 }
 
 function print(profile: Profile): void {
-  const { busyUs, totalUs, byPackage, byFunction } = summarize(profile);
+  const { busyUs, totalUs, byPackage, byFunction } = summarize(inSources(profile));
   console.log(`busy ${(busyUs / 1e6).toFixed(2)} s of ${(totalUs / 1e6).toFixed(2)} s`);
   printShares('package', byPackage, busyUs);
   printShares('function, its own time', byFunction, busyUs);

@@ -115,6 +115,7 @@ function isPrepared() {
 /** Path, size and time of everything that goes into installation and build, and comes out of it. */
 function fingerprint() {
   const files = ['package.json', 'package-lock.json', 'turbo.json'];
+  files.push('packages/server/rolldown.config.ts');
   files.push('tsconfig.json', 'tsconfig.build.json', 'node_modules/.package-lock.json');
   for (const name of readdirSync(join(ROOT, 'packages'))) {
     const folder = join('packages', name);

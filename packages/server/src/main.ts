@@ -1,4 +1,4 @@
-// The program. Listens for signals before anything else is loaded, which takes most of a second.
+// The program. Listens for signals before anything else is loaded, which takes some tenths of a second.
 
 import { nodeVersionProblem } from './process/node-version.ts';
 import { StopSignals } from './process/stop-signals.ts';
