@@ -52,6 +52,15 @@ describe('a node', () => {
     expect(again.failures).toEqual([]);
   });
 
+  it('saves its commit index between two, so that a start after a crash reads the log once', async () => {
+    const node = await TestNode.start({ limits: { checkpointLogBytesMin: 50_000 } });
+    await pushAll(node, 100);
+    expect(node.checkpoints.indexes).toEqual([]);
+    const unsaved = node.broker.status().commitIndex - node.hardState.current.commitIndex;
+    expect(unsaved).toBeGreaterThan(0);
+    expect(unsaved).toBeLessThan(5);
+  });
+
   it('takes one when it stops, so that the next start replays nothing', async () => {
     const limits = { checkpointStopBytesMin: 1000 };
     const node = await TestNode.start({ limits });

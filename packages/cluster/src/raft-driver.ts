@@ -18,12 +18,15 @@ import type {
   SnapshotRequest,
   SoftState,
 } from '@queen-ts/raft';
+import { sizeOfEntry } from './checkpoint-job.ts';
+import type { BrokerLimits } from './limits.ts';
 
 /** Parts of a driver. */
 export interface RaftDriverParts {
   readonly raft: RaftNode;
   readonly log: LogStore;
   readonly hardState: HardStateStore;
+  readonly limits: Pick<BrokerLimits, 'checkpointLogBytesMin'>;
   /** Hands messages to the peers; may drop them. */
   readonly send: (messages: readonly Message[]) => void;
 }
@@ -60,6 +63,8 @@ export class RaftDriver {
   #saved: Promise<void> = Promise.resolve();
   /** Appends without entries that are still to be sent, the newest of each peer. */
   readonly #news = new Map<NodeId, AppendMessage>();
+  /** Log that was committed since the commit index was last saved for that reason. */
+  #unsavedBytes = 0;
   #syncsTotal = 0;
   #hasFailed = false;
 
@@ -89,7 +94,7 @@ export class RaftDriver {
       if (batch.messages.length > 0) this.#send(batch.messages);
       if (batch.persistUpTo !== undefined) this.#startPersist(batch);
       if (batch.softState !== undefined) this.#events.roleChanged(batch.softState);
-      for (const entry of batch.committed) this.#events.committed(entry);
+      for (const entry of batch.committed) this.#committed(entry);
       for (const read of batch.readStates) this.#events.readConfirmed(read);
       for (const request of batch.snapshotsToSend) this.#events.snapshotWanted(request);
       raft.advance();
@@ -118,10 +123,23 @@ export class RaftDriver {
    * Makes durable that what is committed and on this disk now is committed, so that the next start
    * applies it before anybody tells it so. Rejects when it cannot be written; the node has failed then.
    */
-  async saveCommitIndex(): Promise<void> {
-    const { hardState, raft } = this.#parts;
-    const { commitIndex, persistedIndex } = raft.status;
-    const known = Math.min(commitIndex, persistedIndex);
+  saveCommitIndex(): Promise<void> {
+    const { commitIndex, persistedIndex } = this.#parts.raft.status;
+    return this.#saveCommitted(Math.min(commitIndex, persistedIndex));
+  }
+
+  /** After a crash, what lies above the saved commit index is read three times instead of once. */
+  #committed(entry: Entry): void {
+    this.#events.committed(entry);
+    this.#unsavedBytes += sizeOfEntry(entry);
+    if (this.#unsavedBytes < this.#parts.limits.checkpointLogBytesMin / 2) return;
+    this.#unsavedBytes = 0;
+    // Nothing waits for it; its failure ends the node.
+    this.#saveCommitted(entry.index).catch(() => undefined);
+  }
+
+  async #saveCommitted(known: number): Promise<void> {
+    const { hardState } = this.#parts;
     try {
       await this.#save(() => {
         const { current } = hardState;

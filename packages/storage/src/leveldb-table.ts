@@ -142,11 +142,13 @@ async function verifyBlocks(
   pace: () => Promise<void>,
 ): Promise<void> {
   let position = 0;
+  // One for all reads: V8 collects its whole heap for every 32 MiB of new ones.
+  let bytes = Buffer.alloc(0);
   while (position < blocks.length) {
     const group = groupFrom(blocks, position);
     const start = group[0]?.offset ?? 0;
     const size = group.reduce((sum, block) => sum + block.size + TRAILER_BYTES, 0);
-    const bytes = Buffer.allocUnsafe(size);
+    if (size > bytes.length) bytes = Buffer.allocUnsafe(size);
     const { bytesRead } = await handle.read(bytes, 0, size, start);
     if (bytesRead !== size) throw corruption(path, `cut off at byte ${start + bytesRead}`);
     for (const block of group) verifyBlock(path, block, bytes.subarray(block.offset - start));
