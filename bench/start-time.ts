@@ -25,10 +25,21 @@ import { readToolOptions, wholeNumber } from './tool-options.ts';
 
 const PER_REQUEST = 1000;
 const PAYLOAD = 'x'.repeat(256);
-/** Bytes of log that a message of such a push takes, about. */
-const LOGGED_BYTES = 420;
 const MEBIBYTE = 1024 * 1024;
 const ANSWER_TIMEOUT_MS = 60_000;
+
+/** Of the pushes that are replayed. */
+interface Shape {
+  readonly perPartition: number;
+  /** Bytes of log that a message takes, about. */
+  readonly loggedBytes: number;
+}
+
+const SCATTERED: Shape = { perPartition: 1, loggedBytes: 420 };
+const BATCHED: Shape = { perPartition: 100, loggedBytes: 270 };
+
+/** A node lets so many times more log of batches gather before it takes a checkpoint. */
+const BATCHED_FACTOR = 4;
 
 /** One start. */
 interface Start {
@@ -69,19 +80,29 @@ const afterStop: Start[] = [];
 while (afterStop.length < runs) {
   afterStop.push(await timeStart('after a clean stop', (started) => started.end('SIGTERM')));
 }
-const loader = await BrokerProcess.start({ entry: BROKER_ENTRY, directory });
-await pushMore(loader, Math.ceil((replayMib * MEBIBYTE) / (PER_REQUEST * LOGGED_BYTES)));
-await loader.end('SIGKILL');
-const afterKill: Start[] = [];
-while (afterKill.length < runs) {
-  afterKill.push(await timeStart('after kill -9', (started) => started.end('SIGKILL')));
-}
+const afterKill = await timeKilledStarts(replayMib, SCATTERED);
+const afterBatches = await timeKilledStarts(BATCHED_FACTOR * replayMib, BATCHED);
 const figures = [
   memoryFigure(),
   startFigure('a clean stop', afterStop),
-  startFigure(`kill -9, ${replayMib} MiB to replay`, afterKill),
+  startFigure(`kill -9, ${replayMib} MiB of single messages`, afterKill),
+  startFigure(`kill -9, ${BATCHED_FACTOR * replayMib} MiB of batches`, afterBatches),
 ];
-conclude({ figures, details: { emptyBytes, filledBytes, stopMs, afterStop, afterKill } }, json);
+const details = { emptyBytes, filledBytes, stopMs, afterStop, afterKill, afterBatches };
+conclude({ figures, details }, json);
+
+/** The last start ends in order, which leaves nothing to replay. */
+async function timeKilledStarts(mib: number, shape: Shape): Promise<readonly Start[]> {
+  const loader = await BrokerProcess.start({ entry: BROKER_ENTRY, directory });
+  await pushMore(loader, mib, shape);
+  await loader.end('SIGKILL');
+  const starts: Start[] = [];
+  while (starts.length < runs) {
+    const signal = starts.length < runs - 1 ? 'SIGKILL' : 'SIGTERM';
+    starts.push(await timeStart('after kill -9', (started) => started.end(signal)));
+  }
+  return starts;
+}
 
 async function timeStart(
   what: string,
@@ -105,10 +126,14 @@ async function timeStart(
 }
 
 /** Pushes to partitions all over the place, so that replay finds none of them near each other. */
-async function pushMore(to: BrokerProcess, requests: number): Promise<void> {
+async function pushMore(to: BrokerProcess, mib: number, shape: Shape): Promise<void> {
+  const requests = Math.ceil((mib * MEBIBYTE) / (PER_REQUEST * shape.loggedBytes));
   const connection = new HttpConnection([to.url], ANSWER_TIMEOUT_MS);
   for (let i = 0; i < requests; i += 1) {
-    const places = Array.from({ length: PER_REQUEST }, (_, k) => (i * 7919 + k * 13) % partitions);
+    const places = Array.from(
+      { length: PER_REQUEST },
+      (_, k) => (i * 7919 + Math.floor(k / shape.perPartition) * 13) % partitions,
+    );
     await push(connection, places);
   }
   connection.close();

@@ -90,6 +90,20 @@ describe('a checkpoint', () => {
     expect(fixture.failures).toEqual([]);
   });
 
+  it('of a large state waits for four times as much while the log is mostly payload', async () => {
+    const fixture = new Fixture();
+    fixture.commit(10, 2000);
+    await fixture.turn();
+    const parts = { head: new Uint8Array(10), payload: new Uint8Array(LOG_BYTES_MIN) };
+    for (let index = 11; index <= 18; index += 1) {
+      fixture.job.committed({ term: 3, index, type: 'command', ...parts });
+      fixture.plannedIndex = index;
+      await fixture.turn();
+    }
+    expect(fixture.store.begunTotal).toBe(3);
+    expect(fixture.store.indexes.slice(-2)).toEqual([14, 18]);
+  });
+
   it('is taken of little growth, but not all the time, while the disk is full', async () => {
     const fixture = new Fixture();
     fixture.isDiskFull = true;

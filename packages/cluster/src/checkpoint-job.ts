@@ -13,6 +13,15 @@ import type { Scheduler } from './scheduler.ts';
 /** What an entry counts for beside its bytes. */
 const ENTRY_OVERHEAD_BYTES = 64;
 
+/** Replaying a byte of effects takes about as long as loading so many bytes of a checkpoint. */
+const HEAD_REPLAY_COST = 8;
+
+/** The same for a byte of payload, which is only verified. */
+const PAYLOAD_REPLAY_COST = 1 / 8;
+
+/** However cheap the log is to replay, a checkpoint is due after so many times the least growth. */
+const GROWTH_FACTOR_MAX = 4;
+
 /** A state that may be frozen now. */
 export interface CheckpointSource {
   readonly engine: Engine;
@@ -83,6 +92,8 @@ export class CheckpointJob {
   #committedIndex: number;
   #membership: Uint8Array | undefined;
   #grownBytes: number;
+  /** Of that growth, what is known to be payload. */
+  #payloadBytes = 0;
   #run: Run | undefined;
   /** Time that encoding the last run took, and until when none is begun after it (monotonic). */
   #encodeUs = 0;
@@ -121,6 +132,7 @@ export class CheckpointJob {
   committed(entry: Entry): void {
     this.#committedIndex = entry.index;
     this.#grownBytes += sizeOfEntry(entry);
+    this.#payloadBytes += entry.payload.length;
     if (entry.type === 'membership') this.#membership = entry.head;
     const run = this.#run;
     if (run?.index !== entry.index) return;
@@ -155,6 +167,7 @@ export class CheckpointJob {
     this.#committedIndex = start.committedIndex;
     this.#membership = start.membership;
     this.#grownBytes = start.grownBytes;
+    this.#payloadBytes = 0;
     this.#isSuspended = false;
   }
 
@@ -181,11 +194,20 @@ export class CheckpointJob {
   }
 
   #isWanted(): boolean {
-    const { store, limits, clock, isDiskFull } = this.#parts;
-    const wantedBytes = Math.max(limits.checkpointLogBytesMin, store.newest?.sizeBytes ?? 0);
-    if (this.#grownBytes >= wantedBytes) return true;
+    const { limits, clock, isDiskFull } = this.#parts;
+    if (this.#hasGrownEnough()) return true;
     const sinceUs = clock.monotonicUs() - (this.#finishedUs ?? 0);
     return this.#grownBytes > 0 && sinceUs >= limits.fullDiskCheckpointUs && isDiskFull();
+  }
+
+  /** Checkpoints write no more than the log does, and wait until they save a start some time. */
+  #hasGrownEnough(): boolean {
+    const { store, limits } = this.#parts;
+    const stateBytes = store.newest?.sizeBytes ?? 0;
+    if (this.#grownBytes < Math.max(limits.checkpointLogBytesMin, stateBytes)) return false;
+    if (this.#grownBytes >= GROWTH_FACTOR_MAX * limits.checkpointLogBytesMin) return true;
+    const headBytes = this.#grownBytes - this.#payloadBytes;
+    return headBytes * HEAD_REPLAY_COST + this.#payloadBytes * PAYLOAD_REPLAY_COST >= stateBytes;
   }
 
   #begin(): void {
@@ -208,6 +230,7 @@ export class CheckpointJob {
       done: Promise.resolve(),
     };
     this.#grownBytes = 0;
+    this.#payloadBytes = 0;
     this.#run = run;
     run.done = this.#write(run).catch((error: unknown) => {
       this.#failedTotal += 1;

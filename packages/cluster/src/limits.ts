@@ -54,7 +54,7 @@ export interface BrokerLimits {
   readonly popReplyMarginUs: number;
   /** How late a parked pop may learn that its time is over. */
   readonly deadlineResolutionUs: number;
-  /** A checkpoint is taken when the log grew by this, or by the size of the last one if that is more. */
+  /** A checkpoint is taken when the log grew by this; a large one later (ADR 0007). */
   readonly checkpointLogBytesMin: number;
   /** `stop` takes one when a start would have to replay this much of the log: 1 MiB can be 150,000 effects. */
   readonly checkpointStopBytesMin: number;
