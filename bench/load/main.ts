@@ -1,5 +1,5 @@
 // `npm run bench -- --url …`: loads a cluster, verifies every message, prints what it measured. Exit code 1
-// when a message was lost, repeated or out of order, 2 for a wrong command line, or a cluster that does not answer.
+// when a message was lost, repeated or out of order, 2 for a wrong command line, or a cluster that takes no push.
 
 import { accessSync, constants, existsSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -40,6 +40,10 @@ async function main(): Promise<number> {
     writeFileSync(options.jsonFile, `${JSON.stringify(result, undefined, 2)}\n`);
   }
   if (options.htmlFile !== undefined) writeFileSync(options.htmlFile, htmlReport(result));
+  if (result.timeline.every(({ pushed }) => pushed === 0)) {
+    const answers = new Set(result.timeline.flatMap(({ errors }) => Object.keys(errors)));
+    throw new LoadError(`no push was accepted: ${[...answers].join(', ') || 'none was due'}`);
+  }
   return isSound(result.verification) ? 0 : 1;
 }
 

@@ -15,6 +15,8 @@ const ANSWER_TIMEOUT_MS = 60_000;
 /** Pause before a refused push is sent again. */
 const RETRY_MS = 100;
 const RETRIES_MAX = 300;
+/** The request itself is refused: it would be again. */
+const HOPELESS_STATUSES = [400, 413];
 
 /** What one producer is. */
 export interface ProducerOptions {
@@ -103,6 +105,7 @@ async function push(
       recorder.pushedMessages += load.batch;
       return isLost ? 'lost' : 'accepted';
     }
+    if (HOPELESS_STATUSES.includes(status)) break;
     // Where the broker does not promise that nothing was stored, only the ids of messages can tell.
     if (!load.dedup && !isWithoutEffect(answer)) isLost = true;
     connection.moveAfter(status);

@@ -20,7 +20,10 @@ const OPTIONS = {
   only: { type: 'string', what: 'scenarios, separated by commas; otherwise all' },
   list: { type: 'boolean', what: 'shows the scenarios and ends' },
   quick: { type: 'boolean', what: 'whether they work; the figures say nothing' },
-  seconds: { type: 'string', what: 'length of each load; otherwise as the scenario has it' },
+  seconds: {
+    type: 'string',
+    what: 'length of each load, from 3 on; not for restart, failover, published-shape',
+  },
   nodes: { type: 'string', default: '1', what: '1 or 3 fresh nodes for each load' },
   url: { type: 'string', what: 'members of a cluster to load instead' },
   pids: { type: 'string', what: 'its processes on this machine, for their CPU and memory' },
@@ -42,7 +45,7 @@ const options = readToolOptions('npm run bench:scenarios -- [options]', OPTIONS,
     seconds:
       values.seconds === undefined
         ? quickSeconds(values.quick)
-        : wholeNumber('seconds', values.seconds, 1),
+        : wholeNumber('seconds', values.seconds, QUICK_SECONDS),
     nodes: values.nodes === '1' ? (1 as const) : (3 as const),
     target,
     json: values.json,

@@ -1,6 +1,6 @@
 // The load generator as users run it.
 
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { probeFreePort } from '../support/broker-process.ts';
 import { runTool } from '../support/run-tool.ts';
 import type { ToolRun } from '../support/run-tool.ts';
@@ -50,6 +50,20 @@ it.each(['durable', 'ephemeral'])('says so when no broker answers: %s', async (m
 it('does not wait for pushes that are due after the end', async () => {
   const run = await runLoad(broker.queueName('rare'), '--rate 1 --producers 1 --batch 20');
   expect(run.stdout).toContain('verified 20 deliveries: lost 0');
+});
+
+describe('a broker that refuses every push', () => {
+  const strict = useBroker({ env: { QUEEN_MAX_BODY_BYTES: '2000' } });
+
+  it('is no success', async () => {
+    const run = await runTool(LOAD, [
+      '--url',
+      strict.process.url,
+      ...'--seconds 1 --warmup-seconds 1 --threads 1'.split(' '),
+    ]);
+    expect(run.code).toBe(2);
+    expect(run.stderr).toMatch(/no push was accepted: .*413/);
+  });
 });
 
 it.each(['json', 'html'])('says before the load that --%s cannot be written', async (name) => {
