@@ -33,6 +33,7 @@ interface Options {
 interface Totals {
   isMeasuring: boolean;
   isStopping: boolean;
+  answers: number;
   requests: number;
   failures: number;
   firstFailure: string | undefined;
@@ -45,6 +46,7 @@ async function main(options: Options): Promise<void> {
   const totals: Totals = {
     isMeasuring: false,
     isStopping: false,
+    answers: 0,
     requests: 0,
     failures: 0,
     firstFailure: undefined,
@@ -152,6 +154,7 @@ function noteAnswer(totals: Totals, answer: Buffer, durationMs: number): void {
     noteFailure(totals, answer.toString('utf8', 0, 600));
     return;
   }
+  totals.answers += 1;
   if (!totals.isMeasuring) return;
   totals.requests += 1;
   totals.latenciesMs.push(durationMs);
@@ -177,6 +180,8 @@ function print(options: Options, totals: Totals, elapsedSeconds: number): void {
     p50Ms: Number(percentile(50).toFixed(3)),
     p99Ms: Number(percentile(99).toFixed(3)),
     failures: totals.failures,
+    /** With those of the warm-up. */
+    answersTotal: totals.answers,
   };
   if (options.json) console.log(JSON.stringify(result));
   else {

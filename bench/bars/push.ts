@@ -8,21 +8,32 @@ import { promisify } from 'node:util';
 import { BROKER_ENTRY, BrokerProcess } from '../broker-process.ts';
 import type { Bar, Figure } from '../figure.ts';
 import { startNoop } from '../noop-process.ts';
+import { processUse } from '../process-use.ts';
 import { median } from '../statistics.ts';
 import { temporaryFolder } from '../temporary-folder.ts';
 import { readToolOptions, wholeNumber } from '../tool-options.ts';
 import { PUSH_BATCH_BAR, PUSH_SINGLE_BAR } from './bars.ts';
 import { conclude } from './conclude.ts';
+import { fileAlone, logAlone } from './storage-alone.ts';
+import type { WriteSpeed } from './storage-alone.ts';
 
 const PARTITIONS = 1000;
 const CONNECTIONS = 64;
+/** What the log stores of a push of 100 messages of 256 B. */
+const STORED_BYTES = 26_500;
 
 /** What `push-throughput.ts` prints. */
-interface Throughput {
+interface Printed {
+  readonly answersTotal: number;
   readonly requestsPerSecond: number;
   readonly messagesPerSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;
+}
+
+interface Throughput extends Printed {
+  /** CPU time of the server for a request, in microseconds. */
+  readonly cpuUs: number;
 }
 
 /** A round: the broker and the server that does nothing, one after the other. */
@@ -54,6 +65,8 @@ try {
   const figures = [
     figureOf('P1 push of 1 message ÷ no-op', PUSH_SINGLE_BAR, single),
     figureOf('P2 push of 100 messages ÷ no-op', PUSH_BATCH_BAR, batch),
+    await limitOf('the log alone', logAlone, batch),
+    await limitOf('a plain file alone', fileAlone, batch),
   ];
   conclude({ figures, details: { single, batch } }, json);
 } finally {
@@ -65,8 +78,8 @@ async function measure(batch: number): Promise<readonly Round[]> {
   const rounds: Round[] = [];
   while (rounds.length < runs) {
     const round = {
-      noop: await throughput(noop.url, batch),
-      broker: await throughput(broker.url, batch),
+      noop: await throughput({ url: noop.url, pid: noop.child.pid! }, batch),
+      broker: await throughput(broker, batch),
     };
     rounds.push(round);
     const { broker: durable, noop: nothing } = round;
@@ -78,18 +91,45 @@ async function measure(batch: number): Promise<readonly Round[]> {
 }
 
 /** In a process of its own, so that neither the generator's compiled code nor its heap is shared. */
-async function throughput(url: string, batch: number): Promise<Throughput> {
+async function throughput(
+  { url, pid }: Pick<BrokerProcess, 'url' | 'pid'>,
+  batch: number,
+): Promise<Throughput> {
   const module = new URL('../push-throughput.ts', import.meta.url).pathname;
   const shape = `--url=${url} --batch=${batch} --seconds=${seconds}`;
   const load = `${shape} --connections=${CONNECTIONS} --partitions=${PARTITIONS} --json`;
+  const before = processUse([pid]).cpuSeconds;
   const { stdout } = await run(process.execPath, [module, ...load.split(' ')]);
-  return JSON.parse(stdout) as Throughput;
+  const printed = JSON.parse(stdout) as Printed;
+  const cpuSeconds = processUse([pid]).cpuSeconds - before;
+  return { ...printed, cpuUs: (cpuSeconds * 1e6) / printed.answersTotal };
+}
+
+/** What P2 would be if pushes cost nothing but `write`. */
+async function limitOf(
+  what: string,
+  write: (seconds: number) => Promise<WriteSpeed>,
+  rounds: readonly Round[],
+): Promise<Figure> {
+  const speeds: WriteSpeed[] = [];
+  while (speeds.length < runs) speeds.push(await write(seconds / 2));
+  const rate = median(speeds.map(({ bytesPerSecond }) => bytesPerSecond));
+  const cpuUs = median(speeds.map(({ cpuUsPerByte }) => cpuUsPerByte)) * STORED_BYTES;
+  return {
+    name: `P2 limit: ${what} ÷ no-op`,
+    bar: undefined,
+    measured: rate / STORED_BYTES / median(rounds.map((round) => round.noop.requestsPerSecond)),
+    unit: '',
+    note: `${(rate / 1e6).toFixed(0)} MB/s in synced pieces of 1 MiB; ${cpuUs.toFixed(0)} µs of CPU for the bytes of a push`,
+  };
 }
 
 function figureOf(name: string, bar: Bar, rounds: readonly Round[]): Figure {
   const ratio = ({ broker: durable, noop: nothing }: Round): number =>
     durable.requestsPerSecond / nothing.requestsPerSecond;
   const rate = median(rounds.map((round) => round.broker.messagesPerSecond));
+  const cpuUs = (server: keyof Round): string =>
+    median(rounds.map((round) => round[server].cpuUs)).toFixed(0);
   return {
     name,
     bar,
@@ -97,6 +137,7 @@ function figureOf(name: string, bar: Bar, rounds: readonly Round[]): Figure {
     unit: '',
     note:
       `${rounds.length} rounds: ${rounds.map((round) => ratio(round).toFixed(2)).join(', ')}; ` +
-      `${rate.toLocaleString('en-US')} msg/s on ${CONNECTIONS} connections, ${PARTITIONS} partitions`,
+      `${rate.toLocaleString('en-US')} msg/s on ${CONNECTIONS} connections, ${PARTITIONS} partitions; ` +
+      `${cpuUs('broker')} µs of CPU a push, ${cpuUs('noop')} µs a no-op`,
   };
 }
