@@ -35,9 +35,9 @@ export function withholdsVotes(core: Core): boolean {
 export function stepIdentityConflict(core: Core, message: IdentityConflict): void {
   if (message.refusedIncarnation !== core.incarnation) return;
   const self = memberOf(core.memberships.latest, core.id);
-  const isLearner = self?.role === 'learner' && core.log.lastIndex > 0;
+  const isNoVoter = self?.role !== 'voter' && core.log.lastIndex > 0;
   // Old news from before this disk was taken back, or from a node that has not heard of it.
-  if (isLearner || self?.incarnation === core.incarnation) return;
+  if (isNoVoter || self?.incarnation === core.incarnation) return;
   core.wasIdentityRefused = true;
   if (core.role !== 'follower') core.becomeFollower(core.term, 0);
 }
