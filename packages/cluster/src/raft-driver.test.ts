@@ -1,3 +1,6 @@
+import { SeededRng } from '@queen-ts/base';
+import { RaftNode, toNodeId } from '@queen-ts/raft';
+import { MemoryHardStateStore, MemoryLogStore } from '@queen-ts/raft/testing';
 import { expect, it } from 'vitest';
 import { RaftDriver } from './raft-driver.ts';
 import type { RaftDriverEvents, RaftDriverParts } from './raft-driver.ts';
@@ -75,4 +78,38 @@ it('holds news of commits back until it is told to, and leaves out what an entry
   driver.tellNews();
   driver.tellNews();
   expect(sent).toEqual([heartbeat, append, news(3, 6)]);
+});
+
+it('saves no commit index of a snapshot that a stop leaves uninstalled', async () => {
+  const [id, leader] = [toNodeId(1), toNodeId(2)];
+  const log = new MemoryLogStore();
+  const hardState = new MemoryHardStateStore(1);
+  const start = () =>
+    new RaftNode({
+      id,
+      incarnation: 1,
+      voters: [id, leader],
+      learners: [],
+      log,
+      hardState: hardState.current,
+      appliedIndex: 0,
+      rng: new SeededRng(1),
+      electionTicks: 10,
+      heartbeatTicks: 1,
+      limits: { maxAppendBytes: 1000, maxInflightBytes: 1000, maxUncommittedBytes: 1000 },
+    });
+  const raft = start();
+  const parts = { raft, log, hardState, limits: { checkpointLogBytesMin: 1000 }, send: () => {} };
+  const events = { roleChanged: () => {}, persisted: () => {} } as unknown as RaftDriverEvents;
+  const driver = new RaftDriver(parts, events);
+  const envelope = { from: leader, to: id, term: 1, incarnation: 2 };
+  raft.step({ ...envelope, kind: 'heartbeat', readRound: 0 });
+  driver.pump();
+  // It waits for the persist of the term, which a stop lets end as the last.
+  const snapshot = { index: 50, term: 1, membership: raft.status.membership };
+  raft.step({ ...envelope, kind: 'snapshot', snapshot });
+  driver.pump();
+  await driver.settled();
+  await driver.saveCommitIndex();
+  expect(start().status).toMatchObject({ term: 1, commitIndex: 0 });
 });
