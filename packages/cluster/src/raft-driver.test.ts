@@ -113,3 +113,26 @@ it('saves no commit index of a snapshot that a stop leaves uninstalled', async (
   await driver.saveCommitIndex();
   expect(start().status).toMatchObject({ term: 1, commitIndex: 0 });
 });
+
+it('lets no saves of the commit index pile up, for which a vote would have to wait', async () => {
+  const bytes = new Uint8Array(1000);
+  const committed = Array.from({ length: 100 }, (_, i) => ({
+    index: i + 1,
+    head: bytes,
+    payload: bytes,
+  }));
+  const batches = [{ ...NO_WORK, committed }];
+  const raft = {
+    hasReady: () => batches.length > 0,
+    ready: () => batches[0],
+    advance: () => batches.shift(),
+  };
+  const saved: unknown[] = [];
+  const hardState = { current: { commitIndex: 0 }, save: (state: unknown) => saved.push(state) };
+  const parts = { raft, hardState, limits: { checkpointLogBytesMin: 1000 } };
+  const events = { committed: () => {} } as unknown as RaftDriverEvents;
+  const driver = new RaftDriver(parts as unknown as RaftDriverParts, events);
+  driver.pump();
+  await driver.settled();
+  expect(saved).toHaveLength(1);
+});

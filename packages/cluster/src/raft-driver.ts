@@ -65,6 +65,7 @@ export class RaftDriver {
   readonly #news = new Map<NodeId, AppendMessage>();
   /** Log that was committed since the commit index was last saved for that reason. */
   #unsavedBytes = 0;
+  #isSavingCommitted = false;
   #syncsTotal = 0;
   #hasFailed = false;
 
@@ -136,9 +137,15 @@ export class RaftDriver {
     this.#events.committed(entry);
     this.#unsavedBytes += sizeOfEntry(entry);
     if (this.#unsavedBytes < this.#parts.limits.checkpointLogBytesMin / 2) return;
+    // One at a time: on a slow disk they would pile up in front of the next vote.
+    if (this.#isSavingCommitted) return;
+    this.#isSavingCommitted = true;
     this.#unsavedBytes = 0;
     // Nothing waits for it; its failure ends the node.
-    this.#saveCommitted(entry.index).catch(() => undefined);
+    this.#saveCommitted(entry.index).then(
+      () => (this.#isSavingCommitted = false),
+      () => undefined,
+    );
   }
 
   async #saveCommitted(known: number): Promise<void> {
