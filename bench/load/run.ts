@@ -10,6 +10,7 @@ import { prefill } from './prefill.ts';
 import type { PushedPartition } from './producer.ts';
 import { queuesOf } from './queues.ts';
 import { readAll } from './read-all.ts';
+import { LoadError } from './request.ts';
 import type { LoadResult, Second } from './result.ts';
 import { movedQueue } from './settlement.ts';
 import { startThreads } from './threads.ts';
@@ -74,7 +75,14 @@ export async function drainBacklog(
   const threads = startThreads(load, queue, { consumersWait: true });
   const timeline = new Timeline(threads, load.pids, onSecond);
   const storedNow = (): number => timeline.seconds.reduce((sum, second) => sum + second.pushed, 0);
-  while (storedNow() < messages) await timeline.follow(1, false);
+  const haveGivenUp = watch(Promise.all(threads.map((thread) => thread.pushed)));
+  while (storedNow() < messages) {
+    if (haveGivenUp()) {
+      await Promise.all(threads.map((thread) => thread.end()));
+      throw new LoadError('the cluster does not take the backlog: all producers have given up');
+    }
+    await timeline.follow(1, false);
+  }
   const pushed = await timeline.until(endProducers(threads));
   const stored = pushed.reduce((sum, { first, count }) => sum + count - first, 0);
   const use = measureUse(load);

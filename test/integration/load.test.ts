@@ -64,6 +64,13 @@ describe('a broker that refuses every push', () => {
     expect(run.code).toBe(2);
     expect(run.stderr).toMatch(/no push was accepted: .*413/);
   });
+
+  it('ends the wait for a backlog', async () => {
+    const args = ['--url', strict.process.url, '--only', 'backlog', '--quick'];
+    const run = await runTool('bench/scenarios/main.ts', args);
+    expect(run.code).toBe(1);
+    expect(run.stdout).toContain('all producers have given up');
+  });
 });
 
 it.each(['json', 'html'])('says before the load that --%s cannot be written', async (name) => {
