@@ -14,7 +14,8 @@ import { beforeFoldersGo } from './temporary-folder.ts';
 /** As `npm start` has it. */
 export const BROKER_NODE_FLAGS = [
   '--max-semi-space-size=8',
-  '--heap-growing-percent=200',
+  '--external-memory-accounted-in-global-limit',
+  '--heap-growing-percent=50',
   '--no-allocation-site-pretenuring',
 ];
 const START_MS_MAX = 60_000;

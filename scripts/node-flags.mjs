@@ -5,9 +5,10 @@
  * 8 MiB are as fast here, as what is large (bodies, tables, payloads) lies outside of it, and bound what
  * a busy node holds beyond its data.
  *
- * Buffers of requests and entries count towards V8's limit for the old generation, which with a heap as
- * small as a node's is reached every few hundred requests of some 30 KB: marking took a quarter of the
- * CPU time of such pushes. Letting the heap grow to three times what is alive makes that rare.
+ * New buffers count towards V8's limit for the old generation, which with a heap as small as a node's is
+ * reached every thousand requests of some 30 KB: marking took a quarter of the CPU time of such pushes.
+ * The second flag gives them a limit that grows with the buffers that are alive. Only with it may the heap
+ * be held to one and a half times what is alive, which keeps some 40 MB of garbage from gathering.
  *
  * When most objects of one place in the code survive a collection, as those of requests that wait for one
  * commit may, V8 makes that place allocate in the old generation from then on. Dead there, they keep their
@@ -17,6 +18,7 @@
  */
 export const BROKER_NODE_FLAGS = [
   '--max-semi-space-size=8',
-  '--heap-growing-percent=200',
+  '--external-memory-accounted-in-global-limit',
+  '--heap-growing-percent=50',
   '--no-allocation-site-pretenuring',
 ];

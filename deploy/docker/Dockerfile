@@ -22,4 +22,4 @@ HEALTHCHECK --interval=5s --timeout=3s --start-period=60s \
   CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.PORT ?? 6632}/health`).then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))"]
 # No shell in between: SIGTERM reaches the node.
 # The flags are explained in scripts/node-flags.mjs.
-ENTRYPOINT ["node", "--max-semi-space-size=8", "--heap-growing-percent=200", "--no-allocation-site-pretenuring", "/app/packages/server/dist/main.js"]
+ENTRYPOINT ["node", "--max-semi-space-size=8", "--external-memory-accounted-in-global-limit", "--heap-growing-percent=50", "--no-allocation-site-pretenuring", "/app/packages/server/dist/main.js"]

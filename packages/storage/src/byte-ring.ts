@@ -5,17 +5,20 @@ import { assert } from '@queen-ts/base';
 /** Addressed by positions in the stream. The owner knows which of them have not been overwritten. */
 export class ByteRing {
   readonly #sizeBytes: number;
-  /** Made at the first write; the system gives it pages as they are written. */
-  #bytes: Uint8Array | undefined;
+  /**
+   * The system gives it pages as they are written. V8 counts all of it from the start, and so allows more
+   * young buffers between two full collections (ADR 0021).
+   */
+  readonly #bytes: Uint8Array;
 
   constructor(sizeBytes: number) {
     this.#sizeBytes = sizeBytes;
+    this.#bytes = new Uint8Array(sizeBytes);
   }
 
   /** Stores `bytes` from `position` on, over those that lie one size of the ring before. */
   write(position: number, bytes: Uint8Array): void {
     assert(bytes.length <= this.#sizeBytes, 'more bytes than the ring has');
-    this.#bytes ??= new Uint8Array(this.#sizeBytes);
     const at = position % this.#sizeBytes;
     const room = this.#sizeBytes - at;
     this.#bytes.set(bytes.subarray(0, room), at);
@@ -24,7 +27,6 @@ export class ByteRing {
 
   /** A copy of the stream's bytes [from, toExclusive). */
   read(from: number, toExclusive: number): Uint8Array {
-    assert(this.#bytes !== undefined, 'nothing was written to the ring');
     const size = toExclusive - from;
     const at = from % this.#sizeBytes;
     const room = this.#sizeBytes - at;
