@@ -8,7 +8,7 @@
  * New buffers count towards V8's limit for the old generation, which with a heap as small as a node's is
  * reached every thousand requests of some 30 KB: marking took a quarter of the CPU time of such pushes.
  * The second flag gives them a limit that grows with the buffers that are alive. Only with it may the heap
- * be held to one and a half times what is alive, which keeps some 40 MB of garbage from gathering.
+ * be held to one and a half times what is alive, so that less garbage gathers.
  *
  * When most objects of one place in the code survive a collection, as those of requests that wait for one
  * commit may, V8 makes that place allocate in the old generation from then on. Dead there, they keep their
