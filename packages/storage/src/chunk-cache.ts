@@ -4,35 +4,36 @@
 /** Chunks kept: 2 MiB. */
 const CHUNKS_MAX = 32;
 
-/** Records have fewer chunks. */
-const CHUNK_RANGE = 65_536;
+interface KeptChunk {
+  readonly index: number;
+  readonly chunk: number;
+  readonly bytes: Uint8Array;
+}
 
-/** Verified chunks in the order of use, oldest first. */
+/** A few verified chunks. */
 export class ChunkCache {
-  readonly #chunks = new Map<number, Uint8Array>();
+  /**
+   * In the order of use, oldest first. Not a Map: the tables that it leaves behind would keep every chunk
+   * that passed through it until a full collection (ADR 0021).
+   */
+  #kept: KeptChunk[] = [];
 
   get(index: number, chunk: number): Uint8Array | undefined {
-    const key = index * CHUNK_RANGE + chunk;
-    const bytes = this.#chunks.get(key);
-    if (bytes === undefined) return undefined;
-    this.#chunks.delete(key);
-    this.#chunks.set(key, bytes);
-    return bytes;
+    const kept = this.#kept;
+    const at = kept.findLastIndex((other) => other.index === index && other.chunk === chunk);
+    if (at === -1) return undefined;
+    if (at < kept.length - 1) kept.push(...kept.splice(at, 1));
+    return kept.at(-1)?.bytes;
   }
 
-  /** Keeps a chunk, which is never written again, and drops the least recently used one. */
+  /** Keeps a chunk that is not kept yet and never written again, and drops the least recently used one. */
   add(index: number, chunk: number, bytes: Uint8Array): void {
-    this.#chunks.set(index * CHUNK_RANGE + chunk, bytes);
-    if (this.#chunks.size <= CHUNKS_MAX) return;
-    const oldest = this.#chunks.keys().next();
-    if (oldest.done !== true) this.#chunks.delete(oldest.value);
+    if (this.#kept.length === CHUNKS_MAX) this.#kept.shift();
+    this.#kept.push({ index, chunk, bytes });
   }
 
   /** Drops the chunks of the records in [from, toExclusive). */
   forget(from: number, toExclusive: number): void {
-    for (const key of this.#chunks.keys()) {
-      const index = Math.floor(key / CHUNK_RANGE);
-      if (index >= from && index < toExclusive) this.#chunks.delete(key);
-    }
+    this.#kept = this.#kept.filter(({ index }) => index < from || index >= toExclusive);
   }
 }
