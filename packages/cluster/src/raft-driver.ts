@@ -125,11 +125,7 @@ export class RaftDriver {
    * applies it before anybody tells it so. Rejects when it cannot be written; the node has failed then.
    */
   saveCommitIndex(): Promise<void> {
-    const { commitIndex, persistedIndex, appliedIndex, firstIndex } = this.#parts.raft.status;
-    // The core counts a snapshot as its log from the moment it accepts it, before the disk has it.
-    const isSnapshotPending = appliedIndex < firstIndex - 1;
-    const onDiskIndex = isSnapshotPending ? appliedIndex : persistedIndex;
-    return this.#saveCommitted(Math.min(commitIndex, onDiskIndex));
+    return this.#saveCommitted(this.#parts.raft.status.durableCommitIndex);
   }
 
   /** After a crash, what lies above the saved commit index is read three times instead of once. */

@@ -108,6 +108,8 @@ export interface RaftStatus {
   readonly lastIndex: number;
   /** Highest index known durable on this node. */
   readonly persistedIndex: number;
+  /** Highest committed index that this node's disk reaches: what may be saved as its commit index. */
+  readonly durableCommitIndex: number;
   /** Leader only: an entry of its own term is committed, so it may plan, read and change members. */
   readonly hasCommittedInTerm: boolean;
   /** Leader only: bytes proposed in this term and not yet committed. */

@@ -19,6 +19,7 @@ export function statusOf(core: Core): RaftStatus {
     firstIndex: log.firstIndex,
     lastIndex: log.lastIndex,
     persistedIndex: log.persistedIndex,
+    durableCommitIndex: log.durableCommitIndex,
     hasCommittedInTerm: hasCommittedInTerm(core),
     uncommittedBytes: leadership?.uncommittedBytes ?? 0,
     transferTarget: leadership?.transfer?.target ?? 0,
