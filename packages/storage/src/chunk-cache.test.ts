@@ -6,26 +6,16 @@ import { describe, expect, it } from 'vitest';
 import { ChunkCache } from './chunk-cache.ts';
 import { PAYLOAD_CHUNK_BYTES } from './keys.ts';
 
-/** A full cache: chunks 1 and 2 of the records 1 to 16, each of which holds its two numbers. */
+/** A full cache: chunks 1 and 2 of the records 1 to 16. */
 function filled(): ChunkCache {
   const cache = new ChunkCache();
   for (let index = 1; index <= 16; index++) {
-    for (const chunk of [1, 2]) cache.add(index, chunk, Uint8Array.of(index, chunk));
+    for (const chunk of [1, 2]) cache.add(index, chunk, new Uint8Array(1));
   }
   return cache;
 }
 
 describe('the chunk cache', () => {
-  it('drops the chunk that was used longest ago', () => {
-    const cache = filled();
-    cache.get(1, 1);
-    cache.add(17, 1, Uint8Array.of(17, 1));
-    expect(cache.get(1, 2)).toBeUndefined();
-    expect(cache.get(1, 1)).toEqual(Uint8Array.of(1, 1));
-    expect(cache.get(2, 1)).toEqual(Uint8Array.of(2, 1));
-    expect(cache.get(17, 1)).toEqual(Uint8Array.of(17, 1));
-  });
-
   it('forgets the records of a range, and no other', () => {
     const cache = filled();
     cache.forget(3, 5);

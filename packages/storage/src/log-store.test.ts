@@ -134,6 +134,17 @@ describe('LevelLogStore', () => {
     expect(db.values.size).toBe(2 * 3 + 2);
   });
 
+  it('names the records of an append in flight, however many they are', async () => {
+    const store = storeWith(0);
+    await store.append([entryOf({ index: 1 })]);
+    const replaced = store.position(1);
+    const appending = store.append(entriesOf(1, 10_000, { term: 2, payloadBytes: 1 }));
+    const early = store.position(1);
+    await appending;
+    expect(early.checksum).not.toBe(replaced.checksum);
+    expect(early).toEqual(store.position(1));
+  });
+
   it('acknowledges nothing after a failed write, but goes on reading', async () => {
     const store = storeWith(1_000_000);
     await store.append([entryOf({ index: 1 })]);
@@ -204,7 +215,8 @@ describe('LevelLogStore', () => {
       db.readCount = 0;
       const bytes = store.payload({ index: 1, from, toExclusive });
       expect(Buffer.compare(bytes, entry.payload.subarray(from, toExclusive))).toBe(0);
-      let read = 0;
+      // The first time also the header.
+      let read = round === 0 ? 1 : 0;
       for (let at = Math.floor(from / 65_536); at * 65_536 < toExclusive; at += 1) {
         if (from === toExclusive || known.has(at)) continue;
         known.add(at);
@@ -226,7 +238,8 @@ describe('LevelLogStore', () => {
       store.payload({ index: 1, from: (chunk - 1) * 65_536, toExclusive: chunk * 65_536 });
       return db.readCount;
     };
-    for (let chunk = 1; chunk <= 32; chunk += 1) expect(read(chunk)).toBe(1);
+    expect(read(1), 'with the header').toBe(2);
+    for (let chunk = 2; chunk <= 32; chunk += 1) expect(read(chunk)).toBe(1);
     expect(read(1)).toBe(0);
     expect(read(33)).toBe(1);
     expect([read(1), read(2)]).toEqual([0, 1]);

@@ -53,6 +53,8 @@ export class LevelLogStore implements LogStore {
   #last: LogPoint;
   /** Highest index whose append was acknowledged. */
   #durableIndex: number;
+  /** Of the append in flight: the database does not have them yet. */
+  #writing: readonly RecordHeader[] = [];
   #appending: Promise<void> | undefined;
   #compacting: Promise<void> = Promise.resolve();
   #installing: Promise<void> | undefined;
@@ -92,7 +94,9 @@ export class LevelLogStore implements LogStore {
     this.#checkReadable(index + 1);
     assert(index <= this.lastIndex, () => `position ${index} after ${this.lastIndex}`);
     if (index === this.#start.index) return this.#start;
-    const { checksum } = this.#verified((reader) => reader.header(index));
+    const { checksum } =
+      this.#writing.find((header) => header.index === index) ??
+      this.#verified((reader) => reader.header(index));
     return { index, term: this.#termAt(index), checksum };
   }
 
@@ -196,7 +200,8 @@ export class LevelLogStore implements LogStore {
     const headers = pushPuts(operations, entries, before.checksum);
     const last = headers[headers.length - 1];
     assert(last !== undefined, 'an append of no entries');
-    this.#replaceSuffix(before.index, entries, headers);
+    this.#replaceSuffix(before.index, entries);
+    this.#writing = headers;
     this.#last = { index: last.index, checksum: last.checksum };
     this.#durableIndex = Math.min(this.#durableIndex, before.index);
     try {
@@ -208,6 +213,7 @@ export class LevelLogStore implements LogStore {
     // A failure elsewhere in the directory while this batch was in flight forbids the answer, too.
     latch.check();
     this.#durableIndex = last.index;
+    this.#writing = [];
     bound.advance(this.#last);
     cache.trim(last.index);
   }
@@ -232,7 +238,7 @@ export class LevelLogStore implements LogStore {
     return { index, checksum: this.#verified((reader) => reader.header(index)).checksum };
   }
 
-  #replaceSuffix(keptIndex: number, entries: readonly Entry[], headers: readonly RecordHeader[]) {
+  #replaceSuffix(keptIndex: number, entries: readonly Entry[]): void {
     const { terms, cache, reader } = this.#log;
     if (keptIndex < this.lastIndex) {
       terms.truncate(keptIndex + 1);
@@ -243,7 +249,6 @@ export class LevelLogStore implements LogStore {
       terms.push(entry.index, entry.term);
       cache.push(entry);
     }
-    for (const header of headers) reader.remember(header);
   }
 
   /** Of what lies before the walk of this start, the record itself knows the term. */

@@ -1,28 +1,45 @@
 import { describe, expect, it } from 'vitest';
+import { logKey, PAYLOAD_CHUNK_BYTES } from './keys.ts';
 import { RecordReader } from './record-reader.ts';
-import { PAYLOAD_CHUNK_BYTES } from './keys.ts';
-import type { RecordHeader } from './record.ts';
+import { encodeRecord } from './record.ts';
 
-const SMALL_COUNT = 8000;
+/** As many headers of one chunk as are kept. */
+const SMALL_COUNT = 8065;
 
-function headerOf(index: number, payloadBytes: number): RecordHeader {
-  const payloadChecksums = new Uint32Array(Math.ceil(payloadBytes / PAYLOAD_CHUNK_BYTES));
-  const checksums = { previousChecksum: 0, checksum: 0, payloadChecksums };
-  return { type: 'command', term: 1, index, headBytes: 0, payloadBytes, ...checksums };
+/** A reader of records with these payloads from index 1 on, and how often it has asked the database. */
+function readerOf(payloadSizes: readonly number[]): { reader: RecordReader; reads: () => number } {
+  const records = new Map<string, Uint8Array>();
+  for (const [i, size] of payloadSizes.entries()) {
+    const bytes = { head: new Uint8Array(0), payload: new Uint8Array(size) };
+    const { chunk0 } = encodeRecord({ type: 'command', term: 1, index: i + 1, ...bytes }, 0);
+    records.set(logKey(i + 1, 0).join(), chunk0);
+  }
+  let reads = 0;
+  const getSync = (key: Uint8Array): Uint8Array | undefined => {
+    reads += 1;
+    return records.get(key.join());
+  };
+  return { reader: new RecordReader({ getSync }, 'log'), reads: () => reads };
 }
 
 describe('kept headers', () => {
   it('make room for large ones in bytes, not one for one', () => {
-    const reads: Uint8Array[] = [];
-    const getSync = (key: Uint8Array): undefined => void reads.push(key);
-    const reader = new RecordReader({ getSync }, 'log');
-    for (let index = 1; index <= SMALL_COUNT; index++) reader.remember(headerOf(index, 1));
-    expect(reader.header(SMALL_COUNT).index).toBe(SMALL_COUNT);
-    expect(reads).toEqual([]);
+    const small = Array.from({ length: SMALL_COUNT }, () => 1);
+    // It takes nearly as much as five small ones.
+    const { reader, reads } = readerOf([...small, 256 * PAYLOAD_CHUNK_BYTES]);
+    for (let index = 1; index <= SMALL_COUNT + 1; index++) reader.header(index);
+    reader.header(6);
+    expect(reads()).toBe(SMALL_COUNT + 1);
+    reader.header(4);
+    expect(reads()).toBe(SMALL_COUNT + 2);
+  });
 
-    // Each of them takes as much as 32 small ones.
-    for (let i = 1; i <= 300; i++) reader.remember(headerOf(SMALL_COUNT + i, 128 * 2 ** 20));
-    expect(reader.header(SMALL_COUNT + 300).index).toBe(SMALL_COUNT + 300);
-    expect(() => reader.header(SMALL_COUNT)).toThrow('missing');
+  it('are not pushed out by a walk over the log', () => {
+    const count = 2 * SMALL_COUNT;
+    const { reader, reads } = readerOf(Array.from({ length: count }, () => 1));
+    reader.header(1);
+    for (let index = 2; index <= count; index++) reader.record(index);
+    reader.header(1);
+    expect(reads()).toBe(count);
   });
 });

@@ -59,18 +59,6 @@ export class RecordReader {
     this.#guard = guard;
   }
 
-  /** Keeps `header`, and drops the least recently used ones beyond the bound. */
-  remember(header: RecordHeader): void {
-    this.#drop(header.index);
-    this.#headers.set(header.index, header);
-    this.#sizeBytes += costOf(header);
-    if (this.#sizeBytes <= HEADER_CACHE_BYTES_MAX) return;
-    for (const oldest of this.#headers.keys()) {
-      this.#drop(oldest);
-      if (this.#sizeBytes <= HEADER_CACHE_BYTES_MAX) return;
-    }
-  }
-
   /** Drops what is kept of the records in [from, toExclusive), which are truncated or purged. */
   forget(from: number, toExclusive: number): void {
     this.#chunks.forget(from, toExclusive);
@@ -85,10 +73,9 @@ export class RecordReader {
 
   /** The header of the record at `index`, which exists. Throws CORRUPTION, LOG_COMPACTED if purged. */
   header(index: number): RecordHeader {
-    const kept = this.#headers.get(index);
-    if (kept === undefined) return this.record(index).header;
-    this.remember(kept);
-    return kept;
+    const header = this.#headers.get(index) ?? this.record(index).header;
+    this.#remember(header);
+    return header;
   }
 
   /** The header of the record at `index`, `undefined` if there is none. Throws CORRUPTION. */
@@ -96,13 +83,15 @@ export class RecordReader {
     return this.#get(index, 0) === undefined ? undefined : this.header(index);
   }
 
-  /** Header and head of the record at `index`, which exists. Throws as {@link header}. */
+  /**
+   * Header and head of the record at `index`, which exists. Nothing is kept: who walks the log does not
+   * come back. Throws as {@link header}.
+   */
   record(index: number): DecodedRecord {
     const record = decodeRecord(this.#readChunk0(index));
     if (typeof record === 'string') throw this.#damage(index, 0, record);
     const found = record.header.index;
     if (found !== index) throw this.#damage(index, 0, `holds record ${found}`);
-    this.remember(record.header);
     return record;
   }
 
@@ -187,6 +176,18 @@ export class RecordReader {
   #purged(index: number, chunk: number): StorageError {
     const message = `${this.#path} record ${index} chunk ${chunk}: purged, nothing in it was retained`;
     return new StorageError({ code: 'LOG_COMPACTED', message, details: { index } });
+  }
+
+  /** Keeps `header`, and drops the least recently used ones beyond the bound. */
+  #remember(header: RecordHeader): void {
+    this.#drop(header.index);
+    this.#headers.set(header.index, header);
+    this.#sizeBytes += costOf(header);
+    if (this.#sizeBytes <= HEADER_CACHE_BYTES_MAX) return;
+    for (const oldest of this.#headers.keys()) {
+      this.#drop(oldest);
+      if (this.#sizeBytes <= HEADER_CACHE_BYTES_MAX) return;
+    }
   }
 
   #drop(index: number): void {
