@@ -162,12 +162,19 @@ export class BrokerProcess {
     return processUse([this.pid]).cpuSeconds;
   }
 
+  /** The value of a metric without labels; throws if the node has none of that name. */
+  async metric(name: string): Promise<number> {
+    const answer = await fetch(`${this.url}/metrics/prometheus`);
+    const value = new RegExp(`^${name} (\\S+)$`, 'm').exec(await answer.text())?.[1];
+    if (value === undefined) throw new Error(`the node has no metric ${name}`);
+    return Number(value);
+  }
+
   /** Waits until so many pops are parked, by the node's own count. */
   async untilParked(count: number): Promise<void> {
     const giveUpMs = performance.now() + START_MS_MAX;
     for (;;) {
-      const answer = await fetch(`http://127.0.0.1:${this.port}/metrics/prometheus`);
-      const parked = Number(/^queen_parked_long_polls (\d+)$/m.exec(await answer.text())?.[1]);
+      const parked = await this.metric('queen_parked_long_polls');
       if (parked === count) return;
       if (performance.now() > giveUpMs) throw new Error(`${parked} pops are parked, not ${count}`);
       await delay(POLL_MS);

@@ -19,6 +19,7 @@ import type { WriteSpeed } from './storage-alone.ts';
 
 const PARTITIONS = 1000;
 const CONNECTIONS = 64;
+const APPEND_SECONDS = 'queen_raft_log_append_seconds_total';
 /** What the log stores of a push of 100 messages of 256 B. */
 const STORED_BYTES = 26_500;
 
@@ -40,6 +41,8 @@ interface Throughput extends Printed {
 interface Round {
   readonly broker: Throughput;
   readonly noop: Throughput;
+  /** Time with an append to the broker's log in flight, for a request, in microseconds. */
+  readonly appendUs: number;
 }
 
 const run = promisify(execFile);
@@ -77,12 +80,12 @@ try {
 async function measure(batch: number): Promise<readonly Round[]> {
   const rounds: Round[] = [];
   while (rounds.length < runs) {
-    const round = {
-      noop: await throughput({ url: noop.url, pid: noop.child.pid! }, batch),
-      broker: await throughput(broker, batch),
-    };
-    rounds.push(round);
-    const { broker: durable, noop: nothing } = round;
+    const nothing = await throughput({ url: noop.url, pid: noop.child.pid! }, batch);
+    const before = await broker.metric(APPEND_SECONDS);
+    const durable = await throughput(broker, batch);
+    const appendUs =
+      (((await broker.metric(APPEND_SECONDS)) - before) * 1e6) / durable.answersTotal;
+    rounds.push({ broker: durable, noop: nothing, appendUs });
     process.stderr.write(
       `${batch} a push: ${durable.requestsPerSecond} of ${nothing.requestsPerSecond} requests/s, p99 ${durable.p99Ms} ms\n`,
     );
@@ -128,8 +131,10 @@ function figureOf(name: string, bar: Bar, rounds: readonly Round[]): Figure {
   const ratio = ({ broker: durable, noop: nothing }: Round): number =>
     durable.requestsPerSecond / nothing.requestsPerSecond;
   const rate = median(rounds.map((round) => round.broker.messagesPerSecond));
-  const cpuUs = (server: keyof Round): string =>
+  const cpuUs = (server: 'broker' | 'noop'): string =>
     median(rounds.map((round) => round[server].cpuUs)).toFixed(0);
+  const apartUs = 1e6 / median(rounds.map((round) => round.broker.requestsPerSecond));
+  const appendUs = median(rounds.map((round) => round.appendUs));
   return {
     name,
     bar,
@@ -138,6 +143,7 @@ function figureOf(name: string, bar: Bar, rounds: readonly Round[]): Figure {
     note:
       `${rounds.length} rounds: ${rounds.map((round) => ratio(round).toFixed(2)).join(', ')}; ` +
       `${rate.toLocaleString('en-US')} msg/s on ${CONNECTIONS} connections, ${PARTITIONS} partitions; ` +
-      `${cpuUs('broker')} µs of CPU a push, ${cpuUs('noop')} µs a no-op`,
+      `${cpuUs('broker')} µs of CPU a push, ${cpuUs('noop')} µs a no-op; ` +
+      `a push every ${apartUs.toFixed(0)} µs, the log appends in ${appendUs.toFixed(0)} of them`,
   };
 }

@@ -96,6 +96,8 @@ export interface BrokerStatus {
   /** How long pops and acks of pop mode took that this node answered while it led. */
   readonly popTimes: PopTimesView;
   readonly syncsTotal: number;
+  /** Time in which an append to the log was in flight. */
+  readonly appendUsTotal: number;
   readonly queues: number;
   readonly partitions: number;
   readonly cursors: number;

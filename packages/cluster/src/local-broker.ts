@@ -376,6 +376,7 @@ export class LocalBroker implements NodeBroker {
       ...this.#plans.counters(),
       waitingReads: this.#appendWatch.size,
       syncsTotal: this.#driver.syncsTotal,
+      appendUsTotal: this.#driver.appendUsTotal,
       queues,
       partitions,
       cursors,

@@ -99,7 +99,15 @@ it('saves no commit index of a snapshot that a stop leaves uninstalled', async (
       limits: { maxAppendBytes: 1000, maxInflightBytes: 1000, maxUncommittedBytes: 1000 },
     });
   const raft = start();
-  const parts = { raft, log, hardState, limits: { checkpointLogBytesMin: 1000 }, send: () => {} };
+  const clock = { monotonicUs: () => 0 };
+  const parts = {
+    raft,
+    log,
+    hardState,
+    clock,
+    limits: { checkpointLogBytesMin: 1000 },
+    send: () => {},
+  };
   const events = { roleChanged: () => {}, persisted: () => {} } as unknown as RaftDriverEvents;
   const driver = new RaftDriver(parts, events);
   const envelope = { from: leader, to: id, term: 1, incarnation: 2 };
@@ -135,4 +143,26 @@ it('lets no saves of the commit index pile up, for which a vote would have to wa
   driver.pump();
   await driver.settled();
   expect(saved).toHaveLength(1);
+});
+
+it('sums the time of appends, and not the time between them', async () => {
+  let nowUs = 0;
+  const batches: unknown[] = [];
+  const raft = {
+    hasReady: () => batches.length > 0,
+    ready: () => batches[0],
+    advance: () => batches.shift(),
+    persisted: () => {},
+  };
+  const log = { append: () => Promise.resolve().then(() => (nowUs += 300)) };
+  const parts = { raft, log, clock: { monotonicUs: () => nowUs } };
+  const events = { persisted: () => {} } as unknown as RaftDriverEvents;
+  const driver = new RaftDriver(parts as unknown as RaftDriverParts, events);
+  for (const index of [1, 2]) {
+    nowUs += 5000;
+    batches.push({ ...NO_WORK, entries: [{ index }], persistUpTo: { index, term: 1 } });
+    driver.pump();
+    await driver.settled();
+  }
+  expect(driver.appendUsTotal).toBe(600);
 });

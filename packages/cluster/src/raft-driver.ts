@@ -3,6 +3,7 @@
 // packages/raft). Knows nothing of commands.
 
 import { assert } from '@queen-ts/base';
+import type { Clock } from '@queen-ts/base';
 import type {
   AppendMessage,
   Entry,
@@ -26,6 +27,7 @@ export interface RaftDriverParts {
   readonly raft: RaftNode;
   readonly log: LogStore;
   readonly hardState: HardStateStore;
+  readonly clock: Pick<Clock, 'monotonicUs'>;
   readonly limits: Pick<BrokerLimits, 'checkpointLogBytesMin'>;
   /** Hands messages to the peers; may drop them. */
   readonly send: (messages: readonly Message[]) => void;
@@ -67,6 +69,7 @@ export class RaftDriver {
   #unsavedBytes = 0;
   #isSavingCommitted = false;
   #syncsTotal = 0;
+  #appendUsTotal = 0;
   #hasFailed = false;
 
   constructor(parts: RaftDriverParts, events: RaftDriverEvents) {
@@ -82,6 +85,11 @@ export class RaftDriver {
   /** Persists started so far; each is one synced write of the log. */
   get syncsTotal(): number {
     return this.#syncsTotal;
+  }
+
+  /** Time that appends to the log have taken, until this thread heard of their end. They never overlap. */
+  get appendUsTotal(): number {
+    return this.#appendUsTotal;
   }
 
   /**
@@ -178,7 +186,7 @@ export class RaftDriver {
   }
 
   async #persistBatch(batch: Ready): Promise<void> {
-    const { log } = this.#parts;
+    const { log, clock } = this.#parts;
     // What a snapshot replaces is out of bounds from this moment on, not when the vote is saved.
     const installing = batch.snapshot && this.#events.installing(batch.snapshot);
     // It is awaited below; until then nobody would hear of its failure.
@@ -191,7 +199,10 @@ export class RaftDriver {
       await log.install(batch.snapshot);
       await this.#events.installed(batch.snapshot);
     }
-    if (batch.entries.length > 0) await log.append(batch.entries);
+    if (batch.entries.length === 0) return;
+    const startUs = clock.monotonicUs();
+    await log.append(batch.entries);
+    this.#appendUsTotal += clock.monotonicUs() - startUs;
   }
 
   /** Saves what `next` gives once the saves before are done. */

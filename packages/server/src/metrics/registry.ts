@@ -98,6 +98,9 @@ function addLog(registry: Registry, { broker }: Edge): void {
   counter(registry, 'queen_raft_log_syncs_total', 'Synced log writes.', () => {
     return broker.status().syncsTotal;
   });
+  counter(registry, 'queen_raft_log_append_seconds_total', 'Time that appends took.', () => {
+    return broker.status().appendUsTotal / 1e6;
+  });
 }
 
 function addCheckpoints(registry: Registry, { broker }: Edge): void {

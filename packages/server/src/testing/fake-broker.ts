@@ -103,6 +103,7 @@ export class FakeBroker implements Broker {
         acks: { bounds: [0.1], counts: [1, 0], sum: 0.25 },
       },
       syncsTotal: 8,
+      appendUsTotal: 4000,
       queues: 1,
       partitions: 2,
       cursors: 3,
