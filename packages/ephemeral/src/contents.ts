@@ -213,6 +213,8 @@ export class Contents implements MessageList {
   endLease(group: Group, address: number): Cell {
     const cell = this.#cellOf(group, address);
     group.leases.delete(address);
+    // A Map that has grown old makes all its later tables old, too: work for full collections (ADR 0021).
+    if (group.leases.size === 0) group.leases = new Map();
     cell.leasedCount -= 1;
     this.#node.overhead.bytes -= OBJECT_BYTES.DELIVERY;
     return cell;

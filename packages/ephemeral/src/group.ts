@@ -48,7 +48,7 @@ export class Cell {
 export class Group {
   readonly name: string;
   /** When each message that is not settled was delivered, in the order of delivery. */
-  readonly leases = new Map<number, number>();
+  leases = new Map<number, number>();
   /** Deliveries that ended without success, of messages that have any. */
   readonly attempts = new Map<number, number>();
   /** Cells with messages to deliver, in rotation. */
