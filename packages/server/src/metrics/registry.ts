@@ -98,7 +98,8 @@ function addLog(registry: Registry, { broker }: Edge): void {
   counter(registry, 'queen_raft_log_syncs_total', 'Synced log writes.', () => {
     return broker.status().syncsTotal;
   });
-  counter(registry, 'queen_raft_log_append_seconds_total', 'Time that appends took.', () => {
+  const appendHelp = 'Time with an append in flight, until the core thread heard of its end.';
+  counter(registry, 'queen_raft_log_append_seconds_total', appendHelp, () => {
     return broker.status().appendUsTotal / 1e6;
   });
 }
