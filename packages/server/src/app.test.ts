@@ -128,6 +128,7 @@ describe('metrics', () => {
       'queen_raft_index{kind="applied"} 10',
       'queen_raft_is_leader 1',
       'queen_raft_proposals_total 9',
+      'queen_raft_log_append_seconds_total 0.004',
       'queen_checkpoints_total{outcome="finished"} 6',
       'queen_checkpoints_total{outcome="dropped"} 1',
       'queen_checkpoints_total{outcome="failed"} 0',
