@@ -21,10 +21,10 @@ import type {
   ReceiptKey,
 } from '@queen-ts/protocol';
 import type { EngineView, Read } from '@queen-ts/engine';
-import type { AppendMark, WaitOptions } from './append-watch.ts';
+import type { AppendMark, WaitOptions } from './reads/append-watch.ts';
 import type { CheckpointStatus } from './checkpoint-job.ts';
 import type { LogUpkeepCounters } from './log-upkeep/log-upkeep.ts';
-import type { PopTimesView } from './pop-times.ts';
+import type { PopTimesView } from './planning/pop-times.ts';
 
 /** Commands that a client may send, other than pops. */
 export type WriteCommand =

@@ -18,7 +18,7 @@ export { isLoopbackHost, parseAddress, peerSecurityProblem } from './transport/a
 export { TcpTransport } from './transport/tcp-transport.ts';
 export { TRANSPORT_LIMITS_DEFAULT } from './transport/transport-limits.ts';
 export { PeerRequestError } from './transport/transport.ts';
-export type { AppendMark, WaitOptions } from './append-watch.ts';
+export type { AppendMark, WaitOptions } from './reads/append-watch.ts';
 export type {
   Broker,
   BrokerStatus,

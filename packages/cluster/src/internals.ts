@@ -2,7 +2,7 @@
 // production imports it.
 
 export { CheckpointJob } from './checkpoint-job.ts';
-export { InFlight } from './in-flight.ts';
-export type { InFlightEntry } from './in-flight.ts';
+export { InFlight } from './planning/in-flight.ts';
+export type { InFlightEntry } from './planning/in-flight.ts';
 export { LeaderClock, LogTime } from './leader-clock.ts';
 export { Replica } from './replica.ts';

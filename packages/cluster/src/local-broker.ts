@@ -21,8 +21,8 @@ import type {
   TransferResult,
 } from '@queen-ts/raft';
 import { encodeMembership, votersOf } from '@queen-ts/raft';
-import { AppendWatch } from './append-watch.ts';
-import type { AppendMark, WaitOptions } from './append-watch.ts';
+import { AppendWatch } from './reads/append-watch.ts';
+import type { AppendMark, WaitOptions } from './reads/append-watch.ts';
 import type {
   BrokerStatus,
   PopOptions,
@@ -34,14 +34,14 @@ import { CheckpointJob, sizeOfEntry } from './checkpoint-job.ts';
 import type { CheckpointJobStart, CheckpointSource } from './checkpoint-job.ts';
 import { isGrowth } from './disk-gate.ts';
 import type { DiskGate } from './disk-gate.ts';
-import type { InFlight } from './in-flight.ts';
+import type { InFlight } from './planning/in-flight.ts';
 import { Leadership } from './leadership.ts';
 import type { BrokerLimits } from './limits.ts';
 import type { LogLimits } from './log-upkeep/limits.ts';
 import { LogUpkeep } from './log-upkeep/log-upkeep.ts';
 import type { SnapshotParts } from './log-upkeep/log-upkeep.ts';
 import type { NodeBroker } from './node-broker.ts';
-import { PlanLoop } from './plan-loop.ts';
+import { PlanLoop } from './planning/plan-loop.ts';
 import { RaftDriver } from './raft-driver.ts';
 import type { RaftDriverParts } from './raft-driver.ts';
 import {
@@ -57,7 +57,7 @@ import { Replica } from './replica.ts';
 import type { EngineState, ReplicaView } from './replica.ts';
 import { PopRequest, Request } from './request.ts';
 import type { Scheduler } from './scheduler.ts';
-import { StateReads } from './state-reads.ts';
+import { StateReads } from './reads/state-reads.ts';
 
 /** Parts of a broker. */
 export interface LocalBrokerParts extends RaftDriverParts {

@@ -5,7 +5,7 @@ import { Engine, ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
 import type { Entry } from '@queen-ts/raft';
 import { MemoryLogStore } from '@queen-ts/raft/testing';
 import { describe, expect, it } from 'vitest';
-import { InFlight } from './in-flight.ts';
+import { InFlight } from './planning/in-flight.ts';
 import { Replica } from './replica.ts';
 import type { EngineState } from './replica.ts';
 import { ManualTime } from './testing/manual-scheduler.ts';

@@ -18,7 +18,7 @@ import type {
 import type { Broker } from './broker.ts';
 import { sizeOfEntry } from './checkpoint-job.ts';
 import type { DiskGate } from './disk-gate.ts';
-import { InFlight } from './in-flight.ts';
+import { InFlight } from './planning/in-flight.ts';
 import type { BrokerLimits } from './limits.ts';
 import { LOG_LIMITS_DEFAULT } from './log-upkeep/limits.ts';
 import type { LogLimits } from './log-upkeep/limits.ts';

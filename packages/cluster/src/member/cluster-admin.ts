@@ -11,10 +11,10 @@ import type { Transport } from '../transport/transport.ts';
 import { PeerRequestError } from '../transport/transport.ts';
 import { nodeViewOf } from './membership-view.ts';
 import type { NodeView, ProcessFacts } from './membership-view.ts';
-import { CALL, decodeAnswer } from './peer-calls.ts';
-import type { MembersCall, TransferCall } from './peer-calls.ts';
+import { CALL, decodeAnswer } from '../transport/peer-calls.ts';
+import type { MembersCall, TransferCall } from '../transport/peer-calls.ts';
 import { ANSWER_MARGIN_US } from './peer-service.ts';
-import { encodeValue } from './peer-values.ts';
+import { encodeValue } from '../transport/peer-values.ts';
 import type { Places } from './places.ts';
 
 /** Parts of the administration. */

@@ -4,8 +4,8 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { DiskGate } from '../disk-gate.ts';
 import { ManualTime } from '../testing/manual-scheduler.ts';
 import { DiskReports } from './disk-reports.ts';
-import { CALL, decodeCall } from './peer-calls.ts';
-import type { DiskCall } from './peer-calls.ts';
+import { CALL, decodeCall } from '../transport/peer-calls.ts';
+import type { DiskCall } from '../transport/peer-calls.ts';
 
 const [ONE, TWO, THREE, LEARNER] = [1, 2, 3, 4] as NodeId[] as [NodeId, NodeId, NodeId, NodeId];
 const SECOND_US = 1_000_000;

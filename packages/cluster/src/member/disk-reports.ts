@@ -7,9 +7,9 @@ import type { NodeId } from '@queen-ts/raft';
 import type { DiskGate } from '../disk-gate.ts';
 import type { NodeBroker } from '../node-broker.ts';
 import type { Transport } from '../transport/transport.ts';
-import { CALL } from './peer-calls.ts';
-import type { DiskCall } from './peer-calls.ts';
-import { encodeValue } from './peer-values.ts';
+import { CALL } from '../transport/peer-calls.ts';
+import type { DiskCall } from '../transport/peer-calls.ts';
+import { encodeValue } from '../transport/peer-values.ts';
 
 /** How long a report counts, in microseconds: several times the period of the reports. */
 const REPORT_US = 10_000_000;

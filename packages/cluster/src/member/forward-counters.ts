@@ -3,7 +3,7 @@
 import { BrokerError } from '@queen-ts/protocol';
 import { PeerRequestError } from '../transport/transport.ts';
 import type { PeerRequestFailure } from '../transport/transport.ts';
-import { CALL } from './peer-calls.ts';
+import { CALL } from '../transport/peer-calls.ts';
 
 /** What is asked: a write, a claim, the index for a read, payloads that this node does not have yet. */
 export const FORWARD_CALLS = ['submit', 'pop', 'readIndex', 'payloads'] as const;

@@ -15,7 +15,7 @@ import type {
   RequestId,
 } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
-import type { AppendMark, WaitOptions } from '../append-watch.ts';
+import type { AppendMark, WaitOptions } from '../reads/append-watch.ts';
 import type {
   Broker,
   BrokerStatus,
@@ -26,8 +26,8 @@ import type {
   WriteCommand,
 } from '../broker.ts';
 import { Cancellation } from '../cancellation.ts';
-import { laneOf } from '../command-queue.ts';
-import type { Lane } from '../command-queue.ts';
+import { laneOf } from '../planning/command-queue.ts';
+import type { Lane } from '../planning/command-queue.ts';
 import type { NodeBroker } from '../node-broker.ts';
 import {
   clientLeft,
@@ -45,10 +45,10 @@ import type { ForwardLimits } from './forward-budget.ts';
 import { forwardCallOf } from './forward-counters.ts';
 import type { ForwardCounters } from './forward-counters.ts';
 import type { LeaderWatch } from './leader-watch.ts';
-import { CALL, decodeAnswer } from './peer-calls.ts';
-import type { PeerAnswer, PopCall, SubmitCall } from './peer-calls.ts';
+import { CALL, decodeAnswer } from '../transport/peer-calls.ts';
+import type { PeerAnswer, PopCall, SubmitCall } from '../transport/peer-calls.ts';
 import { answerMarginUs } from './peer-service.ts';
-import { encodeValue } from './peer-values.ts';
+import { encodeValue } from '../transport/peer-values.ts';
 import { PopAttempts } from './pop-attempts.ts';
 import { missingBlocks, newestIndexOf, OverlaidPayloads } from './remote-payloads.ts';
 import { attemptFailure } from './attempt-failure.ts';

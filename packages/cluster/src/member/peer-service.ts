@@ -8,12 +8,12 @@ import { SNAPSHOT_REQUEST_KIND } from '../log-upkeep/snapshot-calls.ts';
 import type { EphemeralPeers } from '../ephemeral/ephemeral-peers.ts';
 import type { NodeBroker } from '../node-broker.ts';
 import type { WriteCommand } from '../broker.ts';
-import { POP_ANSWER_US } from '../deadlines.ts';
+import { POP_ANSWER_US } from '../planning/deadlines.ts';
 import { notLeading, outcomeUnknown } from '../refusals.ts';
 import { claimOf } from '../request.ts';
 import type { PeerRequest } from '../transport/transport.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
-import { CALL, decodeCall, encodeAnswer, encodeError } from './peer-calls.ts';
+import { CALL, decodeCall, encodeAnswer, encodeError } from '../transport/peer-calls.ts';
 import type { DiskReports } from './disk-reports.ts';
 import { forwardCallOf } from './forward-counters.ts';
 import type { ForwardCounters } from './forward-counters.ts';
@@ -24,7 +24,7 @@ import type {
   PopCall,
   SubmitCall,
   TransferCall,
-} from './peer-calls.ts';
+} from '../transport/peer-calls.ts';
 
 /** Time that an answer needs on its way back: the asker waits so much longer, in microseconds. */
 export const ANSWER_MARGIN_US = 500_000;

@@ -3,8 +3,8 @@
 import { describe, expect, it } from 'vitest';
 import { ParkingLot } from './parking-lot.ts';
 import type { Claimable } from './parking-lot.ts';
-import { waitingPop } from './testing/requests.ts';
-import type { PopRequest } from './request.ts';
+import { waitingPop } from '../testing/requests.ts';
+import type { PopRequest } from '../request.ts';
 
 const LABELS = { namespace: 'sales', task: 'email' };
 

@@ -9,20 +9,20 @@ import type { Entry, RaftNode, ReadState } from '@queen-ts/raft';
 import { CommandQueue } from './command-queue.ts';
 import { Deadlines } from './deadlines.ts';
 import type { InFlight } from './in-flight.ts';
-import type { LeaderClock } from './leader-clock.ts';
-import type { Leadership } from './leadership.ts';
-import type { BrokerLimits } from './limits.ts';
+import type { LeaderClock } from '../leader-clock.ts';
+import type { Leadership } from '../leadership.ts';
+import type { BrokerLimits } from '../limits.ts';
 import { ParkingLot } from './parking-lot.ts';
 import { Planner } from './planner.ts';
 import type { Settlement } from './planner.ts';
 import { PopTimes } from './pop-times.ts';
 import type { PopTimesView } from './pop-times.ts';
-import { ReadBarrier } from './read-barrier.ts';
-import { inDoubt, notLeading, queueFull } from './refusals.ts';
-import type { Replica } from './replica.ts';
-import { claimOf } from './request.ts';
-import type { PopRequest, Request } from './request.ts';
-import type { Scheduler } from './scheduler.ts';
+import { ReadBarrier } from '../read-barrier.ts';
+import { inDoubt, notLeading, queueFull } from '../refusals.ts';
+import type { Replica } from '../replica.ts';
+import { claimOf } from '../request.ts';
+import type { PopRequest, Request } from '../request.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 /** Parts of the loop; all owned by the broker. */
 export interface PlanLoopParts {

@@ -3,7 +3,7 @@
 
 import type { Outcome, SeekCommand } from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
-import { expectKind, TestNode } from './testing/test-node.ts';
+import { expectKind, TestNode } from '../testing/test-node.ts';
 
 /** More than the engine moves in one step, so that two steps leave something for a third. */
 const PARTITIONS = 2500;

@@ -3,8 +3,8 @@
 // claim something, never all of them (design §4, §10).
 
 import { assert } from '@queen-ts/base';
-import { Fifo } from './fifo.ts';
-import type { PopRequest } from './request.ts';
+import { Fifo } from '../fifo.ts';
+import type { PopRequest } from '../request.ts';
 
 /** Pops of one (queue, group). */
 interface GroupWaiters {

@@ -3,10 +3,10 @@
 
 import type { Clock } from '@queen-ts/base';
 import type { Read } from '@queen-ts/engine';
-import { Fifo } from './fifo.ts';
-import type { BrokerLimits } from './limits.ts';
-import { readLate, tooManyReads } from './refusals.ts';
-import type { Scheduler } from './scheduler.ts';
+import { Fifo } from '../fifo.ts';
+import type { BrokerLimits } from '../limits.ts';
+import { readLate, tooManyReads } from '../refusals.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 /** What a read is subject to. */
 export interface ReadRules {

@@ -4,12 +4,12 @@
 import type { Clock } from '@queen-ts/base';
 import type { CommandQueue } from './command-queue.ts';
 import type { InFlight } from './in-flight.ts';
-import type { BrokerLimits } from './limits.ts';
+import type { BrokerLimits } from '../limits.ts';
 import type { ParkingLot } from './parking-lot.ts';
-import { inDoubt, notPlanned } from './refusals.ts';
-import { isEmptyPop } from './request.ts';
-import type { PopRequest, Request } from './request.ts';
-import type { Scheduler } from './scheduler.ts';
+import { inDoubt, notPlanned } from '../refusals.ts';
+import { isEmptyPop } from '../request.ts';
+import type { PopRequest, Request } from '../request.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 /**
  * How long after its deadline a pop may still be answered with what it got before, or that nothing came,

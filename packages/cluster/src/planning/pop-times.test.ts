@@ -3,7 +3,7 @@
 import { setModeCommand, settleCommand } from '@queen-ts/engine/testing';
 import { RECEIPT_CODE } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
-import { expectKind, TestNode } from './testing/test-node.ts';
+import { expectKind, TestNode } from '../testing/test-node.ts';
 
 const MESSAGE = [{ queue: 'q' }];
 

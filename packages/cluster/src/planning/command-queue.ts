@@ -3,8 +3,8 @@
 
 import type { Command } from '@queen-ts/protocol';
 import { unreachable } from '@queen-ts/base';
-import { Fifo } from './fifo.ts';
-import type { Request } from './request.ts';
+import { Fifo } from '../fifo.ts';
+import type { Request } from '../request.ts';
 
 /** The lanes in planning order. */
 export const LANES = ['settle', 'pop', 'store'] as const;

@@ -3,10 +3,10 @@
 
 import { highWatermark, partitionsCreated } from '@queen-ts/engine';
 import type { EngineView } from '@queen-ts/engine';
-import type { CancelSignal } from './broker.ts';
-import type { BrokerLimits } from './limits.ts';
-import { tooManyWaits } from './refusals.ts';
-import type { Scheduler } from './scheduler.ts';
+import type { CancelSignal } from '../broker.ts';
+import type { BrokerLimits } from '../limits.ts';
+import { tooManyWaits } from '../refusals.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 /** What a wait has seen of one partition. */
 export interface AppendMark {

@@ -6,12 +6,12 @@ import { assert } from '@queen-ts/base';
 import type { ClusterIdentity, Engine, EntryParts } from '@queen-ts/engine';
 import type { Outcome } from '@queen-ts/protocol';
 import type { CommandQueue, Lane } from './command-queue.ts';
-import type { BrokerLimits } from './limits.ts';
+import type { BrokerLimits } from '../limits.ts';
 import { LongCommands } from './long-commands.ts';
 import type { ParkingLot } from './parking-lot.ts';
-import { lotFull, notPlanned } from './refusals.ts';
-import { emptyOutcome, isEmptyPop, PopRequest } from './request.ts';
-import type { Request } from './request.ts';
+import { lotFull, notPlanned } from '../refusals.ts';
+import { emptyOutcome, isEmptyPop, PopRequest } from '../request.ts';
+import type { Request } from '../request.ts';
 import { Upkeep } from './upkeep.ts';
 
 /** A request and what was planned for it; answered once the cycle's entry is committed. */

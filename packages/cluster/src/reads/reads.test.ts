@@ -4,9 +4,9 @@ import { SeededRng, UuidMinter } from '@queen-ts/base';
 import { readQueues } from '@queen-ts/engine';
 import { pushCommand } from '@queen-ts/engine/testing';
 import { describe, expect, it } from 'vitest';
-import type { Broker, ReadOptions } from './broker.ts';
-import { TestCluster } from './testing/test-cluster.ts';
-import { TestNode } from './testing/test-node.ts';
+import type { Broker, ReadOptions } from '../broker.ts';
+import { TestCluster } from '../testing/test-cluster.ts';
+import { TestNode } from '../testing/test-node.ts';
 
 const HOUR_US = 3_600_000_000;
 const ONE = [{ queue: 'orders' }];

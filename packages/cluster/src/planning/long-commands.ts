@@ -6,9 +6,9 @@
 
 import { unreachable } from '@queen-ts/base';
 import type { Command, Outcome } from '@queen-ts/protocol';
-import { Fifo } from './fifo.ts';
-import { inDoubt, tooManyLongCommands } from './refusals.ts';
-import type { Request } from './request.ts';
+import { Fifo } from '../fifo.ts';
+import { inDoubt, tooManyLongCommands } from '../refusals.ts';
+import type { Request } from '../request.ts';
 
 /** Steps that one cycle plans; a command gets one of them at most. */
 const STEPS_PER_CYCLE = 8;

@@ -3,7 +3,7 @@
 import type { Read } from '@queen-ts/engine';
 import { describe, expect, it } from 'vitest';
 import { ReadTurns } from './read-turns.ts';
-import { ManualTime } from './testing/manual-scheduler.ts';
+import { ManualTime } from '../testing/manual-scheduler.ts';
 
 const RULES = { deadlineUs: Infinity, check: () => {} };
 

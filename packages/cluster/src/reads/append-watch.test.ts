@@ -4,7 +4,7 @@ import { EngineDriver } from '@queen-ts/engine/testing';
 import { describe, expect, it } from 'vitest';
 import { AppendWatch } from './append-watch.ts';
 import type { AppendMark } from './append-watch.ts';
-import { ManualTime } from './testing/manual-scheduler.ts';
+import { ManualTime } from '../testing/manual-scheduler.ts';
 
 const WATCH_US = 5000;
 const WAIT_US = 1_000_000;

@@ -4,7 +4,7 @@
 // entries without effects: what was deleted leaves the disk only behind two newer checkpoints.
 
 import type { Engine } from '@queen-ts/engine';
-import type { BrokerLimits } from './limits.ts';
+import type { BrokerLimits } from '../limits.ts';
 
 /** A pass over all partitions that starts at intervals and runs in steps. */
 interface Pass {

@@ -4,16 +4,16 @@
 import type { Clock } from '@queen-ts/base';
 import type { Engine, EngineView, Read } from '@queen-ts/engine';
 import type { RaftNode, ReadState } from '@queen-ts/raft';
-import type { ReadOptions } from './broker.ts';
-import type { InFlight } from './in-flight.ts';
-import type { LeaderClock } from './leader-clock.ts';
-import type { Leadership } from './leadership.ts';
-import type { BrokerLimits } from './limits.ts';
-import { ReadBarrier } from './read-barrier.ts';
+import type { ReadOptions } from '../broker.ts';
+import type { InFlight } from '../planning/in-flight.ts';
+import type { LeaderClock } from '../leader-clock.ts';
+import type { Leadership } from '../leadership.ts';
+import type { BrokerLimits } from '../limits.ts';
+import { ReadBarrier } from '../read-barrier.ts';
 import { ReadTurns } from './read-turns.ts';
-import { nodeFailed, notLeader, readLate, readLost, rebuilding } from './refusals.ts';
-import type { Replica } from './replica.ts';
-import type { Scheduler } from './scheduler.ts';
+import { nodeFailed, notLeader, readLate, readLost, rebuilding } from '../refusals.ts';
+import type { Replica } from '../replica.ts';
+import type { Scheduler } from '../scheduler.ts';
 
 /** Parts of the reads; all owned by the broker. */
 export interface StateReadParts {

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest';
 import { CommandQueue } from './command-queue.ts';
-import { extendRequest, pushOfSize, waitingPop } from './testing/requests.ts';
+import { extendRequest, pushOfSize, waitingPop } from '../testing/requests.ts';
 
 describe('CommandQueue', () => {
   it('keeps the lanes apart and each in arrival order', () => {
