@@ -4,7 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { Engine } from './engine.ts';
 import { ENGINE_LIMITS_DEFAULT } from './limits.ts';
 import { seedOfGroup } from './plan/groups.ts';
-import type { GroupState } from './queue-state.ts';
+import type { GroupState } from './state/queue-state.ts';
 import { dump, EngineDriver, MemoryPayloads, TEST_START_US } from './testing.ts';
 import type { AckItem, PoppedMessage } from './testing.ts';
 

@@ -31,12 +31,12 @@ import type { MessageAddress, MessageView } from './queries/messages.ts';
 import type { QueueFilter, QueueList } from './queries/queue-view.ts';
 import { completed, EngineView } from './queries/view.ts';
 import { forgetIds } from './memory.ts';
-import { advanceTimers, nextTimerUs } from './readiness.ts';
-import { State } from './state.ts';
+import { advanceTimers, nextTimerUs } from './state/readiness.ts';
+import { State } from './state/state.ts';
 import type { DedupMemory } from './tables/dedup-index.ts';
 import { BLOCK_CACHE_SIZES_DEFAULT } from './tables/block-index.ts';
 import type { BlockCacheSizes } from './tables/block-index.ts';
-import type { ClusterIdentity, EphemeralDeclarations, Maintenance } from './state.ts';
+import type { ClusterIdentity, EphemeralDeclarations, Maintenance } from './state/state.ts';
 
 /** Timers that applying one entry fires, on top of those it sets. */
 const TIMERS_PER_ENTRY = 64;

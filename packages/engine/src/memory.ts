@@ -1,7 +1,7 @@
 // How long transaction ids are remembered. One index serves all queues, so the longest memory among
 // them counts. Derived: replicas may forget at other moments without consequence.
 
-import type { State } from './state.ts';
+import type { State } from './state/state.ts';
 
 /** Ids are looked at this often, in microseconds of entry time. */
 const INTERVAL_US = 1_000_000;

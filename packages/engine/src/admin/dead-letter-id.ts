@@ -2,7 +2,7 @@
 // has to be stored for them and an id of a removed one is never given out again.
 
 import type { Id128 } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 const U32_RANGE = 2 ** 32;
 

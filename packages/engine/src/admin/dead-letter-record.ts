@@ -14,7 +14,7 @@ import {
 import { BLOCK_FLAG, BLOCK_FRAME, BlockReader, ID_WORDS, MINTED_TXN } from '@queen-ts/protocol';
 import type { Id128 } from '@queen-ts/protocol';
 import { DETAILS_MARK } from '../plan/dead-letter.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** What finding and checking a record costs besides its size. */
 const RECORD_COST_BYTES = 1024;

@@ -5,7 +5,7 @@ import type { PlanContext } from '../plan/context.ts';
 import { stepOf } from '../plan/step.ts';
 import { clearHandouts } from '../pop-mode/forget.ts';
 import { revokeReceipts } from '../pop-mode/set-mode.ts';
-import type { GroupState } from '../queue-state.ts';
+import type { GroupState } from '../state/queue-state.ts';
 import type { DeleteGroupCommand, DeleteGroupOutcome } from '@queen-ts/protocol';
 
 /** Plans one step. A group that does not exist is no error. */

@@ -2,7 +2,7 @@
 
 import { EFFECT } from '@queen-ts/protocol';
 import type { MaintenanceCommand, MaintenanceOutcome, Refused } from '@queen-ts/protocol';
-import type { Maintenance } from '../state.ts';
+import type { Maintenance } from '../state/state.ts';
 import type { PlanContext } from '../plan/context.ts';
 
 const FLAGS = {

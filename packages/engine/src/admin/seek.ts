@@ -6,8 +6,8 @@ import type { PlanContext } from '../plan/context.ts';
 import { newCursor } from '../plan/cursor-row.ts';
 import { ensureKnown, isCrowded, tooManyGroups } from '../plan/groups.ts';
 import { stepOf } from '../plan/step.ts';
-import type { QueueState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { QueueState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 import { forgetHandouts } from '../pop-mode/forget.ts';
 import type { RowBudget } from '../pop-mode/forget.ts';
 import type {

@@ -3,10 +3,10 @@
 import { assert } from '@queen-ts/base';
 import { BLOCK_FLAG, BLOCK_HEADER_SIZE, BLOCK_KEY_SIZE } from '@queen-ts/protocol';
 import type { AppendEffect } from '@queen-ts/protocol';
-import { partitionRowByNumber } from '../invariants.ts';
-import type { QueueState } from '../queue-state.ts';
-import { noteAppend } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { partitionRowByNumber } from '../state/invariants.ts';
+import type { QueueState } from '../state/queue-state.ts';
+import { noteAppend } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 
 /** Appends one block. */
 export function applyAppend(state: State, effect: AppendEffect): void {

@@ -4,7 +4,7 @@
 import { unreachable } from '@queen-ts/base';
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import { applyAppend } from './append.ts';
 import { applyCursorDelete, applyCursorPut } from './cursor.ts';
 import { applyDeadLetterDelete, applyDeadLetterPut } from './dead-letter.ts';

@@ -2,10 +2,10 @@
 
 import { assert } from '@queen-ts/base';
 import type { CursorDeleteEffect, CursorPutEffect } from '@queen-ts/protocol';
-import { groupByNumber, partitionRowByNumber } from '../invariants.ts';
-import type { GroupState } from '../queue-state.ts';
-import { arm, forgetLease, noteLease, noteNoLease } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { groupByNumber, partitionRowByNumber } from '../state/invariants.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import { arm, forgetLease, noteLease, noteNoLease } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 import { dropHandouts, passHandouts } from './handout.ts';
 
 /** Creates or replaces a cursor. */

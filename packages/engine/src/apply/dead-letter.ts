@@ -3,8 +3,8 @@
 
 import { assert } from '@queen-ts/base';
 import type { DeadLetterDeleteEffect, DeadLetterPutEffect } from '@queen-ts/protocol';
-import { groupByNumber, partitionRowByNumber, queueByNumber } from '../invariants.ts';
-import type { State } from '../state.ts';
+import { groupByNumber, partitionRowByNumber, queueByNumber } from '../state/invariants.ts';
+import type { State } from '../state/state.ts';
 
 /** Files a dead letter. */
 export function applyDeadLetterPut(state: State, effect: DeadLetterPutEffect): void {

@@ -1,7 +1,7 @@
 // Declared ephemeral queues.
 
 import type { EphemeralQueueEffect } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** Replaces or removes one declaration. */
 export function applyEphemeralQueue(state: State, { name, options }: EphemeralQueueEffect): void {

@@ -2,7 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { GenesisEffect } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** Fixes the identity. */
 export function applyGenesis(state: State, effect: GenesisEffect): void {

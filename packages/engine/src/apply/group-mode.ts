@@ -2,9 +2,9 @@
 
 import { assert } from '@queen-ts/base';
 import type { GroupModeEffect, ReceiptKeysEffect } from '@queen-ts/protocol';
-import { groupByNumber } from '../invariants.ts';
-import { startWalk } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { groupByNumber } from '../state/invariants.ts';
+import { startWalk } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 
 /**
  * Replaces how a group consumes. It looks at its whole queue: other messages may be claimable now. Its hand-outs

@@ -2,10 +2,10 @@
 
 import { assert } from '@queen-ts/base';
 import type { GroupDeleteEffect, GroupPutEffect } from '@queen-ts/protocol';
-import { groupByNumber, queueByNumber } from '../invariants.ts';
-import { GroupState } from '../queue-state.ts';
-import { startWalk } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { groupByNumber, queueByNumber } from '../state/invariants.ts';
+import { GroupState } from '../state/queue-state.ts';
+import { startWalk } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 
 /** Creates a group or replaces its row. A newly registered one, or one
  * that starts elsewhere, looks at its whole queue. */

@@ -4,10 +4,10 @@
 import { assert } from '@queen-ts/base';
 import { EXIT } from '@queen-ts/protocol';
 import type { HandoutPutEffect, HandoutResetEffect, HandoutSettleEffect } from '@queen-ts/protocol';
-import { groupByNumber, partitionRowByNumber } from '../invariants.ts';
-import type { GroupState } from '../queue-state.ts';
-import { arm, noteHandout } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { groupByNumber, partitionRowByNumber } from '../state/invariants.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import { arm, noteHandout } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 
 /** Where hand-outs belong. */
 interface Place {

@@ -2,9 +2,9 @@
 
 import { assert } from '@queen-ts/base';
 import type { LogStartEffect } from '@queen-ts/protocol';
-import { partitionRowByNumber, queueByNumber } from '../invariants.ts';
-import { noteEmptied, noteLost } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { partitionRowByNumber, queueByNumber } from '../state/invariants.ts';
+import { noteEmptied, noteLost } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 
 /** Moves the log start to the start of a block, or to the tail. Nothing that went is looked at. */
 export function applyLogStart(state: State, effect: LogStartEffect): void {

@@ -1,7 +1,7 @@
 // Maintenance: which kinds of requests are paused.
 
 import type { MaintenanceEffect } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** Replaces the flags. Resumed pops may find something in every queue. */
 export function applyMaintenance(state: State, effect: MaintenanceEffect): void {

@@ -2,10 +2,10 @@
 
 import { assert } from '@queen-ts/base';
 import type { PartitionDeleteEffect, PartitionPutEffect } from '@queen-ts/protocol';
-import { partitionRowByNumber, queueByNumber } from '../invariants.ts';
-import type { QueueState } from '../queue-state.ts';
-import { forgetDeferral } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { partitionRowByNumber, queueByNumber } from '../state/invariants.ts';
+import type { QueueState } from '../state/queue-state.ts';
+import { forgetDeferral } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 import { forgetCursor } from './cursor.ts';
 import { forgetDeadLetter } from './dead-letter.ts';
 import { forgetQueue } from './queue.ts';

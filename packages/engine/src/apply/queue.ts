@@ -3,10 +3,10 @@
 
 import { assert } from '@queen-ts/base';
 import type { QueueDeleteEffect, QueuePutEffect } from '@queen-ts/protocol';
-import { queueByNumber } from '../invariants.ts';
-import { QueueState } from '../queue-state.ts';
-import { restartWalks } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { queueByNumber } from '../state/invariants.ts';
+import { QueueState } from '../state/queue-state.ts';
+import { restartWalks } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 
 /** Creates a queue, or replaces the options of one. */
 export function applyQueuePut(state: State, effect: QueuePutEffect): void {

@@ -5,9 +5,9 @@ import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { EFFECT, readEffect, writeEffect, ZERO_ID } from '@queen-ts/protocol';
 import type { Id128 } from '@queen-ts/protocol';
-import type { FrozenCursors } from '../cursors.ts';
-import { noteLease } from '../readiness.ts';
-import type { State } from '../state.ts';
+import type { FrozenCursors } from '../state/cursors.ts';
+import { noteLease } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 import type { FrozenColumn } from '../tables/chunked-columns.ts';
 import { RECORD } from './format.ts';
 

@@ -3,9 +3,9 @@
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { EFFECT, readEffect, writeEffect } from '@queen-ts/protocol';
-import type { FrozenDeadLetters } from '../dead-letters.ts';
-import { groupByNumber, partitionRowByNumber, queueByNumber } from '../invariants.ts';
-import type { State } from '../state.ts';
+import type { FrozenDeadLetters } from '../state/dead-letters.ts';
+import { groupByNumber, partitionRowByNumber, queueByNumber } from '../state/invariants.ts';
+import type { State } from '../state/state.ts';
 import { RECORD } from './format.ts';
 
 /** Writes one dead letter of a partition. */

@@ -4,7 +4,7 @@ import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { EFFECT, readEffect, writeEffect } from '@queen-ts/protocol';
 import { applyEphemeralQueue } from '../apply/ephemeral-queue.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import { RECORD } from './format.ts';
 
 /** Writes one declaration. */

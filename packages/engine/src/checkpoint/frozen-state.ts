@@ -19,7 +19,7 @@ import { writePartition } from './partition-records.ts';
 import { freezeQueues, writeGroup, writeQueue } from './queue-records.ts';
 import { freezeRequests, writeRequests } from './request-records.ts';
 import { writeState } from './state-record.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** Step of which nothing is to be written. */
 const NOTHING = new Uint8Array(0);

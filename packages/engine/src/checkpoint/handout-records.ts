@@ -5,11 +5,11 @@ import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { EFFECT, EXIT, readEffect, writeEffect } from '@queen-ts/protocol';
 import type { Effect, GroupModeEffect, HandoutPutEffect, ReceiptKey } from '@queen-ts/protocol';
-import type { FrozenHandouts } from '../handouts.ts';
-import { IN_ORDER } from '../queue-state.ts';
-import type { ExitRange, GroupState } from '../queue-state.ts';
-import { noteHandout } from '../readiness.ts';
-import type { State } from '../state.ts';
+import type { FrozenHandouts } from '../state/handouts.ts';
+import { IN_ORDER } from '../state/queue-state.ts';
+import type { ExitRange, GroupState } from '../state/queue-state.ts';
+import { noteHandout } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 import { PIECE_BYTES, RECORD } from './format.ts';
 
 /** How a group consumed when the state was frozen. */

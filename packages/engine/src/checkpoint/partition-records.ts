@@ -4,9 +4,9 @@
 import { assert, CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { readTime, writeTime } from '@queen-ts/protocol';
-import type { FrozenPartitions } from '../partitions.ts';
-import type { QueueState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { FrozenPartitions } from '../state/partitions.ts';
+import type { QueueState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 import type { BlockTail, FrozenTails } from '../tables/block-tails.ts';
 import { RECORD } from './format.ts';
 

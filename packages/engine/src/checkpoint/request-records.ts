@@ -1,7 +1,7 @@
 // The outcomes of recent requests: one record for each chunk of their memory, as it is there.
 
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import type { RequestChunk } from '../tables/recent-requests.ts';
 import { RECORD } from './format.ts';
 

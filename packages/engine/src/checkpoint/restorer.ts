@@ -5,8 +5,8 @@
 import { assert, ByteReader, CodecError, InvariantError } from '@queen-ts/base';
 import { Engine } from '../engine.ts';
 import type { EngineOptions } from '../engine.ts';
-import { advanceTimers } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { advanceTimers } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 import { CursorReader } from './cursor-records.ts';
 import { readDeadLetter } from './dead-letter-records.ts';
 import { DedupReader } from './dedup-records.ts';

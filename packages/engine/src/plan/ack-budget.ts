@@ -2,7 +2,7 @@
 // core thread for long or make an entry of any size. The targets share it. A transaction that needs more
 // is refused; an ack ends its step and goes on in the next one.
 
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import type { PlanContext } from './context.ts';
 
 /** What a target counts for at least: finding it and its cursor. */

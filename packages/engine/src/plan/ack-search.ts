@@ -2,7 +2,7 @@
 // among what its group has consumed.
 
 import { ID_WORDS } from '@queen-ts/protocol';
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import type { AckBudget } from './ack-budget.ts';
 import type { AckWork } from './ack-target.ts';
 import { searchNear } from './ack-near.ts';

@@ -3,9 +3,9 @@
 
 import { ACK_ERROR, ACK_LEASE, ACK_STATUS, ID_WORDS } from '@queen-ts/protocol';
 import type { AckCommand } from '@queen-ts/protocol';
-import type { DeadLetterRange } from '../dead-letters.ts';
-import type { GroupState, QueueState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { DeadLetterRange } from '../state/dead-letters.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 import type { AckBudget } from './ack-budget.ts';
 import { searchAhead, searchBatch, searchConsumed } from './ack-search.ts';
 import type { PlanContext } from './context.ts';

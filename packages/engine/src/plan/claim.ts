@@ -3,11 +3,11 @@
 
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, EmptyReason, PopCommand } from '@queen-ts/protocol';
-import { unsettledRun } from '../handouts.ts';
+import { unsettledRun } from '../state/handouts.ts';
 import { claimShared } from '../pop-mode/claim.ts';
-import type { GroupState } from '../queue-state.ts';
-import { keepLeaseTimer } from '../readiness.ts';
-import type { State } from '../state.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import { keepLeaseTimer } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 import { seedOfTarget, visibleEnd } from './claiming.ts';
 import type { Claiming, ClaimTarget } from './claiming.ts';
 import type { PlanContext } from './context.ts';

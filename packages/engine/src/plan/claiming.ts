@@ -1,9 +1,9 @@
 // What a claim works on, and which messages of a partition it may see (reference §2.5).
 
 import type { Claim, EmptyReason, PopCommand } from '@queen-ts/protocol';
-import type { GroupState, QueueState } from '../queue-state.ts';
-import { deferUntil } from '../readiness.ts';
-import type { State } from '../state.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
+import { deferUntil } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 import { seedOfGroup } from './groups.ts';
 
 /** One pop while it is planned. */

@@ -2,7 +2,7 @@
 
 import { EFFECT, ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** The part of a row that describes no lease. */
 export const NO_LEASE = {

@@ -14,7 +14,7 @@ import {
   EFFECT,
 } from '@queen-ts/protocol';
 import type { BlockReader, Id128 } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import { openBlock } from './blocks.ts';
 import type { PlanContext } from './context.ts';
 import { storedBlock } from './spans.ts';

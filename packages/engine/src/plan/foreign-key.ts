@@ -3,7 +3,7 @@
 
 import { BLOCK_FLAG, BLOCK_FRAME, isSealedWith } from '@queen-ts/protocol';
 import type { BlockSpan, PopCommand, Refused } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import { openBlock } from './blocks.ts';
 
 /** Where the flags stand in a block (`block.ts`). */

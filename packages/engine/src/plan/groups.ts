@@ -2,8 +2,8 @@
 
 import { EFFECT, GROUP_MODE, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { GroupMode, PopCommand, Refused, Subscription } from '@queen-ts/protocol';
-import type { GroupState, QueueState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 import type { PlanContext } from './context.ts';
 
 /** Farthest that a subscription may lie ahead, in microseconds: about 70 years. */

@@ -2,7 +2,7 @@
 // whole queue, and only while it could claim something but not all it asked for.
 
 import type { PopCommand } from '@queen-ts/protocol';
-import type { GroupState, QueueState } from '../queue-state.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
 import { countVisible } from './claim.ts';
 import type { PlanContext } from './context.ts';
 import { walk } from './pop.ts';

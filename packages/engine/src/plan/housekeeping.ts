@@ -3,7 +3,7 @@
 import { EFFECT } from '@queen-ts/protocol';
 import { clearHandouts } from '../pop-mode/forget.ts';
 import type { RowBudget } from '../pop-mode/forget.ts';
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
 
 /**

@@ -1,6 +1,6 @@
 // Queues by their labels, for pops that name no queue.
 
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
 
 /** Label pairs whose queues are remembered until a queue changes. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { advanceTimers } from '../readiness.ts';
+import { advanceTimers } from '../state/readiness.ts';
 import { EngineDriver } from '../testing.ts';
 
 function withTwoPartitions(): EngineDriver {

@@ -1,7 +1,7 @@
 // Cursors by the lease they hold.
 
 import type { Id128 } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** Rows that hold the lease, still live, in queues that exist. The zero id is never held. */
 export function liveLeases(state: State, leaseId: Id128): number[] {

@@ -4,7 +4,7 @@
 
 import { uuidTimeMs } from '@queen-ts/base';
 import type { BlockRecord } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import { openBlock } from './blocks.ts';
 
 const US_PER_MS = 1000;

@@ -1,8 +1,8 @@
 // Deduplication (reference §12): finds the message that a pushed transaction id repeats. The index
 // nominates offsets, the stored key decides, so that the answer is exact.
 
-import type { QueueState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { QueueState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 import { openBlock } from './blocks.ts';
 import { storedBlock } from './spans.ts';
 

@@ -1,8 +1,8 @@
 // A pass over the partitions of many queues, a bounded number at a time. The position is the
 // leader's own affair: a new leader starts a new pass.
 
-import type { QueueState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { QueueState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 
 /** Queues that one call skips or enters at most. */
 const QUEUES_PER_RUN = 8192;

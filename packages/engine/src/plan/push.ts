@@ -26,7 +26,7 @@ import type {
   Refused,
 } from '@queen-ts/protocol';
 import { refusePaused } from '../admin/maintenance.ts';
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
 import { findOriginal } from './originals.ts';
 import { ensureQueue } from './queues.ts';

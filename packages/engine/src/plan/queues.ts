@@ -2,8 +2,8 @@
 
 import { EFFECT, implicitQueueOptions } from '@queen-ts/protocol';
 import type { Id128 } from '@queen-ts/protocol';
-import type { QueueState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { QueueState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 import type { PlanContext } from './context.ts';
 
 /** The queue of a name, created with implicit options if it is missing. */

@@ -15,7 +15,7 @@ import type {
   RequestId,
 } from '@queen-ts/protocol';
 import { recallHandouts } from '../pop-mode/recall.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import type { RecentRequests } from '../tables/recent-requests.ts';
 import { liveLeases } from './leases.ts';
 import { takeSpans } from './spans.ts';

@@ -2,8 +2,8 @@
 // them. Leases do not protect; dead letters and the memory of ids are not touched.
 
 import { EFFECT } from '@queen-ts/protocol';
-import type { QueueState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { QueueState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 import type { LeftBlocks } from '../tables/block-index.ts';
 import type { PlanContext } from './context.ts';
 

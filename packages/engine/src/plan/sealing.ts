@@ -3,7 +3,7 @@
 
 import { SEALING } from '@queen-ts/protocol';
 import type { ErrorCode, PushCommand, Refused } from '@queen-ts/protocol';
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
 
 /**

@@ -4,7 +4,7 @@
 
 import { ACK_STATUS } from '@queen-ts/protocol';
 import type { AckCommand, CursorPutEffect } from '@queen-ts/protocol';
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
 import { NO_ATTEMPT, NO_LEASE, readCursor } from './cursor-row.ts';
 import { deadLetterCostMax, fileDeadLetter } from './dead-letter.ts';

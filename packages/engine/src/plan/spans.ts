@@ -4,7 +4,7 @@
 import { assert } from '@queen-ts/base';
 import type { BlockRecord, BlockSpan } from '@queen-ts/protocol';
 import { HEADERS_READ_MAX_DEFAULT } from '../limits.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import { openBlock } from './blocks.ts';
 
 /** What a message counts for besides what is stored of it: the fields of its answer. */

@@ -16,9 +16,9 @@ import type { PlanContext } from '../plan/context.ts';
 import { newCursor } from '../plan/cursor-row.ts';
 import { holdsForeignKey } from '../plan/foreign-key.ts';
 import { takeSpans } from '../plan/spans.ts';
-import type { GroupState } from '../queue-state.ts';
-import { arm } from '../readiness.ts';
-import type { State } from '../state.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import { arm } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 import { isLeased, readHandout } from './handout-row.ts';
 import { takeReady } from './ready.ts';
 

@@ -7,8 +7,8 @@ import type { Exit, Id128 } from '@queen-ts/protocol';
 import { deadLetterId } from '../admin/dead-letter-id.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { fileDeadLetter } from '../plan/dead-letter.ts';
-import type { GroupState } from '../queue-state.ts';
-import { waitOf } from '../readiness.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import { waitOf } from '../state/readiness.ts';
 import { readHandout, waiting } from './handout-row.ts';
 
 /** Shortest wait of a message whose dead letter found no room, in microseconds. */

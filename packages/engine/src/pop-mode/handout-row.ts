@@ -2,7 +2,7 @@
 
 import { EFFECT, ZERO_ID } from '@queen-ts/protocol';
 import type { HandoutPutEffect } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** A hand-out as it is, to be put again with changes. */
 export function readHandout(state: State, row: number): HandoutPutEffect {

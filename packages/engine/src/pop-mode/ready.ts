@@ -1,8 +1,8 @@
 // Messages of a pop-mode group that come back: their window or wait is over.
 
-import type { GroupState } from '../queue-state.ts';
-import { isLost, isSpent, readyUs } from '../readiness.ts';
-import type { State } from '../state.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import { isLost, isSpent, readyUs } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 
 /** Hand-outs that one claim looks at in vain. */
 const LOOKED_AT_MAX = 16_384;

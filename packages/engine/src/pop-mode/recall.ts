@@ -4,7 +4,7 @@
 import type { Claim, Id128, PopCommand, PopOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
 import { takeSpans } from '../plan/spans.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import { runsOf, showHandouts } from './claim.ts';
 import { isLeased, readHandout } from './handout-row.ts';
 

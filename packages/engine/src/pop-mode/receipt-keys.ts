@@ -9,7 +9,7 @@ import type {
   RotateReceiptKeyOutcome,
 } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** Keys that are taken at once. */
 const RECEIPT_KEYS_MAX = 16;

@@ -7,7 +7,7 @@ import type { Id128, ReclaimCommand, ReclaimOutcome, ReclaimProgress } from '@qu
 import { openBlock } from '../plan/blocks.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { IdChains } from '../plan/id-chains.ts';
-import type { GroupState } from '../queue-state.ts';
+import type { GroupState } from '../state/queue-state.ts';
 import { isLeased, readHandout, waiting } from './handout-row.ts';
 import { ITEM_COST_BYTES, refunded, shortened } from './settle.ts';
 

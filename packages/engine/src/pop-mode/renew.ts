@@ -4,7 +4,7 @@
 import { RECEIPT, RECEIPT_CODE } from '@queen-ts/protocol';
 import type { RenewCommand, RenewOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
-import type { GroupState } from '../queue-state.ts';
+import type { GroupState } from '../state/queue-state.ts';
 import { isLeased, readHandout } from './handout-row.ts';
 import { ITEM_COST_BYTES } from './settle.ts';
 import { verifyReceipt } from './verify.ts';

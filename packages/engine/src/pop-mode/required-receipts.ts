@@ -12,7 +12,7 @@ import {
 import type { AckCommand, SettleCommand, TransactionCommand } from '@queen-ts/protocol';
 import type { AckTarget } from '../plan/ack-target.ts';
 import { openBlock } from '../plan/blocks.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import { verifyReceipt } from './verify.ts';
 
 /** Items of one ack that are settled by required receipts. */

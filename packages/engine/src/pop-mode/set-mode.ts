@@ -21,8 +21,8 @@ import type {
 import type { PlanContext } from '../plan/context.ts';
 import { NO_ATTEMPT, NO_LEASE, readCursor } from '../plan/cursor-row.ts';
 import { ensureKnown, isCrowded, tooManyGroups } from '../plan/groups.ts';
-import { IN_ORDER } from '../queue-state.ts';
-import type { GroupState, QueueState } from '../queue-state.ts';
+import { IN_ORDER } from '../state/queue-state.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
 import type { RowBudget } from './forget.ts';
 import { readHandout, waiting } from './handout-row.ts';
 import { ensureKey } from './receipt-keys.ts';

@@ -15,8 +15,8 @@ import {
 } from '@queen-ts/protocol';
 import type { SettleCommand, SettleOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
-import type { GroupState } from '../queue-state.ts';
-import { isAtLimit, waitOf } from '../readiness.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import { isAtLimit, waitOf } from '../state/readiness.ts';
 import { endMessage, letGo } from './end-message.ts';
 import { readHandout, waiting } from './handout-row.ts';
 import { verifyReceipt } from './verify.ts';

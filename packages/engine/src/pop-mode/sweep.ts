@@ -3,8 +3,8 @@
 
 import { EFFECT, END_REASON } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
-import { endWindow, isAtLimit, isLost, noteLost, startWalk } from '../readiness.ts';
-import type { State } from '../state.ts';
+import { endWindow, isAtLimit, isLost, noteLost, startWalk } from '../state/readiness.ts';
+import type { State } from '../state/state.ts';
 import { endMessage, letGo } from './end-message.ts';
 import { keysInUse } from './receipt-keys.ts';
 import { settleDrain } from './set-mode.ts';

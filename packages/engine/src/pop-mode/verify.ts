@@ -4,8 +4,8 @@
 import { EXIT, ID_WORDS, RECEIPT, RECEIPT_CODE } from '@queen-ts/protocol';
 import type { ReceiptCode } from '@queen-ts/protocol';
 import { openBlock } from '../plan/blocks.ts';
-import type { GroupState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 
 /** The delivery that a receipt names. */
 export interface NamedHandout {

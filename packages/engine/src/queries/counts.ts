@@ -4,7 +4,7 @@
 // they are, and an answer is exact for every partition at the moment it is looked at.
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import type { MessageCounts } from './queue-view.ts';
 import { countUnsettled } from './unsettled.ts';
 import type { Unsettled } from './unsettled.ts';

@@ -4,7 +4,7 @@ import type { Id128 } from '@queen-ts/protocol';
 import { deadLetterId, deadLetterRow } from '../admin/dead-letter-id.ts';
 import { readDeadLetter } from '../admin/dead-letter-record.ts';
 import type { DeadLetterRecord } from '../admin/dead-letter-record.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import { BLOCK_READ_UNITS, eachDeadLetter } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 

@@ -3,7 +3,7 @@
 import { GROUP_MODE } from '@queen-ts/protocol';
 import type { GroupMode, Id128, RequestId } from '@queen-ts/protocol';
 import { memoryOf } from '../plan/repeats.ts';
-import type { GroupState, QueueState } from '../queue-state.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
 import { lagSeconds } from './counts.ts';
 import { TopList } from './top-list.ts';
 import { countUnsettled } from './unsettled.ts';

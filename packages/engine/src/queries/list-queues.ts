@@ -1,6 +1,6 @@
 // The listing of queues with their counts (reference §7).
 
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import { CountsSum, countPartition } from './counts.ts';
 import type { QueueFilter, QueueLane, QueueList, QueueView } from './queue-view.ts';
 import { eachPartition } from './view.ts';

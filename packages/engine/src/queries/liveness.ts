@@ -5,7 +5,7 @@
 import { CodecError, InvariantError } from '@queen-ts/base';
 import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 
 /** Bytes [from, toExclusive) of an entry's payload. */
 export interface LiveRange {

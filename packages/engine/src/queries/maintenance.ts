@@ -1,6 +1,6 @@
 // Which kinds of requests are paused.
 
-import type { Maintenance } from '../state.ts';
+import type { Maintenance } from '../state/state.ts';
 import type { EngineView, Read } from './view.ts';
 
 /** Reads the flags. */

@@ -5,7 +5,7 @@ import { encodeUtf8 } from '@queen-ts/base';
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { BlockSpan } from '@queen-ts/protocol';
 import { spanOf } from '../plan/spans.ts';
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import { groupsAt, partitionStatus, statusAt } from './message-status.ts';
 import type { MessageStatus, PartitionStatus } from './message-status.ts';
 import type { PageFilter } from './queue-view.ts';

@@ -1,7 +1,7 @@
 // What became of a message, over all groups (reference §10.1).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import type { GroupState } from '../queue-state.ts';
+import type { GroupState } from '../state/queue-state.ts';
 import { eachDeadLetter } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 

@@ -7,7 +7,7 @@ import { readDeadLetter } from '../admin/dead-letter-record.ts';
 import { openBlock } from '../plan/blocks.ts';
 import { blocksAround, placesOf } from '../plan/near-blocks.ts';
 import { spanOf, storedBlock } from '../plan/spans.ts';
-import type { State } from '../state.ts';
+import type { State } from '../state/state.ts';
 import type { Readers } from './message-list.ts';
 import { groupsAt, partitionStatus, statusAt } from './message-status.ts';
 import type { MessageGroup, MessageStatus } from './message-status.ts';

@@ -1,8 +1,8 @@
 // What metrics tell of groups in pop mode, and of those that were or were to be while this node led.
 
 import type { DistributionView } from '../distribution.ts';
-import type { GroupState } from '../queue-state.ts';
-import { isLost, isSpent, readyUs } from '../readiness.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import { isLost, isSpent, readyUs } from '../state/readiness.ts';
 import type { EngineView, Read } from './view.ts';
 
 const US_PER_SECOND = 1_000_000;

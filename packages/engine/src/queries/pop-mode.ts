@@ -3,11 +3,11 @@
 import { resolvePopOptions } from '@queen-ts/protocol';
 import type { Consumption, ReceiptKey, ResolvedPopOptions } from '@queen-ts/protocol';
 import { transactionIdOf } from '../admin/dead-letter-record.ts';
-import type { Handouts } from '../handouts.ts';
+import type { Handouts } from '../state/handouts.ts';
 import { openBlock } from '../plan/blocks.ts';
-import { IN_ORDER } from '../queue-state.ts';
-import type { GroupState, QueueState } from '../queue-state.ts';
-import { readyUs } from '../readiness.ts';
+import { IN_ORDER } from '../state/queue-state.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
+import { readyUs } from '../state/readiness.ts';
 import { lagSeconds } from './counts.ts';
 import { countUnsettled } from './unsettled.ts';
 import { BLOCK_READ_UNITS, eachPartition } from './view.ts';

@@ -1,7 +1,7 @@
 // How much of a queue waits for a group, and how much of it could be claimed now (reference §7).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import type { GroupState, QueueState } from '../queue-state.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
 import { NamePage } from './name-page.ts';
 import type { PageFilter } from './queue-view.ts';
 import { countReady, countUnsettled } from './unsettled.ts';

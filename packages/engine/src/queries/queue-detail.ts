@@ -1,7 +1,7 @@
 // One queue with its partitions: the detail and the sizes (reference §7, control-plane §3.1).
 
 import type { Id128, QueueOptions } from '@queen-ts/protocol';
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import { CountsSum, countPartition } from './counts.ts';
 import { NamePage } from './name-page.ts';
 import type { MessageCounts, PageFilter } from './queue-view.ts';

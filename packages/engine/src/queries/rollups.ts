@@ -1,6 +1,6 @@
 // Counts over many queues: by label, and over all (reference §7, control-plane §3.2).
 
-import type { QueueState } from '../queue-state.ts';
+import type { QueueState } from '../state/queue-state.ts';
 import { CountsSum, countPartition, lagSeconds } from './counts.ts';
 import type { MessageCounts } from './queue-view.ts';
 import { TopList } from './top-list.ts';

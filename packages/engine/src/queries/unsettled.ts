@@ -1,8 +1,8 @@
 // What a group has not settled in a partition. In pop mode that is no single range: messages that were
 // handed out may be settled in any order.
 
-import type { GroupState } from '../queue-state.ts';
-import { readyUs } from '../readiness.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import { readyUs } from '../state/readiness.ts';
 import type { EngineView } from './view.ts';
 
 /** How far a group is in one partition. */

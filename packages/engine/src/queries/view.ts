@@ -2,8 +2,8 @@
 // so that whoever drives it decides when the next slice runs and no read holds the core thread for
 // long. Rows, ordinals' contents and lists may change while it is suspended; numbers and names do not.
 
-import type { QueueState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import type { QueueState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 
 /** Work of one slice, in units of about 50 ns: a look at a column costs one. */
 const SLICE_UNITS = 4096;

@@ -3,9 +3,9 @@
 
 import { formatUuid } from '@queen-ts/base';
 import type { Engine } from '../engine.ts';
-import { IN_ORDER } from '../queue-state.ts';
-import type { GroupState } from '../queue-state.ts';
-import type { State } from '../state.ts';
+import { IN_ORDER } from '../state/queue-state.ts';
+import type { GroupState } from '../state/queue-state.ts';
+import type { State } from '../state/state.ts';
 
 /** Lists all rows: queues, groups, partitions, blocks, cursors, dead letters, counters. */
 export function dump(engine: Engine): string[] {

@@ -6,14 +6,14 @@
 import { assert, decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { HandoutPutEffect, Id128 } from '@queen-ts/protocol';
-import { ByteArena } from './tables/byte-arena.ts';
-import { F64Column, U32Column, U48Column, U8Column } from './tables/chunked-columns.ts';
-import type { FrozenColumn } from './tables/chunked-columns.ts';
-import { hashPair } from './tables/hash.ts';
-import { LeaseIndex } from './tables/lease-index.ts';
-import type { FrozenLeases } from './tables/lease-index.ts';
-import { RowAllocator } from './tables/row-allocator.ts';
-import { homeOf, RowTable } from './tables/row-table.ts';
+import { ByteArena } from '../tables/byte-arena.ts';
+import { F64Column, U32Column, U48Column, U8Column } from '../tables/chunked-columns.ts';
+import type { FrozenColumn } from '../tables/chunked-columns.ts';
+import { hashPair } from '../tables/hash.ts';
+import { LeaseIndex } from '../tables/lease-index.ts';
+import type { FrozenLeases } from '../tables/lease-index.ts';
+import { RowAllocator } from '../tables/row-allocator.ts';
+import { homeOf, RowTable } from '../tables/row-table.ts';
 
 const U32_RANGE = 2 ** 32;
 

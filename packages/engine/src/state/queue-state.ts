@@ -11,10 +11,10 @@ import type {
 } from '@queen-ts/protocol';
 import { CONSUMPTION, GROUP_MODE, resolvePopOptions } from '@queen-ts/protocol';
 import type { ResolvedPopOptions } from '@queen-ts/protocol';
-import { Distribution } from './distribution.ts';
-import { U32Column } from './tables/chunked-columns.ts';
-import { ReadyRing } from './tables/ready-ring.ts';
-import { TICK_US } from './tables/timing-wheel.ts';
+import { Distribution } from '../distribution.ts';
+import { U32Column } from '../tables/chunked-columns.ts';
+import { ReadyRing } from '../tables/ready-ring.ts';
+import { TICK_US } from '../tables/timing-wheel.ts';
 
 const US_PER_SECOND = 1_000_000;
 

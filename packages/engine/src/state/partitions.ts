@@ -1,12 +1,12 @@
 // The table of partitions: one row of columns each, no object. Rows are reused, wire numbers never.
 
-import { NumberIndex } from './number-index.ts';
-import type { FrozenNumbers } from './number-index.ts';
-import { F64Column, U32Column, U48Column } from './tables/chunked-columns.ts';
-import type { FrozenColumn } from './tables/chunked-columns.ts';
-import { NameIndex } from './tables/name-index.ts';
-import type { FrozenNames } from './tables/name-index.ts';
-import { RowAllocator } from './tables/row-allocator.ts';
+import { NumberIndex } from '../number-index.ts';
+import type { FrozenNumbers } from '../number-index.ts';
+import { F64Column, U32Column, U48Column } from '../tables/chunked-columns.ts';
+import type { FrozenColumn } from '../tables/chunked-columns.ts';
+import { NameIndex } from '../tables/name-index.ts';
+import type { FrozenNames } from '../tables/name-index.ts';
+import { RowAllocator } from '../tables/row-allocator.ts';
 
 /** What a partition row starts with. */
 export interface NewPartition {

@@ -6,11 +6,11 @@ import { ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, Id128 } from '@queen-ts/protocol';
 import { Deliveries } from './deliveries.ts';
 import type { FrozenDeliveries } from './deliveries.ts';
-import { U32Column, U48Column } from './tables/chunked-columns.ts';
-import type { FrozenColumn } from './tables/chunked-columns.ts';
-import { CursorIndex } from './tables/cursor-index.ts';
-import type { FrozenCursorKeys } from './tables/cursor-index.ts';
-import { RowAllocator } from './tables/row-allocator.ts';
+import { U32Column, U48Column } from '../tables/chunked-columns.ts';
+import type { FrozenColumn } from '../tables/chunked-columns.ts';
+import { CursorIndex } from '../tables/cursor-index.ts';
+import type { FrozenCursorKeys } from '../tables/cursor-index.ts';
+import { RowAllocator } from '../tables/row-allocator.ts';
 
 /** The cursors at the moment they were frozen; columns by row. */
 export interface FrozenCursors {

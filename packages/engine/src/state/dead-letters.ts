@@ -2,11 +2,11 @@
 // to. Payload and error text stay in the log. Rows of one partition form a list, newest first.
 
 import type { DeadLetterPutEffect } from '@queen-ts/protocol';
-import { NumberIndex } from './number-index.ts';
-import type { FrozenNumbers } from './number-index.ts';
-import { F64Column, U32Column, U48Column } from './tables/chunked-columns.ts';
-import type { FrozenColumn } from './tables/chunked-columns.ts';
-import { RowAllocator } from './tables/row-allocator.ts';
+import { NumberIndex } from '../number-index.ts';
+import type { FrozenNumbers } from '../number-index.ts';
+import { F64Column, U32Column, U48Column } from '../tables/chunked-columns.ts';
+import type { FrozenColumn } from '../tables/chunked-columns.ts';
+import { RowAllocator } from '../tables/row-allocator.ts';
 
 /** The dead letters at the moment they were frozen; columns by row. */
 export interface FrozenDeadLetters {

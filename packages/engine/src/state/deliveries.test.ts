@@ -1,7 +1,7 @@
 import type { CursorPutEffect, Id128 } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { Deliveries } from './deliveries.ts';
-import { newCursor } from './plan/cursor-row.ts';
+import { newCursor } from '../plan/cursor-row.ts';
 
 const IDLE = newCursor(1, 1, 5);
 

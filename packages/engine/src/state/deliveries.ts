@@ -3,11 +3,11 @@
 // lies in rows of its own, which cursors take and give back: one without costs 4 bytes here.
 
 import type { CursorPutEffect } from '@queen-ts/protocol';
-import { F64Column, U32Column, U48Column } from './tables/chunked-columns.ts';
-import type { FrozenColumn } from './tables/chunked-columns.ts';
-import { LeaseIndex } from './tables/lease-index.ts';
-import type { FrozenLeases } from './tables/lease-index.ts';
-import { RowAllocator } from './tables/row-allocator.ts';
+import { F64Column, U32Column, U48Column } from '../tables/chunked-columns.ts';
+import type { FrozenColumn } from '../tables/chunked-columns.ts';
+import { LeaseIndex } from '../tables/lease-index.ts';
+import type { FrozenLeases } from '../tables/lease-index.ts';
+import { RowAllocator } from '../tables/row-allocator.ts';
 
 /** Values by cursor row; 0 for a cursor without a delivery. */
 interface ByCursor {

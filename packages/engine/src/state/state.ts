@@ -5,19 +5,19 @@ import type { Id128, ReceiptKey } from '@queen-ts/protocol';
 import { Cursors } from './cursors.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { Digest } from './digest.ts';
-import type { EntryPayloads } from './entry-payloads.ts';
+import type { EntryPayloads } from '../entry-payloads.ts';
 import { Handouts } from './handouts.ts';
-import { OpenBlocks } from './open-blocks.ts';
+import { OpenBlocks } from '../open-blocks.ts';
 import { Partitions } from './partitions.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
 import { Signals } from './signals.ts';
-import { BlockIndex } from './tables/block-index.ts';
-import type { BlockCacheSizes } from './tables/block-index.ts';
-import { DedupIndex } from './tables/dedup-index.ts';
-import type { DedupMemory } from './tables/dedup-index.ts';
-import { ReadyRing } from './tables/ready-ring.ts';
-import { RecentRequests } from './tables/recent-requests.ts';
-import { TimingWheel } from './tables/timing-wheel.ts';
+import { BlockIndex } from '../tables/block-index.ts';
+import type { BlockCacheSizes } from '../tables/block-index.ts';
+import { DedupIndex } from '../tables/dedup-index.ts';
+import type { DedupMemory } from '../tables/dedup-index.ts';
+import { ReadyRing } from '../tables/ready-ring.ts';
+import { RecentRequests } from '../tables/recent-requests.ts';
+import { TimingWheel } from '../tables/timing-wheel.ts';
 
 /** Ids are forgotten at most this much later than they may be. */
 const DEDUP_SLICE_US = 60_000_000;
