@@ -181,7 +181,7 @@ interface Schema {
 }
 
 it('every setting is one that the server documents', () => {
-  const documented = readFileSync(join(ROOT, 'docs/operating/configuration.md'), 'utf8');
+  const documented = readFileSync(join(ROOT, 'docs/reference/configuration.md'), 'utf8');
   const texts = [
     read('compose', 'compose.yaml'),
     read('docker', 'Dockerfile'),

@@ -125,7 +125,9 @@ describe('every document', () => {
 
   it('for clients names each 503 after which a write may have happened', () => {
     const [, codes = ''] =
-      /After a 503 with ([^;]*?) the write may/.exec(read('docs/using.md')) ?? [];
+      /After a 503 with ([^;]*?) the write may/.exec(
+        read('docs/guides/retries-and-dead-letters.md'),
+      ) ?? [];
     const unknown = Object.entries(ERRORS)
       .filter(([, { status, outcome }]) => status === 503 && outcome === 'unknown')
       .map(([code]) => code);

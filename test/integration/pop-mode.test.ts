@@ -12,7 +12,7 @@ const broker = useBroker();
 
 it('the first run gets the answers that the page shows', async () => {
   const [take = '', taken = '', ack = '', acked = '', move = '', moved = ''] =
-    codeBlocks('docs/pop-mode.md');
+    codeBlocks('docs/guides/pop-mode.md');
   const run = async (commands: string, shown: string): Promise<string> => {
     const printed = await runSample(commands, broker.process.url);
     const answer = shown.replaceAll(/\n\s*/g, '').replaceAll(CHANGING, '…');

@@ -8,13 +8,25 @@ import type { Batch } from '../support/wire.ts';
 /** Minted ids, whole or with `…` in their middle, and times: they differ from run to run. */
 const CHANGING = /01[0-9a-f]{6}-(…[0-9a-f]{4}|[0-9a-f-]{27})|\d{4}-\d\d-\d\dT[\d:.]+Z/g;
 
+const PAGES = [
+  'guides/producing',
+  'guides/consuming',
+  'guides/retries-and-dead-letters',
+  'guides/transactions',
+  'guides/replay-and-seek',
+  'guides/ephemeral-queues',
+  'reference/queue-options',
+];
+
 const broker = useBroker();
 
 /** Commands of the guide, each with the answer that follows it. */
-const samples = codeBlocks('docs/using.md').flatMap((answer, position, blocks) => {
-  const commands = blocks[position - 1] ?? '';
-  return commands.includes('curl') && !answer.includes('curl') ? [{ commands, answer }] : [];
-});
+const samples = PAGES.flatMap((page) => codeBlocks(`docs/${page}.md`)).flatMap(
+  (answer, position, blocks) => {
+    const commands = blocks[position - 1] ?? '';
+    return commands.includes('curl') && !answer.includes('curl') ? [{ commands, answer }] : [];
+  },
+);
 
 /** Answers without the line breaks that make them readable. */
 function joined(answers: string): string {

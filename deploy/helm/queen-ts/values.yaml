@@ -30,7 +30,7 @@ resources:
   limits:
     memory: 4Gi
 
-# Further environment of the nodes, as in docs/operating/configuration.md.
+# Further environment of the nodes, as in docs/reference/configuration.md.
 env: {}
 # The same from secrets or config maps, as entries of a container's `env`.
 extraEnv: []

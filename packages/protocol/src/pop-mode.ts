@@ -1,4 +1,4 @@
-// Pop mode: how a group of a queue consumes, and with which options (docs/pop-mode.md). A group that was
+// Pop mode: how a group of a queue consumes, and with which options (docs/guides/pop-mode.md). A group that was
 // never told otherwise consumes in order.
 
 /** How a group consumes; the numbers are on disk. */

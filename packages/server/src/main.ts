@@ -4,7 +4,7 @@ import { nodeVersionProblem } from './process/node-version.ts';
 import { StopSignals } from './process/stop-signals.ts';
 
 const USAGE =
-  'no arguments, but environment variables: PORT, QUEEN_BIND_ADDR, QUEEN_RAFT_DIR, … (docs/operating/configuration.md)';
+  'no arguments, but environment variables: PORT, QUEEN_BIND_ADDR, QUEEN_RAFT_DIR, … (docs/reference/configuration.md)';
 
 const [argument] = process.argv.slice(2);
 const problem =

@@ -1,5 +1,5 @@
 // The configuration of a node: the environment, read once, typed and validated. Nothing else in the
-// product reads environment variables. `docs/operating/configuration.md` describes each of them.
+// product reads environment variables. `docs/reference/configuration.md` describes each of them.
 
 import {
   BODY_BYTES_MAX_DEFAULT,
