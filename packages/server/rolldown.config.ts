@@ -9,7 +9,7 @@ export default defineConfig({
   // From the sources, so that the map leads to them.
   resolve: { conditionNames: ['source', 'node', 'import', 'default'] },
   // These look for files beside their own.
-  external: ['@node-rs/crc32', 'classic-level', 'pino', 'prom-client'],
+  external: ['@node-rs/crc32', 'level', 'pino', 'prom-client'],
   output: {
     dir: 'dist',
     chunkFileNames: '[name].js',

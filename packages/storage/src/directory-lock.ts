@@ -6,9 +6,8 @@
 import { readFile, realpath, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { ClassicLevel } from 'classic-level';
-
 import { StorageError } from './errors.ts';
+import { Level } from './level.ts';
 import { levelCode } from './log-database.ts';
 
 /** Directory name inside the data directory. */
@@ -23,9 +22,9 @@ const lockedPaths = new Set<string>();
 /** A held lock. */
 export class DirectoryLock {
   readonly #realPath: string;
-  readonly #level: ClassicLevel;
+  readonly #level: Level;
 
-  private constructor(realPath: string, level: ClassicLevel) {
+  private constructor(realPath: string, level: Level) {
     this.#realPath = realPath;
     this.#level = level;
   }
@@ -52,7 +51,7 @@ export class DirectoryLock {
   }
 }
 
-async function openLevel(directory: string): Promise<ClassicLevel> {
+async function openLevel(directory: string): Promise<Level> {
   const path = join(directory, LOCK_DIRECTORY);
   try {
     return await openLevelOnce(path);
@@ -61,11 +60,11 @@ async function openLevel(directory: string): Promise<ClassicLevel> {
   }
   // Whatever else is wrong with it, there is nothing in it to lose. If the disk is at fault, creating
   // it again says so.
-  await ClassicLevel.destroy(path);
+  await Level.destroy(path);
   return await openLevelOnce(path);
 }
 
-async function nameOwner(directory: string, level: ClassicLevel): Promise<void> {
+async function nameOwner(directory: string, level: Level): Promise<void> {
   try {
     await writeFile(ownerPath(directory), `pid ${process.pid}\n`);
   } catch (error) {
@@ -74,9 +73,9 @@ async function nameOwner(directory: string, level: ClassicLevel): Promise<void> 
   }
 }
 
-async function openLevelOnce(path: string): Promise<ClassicLevel> {
+async function openLevelOnce(path: string): Promise<Level> {
   const options = { createIfMissing: true, errorIfExists: false, writeBufferSize: 65_536 };
-  const level = new ClassicLevel(path, options);
+  const level = new Level(path, options);
   await level.open(options);
   return level;
 }

@@ -10,12 +10,12 @@
 //   16      8     incarnation
 
 import { crc32 } from '@node-rs/crc32';
-import { ClassicLevel } from 'classic-level';
 
 import { readU64, viewOf, writeU64 } from './big-endian.ts';
 import { corruption, describeError, StorageError } from './errors.ts';
 import type { NodeIdentity } from './identity.ts';
 import { logKey, ORIGIN_INDEX } from './keys.ts';
+import { Level } from './level.ts';
 
 /** Directory name inside the data directory. */
 export const LOG_DIRECTORY = 'log';
@@ -49,7 +49,7 @@ export type LogWrite =
   | { readonly type: 'del'; readonly key: Uint8Array };
 
 /** A state of the database that stays readable while it goes on. */
-export type LogSnapshot = ReturnType<ClassicLevel['snapshot']>;
+export type LogSnapshot = ReturnType<Level['snapshot']>;
 
 /** The part of LevelDB that the store uses once the log is recovered; tests pass one that fails. */
 export interface LogDatabase {
@@ -65,11 +65,11 @@ export interface LogDatabase {
 }
 
 /** The database as recovery needs it. */
-export type LogLevel = ClassicLevel<Uint8Array, Uint8Array>;
+export type LogLevel = Level<Uint8Array, Uint8Array>;
 
 /** Creates the database with its origin record, synced, and closes it. */
 export async function createLogDatabase(path: string, owner: NodeIdentity): Promise<void> {
-  const level: LogLevel = new ClassicLevel(path, LEVEL_OPTIONS);
+  const level: LogLevel = new Level(path, LEVEL_OPTIONS);
   await level.open({ ...LEVEL_OPTIONS, createIfMissing: true, errorIfExists: true });
   try {
     await level.put(logKey(ORIGIN_INDEX, 0), encodeOrigin(owner), { sync: true });
@@ -93,7 +93,7 @@ export async function openLogDatabase(
     createIfMissing: false,
     errorIfExists: false,
   };
-  const level: LogLevel = new ClassicLevel(path, options);
+  const level: LogLevel = new Level(path, options);
   try {
     await level.open(options);
   } catch (error) {

@@ -6,9 +6,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { randomBelow, SeededRng } from '@queen-ts/base';
-import { ClassicLevel } from 'classic-level';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 
+import { Level } from './level.ts';
 import { scanRecordFile } from './leveldb-files.ts';
 import { verifyTable } from './leveldb-table.ts';
 import { preflightLog } from './preflight.ts';
@@ -30,13 +30,13 @@ describe('preflight', () => {
     root = await mkdtemp(join(tmpdir(), 'queen-storage-'));
     const source = join(root, 'source');
     const rng = new SeededRng(21);
-    const level = new ClassicLevel<string, Uint8Array>(source, OPTIONS);
+    const level = new Level<string, Uint8Array>(source, OPTIONS);
     for (let i = 0; i < 200; i++) {
       await level.put(`a${i}`, randomBytes(rng, randomBelow(rng, 9000)), { sync: true });
     }
     await level.compactRange('a', 'b');
     await level.close();
-    const again = new ClassicLevel<string, Uint8Array>(source, OPTIONS);
+    const again = new Level<string, Uint8Array>(source, OPTIONS);
     await again.open();
     const log = join(source, (await namesOf(source, /^\d+\.log$/))[0] ?? '');
     for (let i = 0; i < BATCH_COUNT; i++) {

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import type { Entry, NodeId } from '@queen-ts/raft';
-import { ClassicLevel } from 'classic-level';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 
 import { DAMAGE_FILE } from './damage-note.ts';
 import { logKey } from './keys.ts';
+import { Level } from './level.ts';
 import { encodeRecord } from './record.ts';
 import { entriesOf, entryOf, ManualSchedule, openBoth, sameEntry } from './testing/fixtures.ts';
 
@@ -32,9 +32,9 @@ describe('recovery', () => {
   afterEach(() => rm(path, { recursive: true }));
 
   /** Changes the log with LevelDB's own means, so that LevelDB has nothing to complain about. */
-  async function edit(change: (level: ClassicLevel<Uint8Array, Uint8Array>) => Promise<void>) {
+  async function edit(change: (level: Level<Uint8Array, Uint8Array>) => Promise<void>) {
     const options = { keyEncoding: 'view', valueEncoding: 'view', compression: false } as const;
-    const level = new ClassicLevel<Uint8Array, Uint8Array>(join(path, 'log'), options);
+    const level = new Level<Uint8Array, Uint8Array>(join(path, 'log'), options);
     await change(level);
     await level.close();
   }

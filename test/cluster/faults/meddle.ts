@@ -30,10 +30,10 @@ Date.now = () => trueNow() + state.clockOffsetMs;
 
 // The copy of the library that the storage package loads.
 const storage = fileURLToPath(new URL('../../../packages/storage/package.json', import.meta.url));
-const { ClassicLevel } = createRequire(storage)('classic-level') as {
-  ClassicLevel: { prototype: SyncedWriter };
+const { Level } = createRequire(storage)('level') as {
+  Level: { prototype: SyncedWriter };
 };
-const { prototype } = ClassicLevel;
+const { prototype } = Level;
 const trueBatch = Reflect.get(prototype, '_batch') as SyncedWriter['_batch'];
 prototype._batch = async function delayedBatch(this: SyncedWriter, operations, options) {
   await trueBatch.call(this, operations, options);
