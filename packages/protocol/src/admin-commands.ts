@@ -2,7 +2,7 @@
 // work in bounded steps: the planner does some, says where to go on, and the broker comes back with the
 // same command until it is complete. Steps of one command are separate entries.
 
-import type { Id128 } from './commands.ts';
+import type { Id128 } from './ids.ts';
 import type { Sealing } from './sealing.ts';
 
 /**

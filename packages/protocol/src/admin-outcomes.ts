@@ -1,7 +1,7 @@
 // Outcomes of the commands of the control plane (`admin-commands.ts`).
 
 import type { EndedDeliveries } from './admin-commands.ts';
-import type { Id128 } from './commands.ts';
+import type { Id128 } from './ids.ts';
 import type { PushOutcome } from './outcomes.ts';
 
 /** Result of one step of a seek. */

@@ -12,7 +12,7 @@ import {
 } from './block.ts';
 import type { PayloadReader } from './block.ts';
 import { MINTED_TXN } from './commands.ts';
-import type { Id128 } from './commands.ts';
+import type { Id128 } from './ids.ts';
 import type { BlockSpan } from './outcomes.ts';
 
 /** Where a block lies in the log. */

@@ -12,7 +12,8 @@ import {
   BLOCK_TRACE_ID_SIZE,
 } from './block.ts';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from './commands.ts';
-import type { Id128, PushCommand } from './commands.ts';
+import type { PushCommand } from './commands.ts';
+import type { Id128 } from './ids.ts';
 import { PRODUCER_SUB_BYTES_MAX } from './limits.ts';
 
 /** The messages of one block and what the planner decided for them. */

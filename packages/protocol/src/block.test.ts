@@ -7,7 +7,8 @@ import type { BlockFrames } from './block-reader.ts';
 import { blockSize, writeBlock } from './block-writer.ts';
 import type { BlockSource } from './block-writer.ts';
 import { MINTED_TXN, PUSH_ITEM } from './commands.ts';
-import type { Id128, PushCommand } from './commands.ts';
+import type { PushCommand } from './commands.ts';
+import type { Id128 } from './ids.ts';
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();

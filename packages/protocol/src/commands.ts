@@ -2,12 +2,9 @@
 // replicated state is already done (parsed, validated, names decoded, ids minted, hashes computed),
 // and items are columns, not objects, so that a command is cheap to plan and to frame for a peer.
 
-import type { Id128 } from '@queen-ts/base';
-import type { AdminCommand } from './admin-commands.ts';
+import type { Id128 } from './ids.ts';
 import type { QueueOptionsPatch } from './queue-options.ts';
-import type { ReceiptCommand, SettleCommand } from './receipt-commands.ts';
-
-export type { Id128 } from '@queen-ts/base';
+import type { SettleCommand } from './receipt-commands.ts';
 
 /** Words of one 128-bit value in the id columns below. */
 export const ID_WORDS = 4;
@@ -225,24 +222,3 @@ export interface DeleteQueueCommand {
   readonly kind: 'deleteQueue';
   readonly queue: string;
 }
-
-/** Names a request over all its attempts: a repeat is recognised and gets the first outcome. */
-export interface RequestId {
-  /** Minted by the receiving node, or the keyed hash of a client's `Idempotency-Key`. Never zero. */
-  readonly words: Id128;
-  /** True for a client's key: it is remembered for 10 minutes instead of one. */
-  readonly isClientKey: boolean;
-}
-
-/** Every prepared command. */
-export type Command =
-  | PushCommand
-  | PopCommand
-  | AckCommand
-  | TransactionCommand
-  | ExtendCommand
-  | ReleaseCommand
-  | ConfigureCommand
-  | DeleteQueueCommand
-  | AdminCommand
-  | ReceiptCommand;

@@ -83,20 +83,18 @@ export {
 export type {
   AckCommand,
   AckStatus,
-  Command,
   ConfigureCommand,
   DeleteQueueCommand,
   ExtendCommand,
-  Id128,
   PopCommand,
   PopScope,
   PushCommand,
   ReleaseCommand,
-  RequestId,
   SharedPop,
   Subscription,
   TransactionCommand,
 } from './commands.ts';
+export type { Id128, RequestId } from './ids.ts';
 export { readEffect, writeEffect } from './entry/codec.ts';
 export { EFFECT, EXIT, GROUP_MODE, HANDOUT_ERROR_BYTES_MAX, ZERO_ID } from './entry/effects.ts';
 export type {
@@ -106,7 +104,6 @@ export type {
   CursorPutEffect,
   DeadLetterDeleteEffect,
   DeadLetterPutEffect,
-  Effect,
   EphemeralQueueEffect,
   Exit,
   GenesisEffect,
@@ -197,8 +194,6 @@ export type {
   DeleteQueueOutcome,
   EmptyReason,
   ExtendOutcome,
-  Outcome,
-  OutcomeOf,
   PopOutcome,
   PushOutcome,
   Refused,
@@ -207,6 +202,7 @@ export type {
   RolledBack,
   TransactionOutcome,
 } from './outcomes.ts';
+export type { Command, Effect, Outcome, OutcomeOf } from './unions.ts';
 export { parsePartitionId, partitionIdText, readPartitionId } from './partition-id.ts';
 export {
   BACKOFF_VALUES_MAX,

@@ -1,12 +1,12 @@
 // Planned outcomes: what the planner decided for each command. The broker holds them until the entry
 // that carries their effects is committed; then the edge renders them as answers.
 
-import type { AdminOutcome } from './admin-outcomes.ts';
-import type { AckProgress, AckStatus, Id128 } from './commands.ts';
+import type { AckProgress, AckStatus } from './commands.ts';
+import type { Id128 } from './ids.ts';
 import type { ErrorCode } from './errors.ts';
 import type { QueueOptions } from './queue-options.ts';
 import type { ReceiptKey } from './receipt.ts';
-import type { ReceiptOutcome, SettleOutcome } from './receipt-outcomes.ts';
+import type { SettleOutcome } from './receipt-outcomes.ts';
 
 /** Verdict of one push item. */
 export const PUSH_STATUS = { QUEUED: 0, DUPLICATE: 1, ERROR: 2 } as const;
@@ -213,21 +213,3 @@ export interface DeleteQueueOutcome {
   readonly queue: string;
   readonly existed: boolean;
 }
-
-/** Every outcome. */
-export type Outcome =
-  | Refused
-  | PushOutcome
-  | PopOutcome
-  | AckOutcome
-  | TransactionOutcome
-  | RolledBack
-  | ExtendOutcome
-  | ReleaseOutcome
-  | ConfigureOutcome
-  | DeleteQueueOutcome
-  | AdminOutcome
-  | ReceiptOutcome;
-
-/** Finds the outcome type of a command kind. */
-export type OutcomeOf<K extends Outcome['kind']> = Extract<Outcome, { kind: K }>;

@@ -4,7 +4,7 @@
 import { encodeUtf8, hash128 } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
 import { ID_WORDS } from './commands.ts';
-import type { RequestId } from './commands.ts';
+import type { RequestId } from './ids.ts';
 import { IDEMPOTENCY_KEY_BYTES_MAX } from './limits.ts';
 import type { Refused } from './outcomes.ts';
 

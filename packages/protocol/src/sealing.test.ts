@@ -2,7 +2,7 @@ import { encodeUtf8 } from '@queen-ts/base';
 import { describe, expect, it } from 'vitest';
 import type { BlockReader } from './block-reader.ts';
 import { MINTED_TXN } from './commands.ts';
-import type { Id128 } from './commands.ts';
+import type { Id128 } from './ids.ts';
 import { NO_OPENER, openFrames, SealBindings } from './sealing.ts';
 import type { PayloadOpener } from './sealing.ts';
 

@@ -6,7 +6,7 @@ import { BLOCK_FLAG } from './block.ts';
 import { BLOCK_FRAME } from './block-reader.ts';
 import type { BlockFrames, BlockReader } from './block-reader.ts';
 import { MINTED_TXN } from './commands.ts';
-import type { Id128 } from './commands.ts';
+import type { Id128 } from './ids.ts';
 import { BrokerError } from './errors.ts';
 
 /** What the receiving node has done for a queue that encrypts; the numbers are the wire of commands. */

@@ -1,7 +1,7 @@
 // The listing of dead letters (data-plane reference §8.1).
 
 import { formatTimestampMs, formatTimestampUs, formatUuid } from '@queen-ts/base';
-import type { Id128 } from '../commands.ts';
+import type { Id128 } from '../ids.ts';
 import { partitionIdText } from '../partition-id.ts';
 import { endReasonName, workerText } from '../receipt-outcomes.ts';
 import type { PayloadOpener } from '../sealing.ts';

@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest';
 import { BLOCK_FLAG } from '../block.ts';
 import { payloadOf } from '../block-reader.ts';
 import { writeBlock } from '../block-writer.ts';
-import type { Id128 } from '../commands.ts';
+import type { Id128 } from '../ids.ts';
 import type { BlockSpan, PushOutcome } from '../outcomes.ts';
 import { PUSH_STATUS } from '../outcomes.ts';
 import { partitionIdText } from '../partition-id.ts';

@@ -4,7 +4,7 @@
 
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
-import type { Id128 } from '../commands.ts';
+import type { Id128 } from '../ids.ts';
 import { readCursorPut, writeCursorPut } from './cursor-codec.ts';
 import {
   readHandoutPut,
@@ -24,7 +24,6 @@ import { EFFECT, GROUP_MODE } from './effects.ts';
 import type {
   AppendEffect,
   DeadLetterPutEffect,
-  Effect,
   GroupMode,
   GroupPutEffect,
   LogStartEffect,
@@ -32,6 +31,7 @@ import type {
   PartitionPutEffect,
   QueuePutEffect,
 } from './effects.ts';
+import type { Effect } from '../unions.ts';
 import { readId, readTime, writeId, writeTime } from './fields.ts';
 import { readQueueOptions, writeQueueOptions } from './options-codec.ts';
 

@@ -1,7 +1,7 @@
 // The effects of a log entry: absolute row values, decided by the leader. One interface and one tag
 // each; how they are written is in `codec.ts`, what they do in packages/engine.
 
-import type { Id128 } from '../commands.ts';
+import type { Id128 } from '../ids.ts';
 import type { ConsumptionMode, PopOptions } from '../pop-mode.ts';
 import type { QueueOptions } from '../queue-options.ts';
 import type { ReceiptKey } from '../receipt.ts';
@@ -288,8 +288,8 @@ export interface HandoutResetEffect {
   readonly fresh: number;
 }
 
-/** Every effect. */
-export type Effect =
+/** Every effect with a hand-written codec. */
+export type CoreEffect =
   | GenesisEffect
   | QueuePutEffect
   | QueueDeleteEffect

@@ -3,7 +3,8 @@ import { describe, expect, test } from 'vitest';
 import { CONFIGURED_QUEUE_DEFAULTS, implicitQueueOptions } from '../queue-options.ts';
 import { CONSUMPTION } from '../pop-mode.ts';
 import { EFFECT, EXIT, GROUP_MODE, ZERO_ID } from './effects.ts';
-import type { CursorPutEffect, Effect } from './effects.ts';
+import type { CursorPutEffect } from './effects.ts';
+import type { Effect } from '../unions.ts';
 import { ENTRY_HEAD_SIZE, EntryHeadReader, EntryWriter } from './entry-head.ts';
 
 const NOW_US = 1_767_225_600_123_456;

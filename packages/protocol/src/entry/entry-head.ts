@@ -13,8 +13,8 @@
 
 import { ByteReader, ByteWriter, CodecError } from '@queen-ts/base';
 import { readEffect, writeEffect } from './codec.ts';
-import type { RequestId } from '../commands.ts';
-import type { Effect } from './effects.ts';
+import type { RequestId } from '../ids.ts';
+import type { Effect } from '../unions.ts';
 import { readId, writeId } from './fields.ts';
 
 /** Version this build writes, and the only one it reads. */

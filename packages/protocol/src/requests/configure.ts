@@ -2,7 +2,8 @@
 // values.
 
 import { utf8Size } from '@queen-ts/base';
-import type { ConfigureCommand, Id128 } from '../commands.ts';
+import type { ConfigureCommand } from '../commands.ts';
+import type { Id128 } from '../ids.ts';
 import { RawNumber, readDocument } from '../json/document.ts';
 import { shown } from '../json/shown.ts';
 import { LABEL_BYTES_MAX } from '../limits.ts';

@@ -3,7 +3,8 @@
 
 import { parseTimestampUs, utf8Size } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
-import type { Id128, PopCommand, PopScope, Subscription } from '../commands.ts';
+import type { PopCommand, PopScope, Subscription } from '../commands.ts';
+import type { Id128 } from '../ids.ts';
 import {
   CONFLATED_PARTITIONS_MAX,
   POP_BATCH_DEFAULT,

@@ -3,7 +3,8 @@
 import { formatUuid, idPlus } from '@queen-ts/base';
 import { describe, expect, it } from 'vitest';
 import { MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '../commands.ts';
-import type { Id128, PushCommand } from '../commands.ts';
+import type { PushCommand } from '../commands.ts';
+import type { Id128 } from '../ids.ts';
 import { DEFAULT_TENANT, PUSH_PART } from '../limits.ts';
 import { PUSH_STATUS } from '../outcomes.ts';
 import type { PushOutcome } from '../outcomes.ts';

@@ -4,7 +4,8 @@
 import { utf8Size } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
 import { ID_WORDS, PUSH_GROUP, PUSH_ITEM } from '../commands.ts';
-import type { Id128, PushCommand } from '../commands.ts';
+import type { PushCommand } from '../commands.ts';
+import type { Id128 } from '../ids.ts';
 import { OPEN_ARRAY, OPEN_OBJECT } from '../json/characters.ts';
 import { FAILED } from '../json/scanner.ts';
 import { NameSet } from '../json/strings.ts';

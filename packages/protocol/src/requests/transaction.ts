@@ -4,7 +4,8 @@
 import { utf8Size } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
 import { ACK_LEASE, NO_PARTITION } from '../commands.ts';
-import type { AckCommand, Id128, TransactionCommand } from '../commands.ts';
+import type { AckCommand, TransactionCommand } from '../commands.ts';
+import type { Id128 } from '../ids.ts';
 import { OPEN_ARRAY, OPEN_OBJECT, QUOTE } from '../json/characters.ts';
 import { MemberSpans } from '../json/member-spans.ts';
 import { shown } from '../json/shown.ts';

@@ -5,8 +5,9 @@
 import { CodecError } from '@queen-ts/base';
 import { ByteReader } from '@queen-ts/base';
 import type { ByteWriter } from '@queen-ts/base';
-import type { Command, PushCommand, TransactionCommand } from '../../commands.ts';
-import type { AckOutcome, Outcome, OutcomeOf, PushOutcome } from '../../outcomes.ts';
+import type { PushCommand, TransactionCommand } from '../../commands.ts';
+import type { AckOutcome, PushOutcome } from '../../outcomes.ts';
+import type { Command, Outcome, OutcomeOf } from '../../unions.ts';
 import { readId, writeId } from '../fields.ts';
 import { readQueueOptions, writeQueueOptions } from '../options-codec.ts';
 import { readAckOutcome, writeAckOutcome } from './ack-outcome.ts';

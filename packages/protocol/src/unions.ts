@@ -1,0 +1,64 @@
+// The unions of all commands, outcomes and effects. They have their own file so that any member may
+// contain another one without an import cycle.
+
+import type { AdminCommand } from './admin-commands.ts';
+import type { AdminOutcome } from './admin-outcomes.ts';
+import type {
+  AckCommand,
+  ConfigureCommand,
+  DeleteQueueCommand,
+  ExtendCommand,
+  PopCommand,
+  PushCommand,
+  ReleaseCommand,
+  TransactionCommand,
+} from './commands.ts';
+import type { CoreEffect } from './entry/effects.ts';
+import type {
+  AckOutcome,
+  ConfigureOutcome,
+  DeleteQueueOutcome,
+  ExtendOutcome,
+  PopOutcome,
+  PushOutcome,
+  Refused,
+  ReleaseOutcome,
+  RolledBack,
+  TransactionOutcome,
+} from './outcomes.ts';
+import type { ReceiptCommand } from './receipt-commands.ts';
+import type { ReceiptOutcome } from './receipt-outcomes.ts';
+
+/** Every prepared command. */
+export type Command =
+  | PushCommand
+  | PopCommand
+  | AckCommand
+  | TransactionCommand
+  | ExtendCommand
+  | ReleaseCommand
+  | ConfigureCommand
+  | DeleteQueueCommand
+  | AdminCommand
+  | ReceiptCommand;
+
+/** Every outcome. */
+export type Outcome =
+  | Refused
+  | PushOutcome
+  | PopOutcome
+  | AckOutcome
+  | TransactionOutcome
+  | RolledBack
+  | ExtendOutcome
+  | ReleaseOutcome
+  | ConfigureOutcome
+  | DeleteQueueOutcome
+  | AdminOutcome
+  | ReceiptOutcome;
+
+/** Finds the outcome type of a command kind. */
+export type OutcomeOf<K extends Outcome['kind']> = Extract<Outcome, { kind: K }>;
+
+/** Every effect. */
+export type Effect = CoreEffect;
