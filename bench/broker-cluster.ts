@@ -2,7 +2,8 @@
 
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { BROKER_ENTRY, BrokerProcess, freePort } from './broker-process.ts';
+import { reservePort } from '@queen-ts/base/testing';
+import { BROKER_ENTRY, BrokerProcess } from './broker-process.ts';
 import type { BrokerStart } from './broker-process.ts';
 import { temporaryFolder } from './temporary-folder.ts';
 import type { TemporaryFolder } from './temporary-folder.ts';
@@ -38,7 +39,7 @@ export class BrokerCluster {
     ownEnvironment: Readonly<Record<string, string>> = {},
   ): Promise<BrokerCluster> {
     const places: { id: number; raft: number; port: number }[] = [];
-    for (const id of IDS) places.push({ id, raft: await freePort(), port: await freePort() });
+    for (const id of IDS) places.push({ id, raft: await reservePort(), port: await reservePort() });
     const peers = places.map(({ id, raft, port }) => `${id}=127.0.0.1:${raft}/127.0.0.1:${port}`);
     const folder = temporaryFolder('queen-bench-');
     const starts = places.map(({ id, raft, port }) => {

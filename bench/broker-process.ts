@@ -1,23 +1,16 @@
 // A broker in a process of its own, and what the system says about it.
 
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer } from 'node:net';
 import { join } from 'node:path';
-import type { AddressInfo } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
+import { reservePort } from '@queen-ts/base/testing';
+import { entryOf, launchBroker } from './launcher.ts';
 import { processUse } from './process-use.ts';
 import { beforeFoldersGo } from './temporary-folder.ts';
 
-/** As `npm start` has it. */
-export const BROKER_NODE_FLAGS = [
-  '--max-semi-space-size=8',
-  '--external-memory-accounted-in-global-limit',
-  '--heap-growing-percent=50',
-  '--no-allocation-site-pretenuring',
-];
 const START_MS_MAX = 60_000;
 const POLL_MS = 250;
 const HEALTH_POLL_MS = 20;
@@ -29,7 +22,7 @@ const CPU_SECONDS = 20;
 const ROOT = fileURLToPath(new URL('..', import.meta.url));
 
 /** The broker as `npm start` runs it: built. Run from its sources, it keeps them and their compiler in memory. */
-export const BROKER_ENTRY = join(ROOT, 'packages/server/dist/main.js');
+export const BROKER_ENTRY = entryOf();
 
 /** Whether this process has made sure that the build is that of the sources. */
 let isBuilt = false;
@@ -60,7 +53,7 @@ export class BrokerProcess {
 
   /** Starts one; resolves when it serves. If it does not, no process is left behind. */
   static async start(options: BrokerStart): Promise<BrokerProcess> {
-    const node = BrokerProcess.spawn(options, options.port ?? (await freePort()));
+    const node = BrokerProcess.spawn(options, options.port ?? (await reservePort()));
     try {
       await node.healthy();
       return node;
@@ -75,17 +68,10 @@ export class BrokerProcess {
     if (!isBuilt) execFileSync(process.execPath, [join(ROOT, 'scripts/setup.mjs')]);
     isBuilt = true;
     const { entry, directory, environment = {}, preload } = options;
-    const preloads = preload === undefined ? [] : ['--import', preload];
-    const flags = [...BROKER_NODE_FLAGS, ...preloads];
-    const child = spawn(process.execPath, [...flags, entry], {
-      env: {
-        // Nothing of the user's own configuration leaks in.
-        PATH: process.env['PATH'] ?? '',
-        PORT: String(port),
-        QUEEN_RAFT_DIR: directory,
-        QUEEN_BIND_ADDR: '127.0.0.1',
-        ...environment,
-      },
+    const child = launchBroker({
+      entry,
+      preload,
+      environment: { PORT: String(port), QUEEN_RAFT_DIR: directory, ...environment },
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
     // Its link to this process keeps neither from ending.
@@ -180,14 +166,4 @@ export class BrokerProcess {
       await delay(POLL_MS);
     }
   }
-}
-
-/** A port that nobody listens on now. */
-export async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1');
-  await once(server, 'listening');
-  const { port } = server.address() as AddressInfo;
-  server.close();
-  await once(server, 'close');
-  return port;
 }

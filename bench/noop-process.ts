@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { BROKER_NODE_FLAGS } from './broker-process.ts';
+import { BROKER_NODE_FLAGS } from './launcher.ts';
 import { beforeFoldersGo } from './temporary-folder.ts';
 
 const START_MS_MAX = 20_000;

@@ -4,7 +4,7 @@
 import { writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { freePort } from '../broker-process.ts';
+import { reservePort } from '@queen-ts/base/testing';
 import { temporaryFolder } from '../temporary-folder.ts';
 import { findProgram, PeerProcess } from './programs.ts';
 
@@ -39,7 +39,7 @@ export async function startRabbitNodes(
   count: number,
 ): Promise<RabbitNodes> {
   const folder = temporaryFolder('queen-rabbitmq-');
-  const mapperPort = String(await freePort());
+  const mapperPort = String(await reservePort());
   const names = Array.from({ length: count }, (_, i) => `queen-bench-${i + 1}@localhost`);
   const mapperArgs = ['-port', mapperPort, '-address', '127.0.0.1'];
   const processes = [new PeerProcess('epmd', portMapper, mapperArgs)];
@@ -51,7 +51,7 @@ export async function startRabbitNodes(
   try {
     // One after the other: the later ones join the first.
     for (const [i, name] of names.entries()) {
-      const port = await freePort();
+      const port = await reservePort();
       const path = join(folder.path, `node-${i + 1}`);
       writeFileSync(`${path}.conf`, configuration(port, names));
       const environment = {
@@ -60,7 +60,7 @@ export async function startRabbitNodes(
         HOME: folder.path,
         ERL_EPMD_PORT: mapperPort,
         ERL_EPMD_ADDRESS: '127.0.0.1',
-        RABBITMQ_DIST_PORT: String(await freePort()),
+        RABBITMQ_DIST_PORT: String(await reservePort()),
       };
       const node = new PeerProcess('rabbitmq-server', server, [], environment);
       processes.push(node);

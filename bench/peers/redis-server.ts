@@ -1,7 +1,7 @@
 // A Redis that syncs every write before it answers (`appendfsync always`), on an empty directory. It neither
 // snapshots nor rewrites its file meanwhile: work that it would have to do as well.
 
-import { freePort } from '../broker-process.ts';
+import { reservePort } from '@queen-ts/base/testing';
 import { temporaryFolder } from '../temporary-folder.ts';
 import { findProgram, PeerProcess } from './programs.ts';
 import { command, RedisConnection } from './resp.ts';
@@ -25,7 +25,7 @@ export function findRedis(): string | undefined {
 /** Starts one. */
 export async function startRedis(path: string): Promise<RedisServer> {
   const folder = temporaryFolder('queen-redis-');
-  const port = await freePort();
+  const port = await reservePort();
   const place = ['--save', '', '--port', String(port), '--dir', folder.path];
   const server = new PeerProcess('redis-server', path, [...SETTINGS.split(' '), ...place]);
   const end = async (): Promise<void> => {

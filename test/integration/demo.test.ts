@@ -1,8 +1,8 @@
 // The demo as users run it: it verifies against a real broker, generation after generation, and it
 // fails when what comes back is not what was sent.
 
+import { reservePort } from '@queen-ts/base/testing';
 import { afterEach, describe, expect, it } from 'vitest';
-import { probeFreePort } from '../support/broker-process.ts';
 import { runTool } from '../support/run-tool.ts';
 import type { ToolRun } from '../support/run-tool.ts';
 import { TamperingProxy } from '../support/tampering-proxy.ts';
@@ -107,7 +107,7 @@ describe('the demo', () => {
   });
 
   it('says so when no broker answers', async () => {
-    const url = `http://127.0.0.1:${await probeFreePort()}`;
+    const url = `http://127.0.0.1:${await reservePort()}`;
     const run = await runDemo(url);
     expect(run).toMatchObject({ code: 1, stdout: '' });
     expect(run.stderr).toBe(

@@ -1,7 +1,7 @@
 // The load generator as users run it.
 
+import { reservePort } from '@queen-ts/base/testing';
 import { describe, expect, it } from 'vitest';
-import { probeFreePort } from '../support/broker-process.ts';
 import { runTool } from '../support/run-tool.ts';
 import type { ToolRun } from '../support/run-tool.ts';
 import { useBroker } from '../support/use-broker.ts';
@@ -39,7 +39,7 @@ it('keeps its queues when it is told to, and names them', async () => {
 });
 
 it.each(['durable', 'ephemeral'])('says so when no broker answers: %s', async (mode) => {
-  const url = `http://127.0.0.1:${await probeFreePort()}`;
+  const url = `http://127.0.0.1:${await reservePort()}`;
   expect(await runTool(LOAD, ['--url', url, '--mode', mode])).toEqual({
     code: 2,
     stdout: '',

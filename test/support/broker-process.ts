@@ -1,22 +1,18 @@
 // Runs the broker the way users run it: the built entry point in a process of its own, with a data
 // directory of its own. Starts, waits for health, captures output, kills, terminates, restarts.
 
-import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { reservePort } from '@queen-ts/base/testing';
+import { entryOf, launchBroker } from '@queen-ts/bench/launcher';
 import { eventually, within } from './eventually.ts';
 import { HttpClient } from './http-client.ts';
 import { outputOf } from './output-of.ts';
 
 const HEALTH_DEADLINE_MS = 20_000;
 const EXIT_DEADLINE_MS = 15_000;
-/** Somebody else may take a probed port before the broker listens on it. */
-const START_ATTEMPTS_MAX = 3;
 
 /** What a test may choose. */
 export interface BrokerOptions {
@@ -49,19 +45,20 @@ interface Run {
 export class BrokerProcess {
   readonly dataDir: string;
   readonly #env: Readonly<Record<string, string>>;
-  #port = 0;
+  readonly #port: number;
   #run: Run | undefined;
   #client: HttpClient | undefined;
   #earlierLog = '';
 
-  private constructor(dataDir: string, env: Readonly<Record<string, string>>) {
+  private constructor(dataDir: string, port: number, env: Readonly<Record<string, string>>) {
     this.dataDir = dataDir;
+    this.#port = port;
     this.#env = env;
   }
 
   /** Makes a data directory and starts a broker on it; resolves once it is healthy. */
   static async launch(options: BrokerOptions = {}): Promise<BrokerProcess> {
-    const broker = new BrokerProcess(await makeDataDir(), options.env ?? {});
+    const broker = new BrokerProcess(await makeDataDir(), await reservePort(), options.env ?? {});
     try {
       await broker.start();
     } catch (error) {
@@ -89,17 +86,12 @@ export class BrokerProcess {
 
   /** Starts a process on the data directory, with more environment if given; resolves once it is healthy. */
   async start(env: Readonly<Record<string, string>> = {}): Promise<void> {
-    for (let attempt = 1; ; attempt += 1) {
-      if (attempt > 1 || this.#port === 0) this.#port = await probeFreePort();
-      const run = this.#spawn(env);
-      try {
-        await waitForHealth(run, this.url);
-        return;
-      } catch (error) {
-        await this.kill();
-        const isPortTaken = run.output.stderr.includes('EADDRINUSE');
-        if (!isPortTaken || attempt === START_ATTEMPTS_MAX) throw error;
-      }
+    const run = this.#spawn(env);
+    try {
+      await waitForHealth(run, this.url);
+    } catch (error) {
+      await this.kill();
+      throw error;
     }
   }
 
@@ -165,7 +157,7 @@ export async function runToExit(
   env: Readonly<Record<string, string>>,
   ...args: readonly string[]
 ): Promise<FinishedRun> {
-  const run = spawnBroker({ PORT: String(await probeFreePort()), ...env }, args);
+  const run = spawnBroker({ PORT: String(await reservePort()), ...env }, args);
   try {
     const exit = await within('the exit of the broker', run.exited, EXIT_DEADLINE_MS);
     return { ...exit, ...run.output };
@@ -181,42 +173,10 @@ export async function makeDataDir(): Promise<string> {
   return mkdtemp(join(tmpdir(), 'queen-ts-test-'));
 }
 
-/** Returns a TCP port of 127.0.0.1 that was free a moment ago. */
-export async function probeFreePort(): Promise<number> {
-  const server = createServer();
-  await new Promise<void>((resolve, reject) => {
-    server.once('error', reject);
-    server.listen(0, '127.0.0.1', resolve);
-  });
-  const address = server.address();
-  if (address === null || typeof address === 'string') throw new Error('no port was assigned');
-  await new Promise<void>((resolve) => {
-    server.close(() => {
-      resolve();
-    });
-  });
-  return address.port;
-}
-
-/**
- * Path of the built entry point, or of the one that QUEEN_TEST_MAIN names (to test another build).
- */
-function brokerMain(): string {
-  const main =
-    process.env['QUEEN_TEST_MAIN'] ??
-    fileURLToPath(new URL('../../packages/server/dist/main.js', import.meta.url));
-  if (!existsSync(main)) {
-    throw new Error(`${main} is missing: these tests run the built broker, so run "npm run build"`);
-  }
-  return main;
-}
-
 function spawnBroker(env: Readonly<Record<string, string>>, args: readonly string[] = []): Run {
-  const child = spawn(process.execPath, [brokerMain(), ...args], {
-    // Nothing of the developer's own configuration leaks in.
-    env: { PATH: process.env['PATH'] ?? '', QUEEN_BIND_ADDR: '127.0.0.1', ...env },
-    stdio: ['ignore', 'pipe', 'pipe'],
-  });
+  // QUEEN_TEST_MAIN names the entry point of another build to test.
+  const entry = process.env['QUEEN_TEST_MAIN'] ?? entryOf();
+  const child = launchBroker({ entry, args, environment: env, stdio: ['ignore', 'pipe', 'pipe'] });
   const output = outputOf(child);
   const exited = new Promise<Exit>((resolve) => {
     // 'close' and not 'exit': by then the output is complete.

@@ -19,6 +19,8 @@ export interface MemberClusterOptions {
   readonly environment?: Readonly<Record<string, string>>;
   /** Whether there is one more member, which is not started and nobody knows. */
   readonly hasSpare?: boolean;
+  /** Another built checkout that the founders start from. See {@link MemberProcess.checkout}. */
+  readonly checkout?: string;
 }
 
 /** A member that does not belong to the cluster yet, and whose network is not cut. */
@@ -50,7 +52,7 @@ export class MemberCluster {
 
   /** Founds a cluster; resolves once every member is healthy. */
   static async found(options: MemberClusterOptions): Promise<MemberCluster> {
-    const { size, environment, hasSpare = false } = options;
+    const { size, environment, hasSpare = false, checkout } = options;
     const all = await findPlaces(size + (hasSpare ? 1 : 0));
     const places = all.slice(0, size);
     const sparePlace = all[size];
@@ -63,7 +65,9 @@ export class MemberCluster {
       const known = places.map((peer) => {
         return peer.id === id ? peer : { ...peer, raft: links.address(id, peer.id) };
       });
-      processes.set(id, memberAt(place, known, environment));
+      const member = memberAt(place, known, environment);
+      member.checkout = checkout;
+      processes.set(id, member);
     }
     const spare = sparePlace && {
       process: memberAt(sparePlace, all, environment),

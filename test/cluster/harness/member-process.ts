@@ -1,17 +1,15 @@
 // One member of a cluster as users run it: the built entry point in a process of its own, on ports and a
 // data directory that it keeps across restarts.
 
-import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { readFile, rm } from 'node:fs/promises';
-import { fileURLToPath } from 'node:url';
+import { entryOf, launchBroker } from '@queen-ts/bench/launcher';
 import { makeDataDir } from '../../support/broker-process.ts';
 import type { Exit } from '../../support/broker-process.ts';
 import { eventually, within } from '../../support/eventually.ts';
 import { HttpClient } from '../../support/http-client.ts';
 import type { Meddled, Meddling } from '../faults/meddle.ts';
 
-const MAIN = fileURLToPath(new URL('../../../packages/server/dist/main.js', import.meta.url));
 const MEDDLE = new URL('../faults/meddle.ts', import.meta.url).href;
 const EXIT_DEADLINE_MS = 20_000;
 const LIVE_DEADLINE_MS = 60_000;
@@ -35,6 +33,8 @@ interface Run {
 export class MemberProcess {
   readonly id: number;
   readonly url: string;
+  /** The built checkout that the next process starts from; undefined is this one. */
+  checkout: string | undefined;
   readonly #client: HttpClient;
   readonly #environment: Readonly<Record<string, string>>;
   #dataDirectory = '';
@@ -76,11 +76,11 @@ export class MemberProcess {
   async spawn(overrides: Readonly<Record<string, string>> = {}): Promise<void> {
     if (this.#run !== undefined) throw new Error(`member ${this.id} is already running`);
     if (this.#dataDirectory === '') this.#dataDirectory = await makeDataDir();
-    const child = spawn(process.execPath, ['--import', MEDDLE, MAIN], {
-      env: {
-        // Nothing of the developer's own configuration leaks in.
-        PATH: process.env['PATH'] ?? '',
-        QUEEN_BIND_ADDR: '127.0.0.1',
+    const child = launchBroker({
+      entry: entryOf(this.checkout),
+      // The preload patches this checkout's dependencies, which another build does not load.
+      preload: this.checkout === undefined ? MEDDLE : undefined,
+      environment: {
         QUEEN_RAFT_DIR: this.#dataDirectory,
         ...this.#environment,
         ...overrides,
@@ -186,7 +186,7 @@ export class MemberProcess {
     this.#running().child.kill('SIGCONT');
   }
 
-  /** Changes its clock or its disk; resolves once that is done, with what came of it so far. */
+  /** Changes its clock or its disk; resolves once that is done, with what came of it so far. Needs this checkout's build. */
   async meddle(meddling: Meddling): Promise<Meddled> {
     const { child } = this.#running();
     const done = new Promise<Meddled>((resolve) => {

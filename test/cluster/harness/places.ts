@@ -1,6 +1,6 @@
 // Members that are started one by one on places of their own, to see what each does while others are missing.
 
-import { probeFreePort } from '../../support/broker-process.ts';
+import { reservePort } from '@queen-ts/base/testing';
 import { MemberProcess } from './member-process.ts';
 
 /** Where a member is. */
@@ -14,11 +14,11 @@ export interface Place {
   readonly httpPort: number;
 }
 
-/** Returns free places for the members 1…count. */
+/** Reserves ports for the members 1…count. */
 export async function findPlaces(count: number): Promise<readonly Place[]> {
   const places: Place[] = [];
   for (let id = 1; id <= count; id += 1) {
-    const [raftPort, httpPort] = [await probeFreePort(), await probeFreePort()];
+    const [raftPort, httpPort] = [await reservePort(), await reservePort()];
     const [raft, http] = [`127.0.0.1:${raftPort}`, `127.0.0.1:${httpPort}`];
     places.push({ id, raft, http, raftPort, httpPort });
   }

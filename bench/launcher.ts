@@ -1,0 +1,43 @@
+// Starts the built broker in a child process, with the V8 flags of production. Benchmarks and tests
+// both start it here, so that they run what users run.
+
+import { spawn } from 'node:child_process';
+import type { ChildProcess, StdioOptions } from 'node:child_process';
+import { existsSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+
+/** The flags of `npm start`; `scripts/node-flags.mjs` explains them. */
+export const BROKER_NODE_FLAGS = [
+  '--max-semi-space-size=8',
+  '--external-memory-accounted-in-global-limit',
+  '--heap-growing-percent=50',
+  '--no-allocation-site-pretenuring',
+];
+
+/** Returns the broker's entry point in a built checkout, by default in this one. */
+export function entryOf(checkout: string = dirname(import.meta.dirname)): string {
+  return join(checkout, 'packages/server/dist/main.js');
+}
+
+/** How to start the process. */
+export interface Launch {
+  /** The module to run; see {@link entryOf}. */
+  readonly entry: string;
+  readonly args?: readonly string[];
+  /** Added to `PATH` and a loopback bind address. No other variable is inherited. */
+  readonly environment: Readonly<Record<string, string>>;
+  /** A module that Node loads before the broker. */
+  readonly preload?: string | undefined;
+  readonly stdio: StdioOptions;
+}
+
+/** Spawns the process, which the caller must end. Throws if the entry point is not built. */
+export function launchBroker(launch: Launch): ChildProcess {
+  const { entry, args = [], environment, preload, stdio } = launch;
+  if (!existsSync(entry)) throw new Error(`${entry} is missing: run "npm run setup" to build it`);
+  const preloads = preload === undefined ? [] : ['--import', preload];
+  return spawn(process.execPath, [...BROKER_NODE_FLAGS, ...preloads, entry, ...args], {
+    env: { PATH: process.env['PATH'] ?? '', QUEEN_BIND_ADDR: '127.0.0.1', ...environment },
+    stdio,
+  });
+}
