@@ -1,48 +1,27 @@
-// Every test of the repository in one run, so that there is one total. Workspace packages resolve
-// to their sources through the `source` condition: no test needs a build, except those that start
-// real processes.
+// The Vitest projects of `npm test` and `npm run test:long`. Workspace packages resolve to their
+// sources through the `source` condition: only tests that start real processes need a build.
 
 import { defineConfig } from 'vitest/config';
+import { parseSuite, projectOf, PROJECTS, testFiles } from './scripts/test-files.ts';
 import { TotalsReporter } from './scripts/totals-reporter.ts';
 
-/** Projects that start real processes or simulate whole clusters: one file at a time. */
-const SERIAL = ['integration', 'conformance', 'fuzz', 'cluster', 'simulation'];
+const files = testFiles(import.meta.dirname, parseSuite(process.env['QUEEN_TEST_SUITE']));
 
 export default defineConfig({
   resolve: { conditions: ['source'] },
   ssr: { resolve: { conditions: ['source'] } },
   test: {
-    passWithNoTests: true,
     reporters: ['default', new TotalsReporter()],
-    projects: [
-      {
-        extends: true,
-        test: {
-          name: 'unit',
-          include: [
-            'packages/*/src/**/*.test.ts',
-            'test/*.test.ts',
-            'test/histories/**/*.test.ts',
-            'bench/**/*.test.ts',
-          ],
-          maxWorkers: '100%',
-          // Far beyond what any of them takes: a machine that is busy with other work is no failure.
-          testTimeout: 30_000,
-          // Groups run in ascending order, never beside each other.
-          sequence: { groupOrder: 1 },
-        },
+    maxWorkers: '100%',
+    projects: PROJECTS.map((name) => ({
+      extends: true as const,
+      test: {
+        name,
+        include: files.filter((file) => projectOf(file) === name),
+        // Far beyond what any test takes: a machine that is busy with other work is no failure.
+        testTimeout: name === 'unit' ? 30_000 : 120_000,
+        hookTimeout: 60_000,
       },
-      ...SERIAL.map((name, position) => ({
-        extends: true as const,
-        test: {
-          name,
-          include: [`test/${name}/**/*.test.ts`],
-          maxWorkers: 1,
-          testTimeout: 120_000,
-          hookTimeout: 60_000,
-          sequence: { groupOrder: position + 2 },
-        },
-      })),
-    ],
+    })),
   },
 });

@@ -1,12 +1,13 @@
 // The engine against a naive model of the reference, on random sequences that are new with every commit.
 // Set MODEL_SEED to try others, MODEL_SEQUENCES to search longer.
 
+import { caseCount } from '@queen-ts/base/testing';
 import { describe, expect, it } from 'vitest';
 import { searchDifference } from './model/property.ts';
 import { commitSeed } from './support/commit-seed.ts';
 
 const SEED = Number(process.env['MODEL_SEED'] ?? commitSeed());
-const SEQUENCES = Number(process.env['MODEL_SEQUENCES'] ?? 500);
+const SEQUENCES = Number(process.env['MODEL_SEQUENCES'] ?? caseCount(500));
 const MAX_COMMANDS = 200;
 
 /** A sequence takes about 40 ms of CPU time; a machine that needs 20 times as long is no failure. */

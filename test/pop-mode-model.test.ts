@@ -1,6 +1,7 @@
 // Pop mode against a naive model of it, on random histories that are new with every commit. Set MODEL_SEED
 // to try others, MODEL_SEQUENCES to search longer.
 
+import { caseCount } from '@queen-ts/base/testing';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { HistoryRun } from './model/pop-mode/run-history.ts';
@@ -8,7 +9,7 @@ import { histories } from './model/pop-mode/sequences.ts';
 import { commitSeed } from './support/commit-seed.ts';
 
 const SEED = Number(process.env['MODEL_SEED'] ?? commitSeed());
-const HISTORIES = Number(process.env['MODEL_SEQUENCES'] ?? 500);
+const HISTORIES = Number(process.env['MODEL_SEQUENCES'] ?? caseCount(500));
 const STEPS_MAX = 80;
 
 /** A history takes about 20 ms; a machine that needs 20 times as long is no failure. */
