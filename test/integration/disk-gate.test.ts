@@ -93,7 +93,7 @@ describe.skipIf(obstacle !== undefined)(nameOrSkip('a disk that is nearly full',
     await rm(filler);
     await untilPushIs(process, 201);
     expect(process.log).toMatch(/refusing messages/);
-    expect(process.log).toMatch(/taking messages/);
+    expect(process.log).toMatch(/accepting messages/);
   });
 
   it('takes messages again once those that filled it were deleted', async () => {
@@ -122,7 +122,7 @@ describe.skipIf(obstacle !== undefined)(nameOrSkip('a disk that is nearly full',
 
     for (let start = 1; start <= 2; start += 1) {
       await process.start();
-      expect(process.log.split('gave up the reserve')).toHaveLength(start + 1);
+      expect(process.log.split('released the reserve')).toHaveLength(start + 1);
       expect((await push(process, 'q')).status).toBe(507);
       const [message] = (await process.client.pop('q', { batch: 1 }))?.messages ?? [];
       const acked = await process.client.post('/api/v1/ack', { ...message, status: 'completed' });

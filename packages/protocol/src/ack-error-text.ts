@@ -12,7 +12,7 @@ const TEXTS: Readonly<Record<number, string>> = {
     'or it is already committed; send the consumerGroup of the pop',
   [ACK_ERROR.UNKNOWN_STATUS]: 'unknown status: send "completed", "failed", "retry" or "dlq"',
   [ACK_ERROR.TOO_MUCH]:
-    'too much for one ack: nothing was settled for this message and it may be delivered again; ' +
+    'the ack request is too large: this message was not settled and may be delivered again; ' +
     'send fewer items at a time',
   [ACK_ERROR.RECEIPT_REQUIRED]: receiptCodeText(RECEIPT_CODE.REQUIRED),
   [ACK_ERROR.NO_RECEIPT]: receiptCodeText(RECEIPT_CODE.MALFORMED),
@@ -27,8 +27,8 @@ export const NO_PARTITION_ID_ALONE_TEXT = `${NO_PARTITION_ID_TEXT}, and several 
 
 /** Instead of UNRESOLVABLE's, for an item without a transaction id. */
 export const NO_TRANSACTION_ID_TEXT =
-  'unresolvable: transactionId is missing or no string, so no message is found, ' +
-  'be it waiting or already committed; send it as it was popped';
+  'unresolvable: transactionId must be a string, so no message was found, ' +
+  'whether pending or already committed; send it as it was popped';
 
 /** The text of an {@link ACK_ERROR} other than NONE. */
 export function ackErrorText(error: number): string {

@@ -29,16 +29,19 @@ const ROWS: Readonly<Record<ReceiptCode, readonly [name: string, text: string]>>
   [RECEIPT_CODE.OK]: ['ok', ''],
   [RECEIPT_CODE.MALFORMED]: [
     'receipt_malformed',
-    `${LEASE}: this is no receipt; send the leaseId of the message as it was popped`,
+    `${LEASE}: the value is not a receipt; send the leaseId of the message as it was popped`,
   ],
-  [RECEIPT_CODE.INVALID]: ['receipt_invalid', `${LEASE}: the receipt was not made by this cluster`],
+  [RECEIPT_CODE.INVALID]: [
+    'receipt_invalid',
+    `${LEASE}: the receipt was not issued by this cluster`,
+  ],
   [RECEIPT_CODE.WRONG_GROUP]: [
     'receipt_wrong_group',
-    `${LEASE}: the receipt is another consumerGroup's; leave consumerGroup out or send its own`,
+    `${LEASE}: the receipt belongs to another consumerGroup; omit consumerGroup or send the group of the pop`,
   ],
   [RECEIPT_CODE.MISMATCH]: [
     'receipt_mismatch',
-    `${LEASE}: partitionId, transactionId or leaseId say another message than the receipt`,
+    `${LEASE}: partitionId, transactionId or leaseId does not match the receipt`,
   ],
   [RECEIPT_CODE.PARTITION_GONE]: [
     'partition_gone',
@@ -58,7 +61,7 @@ const ROWS: Readonly<Record<ReceiptCode, readonly [name: string, text: string]>>
   ],
   [RECEIPT_CODE.STALE_ATTEMPT]: [
     'receipt_stale_attempt',
-    `${LEASE}: the message was delivered again since`,
+    `${LEASE}: the message has been redelivered with a new receipt`,
   ],
   [RECEIPT_CODE.SUPERSEDED]: [
     'receipt_superseded',
@@ -66,15 +69,15 @@ const ROWS: Readonly<Record<ReceiptCode, readonly [name: string, text: string]>>
   ],
   [RECEIPT_CODE.ALREADY_RELEASED]: [
     'already_released',
-    `${LEASE}: the message was given back with this receipt before`,
+    `${LEASE}: the message was already released with this receipt`,
   ],
   [RECEIPT_CODE.EXPIRED]: [
     'receipt_expired',
-    `${LEASE}: its window is over and the message will be delivered again`,
+    `${LEASE}: the visibility timeout has passed and the message will be delivered again`,
   ],
   [RECEIPT_CODE.INVISIBLE_LIMIT]: [
     'invisible_limit',
-    'the delivery has lasted as long as maxInvisibleMs allows',
+    'the delivery has reached maxInvisibleMs and cannot be renewed further',
   ],
   [RECEIPT_CODE.UNKNOWN_STATUS]: [
     'unknown_status',
@@ -82,7 +85,7 @@ const ROWS: Readonly<Record<ReceiptCode, readonly [name: string, text: string]>>
   ],
   [RECEIPT_CODE.TOO_MUCH]: [
     'too_much',
-    'too much for one request: nothing was settled for this message; send fewer items at a time',
+    'the request is too large: this message was not settled; send fewer items at a time',
   ],
   [RECEIPT_CODE.REQUIRED]: [
     'receipt_required',

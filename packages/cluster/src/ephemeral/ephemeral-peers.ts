@@ -185,7 +185,7 @@ export class EphemeralPeers {
   }
 
   #moved(): BrokerError {
-    const message = 'the partition has another owner by now; nothing was changed, try again';
+    const message = 'the partition has moved to another node; nothing was changed, try again';
     return new BrokerError('owner_moved', message, { details: { ...this.#parts.ownership.view } });
   }
 }
@@ -195,16 +195,17 @@ function isMoved(error: unknown): error is BrokerError {
 }
 
 function unowned(): BrokerError {
-  const message = 'no owner of the partition is known until a leader is heard; nothing was changed';
+  const message =
+    'the owner of the partition is unknown while there is no leader; nothing was changed';
   return new BrokerError('owner_moved', message);
 }
 
 function forwardFailed(member: NodeId, cause: PeerRequestError): BrokerError {
   if (cause.reason === 'overloaded') {
-    const message = `too much waits for node ${member}; nothing was changed, try again later`;
+    const message = `the forwarding queue to node ${member} is full; nothing was changed, try again later`;
     return new BrokerError('overloaded', message, { cause });
   }
   const what = cause.outcome === 'notApplied' ? 'nothing was changed' : 'the outcome is unknown';
-  const message = `node ${member}, which owns the partition, gave no answer (${cause.reason}); ${what}`;
+  const message = `node ${member}, which owns the partition, did not respond (${cause.reason}); ${what}`;
   return new BrokerError('ephemeral_forward_failed', message, { cause });
 }

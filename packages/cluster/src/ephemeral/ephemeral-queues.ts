@@ -394,11 +394,11 @@ function nothingIfLost(error: unknown): undefined {
 }
 
 function unanswered(owner: NodeId): BrokerError {
-  const message = `node ${owner}, which owns the partition, gave no answer in time; try again`;
+  const message = `node ${owner}, which owns the partition, did not respond in time; try again`;
   return new BrokerError('ephemeral_forward_failed', message);
 }
 
 function rateLimited({ perSecond, burst }: RateLimit): BrokerError {
-  const message = `a node takes ${perSecond} ephemeral messages a second, ${burst} at once; try again later`;
+  const message = `a node accepts ${perSecond} ephemeral messages per second, with a burst of ${burst}; try again later`;
   return new BrokerError('rate_limited', message);
 }

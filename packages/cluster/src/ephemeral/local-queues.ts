@@ -32,9 +32,9 @@ const COLLECT_MS = 10_000;
 const PAGE_GROUPS = 1000;
 
 const PROBLEMS: Readonly<Record<PushProblem | PopProblem, string>> = {
-  queue_full: 'the queue is full: consume its messages, or declare it with other bounds',
-  ephemeral_unavailable: 'the memory that this node has for ephemeral queues is used up',
-  ephemeral_quota_exceeded: 'the queue has as many groups as it may have',
+  queue_full: 'the queue is full: consume its messages, or configure higher limits',
+  ephemeral_unavailable: 'the memory budget of this node for ephemeral queues is exhausted',
+  ephemeral_quota_exceeded: 'the queue has reached its limit of consumer groups',
 };
 
 /** Parts of the queues. */

@@ -64,7 +64,7 @@ export class InFlight implements PayloadReader {
       return this.#log.payload(range);
     } catch (error) {
       if (!isGone(error)) throw error;
-      const message = 'a message was removed while the answer that names it was on its way';
+      const message = 'a message was removed while the response was being prepared';
       throw new BrokerError('retry', message, { cause: error });
     }
   }

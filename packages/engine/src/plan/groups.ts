@@ -22,7 +22,7 @@ export function isCrowded(context: PlanContext, queue: QueueState, group: string
 
 /** What a request is answered that would need another group. */
 export function tooManyGroups({ limits }: PlanContext): Refused {
-  const message = `the queue has ${limits.groupsMax} consumer groups, the most that it may have: delete those that nobody uses`;
+  const message = `the queue has ${limits.groupsMax} consumer groups, which is the limit: delete unused groups`;
   return { kind: 'refused', code: 'bad_request', message };
 }
 

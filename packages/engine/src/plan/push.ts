@@ -274,7 +274,7 @@ function refusalOf(
   if (keyless !== undefined) return keyless;
   if (!isTooLarge(context, command, group.survivors, group.count)) return undefined;
   const { entryBytesMax } = context.limits;
-  const message = `the messages of one partition may take ${entryBytesMax} bytes together`;
+  const message = `the messages of one partition may total at most ${entryBytesMax} bytes`;
   return { code: 'too_large', message };
 }
 

@@ -33,7 +33,7 @@ export function recall(state: State, command: Command, request: RequestId): Outc
   const outcome = readOutcome(bytes, command);
   if (outcome?.kind === 'pop') return withoutRemoved(state, outcome);
   if (outcome !== undefined) return outcome;
-  const message = 'this Idempotency-Key was used for another request before';
+  const message = 'this Idempotency-Key was already used for a different request';
   return { kind: 'refused', code: 'bad_request', message };
 }
 

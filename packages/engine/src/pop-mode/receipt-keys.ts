@@ -32,7 +32,7 @@ export function planRotateReceiptKey(
   if (older.length >= RECEIPT_KEYS_MAX) {
     const message =
       `receipts of ${older.length} keys may still be in use: nothing was changed; ` +
-      'a key goes 13 hours after it was replaced, try again then';
+      'a key is dropped 13 hours after its rotation, try again then';
     const freeUs = older.at(-1)!.retiredUs + KEY_LIFE_US;
     const retryAfterSeconds = Math.ceil((freeUs - state.nowUs) / 1_000_000);
     return { kind: 'refused', code: 'overloaded', message, retryAfterSeconds };

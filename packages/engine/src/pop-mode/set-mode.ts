@@ -57,7 +57,10 @@ export function planSetMode(
     return answer('versionConflict', `the version is ${before.version}, not ${expectedVersion}`);
   }
   if (command.mode === CONSUMPTION.POP && known?.conflation === true) {
-    return answer('unsupported', 'this group conflates: it gets one message a partition');
+    return answer(
+      'unsupported',
+      'this group uses conflation, which delivers only the newest message of a partition',
+    );
   }
   // Those of a change under way belong to the other mode: who cancels it keeps what holds now.
   const isLater = command.mode !== before.mode && before.drain !== undefined;

@@ -34,7 +34,10 @@ export function examineSettles(
       if (isUnknown) return rejected(RECEIPT_CODE.UNKNOWN_STATUS);
       if (code !== RECEIPT_CODE.OK) return rejected(code);
       if (rows.has(row)) {
-        return { reason: 'bad_request', message: 'two acks are of one message: send one of them' };
+        return {
+          reason: 'bad_request',
+          message: 'two acks name the same message: send only one of them',
+        };
       }
       rows.add(row);
       if (settle.statuses[item] === ACK_STATUS.COMPLETED) continue;

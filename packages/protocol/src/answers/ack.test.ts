@@ -112,7 +112,7 @@ describe('renderAck', () => {
     expect(texts[0]).not.toContain('missing');
     expect(texts[1]).toMatch(/unknown partition: partitionId is missing .* as it was popped$/);
     expect(texts[2]).not.toContain('missing');
-    expect(texts[3]).toMatch(/unresolvable: transactionId is missing .*already committed/);
+    expect(texts[3]).toMatch(/unresolvable: transactionId must be a string.*already committed/);
   });
 
   it('says how several acks are sent only to who did not send them so', () => {

@@ -141,7 +141,7 @@ function optionProblem(name: string, value: unknown): string | undefined {
     if (value === 'reject' || value === 'dropOldest') return undefined;
     return `"policy" must be "reject" or "dropOldest", not ${shown(value)}`;
   }
-  if (name !== 'windowBuffer') return `unknown option ${shown(name)}: there are ${NAMES}`;
+  if (name !== 'windowBuffer') return `unknown option ${shown(name)}: the options are ${NAMES}`;
   const isWindow = isObject(value) && Object.keys(value).toSorted().join() === 'count,ms';
   if (!isWindow) return '"windowBuffer" must be {"ms":…,"count":…}';
   const { ms, count } = value;

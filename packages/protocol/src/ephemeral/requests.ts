@@ -105,7 +105,7 @@ export function parseEphemeralPush(body: Uint8Array): EphemeralPush | Refused {
   });
   if ('kind' in read) return read;
   if (spans.length > PUSH_ITEMS_MAX * 2) {
-    return bad(`one request may push ${PUSH_ITEMS_MAX} messages`);
+    return bad(`one request may push at most ${PUSH_ITEMS_MAX} messages`);
   }
   const queue = read.name(PUSH.QUEUE, 'queue');
   if (typeof queue !== 'string') return queue ?? bad(`"queue" is missing: ${PUSH_FORM}`);
@@ -145,7 +145,7 @@ export function parseEphemeralAck(body: Uint8Array): EphemeralAck | Refused {
   });
   if ('kind' in read) return read;
   if (statuses.length > EPHEMERAL_BATCH_MAX) {
-    return bad(`one request may have ${EPHEMERAL_BATCH_MAX} acks, not ${statuses.length}`);
+    return bad(`one request may have at most ${EPHEMERAL_BATCH_MAX} acks, not ${statuses.length}`);
   }
   const queue = read.name(ACK.QUEUE, 'queue');
   if (typeof queue !== 'string') return queue ?? bad(`"queue" is missing: ${ACK_FORM}`);
@@ -299,7 +299,7 @@ function statusOf(body: Uint8Array, item: MemberSpans): number | string {
   if (item.isNone(body, ITEM.STATUS)) return EPHEMERAL_ACK.COMPLETED;
   const text = item.isString(body, ITEM.STATUS)
     ? stringAt(body, item.starts[ITEM.STATUS]!, item.ends[ITEM.STATUS]!)
-    : 'no string';
+    : 'not a string';
   return (
     STATUSES.get(text) ?? `has a status that is not completed, failed or retry: ${shown(text)}`
   );

@@ -78,6 +78,8 @@ describe('readDocument', () => {
   test('reads as deep as a body may nest, and no deeper', () => {
     const nested = (depth: number): string => `${'['.repeat(depth)}${']'.repeat(depth)}`;
     expect(read(nested(JSON_DEPTH_MAX))).toBeInstanceOf(Array);
-    expect(read(nested(JSON_DEPTH_MAX + 1))).toMatch(/^expected at most 20000 arrays and objects/);
+    expect(read(nested(JSON_DEPTH_MAX + 1))).toMatch(
+      /^expected at most 20000 levels of nested arrays and objects/,
+    );
   });
 });

@@ -106,7 +106,7 @@ describe('JsonScanner', () => {
     expect(verdict('['.repeat(10_000) + ']'.repeat(10_000))).toBe('ok');
     const most = '{"a":['.repeat(JSON_DEPTH_MAX / 2) + ']}'.repeat(JSON_DEPTH_MAX / 2);
     expect(verdict(most)).toBe('ok');
-    expect(verdict(`[${most}]`)).toMatch(/: at most 20000 arrays and objects/);
+    expect(verdict(`[${most}]`)).toMatch(/: at most 20000 levels of nested arrays and objects/);
   });
 
   it('walks members and elements with names and spans', () => {

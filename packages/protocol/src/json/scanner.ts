@@ -203,7 +203,7 @@ export class JsonScanner {
 
   /** Records that a container at `at` would be too deep, and returns FAILED. */
   failDepth(at: number): number {
-    return this.fail(at, `at most ${JSON_DEPTH_MAX} arrays and objects inside each other`);
+    return this.fail(at, `at most ${JSON_DEPTH_MAX} levels of nested arrays and objects`);
   }
 
   #skipName(at: number): number {

@@ -85,7 +85,7 @@ export type AckColumns = Pick<
 
 /** What a request with too many acks is told. */
 export function tooManyAcks(): string {
-  return `one request may acknowledge ${ACK_ITEMS_MAX} messages: send the rest in another`;
+  return `one request may acknowledge at most ${ACK_ITEMS_MAX} messages: send the rest in another`;
 }
 
 /** The columns of one request; their meaning is that of `AckCommand`. */

@@ -123,7 +123,7 @@ export class PushItems {
     const { scanner } = this;
     if (this.problem !== undefined) return scanner.skipValue(start);
     if (this.count === PUSH_ITEMS_MAX) {
-      this.problem = refuse('too_large', `one request may push ${PUSH_ITEMS_MAX} items`);
+      this.problem = refuse('too_large', `one request may push at most ${PUSH_ITEMS_MAX} items`);
     } else if (scanner.bytes[start] !== OPEN_OBJECT) {
       this.#invalid('', 'must be an object with "queue" and "payload"');
     }
@@ -185,7 +185,7 @@ export class PushItems {
       return this.#invalid('.partition', `must be a string, or ${or}`);
     }
     if (!this.#isStringOrNone(FIELD.TRANSACTION_ID)) {
-      const or = 'leave it out to have one minted';
+      const or = 'omit it to have one generated';
       return this.#invalid('.transactionId', `must be a string, or ${or}`);
     }
     return true;

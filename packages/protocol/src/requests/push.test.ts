@@ -334,7 +334,7 @@ describe('parsePush refuses', () => {
     ],
     [
       '{"payload":1,"queue":"q","transactionId":4}',
-      '.transactionId must be a string, or leave it out to have one minted',
+      '.transactionId must be a string, or omit it to have one generated',
     ],
     ['{"payload":1,"queue":"\\ud800"}', '.queue has an unpaired surrogate: send valid Unicode'],
     [

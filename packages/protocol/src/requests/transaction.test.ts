@@ -230,7 +230,7 @@ describe('a transaction that makes no sense', () => {
     [[inline, { type: 'push', items: 'x' }], /^operations\[1\]\.items must be an array/],
     [
       [ack(), ack({ consumerGroup: 'h' }), ack({ partitionId: 'x' })],
-      /^operations\[2\]\.partitionId must be that of the message/,
+      /^operations\[2\]\.partitionId must match the message/,
     ],
     [
       [inline, ack({ consumerGroup: 'g'.repeat(500) })],

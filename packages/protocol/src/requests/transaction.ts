@@ -256,7 +256,7 @@ class TransactionParser {
       const lost = columns.partitions.indexOf(NO_PARTITION);
       if (lost >= 0) {
         const place = `operations[${operations[lost]}].partitionId`;
-        throw rolledBack(`${place} must be that of the message as it was popped`);
+        throw rolledBack(`${place} must match the message as it was popped`);
       }
       if (items.problem !== undefined) throw new Rejection(items.problem);
       // A receipt takes no part in finding the one lease that the others may leave out.
@@ -275,7 +275,8 @@ class TransactionParser {
     const { scanner } = this.#push;
     for (let at = scanner.firstElement(start); at >= 0;) {
       const end = scanner.skipValue(at);
-      if (this.#body[at] !== QUOTE) throw bad('requiredLeases must hold lease ids: strings');
+      if (this.#body[at] !== QUOTE)
+        throw bad('requiredLeases must be an array of lease id strings');
       leases.push(stringAt(this.#body, at, end));
       at = scanner.nextElement(end);
     }

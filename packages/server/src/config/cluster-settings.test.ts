@@ -85,7 +85,7 @@ describe('the start is refused', () => {
     [
       'joining nobody',
       { ...MEMBER, QUEEN_RAFT_PEERS: '1=a:1/a:2', QUEEN_RAFT_JOIN: '1' },
-      /names nobody to join/,
+      /lists no other member to join/,
     ],
     ['peers of a lone node', { QUEEN_RAFT_PEERS: PEERS }, /set QUEEN_RAFT_REPLICATOR=raft/],
     ['a lone node that joins', { QUEEN_RAFT_JOIN: 'on' }, /set QUEEN_RAFT_REPLICATOR=raft/],

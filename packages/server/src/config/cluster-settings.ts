@@ -47,7 +47,7 @@ export function readCluster(environment: Environment, nodeId: number): ClusterSe
     const name = set ?? (isJoining ? 'QUEEN_RAFT_JOIN' : undefined);
     if (name === undefined) return undefined;
     throw new ConfigError(
-      `${name} is set, but this node is alone: set QUEEN_RAFT_REPLICATOR=raft, or unset it`,
+      `${name} is set, but this node runs as a single node: set QUEEN_RAFT_REPLICATOR=raft, or unset it`,
     );
   }
   const peers = readPeers(environment);
@@ -67,7 +67,9 @@ export function readCluster(environment: Environment, nodeId: number): ClusterSe
   });
   if (problem !== undefined) throw new ConfigError(problem);
   if (isJoining && peers.length === 1) {
-    throw new ConfigError('QUEEN_RAFT_JOIN is set, but QUEEN_RAFT_PEERS names nobody to join');
+    throw new ConfigError(
+      'QUEEN_RAFT_JOIN is set, but QUEEN_RAFT_PEERS lists no other member to join',
+    );
   }
   return { peers, self, listen, token, isJoining };
 }

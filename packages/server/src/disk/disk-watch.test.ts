@@ -72,7 +72,7 @@ describe('the watch of a disk', () => {
     room = { usedBytes: 10, freeBytes: 90 };
     await nextLook();
     expect(gate.isClosed).toBe(false);
-    expect(lines.at(-1)).toContain('taking messages');
+    expect(lines.at(-1)).toContain('accepting messages');
   });
 
   test('goes on when the disk does not answer, and says so once', async () => {
@@ -80,7 +80,7 @@ describe('the watch of a disk', () => {
     await watch.start(tell);
     await nextLook();
     expect(gate.isClosed).toBe(false);
-    expect(lines.filter((line) => line.includes('does not tell'))).toHaveLength(1);
+    expect(lines.filter((line) => line.includes('cannot read disk usage'))).toHaveLength(1);
   });
 
   test('reads a real disk', async () => {
@@ -112,7 +112,7 @@ describe('the reserve', () => {
     room = { usedBytes: ROOMY, freeBytes: RESERVE_BYTES - 1 };
     await watch.makeRoom();
     expect(await reserveSize()).toBe(0);
-    expect(lines.join('')).toContain('gave up the reserve');
+    expect(lines.join('')).toContain('released the reserve');
     await watch.start(tell);
     expect(await reserveSize()).toBe(RESERVE_BYTES / 2);
   });

@@ -78,7 +78,10 @@ export class DiskWatch {
     const { freeBytes } = await readRoom(dataDirectory);
     if (freeBytes >= this.#reserveBytes) return;
     this.#freedBytes = await this.#reserve.free();
-    log.warn({ freedBytes: this.#freedBytes }, 'disk full: gave up the reserve to open the log');
+    log.warn(
+      { freedBytes: this.#freedBytes },
+      'disk full: released the reserve file to open the log',
+    );
   }
 
   /**
@@ -117,7 +120,7 @@ export class DiskWatch {
       await this.#keepReserve();
       this.#isUnreadable = false;
     } catch (error) {
-      if (!this.#isUnreadable) log.warn({ err: error }, 'the disk does not tell how full it is');
+      if (!this.#isUnreadable) log.warn({ err: error }, 'cannot read disk usage');
       this.#isUnreadable = true;
     }
     // What others tell may have changed it since the last look.
@@ -125,7 +128,7 @@ export class DiskWatch {
     this.#wasClosed = gate.isClosed;
     const disk = gate.worstVoterDisk;
     if (gate.isClosed) log.warn({ disk }, 'disk nearly full: refusing messages');
-    else log.info({ disk }, 'disk has room again: taking messages');
+    else log.info({ disk }, 'disk usage is back below the limit: accepting messages');
   }
 
   async #keepReserve(): Promise<void> {

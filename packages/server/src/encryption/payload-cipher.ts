@@ -80,7 +80,7 @@ export class PayloadCipher implements PayloadOpener {
 
   open(sealed: Uint8Array, binding: Uint8Array): Uint8Array {
     if (sealed.length < SEAL_SIZE || sealed[0] !== VERSION) {
-      throw mismatch('the encrypted payload has a form that this build does not know');
+      throw mismatch('the encrypted payload has a format that this build does not support');
     }
     if (!this.holdsKeyOf(sealed)) {
       const other = hex(sealed.subarray(KEY_ID_START, NONCE_START));
@@ -94,7 +94,7 @@ export class PayloadCipher implements PayloadOpener {
     try {
       decipher.final();
     } catch (cause) {
-      const message = 'the encrypted payload, or the message that it stands in, was changed';
+      const message = 'the encrypted payload failed authentication: it or its message was modified';
       throw mismatch(message, cause);
     }
     return payload;

@@ -22,18 +22,18 @@ const RETRY_MS = 100;
 const VIEW_US_MAX = 2_000_000;
 
 const REFUSALS: Readonly<Record<Refusal, readonly [code: ChangeCode, message: string]>> = {
-  notLeader: ['leader_changed', 'the leader changed meanwhile'],
-  transferring: ['in_flight', 'the leadership is being handed over'],
+  notLeader: ['leader_changed', 'the leader changed during the request'],
+  transferring: ['in_flight', 'a leadership transfer is in progress'],
   changeInFlight: ['in_flight', 'another change is not committed yet'],
   termNotCommitted: ['in_flight', 'the leader has just been elected'],
   learnerBehind: ['learner_behind', 'the learner has not caught up'],
-  noQuorum: ['no_quorum', 'the voters afterwards that are alive would be no majority'],
-  alreadyMember: ['membership_changed', 'the node has become a member meanwhile'],
-  notMember: ['not_a_member', 'the node is no member'],
-  notLearner: ['not_a_learner', 'the node is no learner'],
-  notVoter: ['not_a_voter', 'the node is no voter'],
-  lastVoter: ['last_voter', 'nobody would be left to vote'],
-  tooManyMembers: ['too_many_members', 'the cluster has as many members as it may have'],
+  noQuorum: ['no_quorum', 'after this change the live voters would not form a majority'],
+  alreadyMember: ['membership_changed', 'the node became a member during the request'],
+  notMember: ['not_a_member', 'the node is not a member'],
+  notLearner: ['not_a_learner', 'the node is not a learner'],
+  notVoter: ['not_a_voter', 'the node is not a voter'],
+  lastVoter: ['last_voter', 'the last voter cannot be removed'],
+  tooManyMembers: ['too_many_members', 'the cluster has reached its limit of members'],
 };
 
 /** Refusals that may be over in a moment, or mean that the view which led to the attempt was old. */
@@ -206,14 +206,14 @@ function isPassing(error: unknown): error is BrokerError {
 function lackingLearner(view: NodeView, id: NodeId, place: Place): Change | undefined {
   if (find(view, view.leaderId as NodeId)?.raft === '') {
     const text =
-      'this node is alone and reaches no other: restart it first with QUEEN_RAFT_REPLICATOR=raft and QUEEN_RAFT_PEERS naming itself, on the same data';
+      'this node runs as a single node and has no peer port: restart it first with QUEEN_RAFT_REPLICATOR=raft and QUEEN_RAFT_PEERS naming itself, on the same data';
     throw new ChangeRefused('single_node', text);
   }
   const member = find(view, id);
   if (member === undefined) {
     const other = view.members.find((it) => isAt(it.raft, place.raft) || isAt(it.http, place.http));
     if (other === undefined) return { kind: 'addLearner', id, address: placeText(place) };
-    const text = `${placeText(other)} is where node ${other.nodeId} is`;
+    const text = `${placeText(other)} is already the address of node ${other.nodeId}`;
     throw new ChangeRefused('address_mismatch', text);
   }
   if (member.raft !== place.raft || member.http !== place.http) {
@@ -239,7 +239,7 @@ function unreachable(
   id: NodeId,
   { address, problem }: Extract<Failure, { refusal: 'unreachable' }>,
 ): ChangeRefused {
-  const text = `node ${id} does not answer the leader at ${address} (${problem}): start it with QUEEN_RAFT_JOIN=true, then add it`;
+  const text = `node ${id} does not respond to the leader at ${address} (${problem}): start it with QUEEN_RAFT_JOIN=true, then add it`;
   return new ChangeRefused('learner_unreachable', text);
 }
 
