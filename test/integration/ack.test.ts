@@ -89,7 +89,9 @@ describe('the answer of an ack', () => {
       await broker.client.post('/api/v1/ack', { partitionId }),
       200,
     );
-    expect(verdict?.error).toMatch(/unresolvable: transactionId is missing .*already committed/);
+    expect(verdict?.error).toMatch(
+      /unresolvable: transactionId must be a string.*already committed/,
+    );
   });
 
   it('is the same for the batch form on the single path', async () => {
