@@ -207,6 +207,10 @@ export class LocalBroker implements NodeBroker {
     return this.#failure;
   }
 
+  fail(cause: unknown): void {
+    this.#fail(cause);
+  }
+
   get raftStatus(): RaftStatus {
     return this.#raft.status;
   }

@@ -38,6 +38,8 @@ export interface NodeBroker extends Broker {
   readonly isLeader: boolean;
   /** Set once the node stopped for good. */
   readonly failure: Error | undefined;
+  /** Stops the node for good after a failure outside it: a later `stop` writes no checkpoint. */
+  fail(cause: unknown): void;
   readonly raftStatus: RaftStatus;
   /**
    * How long ago a quorum is known to have stood behind the leader, in microseconds; undefined while

@@ -61,13 +61,17 @@ export class HttpServer {
   #connectionCount = 0;
   #isClosing = false;
 
-  constructor(fetch: FetchCallback, limits: HttpLimits = HTTP_LIMITS_DEFAULT) {
+  /**
+   * @param ownsProcess false leaves the global `Request` and `Response` alone, which
+   *   `@hono/node-server` otherwise replaces with faster classes of its own.
+   */
+  constructor(fetch: FetchCallback, limits: HttpLimits = HTTP_LIMITS_DEFAULT, ownsProcess = true) {
     this.#limits = limits;
     this.#fetch = fetch;
-    const listener = createListener((request, { incoming, outgoing }) =>
+    const listener = createListener(ownsProcess, (request, { incoming, outgoing }) =>
       this.#fetch(request, { incoming, outgoing, waits: this.#waits } as Bindings),
     );
-    const resume = createListener((_request, { outgoing }) =>
+    const resume = createListener(ownsProcess, (_request, { outgoing }) =>
       this.#waits.resume(outgoing as ServerResponse),
     );
     const answer = (incoming: IncomingMessage, outgoing: ServerResponse): void => {
@@ -160,9 +164,11 @@ export class HttpServer {
 }
 
 function createListener(
+  overrideGlobalObjects: boolean,
   fetch: FetchCallback,
 ): (incoming: IncomingMessage, outgoing: ServerResponse) => Promise<void> {
   return getRequestListener(fetch, {
+    overrideGlobalObjects,
     // HTTP/1.0 clients send no Host; nothing here depends on it.
     hostname: 'localhost',
     // What is left of a body is handled where it is refused.

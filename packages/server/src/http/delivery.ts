@@ -22,6 +22,12 @@ export class ClientPresence implements CancelSignal {
     else outgoing.once('close', closed);
   }
 
+  /** For a request without a socket: aborts with the signal of the request. */
+  follow(signal: AbortSignal): void {
+    if (signal.aborted) this.leave();
+    else signal.addEventListener('abort', () => this.leave(), { once: true });
+  }
+
   /** The client has left. Calling it again does nothing. */
   leave(): void {
     if (this.#aborted) return;

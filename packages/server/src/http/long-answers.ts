@@ -32,7 +32,8 @@ export class LongAnswers {
     const sides = socketSides(exchange);
     const { waits } = exchange.env ?? {};
     if (isLong && sides !== undefined && waits !== undefined) return waits.answer(sides, work);
-    if (sides !== undefined) work.client.watch(sides.outgoing);
+    if (sides === undefined) work.client.follow(exchange.req.raw.signal);
+    else work.client.watch(sides.outgoing);
     await work.due;
     return work.answer(sides?.outgoing);
   }

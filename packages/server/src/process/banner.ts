@@ -15,7 +15,7 @@ export interface BannerFacts {
 /** Returns the banner, lines ended. */
 export function banner({ nodeId, address, dataDirectory, isNew }: BannerFacts): string {
   const body = `'{"items":[{"queue":"hello","payload":{"n":1}}]}'`;
-  const local = httpUrl(isWildcard(address.address) ? '127.0.0.1' : address.address, address.port);
+  const local = localUrl(address);
   return [
     `Queen TS ${VERSION}, node ${nodeId}`,
     `  listening on  ${httpUrl(address.address, address.port)}`,
@@ -23,6 +23,11 @@ export function banner({ nodeId, address, dataDirectory, isNew }: BannerFacts): 
     `  try           curl -s -w '\\n' ${local}/api/v1/push -d ${body}`,
     '',
   ].join('\n');
+}
+
+/** The URL under which programs on this machine reach a listener. */
+export function localUrl({ address, port }: AddressInfo): string {
+  return httpUrl(isWildcard(address) ? '127.0.0.1' : address, port);
 }
 
 /** True when only programs on this machine can connect. */

@@ -1,5 +1,6 @@
 // Opens this node as what its configuration says: alone, or as a member with a way to the others.
 
+import type { Clock } from '@queen-ts/base';
 import {
   BROKER_LIMITS_DEFAULT,
   LOG_LIMITS_DEFAULT,
@@ -8,10 +9,11 @@ import {
   TRANSPORT_LIMITS_DEFAULT,
 } from '@queen-ts/cluster';
 import type {
-  BrokerOptions,
   EphemeralLoss,
+  MemberOptions,
   NodeId,
   Place,
+  Scheduler,
   TransportEvent,
 } from '@queen-ts/cluster';
 import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
@@ -26,7 +28,6 @@ import { VERSION } from '../version.ts';
 import { BreakableLoading } from './breakable-loading.ts';
 import { newClusterIdentity } from './genesis.ts';
 import { StartRefusal } from './refusal.ts';
-import { SYSTEM_CLOCK, SYSTEM_SCHEDULER } from './system.ts';
 import type { SystemRng } from './system.ts';
 
 const DAY_US = 86_400_000_000;
@@ -41,13 +42,22 @@ const EPHEMERAL_LOST =
 const CLUSTER_OF_ITS_OWN =
   'this data directory is a cluster with this node as its only voter, and that is what it serves; QUEEN_RAFT_PEERS names nodes that are no members of it: add them («Grow» in docs/operating/cluster.md), or start this node with an empty directory to found or join another cluster with them';
 
-/** What a member is opened with. */
-export interface MemberParts {
-  readonly directory: DataDirectory;
-  readonly disk: DiskWatch;
+/** What every member needs, with or without a disk. */
+export interface MemberRuntime {
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly rng: SystemRng;
   readonly log: Logger;
   readonly onFailure: (error: unknown) => void;
+}
+
+type StorageOption = 'incarnation' | 'hardState' | 'checkpoints' | 'openLog';
+type PeerOption = 'configured' | 'voters' | 'openTransport';
+
+/** What a member is opened with. */
+export interface MemberParts extends MemberRuntime {
+  readonly directory: DataDirectory;
+  readonly disk: DiskWatch;
   /** Breaks the loading of the state off; opening then rejects. */
   readonly signal: AbortSignal;
 }
@@ -73,20 +83,25 @@ export async function openMember(config: Config, parts: MemberParts): Promise<Me
 function open(config: Config, parts: MemberParts, loading: BreakableLoading): Promise<Member> {
   const { cluster } = config;
   const nodeId = nodeIdOf(config);
+  const { directory, disk } = parts;
+  const { incarnation } = directory.identity;
   const options = {
-    ...brokerOptions(config, parts),
+    ...memberOptions(config, parts),
+    incarnation,
+    hardState: directory.hardState,
+    snapshots: directory.snapshots,
+    diskGate: disk.gate,
+    dedupMemory: {
+      memoryBytesMax: config.dedupMemoryBytes,
+      spillFiles: () => directory.openSpillFile(),
+    },
     checkpoints: loading.checkpoints,
     openLog: loading.openLog,
-    ephemeral: config.ephemeral,
-    onEphemeralLoss: (loss: EphemeralLoss) => parts.log.warn(loss, EPHEMERAL_LOST),
-    facts: { hostname: hostname(), version: VERSION },
-    onIdentityRefused: () => parts.log.error({ nodeId }, IDENTITY_REFUSED),
   };
   if (cluster === undefined) {
     const configured = new Map<NodeId, Place>();
     return Member.open({ ...options, configured, voters: [nodeId], openTransport: undefined });
   }
-  const { incarnation } = parts.directory.identity;
   const { peers, isJoining } = cluster;
   const founders = peers.map(({ id }) => id).filter((id) => !isJoining || id !== nodeId);
   return Member.open({
@@ -99,8 +114,8 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
         nodeId,
         incarnation,
         clusterId: local.replica.engine.identity?.clusterId,
-        clock: SYSTEM_CLOCK,
-        scheduler: SYSTEM_SCHEDULER,
+        clock: parts.clock,
+        scheduler: parts.scheduler,
         rng: parts.rng,
         randomBytes,
         limits: TRANSPORT_LIMITS_DEFAULT,
@@ -142,28 +157,26 @@ function logEvent(log: Logger, { kind, peer, connectionClass, message }: Transpo
   log[isExpected ? 'info' : 'warn']({ peer, connectionClass, event: kind }, message);
 }
 
-function brokerOptions(
+/** The options of a member apart from its storage and its peers. The test broker shares them. */
+export function memberOptions(
   config: Config,
-  parts: MemberParts,
-): Omit<BrokerOptions, 'checkpoints' | 'openLog'> {
-  const { directory, disk, rng, onFailure } = parts;
+  runtime: MemberRuntime,
+): Omit<MemberOptions, StorageOption | PeerOption> {
+  const { clock, scheduler, rng, log, onFailure } = runtime;
+  const nodeId = nodeIdOf(config);
   return {
-    nodeId: nodeIdOf(config),
-    incarnation: directory.identity.incarnation,
-    hardState: directory.hardState,
-    snapshots: directory.snapshots,
-    clock: SYSTEM_CLOCK,
+    nodeId,
+    clock,
     rng,
-    scheduler: SYSTEM_SCHEDULER,
-    diskGate: disk.gate,
+    scheduler,
+    ephemeral: config.ephemeral,
+    onEphemeralLoss: (loss: EphemeralLoss) => log.warn(loss, EPHEMERAL_LOST),
+    facts: { hostname: hostname(), version: VERSION },
+    onIdentityRefused: () => log.error({ nodeId }, IDENTITY_REFUSED),
     engineLimits: {
       ...ENGINE_LIMITS_DEFAULT,
       entryBytesMax: config.entryBytesMax,
       handoutsMax: config.popEntriesMax,
-    },
-    dedupMemory: {
-      memoryBytesMax: config.dedupMemoryBytes,
-      spillFiles: () => directory.openSpillFile(),
     },
     limits: {
       ...BROKER_LIMITS_DEFAULT,
@@ -180,7 +193,7 @@ function brokerOptions(
     },
     electionMs: config.electionTimeoutMs,
     heartbeatMs: config.heartbeatMs,
-    genesis: newClusterIdentity(SYSTEM_CLOCK, rng),
+    genesis: newClusterIdentity(clock, rng),
     onFailure,
   };
 }

@@ -2,11 +2,12 @@
 // turns failures into an exit code. 0 after a signal, 1 after a refusal to start or a failure.
 
 import { StorageError } from '@queen-ts/storage';
+import { channel } from 'node:diagnostics_channel';
 import type { Logger } from 'pino';
 import { readConfig } from '../config/config.ts';
 import type { Config } from '../config/config.ts';
 import { settingsWithoutEffect } from '../config/unsupported.ts';
-import { banner, isLoopback } from './banner.ts';
+import { banner, isLoopback, localUrl } from './banner.ts';
 import { createLog } from './log.ts';
 import { refusalText } from './refusal.ts';
 import { startNode } from './start-node.ts';
@@ -33,6 +34,8 @@ export async function runNode(stop: StopSignals): Promise<void> {
   if (node === undefined) return ended(log);
   isRunning = true;
   announce(node, config, log);
+  // The `queen-ts` launcher subscribes to this (scripts/launcher-link.mjs).
+  channel('queen-ts:ready').publish({ url: localUrl(node.address) });
   await aborted(stop.signal);
   try {
     await node.stop();

@@ -1,8 +1,9 @@
 // The composition root: builds a node from real parts and tears it down again. Everything below it
 // takes its clock, randomness, disk and network as arguments.
 
+import type { Clock } from '@queen-ts/base';
 import { DiskGate } from '@queen-ts/cluster';
-import type { Member } from '@queen-ts/cluster';
+import type { Member, Scheduler } from '@queen-ts/cluster';
 import { openDataDirectory } from '@queen-ts/storage';
 import type { DataDirectory } from '@queen-ts/storage';
 import type { AddressInfo } from 'node:net';
@@ -13,7 +14,7 @@ import { createApp } from '../app.ts';
 import type { Config } from '../config/config.ts';
 import { DiskWatch } from '../disk/disk-watch.ts';
 import { createEdge } from '../edge.ts';
-import { HttpServer } from '../http-server.ts';
+import { HTTP_LIMITS_DEFAULT, HttpServer } from '../http-server.ts';
 import { EdgeCounters } from '../metrics/edge-counters.ts';
 import { addDisk } from '../metrics/disk.ts';
 import { addForwarding } from '../metrics/forwarding.ts';
@@ -21,7 +22,7 @@ import { createRegistry } from '../metrics/registry.ts';
 import { nodeIdOf, openMember } from './open-member.ts';
 import { peerListenRefusal } from './refusal.ts';
 import { createLoadingApp, createWaitingApp } from './starting-app.ts';
-import { runAfter, SYSTEM_CLOCK, SystemRng } from './system.ts';
+import { guardedScheduler, runAfter, SYSTEM_CLOCK, SYSTEM_SCHEDULER, SystemRng } from './system.ts';
 import { tellWaiting } from './waiting-notice.ts';
 import { refuseWrongClock } from './wall-clock.ts';
 
@@ -34,10 +35,15 @@ const DRAIN_MS = 4_000;
 /** What a node tells its owner. */
 export interface NodeOptions {
   readonly log: Logger;
-  /** Called when the node cannot go on: acknowledge nothing more and end the process, non-zero. */
+  /** Called when the node cannot go on: end the process, non-zero, or call `halt`. */
   readonly onFailure: (error: unknown) => void;
   /** Gives up a start that is not done yet: a node may wait for its cluster for ever. */
   readonly signal?: AbortSignal;
+  /**
+   * True in someone else's process. The node then replaces no global, installs no collectors of
+   * process metrics (they cannot be removed), and passes exceptions of its timers to `onFailure`.
+   */
+  readonly isEmbedded?: boolean;
 }
 
 /** A node that serves. */
@@ -49,6 +55,8 @@ export interface RunningNode {
   readonly isNew: boolean;
   /** Answers what is in hand, then closes everything. Called once. */
   stop(): Promise<void>;
+  /** After a failure: drops every connection and releases everything, without a checkpoint. */
+  halt(cause: unknown): Promise<void>;
 }
 
 /**
@@ -60,9 +68,12 @@ export async function startNode(
   options: NodeOptions,
 ): Promise<RunningNode | undefined> {
   const { log, onFailure: crash, signal = new AbortController().signal } = options;
+  const { isEmbedded = false } = options;
   refuseWrongClock(Date.now());
   const server = new HttpServer(
     createLoadingApp({ log, crash, counters: new EdgeCounters() }).fetch,
+    HTTP_LIMITS_DEFAULT,
+    !isEmbedded,
   );
   try {
     const address = await server.listen({ port: config.port, host: config.bindAddress });
@@ -85,6 +96,8 @@ interface NodeParts extends OpenOptions {
   readonly directory: DataDirectory;
   readonly disk: DiskWatch;
   readonly rng: SystemRng;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
 }
 
 /** Opens directory and member and lets them serve; undefined when the signal aborted before. */
@@ -92,6 +105,7 @@ async function openNode(config: Config, options: OpenOptions): Promise<RunningNo
   const { log, signal } = options;
   signal.throwIfAborted();
   const rng = new SystemRng();
+  const scheduler = options.isEmbedded ? guardedScheduler(options.onFailure) : SYSTEM_SCHEDULER;
   const disk = createDiskWatch(config, log);
   await disk.makeRoom();
   signal.throwIfAborted();
@@ -99,10 +113,10 @@ async function openNode(config: Config, options: OpenOptions): Promise<RunningNo
     path: config.dataDirectory,
     nodeId: nodeIdOf(config),
     rng,
-    schedule: runAfter,
+    schedule: (run, delayMs) => scheduler.after(delayMs * 1000, run),
     onFailure: options.onFailure,
   });
-  const parts = { ...options, directory, disk, rng };
+  const parts = { ...options, directory, disk, rng, scheduler, clock: SYSTEM_CLOCK };
   let member: Member;
   try {
     member = await openMember(config, parts);
@@ -122,20 +136,7 @@ async function serve(
   parts: NodeParts,
 ): Promise<RunningNode | undefined> {
   const { server, address, directory, disk, log, rng, signal, onFailure: crash } = parts;
-  const stop = async (): Promise<void> => {
-    // While this node still answers: its clients find their messages at the others.
-    await member.handOverEphemeral();
-    // New connections end first; then parked pops are answered, which lets their connections end.
-    const closed = server.close(CLOSE_GRACE_MS);
-    await disk.stop();
-    await member.handOver();
-    member.endPops();
-    // What came before is answered by the next leader, as long as this node can still ask it.
-    if (config.cluster !== undefined) await Promise.race([closed, pause(DRAIN_MS)]);
-    await member.stop();
-    await closed;
-    await directory.close();
-  };
+  const stop = (): Promise<void> => stopNode(config, member, parts);
   const { broker, admin } = member;
   const ephemeral = member.ephemeral.queues;
   const edge = createEdge({
@@ -151,7 +152,7 @@ async function serve(
   const registry = createRegistry(edge);
   addDisk(registry, disk);
   addForwarding(registry, member.forwards);
-  collectDefaultMetrics({ register: registry });
+  if (!parts.isEmbedded) collectDefaultMetrics({ register: registry });
   let stopped: Promise<void> | undefined;
   const giveUp = (): void => {
     stopped = stop();
@@ -172,6 +173,7 @@ async function serve(
       return undefined;
     }
     await disk.stop();
+    await Promise.allSettled([member.stop()]);
     await directory.close();
     throw error;
   } finally {
@@ -180,7 +182,34 @@ async function serve(
   const { keyId } = edge.encryption;
   if (keyId !== undefined) log.info({ keyId }, 'encryption at rest: this is the id of the key');
   server.serve(createApp(edge, registry).fetch);
-  return { address, dataDirectory: directory.path, isNew: directory.isNew, stop };
+  const halt = (cause: unknown): Promise<void> => haltNode(member, parts, cause);
+  return { address, dataDirectory: directory.path, isNew: directory.isNew, stop, halt };
+}
+
+async function stopNode(config: Config, member: Member, parts: NodeParts): Promise<void> {
+  const { server, directory, disk } = parts;
+  // While this node still answers: its clients find their messages at the others.
+  await member.handOverEphemeral();
+  // New connections end first; then parked pops are answered, which lets their connections end.
+  const closed = server.close(CLOSE_GRACE_MS);
+  await disk.stop();
+  await member.handOver();
+  member.endPops();
+  // What came before is answered by the next leader, as long as this node can still ask it.
+  if (config.cluster !== undefined) {
+    await Promise.race([closed, pause(DRAIN_MS, undefined, { ref: false })]);
+  }
+  await member.stop();
+  await closed;
+  await directory.close();
+}
+
+/** Never rejects: the stores of a failed node may fail again, and the first error is the one to report. */
+async function haltNode(member: Member, parts: NodeParts, cause: unknown): Promise<void> {
+  const closed = parts.server.close(0);
+  member.local.fail(cause);
+  await Promise.allSettled([closed, parts.disk.stop(), member.stop()]);
+  await Promise.allSettled([parts.directory.close()]);
 }
 
 /** Resolves when the member serves; until then the log says whom it waits for. */

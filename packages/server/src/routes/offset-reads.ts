@@ -64,7 +64,7 @@ async function fetchRecords(edge: Edge, exchange: Exchange): Promise<Response> {
   const { broker, clock, encryption } = edge;
   const source = { payloads: broker.payloads, opener: encryption.opener };
   const outgoing = exchange.env?.outgoing;
-  const signal = outgoing === undefined ? new AbortController().signal : clientSignal(outgoing);
+  const signal = outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
   const endUs = clock.monotonicUs() + maxWaitMs * 1000;
   // More than the entries ask for never comes.
   const askedBytes = entries.reduce((sum, { maxBytes }) => sum + maxBytes, 0);
