@@ -12,7 +12,7 @@ import { HTTP_LIMITS_DEFAULT, HttpServer } from './http-server.ts';
 import type { HttpLimits } from './http-server.ts';
 import { EdgeCounters } from './metrics/edge-counters.ts';
 import { createLog } from './process/log.ts';
-import type { Route } from './routes/route.ts';
+import type { Route } from './api/route.ts';
 import { RawClient } from './testing/raw-client.ts';
 
 const BYTES_MAX = 1024 * 1024;

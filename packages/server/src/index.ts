@@ -17,7 +17,7 @@ export { startNode } from './process/start-node.ts';
 export type { Config } from './config/config.ts';
 export type { Edge, EdgeParts } from './edge.ts';
 export type { ErrorAnswering } from './http/error-answer.ts';
-export type { Route } from './routes/route.ts';
+export type { Route } from './api/route.ts';
 export type { HttpLimits } from './http-server.ts';
 export type { OpenApiDocument } from './openapi/document.ts';
 export type { RunningNode } from './process/start-node.ts';

@@ -8,7 +8,7 @@ import { pathSegment, rawQuery } from './http/target.ts';
 import { EdgeCounters } from './metrics/edge-counters.ts';
 import { createLog } from './process/log.ts';
 import { routedApp } from './routed-app.ts';
-import type { Route } from './routes/route.ts';
+import type { Route } from './api/route.ts';
 
 function app(options: { readonly error?: Error } = {}) {
   const lines: string[] = [];

@@ -6,8 +6,8 @@ import { createErrorHandler } from './http/error-answer.ts';
 import type { ErrorAnswering } from './http/error-answer.ts';
 import type { EdgeEnv } from './http/exchange.ts';
 import { rawPath } from './http/target.ts';
-import type { Route } from './routes/route.ts';
-import { createUnknownHandler } from './routes/unknown.ts';
+import type { Route } from './api/route.ts';
+import { createUnknownHandler } from './api/unknown.ts';
 
 /** Builds an app of `routes`. One handler a route and no middleware: Hono then calls it directly. */
 export function routedApp(routes: readonly Route[], errors: ErrorAnswering): Hono<EdgeEnv> {

@@ -1,23 +1,23 @@
 // The named schemas of the document: bodies as clients may send them, answers as they come.
 
 import { z } from 'zod';
-import * as ack from '../schemas/ack.ts';
-import * as configure from '../schemas/configure.ts';
-import * as groups from '../schemas/consumer-groups.ts';
-import * as deadLetters from '../schemas/dead-letters.ts';
-import * as ephemeral from '../schemas/ephemeral.ts';
-import * as errors from '../schemas/errors.ts';
-import * as health from '../schemas/health.ts';
-import * as lease from '../schemas/lease.ts';
-import * as maintenance from '../schemas/maintenance.ts';
-import * as membership from '../schemas/membership.ts';
-import * as messages from '../schemas/messages.ts';
-import * as offsetReads from '../schemas/offset-reads.ts';
-import * as pop from '../schemas/pop.ts';
-import * as popMode from '../schemas/pop-mode.ts';
-import * as push from '../schemas/push.ts';
-import * as queues from '../schemas/queues.ts';
-import * as transaction from '../schemas/transaction.ts';
+import * as ack from '../api/ack/schemas.ts';
+import * as configure from '../api/configure/schemas.ts';
+import * as groups from '../api/consumer-groups/schemas.ts';
+import * as deadLetters from '../api/dead-letters/schemas.ts';
+import * as ephemeral from '../api/ephemeral/schemas.ts';
+import * as errors from '../api/error-schemas.ts';
+import * as health from '../api/node/schemas.ts';
+import * as lease from '../api/lease/schemas.ts';
+import * as maintenance from '../api/maintenance/schemas.ts';
+import * as membership from '../api/cluster/schemas.ts';
+import * as messages from '../api/messages/schemas.ts';
+import * as offsetReads from '../api/offset-reads/schemas.ts';
+import * as pop from '../api/pop/schemas.ts';
+import * as popMode from '../api/pop-mode/schemas.ts';
+import * as push from '../api/push/schemas.ts';
+import * as queues from '../api/queues/schemas.ts';
+import * as transaction from '../api/transaction/schemas.ts';
 
 /** A JSON Schema of the 2020-12 dialect. */
 export type JsonSchema = Readonly<Record<string, unknown>>;

@@ -4,8 +4,8 @@ import { z } from 'zod';
 import { describe, expect, test } from 'vitest';
 import { testEdge } from '../testing/test-edge.ts';
 import { buildDocument } from './document.ts';
-import { SECTIONS } from './operation.ts';
-import { OPERATIONS } from './operations/index.ts';
+import { SECTIONS } from '../api/operation.ts';
+import { OPERATIONS } from '../api/index.ts';
 
 /** What the router has, as `METHOD /path/{parameter}`. */
 function routes(): Set<string> {

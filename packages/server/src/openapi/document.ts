@@ -3,13 +3,13 @@
 import { ERRORS, IDEMPOTENCY_KEY_BYTES_MAX } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
 import type { z } from 'zod';
-import { ErrorEnvelope, NoSuchRoute } from '../schemas/errors.ts';
+import { ErrorEnvelope, NoSuchRoute } from '../api/error-schemas.ts';
 import { VERSION } from '../version.ts';
 import { componentSchemas, referTo } from './components.ts';
 import type { JsonSchema } from './components.ts';
-import { SECTIONS } from './operation.ts';
-import type { AnswerHeader, AnswerShape, Operation, QueryParameter } from './operation.ts';
-import { OPERATIONS } from './operations/index.ts';
+import { SECTIONS } from '../api/operation.ts';
+import type { AnswerHeader, AnswerShape, Operation, QueryParameter } from '../api/operation.ts';
+import { OPERATIONS } from '../api/index.ts';
 
 /** A parameter of the path, the query or the head. */
 export interface ParameterObject {

@@ -11,12 +11,12 @@ import { createErrorHandler } from '../http/error-answer.ts';
 import type { ErrorAnswering } from '../http/error-answer.ts';
 import type { EdgeEnv } from '../http/exchange.ts';
 import { rawPath } from '../http/target.ts';
-import { docsRoutes } from '../routes/docs.ts';
-import { healthRoutes } from '../routes/health.ts';
-import { membershipRoutes } from '../routes/membership.ts';
-import { metricsRoutes } from '../routes/metrics.ts';
-import { raftViewRoutes } from '../routes/raft-views.ts';
-import type { Route } from '../routes/route.ts';
+import { docsRoutes } from '../api/node/docs.ts';
+import { healthRoutes } from '../api/node/health.ts';
+import { membershipRoutes } from '../api/cluster/membership.ts';
+import { metricsRoutes } from '../api/node/metrics.ts';
+import { raftViewRoutes } from '../api/cluster/raft-views.ts';
+import type { Route } from '../api/route.ts';
 import { VERSION } from '../version.ts';
 
 /** While the state is loaded there is nothing else to tell. */

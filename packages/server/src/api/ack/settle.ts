@@ -1,0 +1,88 @@
+// Acks with receipts: a request whose items name some is split, and its answer put together again.
+
+import {
+  ackOfItems,
+  ackSummary,
+  BrokerError,
+  codeWithoutReceipt,
+  lacksReceipt,
+  RECEIPT_CODE,
+  receiptCodeName,
+  RECEIPTS_MAX,
+  renderMixedAck,
+  settleOfItems,
+} from '@queen-ts/protocol';
+import type {
+  AckEcho,
+  AckRequest,
+  MixedVerdicts,
+  OpenedItem,
+  VerdictPlace,
+} from '@queen-ts/protocol';
+import { deadlineIn } from '../../edge.ts';
+import type { Edge } from '../../edge.ts';
+import { jsonBytes } from '../../http/answers.ts';
+import { submitCommand } from '../../http/control.ts';
+import type { Exchange } from '../../http/exchange.ts';
+
+/** A request with at least one receipt. */
+export type ReceiptAckRequest = AckRequest & {
+  readonly receipts: NonNullable<AckRequest['receipts']>;
+};
+
+/** Answers it: 200 with one verdict an item, and their sum in a header. */
+export async function settle(
+  edge: Edge,
+  { exchange, body }: { readonly exchange: Exchange; readonly body: Uint8Array },
+  request: ReceiptAckRequest,
+): Promise<Response> {
+  const { command, receipts } = request;
+  if (receipts.size > RECEIPTS_MAX) {
+    const message = `one request may hold ${RECEIPTS_MAX} receipts: send the rest in another`;
+    throw new BrokerError('bad_request', message);
+  }
+  const tokens = [...receipts.values()].map(({ token }) => token);
+  const opened = await edge.receipts.open(tokens, deadlineIn(edge, edge.config.statementTimeoutMs));
+  const places: VerdictPlace[] = [];
+  const items: OpenedItem[] = [];
+  const others: number[] = [];
+  const byPosition = new Map([...receipts.keys()].map((position, i) => [position, opened[i]!]));
+  for (let position = 0; position < command.itemCount; position += 1) {
+    const receipt = byPosition.get(position);
+    if (receipt === undefined) {
+      places.push({ kind: 'ack', item: others.length });
+      others.push(position);
+    } else if ('code' in receipt) {
+      places.push({ kind: 'refused', code: receipt.code });
+    } else if (receipts.get(position)!.isMismatch) {
+      places.push({ kind: 'refused', code: RECEIPT_CODE.MISMATCH });
+    } else {
+      places.push({ kind: 'settle', item: items.length });
+      items.push({ position, fields: receipt.fields });
+    }
+  }
+  const write = { exchange, body };
+  const [ack, settled] = await Promise.all([
+    others.length === 0 ? undefined : submitCommand(edge, write, ackOfItems(command, others)),
+    items.length === 0
+      ? undefined
+      : submitCommand(edge, { ...write, part: 'receipts' }, settleOfItems(request, items)),
+  ]);
+  edge.counters.ackMessages += command.itemCount;
+  return answerVerdicts(edge, { places, ack, settle: settled }, request.echo);
+}
+
+/** The answer where a group in pop mode is concerned: what it refused is counted, and told in the header. */
+export function answerVerdicts(edge: Edge, verdicts: MixedVerdicts, echo: AckEcho): Response {
+  const { places, ack, settle: settled } = verdicts;
+  const refused = places.map((place) => (place.kind === 'refused' ? place.code : 0));
+  for (const code of [...refused, ...(settled?.codes ?? [])]) {
+    if (code !== 0) edge.counters.countReceiptError('ack', receiptCodeName(code));
+  }
+  for (const error of ack?.errors ?? []) {
+    if (lacksReceipt(error)) edge.counters.countReceiptError('ack', codeWithoutReceipt(error)!);
+  }
+  return jsonBytes(renderMixedAck(verdicts, echo), 200, {
+    'Queen-Ack-Summary': ackSummary(verdicts),
+  });
+}

@@ -1,0 +1,207 @@
+// Consumer groups: seek, subscription, deletion (data-plane reference §9).
+
+import { parseTimestampUs } from '@queen-ts/base';
+import { readGroupQueues } from '@queen-ts/engine';
+import { BrokerError, shown } from '@queen-ts/protocol';
+import type { SeekTarget } from '@queen-ts/protocol';
+import type { Edge } from '../../edge.ts';
+import { json } from '../../http/answers.ts';
+import {
+  bodyHandler,
+  queryOf,
+  readState,
+  refuseLongNames,
+  submitCommand,
+} from '../../http/control.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { readJsonBody, readOptionalBody } from '../../http/json-body.ts';
+import { INSTANT_WORDS } from '../../http/query-parameters.ts';
+import { requestIds } from '../../http/request-options.ts';
+import { pathSegment } from '../../http/target.ts';
+import { SeekBody, SubscriptionBody } from './schemas.ts';
+import type { Route } from '../route.ts';
+
+/** Positions in `/api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/seek`. */
+const GROUP_SEGMENT = 3;
+const QUEUE_SEGMENT = 5;
+const PARTITION_SEGMENT = 7;
+
+/** Queues from which a group is deleted at once. */
+const DELETIONS_AT_ONCE = 32;
+
+/** The routes that change groups. */
+export function groupChangeRoutes(edge: Edge): readonly Route[] {
+  const group = '/api/v1/consumer-groups/:group';
+  return [
+    { method: 'DELETE', path: group, handler: (exchange) => deleteEverywhere(edge, exchange) },
+    {
+      method: 'DELETE',
+      path: `${group}/queues/:queue`,
+      handler: (exchange) => deleteFromQueue(edge, exchange),
+    },
+    {
+      method: 'POST',
+      path: `${group}/subscription`,
+      handler: bodyHandler(edge, (exchange, body) => subscribe(edge, exchange, body)),
+    },
+    {
+      method: 'POST',
+      path: `${group}/queues/:queue/seek`,
+      handler: bodyHandler(edge, (exchange, body) =>
+        seek(edge, { exchange, body, partition: undefined }),
+      ),
+    },
+    {
+      method: 'POST',
+      path: `${group}/queues/:queue/partitions/:partition/seek`,
+      handler: bodyHandler(edge, (exchange, body) =>
+        seek(edge, { exchange, body, partition: pathSegment(exchange, PARTITION_SEGMENT) }),
+      ),
+    },
+  ];
+}
+
+async function deleteEverywhere(edge: Edge, exchange: Exchange): Promise<Response> {
+  const group = pathSegment(exchange, GROUP_SEGMENT);
+  const requestIdOf = requestIds(edge, { exchange });
+  // A repeat finds the group gone: it asks for what was answered where it was.
+  const queues = await readState(
+    edge,
+    (view) => readGroupQueues(view, group, requestIdOf),
+    'leader',
+  );
+  return json(await deleteGroup(edge, exchange, { group, queues, queueName: null }));
+}
+
+async function deleteFromQueue(edge: Edge, exchange: Exchange): Promise<Response> {
+  const group = pathSegment(exchange, GROUP_SEGMENT);
+  const queueName = pathSegment(exchange, QUEUE_SEGMENT);
+  return json(await deleteGroup(edge, exchange, { group, queues: [queueName], queueName }));
+}
+
+/** Deletes a group from some queues; a repeated call goes on where a failed one ended. */
+async function deleteGroup(
+  edge: Edge,
+  exchange: Exchange,
+  from: {
+    readonly group: string;
+    readonly queues: readonly string[];
+    readonly queueName: string | null;
+  },
+): Promise<unknown> {
+  const { group, queueName } = from;
+  const withRegistration = queryOf(exchange).text('deleteMetadata') !== 'false';
+  const queues: string[] = [];
+  let deletedPartitions = 0;
+  let metadataDeleted = false;
+  for (let start = 0; start < from.queues.length; start += DELETIONS_AT_ONCE) {
+    const names = from.queues.slice(start, start + DELETIONS_AT_ONCE);
+    const outcomes = await Promise.all(
+      names.map((queue) =>
+        submitCommand(
+          edge,
+          { exchange, part: queue },
+          { kind: 'deleteGroup', queue, group, withRegistration },
+        ),
+      ),
+    );
+    for (const [position, outcome] of outcomes.entries()) {
+      const { cursorsDeleted, registrationDeleted } = outcome;
+      deletedPartitions += cursorsDeleted;
+      metadataDeleted ||= registrationDeleted;
+      if (cursorsDeleted > 0 || registrationDeleted) queues.push(names[position]!);
+    }
+  }
+  return {
+    success: true,
+    consumerGroup: group,
+    queueName,
+    deletedPartitions,
+    metadataDeleted,
+    queues,
+  };
+}
+
+async function subscribe(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
+  const group = pathSegment(exchange, GROUP_SEGMENT);
+  const { subscriptionTimestamp } = readJsonBody(SubscriptionBody, body);
+  const fromUs = parseTimestampUs(subscriptionTimestamp);
+  if (fromUs === undefined) {
+    const message = `subscriptionTimestamp must be ${INSTANT_WORDS}, not ${shown(subscriptionTimestamp)}`;
+    throw new BrokerError('bad_request', message);
+  }
+  const command = { kind: 'subscribe', group, fromUs } as const;
+  const { queuesUpdated } = await submitCommand(edge, { exchange, body }, command);
+  return json({
+    success: true,
+    consumerGroup: group,
+    newTimestamp: subscriptionTimestamp,
+    rowsUpdated: queuesUpdated,
+  });
+}
+
+async function seek(
+  edge: Edge,
+  request: {
+    readonly exchange: Exchange;
+    readonly body: Uint8Array;
+    readonly partition: string | undefined;
+  },
+): Promise<Response> {
+  const { exchange, body, partition } = request;
+  const consumerGroup = pathSegment(exchange, GROUP_SEGMENT);
+  const queueName = pathSegment(exchange, QUEUE_SEGMENT);
+  const target = readTarget(body);
+  if ('error' in target) {
+    edge.counters.countError('bad_request');
+    return json({ success: false, error: target.error }, 400);
+  }
+  // A seek makes the group known, so its name must fit.
+  refuseLongNames({ queue: queueName, partition, group: consumerGroup });
+  const command = {
+    kind: 'seek',
+    queue: queueName,
+    partition,
+    group: consumerGroup,
+    target: target.to,
+  } as const;
+  const { found, partitionsUpdated, ended } = await submitCommand(
+    edge,
+    { exchange, body },
+    command,
+  );
+  if (!found) {
+    const error = `${partition === undefined ? 'Queue' : 'Queue or partition'} not found`;
+    return json({ success: false, error, consumerGroup, queueName, partitionsUpdated: 0 }, 404);
+  }
+  return json({
+    success: true,
+    consumerGroup,
+    queueName,
+    partitionName: partition ?? null,
+    seekToEnd: target.to.kind === 'end',
+    targetTimestamp: target.timestamp,
+    partitionsUpdated,
+    updated: true,
+    ...ended,
+  });
+}
+
+/** Where a seek goes, with the time as it was sent. */
+interface Target {
+  readonly to: SeekTarget;
+  readonly timestamp: string | null;
+}
+
+/** The target, or what is wrong when the body names none. */
+function readTarget(body: Uint8Array): Target | { readonly error: string } {
+  const sent = readOptionalBody(SeekBody, body) ?? { toEnd: true };
+  if (sent.toEnd === true) return { to: { kind: 'end' }, timestamp: null };
+  const { timestamp } = sent;
+  if (typeof timestamp !== 'string') {
+    return { error: `the body names no target: send {"toEnd":true} or {"timestamp":"…"}` };
+  }
+  const atUs = parseTimestampUs(timestamp);
+  if (atUs !== undefined) return { to: { kind: 'instant', atUs }, timestamp };
+  return { error: `timestamp must be ${INSTANT_WORDS}, not ${shown(timestamp)}` };
+}

@@ -1,0 +1,308 @@
+// Ephemeral queues: in memory, on the member that owns the partition.
+
+import * as schemas from './schemas.ts';
+import { MaintenanceBody } from '../maintenance/schemas.ts';
+import { textFilter, WRITE_ERRORS } from '../operation.ts';
+import type { Operation } from '../operation.ts';
+
+const BASE = '/api/v1/ephemeral';
+const SWITCH_PATH = '/api/v1/system/ephemeral';
+const ID = 'e:5d0f6a3b8c02a1b3:Default:4294967296.16384';
+
+const OPTIONS = { maxLength: 500, policy: 'dropOldest', ttlSeconds: 60 };
+
+const QUEUE = {
+  queue: 'presence',
+  tier: 'declared',
+  depth: 2,
+  bytes: 30,
+  partitions: 1,
+  groups: 1,
+  drops: { bounds: 0, ttl: 0, retry: 0 },
+  options: {
+    maxBytes: 16_777_216,
+    maxLength: 500,
+    policy: 'dropOldest',
+    ttlSeconds: 60,
+    leaseSeconds: 30,
+    retryLimit: 5,
+    windowBuffer: null,
+  },
+};
+
+/** What every request to the owner of a partition may end in. */
+const OWNER_ERRORS = [
+  'ephemeral_bad_request',
+  'ephemeral_forward_failed',
+  'owner_moved',
+  'overloaded',
+  'internal',
+] as const;
+
+const section = 'Ephemeral queues';
+
+const DATA: readonly Operation[] = [
+  {
+    method: 'post',
+    path: `${BASE}/push`,
+    id: 'ephemeralPush',
+    section,
+    summary: 'Puts messages into memory: all of them or none.',
+    description:
+      'The first push or pop that names a queue creates it. A crash of the node that owns the partition loses its messages.',
+    body: {
+      schema: schemas.EphemeralPushBody,
+      isRequired: true,
+      examples: {
+        'two messages': {
+          queue: 'presence',
+          partition: 'room-7',
+          messages: [{ payload: { user: 'ada' } }, { payload: 'ping' }],
+        },
+      },
+    },
+    answers: {
+      201: {
+        description: 'They can be popped.',
+        schema: schemas.EphemeralPushAnswer,
+        example: { pushed: 2 },
+      },
+    },
+    errors: [
+      ...OWNER_ERRORS,
+      'body_too_large',
+      'queue_full',
+      'rate_limited',
+      'ephemeral_disabled',
+      'ephemeral_unavailable',
+    ],
+  },
+  {
+    method: 'get',
+    path: `${BASE}/pop`,
+    id: 'ephemeralPop',
+    section,
+    summary: 'Takes messages under a lease; an empty answer is 200, too.',
+    description: 'Groups get every message each; consumers without a group share one.',
+    query: [
+      { ...textFilter('queue', 'Created when it does not exist.'), isRequired: true },
+      textFilter('partition', 'Absent: any, wherever their owners are.'),
+      textFilter('group', 'Absent: the group of all that name none.'),
+      {
+        name: 'batch',
+        description: 'Most messages, up to 10000.',
+        schema: { type: 'integer', default: 1 },
+      },
+      {
+        name: 'wait',
+        description: 'Wait for messages when there are none.',
+        schema: { type: 'boolean', default: false },
+      },
+      {
+        name: 'timeout',
+        description: 'Milliseconds to wait, up to 300000; default `DEFAULT_TIMEOUT`.',
+        schema: { type: 'integer' },
+      },
+      {
+        name: 'commitOnDelivery',
+        description: 'Settle at once instead of leasing. `autoAck` means the same.',
+        schema: { type: 'boolean', default: false },
+      },
+    ],
+    answers: {
+      200: {
+        description: 'Messages in the order of their partitions, or none.',
+        schema: schemas.EphemeralPopAnswer,
+        example: {
+          queue: 'presence',
+          messages: [{ id: ID, partition: 'Default', payload: { user: 'ada' }, attempts: 0 }],
+        },
+      },
+    },
+    errors: [
+      ...OWNER_ERRORS,
+      'ephemeral_disabled',
+      'ephemeral_unavailable',
+      'ephemeral_quota_exceeded',
+    ],
+  },
+  {
+    method: 'post',
+    path: `${BASE}/ack`,
+    id: 'ephemeralAck',
+    section,
+    summary: 'Settles messages that a pop has leased.',
+    body: {
+      schema: schemas.EphemeralAckBody,
+      isRequired: true,
+      examples: {
+        'one done, one not': { queue: 'q', acks: [{ id: ID }, { id: ID, status: 'retry' }] },
+      },
+    },
+    answers: {
+      200: {
+        description: 'One outcome an ack, in request order.',
+        schema: schemas.EphemeralAckAnswer,
+        example: { results: [{ id: ID, outcome: 'acked' }] },
+      },
+    },
+    errors: [...OWNER_ERRORS, 'body_too_large'],
+  },
+];
+
+const CONTROL: readonly Operation[] = [
+  {
+    method: 'post',
+    path: `${BASE}/configure`,
+    id: 'ephemeralConfigure',
+    section,
+    summary: 'Declares a queue: it keeps its options and comes back, empty, after every restart.',
+    takesIdempotencyKey: true,
+    body: {
+      schema: schemas.EphemeralConfigureBody,
+      isRequired: true,
+      examples: { 'the newest 500': { queue: 'presence', options: OPTIONS } },
+    },
+    answers: {
+      201: {
+        description: 'The options as they were sent; those that are not named have their defaults.',
+        schema: schemas.EphemeralConfigureAnswer,
+        example: { queue: 'presence', options: OPTIONS, declared: true },
+      },
+    },
+    errors: [...WRITE_ERRORS, 'ephemeral_bad_request', 'ephemeral_quota_exceeded'],
+  },
+  {
+    method: 'post',
+    path: `${BASE}/reset`,
+    id: 'ephemeralReset',
+    section,
+    summary: 'Drops the messages that this node has of a queue.',
+    body: {
+      schema: schemas.EphemeralResetBody,
+      isRequired: true,
+      examples: { 'one queue': { queue: 'presence' } },
+    },
+    answers: {
+      200: {
+        description: 'How many there were.',
+        schema: schemas.EphemeralResetAnswer,
+        example: { queue: 'presence', dropped: 2 },
+      },
+    },
+    errors: ['ephemeral_bad_request', 'body_too_large', 'overloaded', 'internal'],
+  },
+  {
+    method: 'delete',
+    path: `${BASE}/queue/{queue}`,
+    id: 'ephemeralDelete',
+    section,
+    summary: 'Removes a queue, its declaration and its messages from all members.',
+    takesIdempotencyKey: true,
+    answers: {
+      200: {
+        description: 'Also when there was none.',
+        schema: schemas.EphemeralDeleteAnswer,
+        example: { queue: 'presence', deleted: true, declared: true },
+      },
+    },
+    errors: [...WRITE_ERRORS, ...OWNER_ERRORS],
+  },
+  {
+    method: 'get',
+    path: `${BASE}/queues`,
+    id: 'ephemeralQueues',
+    section,
+    summary: 'Lists the queues of this node: the partitions that it owns.',
+    answers: {
+      200: {
+        description: 'Declared ones also without messages.',
+        schema: schemas.EphemeralQueueList,
+        example: { queues: [QUEUE], count: 1, cellBytes: 68_000 },
+      },
+    },
+    errors: ['internal'],
+  },
+  {
+    method: 'get',
+    path: `${BASE}/queues/{queue}/depth`,
+    id: 'ephemeralDepth',
+    section,
+    summary: 'Counts what waits in this node’s part of a queue.',
+    query: [textFilter('group', 'What this group is not done with; absent: everything.')],
+    answers: {
+      200: {
+        description: 'The counts.',
+        schema: schemas.EphemeralDepth,
+        example: {
+          queue: 'presence',
+          group: null,
+          tier: 'declared',
+          pending: 2,
+          partitionsPending: 1,
+          bytes: 30,
+          partitions: [{ partition: 'Default', pending: 2, bytes: 30 }],
+          groups: [{ group: 'screens', pending: 2, skipped: 0 }],
+        },
+      },
+    },
+    errors: ['bad_request', 'ephemeral_queue_not_found', 'internal'],
+  },
+  {
+    method: 'get',
+    path: SWITCH_PATH,
+    id: 'showEphemeralSwitch',
+    section,
+    summary: 'Says whether ephemeral queues are switched on.',
+    answers: {
+      200: {
+        description: 'As this node knows it.',
+        schema: schemas.EphemeralSwitch,
+        example: { ephemeralEnabled: true },
+      },
+    },
+    errors: ['internal'],
+  },
+  {
+    method: 'post',
+    path: SWITCH_PATH,
+    id: 'changeEphemeralSwitch',
+    section,
+    summary: 'Switches ephemeral queues of the whole cluster on or off.',
+    description: 'While they are off, pushes and pops are answered 503; acks go on.',
+    takesIdempotencyKey: true,
+    body: {
+      schema: MaintenanceBody,
+      isRequired: true,
+      examples: { off: { enabled: false }, on: { enabled: true } },
+    },
+    answers: {
+      200: {
+        description: 'The switch.',
+        schema: schemas.EphemeralSwitch,
+        example: { ephemeralEnabled: false, mirrored: true },
+      },
+    },
+    errors: WRITE_ERRORS,
+  },
+];
+
+/** Routes that clients are refused. */
+const INTERNAL = (
+  [
+    ['post', '_adopt', 'ephemeralAdopt'],
+    ['post', '_leaving', 'ephemeralLeaving'],
+    ['get', '_ready', 'ephemeralReady'],
+  ] as const
+).map(([method, name, id]): Operation => ({
+  method,
+  path: `${BASE}/${name}`,
+  id,
+  section,
+  summary: 'Refuses clients: members ask each other this, on connections of their own.',
+  answers: {},
+  errors: ['internal_only'],
+}));
+
+/** The operations. */
+export const EPHEMERAL_OPERATIONS: readonly Operation[] = [...DATA, ...CONTROL, ...INTERNAL];

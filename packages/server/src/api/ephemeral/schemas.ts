@@ -1,0 +1,163 @@
+// Bodies and answers of ephemeral queues (control-plane reference §1). The protocol package reads the
+// bodies; a test holds the two to each other.
+
+import { z } from 'zod';
+import { Count, Payload } from '../fields.ts';
+
+const QueueName = z.string().min(1).max(512).describe('At most 512 bytes, no control characters.');
+const Name = z.string().max(512);
+const Positive = z.int().min(1);
+
+/** What a group is given: `payload` may be any JSON value but must be there. */
+const Message = z.object({
+  payload: z
+    .unknown()
+    .refine((value) => value !== undefined, 'is missing')
+    .describe('Any JSON value. Delivered as it is spelled here, byte by byte.'),
+});
+
+/** `POST /push`. */
+export const EphemeralPushBody = z.object({
+  queue: QueueName,
+  partition: Name.nullish().describe('Absent, null and "" mean `Default`.'),
+  messages: z.array(Message),
+});
+
+export const EphemeralPushAnswer = z.object({ pushed: Count });
+
+/** An opaque id that is good until its message is settled or changes its owner. */
+const MessageId = z.string().describe('Opaque; for acks.');
+
+/** `GET /pop`. */
+export const EphemeralPopAnswer = z.object({
+  queue: z.string(),
+  messages: z.array(
+    z.object({
+      id: MessageId,
+      partition: z.string(),
+      payload: Payload,
+      attempts: Count.describe('Earlier deliveries to the group that came to nothing.'),
+    }),
+  ),
+});
+
+/** `POST /ack`. */
+export const EphemeralAckBody = z.object({
+  queue: QueueName,
+  group: Name.nullish().describe('The group of the pop; absent as there.'),
+  acks: z
+    .array(
+      z.object({
+        id: MessageId,
+        status: z.enum(['completed', 'failed', 'retry']).nullish(),
+        error: z.unknown().optional().describe('Not looked at.'),
+      }),
+    )
+    .max(10_000),
+});
+
+export const EphemeralAckAnswer = z.object({
+  results: z.array(
+    z.object({
+      id: z.string(),
+      outcome: z
+        .enum(['acked', 'redelivered', 'stale', 'unknown'])
+        .describe(
+          '`acked`: it does not come again; one that failed was dropped. `redelivered`: it comes again at once. `stale`: another ' +
+            'start of a node has given the id. `unknown`: the group does not hold it.',
+        ),
+    }),
+  ),
+});
+
+const WindowBuffer = z.strictObject({ ms: Count, count: Count });
+
+/** Options as they are sent. */
+export const EphemeralOptions = z.strictObject({
+  maxBytes: Count.optional().describe('Payload bytes; default 16 MiB.'),
+  maxLength: Count.optional().describe('Messages; default 10000.'),
+  policy: z.enum(['reject', 'dropOldest']).optional().describe('When full; default `reject`.'),
+  ttlSeconds: Count.optional().describe('Older messages are dropped; default 0: never.'),
+  leaseSeconds: Count.optional().describe('Until an unsettled message comes again; default 30.'),
+  retryLimit: Count.optional().describe('Deliveries after the first; default 5.'),
+  windowBuffer: WindowBuffer.optional().describe(
+    'A waiting pop is held for `count` messages, for `ms` milliseconds at most; default: not at all.',
+  ),
+});
+
+/** `POST /configure`. */
+export const EphemeralConfigureBody = z.object({
+  queue: QueueName,
+  options: EphemeralOptions.nullish(),
+});
+
+export const EphemeralConfigureAnswer = z.object({
+  queue: z.string(),
+  options: EphemeralOptions,
+  declared: z.literal(true),
+});
+
+/** `POST /reset`. */
+export const EphemeralResetBody = z.object({ queue: QueueName });
+
+export const EphemeralResetAnswer = z.object({ queue: z.string(), dropped: Count });
+
+export const EphemeralDeleteAnswer = z.object({
+  queue: z.string(),
+  deleted: z.boolean().describe('Whether it was there.'),
+  declared: z.boolean().describe('Whether it was declared.'),
+});
+
+const Tier = z.enum(['declared', 'implicit']);
+
+/** `GET /queues`: this node's part. */
+export const EphemeralQueueList = z.object({
+  queues: z.array(
+    z.object({
+      queue: z.string(),
+      tier: Tier,
+      depth: Count.describe('Messages.'),
+      bytes: Count.describe('Their payloads.'),
+      partitions: Count.describe('Those with messages.'),
+      groups: Count,
+      drops: z.object({ bounds: Count, ttl: Count, retry: Count }),
+      options: z
+        .object({
+          maxBytes: Positive,
+          maxLength: Positive,
+          policy: z.enum(['reject', 'dropOldest']),
+          ttlSeconds: Count,
+          leaseSeconds: Positive,
+          retryLimit: Positive,
+          windowBuffer: WindowBuffer.nullable(),
+        })
+        .describe('In force on this node.'),
+    }),
+  ),
+  count: Count,
+  cellBytes: Count.describe('Memory that the ephemeral queues of this node take.'),
+});
+
+/** `GET /queues/:queue/depth`: this node's part. */
+export const EphemeralDepth = z.object({
+  queue: z.string(),
+  group: z.string().nullable(),
+  tier: Tier,
+  pending: Count,
+  partitionsPending: Count,
+  bytes: Count,
+  partitions: z.array(z.object({ partition: z.string(), pending: Count, bytes: Count })),
+  groups: z.array(
+    z.object({
+      group: z.string(),
+      pending: Count,
+      skipped: Count.describe('Messages that were dropped before the group was done with them.'),
+    }),
+  ),
+});
+
+/** `GET` and `POST /api/v1/system/ephemeral`. */
+export const EphemeralSwitch = z.object({
+  ephemeralEnabled: z.boolean(),
+  mirrored: z.literal(true).optional().describe('Every node follows; in answers to changes.'),
+});

@@ -1,0 +1,176 @@
+// Bodies and answers of the routes of pop mode (docs/pop-mode.md).
+
+import {
+  BACKOFF_VALUES_MAX,
+  INVISIBLE_MS_MIN,
+  POP_DURATION_MS_MAX,
+  POP_OPTION_RULES,
+  RECEIPTS_MAX,
+} from '@queen-ts/protocol';
+import { z } from 'zod';
+import { Count, Milliseconds, PartitionId } from '../fields.ts';
+
+const Window = z.int().min(INVISIBLE_MS_MIN).max(POP_DURATION_MS_MAX);
+const Wait = z.int().min(0).max(POP_DURATION_MS_MAX);
+const Waits = z.array(Wait).max(BACKOFF_VALUES_MAX);
+
+const RULES = POP_OPTION_RULES;
+
+function within({ min, max }: { readonly min: number; readonly max: number }): z.ZodInt {
+  return z.int().min(min).max(max);
+}
+
+/** Every option with its value. */
+const ResolvedOptions = z.object({
+  invisibleMs: Window.describe('Window of a delivery; default: the queue’s `leaseTime`.'),
+  maxInvisibleMs: Window.describe('Longest window of one delivery over all renewals.'),
+  maxInFlight: within(RULES.maxInFlight).describe('Leased messages of one partition.'),
+  maxUnsettled: within(RULES.maxUnsettled).describe('The same with those that wait.'),
+  shareWorkers: within(RULES.shareWorkers).describe('Workers that share a partition; 0: any.'),
+  maxDeliveries: within(RULES.maxDeliveries).describe('Deliveries of a message; 0: any number.'),
+  retryLimit: within(RULES.retryLimit).describe('Failures that are tried again.'),
+  backoffMs: Waits.describe('Wait after the n-th failure; the last value repeats.'),
+  expiryBackoffMs: Waits.describe('The same after a window that ran out.'),
+  lateAck: z.enum(RULES.lateAck.words),
+  deadLetter: z.enum(RULES.deadLetter.words),
+});
+
+/** Strict: an option that is misspelt, or from a later version, must not pass for set. */
+const Options = z.strictObject({
+  invisibleMs: Window.nullish(),
+  maxInvisibleMs: Window.nullish(),
+  maxInFlight: within(RULES.maxInFlight).nullish(),
+  maxUnsettled: within(RULES.maxUnsettled).nullish(),
+  shareWorkers: within(RULES.shareWorkers).nullish(),
+  maxDeliveries: within(RULES.maxDeliveries).nullish(),
+  retryLimit: within(RULES.retryLimit).nullish(),
+  backoffMs: Waits.nullish(),
+  expiryBackoffMs: Waits.nullish(),
+  lateAck: z.enum(RULES.lateAck.words).nullish(),
+  deadLetter: z.enum(RULES.deadLetter.words).nullish(),
+});
+
+const Mode = z.enum(['ordered', 'pop']);
+
+/** What happens while messages are in flight. */
+export const InFlightRules = z.enum(['refuse', 'drain', 'force']);
+
+/** `PUT …/mode`. */
+export const ModeBody = z.object({
+  mode: Mode,
+  options: Options.nullish().describe('Only those that are to change; null: the default.'),
+  optionsMode: z.enum(['merge', 'replace']).nullish(),
+  inFlight: InFlightRules.nullish(),
+  drainTimeoutMs: Wait.nullish(),
+  expectedVersion: Count.nullish().describe('Refused unless it is the version now.'),
+  dryRun: z.boolean().nullish(),
+});
+
+const InFlight = z.object({
+  leased: Count,
+  waiting: Count,
+  holes: Count.describe('Settled messages behind one that is not.'),
+  partitions: Count,
+  latestDeadline: Milliseconds.nullable(),
+});
+
+/** How a group consumes. */
+export const ModeAnswer = z.object({
+  success: z.literal(true),
+  queue: z.string(),
+  consumerGroup: z.string(),
+  mode: Mode,
+  previousMode: Mode.optional().describe('In answers to changes.'),
+  state: z.enum(['active', 'draining']),
+  drainTimedOutAt: Milliseconds.nullable().describe(
+    'When the last change ran out of time: it was a drain, and the mode stayed. Else null.',
+  ),
+  version: Count,
+  inFlight: InFlight,
+  options: ResolvedOptions,
+});
+
+/** A change that was not made. */
+export const ModeRefusal = z.object({
+  success: z.literal(false),
+  code: z.string(),
+  error: z.string().min(1),
+  inFlight: InFlight.optional(),
+});
+
+/** `POST /receipt/renew`. */
+export const RenewBody = z.object({
+  items: z
+    .array(z.object({ receipt: z.string(), invisibleMs: Window }))
+    .min(1)
+    .max(RECEIPTS_MAX),
+});
+
+/** What became of renewals, in the order of the request. */
+export const RenewAnswer = z.object({
+  success: z.literal(true),
+  results: z.array(
+    z.object({
+      index: Count,
+      success: z.boolean(),
+      code: z.string(),
+      error: z.string().optional(),
+      receipt: z.string().optional().describe('Takes the place of the one that was sent.'),
+      previousReceipt: z.string(),
+      visibleAt: Milliseconds.optional(),
+      remainingMs: z.int().optional(),
+      replayed: z.boolean().optional().describe('It was renewed before; nothing moved.'),
+      capped: z.boolean().optional(),
+    }),
+  ),
+});
+
+/** `POST …/inflight/release`. Strict: a condition that is not known would release too much. */
+export const ReclaimBody = z.strictObject({
+  partition: z.string().nullish(),
+  workerId: z.string().nullish(),
+  transactionIds: z
+    .array(z.string())
+    .min(1)
+    .max(RECEIPTS_MAX)
+    .nullish()
+    .describe('Only these messages, as far as they are in flight.'),
+  reason: z
+    .string()
+    .nullish()
+    .describe('`lastError` of the messages from now on; 256 bytes are kept.'),
+});
+
+/** What was taken back. */
+export const ReclaimAnswer = z.object({ success: z.literal(true), released: Count });
+
+/** `GET …/inflight`. */
+export const InFlightAnswer = z.object({
+  success: z.literal(true),
+  mode: Mode,
+  totals: InFlight,
+  oldestUnsettledAgeMs: Count,
+  items: z.array(
+    z.object({
+      partition: z.string(),
+      partitionId: PartitionId,
+      transactionId: z.string(),
+      offset: Count,
+      state: z.enum(['leased', 'waiting', 'ready']),
+      deliveryAttempt: Count,
+      failureCount: Count,
+      worker: z.string().nullable().describe('Hash of the `workerId`.'),
+      deliveredAt: Milliseconds,
+      visibleAt: Milliseconds,
+      lastError: z.string().nullable(),
+    }),
+  ),
+  next: z.string().nullable().describe('`after` of the next page.'),
+});
+
+/** `POST /system/receipt-keys`. */
+export const ReceiptKeyAnswer = z.object({
+  success: z.literal(true),
+  keyId: Count,
+  keys: Count.describe('Keys whose receipts are taken.'),
+});

@@ -1,0 +1,69 @@
+// Answers of the pop routes (data-plane reference §2.2).
+
+import { z } from 'zod';
+import {
+  Count,
+  Microseconds,
+  Milliseconds,
+  Offset,
+  PartitionId,
+  Payload,
+  Receipt,
+  Uuid,
+} from '../fields.ts';
+
+const LeaseId = z
+  .union([Uuid, Receipt, z.literal('')])
+  .describe('Empty when nothing is leased; the receipt of the message in pop mode.');
+
+/** One delivered message. */
+export const PoppedMessage = z.object({
+  id: Uuid,
+  transactionId: z.string(),
+  traceId: Uuid.nullable(),
+  data: Payload,
+  producerSub: z.string().nullable(),
+  createdAt: Microseconds.describe(
+    'When its append was planned; shared by one request’s messages.',
+  ),
+  partitionId: PartitionId,
+  partition: z.string(),
+  leaseId: LeaseId,
+  consumerGroup: z.string(),
+  deliveryAttempt: z
+    .int()
+    .min(1)
+    .describe('How often the batch was delivered that begins with the same message.'),
+  offset: Offset,
+  receipt: Receipt.optional().describe('This and what follows: in pop mode only.'),
+  failureCount: Count.optional(),
+  redelivered: z.boolean().optional(),
+  deliveredAt: Milliseconds.optional(),
+  visibleAt: Milliseconds.optional().describe('When others may get the message.'),
+  remainingMs: Count.optional(),
+});
+
+/** What a pop delivers. */
+export const PopAnswer = z.object({
+  success: z.literal(true),
+  queue: z.string().describe('Empty on the discovery route.'),
+  partition: z.string().describe('The first claimed partition.'),
+  partitionId: z.union([PartitionId, z.literal('')]),
+  leaseId: LeaseId,
+  consumerGroup: z.string(),
+  messages: z.array(PoppedMessage),
+  partitionsClaimed: Count,
+  conflation: z.literal(true).optional(),
+  conflationConflict: z
+    .literal(true)
+    .optional()
+    .describe('The group began the other way, and `conflation` was ignored.'),
+  mode: z.enum(['pop', 'mixed']).optional().describe('`mixed`: some of the groups are ordered.'),
+});
+
+/** Parameters that contradict each other. */
+export const PopRefusal = z.object({
+  success: z.literal(false),
+  error: z.string().min(1),
+  messages: z.tuple([]),
+});

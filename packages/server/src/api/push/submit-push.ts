@@ -1,0 +1,47 @@
+// Submits pushes: a large one part by part, so that the leader has time for others in between. The parts are told
+// apart by number under one `Idempotency-Key`, so a repeat goes on where the first try ended.
+
+import { BrokerError, ERRORS, isCutPush, joinPushOutcomes, partsOfPush } from '@queen-ts/protocol';
+import type { Outcome, PushCommand } from '@queen-ts/protocol';
+import { deadlineIn } from '../../edge.ts';
+import type { Edge } from '../../edge.ts';
+import { requestIds } from '../../http/request-options.ts';
+import type { Write } from '../../http/request-options.ts';
+
+type Parts = Parameters<typeof joinPushOutcomes>[1][number][];
+
+/**
+ * Stores the items of a push. A refusal means that nothing was stored; once a part was, whatever ends the rest
+ * is thrown as `outcome_unknown`, unless it says as much by itself.
+ */
+export async function submitPush(edge: Edge, push: PushCommand, write: Write): Promise<Outcome> {
+  const deadlineUs = deadlineIn(edge, edge.config.pushTimeoutMs);
+  const requestIdOf = requestIds(edge, write);
+  const submit = (command: PushCommand, part: string): Promise<Outcome> => {
+    const requestId = requestIdOf?.(part);
+    const options = requestId === undefined ? { deadlineUs } : { deadlineUs, requestId };
+    return edge.encryption.submit(command, options);
+  };
+  if (!isCutPush(push)) return submit(push, '');
+  const done: Parts = [];
+  for (const { command, positions } of partsOfPush(push)) {
+    const submitted = submit(command, `part ${done.length}`);
+    const outcome = await (done.length === 0 ? submitted : submitted.catch(rethrowInDoubt));
+    if (outcome.kind !== 'push') {
+      if (done.length === 0 || outcome.kind !== 'refused') return outcome;
+      throw inDoubt(outcome.message);
+    }
+    done.push({ positions, outcome });
+  }
+  return joinPushOutcomes(push.itemCount, done);
+}
+
+function rethrowInDoubt(error: unknown): never {
+  const isCertain = error instanceof BrokerError && ERRORS[error.code].outcome === 'notApplied';
+  throw isCertain ? inDoubt(error.message, error) : error;
+}
+
+function inDoubt(why: string, cause?: BrokerError): BrokerError {
+  const message = `some partitions have their messages, the rest was refused: ${why}`;
+  return new BrokerError('outcome_unknown', message, { cause });
+}
