@@ -19,5 +19,5 @@ export type { Edge, EdgeParts } from './edge.ts';
 export type { ErrorAnswering } from './http/error-answer.ts';
 export type { Route } from './api/route.ts';
 export type { HttpLimits } from './http-server.ts';
-export type { OpenApiDocument } from './openapi/document.ts';
+export type { OpenApiDocument } from './openapi/document-types.ts';
 export type { RunningNode } from './process/start-node.ts';

@@ -2,7 +2,7 @@
 // own, whichever library has found the fault.
 
 import { describe, expect, test } from 'vitest';
-import { OPERATIONS } from './index.ts';
+import { ROUTES } from './index.ts';
 import { engineEdge } from '../testing/engine-edge.ts';
 
 /** Texts of libraries and of the runtime. */
@@ -31,7 +31,7 @@ function bodiesOf(examples: readonly unknown[]): Set<string> {
   return new Set([...WRONG_ROOTS, ...mutated.map((body) => JSON.stringify(body))]);
 }
 
-describe.each(OPERATIONS.filter(({ body }) => body !== undefined))('$id', (operation) => {
+describe.each(ROUTES.filter(({ body }) => body !== undefined))('$id', (operation) => {
   test('says in its own words what is wrong with a body', async () => {
     const { admin, send } = engineEdge();
     // What is well-formed after all must not wait for a leader: time stands still here.

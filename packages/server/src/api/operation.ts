@@ -1,5 +1,5 @@
-// A route as its documentation describes it. The document is made of these; a test holds them to the
-// routes, and the conformance suite holds answers to them.
+// The part of a route record that describes its requests and responses, and values that many records share.
+// The conformance suite validates real responses against these descriptions.
 
 import type { ErrorCode } from '@queen-ts/protocol';
 import type { z } from 'zod';
@@ -52,37 +52,34 @@ export interface RequestBody {
   readonly examples: Readonly<Record<string, unknown>>;
 }
 
-/** Headers of answers that mean something beyond HTTP. */
-export type AnswerHeader = 'Queen-Pop-Reason' | 'Retry-After' | 'Allow';
+/** Response headers that the document describes. */
+export type ResponseHeader = 'Queen-Pop-Reason' | 'Retry-After' | 'Allow';
 
-/** An answer in JSON, text, or without a body when it has neither. */
-export interface AnswerShape {
+/** A response: JSON, text, or empty when it has neither `schema` nor `contentType`. */
+export interface ResponseShape {
   readonly description: string;
   readonly schema?: z.ZodType;
   /** Content type of a body that is no JSON. */
   readonly contentType?: string;
-  readonly headers?: readonly AnswerHeader[];
+  readonly headers?: readonly ResponseHeader[];
   readonly example?: unknown;
 }
 
-/** One method of one path. */
+/** What a route accepts and returns. */
 export interface Operation {
-  readonly method: 'get' | 'post' | 'put' | 'delete';
-  /** `{name}` takes one percent-encoded segment. */
-  readonly path: string;
-  /** Path of the router's pattern, where it is not the same. */
-  readonly routePath?: string;
+  /** The OpenAPI `operationId`. */
   readonly id: string;
   readonly section: Section;
   /** One sentence. */
   readonly summary: string;
   readonly description?: string;
+  /** Every query parameter that the handler reads. */
   readonly query?: readonly QueryParameter[];
   /** Whether `Idempotency-Key` is looked at. */
   readonly takesIdempotencyKey?: boolean;
   readonly body?: RequestBody;
-  /** Answers of this route's own, by status. */
-  readonly answers: Readonly<Record<number, AnswerShape>>;
+  /** The route's own responses, by status. */
+  readonly responses: Readonly<Record<number, ResponseShape>>;
   /** Codes of the error envelope beside them. */
   readonly errors: readonly ErrorCode[];
 }
@@ -128,7 +125,7 @@ export const BODY_READ_ERRORS: readonly ErrorCode[] = [
 export const KEY_ERRORS: readonly ErrorCode[] = ['encryption_key_mismatch'];
 
 /** A parameter of the query that cannot be read. */
-export const BAD_QUERY: AnswerShape = {
+export const BAD_QUERY: ResponseShape = {
   description: 'A query parameter cannot be read; the text names it.',
   contentType: 'text/plain; charset=utf-8',
   example: 'query parameter limit must be an integer, not "x"',

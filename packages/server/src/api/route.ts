@@ -1,11 +1,57 @@
-// A route as data: the app registers them, and the answer to a wrong method is derived from them.
+// The route record: everything about one route in one value, which needs no running node.
 
+import type { Registry } from 'prom-client';
+import type { Edge } from '../edge.ts';
 import type { Exchange } from '../http/exchange.ts';
+import type { OpenApiDocument } from '../openapi/document-types.ts';
+import type { Operation } from './operation.ts';
 
-/** One method of one path. */
+/** Handles one request. */
+export type Handler = (exchange: Exchange) => Response | Promise<Response>;
+
+/**
+ * The access level that a route requires. `admin` includes `read-write`, which includes `read-only` and
+ * `write-only`; those two do not include each other. A `public` route needs no credentials.
+ */
+export type Role = 'public' | 'read-only' | 'write-only' | 'read-write' | 'admin';
+
+/** What a handler may need besides the {@link Edge}. */
+export interface AppContext {
+  /** The metrics that Prometheus scrapes. */
+  readonly registry: Registry;
+  /** False while the node waits for its cluster. */
+  readonly isServing: boolean;
+  /** Passed in because the document is built from the route list, which includes the route that serves it. */
+  readonly buildDocument: () => OpenApiDocument;
+}
+
+/** One method of one path: access rules, schemas, documentation and handler. */
+export interface RouteRecord extends Operation {
+  readonly method: Route['method'];
+  /** Hono pattern; `:name` matches one undecoded segment. */
+  readonly path: string;
+  /**
+   * The pattern to mount under when the last segment of `path` is a literal where another route has a
+   * parameter (`/groups/lagging` beside `/groups/:group`). Hono's `RegExpRouter` cannot hold both.
+   */
+  readonly mountPath?: string;
+  readonly role: Role;
+  /** Whether the route concerns one tenant's data, or the cluster and its nodes. */
+  readonly scope: 'tenant' | 'cluster';
+  /** Also served while the node waits for its cluster: it needs neither a leader nor current state. */
+  readonly servesWithoutLeader?: true;
+  /** Creates the handler. Called once per app, so per-request work belongs in the function it returns. */
+  readonly handler: (edge: Edge, app: AppContext) => Handler;
+  /** Serves the route while the node loads its state and has no {@link Edge} yet. */
+  readonly handlerWhileLoading?: Handler;
+}
+
+/** A route that is ready to be mounted. */
 export interface Route {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
-  /** Hono pattern; `:name` takes one undecoded segment. */
+  /** Hono pattern; `:name` matches one undecoded segment. */
   readonly path: string;
-  readonly handler: (exchange: Exchange) => Response | Promise<Response>;
+  readonly handler: Handler;
+  /** The record of a broker route; absent in routes that a caller of `routedApp` brings. */
+  readonly record?: RouteRecord;
 }

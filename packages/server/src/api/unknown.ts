@@ -10,17 +10,21 @@ const NO_SUCH_ROUTE =
 
 const SLASH_AT_END = 'no route has this path: leave out the slash at its end';
 
+/** The pattern under which the router knows `route`. */
+export function mountPathOf({ path, record }: Route): string {
+  return record?.mountPath ?? path;
+}
+
 /** Builds Hono's `notFound` for the given routes. */
 export function createUnknownHandler(routes: readonly Route[]): (exchange: Exchange) => Response {
-  const methodsByPath = new Map<string, string[]>();
-  for (const { path, method } of routes) {
-    const methods = methodsByPath.get(path) ?? [];
-    methods.push(method);
-    methodsByPath.set(path, methods);
+  const methodsByPath = new Map<string, Set<string>>();
+  for (const route of routes) {
+    const path = mountPathOf(route);
+    methodsByPath.set(path, (methodsByPath.get(path) ?? new Set<string>()).add(route.method));
   }
   const known = [...methodsByPath].map(([path, methods]) => ({
     pattern: new RegExp(`^${path.replaceAll(/:[a-zA-Z]+/g, '[^/]+')}$`),
-    allow: methods.join(', '),
+    allow: [...methods].join(', '),
   }));
   const find = (path: string) => known.find(({ pattern }) => pattern.test(path));
   return (exchange) => {

@@ -18,9 +18,7 @@ import * as popMode from '../api/pop-mode/schemas.ts';
 import * as push from '../api/push/schemas.ts';
 import * as queues from '../api/queues/schemas.ts';
 import * as transaction from '../api/transaction/schemas.ts';
-
-/** A JSON Schema of the 2020-12 dialect. */
-export type JsonSchema = Readonly<Record<string, unknown>>;
+import type { JsonSchema } from './document-types.ts';
 
 /** What clients send, and its parts. */
 const BODIES: Readonly<Record<string, z.ZodType>> = {

@@ -1,46 +1,19 @@
-// The document against the routes: nothing undocumented, nothing made up, every example valid.
+// The document is consistent, its examples are valid, and a node serves it.
 
 import { z } from 'zod';
 import { describe, expect, test } from 'vitest';
 import { testEdge } from '../testing/test-edge.ts';
 import { buildDocument } from './document.ts';
 import { SECTIONS } from '../api/operation.ts';
-import { OPERATIONS } from '../api/index.ts';
-
-/** What the router has, as `METHOD /path/{parameter}`. */
-function routes(): Set<string> {
-  const { app } = testEdge();
-  return new Set(app.routes.map(({ method, path }) => routeKey(method, path)));
-}
-
-function routeKey(method: string, path: string): string {
-  return `${method.toUpperCase()} ${path.replaceAll(/:(\w+)/g, '{$1}')}`;
-}
+import { ROUTES } from '../api/index.ts';
 
 describe('the document', () => {
-  test('describes every route: add an operation to openapi/operations/', () => {
-    const described = new Set(
-      OPERATIONS.map(({ method, path, routePath }) => routeKey(method, routePath ?? path)),
-    );
-    expect([...routes()].filter((route) => !described.has(route))).toEqual([]);
-  });
-
-  test('describes no route that does not exist', () => {
-    const existing = routes();
-    const made = OPERATIONS.map(({ method, path, routePath }) =>
-      routeKey(method, routePath ?? path),
-    );
-    expect(made.filter((route) => !existing.has(route))).toEqual([]);
-  });
-
   test('has one operation for each method of a path, each with its own id and a known section', () => {
-    const ids = OPERATIONS.map(({ id }) => id);
-    const places = OPERATIONS.map(({ method, path }) => `${method} ${path}`);
+    const ids = ROUTES.map(({ id }) => id);
+    const places = ROUTES.map(({ method, path }) => `${method} ${path}`);
     expect(new Set(ids).size).toBe(ids.length);
     expect(new Set(places).size).toBe(places.length);
-    expect(SECTIONS.filter((name) => !OPERATIONS.some(({ section }) => section === name))).toEqual(
-      [],
-    );
+    expect(SECTIONS.filter((name) => !ROUTES.some(({ section }) => section === name))).toEqual([]);
   });
 
   test('refers only to what it has, and has nothing that it does not refer to', () => {
@@ -68,7 +41,7 @@ describe('the document', () => {
 });
 
 test('a full disk refuses what brings payloads, and nothing else', () => {
-  const refused = OPERATIONS.filter(({ errors }) => errors.includes('storage_full'));
+  const refused = ROUTES.filter(({ errors }) => errors.includes('storage_full'));
   expect(refused.map(({ id }) => id).toSorted()).toEqual([
     'push',
     'replayDeadLetter',
@@ -77,12 +50,12 @@ test('a full disk refuses what brings payloads, and nothing else', () => {
   ]);
 });
 
-describe.each(OPERATIONS)('$id', ({ answers, body }) => {
+describe.each(ROUTES)('$id', ({ responses, body }) => {
   test('has examples that fit their schemas', () => {
     for (const [name, value] of Object.entries(body?.examples ?? {})) {
       expect(body?.schema.safeParse(value).error, name).toBeUndefined();
     }
-    for (const [status, { schema, example }] of Object.entries(answers)) {
+    for (const [status, { schema, example }] of Object.entries(responses)) {
       if (schema === undefined || example === undefined) continue;
       const parsed = schema.safeParse(example);
       expect(parsed.error && z.prettifyError(parsed.error), status).toBeUndefined();
@@ -104,9 +77,9 @@ describe('the routes', () => {
     expect(answer.headers.get('content-type')).toBe('text/html; charset=utf-8');
     expect(answer.headers.get('content-security-policy')).toContain("default-src 'none'");
     const page = await answer.text();
-    for (const { id, path } of OPERATIONS) {
+    for (const { id, path } of ROUTES) {
       expect(page).toContain(`<article id="${id}">`);
-      expect(page).toContain(`</span> ${path}</h3>`);
+      expect(page).toContain(`</span> ${path.replaceAll(/:(\w+)/g, '{$1}')}</h3>`);
     }
     expect(page).not.toMatch(/<script|<link|<img|@import|url\(|https?:\/\//);
     expect(page).not.toContain('[object Object]');

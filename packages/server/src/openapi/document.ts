@@ -1,4 +1,4 @@
-// The OpenAPI 3.1 document of the operations.
+// The OpenAPI 3.1 document of the route list.
 
 import { ERRORS, IDEMPOTENCY_KEY_BYTES_MAX } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
@@ -6,66 +6,18 @@ import type { z } from 'zod';
 import { ErrorEnvelope, NoSuchRoute } from '../api/error-schemas.ts';
 import { VERSION } from '../version.ts';
 import { componentSchemas, referTo } from './components.ts';
-import type { JsonSchema } from './components.ts';
 import { SECTIONS } from '../api/operation.ts';
-import type { AnswerHeader, AnswerShape, Operation, QueryParameter } from '../api/operation.ts';
-import { OPERATIONS } from '../api/index.ts';
-
-/** A parameter of the path, the query or the head. */
-export interface ParameterObject {
-  readonly name: string;
-  readonly in: 'path' | 'query' | 'header';
-  readonly required: boolean;
-  readonly description: string;
-  readonly schema: JsonSchema;
-}
-
-/** One content type of a body. */
-export interface MediaObject {
-  readonly schema: JsonSchema;
-  readonly example?: unknown;
-  readonly examples?: Readonly<Record<string, { readonly value: unknown }>>;
-}
-
-/** Bodies by content type. */
-export type ContentObject = Readonly<Record<string, MediaObject>>;
-
-/** An answer. */
-export interface ResponseObject {
-  readonly description: string;
-  readonly headers?: Readonly<Record<string, { readonly $ref: string }>>;
-  readonly content?: ContentObject;
-}
-
-/** One method of one path. */
-export interface OperationObject {
-  readonly tags: readonly string[];
-  readonly operationId: string;
-  readonly summary: string;
-  readonly description?: string;
-  readonly parameters?: readonly ParameterObject[];
-  readonly requestBody?: { readonly required: boolean; readonly content: ContentObject };
-  readonly responses: Readonly<Record<string, ResponseObject>>;
-}
-
-/** The parts of OpenAPI 3.1 that the document uses. */
-export interface OpenApiDocument {
-  readonly openapi: string;
-  readonly info: Readonly<Record<string, unknown>>;
-  readonly tags: readonly { readonly name: string }[];
-  readonly paths: Readonly<Record<string, Readonly<Record<string, OperationObject>>>>;
-  readonly components: {
-    readonly schemas: Readonly<Record<string, JsonSchema>>;
-    readonly headers: Readonly<Record<AnswerHeader, HeaderObject>>;
-    /** Answers to what is no request of any operation. */
-    readonly responses: Readonly<Record<string, ResponseObject>>;
-  };
-}
-
-interface HeaderObject {
-  readonly description: string;
-  readonly schema: JsonSchema;
-}
+import type { ResponseHeader, ResponseShape, Operation, QueryParameter } from '../api/operation.ts';
+import { ROUTES } from '../api/index.ts';
+import type { RouteRecord } from '../api/route.ts';
+import type {
+  HeaderObject,
+  MediaObject,
+  OpenApiDocument,
+  OperationObject,
+  ParameterObject,
+  ResponseObject,
+} from './document-types.ts';
 
 const JSON_TYPE = 'application/json';
 
@@ -94,7 +46,7 @@ const POP_REASONS = [
   'share_limit',
 ];
 
-const HEADERS: Readonly<Record<AnswerHeader, HeaderObject>> = {
+const HEADERS: Readonly<Record<ResponseHeader, HeaderObject>> = {
   'Queen-Pop-Reason': {
     description: 'Why nothing was delivered.',
     schema: { type: 'string', enum: POP_REASONS },
@@ -117,8 +69,9 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
 /** Builds the document. */
 export function buildDocument(): OpenApiDocument {
   const paths: Record<string, Record<string, OperationObject>> = {};
-  for (const operation of OPERATIONS) {
-    (paths[operation.path] ??= {})[operation.method] = operationObject(operation);
+  for (const route of ROUTES) {
+    const path = route.path.replaceAll(/:(\w+)/g, '{$1}');
+    (paths[path] ??= {})[route.method.toLowerCase()] = operationObject(route);
   }
   return {
     openapi: '3.1.1',
@@ -154,12 +107,13 @@ function commonResponses(): Record<string, ResponseObject> {
   };
 }
 
-function operationObject(operation: Operation): OperationObject {
-  const { section, id, summary, description, body } = operation;
+function operationObject(operation: RouteRecord): OperationObject {
+  const { section, id, role, summary, description, body } = operation;
   const parameters = parametersOf(operation);
   return {
     tags: [section],
     operationId: id,
+    'x-role': role,
     summary,
     ...(description === undefined ? {} : { description }),
     ...(parameters.length === 0 ? {} : { parameters }),
@@ -182,8 +136,8 @@ function examplesOf(examples: Readonly<Record<string, unknown>>): Pick<MediaObje
   return { examples: Object.fromEntries(entries) };
 }
 
-function parametersOf({ path, query, takesIdempotencyKey }: Operation): ParameterObject[] {
-  const segments = [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']): ParameterObject => ({
+function parametersOf({ path, query, takesIdempotencyKey }: RouteRecord): ParameterObject[] {
+  const segments = [...path.matchAll(/:(\w+)/g)].map(([, name = '']): ParameterObject => ({
     name,
     in: 'path',
     required: true,
@@ -215,20 +169,20 @@ function queryParameter({
   return { name, in: 'query', required: isRequired === true, description, schema: { ...schema } };
 }
 
-/** The route's own answers and the envelopes of its codes, by status. */
-function responsesOf({ answers, errors }: Operation): Record<string, ResponseObject> {
+/** The route's own responses and the envelopes of its codes, by status. */
+function responsesOf({ responses: own, errors }: Operation): Record<string, ResponseObject> {
   const codes = Map.groupBy(errors, (code): number => ERRORS[code].status);
-  const statuses = new Set([...Object.keys(answers).map(Number), ...codes.keys()]);
+  const statuses = new Set([...Object.keys(own).map(Number), ...codes.keys()]);
   const responses: Record<string, ResponseObject> = {};
   for (const status of [...statuses].toSorted((a, b) => a - b)) {
-    responses[status] = responseObject(status, answers[status], codes.get(status) ?? []);
+    responses[status] = responseObject(status, own[status], codes.get(status) ?? []);
   }
   return responses;
 }
 
 function responseObject(
   status: number,
-  shape: AnswerShape | undefined,
+  shape: ResponseShape | undefined,
   codes: readonly ErrorCode[],
 ): ResponseObject {
   const { schema, contentType, example, headers: own = [] } = shape ?? { description: '' };

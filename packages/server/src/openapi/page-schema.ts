@@ -1,6 +1,6 @@
 // JSON Schemas as people read them: indented text that looks like the JSON it describes.
 
-import type { JsonSchema } from './components.ts';
+import type { JsonSchema } from './document-types.ts';
 
 const REF_PREFIX = '#/components/schemas/';
 

@@ -8,7 +8,7 @@ import type {
   OpenApiDocument,
   OperationObject,
   ResponseObject,
-} from './document.ts';
+} from './document-types.ts';
 
 const ENVELOPE = '#/components/schemas/Error';
 

@@ -16,11 +16,11 @@ import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { requestOptions } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
-import type { Route } from '../route.ts';
+import type { Handler } from '../route.ts';
 import { answerVerdicts, settle } from './settle.ts';
 
-/** Both ack routes. */
-export function ackRoutes(edge: Edge): readonly Route[] {
+/** Creates the handler of an ack route. */
+export function ackHandler(edge: Edge): Handler {
   const context: AckContext = {
     hashKey: edge.broker.hashKey,
     tenant: DEFAULT_TENANT,
@@ -29,11 +29,7 @@ export function ackRoutes(edge: Edge): readonly Route[] {
   const admission = { budget: edge.controlBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = (exchange: Exchange, body: Uint8Array): Promise<Response> =>
     ack(edge, context, exchange, body);
-  const handler = (exchange: Exchange): Promise<Response> => withBody(exchange, admission, handle);
-  return [
-    { method: 'POST', path: '/api/v1/ack', handler },
-    { method: 'POST', path: '/api/v1/ack/batch', handler },
-  ];
+  return (exchange) => withBody(exchange, admission, handle);
 }
 
 async function ack(

@@ -1,10 +1,10 @@
-// Settling what was popped: acknowledgements and lease extensions.
+// The two ack routes.
 
-import { AckAnswer, AckBody } from './schemas.ts';
-import { ExtendAnswer, ExtendBody } from '../lease/schemas.ts';
-import { LEASE_ID, MILLISECONDS, PARTITION_ID } from '../examples.ts';
+import { LEASE_ID, PARTITION_ID } from '../examples.ts';
 import { WRITE_ERRORS } from '../operation.ts';
-import type { Operation } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import { ackHandler } from './ack.ts';
+import { AckAnswer, AckBody } from './schemas.ts';
 
 const ACK_DESCRIPTION =
   'Both paths take both forms. Messages of a partition below the highest completed one count as ' +
@@ -12,7 +12,7 @@ const ACK_DESCRIPTION =
   'own message only, by its receipt, and the header `Queen-Ack-Summary` counts the codes.';
 
 const ack = {
-  method: 'post',
+  method: 'POST',
   section: 'Acknowledge',
   description: ACK_DESCRIPTION,
   takesIdempotencyKey: true,
@@ -41,7 +41,7 @@ const ack = {
       },
     },
   },
-  answers: {
+  responses: {
     200: {
       description: 'One verdict an item, in request order.',
       schema: AckAnswer,
@@ -59,39 +59,26 @@ const ack = {
     },
   },
   errors: WRITE_ERRORS,
-} as const satisfies Partial<Operation>;
+} as const satisfies Partial<RouteRecord>;
 
-/** The operations. */
-export const ACK_OPERATIONS: readonly Operation[] = [
-  { ...ack, path: '/api/v1/ack', id: 'ack', summary: 'Acknowledges messages.' },
-  { ...ack, path: '/api/v1/ack/batch', id: 'ackBatch', summary: 'Acknowledges many messages.' },
+/** The routes. */
+export const ACK_ROUTES: readonly RouteRecord[] = [
   {
-    method: 'post',
-    path: '/api/v1/lease/{leaseId}/extend',
-    id: 'extendLease',
-    section: 'Acknowledge',
-    summary: 'Makes a live lease last longer.',
-    description: 'Every partition of the pop. A lease that is over is not revived.',
-    takesIdempotencyKey: true,
-    body: {
-      schema: ExtendBody,
-      isRequired: false,
-      examples: { 'two minutes from now': { seconds: 120 } },
-    },
-    answers: {
-      200: {
-        description: '`renewed` is 0 and `success` false when no such lease lives.',
-        schema: ExtendAnswer,
-        example: {
-          leaseId: LEASE_ID,
-          success: true,
-          renewed: 1,
-          newExpiresAt: MILLISECONDS,
-          expiresAt: MILLISECONDS,
-          lease_expires_at: MILLISECONDS,
-        },
-      },
-    },
-    errors: WRITE_ERRORS,
+    ...ack,
+    path: '/api/v1/ack',
+    role: 'read-write',
+    scope: 'tenant',
+    id: 'ack',
+    summary: 'Acknowledges messages.',
+    handler: ackHandler,
+  },
+  {
+    ...ack,
+    path: '/api/v1/ack/batch',
+    role: 'read-write',
+    scope: 'tenant',
+    id: 'ackBatch',
+    summary: 'Acknowledges many messages.',
+    handler: ackHandler,
   },
 ];

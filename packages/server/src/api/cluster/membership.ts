@@ -15,9 +15,8 @@ import { pathSegment } from '../../http/target.ts';
 import { ChangeRefused } from '../../membership/change-refused.ts';
 import { Changer } from '../../membership/changer.ts';
 import { LearnerBody, PromoteBody, TransferBody, VotersBody } from './schemas.ts';
-import type { Route } from '../route.ts';
+import type { Handler } from '../route.ts';
 
-const PATH = '/api/v1/system/raft/membership';
 /** Position of the id in `…/membership/members/:nodeId`. */
 const ID_SEGMENT = 6;
 const POLL_MS = 20;
@@ -28,67 +27,52 @@ const VIEW_MS_MAX = 2000;
 /** A member that was not heard for as many election timeouts is not live. */
 const LIVE_ELECTIONS = 3;
 
-/** The routes. */
-export function membershipRoutes(edge: Edge): readonly Route[] {
-  const change = (
-    run: (changer: Changer, exchange: Exchange, body: Uint8Array) => Promise<void>,
-  ): Route['handler'] =>
-    bodyHandler(edge, (exchange, body) =>
-      refusable(async () => {
-        await run(changerOf(edge, exchange), exchange, body);
-        return json({ ok: true, membership: await membershipOf(edge) });
-      }),
-    );
-  return [
-    {
-      method: 'GET',
-      path: PATH,
-      handler: async () => json({ engine: 'raft', membership: await membershipOf(edge) }),
-    },
-    {
-      method: 'POST',
-      path: `${PATH}/learners`,
-      handler: change((changer, _exchange, body) => {
-        const { id, nodeId, raft, http } = readJsonBody(LearnerBody, body);
-        const place = { raft, http };
-        if (parsePlace(placeText(place)) === undefined) {
-          throw new BrokerError(
-            'bad_request',
-            'raft and http must be addresses like "10.0.0.4:6633"',
-          );
-        }
-        return changer.addLearner((id ?? nodeId) as NodeId, place);
-      }),
-    },
-    {
-      method: 'POST',
-      path: `${PATH}/promote`,
-      handler: change((changer, exchange, body) => {
-        const { ids, id, force } = readJsonBody(PromoteBody, body);
-        return changer.promote((ids ?? [id]) as NodeId[], isForced(exchange, force));
-      }),
-    },
-    {
-      method: 'PUT',
-      path: `${PATH}/voters`,
-      handler: change((changer, exchange, body) => {
-        const { voters, force } = readJsonBody(VotersBody, body);
-        return changer.setVoters([...new Set(voters)] as NodeId[], isForced(exchange, force));
-      }),
-    },
-    {
-      method: 'DELETE',
-      path: `${PATH}/members/:nodeId`,
-      handler: change((changer, exchange) => changer.remove(memberId(exchange))),
-    },
-    {
-      method: 'POST',
-      path: '/api/v1/system/raft/transfer',
-      handler: bodyHandler(edge, (exchange, body) =>
-        refusable(() => transfer(edge, exchange, body)),
-      ),
-    },
-  ];
+/** Shows the members as the leader sees them. */
+export async function getMembership(edge: Edge): Promise<Response> {
+  return json({ engine: 'raft', membership: await membershipOf(edge) });
+}
+
+/** One kind of membership change. */
+type Change = (changer: Changer, exchange: Exchange, body: Uint8Array) => Promise<void>;
+
+/** Creates a handler that runs `change` and responds with the new membership. */
+export function changeHandler(edge: Edge, change: Change): Handler {
+  return bodyHandler(edge, (exchange, body) =>
+    refusable(async () => {
+      await change(changerOf(edge, exchange), exchange, body);
+      return json({ ok: true, membership: await membershipOf(edge) });
+    }),
+  );
+}
+
+/** Adds the learner that the body describes. */
+export const addLearner: Change = (changer, _exchange, body) => {
+  const { id, nodeId, raft, http } = readJsonBody(LearnerBody, body);
+  const place = { raft, http };
+  if (parsePlace(placeText(place)) === undefined) {
+    throw new BrokerError('bad_request', 'raft and http must be addresses like "10.0.0.4:6633"');
+  }
+  return changer.addLearner((id ?? nodeId) as NodeId, place);
+};
+
+/** Promotes learners to voters. */
+export const promote: Change = (changer, exchange, body) => {
+  const { ids, id, force } = readJsonBody(PromoteBody, body);
+  return changer.promote((ids ?? [id]) as NodeId[], isForced(exchange, force));
+};
+
+/** Replaces the set of voters. */
+export const setVoters: Change = (changer, exchange, body) => {
+  const { voters, force } = readJsonBody(VotersBody, body);
+  return changer.setVoters([...new Set(voters)] as NodeId[], isForced(exchange, force));
+};
+
+/** Removes the member in the path. */
+export const removeMember: Change = (changer, exchange) => changer.remove(memberId(exchange));
+
+/** Creates the handler that transfers leadership. */
+export function transferHandler(edge: Edge): Handler {
+  return bodyHandler(edge, (exchange, body) => refusable(() => transfer(edge, exchange, body)));
 }
 
 async function transfer(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {

@@ -6,21 +6,12 @@ import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
 import { stateOf } from '../../metrics/raft-view.ts';
-import type { Route } from '../route.ts';
 
 /** Another member is asked for its view for as long as this. */
 const VIEW_MS_MAX = 2000;
 
-/** The routes. */
-export function raftViewRoutes(edge: Edge): readonly Route[] {
-  return [
-    { method: 'GET', path: '/api/v1/raft/status', handler: () => status(edge) },
-    { method: 'GET', path: '/api/v1/raft/members', handler: () => members(edge) },
-    { method: 'GET', path: '/api/v1/raft/liveness', handler: () => liveness(edge) },
-  ];
-}
-
-function status({ admin }: Edge): Response {
+/** Shows this node's Raft state. */
+export function status({ admin }: Edge): Response {
   const view = admin.view();
   const votersCount = view.members.filter(({ role }) => role === 'voter').length;
   return json({
@@ -34,7 +25,8 @@ function status({ admin }: Edge): Response {
   });
 }
 
-async function members(edge: Edge): Promise<Response> {
+/** Collects the Raft state of every member. */
+export async function members(edge: Edge): Promise<Response> {
   const { admin } = edge;
   const view = admin.view();
   const deadlineUs = deadlineIn(edge, VIEW_MS_MAX);
@@ -65,7 +57,8 @@ async function members(edge: Edge): Promise<Response> {
   });
 }
 
-function liveness({ admin }: Edge): Response {
+/** Shows when each member was last heard from. */
+export function liveness({ admin }: Edge): Response {
   const view = admin.view();
   return json({
     engine: 'raft',

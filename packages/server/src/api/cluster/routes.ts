@@ -1,5 +1,18 @@
 // The cluster itself: its members and who leads.
 
+import { BAD_QUERY, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
+import type { ResponseShape, QueryParameter } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import {
+  addLearner,
+  changeHandler,
+  getMembership,
+  promote,
+  removeMember,
+  setVoters,
+  transferHandler,
+} from './membership.ts';
+import { liveness, members, status } from './raft-views.ts';
 import {
   ChangedMembership,
   ChangeRefusal,
@@ -13,8 +26,6 @@ import {
   TransferBody,
   VotersBody,
 } from './schemas.ts';
-import { BAD_QUERY, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
-import type { AnswerShape, Operation, QueryParameter } from '../operation.ts';
 
 const PATH = '/api/v1/system/raft/membership';
 
@@ -85,19 +96,19 @@ const NODE = {
   error: null,
 };
 
-const CHANGED: AnswerShape = {
+const CHANGED: ResponseShape = {
   description: 'Committed, or so already.',
   schema: ChangedMembership,
   example: { ok: true, membership: MEMBERSHIP },
 };
 
-const REFUSED: AnswerShape = {
+const REFUSED: ResponseShape = {
   description: 'Refused; `code` says why. Steps that went before are done.',
   schema: ChangeRefusal,
   example: { error: 'node 4: the learner has not caught up', code: 'learner_behind' },
 };
 
-const LATE: AnswerShape = {
+const LATE: ResponseShape = {
   description: 'Not committed in time; it may still be.',
   schema: ChangeRefusal,
   example: { error: 'the outcome is unknown: the leader changed', code: 'timeout' },
@@ -105,31 +116,38 @@ const LATE: AnswerShape = {
 
 const CHANGE = {
   section: 'Cluster',
-  answers: { 200: CHANGED, 400: BAD_QUERY, 409: REFUSED, 504: LATE },
+  responses: { 200: CHANGED, 400: BAD_QUERY, 409: REFUSED, 504: LATE },
   errors: WRITE_ERRORS,
-} as const satisfies Partial<Operation>;
+} as const satisfies Partial<RouteRecord>;
 
-const VIEW = { method: 'get', section: 'Cluster', errors: READ_ERRORS } as const;
+const VIEW = { method: 'GET', section: 'Cluster', errors: READ_ERRORS } as const;
 
-/** The operations. */
-export const CLUSTER_OPERATIONS: readonly Operation[] = [
+/** The routes. */
+export const CLUSTER_ROUTES: readonly RouteRecord[] = [
   {
     ...VIEW,
     path: PATH,
+    role: 'admin',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'showMembership',
     summary: 'Shows the members as the leader sees them.',
-    answers: {
+    responses: {
       200: {
         description: 'The members; of a node that reaches no leader, what it knows itself.',
         schema: MembershipAnswer,
         example: { engine: 'raft', membership: MEMBERSHIP },
       },
     },
+    handler: (edge) => () => getMembership(edge),
   },
   {
     ...CHANGE,
-    method: 'post',
+    method: 'POST',
     path: `${PATH}/learners`,
+    role: 'admin',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'addLearner',
     summary: 'Adds a node that replicates and does not vote yet.',
     query: [TIMEOUT],
@@ -138,56 +156,76 @@ export const CLUSTER_OPERATIONS: readonly Operation[] = [
       isRequired: true,
       examples: { 'a fourth node': { id: 4, raft: 'queen-3:7400', http: 'queen-3:6632' } },
     },
+    handler: (edge) => changeHandler(edge, addLearner),
   },
   {
     ...CHANGE,
-    method: 'post',
+    method: 'POST',
     path: `${PATH}/promote`,
+    role: 'admin',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'promote',
     summary: 'Makes learners that have caught up voters.',
     query: [TIMEOUT, FORCE],
     body: { schema: PromoteBody, isRequired: true, examples: { one: { ids: [4] } } },
+    handler: (edge) => changeHandler(edge, promote),
   },
   {
     ...CHANGE,
-    method: 'put',
+    method: 'PUT',
     path: `${PATH}/voters`,
+    role: 'admin',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'setVoters',
     summary: 'Makes exactly these members the voters: promotes learners, then drops the others.',
     query: [TIMEOUT, FORCE],
     body: { schema: VotersBody, isRequired: true, examples: { replace: { voters: [1, 2, 4] } } },
+    handler: (edge) => changeHandler(edge, setVoters),
   },
   {
     ...CHANGE,
-    method: 'delete',
-    path: `${PATH}/members/{nodeId}`,
+    method: 'DELETE',
+    path: `${PATH}/members/:nodeId`,
+    role: 'admin',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'removeMember',
     summary: 'Drops a member.',
     query: [TIMEOUT],
+    handler: (edge) => changeHandler(edge, removeMember),
   },
   {
     ...CHANGE,
-    method: 'post',
+    method: 'POST',
     path: '/api/v1/system/raft/transfer',
+    role: 'admin',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'transferLeadership',
     summary: 'Hands the leadership over.',
     query: [TIMEOUT],
     body: { schema: TransferBody, isRequired: false, examples: { 'to node 2': { to: 2 } } },
-    answers: {
-      ...CHANGE.answers,
+    responses: {
+      ...CHANGE.responses,
       200: {
         description: 'Who leads now.',
         schema: TransferAnswer,
         example: { ok: true, leader: 2 },
       },
     },
+    handler: transferHandler,
   },
   {
     ...VIEW,
     path: '/api/v1/raft/status',
+    role: 'read-write',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'raftStatus',
     summary: 'Shows what this node knows of itself and its cluster.',
-    answers: {
+    responses: {
       200: {
         description: 'The status.',
         schema: RaftStatusAnswer,
@@ -202,13 +240,17 @@ export const CLUSTER_OPERATIONS: readonly Operation[] = [
         },
       },
     },
+    handler: (edge) => () => status(edge),
   },
   {
     ...VIEW,
     path: '/api/v1/raft/members',
+    role: 'read-write',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'raftMembers',
     summary: 'Asks every member for its status.',
-    answers: {
+    responses: {
       200: {
         description: 'All members, those that did not answer included.',
         schema: RaftMembersAnswer,
@@ -223,13 +265,17 @@ export const CLUSTER_OPERATIONS: readonly Operation[] = [
         },
       },
     },
+    handler: (edge) => () => members(edge),
   },
   {
     ...VIEW,
     path: '/api/v1/raft/liveness',
+    role: 'read-write',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'raftLiveness',
     summary: 'Shows who was heard when, as this node knows it.',
-    answers: {
+    responses: {
       200: {
         description: 'The members.',
         schema: RaftLivenessAnswer,
@@ -255,5 +301,6 @@ export const CLUSTER_OPERATIONS: readonly Operation[] = [
         },
       },
     },
+    handler: (edge) => () => liveness(edge),
   },
 ];

@@ -9,10 +9,10 @@ import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { requestOptions } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
-import type { Route } from '../route.ts';
+import type { Handler } from '../route.ts';
 
-/** The configure route. */
-export function configureRoutes(edge: Edge): readonly Route[] {
+/** Creates the configure handler. */
+export function configureHandler(edge: Edge): Handler {
   const context: ConfigureContext = {
     mintIds: (count) => edge.ids.mint(count),
     tenant: DEFAULT_TENANT,
@@ -20,13 +20,7 @@ export function configureRoutes(edge: Edge): readonly Route[] {
   const admission = { budget: edge.controlBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = (exchange: Exchange, body: Uint8Array): Promise<Response> =>
     configure(edge, context, exchange, body);
-  return [
-    {
-      method: 'POST',
-      path: '/api/v1/configure',
-      handler: (exchange) => withBody(exchange, admission, handle),
-    },
-  ];
+  return (exchange) => withBody(exchange, admission, handle);
 }
 
 async function configure(

@@ -6,15 +6,13 @@ import type { CursorView, GroupView, LaggingCursor, PositionView } from '@queen-
 import { GROUP_MODE, partitionIdText, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
-import { bodyHandler, queryOf, readState } from '../../http/control.ts';
+import { queryOf, readState } from '../../http/control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/json-body.ts';
 import { queryPage } from '../../http/query-parameters.ts';
 import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/paced-json.ts';
-import { pathSegment, rawSegment } from '../../http/target.ts';
 import { POSITIONS_MAX, PositionsBody } from './schemas.ts';
-import type { Route } from '../route.ts';
-import { methodNotAllowed } from '../unknown.ts';
+import { pathSegment } from '../../http/target.ts';
 
 /** Position of the group in the path. */
 const GROUP_SEGMENT = 3;
@@ -34,36 +32,8 @@ const MODE_NAMES = {
   [GROUP_MODE.FROM]: 'timestamp',
 } as const;
 
-/** Literal segments that win over a group's name; the router takes none beside a parameter. */
-const LAGGING = 'lagging';
-const POSITIONS = 'positions';
-
-/** The routes that only read. */
-export function consumerGroupRoutes(edge: Edge): readonly Route[] {
-  const takePositions = bodyHandler(edge, (_exchange, body) => listPositions(edge, body));
-  return [
-    { method: 'GET', path: '/api/v1/consumer-groups', handler: () => listGroups(edge) },
-    {
-      method: 'GET',
-      path: '/api/v1/consumer-groups/:group',
-      handler: (exchange) => {
-        // As it was sent: a group of this name can be asked for as `%6Cagging`.
-        if (rawSegment(exchange, GROUP_SEGMENT) === LAGGING) return listLagging(edge, exchange);
-        return showGroup(edge, pathSegment(exchange, GROUP_SEGMENT));
-      },
-    },
-    {
-      method: 'POST',
-      path: '/api/v1/consumer-groups/:group',
-      handler: (exchange) =>
-        pathSegment(exchange, GROUP_SEGMENT) === POSITIONS
-          ? takePositions(exchange)
-          : methodNotAllowed(exchange, 'GET, DELETE'),
-    },
-  ];
-}
-
-async function listGroups(edge: Edge): Promise<Response> {
+/** Lists groups, one row per group and queue. */
+export async function listGroups(edge: Edge): Promise<Response> {
   const groups = await readState(edge, readGroups);
   return pacedJson(edge.clock, arrayPieces(groups, groupRow));
 }
@@ -95,8 +65,9 @@ function stateOf(view: GroupView): string {
   return view.hasConsumed ? 'Stable' : 'Dead';
 }
 
-async function showGroup(edge: Edge, group: string): Promise<Response> {
-  const filter = { group, limit: CURSORS_MAX };
+/** Shows the cursors of the group in the path. */
+export async function showGroup(edge: Edge, exchange: Exchange): Promise<Response> {
+  const filter = { group: pathSegment(exchange, GROUP_SEGMENT), limit: CURSORS_MAX };
   const queues = await readState(edge, (view) => readGroup(view, filter));
   if (queues.length === 0) return json({ error: 'Consumer group not found' }, 404);
   const members = queues.map(({ queue, conflation, cursors }) => {
@@ -128,7 +99,8 @@ function workerOf({ leaseId }: CursorView): string | null {
   return leaseId === undefined ? null : formatUuid(leaseId);
 }
 
-async function listLagging(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Lists cursors that lag behind. */
+export async function listLagging(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const minSeconds = Math.max(0, query.int32('minLagSeconds') ?? MIN_LAG_SECONDS_DEFAULT);
   const { limit } = queryPage(query, { limitDefault: CURSORS_MAX, limitMax: CURSORS_MAX });
@@ -153,7 +125,8 @@ function laggingRow(cursor: LaggingCursor): unknown {
   };
 }
 
-async function listPositions(edge: Edge, body: Uint8Array): Promise<Response> {
+/** Lists the next offset of a group in each partition. */
+export async function listPositions(edge: Edge, body: Uint8Array): Promise<Response> {
   const { consumerGroup, entries } = readJsonBody(PositionsBody, body);
   const filter = { group: consumerGroup, entries: entries ?? undefined, limit: POSITIONS_MAX };
   const positions = await readState(edge, (view) => readPositions(view, filter), 'leader');

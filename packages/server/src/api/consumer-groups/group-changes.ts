@@ -6,20 +6,13 @@ import { BrokerError, shown } from '@queen-ts/protocol';
 import type { SeekTarget } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
-import {
-  bodyHandler,
-  queryOf,
-  readState,
-  refuseLongNames,
-  submitCommand,
-} from '../../http/control.ts';
+import { queryOf, readState, refuseLongNames, submitCommand } from '../../http/control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody, readOptionalBody } from '../../http/json-body.ts';
 import { INSTANT_WORDS } from '../../http/query-parameters.ts';
 import { requestIds } from '../../http/request-options.ts';
 import { pathSegment } from '../../http/target.ts';
 import { SeekBody, SubscriptionBody } from './schemas.ts';
-import type { Route } from '../route.ts';
 
 /** Positions in `/api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/seek`. */
 const GROUP_SEGMENT = 3;
@@ -29,39 +22,8 @@ const PARTITION_SEGMENT = 7;
 /** Queues from which a group is deleted at once. */
 const DELETIONS_AT_ONCE = 32;
 
-/** The routes that change groups. */
-export function groupChangeRoutes(edge: Edge): readonly Route[] {
-  const group = '/api/v1/consumer-groups/:group';
-  return [
-    { method: 'DELETE', path: group, handler: (exchange) => deleteEverywhere(edge, exchange) },
-    {
-      method: 'DELETE',
-      path: `${group}/queues/:queue`,
-      handler: (exchange) => deleteFromQueue(edge, exchange),
-    },
-    {
-      method: 'POST',
-      path: `${group}/subscription`,
-      handler: bodyHandler(edge, (exchange, body) => subscribe(edge, exchange, body)),
-    },
-    {
-      method: 'POST',
-      path: `${group}/queues/:queue/seek`,
-      handler: bodyHandler(edge, (exchange, body) =>
-        seek(edge, { exchange, body, partition: undefined }),
-      ),
-    },
-    {
-      method: 'POST',
-      path: `${group}/queues/:queue/partitions/:partition/seek`,
-      handler: bodyHandler(edge, (exchange, body) =>
-        seek(edge, { exchange, body, partition: pathSegment(exchange, PARTITION_SEGMENT) }),
-      ),
-    },
-  ];
-}
-
-async function deleteEverywhere(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Deletes a group from all queues. */
+export async function deleteEverywhere(edge: Edge, exchange: Exchange): Promise<Response> {
   const group = pathSegment(exchange, GROUP_SEGMENT);
   const requestIdOf = requestIds(edge, { exchange });
   // A repeat finds the group gone: it asks for what was answered where it was.
@@ -73,7 +35,8 @@ async function deleteEverywhere(edge: Edge, exchange: Exchange): Promise<Respons
   return json(await deleteGroup(edge, exchange, { group, queues, queueName: null }));
 }
 
-async function deleteFromQueue(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Deletes a group from one queue. */
+export async function deleteFromQueue(edge: Edge, exchange: Exchange): Promise<Response> {
   const group = pathSegment(exchange, GROUP_SEGMENT);
   const queueName = pathSegment(exchange, QUEUE_SEGMENT);
   return json(await deleteGroup(edge, exchange, { group, queues: [queueName], queueName }));
@@ -122,7 +85,12 @@ async function deleteGroup(
   };
 }
 
-async function subscribe(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
+/** Changes where a group starts in partitions that it has not read. */
+export async function subscribe(
+  edge: Edge,
+  exchange: Exchange,
+  body: Uint8Array,
+): Promise<Response> {
   const group = pathSegment(exchange, GROUP_SEGMENT);
   const { subscriptionTimestamp } = readJsonBody(SubscriptionBody, body);
   const fromUs = parseTimestampUs(subscriptionTimestamp);
@@ -138,6 +106,16 @@ async function subscribe(edge: Edge, exchange: Exchange, body: Uint8Array): Prom
     newTimestamp: subscriptionTimestamp,
     rowsUpdated: queuesUpdated,
   });
+}
+
+/** Moves a group in all partitions of a queue. */
+export function seekQueue(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
+  return seek(edge, { exchange, body, partition: undefined });
+}
+
+/** Moves a group in one partition. */
+export function seekPartition(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
+  return seek(edge, { exchange, body, partition: pathSegment(exchange, PARTITION_SEGMENT) });
 }
 
 async function seek(

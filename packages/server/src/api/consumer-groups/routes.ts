@@ -1,5 +1,19 @@
 // Consumer groups: what they are, how far they are, and moving them.
 
+import { bodyHandler } from '../../http/control.ts';
+import { PlainError, Unsuccessful } from '../error-schemas.ts';
+import { LEASE_ID, MICROSECONDS, MILLISECONDS, PARTITION_ID } from '../examples.ts';
+import { BAD_QUERY, BODY_READ_ERRORS, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
+import type { QueryParameter } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import { listGroups, listLagging, listPositions, showGroup } from './consumer-groups.ts';
+import {
+  deleteEverywhere,
+  deleteFromQueue,
+  seekPartition,
+  seekQueue,
+  subscribe,
+} from './group-changes.ts';
 import {
   DeletedGroup,
   GroupDetail,
@@ -13,25 +27,21 @@ import {
   SubscriptionAnswer,
   SubscriptionBody,
 } from './schemas.ts';
-import { PlainError, Unsuccessful } from '../error-schemas.ts';
-import { LEASE_ID, MICROSECONDS, MILLISECONDS, PARTITION_ID } from '../examples.ts';
-import { BAD_QUERY, BODY_READ_ERRORS, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
-import type { Operation, QueryParameter } from '../operation.ts';
 
-const GROUP = '/api/v1/consumer-groups/{group}';
-/** The router knows these only as names of groups. */
-const GROUP_ROUTE = '/api/v1/consumer-groups/:group';
+const GROUP = '/api/v1/consumer-groups/:group';
 
-const READ = { method: 'get', section: 'Consumer groups', errors: READ_ERRORS } as const;
+const READ = { method: 'GET', section: 'Consumer groups', errors: READ_ERRORS } as const;
 
-const READS: readonly Operation[] = [
+const READS: readonly RouteRecord[] = [
   {
     ...READ,
     path: '/api/v1/consumer-groups',
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listGroups',
     summary: 'Lists groups by queue.',
     description: 'Queue mode is the group `__QUEUE_MODE__`.',
-    answers: {
+    responses: {
       200: {
         description: 'One row a group and queue, by group, then by queue.',
         schema: GroupList,
@@ -56,13 +66,16 @@ const READS: readonly Operation[] = [
         ],
       },
     },
+    handler: (edge) => () => listGroups(edge),
   },
   {
     ...READ,
     path: GROUP,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'showGroup',
     summary: 'Shows a group’s cursors by queue.',
-    answers: {
+    responses: {
       200: {
         description: 'The cursors.',
         schema: GroupDetail,
@@ -90,11 +103,14 @@ const READS: readonly Operation[] = [
         example: { error: 'Consumer group not found' },
       },
     },
+    handler: (edge) => (exchange) => showGroup(edge, exchange),
   },
   {
     ...READ,
     path: '/api/v1/consumer-groups/lagging',
-    routePath: GROUP_ROUTE,
+    mountPath: GROUP,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listLagging',
     summary: 'Lists cursors that are far behind, the oldest first.',
     description: 'A group of the name `lagging` is shown by `/consumer-groups/%6Cagging`.',
@@ -106,7 +122,7 @@ const READS: readonly Operation[] = [
       },
       { name: 'limit', description: 'Most rows.', schema: { type: 'integer', default: 10_000 } },
     ],
-    answers: {
+    responses: {
       200: {
         description: 'The cursors.',
         schema: LaggingList,
@@ -128,11 +144,14 @@ const READS: readonly Operation[] = [
       },
       400: BAD_QUERY,
     },
+    handler: (edge) => (exchange) => listLagging(edge, exchange),
   },
   {
-    method: 'post',
+    method: 'POST',
     path: '/api/v1/consumer-groups/positions',
-    routePath: GROUP_ROUTE,
+    mountPath: GROUP,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listPositions',
     section: 'Consumer groups',
     summary: 'Says which offset a group reads next.',
@@ -148,7 +167,7 @@ const READS: readonly Operation[] = [
         'all of the group': { consumerGroup: 'billing' },
       },
     },
-    answers: {
+    responses: {
       200: {
         description: 'One position an entry.',
         schema: PositionsAnswer,
@@ -159,6 +178,7 @@ const READS: readonly Operation[] = [
       },
     },
     errors: BODY_READ_ERRORS,
+    handler: (edge) => bodyHandler(edge, (_exchange, body) => listPositions(edge, body)),
   },
 ];
 
@@ -169,7 +189,7 @@ const DELETE_METADATA: QueryParameter = {
 };
 
 const DELETE = {
-  method: 'delete',
+  method: 'DELETE',
   takesIdempotencyKey: true,
   section: 'Consumer groups',
   query: [DELETE_METADATA],
@@ -186,7 +206,7 @@ const DELETED = {
 };
 
 const SEEK = {
-  method: 'post',
+  method: 'POST',
   takesIdempotencyKey: true,
   section: 'Consumer groups',
   description:
@@ -197,7 +217,7 @@ const SEEK = {
     isRequired: false,
     examples: { 'to the end': { toEnd: true }, 'to a time': { timestamp: MILLISECONDS } },
   },
-  answers: {
+  responses: {
     200: {
       description: 'Moved.',
       schema: SeekAnswer,
@@ -230,38 +250,46 @@ const SEEK = {
     },
   },
   errors: WRITE_ERRORS,
-} as const satisfies Partial<Operation>;
+} as const satisfies Partial<RouteRecord>;
 
-const CHANGES: readonly Operation[] = [
+const CHANGES: readonly RouteRecord[] = [
   {
     ...DELETE,
     path: GROUP,
+    role: 'admin',
+    scope: 'tenant',
     id: 'deleteGroup',
     summary: 'Deletes a group from all queues.',
-    answers: {
+    responses: {
       200: {
         description: 'Also when there was nothing to delete.',
         schema: DeletedGroup,
         example: DELETED,
       },
     },
+    handler: (edge) => (exchange) => deleteEverywhere(edge, exchange),
   },
   {
     ...DELETE,
-    path: `${GROUP}/queues/{queue}`,
+    path: `${GROUP}/queues/:queue`,
+    role: 'admin',
+    scope: 'tenant',
     id: 'deleteGroupFromQueue',
     summary: 'Deletes a group from one queue.',
-    answers: {
+    responses: {
       200: {
         description: 'Also when there was nothing to delete.',
         schema: DeletedGroup,
         example: { ...DELETED, queueName: 'orders' },
       },
     },
+    handler: (edge) => (exchange) => deleteFromQueue(edge, exchange),
   },
   {
-    method: 'post',
+    method: 'POST',
     path: `${GROUP}/subscription`,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'subscribe',
     takesIdempotencyKey: true,
     section: 'Consumer groups',
@@ -271,7 +299,7 @@ const CHANGES: readonly Operation[] = [
       isRequired: true,
       examples: { 'from a time on': { subscriptionTimestamp: MILLISECONDS } },
     },
-    answers: {
+    responses: {
       200: {
         description: 'Changed on every queue where the group is registered.',
         schema: SubscriptionAnswer,
@@ -284,20 +312,27 @@ const CHANGES: readonly Operation[] = [
       },
     },
     errors: WRITE_ERRORS,
+    handler: (edge) => bodyHandler(edge, (exchange, body) => subscribe(edge, exchange, body)),
   },
   {
     ...SEEK,
-    path: `${GROUP}/queues/{queue}/seek`,
+    path: `${GROUP}/queues/:queue/seek`,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'seekQueue',
     summary: 'Moves a group in all partitions of a queue.',
+    handler: (edge) => bodyHandler(edge, (exchange, body) => seekQueue(edge, exchange, body)),
   },
   {
     ...SEEK,
-    path: `${GROUP}/queues/{queue}/partitions/{partition}/seek`,
+    path: `${GROUP}/queues/:queue/partitions/:partition/seek`,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'seekPartition',
     summary: 'Moves a group in one partition.',
+    handler: (edge) => bodyHandler(edge, (exchange, body) => seekPartition(edge, exchange, body)),
   },
 ];
 
-/** The operations. */
-export const GROUP_OPERATIONS: readonly Operation[] = [...READS, ...CHANGES];
+/** The routes. */
+export const CONSUMER_GROUPS_ROUTES: readonly RouteRecord[] = [...READS, ...CHANGES];

@@ -14,13 +14,7 @@ import {
 import type { Id128, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/answers.ts';
-import {
-  bodyHandler,
-  queryOf,
-  readState,
-  refuseLongNames,
-  submitCommand,
-} from '../../http/control.ts';
+import { queryOf, readState, refuseLongNames, submitCommand } from '../../http/control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readOptionalBody } from '../../http/json-body.ts';
 import { queryPage } from '../../http/query-parameters.ts';
@@ -29,7 +23,6 @@ import { requestIds } from '../../http/request-options.ts';
 import type { Write } from '../../http/request-options.ts';
 import { pathSegment } from '../../http/target.ts';
 import { ReplayBody } from './schemas.ts';
-import type { Route } from '../route.ts';
 
 /** Position of the id in `/api/v1/dlq/:id/replay`. */
 const ID_SEGMENT = 3;
@@ -45,39 +38,8 @@ const LIMIT_MAX = 1000;
 /** Size of the payloads of a page; a page with larger ones is shorter. */
 const PAGE_BYTES_MAX = 16 * 1024 * 1024;
 
-/** The routes. */
-export function deadLetterRoutes(edge: Edge): readonly Route[] {
-  const message = '/api/v1/messages/:partitionId/:transactionId';
-  return [
-    {
-      method: 'GET',
-      path: '/api/v1/dlq',
-      handler: (exchange) => listDeadLetters(edge, exchange),
-    },
-    {
-      method: 'DELETE',
-      path: '/api/v1/dlq',
-      handler: (exchange) => purgeDeadLetters(edge, exchange),
-    },
-    {
-      method: 'POST',
-      path: '/api/v1/dlq/:id/replay',
-      handler: bodyHandler(edge, (exchange, body) => replayById(edge, exchange, body)),
-    },
-    {
-      method: 'POST',
-      path: `${message}/retry`,
-      handler: bodyHandler(edge, (exchange, body) => replayByMessage(edge, exchange, body)),
-    },
-    {
-      method: 'DELETE',
-      path: message,
-      handler: (exchange) => deleteByMessage(edge, exchange),
-    },
-  ];
-}
-
-async function listDeadLetters(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Lists a page of dead letters. */
+export async function listDeadLetters(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const page = queryPage(query, { limitDefault: LIMIT_DEFAULT, limitMax: LIMIT_MAX });
   const filter = {
@@ -95,7 +57,8 @@ async function listDeadLetters(edge: Edge, exchange: Exchange): Promise<Response
   return pacedJson(edge.clock, renderDeadLetters(shown, edge.encryption.opener));
 }
 
-async function purgeDeadLetters(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Deletes the dead letters of a queue. */
+export async function purgeDeadLetters(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const queue = query.text('queue') ?? '';
   const group = query.text('consumerGroup') ?? '';
@@ -112,11 +75,17 @@ async function purgeDeadLetters(edge: Edge, exchange: Exchange): Promise<Respons
   return json({ success: true, queue, consumerGroup: group === '' ? null : group, deleted });
 }
 
-async function replayById(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
+/** Replays the dead letter whose id is in the path. */
+export async function replayById(
+  edge: Edge,
+  exchange: Exchange,
+  body: Uint8Array,
+): Promise<Response> {
   return replay(edge, { exchange, body }, async () => parseUuid(pathSegment(exchange, ID_SEGMENT)));
 }
 
-async function replayByMessage(
+/** Replays the first dead letter of the message in the path. */
+export async function replayByMessage(
   edge: Edge,
   exchange: Exchange,
   body: Uint8Array,
@@ -189,7 +158,8 @@ function readDestination(body: Uint8Array): Destination | { readonly error: stri
   }
 }
 
-async function deleteByMessage(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Deletes all dead letters of the message in the path. */
+export async function deleteByMessage(edge: Edge, exchange: Exchange): Promise<Response> {
   const { partition, transactionId } = addressOf(exchange);
   const partitionId = pathSegment(exchange, PARTITION_SEGMENT);
   const { deleted } =

@@ -1,6 +1,25 @@
 // Dead letters: list, replay, removal.
 
+import { bodyHandler } from '../../http/control.ts';
 import { Unsuccessful } from '../error-schemas.ts';
+import { DEAD_LETTER_ID, MESSAGE_ID, MICROSECONDS, PARTITION_ID } from '../examples.ts';
+import {
+  BAD_QUERY,
+  KEY_ERRORS,
+  pageParameters,
+  READ_ERRORS,
+  STORE_ERRORS,
+  textFilter,
+  WRITE_ERRORS,
+} from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import {
+  deleteByMessage,
+  listDeadLetters,
+  purgeDeadLetters,
+  replayById,
+  replayByMessage,
+} from './dead-letters.ts';
 import {
   DeadLetterList,
   DeletedMessage,
@@ -12,22 +31,11 @@ import {
   ReplayGone,
   ReplayRefused,
 } from './schemas.ts';
-import { DEAD_LETTER_ID, MESSAGE_ID, MICROSECONDS, PARTITION_ID } from '../examples.ts';
-import {
-  BAD_QUERY,
-  KEY_ERRORS,
-  pageParameters,
-  READ_ERRORS,
-  STORE_ERRORS,
-  textFilter,
-  WRITE_ERRORS,
-} from '../operation.ts';
-import type { Operation } from '../operation.ts';
 
-const MESSAGE = '/api/v1/messages/{partitionId}/{transactionId}';
+const MESSAGE = '/api/v1/messages/:partitionId/:transactionId';
 
 const REPLAY = {
-  method: 'post',
+  method: 'POST',
   section: 'Dead letters',
   takesIdempotencyKey: true,
   description:
@@ -38,7 +46,7 @@ const REPLAY = {
     isRequired: false,
     examples: { 'to another queue': { queue: 'orders-retry' }, 'to where it was': {} },
   },
-  answers: {
+  responses: {
     200: {
       description: 'Moved; or a duplicate of an earlier move, and the dead letter stays.',
       schema: ReplayAnswer,
@@ -86,13 +94,15 @@ const REPLAY = {
     },
   },
   errors: [...STORE_ERRORS, ...KEY_ERRORS],
-} as const satisfies Partial<Operation>;
+} as const satisfies Partial<RouteRecord>;
 
-/** The operations. */
-export const DEAD_LETTER_OPERATIONS: readonly Operation[] = [
+/** The routes. */
+export const DEAD_LETTERS_ROUTES: readonly RouteRecord[] = [
   {
-    method: 'get',
+    method: 'GET',
     path: '/api/v1/dlq',
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listDeadLetters',
     section: 'Dead letters',
     summary: 'Lists dead letters, newest failure first.',
@@ -101,7 +111,7 @@ export const DEAD_LETTER_OPERATIONS: readonly Operation[] = [
       textFilter('consumerGroup', 'Only those of this group.'),
       ...pageParameters({ limitDefault: 100, limitMax: 1000 }),
     ],
-    answers: {
+    responses: {
       200: {
         description: 'A page; shorter than `limit` when the payloads are large.',
         schema: DeadLetterList,
@@ -131,10 +141,13 @@ export const DEAD_LETTER_OPERATIONS: readonly Operation[] = [
       400: BAD_QUERY,
     },
     errors: [...READ_ERRORS, ...KEY_ERRORS],
+    handler: (edge) => (exchange) => listDeadLetters(edge, exchange),
   },
   {
-    method: 'delete',
+    method: 'DELETE',
     path: '/api/v1/dlq',
+    role: 'admin',
+    scope: 'tenant',
     id: 'purgeDeadLetters',
     section: 'Dead letters',
     summary: 'Removes the dead letters of a queue.',
@@ -143,7 +156,7 @@ export const DEAD_LETTER_OPERATIONS: readonly Operation[] = [
       { ...textFilter('queue', 'The queue.'), isRequired: true },
       textFilter('consumerGroup', 'Only those of this group.'),
     ],
-    answers: {
+    responses: {
       200: {
         description: 'Removed.',
         schema: PurgeAnswer,
@@ -160,28 +173,37 @@ export const DEAD_LETTER_OPERATIONS: readonly Operation[] = [
       },
     },
     errors: WRITE_ERRORS,
+    handler: (edge) => (exchange) => purgeDeadLetters(edge, exchange),
   },
   {
     ...REPLAY,
-    path: '/api/v1/dlq/{id}/replay',
+    path: '/api/v1/dlq/:id/replay',
+    role: 'read-write',
+    scope: 'tenant',
     id: 'replayDeadLetter',
     summary: 'Moves a dead letter to the end of a queue.',
+    handler: (edge) => bodyHandler(edge, (exchange, body) => replayById(edge, exchange, body)),
   },
   {
     ...REPLAY,
     path: `${MESSAGE}/retry`,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'retryMessage',
     summary: 'Moves the first dead letter of a message to the end of a queue.',
+    handler: (edge) => bodyHandler(edge, (exchange, body) => replayByMessage(edge, exchange, body)),
   },
   {
-    method: 'delete',
+    method: 'DELETE',
     path: MESSAGE,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'deleteMessage',
     section: 'Dead letters',
     summary: 'Removes the dead letters of a message, of all groups.',
     takesIdempotencyKey: true,
     description: 'A live message cannot be deleted.',
-    answers: {
+    responses: {
       200: {
         description: 'Removed.',
         schema: DeletedMessage,
@@ -205,5 +227,6 @@ export const DEAD_LETTER_OPERATIONS: readonly Operation[] = [
       },
     },
     errors: WRITE_ERRORS,
+    handler: (edge) => (exchange) => deleteByMessage(edge, exchange),
   },
 ];

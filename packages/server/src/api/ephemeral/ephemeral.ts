@@ -22,69 +22,22 @@ import { pathSegment, rawQuery } from '../../http/target.ts';
 import { withBody } from '../../http/with-body.ts';
 import { MaintenanceBody } from '../maintenance/schemas.ts';
 import { WaitingEphemeralPop } from './ephemeral-pop.ts';
-import type { Route } from '../route.ts';
+import type { Handler } from '../route.ts';
 import { methodNotAllowed } from '../unknown.ts';
-
-const BASE = '/api/v1/ephemeral';
-const SWITCH_PATH = '/api/v1/system/ephemeral';
 
 /** Position of the name in `/api/v1/ephemeral/queue/:queue`, and in `…/queues/:queue/depth`. */
 const QUEUE_SEGMENT = 4;
 
-/** What members of other versions of the product ask each other; ours have a connection of their own. */
-const INTERNAL_ROUTES = [
-  ['POST', '_adopt'],
-  ['POST', '_leaving'],
-  ['GET', '_ready'],
-] as const;
-
-/** The routes. */
-export function ephemeralRoutes(edge: Edge): readonly Route[] {
+/** Creates the push handler. */
+export function pushHandler(edge: Edge): Handler {
   const pushes = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
-  return [
-    {
-      method: 'POST',
-      path: `${BASE}/push`,
-      handler: (exchange) => withBody(exchange, pushes, (_exchange, body) => push(edge, body)),
-    },
-    { method: 'GET', path: `${BASE}/pop`, handler: popHandler(edge) },
-    {
-      method: 'POST',
-      path: `${BASE}/ack`,
-      handler: bodyHandler(edge, (_exchange, body) => ack(edge, body)),
-    },
-    {
-      method: 'POST',
-      path: `${BASE}/configure`,
-      handler: bodyHandler(edge, (exchange, body) => configure(edge, exchange, body)),
-    },
-    {
-      method: 'POST',
-      path: `${BASE}/reset`,
-      handler: bodyHandler(edge, async (_exchange, body) => {
-        const { queue } = accepted(parseEphemeralReset(body));
-        return json({ queue, dropped: edge.ephemeral.reset(queue) });
-      }),
-    },
-    {
-      method: 'DELETE',
-      path: `${BASE}/queue/:queue`,
-      handler: (exchange) => remove(edge, exchange),
-    },
-    { method: 'GET', path: `${BASE}/queues`, handler: () => list(edge) },
-    {
-      method: 'GET',
-      path: `${BASE}/queues/:queue/depth`,
-      handler: (exchange) => depth(edge, exchange),
-    },
-    ...INTERNAL_ROUTES.map(([method, name]) => ({
-      method,
-      path: `${BASE}/${name}`,
-      handler: refuseInternal,
-    })),
-    { method: 'GET', path: SWITCH_PATH, handler: () => json(switchOf(edge)) },
-    { method: 'POST', path: SWITCH_PATH, handler: switchHandler(edge) },
-  ];
+  return (exchange) => withBody(exchange, pushes, (_exchange, body) => push(edge, body));
+}
+
+/** Drops this node's messages of a queue. */
+export async function reset(edge: Edge, body: Uint8Array): Promise<Response> {
+  const { queue } = accepted(parseEphemeralReset(body));
+  return json({ queue, dropped: edge.ephemeral.reset(queue) });
 }
 
 async function push(edge: Edge, body: Uint8Array): Promise<Response> {
@@ -93,7 +46,8 @@ async function push(edge: Edge, body: Uint8Array): Promise<Response> {
   return json({ pushed: request.spans.length / 2 }, 201);
 }
 
-function popHandler(edge: Edge): Route['handler'] {
+/** Creates the pop handler. */
+export function popHandler(edge: Edge): Handler {
   const answers = new LongAnswers(edge.popsMax);
   return (exchange) => {
     // Hono answers HEAD by the GET route: that would take messages and drop them.
@@ -105,14 +59,20 @@ function popHandler(edge: Edge): Route['handler'] {
   };
 }
 
-async function ack(edge: Edge, body: Uint8Array): Promise<Response> {
+/** Acknowledges leased messages. */
+export async function ack(edge: Edge, body: Uint8Array): Promise<Response> {
   const request = accepted(parseEphemeralAck(body));
   const deadlineUs = deadlineIn(edge, edge.config.statementTimeoutMs);
   const outcomes = await edge.ephemeral.ack(request, deadlineUs);
   return jsonBytes(renderEphemeralAck(request, outcomes));
 }
 
-async function configure(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
+/** Declares a queue. */
+export async function configure(
+  edge: Edge,
+  exchange: Exchange,
+  body: Uint8Array,
+): Promise<Response> {
   const { queue, options } = accepted(parseEphemeralConfigure(body));
   await submitCommand(
     edge,
@@ -126,7 +86,8 @@ async function configure(edge: Edge, exchange: Exchange, body: Uint8Array): Prom
   return json({ queue, options, declared: true }, 201);
 }
 
-async function remove(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Deletes a queue on all members. */
+export async function remove(edge: Edge, exchange: Exchange): Promise<Response> {
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
   const command = { kind: 'declareEphemeral', queue, options: undefined } as const;
   const { wasDeclared } = await submitCommand(edge, { exchange }, command);
@@ -134,12 +95,14 @@ async function remove(edge: Edge, exchange: Exchange): Promise<Response> {
   return json({ queue, deleted: wasThere || wasDeclared, declared: wasDeclared });
 }
 
-function list({ ephemeral }: Edge): Response {
+/** Lists the queues of this node. */
+export function list({ ephemeral }: Edge): Response {
   const { queues, bytes } = ephemeral.list();
   return json({ queues, count: queues.length, cellBytes: bytes });
 }
 
-function depth(edge: Edge, exchange: Exchange): Response {
+/** Counts pending messages in this node's part of a queue. */
+export function depth(edge: Edge, exchange: Exchange): Response {
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
   const group = queryOf(exchange).text('group') ?? '';
   const view = edge.ephemeral.depth(queue, group === '' ? undefined : group);
@@ -148,15 +111,18 @@ function depth(edge: Edge, exchange: Exchange): Response {
   throw new BrokerError('ephemeral_queue_not_found', message);
 }
 
-function refuseInternal(): Response {
+/** Rejects the node-to-node routes of Queen MQ: our members use the peer connection. */
+export function refuseInternal(): Response {
   return codeAnswer('internal_only', 'members use this route among themselves; clients cannot');
 }
 
-function switchOf({ ephemeral }: Edge): { readonly ephemeralEnabled: boolean } {
+/** Whether ephemeral queues are enabled. */
+export function switchOf({ ephemeral }: Edge): { readonly ephemeralEnabled: boolean } {
   return { ephemeralEnabled: ephemeral.isEnabled };
 }
 
-function switchHandler(edge: Edge): Route['handler'] {
+/** Creates the handler that enables or disables ephemeral queues. */
+export function switchHandler(edge: Edge): Handler {
   return bodyHandler(edge, async (exchange, body) => {
     const { enabled } = readJsonBody(MaintenanceBody, body);
     const command = { kind: 'maintenance', requests: 'ephemeral', paused: !enabled } as const;

@@ -1,9 +1,24 @@
 // Ephemeral queues: in memory, on the member that owns the partition.
 
-import * as schemas from './schemas.ts';
+import { json } from '../../http/answers.ts';
+import { bodyHandler } from '../../http/control.ts';
 import { MaintenanceBody } from '../maintenance/schemas.ts';
 import { textFilter, WRITE_ERRORS } from '../operation.ts';
-import type { Operation } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import {
+  ack,
+  configure,
+  depth,
+  list,
+  popHandler,
+  pushHandler,
+  refuseInternal,
+  remove,
+  reset,
+  switchHandler,
+  switchOf,
+} from './ephemeral.ts';
+import * as schemas from './schemas.ts';
 
 const BASE = '/api/v1/ephemeral';
 const SWITCH_PATH = '/api/v1/system/ephemeral';
@@ -41,10 +56,12 @@ const OWNER_ERRORS = [
 
 const section = 'Ephemeral queues';
 
-const DATA: readonly Operation[] = [
+const DATA: readonly RouteRecord[] = [
   {
-    method: 'post',
+    method: 'POST',
     path: `${BASE}/push`,
+    role: 'write-only',
+    scope: 'tenant',
     id: 'ephemeralPush',
     section,
     summary: 'Puts messages into memory: all of them or none.',
@@ -61,7 +78,7 @@ const DATA: readonly Operation[] = [
         },
       },
     },
-    answers: {
+    responses: {
       201: {
         description: 'They can be popped.',
         schema: schemas.EphemeralPushAnswer,
@@ -76,10 +93,13 @@ const DATA: readonly Operation[] = [
       'ephemeral_disabled',
       'ephemeral_unavailable',
     ],
+    handler: pushHandler,
   },
   {
-    method: 'get',
+    method: 'GET',
     path: `${BASE}/pop`,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'ephemeralPop',
     section,
     summary: 'Takes messages under a lease; an empty answer is 200, too.',
@@ -109,7 +129,7 @@ const DATA: readonly Operation[] = [
         schema: { type: 'boolean', default: false },
       },
     ],
-    answers: {
+    responses: {
       200: {
         description: 'Messages in the order of their partitions, or none.',
         schema: schemas.EphemeralPopAnswer,
@@ -125,10 +145,13 @@ const DATA: readonly Operation[] = [
       'ephemeral_unavailable',
       'ephemeral_quota_exceeded',
     ],
+    handler: popHandler,
   },
   {
-    method: 'post',
+    method: 'POST',
     path: `${BASE}/ack`,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'ephemeralAck',
     section,
     summary: 'Settles messages that a pop has leased.',
@@ -139,7 +162,7 @@ const DATA: readonly Operation[] = [
         'one done, one not': { queue: 'q', acks: [{ id: ID }, { id: ID, status: 'retry' }] },
       },
     },
-    answers: {
+    responses: {
       200: {
         description: 'One outcome an ack, in request order.',
         schema: schemas.EphemeralAckAnswer,
@@ -147,13 +170,16 @@ const DATA: readonly Operation[] = [
       },
     },
     errors: [...OWNER_ERRORS, 'body_too_large'],
+    handler: (edge) => bodyHandler(edge, (_exchange, body) => ack(edge, body)),
   },
 ];
 
-const CONTROL: readonly Operation[] = [
+const CONTROL: readonly RouteRecord[] = [
   {
-    method: 'post',
+    method: 'POST',
     path: `${BASE}/configure`,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'ephemeralConfigure',
     section,
     summary: 'Declares a queue: it keeps its options and comes back, empty, after every restart.',
@@ -163,7 +189,7 @@ const CONTROL: readonly Operation[] = [
       isRequired: true,
       examples: { 'the newest 500': { queue: 'presence', options: OPTIONS } },
     },
-    answers: {
+    responses: {
       201: {
         description: 'The options as they were sent; those that are not named have their defaults.',
         schema: schemas.EphemeralConfigureAnswer,
@@ -171,10 +197,13 @@ const CONTROL: readonly Operation[] = [
       },
     },
     errors: [...WRITE_ERRORS, 'ephemeral_bad_request', 'ephemeral_quota_exceeded'],
+    handler: (edge) => bodyHandler(edge, (exchange, body) => configure(edge, exchange, body)),
   },
   {
-    method: 'post',
+    method: 'POST',
     path: `${BASE}/reset`,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'ephemeralReset',
     section,
     summary: 'Drops the messages that this node has of a queue.',
@@ -183,7 +212,7 @@ const CONTROL: readonly Operation[] = [
       isRequired: true,
       examples: { 'one queue': { queue: 'presence' } },
     },
-    answers: {
+    responses: {
       200: {
         description: 'How many there were.',
         schema: schemas.EphemeralResetAnswer,
@@ -191,15 +220,18 @@ const CONTROL: readonly Operation[] = [
       },
     },
     errors: ['ephemeral_bad_request', 'body_too_large', 'overloaded', 'internal'],
+    handler: (edge) => bodyHandler(edge, (_exchange, body) => reset(edge, body)),
   },
   {
-    method: 'delete',
-    path: `${BASE}/queue/{queue}`,
+    method: 'DELETE',
+    path: `${BASE}/queue/:queue`,
+    role: 'read-write',
+    scope: 'tenant',
     id: 'ephemeralDelete',
     section,
     summary: 'Removes a queue, its declaration and its messages from all members.',
     takesIdempotencyKey: true,
-    answers: {
+    responses: {
       200: {
         description: 'Also when there was none.',
         schema: schemas.EphemeralDeleteAnswer,
@@ -207,14 +239,17 @@ const CONTROL: readonly Operation[] = [
       },
     },
     errors: [...WRITE_ERRORS, ...OWNER_ERRORS],
+    handler: (edge) => (exchange) => remove(edge, exchange),
   },
   {
-    method: 'get',
+    method: 'GET',
     path: `${BASE}/queues`,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'ephemeralQueues',
     section,
     summary: 'Lists the queues of this node: the partitions that it owns.',
-    answers: {
+    responses: {
       200: {
         description: 'Declared ones also without messages.',
         schema: schemas.EphemeralQueueList,
@@ -222,15 +257,18 @@ const CONTROL: readonly Operation[] = [
       },
     },
     errors: ['internal'],
+    handler: (edge) => () => list(edge),
   },
   {
-    method: 'get',
-    path: `${BASE}/queues/{queue}/depth`,
+    method: 'GET',
+    path: `${BASE}/queues/:queue/depth`,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'ephemeralDepth',
     section,
     summary: 'Counts what waits in this node’s part of a queue.',
     query: [textFilter('group', 'What this group is not done with; absent: everything.')],
-    answers: {
+    responses: {
       200: {
         description: 'The counts.',
         schema: schemas.EphemeralDepth,
@@ -247,14 +285,17 @@ const CONTROL: readonly Operation[] = [
       },
     },
     errors: ['bad_request', 'ephemeral_queue_not_found', 'internal'],
+    handler: (edge) => (exchange) => depth(edge, exchange),
   },
   {
-    method: 'get',
+    method: 'GET',
     path: SWITCH_PATH,
+    role: 'admin',
+    scope: 'cluster',
     id: 'showEphemeralSwitch',
     section,
     summary: 'Says whether ephemeral queues are switched on.',
-    answers: {
+    responses: {
       200: {
         description: 'As this node knows it.',
         schema: schemas.EphemeralSwitch,
@@ -262,10 +303,13 @@ const CONTROL: readonly Operation[] = [
       },
     },
     errors: ['internal'],
+    handler: (edge) => () => json(switchOf(edge)),
   },
   {
-    method: 'post',
+    method: 'POST',
     path: SWITCH_PATH,
+    role: 'admin',
+    scope: 'cluster',
     id: 'changeEphemeralSwitch',
     section,
     summary: 'Switches ephemeral queues of the whole cluster on or off.',
@@ -276,7 +320,7 @@ const CONTROL: readonly Operation[] = [
       isRequired: true,
       examples: { off: { enabled: false }, on: { enabled: true } },
     },
-    answers: {
+    responses: {
       200: {
         description: 'The switch.',
         schema: schemas.EphemeralSwitch,
@@ -284,25 +328,29 @@ const CONTROL: readonly Operation[] = [
       },
     },
     errors: WRITE_ERRORS,
+    handler: switchHandler,
   },
 ];
 
 /** Routes that clients are refused. */
 const INTERNAL = (
   [
-    ['post', '_adopt', 'ephemeralAdopt'],
-    ['post', '_leaving', 'ephemeralLeaving'],
-    ['get', '_ready', 'ephemeralReady'],
+    ['POST', '_adopt', 'ephemeralAdopt'],
+    ['POST', '_leaving', 'ephemeralLeaving'],
+    ['GET', '_ready', 'ephemeralReady'],
   ] as const
-).map(([method, name, id]): Operation => ({
+).map(([method, name, id]): RouteRecord => ({
   method,
   path: `${BASE}/${name}`,
+  role: 'read-write',
+  scope: 'cluster',
   id,
   section,
   summary: 'Refuses clients: members ask each other this, on connections of their own.',
-  answers: {},
+  responses: {},
   errors: ['internal_only'],
+  handler: () => refuseInternal,
 }));
 
-/** The operations. */
-export const EPHEMERAL_OPERATIONS: readonly Operation[] = [...DATA, ...CONTROL, ...INTERNAL];
+/** The routes. */
+export const EPHEMERAL_ROUTES: readonly RouteRecord[] = [...DATA, ...CONTROL, ...INTERNAL];

@@ -10,23 +10,17 @@ import { pathSegment } from '../../http/target.ts';
 import { requestOptions } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
 import { extendReceipt } from '../pop-mode/renew.ts';
-import type { Route } from '../route.ts';
+import type { Handler } from '../route.ts';
 
 /** Position of the lease id in the path. */
 const LEASE_SEGMENT = 3;
 
-/** The lease route. */
-export function leaseRoutes(edge: Edge): readonly Route[] {
+/** Creates the handler that extends a lease. */
+export function extendHandler(edge: Edge): Handler {
   const admission = { budget: edge.controlBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = (exchange: Exchange, body: Uint8Array): Promise<Response> =>
     extend(edge, exchange, body);
-  return [
-    {
-      method: 'POST',
-      path: '/api/v1/lease/:leaseId/extend',
-      handler: (exchange) => withBody(exchange, admission, handle),
-    },
-  ];
+  return (exchange) => withBody(exchange, admission, handle);
 }
 
 async function extend(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {

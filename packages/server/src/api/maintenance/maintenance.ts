@@ -7,35 +7,28 @@ import { json } from '../../http/answers.ts';
 import { bodyHandler, readState, submitCommand } from '../../http/control.ts';
 import { readJsonBody } from '../../http/json-body.ts';
 import { MaintenanceBody } from './schemas.ts';
-import type { Route } from '../route.ts';
+import type { Handler } from '../route.ts';
 
-const PUSH_PATH = '/api/v1/system/maintenance';
-const POP_PATH = '/api/v1/system/maintenance/pop';
+/** Creates a handler that responds with the maintenance flags. */
+export function showHandler(edge: Edge, render: Render): Handler {
+  return async () => json(render(await readState(edge, readMaintenance)));
+}
 
-/** The routes. */
-export function maintenanceRoutes(edge: Edge): readonly Route[] {
-  const show = async (render: Render): Promise<Response> =>
-    json(render(await readState(edge, readMaintenance)));
-  const change = (requests: 'push' | 'pop', render: Render): Route['handler'] =>
-    bodyHandler(edge, async (exchange, body) => {
-      const { enabled } = readJsonBody(MaintenanceBody, body);
-      const command = { kind: 'maintenance', requests, paused: enabled } as const;
-      const flags = await submitCommand(edge, { exchange, body }, command);
-      // Every node follows the flag as soon as it has applied the entry.
-      return json({ ...render(flags), mirrored: true });
-    });
-  return [
-    { method: 'GET', path: PUSH_PATH, handler: () => show(showAll) },
-    { method: 'POST', path: PUSH_PATH, handler: change('push', showAll) },
-    { method: 'GET', path: POP_PATH, handler: () => show(showPop) },
-    { method: 'POST', path: POP_PATH, handler: change('pop', showPop) },
-  ];
+/** Creates a handler that pauses or resumes `requests` in the whole cluster. */
+export function changeHandler(edge: Edge, requests: 'push' | 'pop', render: Render): Handler {
+  return bodyHandler(edge, async (exchange, body) => {
+    const { enabled } = readJsonBody(MaintenanceBody, body);
+    const command = { kind: 'maintenance', requests, paused: enabled } as const;
+    const flags = await submitCommand(edge, { exchange, body }, command);
+    // Every node follows the flag as soon as it has applied the entry.
+    return json({ ...render(flags), mirrored: true });
+  });
 }
 
 type Render = (flags: Maintenance) => object;
 
-/** Nothing is ever buffered: a paused push is refused. */
-function showAll({ pushPaused, popPaused }: Maintenance): object {
+/** Both flags. Nothing is ever buffered: a paused push is rejected. */
+export function showAll({ pushPaused, popPaused }: Maintenance): object {
   return {
     maintenanceMode: pushPaused,
     popMaintenanceMode: popPaused,
@@ -44,7 +37,8 @@ function showAll({ pushPaused, popPaused }: Maintenance): object {
   };
 }
 
-function showPop({ popPaused }: Maintenance): object {
+/** The pop flag. */
+export function showPop({ popPaused }: Maintenance): object {
   const message = popPaused ? 'pops deliver nothing until they are resumed' : 'pops deliver';
   return { popMaintenanceMode: popPaused, message };
 }

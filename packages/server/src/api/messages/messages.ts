@@ -11,7 +11,6 @@ import type { Exchange } from '../../http/exchange.ts';
 import { queryInstant, queryPage } from '../../http/query-parameters.ts';
 import { pacedJson } from '../../http/paced-json.ts';
 import { addressOf } from '../dead-letters/dead-letters.ts';
-import type { Route } from '../route.ts';
 
 /** Rows of a page, and how deep pages go: what is skipped is kept in order meanwhile. */
 const LIMIT_DEFAULT = 200;
@@ -25,23 +24,8 @@ const PAGE_BYTES_MAX = 16 * 1024 * 1024;
 const RANGE_DEFAULT_US = 3_600_000_000;
 const MINUTE_US = 60_000_000;
 
-/** The routes. */
-export function messageRoutes(edge: Edge): readonly Route[] {
-  return [
-    {
-      method: 'GET',
-      path: '/api/v1/messages',
-      handler: (exchange) => listMessages(edge, exchange),
-    },
-    {
-      method: 'GET',
-      path: '/api/v1/messages/:partitionId/:transactionId',
-      handler: (exchange) => showMessage(edge, exchange),
-    },
-  ];
-}
-
-async function listMessages(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Lists a page of messages. */
+export async function listMessages(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const filter = readFilter(query, edge.clock.wallUs());
   if (filter.offset > OFFSET_MAX) {
@@ -77,7 +61,8 @@ function readFilter(query: QueryReader, nowUs: number): MessageFilter {
   };
 }
 
-async function showMessage(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Shows one message and its state in each group. */
+export async function showMessage(edge: Edge, exchange: Exchange): Promise<Response> {
   const address = addressOf(exchange);
   const message =
     address.partition === NO_PARTITION

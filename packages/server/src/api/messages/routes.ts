@@ -1,31 +1,11 @@
-// Reads that take nothing: messages, and records by offset.
+// Routes that inspect messages without consuming them.
 
 import { PlainError } from '../error-schemas.ts';
+import { MESSAGE_ID, MICROSECONDS, PARTITION_ID, QUEUE_OPTIONS } from '../examples.ts';
+import { BAD_QUERY, KEY_ERRORS, pageParameters, READ_ERRORS, textFilter } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import { listMessages, showMessage } from './messages.ts';
 import { MessageDetail, MessageList } from './schemas.ts';
-import {
-  ChangedAnswer,
-  ChangedBody,
-  FetchAnswer,
-  FetchBody,
-  OffsetsAnswer,
-  OffsetsBody,
-} from '../offset-reads/schemas.ts';
-import {
-  MESSAGE_ID,
-  MICROSECONDS,
-  MILLISECONDS,
-  PARTITION_ID,
-  QUEUE_OPTIONS,
-} from '../examples.ts';
-import {
-  BAD_QUERY,
-  BODY_READ_ERRORS,
-  KEY_ERRORS,
-  pageParameters,
-  READ_ERRORS,
-  textFilter,
-} from '../operation.ts';
-import type { Operation } from '../operation.ts';
 
 const MODE = { hasQueueMode: false, busGroupsCount: 1, type: 'bus' };
 
@@ -47,10 +27,13 @@ const SHOWN = {
   isEncrypted: false,
 };
 
-const MESSAGES: readonly Operation[] = [
+/** The routes. */
+export const MESSAGES_ROUTES: readonly RouteRecord[] = [
   {
-    method: 'get',
+    method: 'GET',
     path: '/api/v1/messages',
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listMessages',
     section: 'Messages',
     summary: 'Lists messages of a range of time, newest first.',
@@ -72,7 +55,7 @@ const MESSAGES: readonly Operation[] = [
       },
       ...pageParameters({ limitDefault: 200, limitMax: 1000 }),
     ],
-    answers: {
+    responses: {
       200: {
         description: 'A page.',
         schema: MessageList,
@@ -98,14 +81,17 @@ const MESSAGES: readonly Operation[] = [
       400: BAD_QUERY,
     },
     errors: READ_ERRORS,
+    handler: (edge) => (exchange) => listMessages(edge, exchange),
   },
   {
-    method: 'get',
-    path: '/api/v1/messages/{partitionId}/{transactionId}',
+    method: 'GET',
+    path: '/api/v1/messages/:partitionId/:transactionId',
+    role: 'read-only',
+    scope: 'tenant',
     id: 'showMessage',
     section: 'Messages',
     summary: 'Shows one message with what became of it.',
-    answers: {
+    responses: {
       200: {
         description: 'The first message with this transaction id in the partition.',
         schema: MessageDetail,
@@ -127,127 +113,6 @@ const MESSAGES: readonly Operation[] = [
       },
     },
     errors: [...READ_ERRORS, ...KEY_ERRORS],
+    handler: (edge) => (exchange) => showMessage(edge, exchange),
   },
 ];
-
-const READ = { method: 'post', section: 'Reads by offset', errors: BODY_READ_ERRORS } as const;
-
-const OFFSET_READS: readonly Operation[] = [
-  {
-    ...READ,
-    path: '/api/v1/fetch',
-    id: 'fetch',
-    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS],
-    summary: 'Reads messages from an offset on, without cursor or lease.',
-    description: 'Waits up to `maxWaitMs` until there are `minBytes`. Reads what this node has.',
-    body: {
-      schema: FetchBody,
-      isRequired: true,
-      examples: {
-        'wait for news': {
-          entries: [{ queue: 'orders', partition: 'cust-42', offset: 17 }],
-          maxWaitMs: 5000,
-        },
-      },
-    },
-    answers: {
-      200: {
-        description: 'Records of each entry, or why it has none.',
-        schema: FetchAnswer,
-        example: {
-          entries: [
-            {
-              queue: 'orders',
-              partition: 'cust-42',
-              records: [
-                {
-                  offset: 17,
-                  transactionId: 'order-1001',
-                  payload: { total: 9.5 },
-                  ts: MICROSECONDS,
-                },
-              ],
-              highWatermark: 18,
-              logStartOffset: 0,
-            },
-          ],
-        },
-      },
-    },
-  },
-  {
-    ...READ,
-    path: '/api/v1/fetch/offsets',
-    id: 'findOffsets',
-    summary: 'Finds the first offset at or after a time.',
-    body: {
-      schema: OffsetsBody,
-      isRequired: true,
-      examples: {
-        'a time as text': {
-          entries: [{ queue: 'orders', partition: 'cust-42', timestamp: MILLISECONDS }],
-        },
-        'milliseconds since the epoch': {
-          entries: [{ queue: 'orders', timestamp: 1_790_000_000_000 }],
-        },
-      },
-    },
-    answers: {
-      200: {
-        description: 'One offset an entry.',
-        schema: OffsetsAnswer,
-        example: {
-          entries: [
-            {
-              queue: 'orders',
-              partition: 'cust-42',
-              offset: 17,
-              ts: MICROSECONDS,
-              highWatermark: 18,
-              logStartOffset: 0,
-            },
-          ],
-        },
-      },
-    },
-  },
-  {
-    ...READ,
-    path: '/api/v1/partitions/changed',
-    id: 'listChangedPartitions',
-    summary: 'Lists partitions that were written to since a time, page by page.',
-    body: {
-      schema: ChangedBody,
-      isRequired: true,
-      examples: { 'since a time': { entries: [{ queue: 'orders', since: MILLISECONDS }] } },
-    },
-    answers: {
-      200: {
-        description: 'A page an entry, or why it has none.',
-        schema: ChangedAnswer,
-        example: {
-          safeTime: MICROSECONDS,
-          safeTimeDegraded: false,
-          entries: [
-            {
-              queue: 'orders',
-              partitions: [
-                {
-                  id: PARTITION_ID,
-                  name: 'cust-42',
-                  lastOffset: 17,
-                  logStart: 0,
-                  lastWriteAt: MICROSECONDS,
-                },
-              ],
-              next: null,
-            },
-          ],
-        },
-      },
-    },
-  },
-];
-
-/** The operations. */
-export const MESSAGE_OPERATIONS: readonly Operation[] = [...MESSAGES, ...OFFSET_READS];

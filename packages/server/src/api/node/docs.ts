@@ -2,9 +2,8 @@
 // once, when somebody asks.
 
 import { jsonBytes } from '../../http/answers.ts';
-import { buildDocument } from '../../openapi/document.ts';
 import { renderPage } from '../../openapi/page.ts';
-import type { Route } from '../route.ts';
+import type { AppContext, Handler } from '../route.ts';
 
 /** The page runs no script and loads nothing: nothing else is allowed to it either. */
 const PAGE_HEADERS: Readonly<Record<string, string>> = {
@@ -13,26 +12,20 @@ const PAGE_HEADERS: Readonly<Record<string, string>> = {
   'X-Content-Type-Options': 'nosniff',
 };
 
-/** Both routes. */
-export function docsRoutes(): readonly Route[] {
+/** Creates the handler that serves the OpenAPI document. */
+export function documentHandler({ buildDocument }: AppContext): Handler {
   let document: Uint8Array | undefined;
+  return () => {
+    document ??= new TextEncoder().encode(JSON.stringify(buildDocument()));
+    return jsonBytes(document);
+  };
+}
+
+/** Creates the handler that serves the document as a page. */
+export function pageHandler({ buildDocument }: AppContext): Handler {
   let page: string | undefined;
-  return [
-    {
-      method: 'GET',
-      path: '/api/v1/openapi.json',
-      handler: () => {
-        document ??= new TextEncoder().encode(JSON.stringify(buildDocument()));
-        return jsonBytes(document);
-      },
-    },
-    {
-      method: 'GET',
-      path: '/docs',
-      handler: () => {
-        page ??= renderPage(buildDocument());
-        return new Response(page, { headers: PAGE_HEADERS });
-      },
-    },
-  ];
+  return () => {
+    page ??= renderPage(buildDocument());
+    return new Response(page, { headers: PAGE_HEADERS });
+  };
 }

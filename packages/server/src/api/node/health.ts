@@ -5,7 +5,6 @@ import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
 import { raftView } from '../../metrics/raft-view.ts';
 import { VERSION } from '../../version.ts';
-import type { Route } from '../route.ts';
 
 /** A node whose leader had no quorum for longer than this, as far as it knows, is not ready. */
 const QUORUM_AGE_MS_MAX = 5000;
@@ -25,16 +24,13 @@ interface Serving {
   readonly isServing: boolean;
 }
 
-/** GET /health and GET /health/live. */
-export function healthRoutes(edge: Edge, serving: Serving = { isServing: true }): readonly Route[] {
-  return [
-    { method: 'GET', path: '/health', handler: () => health(edge, serving) },
-    { method: 'GET', path: '/health/live', handler: () => live(edge) },
-  ];
+/** Readiness of a node that is still loading its state. */
+export function healthWhileLoading(): Response {
+  return json({ status: 'settling', reason: 'starting', engine: 'raft', version: VERSION }, 503);
 }
 
 /** 200 when this node can serve, 503 with the reason otherwise. */
-function health({ broker, admin, config }: Edge, { isServing }: Serving): Response {
+export function health({ broker, admin, config }: Edge, { isServing }: Serving): Response {
   const status = broker.status();
   const view = admin.view();
   const raft = raftView(status, view);
@@ -63,7 +59,7 @@ function unreadiness(status: BrokerStatus, view: NodeView, isBehind: boolean): U
 }
 
 /** 200 as long as the process should go on running. */
-function live(edge: Edge): Response {
+export function live(edge: Edge): Response {
   const isAlive = edge.broker.status().failure === undefined;
   return json({ status: isAlive ? 'alive' : 'stopped' }, isAlive ? 200 : 503);
 }

@@ -4,17 +4,9 @@ import type { Registry } from 'prom-client';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
 import { raftView } from '../../metrics/raft-view.ts';
-import type { Route } from '../route.ts';
 
-/** Both metrics routes; `registry` holds what Prometheus sees. */
-export function metricsRoutes(edge: Edge, registry: Registry): readonly Route[] {
-  return [
-    { method: 'GET', path: '/metrics', handler: () => summary(edge) },
-    { method: 'GET', path: '/metrics/prometheus', handler: () => prometheus(registry) },
-  ];
-}
-
-function summary({ admin, broker, clock, counters, startedUs }: Edge): Response {
+/** The JSON summary of this node. */
+export function summary({ admin, broker, clock, counters, startedUs }: Edge): Response {
   const { pushRequests, popRequests, ackRequests, pushMessages, popMessages } = counters;
   const { rss, heapTotal, heapUsed, external, arrayBuffers } = process.memoryUsage();
   const { user, system } = process.cpuUsage();
@@ -30,7 +22,8 @@ function summary({ admin, broker, clock, counters, startedUs }: Edge): Response 
   });
 }
 
-async function prometheus(registry: Registry): Promise<Response> {
+/** The metrics in the Prometheus text format. */
+export async function prometheus(registry: Registry): Promise<Response> {
   const text = await registry.metrics();
   return new Response(text, { headers: { 'Content-Type': registry.contentType } });
 }

@@ -1,16 +1,11 @@
-// The node and the whole cluster: maintenance, health, metrics, and this document.
+// Routes of one node: health, metrics and the API documentation.
 
+import { json } from '../../http/answers.ts';
+import type { RouteRecord } from '../route.ts';
+import { documentHandler, pageHandler } from './docs.ts';
+import { health, healthWhileLoading, live } from './health.ts';
+import { prometheus, summary } from './metrics.ts';
 import { Health, Liveness, MetricsSummary, OpenApi } from './schemas.ts';
-import {
-  MaintenanceAnswer,
-  MaintenanceBody,
-  PopMaintenanceAnswer,
-} from '../maintenance/schemas.ts';
-import { READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
-import type { AnswerShape, Operation } from '../operation.ts';
-
-const PUSH_PATH = '/api/v1/system/maintenance';
-const POP_PATH = '/api/v1/system/maintenance/pop';
 
 const RAFT = {
   role: 'leader',
@@ -23,78 +18,18 @@ const RAFT = {
   storageReady: true,
 };
 
-const FLAGS: AnswerShape = {
-  description: 'Both flags.',
-  schema: MaintenanceAnswer,
-  example: {
-    maintenanceMode: false,
-    popMaintenanceMode: false,
-    bufferedMessages: 0,
-    bufferHealthy: true,
-  },
-};
-
-const POP_FLAG: AnswerShape = {
-  description: 'The flag.',
-  schema: PopMaintenanceAnswer,
-  example: { popMaintenanceMode: false, message: 'pops deliver' },
-};
-
-const SHOW = { method: 'get', section: 'Maintenance', errors: READ_ERRORS } as const;
-
-const CHANGE = {
-  method: 'post',
-  takesIdempotencyKey: true,
-  section: 'Maintenance',
-  body: {
-    schema: MaintenanceBody,
-    isRequired: true,
-    examples: { pause: { enabled: true }, resume: { enabled: false } },
-  },
-  errors: WRITE_ERRORS,
-} as const satisfies Partial<Operation>;
-
-const MAINTENANCE: readonly Operation[] = [
+/** The routes. */
+export const NODE_ROUTES: readonly RouteRecord[] = [
   {
-    ...SHOW,
-    path: PUSH_PATH,
-    id: 'showMaintenance',
-    summary: 'Shows which requests the cluster pauses.',
-    answers: { 200: FLAGS },
-  },
-  {
-    ...CHANGE,
-    path: PUSH_PATH,
-    id: 'changeMaintenance',
-    summary: 'Pauses or resumes pushes of the whole cluster.',
-    description: 'While they are paused, a push is answered 503 `maintenance`.',
-    answers: { 200: FLAGS },
-  },
-  {
-    ...SHOW,
-    path: POP_PATH,
-    id: 'showPopMaintenance',
-    summary: 'Shows whether the cluster pauses pops.',
-    answers: { 200: POP_FLAG },
-  },
-  {
-    ...CHANGE,
-    path: POP_PATH,
-    id: 'changePopMaintenance',
-    summary: 'Pauses or resumes pops of the whole cluster.',
-    description: 'While they are paused, a pop is a 204 with `Queen-Pop-Reason: paused`.',
-    answers: { 200: POP_FLAG },
-  },
-];
-
-const NODE: readonly Operation[] = [
-  {
-    method: 'get',
+    method: 'GET',
     path: '/health',
+    role: 'public',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'health',
     section: 'Node',
     summary: 'Says whether this node can serve.',
-    answers: {
+    responses: {
       200: {
         description: 'It can.',
         schema: Health,
@@ -106,26 +41,36 @@ const NODE: readonly Operation[] = [
       },
     },
     errors: [],
+    handler: (edge, app) => () => health(edge, app),
+    handlerWhileLoading: healthWhileLoading,
   },
   {
-    method: 'get',
+    method: 'GET',
     path: '/health/live',
+    role: 'public',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'live',
     section: 'Node',
     summary: 'Says whether this process should go on running.',
-    answers: {
+    responses: {
       200: { description: 'It should.', schema: Liveness, example: { status: 'alive' } },
       503: { description: 'It has failed.', schema: Liveness },
     },
     errors: [],
+    handler: (edge) => () => live(edge),
+    handlerWhileLoading: () => json({ status: 'alive' }),
   },
   {
-    method: 'get',
+    method: 'GET',
     path: '/metrics',
+    role: 'public',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'metrics',
     section: 'Node',
     summary: 'Sums up this node’s work.',
-    answers: {
+    responses: {
       200: {
         description: 'The summary.',
         schema: MetricsSummary,
@@ -141,14 +86,18 @@ const NODE: readonly Operation[] = [
       },
     },
     errors: [],
+    handler: (edge) => () => summary(edge),
   },
   {
-    method: 'get',
+    method: 'GET',
     path: '/metrics/prometheus',
+    role: 'public',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'prometheus',
     section: 'Node',
     summary: 'Shows this node’s metrics to Prometheus.',
-    answers: {
+    responses: {
       200: {
         description: 'The text format, version 0.0.4.',
         contentType: 'text/plain; version=0.0.4; charset=utf-8',
@@ -156,33 +105,42 @@ const NODE: readonly Operation[] = [
       },
     },
     errors: [],
+    handler:
+      (_edge, { registry }) =>
+      () =>
+        prometheus(registry),
   },
   {
-    method: 'get',
+    method: 'GET',
     path: '/api/v1/openapi.json',
+    role: 'public',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'openapi',
     section: 'Node',
     summary: 'Describes this interface in OpenAPI 3.1.',
-    answers: {
+    responses: {
       200: {
         description: 'The document.',
         schema: OpenApi,
       },
     },
     errors: [],
+    handler: (_edge, app) => documentHandler(app),
   },
   {
-    method: 'get',
+    method: 'GET',
     path: '/docs',
+    role: 'public',
+    scope: 'cluster',
+    servesWithoutLeader: true,
     id: 'docs',
     section: 'Node',
     summary: 'Shows the same document to people.',
-    answers: {
+    responses: {
       200: { description: 'A page that loads nothing.', contentType: 'text/html; charset=utf-8' },
     },
     errors: [],
+    handler: (_edge, app) => pageHandler(app),
   },
 ];
-
-/** The operations. */
-export const NODE_OPERATIONS: readonly Operation[] = [...MAINTENANCE, ...NODE];

@@ -20,7 +20,7 @@ import type {
 import { BrokerError, partitionIdText, renderFetch, shown } from '@queen-ts/protocol';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
-import { bodyHandler, readState, takeBody } from '../../http/control.ts';
+import { readState, takeBody } from '../../http/control.ts';
 import { clientSignal } from '../../http/delivery.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/json-body.ts';
@@ -28,7 +28,6 @@ import { INSTANT_WORDS } from '../../http/query-parameters.ts';
 import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/paced-json.ts';
 import { ChangedBody, FetchBody, OffsetsBody } from './schemas.ts';
 import { readCursor, writeCursor } from './page-cursor.ts';
-import type { Route } from '../route.ts';
 
 /** Size of one fetch over all its entries; those beyond it come with the next call. */
 const FETCH_BYTES_MAX = 32 * 1024 * 1024;
@@ -36,28 +35,8 @@ const FETCH_BYTES_MAX = 32 * 1024 * 1024;
 /** Rows of one call for changed partitions over all its entries. */
 const CHANGED_ROWS_MAX = 20_000;
 
-/** The routes. */
-export function offsetReadRoutes(edge: Edge): readonly Route[] {
-  return [
-    {
-      method: 'POST',
-      path: '/api/v1/fetch',
-      handler: (exchange) => fetchRecords(edge, exchange),
-    },
-    {
-      method: 'POST',
-      path: '/api/v1/fetch/offsets',
-      handler: bodyHandler(edge, (_exchange, body) => findOffsets(edge, body)),
-    },
-    {
-      method: 'POST',
-      path: '/api/v1/partitions/changed',
-      handler: bodyHandler(edge, (_exchange, body) => listChanged(edge, body)),
-    },
-  ];
-}
-
-async function fetchRecords(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Reads records by offset, waiting for them if the body asks for that. */
+export async function fetchRecords(edge: Edge, exchange: Exchange): Promise<Response> {
   const { entries, maxWaitMs, minBytes } = await takeBody(edge, exchange, (body) =>
     readJsonBody(FetchBody, body),
   );
@@ -90,7 +69,8 @@ function isEnough(fetched: readonly FetchedEntry[], wantedBytes: number): boolea
   return storedBytes >= wantedBytes || fetched.some(({ error }) => error !== undefined);
 }
 
-async function findOffsets(edge: Edge, body: Uint8Array): Promise<Response> {
+/** Finds the first offset at or after a time. */
+export async function findOffsets(edge: Edge, body: Uint8Array): Promise<Response> {
   const { entries } = readJsonBody(OffsetsBody, body);
   const asked = entries.map(({ queue, partition, timestamp }, position) => {
     const fromUs = typeof timestamp === 'number' ? timestamp * 1000 : parseTimestampUs(timestamp);
@@ -126,7 +106,8 @@ interface ChangedAnswer {
   readonly error: 'UNKNOWN_TOPIC_OR_PARTITION' | 'BAD_CURSOR' | undefined;
 }
 
-async function listChanged(edge: Edge, body: Uint8Array): Promise<Response> {
+/** Lists partitions that were written to since a time. */
+export async function listChanged(edge: Edge, body: Uint8Array): Promise<Response> {
   const { entries } = readJsonBody(ChangedBody, body);
   const asked = entries.map(changedFilter);
   const { safeUs, answers } = await readState(edge, (view) => readChanged(view, asked));

@@ -16,20 +16,13 @@ import {
 import type { SetModeCommand, SetModeOutcome } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
-import {
-  bodyHandler,
-  queryOf,
-  readState,
-  refuseLongNames,
-  submitCommand,
-} from '../../http/control.ts';
+import { queryOf, readState, refuseLongNames, submitCommand } from '../../http/control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody, readOptionalBody } from '../../http/json-body.ts';
 import { queryPage } from '../../http/query-parameters.ts';
 import { pathSegment } from '../../http/target.ts';
 import { newReceiptSecret } from '../../receipts/receipts.ts';
 import { InFlightRules, ModeBody, ReclaimBody } from './schemas.ts';
-import type { Route } from '../route.ts';
 
 /** Positions in `/api/v1/consumer-groups/:group/queues/:queue/mode`. */
 const GROUP_SEGMENT = 3;
@@ -54,41 +47,13 @@ const REFUSALS: Readonly<Partial<Record<SetModeOutcome['result'], readonly [numb
   badOptions: [400, 'bad_request'],
 };
 
-/** The routes. */
-export function groupModeRoutes(edge: Edge): readonly Route[] {
-  const queue = '/api/v1/consumer-groups/:group/queues/:queue';
-  return [
-    {
-      method: 'PUT',
-      path: `${queue}/mode`,
-      handler: bodyHandler(edge, (exchange, body) => putMode(edge, exchange, body)),
-    },
-    { method: 'GET', path: `${queue}/mode`, handler: (exchange) => showMode(edge, exchange) },
-    { method: 'DELETE', path: `${queue}/mode`, handler: (exchange) => deleteMode(edge, exchange) },
-    {
-      method: 'GET',
-      path: `${queue}/inflight`,
-      handler: (exchange) => listInFlight(edge, exchange),
-    },
-    {
-      method: 'POST',
-      path: `${queue}/inflight/release`,
-      handler: bodyHandler(edge, (exchange, body) => reclaim(edge, exchange, body)),
-    },
-    {
-      method: 'POST',
-      path: '/api/v1/system/receipt-keys',
-      handler: bodyHandler(edge, (exchange, body) => rotateKey(edge, exchange, body)),
-    },
-  ];
-}
-
 function placeOf(exchange: Exchange): { readonly queue: string; readonly group: string } {
   const group = pathSegment(exchange, GROUP_SEGMENT);
   return { queue: pathSegment(exchange, QUEUE_SEGMENT), group };
 }
 
-async function putMode(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
+/** Sets the mode and options of a group. */
+export async function putMode(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
   const sent = readJsonBody(ModeBody, body);
   return changeMode(
     edge,
@@ -105,8 +70,8 @@ async function putMode(edge: Edge, exchange: Exchange, body: Uint8Array): Promis
   );
 }
 
-/** Back to order, without options. */
-async function deleteMode(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Returns a group to ordered mode and removes its options. */
+export async function deleteMode(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const asked = query.text('inFlight') ?? 'refuse';
   const rule = InFlightRules.safeParse(asked);
@@ -159,14 +124,16 @@ async function changeMode(
   return json(shown, result === 'draining' ? 202 : 200);
 }
 
-async function showMode(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Shows the mode and options of a group. */
+export async function showMode(edge: Edge, exchange: Exchange): Promise<Response> {
   const place = placeOf(exchange);
   const found = await readState(edge, (view) => readGroupMode(view, place));
   if (found === undefined) return noQueue();
   return json(showGroupMode(place, found, undefined));
 }
 
-async function listInFlight(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Lists a page of in-flight messages. */
+export async function listInFlight(edge: Edge, exchange: Exchange): Promise<Response> {
   const place = placeOf(exchange);
   const query = queryOf(exchange);
   const state = IN_FLIGHT_STATES.find((it) => it === query.text('state'));
@@ -197,7 +164,8 @@ function readAfter(text: string | undefined): { partition: number; offset: numbe
   return { partition: Number(match[1]), offset: Number(match[2]) };
 }
 
-async function reclaim(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
+/** Releases in-flight messages for redelivery. */
+export async function reclaim(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
   const place = placeOf(exchange);
   refuseFieldsInQuery(exchange);
   const { hashKey } = edge.broker;
@@ -231,7 +199,12 @@ function refuseFieldsInQuery(exchange: Exchange): void {
   throw new BrokerError('bad_request', `${name} ${why}: nothing was released`);
 }
 
-async function rotateKey(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
+/** Creates a new signing key for receipts. */
+export async function rotateKey(
+  edge: Edge,
+  exchange: Exchange,
+  body: Uint8Array,
+): Promise<Response> {
   const command = { kind: 'rotateReceiptKey', secret: newReceiptSecret() } as const;
   const { keyId, keyCount } = await submitCommand(edge, { exchange, body }, command);
   return json({ success: true, keyId, keys: keyCount });

@@ -13,13 +13,12 @@ import type { ReceiptKey, RenewOutcome } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
-import { bodyHandler, submitCommand } from '../../http/control.ts';
+import { submitCommand } from '../../http/control.ts';
 import { readJsonBody } from '../../http/json-body.ts';
 import { paced } from '../../http/paced.ts';
 import type { Write } from '../../http/request-options.ts';
 import { RECEIPTS_A_STEP } from '../../receipts/receipts.ts';
 import { RenewBody } from './schemas.ts';
-import type { Route } from '../route.ts';
 
 const MS_PER_SECOND = 1000;
 
@@ -42,18 +41,8 @@ interface Renewed {
   }[];
 }
 
-/** The route of renewals. */
-export function renewRoutes(edge: Edge): readonly Route[] {
-  return [
-    {
-      method: 'POST',
-      path: '/api/v1/receipt/renew',
-      handler: bodyHandler(edge, (exchange, body) => renew(edge, { exchange, body })),
-    },
-  ];
-}
-
-async function renew(edge: Edge, write: BodyWrite): Promise<Response> {
+/** Renews receipts and returns their replacements. */
+export async function renew(edge: Edge, write: BodyWrite): Promise<Response> {
   const { items } = readJsonBody(RenewBody, write.body);
   const wanted = items.map(({ receipt, invisibleMs }) => ({ receipt, windowMs: invisibleMs }));
   const { outcome, results } = await submitRenewal(edge, write, { wanted, isExtension: false });

@@ -1,6 +1,13 @@
 // Pop mode: how groups consume, what is in flight for them, and receipts.
 
 import { CONFIGURED_QUEUE_DEFAULTS, resolvePopOptions } from '@queen-ts/protocol';
+import { bodyHandler } from '../../http/control.ts';
+import { MILLISECONDS, PARTITION_ID } from '../examples.ts';
+import { BAD_QUERY, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
+import type { ResponseShape } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import { deleteMode, listInFlight, putMode, reclaim, rotateKey, showMode } from './group-mode.ts';
+import { renew } from './renew.ts';
 import {
   InFlightAnswer,
   ModeAnswer,
@@ -12,11 +19,8 @@ import {
   RenewAnswer,
   RenewBody,
 } from './schemas.ts';
-import { MILLISECONDS, PARTITION_ID } from '../examples.ts';
-import { BAD_QUERY, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
-import type { AnswerShape, Operation } from '../operation.ts';
 
-const QUEUE = '/api/v1/consumer-groups/{group}/queues/{queue}';
+const QUEUE = '/api/v1/consumer-groups/:group/queues/:queue';
 
 /** Receipts look like this. */
 const RECEIPT = 'r1.1.BAIBABEBAA.mUw8rC0nZ3v9k1qT6y5xbA';
@@ -36,7 +40,7 @@ const MODE = {
   options: resolvePopOptions({}, CONFIGURED_QUEUE_DEFAULTS),
 };
 
-const NO_QUEUE: AnswerShape = {
+const NO_QUEUE: ResponseShape = {
   description: 'No such queue.',
   schema: ModeRefusal,
   example: { success: false, code: 'no_such_queue', error: 'there is no such queue' },
@@ -45,7 +49,7 @@ const NO_QUEUE: AnswerShape = {
 const SHARED = { section: 'Consumer groups', takesIdempotencyKey: true } as const;
 
 /** A change that is refused; `how` says what to send instead. */
-function inFlightAnswer(how: string): AnswerShape {
+function inFlightResponse(how: string): ResponseShape {
   return {
     description: 'Messages are in flight, or the version is another one.',
     schema: ModeRefusal,
@@ -58,7 +62,7 @@ function inFlightAnswer(how: string): AnswerShape {
   };
 }
 
-const CHANGE_ANSWERS: Operation['answers'] = {
+const CHANGE_RESPONSES: RouteRecord['responses'] = {
   200: {
     description: 'The group consumes like this from now on.',
     schema: ModeAnswer,
@@ -70,7 +74,7 @@ const CHANGE_ANSWERS: Operation['answers'] = {
     example: { ...MODE, mode: 'ordered', previousMode: 'ordered', state: 'draining' },
   },
   404: NO_QUEUE,
-  409: inFlightAnswer('send "inFlight":"drain" or "force"'),
+  409: inFlightResponse('send "inFlight":"drain" or "force"'),
   422: {
     description: 'The group conflates, or the queue is ephemeral.',
     schema: ModeRefusal,
@@ -82,11 +86,13 @@ const CHANGE_ANSWERS: Operation['answers'] = {
   },
 };
 
-const MODES: readonly Operation[] = [
+const MODES: readonly RouteRecord[] = [
   {
     ...SHARED,
-    method: 'put',
+    method: 'PUT',
     path: `${QUEUE}/mode`,
+    role: 'admin',
+    scope: 'tenant',
     id: 'setGroupMode',
     summary: 'Says how a group consumes a queue: in order, or with one receipt a message.',
     body: {
@@ -97,8 +103,8 @@ const MODES: readonly Operation[] = [
         'back, when all is acked': { mode: 'ordered', inFlight: 'drain' },
       },
     },
-    answers: {
-      ...CHANGE_ANSWERS,
+    responses: {
+      ...CHANGE_RESPONSES,
       400: {
         description: 'Options that do not fit together.',
         schema: ModeRefusal,
@@ -110,23 +116,29 @@ const MODES: readonly Operation[] = [
       },
     },
     errors: WRITE_ERRORS,
+    handler: (edge) => bodyHandler(edge, (exchange, body) => putMode(edge, exchange, body)),
   },
   {
-    method: 'get',
+    method: 'GET',
     section: 'Consumer groups',
     path: `${QUEUE}/mode`,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'showGroupMode',
     summary: 'Shows how a group consumes a queue.',
-    answers: {
+    responses: {
       200: { description: 'All options have their values.', schema: ModeAnswer, example: MODE },
       404: NO_QUEUE,
     },
     errors: READ_ERRORS,
+    handler: (edge) => (exchange) => showMode(edge, exchange),
   },
   {
     ...SHARED,
-    method: 'delete',
+    method: 'DELETE',
     path: `${QUEUE}/mode`,
+    role: 'admin',
+    scope: 'tenant',
     id: 'deleteGroupMode',
     summary: 'Lets a group consume in order again, and forgets its options.',
     query: [
@@ -146,20 +158,23 @@ const MODES: readonly Operation[] = [
         schema: { type: 'boolean', default: false },
       },
     ],
-    answers: {
-      ...CHANGE_ANSWERS,
+    responses: {
+      ...CHANGE_RESPONSES,
       400: BAD_QUERY,
-      409: inFlightAnswer('add the query parameter inFlight=drain or inFlight=force'),
+      409: inFlightResponse('add the query parameter inFlight=drain or inFlight=force'),
     },
     errors: WRITE_ERRORS,
+    handler: (edge) => (exchange) => deleteMode(edge, exchange),
   },
 ];
 
-const IN_FLIGHT: readonly Operation[] = [
+const IN_FLIGHT: readonly RouteRecord[] = [
   {
-    method: 'get',
+    method: 'GET',
     section: 'Consumer groups',
     path: `${QUEUE}/inflight`,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listInFlight',
     summary: 'Lists the messages that workers of a group in pop mode have, or that wait.',
     query: [
@@ -172,7 +187,7 @@ const IN_FLIGHT: readonly Operation[] = [
       { name: 'limit', description: 'Most rows.', schema: { type: 'integer', default: 100 } },
       { name: 'after', description: '`next` of the page before.', schema: { type: 'string' } },
     ],
-    answers: {
+    responses: {
       200: {
         description: 'By partition and offset. Receipts are never shown.',
         schema: InFlightAnswer,
@@ -203,11 +218,14 @@ const IN_FLIGHT: readonly Operation[] = [
       404: NO_QUEUE,
     },
     errors: READ_ERRORS,
+    handler: (edge) => (exchange) => listInFlight(edge, exchange),
   },
   {
     ...SHARED,
-    method: 'post',
+    method: 'POST',
     path: `${QUEUE}/inflight/release`,
+    role: 'admin',
+    scope: 'tenant',
     id: 'releaseInFlight',
     summary: 'Takes messages back from a worker that hangs: they are delivered again at once.',
     body: {
@@ -222,7 +240,7 @@ const IN_FLIGHT: readonly Operation[] = [
         },
       },
     },
-    answers: {
+    responses: {
       200: {
         description: 'Their receipts are worth nothing any more.',
         schema: ReclaimAnswer,
@@ -231,14 +249,17 @@ const IN_FLIGHT: readonly Operation[] = [
       404: NO_QUEUE,
     },
     errors: WRITE_ERRORS,
+    handler: (edge) => bodyHandler(edge, (exchange, body) => reclaim(edge, exchange, body)),
   },
 ];
 
-const RECEIPTS: readonly Operation[] = [
+const RECEIPTS: readonly RouteRecord[] = [
   {
-    method: 'post',
+    method: 'POST',
     section: 'Acknowledge',
     path: '/api/v1/receipt/renew',
+    role: 'read-write',
+    scope: 'tenant',
     id: 'renewReceipts',
     summary: 'Gives deliveries in pop mode another window, and new receipts.',
     description: 'A repeat with the receipt that was replaced last gets the current one.',
@@ -248,7 +269,7 @@ const RECEIPTS: readonly Operation[] = [
       isRequired: true,
       examples: { 'a minute from now': { items: [{ receipt: RECEIPT, invisibleMs: 60_000 }] } },
     },
-    answers: {
+    responses: {
       200: {
         description: 'One result an item, in request order.',
         schema: RenewAnswer,
@@ -271,15 +292,18 @@ const RECEIPTS: readonly Operation[] = [
       },
     },
     errors: WRITE_ERRORS,
+    handler: (edge) => bodyHandler(edge, (exchange, body) => renew(edge, { exchange, body })),
   },
   {
-    method: 'post',
+    method: 'POST',
     section: 'Maintenance',
     path: '/api/v1/system/receipt-keys',
+    role: 'admin',
+    scope: 'cluster',
     id: 'rotateReceiptKey',
     summary: 'Makes a new key for receipts; the older ones are taken for 13 more hours.',
     takesIdempotencyKey: true,
-    answers: {
+    responses: {
       200: {
         description: 'New receipts have the new key.',
         schema: ReceiptKeyAnswer,
@@ -287,8 +311,9 @@ const RECEIPTS: readonly Operation[] = [
       },
     },
     errors: WRITE_ERRORS,
+    handler: (edge) => bodyHandler(edge, (exchange, body) => rotateKey(edge, exchange, body)),
   },
 ];
 
-/** The operations. */
-export const POP_MODE_OPERATIONS: readonly Operation[] = [...MODES, ...IN_FLIGHT, ...RECEIPTS];
+/** The routes. */
+export const POP_MODE_ROUTES: readonly RouteRecord[] = [...MODES, ...IN_FLIGHT, ...RECEIPTS];

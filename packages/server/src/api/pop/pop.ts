@@ -10,7 +10,7 @@ import { LongAnswers } from '../../http/long-answers.ts';
 import { parseQuery } from '../../http/query.ts';
 import { requestIds } from '../../http/request-options.ts';
 import { pathSegment, rawQuery } from '../../http/target.ts';
-import type { Route } from '../route.ts';
+import type { Handler } from '../route.ts';
 import { methodNotAllowed } from '../unknown.ts';
 import { WaitingPop } from './waiting-pop.ts';
 
@@ -18,32 +18,37 @@ import { WaitingPop } from './waiting-pop.ts';
 const QUEUE_SEGMENT = 4;
 const PARTITION_SEGMENT = 6;
 
-/** The pop routes. */
-export function popRoutes(edge: Edge): readonly Route[] {
-  const pops = new PopHandler(edge);
-  return [
-    {
-      method: 'GET',
-      path: '/api/v1/pop/queue/:queue',
-      handler: (exchange) =>
-        pops.handle(exchange, { kind: 'queue', queue: pathSegment(exchange, QUEUE_SEGMENT) }),
-    },
-    {
-      method: 'GET',
-      path: '/api/v1/pop/queue/:queue/partition/:partition',
-      handler: (exchange) =>
-        pops.handle(exchange, {
-          kind: 'partition',
-          queue: pathSegment(exchange, QUEUE_SEGMENT),
-          partition: pathSegment(exchange, PARTITION_SEGMENT),
-        }),
-    },
-    {
-      method: 'GET',
-      path: '/api/v1/pop',
-      handler: (exchange) => pops.handle(exchange, { kind: 'labels' }),
-    },
-  ];
+/** The three routes share one limit on concurrent pops. */
+const handlers = new WeakMap<Edge, PopHandler>();
+
+function popsOf(edge: Edge): PopHandler {
+  const pops = handlers.get(edge) ?? new PopHandler(edge);
+  handlers.set(edge, pops);
+  return pops;
+}
+
+/** Creates the handler that pops from any partitions of a queue. */
+export function popQueueHandler(edge: Edge): Handler {
+  const pops = popsOf(edge);
+  return (exchange) =>
+    pops.handle(exchange, { kind: 'queue', queue: pathSegment(exchange, QUEUE_SEGMENT) });
+}
+
+/** Creates the handler that pops from one partition. */
+export function popPartitionHandler(edge: Edge): Handler {
+  const pops = popsOf(edge);
+  return (exchange) =>
+    pops.handle(exchange, {
+      kind: 'partition',
+      queue: pathSegment(exchange, QUEUE_SEGMENT),
+      partition: pathSegment(exchange, PARTITION_SEGMENT),
+    });
+}
+
+/** Creates the handler that pops from all queues with a namespace or task. */
+export function popLabelsHandler(edge: Edge): Handler {
+  const pops = popsOf(edge);
+  return (exchange) => pops.handle(exchange, { kind: 'labels' });
 }
 
 /** Pops of one node, bounded in number. */

@@ -6,9 +6,11 @@ import {
   POP_DURATION_MS_MAX,
   POP_TIMEOUT_MS_MAX,
 } from '@queen-ts/protocol';
-import { PopAnswer, PopRefusal } from './schemas.ts';
 import { LEASE_ID, MESSAGE_ID, MICROSECONDS, PARTITION_ID } from '../examples.ts';
-import type { AnswerShape, Operation, QueryParameter } from '../operation.ts';
+import type { ResponseShape, QueryParameter } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import { popLabelsHandler, popPartitionHandler, popQueueHandler } from './pop.ts';
+import { PopAnswer, PopRefusal } from './schemas.ts';
 
 const QUERY: readonly QueryParameter[] = [
   {
@@ -93,7 +95,7 @@ const PARTITIONS: QueryParameter = {
   schema: { type: 'integer', default: 1 },
 };
 
-const DELIVERED: AnswerShape = {
+const DELIVERED: ResponseShape = {
   description:
     'Messages, leased until they are acknowledged. Also an empty pop of a group that conflates.',
   schema: PopAnswer,
@@ -124,7 +126,7 @@ const DELIVERED: AnswerShape = {
   },
 };
 
-const ANSWERS: Operation['answers'] = {
+const RESPONSES: RouteRecord['responses'] = {
   200: DELIVERED,
   204: {
     description: 'Nothing to deliver; `Queen-Pop-Reason` says why.',
@@ -139,10 +141,10 @@ const ANSWERS: Operation['answers'] = {
 };
 
 const SHARED = {
-  method: 'get',
+  method: 'GET',
   takesIdempotencyKey: true,
   section: 'Pop',
-  answers: ANSWERS,
+  responses: RESPONSES,
   errors: [
     'bad_request',
     'name_too_long',
@@ -154,29 +156,37 @@ const SHARED = {
     'shutting_down',
     'encryption_key_mismatch',
   ],
-} as const satisfies Partial<Operation>;
+} as const satisfies Partial<RouteRecord>;
 
-/** The operations. */
-export const POP_OPERATIONS: readonly Operation[] = [
+/** The routes. */
+export const POP_ROUTES: readonly RouteRecord[] = [
   {
     ...SHARED,
-    path: '/api/v1/pop/queue/{queue}',
+    path: '/api/v1/pop/queue/:queue',
+    role: 'read-write',
+    scope: 'tenant',
     id: 'popQueue',
     summary: 'Takes messages from any ready partitions of a queue.',
     description: 'Creates the queue when it does not exist, and registers a new group.',
     query: [PARTITIONS, ...QUERY],
+    handler: popQueueHandler,
   },
   {
     ...SHARED,
-    path: '/api/v1/pop/queue/{queue}/partition/{partition}',
+    path: '/api/v1/pop/queue/:queue/partition/:partition',
+    role: 'read-write',
+    scope: 'tenant',
     id: 'popPartition',
     summary: 'Takes messages from one partition.',
     description: 'Creates nothing.',
     query: QUERY,
+    handler: popPartitionHandler,
   },
   {
     ...SHARED,
     path: '/api/v1/pop',
+    role: 'read-write',
+    scope: 'tenant',
     id: 'popLabels',
     summary: 'Takes messages from all queues with a namespace or a task.',
     description: 'At least one of `namespace` and `task` must be given.',
@@ -186,5 +196,6 @@ export const POP_OPERATIONS: readonly Operation[] = [
       PARTITIONS,
       ...QUERY,
     ],
+    handler: popLabelsHandler,
   },
 ];

@@ -16,11 +16,11 @@ import type { Grant } from '../../http/byte-budget.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { takeItemRoom } from '../../http/item-room.ts';
 import { withBody } from '../../http/with-body.ts';
-import type { Route } from '../route.ts';
+import type { Handler } from '../route.ts';
 import { submitPush } from './submit-push.ts';
 
-/** The push route. */
-export function pushRoutes(edge: Edge): readonly Route[] {
+/** Creates the push handler. */
+export function pushHandler(edge: Edge): Handler {
   const context: PushContext = {
     hashKey: edge.broker.hashKey,
     mintIds: (count) => edge.ids.mint(count),
@@ -31,13 +31,7 @@ export function pushRoutes(edge: Edge): readonly Route[] {
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = (exchange: Exchange, body: Uint8Array, grant: Grant): Promise<Response> =>
     push(edge, context, { exchange, body, grant });
-  return [
-    {
-      method: 'POST',
-      path: '/api/v1/push',
-      handler: (exchange) => withBody(exchange, admission, handle),
-    },
-  ];
+  return (exchange) => withBody(exchange, admission, handle);
 }
 
 async function push(

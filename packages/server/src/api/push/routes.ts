@@ -1,16 +1,18 @@
-// Storing messages: push and transaction.
+// The push route.
 
-import { PushAnswer, PushBody } from './schemas.ts';
-import { RolledBack, TransactionAnswer, TransactionBody } from '../transaction/schemas.ts';
-import { LEASE_ID, MESSAGE_ID, PARTITION_ID } from '../examples.ts';
+import { MESSAGE_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../operation.ts';
-import type { Operation } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import { pushHandler } from './push.ts';
+import { PushAnswer, PushBody } from './schemas.ts';
 
-/** The operations. */
-export const PUSH_OPERATIONS: readonly Operation[] = [
+/** The routes. */
+export const PUSH_ROUTES: readonly RouteRecord[] = [
   {
-    method: 'post',
+    method: 'POST',
     path: '/api/v1/push',
+    role: 'write-only',
+    scope: 'tenant',
     id: 'push',
     section: 'Push',
     summary: 'Stores messages, each at the end of its partition.',
@@ -31,7 +33,7 @@ export const PUSH_OPERATIONS: readonly Operation[] = [
         },
       },
     },
-    answers: {
+    responses: {
       201: {
         description: 'One verdict an item; an item with `status` `error` was not stored.',
         schema: PushAnswer,
@@ -48,73 +50,6 @@ export const PUSH_OPERATIONS: readonly Operation[] = [
       },
     },
     errors: [...STORE_ERRORS, 'maintenance'],
-  },
-  {
-    method: 'post',
-    path: '/api/v1/transaction',
-    id: 'transaction',
-    section: 'Transaction',
-    summary: 'Acknowledges and pushes, everything or nothing.',
-    description:
-      'One log entry. An ack with a lease counts only while the lease lives and holds its message; ' +
-      'otherwise everything is rolled back. `kv`, `timers` and `positions` are not available.',
-    takesIdempotencyKey: true,
-    body: {
-      schema: TransactionBody,
-      isRequired: true,
-      examples: {
-        'move one message on': {
-          operations: [
-            {
-              type: 'ack',
-              transactionId: 'order-1001',
-              partitionId: PARTITION_ID,
-              leaseId: LEASE_ID,
-            },
-            { type: 'push', items: [{ queue: 'invoices', payload: { order: 1001 } }] },
-          ],
-        },
-      },
-    },
-    answers: {
-      200: {
-        description: 'Committed, or rolled back with a `reason` and nothing changed.',
-        schema: TransactionAnswer,
-        example: {
-          transactionId: MESSAGE_ID,
-          success: true,
-          results: [
-            {
-              index: 0,
-              type: 'ack',
-              success: true,
-              transactionId: 'order-1001',
-              error: null,
-              dlq: false,
-            },
-            {
-              index: 1,
-              type: 'push',
-              success: true,
-              transactionId: MESSAGE_ID,
-              messageId: MESSAGE_ID,
-              queueName: 'invoices',
-            },
-          ],
-        },
-      },
-      400: {
-        description: 'The request itself is wrong; nothing changed.',
-        schema: RolledBack,
-        example: {
-          transactionId: MESSAGE_ID,
-          success: false,
-          reason: 'bad_request',
-          error: 'operations[0].type is missing: "push" or "ack"',
-          results: [],
-        },
-      },
-    },
-    errors: [...STORE_ERRORS, 'maintenance'],
+    handler: pushHandler,
   },
 ];

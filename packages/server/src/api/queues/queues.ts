@@ -16,7 +16,6 @@ import { objectPieces, pacedJson, Pieces } from '../../http/paced-json.ts';
 import { pathSegment } from '../../http/target.ts';
 import { fullQueueList, laneQueueList, queueDepth, queueDetail } from './queue-list.ts';
 import { requestOptions } from '../../http/request-options.ts';
-import type { Route } from '../route.ts';
 
 /** Position of the queue in the path. */
 const QUEUE_SEGMENT = 4;
@@ -24,29 +23,8 @@ const QUEUE_SEGMENT = 4;
 /** Most partitions that one answer shows; `limit` and `offset` page through more. */
 const PARTITIONS_MAX = 10_000;
 
-/** The queue routes. */
-export function queueRoutes(edge: Edge): readonly Route[] {
-  const queue = '/api/v1/resources/queues/:queue';
-  return [
-    {
-      method: 'GET',
-      path: '/api/v1/resources/queues',
-      handler: (exchange) => listQueues(edge, exchange),
-    },
-    { method: 'GET', path: queue, handler: (exchange) => showQueue(edge, exchange) },
-    { method: 'GET', path: `${queue}/depth`, handler: (exchange) => showDepth(edge, exchange) },
-    { method: 'GET', path: `${queue}/sizes`, handler: (exchange) => showSizes(edge, exchange) },
-    { method: 'DELETE', path: queue, handler: (exchange) => deleteQueue(edge, exchange) },
-    {
-      // A configuration may create a queue without a name, and a parameter takes no empty segment.
-      method: 'DELETE',
-      path: '/api/v1/resources/queues/',
-      handler: (exchange) => deleteQueue(edge, exchange),
-    },
-  ];
-}
-
-async function listQueues(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Lists queues, in full or in the short form. */
+export async function listQueues(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const filter = readFilter(query);
   if (query.text('stats') === 'lanes') {
@@ -68,14 +46,16 @@ function readFilter(query: QueryReader): QueueFilter {
   };
 }
 
-async function showQueue(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Shows a queue with a page of its partitions. */
+export async function showQueue(edge: Edge, exchange: Exchange): Promise<Response> {
   const name = pathSegment(exchange, QUEUE_SEGMENT);
   const page = partitionPage(queryOf(exchange));
   const queue = await readState(edge, (view) => readQueueDetail(view, name, page));
   return queue === undefined ? notFound() : pacedJson(edge.clock, queueDetail(queue));
 }
 
-async function showDepth(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Shows the backlog of a group, read at the leader's commit index. */
+export async function showDepth(edge: Edge, exchange: Exchange): Promise<Response> {
   const name = pathSegment(exchange, QUEUE_SEGMENT);
   const query = queryOf(exchange);
   const asked = query.text('group');
@@ -85,7 +65,8 @@ async function showDepth(edge: Edge, exchange: Exchange): Promise<Response> {
   return depth === undefined ? notFound() : pacedJson(edge.clock, queueDepth(depth, group));
 }
 
-async function showSizes(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Shows retained bytes by partition. */
+export async function showSizes(edge: Edge, exchange: Exchange): Promise<Response> {
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
   const page = partitionPage(queryOf(exchange));
   const sizes = await readState(edge, (view) => readQueueSizes(view, queue, page));
@@ -108,7 +89,8 @@ function notFound(): Response {
   return json({ error: 'Queue not found' }, 404);
 }
 
-async function deleteQueue(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Deletes the queue that the path names; the name may be empty. */
+export async function deleteQueue(edge: Edge, exchange: Exchange): Promise<Response> {
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
   const outcome = await edge.broker.submit(
     { kind: 'deleteQueue', queue },

@@ -11,40 +11,13 @@ import { queryOf, readState } from '../../http/control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { queryPage } from '../../http/query-parameters.ts';
 import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/paced-json.ts';
-import type { Route } from '../route.ts';
 
 /** Rows of the busiest partitions. */
 const BUSIEST_DEFAULT = 610;
 const BUSIEST_MAX = 10_000;
 
-/** The routes. */
-export function rollupRoutes(edge: Edge): readonly Route[] {
-  return [
-    {
-      method: 'GET',
-      path: '/api/v1/resources/namespaces',
-      handler: () => listLabels(edge, 'namespace', 'namespaces'),
-    },
-    {
-      method: 'GET',
-      path: '/api/v1/resources/tasks',
-      handler: () => listLabels(edge, 'task', 'tasks'),
-    },
-    { method: 'GET', path: '/api/v1/resources/overview', handler: () => showOverview(edge) },
-    {
-      method: 'GET',
-      path: '/api/v1/resources/partitions',
-      handler: (exchange) => listBusiest(edge, exchange),
-    },
-    {
-      method: 'POST',
-      path: '/api/v1/stats/refresh',
-      handler: () => json({ success: true, refreshed: false, engine: 'raft' }),
-    },
-  ];
-}
-
-async function listLabels(
+/** Counts by namespace or task; `member` is the field of the response that holds the rows. */
+export async function listLabels(
   edge: Edge,
   label: 'namespace' | 'task',
   member: string,
@@ -59,7 +32,8 @@ async function listLabels(
   return pacedJson(edge.clock, objectPieces([[member, new Pieces(arrayPieces(rollups, row))]]));
 }
 
-async function showOverview(edge: Edge): Promise<Response> {
+/** Shows totals over all queues. */
+export async function showOverview(edge: Edge): Promise<Response> {
   const { queues, partitions, namespaces, tasks, messages, lag } = await readState(
     edge,
     readOverview,
@@ -81,7 +55,8 @@ function rangeOf({ avg, max }: LagRange): unknown {
   return { avg: Math.round(avg), median: 0, min: 0, max: Math.round(max) };
 }
 
-async function listBusiest(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Lists the partitions with the largest backlog. */
+export async function listBusiest(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const queue = query.text('queue') ?? '';
   const { limit } = queryPage(query, { limitDefault: BUSIEST_DEFAULT, limitMax: BUSIEST_MAX });

@@ -1,7 +1,20 @@
-// Queues: configuration, listings, deletion, and counts over many.
+// Queues: listings, deletion, and counts over many.
 
-import { ConfigureAnswer, ConfigureBody } from '../configure/schemas.ts';
+import { json } from '../../http/answers.ts';
 import { PlainError } from '../error-schemas.ts';
+import {
+  COUNTS,
+  MICROSECONDS,
+  MILLISECONDS,
+  PARTITION_ID,
+  QUEUE_ID,
+  QUEUE_OPTIONS,
+} from '../examples.ts';
+import { BAD_QUERY, pageParameters, READ_ERRORS, textFilter, WRITE_ERRORS } from '../operation.ts';
+import type { ResponseShape } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import { deleteQueue, listQueues, showDepth, showQueue, showSizes } from './queues.ts';
+import { listBusiest, listLabels, showOverview } from './rollups.ts';
 import {
   BusiestPartitions,
   DeleteQueueAnswer,
@@ -14,21 +27,11 @@ import {
   RefreshAnswer,
   TaskList,
 } from './schemas.ts';
-import {
-  COUNTS,
-  MICROSECONDS,
-  MILLISECONDS,
-  PARTITION_ID,
-  QUEUE_ID,
-  QUEUE_OPTIONS,
-} from '../examples.ts';
-import { BAD_QUERY, pageParameters, READ_ERRORS, textFilter, WRITE_ERRORS } from '../operation.ts';
-import type { AnswerShape, Operation } from '../operation.ts';
 
-const QUEUE = '/api/v1/resources/queues/{queue}';
+const QUEUE = '/api/v1/resources/queues/:queue';
 const PARTITION_PAGE = pageParameters({ limitDefault: 10_000, limitMax: 10_000 });
 
-const NO_QUEUE: AnswerShape = {
+const NO_QUEUE: ResponseShape = {
   description: 'No such queue.',
   schema: PlainError,
   example: { error: 'Queue not found' },
@@ -49,46 +52,14 @@ const QUEUE_ROW = {
   createdAt: MICROSECONDS,
 };
 
-const READ = { method: 'get', section: 'Queues', errors: READ_ERRORS } as const;
+const READ = { method: 'GET', section: 'Queues', errors: READ_ERRORS } as const;
 
-const CONFIGURE: Operation = {
-  method: 'post',
-  path: '/api/v1/configure',
-  id: 'configure',
-  section: 'Queues',
-  summary: 'Creates a queue or changes its options.',
-  takesIdempotencyKey: true,
-  body: {
-    schema: ConfigureBody,
-    isRequired: true,
-    examples: {
-      'shorter leases': { queue: 'orders', options: { leaseTime: 30, retryLimit: 5 } },
-      'start over': { queue: 'orders', options: { retentionEnabled: true }, mode: 'replace' },
-    },
-  },
-  answers: {
-    200: {
-      description: 'The queue as it is now.',
-      schema: ConfigureAnswer,
-      example: {
-        configured: true,
-        queueId: QUEUE_ID,
-        partitionId: null,
-        queue: 'orders',
-        namespace: '',
-        task: '',
-        storage: 'segments',
-        options: QUEUE_OPTIONS,
-      },
-    },
-  },
-  errors: WRITE_ERRORS,
-};
-
-const QUEUE_READS: readonly Operation[] = [
+const QUEUE_READS: readonly RouteRecord[] = [
   {
     ...READ,
     path: '/api/v1/resources/queues',
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listQueues',
     summary: 'Lists queues, newest first.',
     query: [
@@ -107,7 +78,7 @@ const QUEUE_READS: readonly Operation[] = [
       },
       { name: 'stats', description: '`lanes`: the short listing.', schema: { type: 'string' } },
     ],
-    answers: {
+    responses: {
       200: {
         description: 'The listing; the short one with `stats=lanes`.',
         schema: QueueListing,
@@ -115,14 +86,17 @@ const QUEUE_READS: readonly Operation[] = [
       },
       400: BAD_QUERY,
     },
+    handler: (edge) => (exchange) => listQueues(edge, exchange),
   },
   {
     ...READ,
     path: QUEUE,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'showQueue',
     summary: 'Shows a queue with its partitions.',
     query: PARTITION_PAGE,
-    answers: {
+    responses: {
       200: {
         description: 'The queue.',
         schema: QueueDetail,
@@ -162,10 +136,13 @@ const QUEUE_READS: readonly Operation[] = [
       400: BAD_QUERY,
       404: NO_QUEUE,
     },
+    handler: (edge) => (exchange) => showQueue(edge, exchange),
   },
   {
     ...READ,
     path: `${QUEUE}/depth`,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'showQueueDepth',
     summary: 'Says how much a group has before it.',
     description: 'With every write that was answered before. For autoscalers.',
@@ -173,7 +150,7 @@ const QUEUE_READS: readonly Operation[] = [
       textFilter('group', 'Absent: the slowest named group, queue mode when there is none.'),
       ...PARTITION_PAGE,
     ],
-    answers: {
+    responses: {
       200: {
         description: 'The depth.',
         schema: QueueDepth,
@@ -194,14 +171,17 @@ const QUEUE_READS: readonly Operation[] = [
       400: BAD_QUERY,
       404: NO_QUEUE,
     },
+    handler: (edge) => (exchange) => showDepth(edge, exchange),
   },
   {
     ...READ,
     path: `${QUEUE}/sizes`,
+    role: 'read-only',
+    scope: 'tenant',
     id: 'showQueueSizes',
     summary: 'Shows retained bytes by partition.',
     query: PARTITION_PAGE,
-    answers: {
+    responses: {
       200: {
         description: 'The sizes.',
         schema: QueueSizes,
@@ -210,18 +190,21 @@ const QUEUE_READS: readonly Operation[] = [
       400: BAD_QUERY,
       404: NO_QUEUE,
     },
+    handler: (edge) => (exchange) => showSizes(edge, exchange),
   },
 ];
 
-const DELETE: Operation = {
-  method: 'delete',
+const DELETE: RouteRecord = {
+  method: 'DELETE',
   path: QUEUE,
+  role: 'admin',
+  scope: 'tenant',
   id: 'deleteQueue',
   section: 'Queues',
   summary: 'Deletes a queue with everything in it.',
   description: 'The name is free again at once.',
   takesIdempotencyKey: true,
-  answers: {
+  responses: {
     200: {
       description: 'Also when there was no such queue.',
       schema: DeleteQueueAnswer,
@@ -229,30 +212,36 @@ const DELETE: Operation = {
     },
   },
   errors: WRITE_ERRORS,
+  handler: (edge) => (exchange) => deleteQueue(edge, exchange),
 };
 
-const DELETE_UNNAMED: Operation = {
+const DELETE_UNNAMED: RouteRecord = {
   ...DELETE,
   path: '/api/v1/resources/queues/',
+  role: 'admin',
+  scope: 'tenant',
   id: 'deleteUnnamedQueue',
   summary: 'Deletes the queue whose name is empty.',
   description: 'Only a configuration creates it; nothing can be pushed to it.',
-  answers: {
+  responses: {
     200: {
       description: 'Also when there was no such queue.',
       schema: DeleteQueueAnswer,
       example: { deleted: true, existed: true, queue: '' },
     },
   },
+  handler: (edge) => (exchange) => deleteQueue(edge, exchange),
 };
 
-const ROLLUPS: readonly Operation[] = [
+const ROLLUPS: readonly RouteRecord[] = [
   {
     ...READ,
     path: '/api/v1/resources/namespaces',
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listNamespaces',
     summary: 'Counts queues and messages by namespace.',
-    answers: {
+    responses: {
       200: {
         description: 'The counts.',
         schema: NamespaceList,
@@ -263,13 +252,16 @@ const ROLLUPS: readonly Operation[] = [
         },
       },
     },
+    handler: (edge) => () => listLabels(edge, 'namespace', 'namespaces'),
   },
   {
     ...READ,
     path: '/api/v1/resources/tasks',
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listTasks',
     summary: 'Counts queues and messages by task.',
-    answers: {
+    responses: {
       200: {
         description: 'The counts.',
         schema: TaskList,
@@ -278,24 +270,32 @@ const ROLLUPS: readonly Operation[] = [
         },
       },
     },
+    handler: (edge) => () => listLabels(edge, 'task', 'tasks'),
   },
   {
     ...READ,
     path: '/api/v1/resources/overview',
+    role: 'read-only',
+    scope: 'tenant',
     id: 'showOverview',
     summary: 'Counts everything.',
-    answers: { 200: { description: 'The counts.', schema: Overview, example: overviewExample() } },
+    responses: {
+      200: { description: 'The counts.', schema: Overview, example: overviewExample() },
+    },
+    handler: (edge) => () => showOverview(edge),
   },
   {
     ...READ,
     path: '/api/v1/resources/partitions',
+    role: 'read-only',
+    scope: 'tenant',
     id: 'listBusiestPartitions',
     summary: 'Lists the partitions with the most to do.',
     query: [
       textFilter('queue', 'Only partitions of this queue.'),
       ...pageParameters({ limitDefault: 610, limitMax: 10_000 }).slice(0, 1),
     ],
-    answers: {
+    responses: {
       200: {
         description: 'The partitions, the busiest first.',
         schema: BusiestPartitions,
@@ -314,14 +314,17 @@ const ROLLUPS: readonly Operation[] = [
       },
       400: BAD_QUERY,
     },
+    handler: (edge) => (exchange) => listBusiest(edge, exchange),
   },
   {
-    method: 'post',
+    method: 'POST',
     path: '/api/v1/stats/refresh',
+    role: 'admin',
+    scope: 'tenant',
     id: 'refreshStats',
     section: 'Queues',
     summary: 'Does nothing: statistics are never stale.',
-    answers: {
+    responses: {
       200: {
         description: 'Always.',
         schema: RefreshAnswer,
@@ -329,6 +332,7 @@ const ROLLUPS: readonly Operation[] = [
       },
     },
     errors: [],
+    handler: () => () => json({ success: true, refreshed: false, engine: 'raft' }),
   },
 ];
 
@@ -346,9 +350,8 @@ function overviewExample(): unknown {
   };
 }
 
-/** The operations. */
-export const QUEUE_OPERATIONS: readonly Operation[] = [
-  CONFIGURE,
+/** The routes. */
+export const QUEUES_ROUTES: readonly RouteRecord[] = [
   ...QUEUE_READS,
   DELETE,
   DELETE_UNNAMED,

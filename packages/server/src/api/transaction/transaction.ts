@@ -26,10 +26,10 @@ import type { Exchange } from '../../http/exchange.ts';
 import { takeItemRoom } from '../../http/item-room.ts';
 import { requestOptions } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
-import type { Route } from '../route.ts';
+import type { Handler } from '../route.ts';
 
-/** The transaction route. Its bodies may store messages: they are admitted like pushes. */
-export function transactionRoutes(edge: Edge): readonly Route[] {
+/** Creates the handler. A transaction may store messages, so its body counts against the push budget. */
+export function transactionHandler(edge: Edge): Handler {
   const context: TransactionContext = {
     hashKey: edge.broker.hashKey,
     mintIds: (count) => edge.ids.mint(count),
@@ -39,13 +39,7 @@ export function transactionRoutes(edge: Edge): readonly Route[] {
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = (exchange: Exchange, body: Uint8Array, grant: Grant): Promise<Response> =>
     commit(edge, context, { exchange, body, grant });
-  return [
-    {
-      method: 'POST',
-      path: '/api/v1/transaction',
-      handler: (exchange) => withBody(exchange, admission, handle),
-    },
-  ];
+  return (exchange) => withBody(exchange, admission, handle);
 }
 
 async function commit(

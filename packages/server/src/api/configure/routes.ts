@@ -1,0 +1,47 @@
+// The route that creates or configures a queue.
+
+import { QUEUE_ID, QUEUE_OPTIONS } from '../examples.ts';
+import { WRITE_ERRORS } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import { configureHandler } from './configure.ts';
+import { ConfigureAnswer, ConfigureBody } from './schemas.ts';
+
+/** The routes. */
+export const CONFIGURE_ROUTES: readonly RouteRecord[] = [
+  {
+    method: 'POST',
+    path: '/api/v1/configure',
+    role: 'read-write',
+    scope: 'tenant',
+    id: 'configure',
+    section: 'Queues',
+    summary: 'Creates a queue or changes its options.',
+    takesIdempotencyKey: true,
+    body: {
+      schema: ConfigureBody,
+      isRequired: true,
+      examples: {
+        'shorter leases': { queue: 'orders', options: { leaseTime: 30, retryLimit: 5 } },
+        'start over': { queue: 'orders', options: { retentionEnabled: true }, mode: 'replace' },
+      },
+    },
+    responses: {
+      200: {
+        description: 'The queue as it is now.',
+        schema: ConfigureAnswer,
+        example: {
+          configured: true,
+          queueId: QUEUE_ID,
+          partitionId: null,
+          queue: 'orders',
+          namespace: '',
+          task: '',
+          storage: 'segments',
+          options: QUEUE_OPTIONS,
+        },
+      },
+    },
+    errors: WRITE_ERRORS,
+    handler: configureHandler,
+  },
+];

@@ -1,0 +1,51 @@
+import { expect, test } from 'vitest';
+import { testEdge } from '../testing/test-edge.ts';
+import { ROUTES } from './index.ts';
+
+/** Queen MQ's access levels by `METHOD /path`. The first match wins; the rest is read-write. */
+const LEVELS = [
+  [
+    'public',
+    /^GET \/(health|health\/live|metrics|metrics\/prometheus|docs|api\/v1\/openapi\.json)$/,
+  ],
+  ['admin', /^\w+ \/api\/v1\/(system\/|stats\/refresh$|resources\/(tenant|quota)$)/],
+  ['admin', /^DELETE \/api\/v1\/(consumer-groups\/|resources\/queues\/|dlq$)/],
+  ['admin', /^(PUT .*\/mode|POST .*\/inflight\/release)$/],
+  ['read-only', /^GET \/status$/],
+  ['read-only', /^GET \/api\/v1\/(status|analytics|resources\/|messages|consumer-groups|dlq)/],
+  ['read-only', /^GET \/api\/v1\/(traces|kv|timers|ephemeral\/queues)/],
+  ['read-only', /^POST \/api\/v1\/(fetch|fetch\/offsets|partitions\/changed|resources\/kv\/list)$/],
+  ['read-only', /^POST \/(api\/v1\/consumer-groups\/positions|streams\/v1\/state\/get)$/],
+  ['write-only', /^POST \/api\/v1\/(push|timers|ephemeral\/push)$/],
+] as const;
+
+const keyOf = ({ method, path }: { method: string; path: string }) => `${method} ${path}`;
+
+test('every route requires the role that Queen MQ requires for its path', () => {
+  const levelOf = (key: string) => LEVELS.find(([, rule]) => rule.test(key))?.[0] ?? 'read-write';
+  expect(ROUTES.map((route) => [keyOf(route), route.role])).toEqual(
+    ROUTES.map(keyOf).map((key) => [key, levelOf(key)]),
+  );
+});
+
+test('system, Raft and metrics routes, and all that a starting node serves, are cluster-wide', () => {
+  const expected = ROUTES.filter(
+    ({ path, servesWithoutLeader, handlerWhileLoading }) =>
+      /^\/(metrics|api\/v1\/(system|raft)\/)/.test(path) ||
+      servesWithoutLeader ||
+      handlerWhileLoading,
+  );
+  expect(expected.filter(({ scope }) => scope !== 'cluster').map(keyOf)).toEqual([]);
+});
+
+test('the app mounts each pattern of the list once, and nothing else', () => {
+  const patterns = ROUTES.map(({ method, path, mountPath }) => `${method} ${mountPath ?? path}`);
+  expect(testEdge().app.routes.map(keyOf)).toEqual([...new Set(patterns)]);
+});
+
+test('a mountPath differs from its path only in the last segment, which is a parameter', () => {
+  for (const { path, mountPath } of ROUTES) {
+    if (mountPath !== undefined)
+      expect(mountPath.replace(/:\w+$/, '')).toBe(path.replace(/[^/]+$/, ''));
+  }
+});

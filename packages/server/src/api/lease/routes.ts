@@ -1,0 +1,43 @@
+// The route that extends a lease.
+
+import { LEASE_ID, MILLISECONDS } from '../examples.ts';
+import { WRITE_ERRORS } from '../operation.ts';
+import type { RouteRecord } from '../route.ts';
+import { extendHandler } from './lease.ts';
+import { ExtendAnswer, ExtendBody } from './schemas.ts';
+
+/** The routes. */
+export const LEASE_ROUTES: readonly RouteRecord[] = [
+  {
+    method: 'POST',
+    path: '/api/v1/lease/:leaseId/extend',
+    role: 'read-write',
+    scope: 'tenant',
+    id: 'extendLease',
+    section: 'Acknowledge',
+    summary: 'Makes a live lease last longer.',
+    description: 'Every partition of the pop. A lease that is over is not revived.',
+    takesIdempotencyKey: true,
+    body: {
+      schema: ExtendBody,
+      isRequired: false,
+      examples: { 'two minutes from now': { seconds: 120 } },
+    },
+    responses: {
+      200: {
+        description: '`renewed` is 0 and `success` false when no such lease lives.',
+        schema: ExtendAnswer,
+        example: {
+          leaseId: LEASE_ID,
+          success: true,
+          renewed: 1,
+          newExpiresAt: MILLISECONDS,
+          expiresAt: MILLISECONDS,
+          lease_expires_at: MILLISECONDS,
+        },
+      },
+    },
+    errors: WRITE_ERRORS,
+    handler: extendHandler,
+  },
+];
