@@ -36,10 +36,10 @@ describe.each(ROUTES.filter(({ body }) => body !== undefined))('$id', (operation
     const { admin, send } = engineEdge();
     // What is well-formed after all must not wait for a leader: time stands still here.
     admin.transfer = () => Promise.resolve({ ok: false, refusal: 'notVoter' });
-    const path = operation.path.replaceAll(/\{\w+\}/g, '1');
+    const path = operation.path.replaceAll(/:\w+/g, '1');
     let refusals = 0;
     for (const body of bodiesOf(Object.values(operation.body?.examples ?? {}))) {
-      const answer = await send(operation.method.toUpperCase(), path, body);
+      const answer = await send(operation.method, path, body);
       if (answer.status !== 400) continue;
       refusals += 1;
       const { error } = answer.body as { readonly error: string };

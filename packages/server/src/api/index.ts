@@ -1,39 +1,42 @@
 // The one route list. The router and the OpenAPI document are both built from it.
 
-import { ACK_ROUTES } from './ack/routes.ts';
-import { CLUSTER_ROUTES } from './cluster/routes.ts';
-import { CONFIGURE_ROUTES } from './configure/routes.ts';
-import { CONSUMER_GROUPS_ROUTES } from './consumer-groups/routes.ts';
-import { DEAD_LETTERS_ROUTES } from './dead-letters/routes.ts';
-import { EPHEMERAL_ROUTES } from './ephemeral/routes.ts';
-import { LEASE_ROUTES } from './lease/routes.ts';
-import { MAINTENANCE_ROUTES } from './maintenance/routes.ts';
-import { MESSAGES_ROUTES } from './messages/routes.ts';
-import { NODE_ROUTES } from './node/routes.ts';
-import { OFFSET_READS_ROUTES } from './offset-reads/routes.ts';
-import { POP_ROUTES } from './pop/routes.ts';
-import { POP_MODE_ROUTES } from './pop-mode/routes.ts';
-import { PUSH_ROUTES } from './push/routes.ts';
-import { QUEUES_ROUTES } from './queues/routes.ts';
-import { TRANSACTION_ROUTES } from './transaction/routes.ts';
-import type { RouteRecord } from './route.ts';
+import { ACK_API } from './ack/routes.ts';
+import { CLUSTER_API } from './cluster/routes.ts';
+import { CONFIGURE_API } from './configure/routes.ts';
+import { CONSUMER_GROUPS_API } from './consumer-groups/routes.ts';
+import { DEAD_LETTERS_API } from './dead-letters/routes.ts';
+import { EPHEMERAL_API } from './ephemeral/routes.ts';
+import { LEASE_API } from './lease/routes.ts';
+import { MAINTENANCE_API } from './maintenance/routes.ts';
+import { MESSAGES_API } from './messages/routes.ts';
+import { NODE_API } from './node/routes.ts';
+import { OFFSET_READS_API } from './offset-reads/routes.ts';
+import { POP_API } from './pop/routes.ts';
+import { POP_MODE_API } from './pop-mode/routes.ts';
+import { PUSH_API } from './push/routes.ts';
+import { QUEUES_API } from './queues/routes.ts';
+import { TRANSACTION_API } from './transaction/routes.ts';
+import type { Feature, RouteRecord } from './route.ts';
 
-/** Every route, in the order of the document. */
-export const ROUTES: readonly RouteRecord[] = [
-  ...PUSH_ROUTES,
-  ...TRANSACTION_ROUTES,
-  ...POP_ROUTES,
-  ...ACK_ROUTES,
-  ...LEASE_ROUTES,
-  ...CONFIGURE_ROUTES,
-  ...QUEUES_ROUTES,
-  ...DEAD_LETTERS_ROUTES,
-  ...CONSUMER_GROUPS_ROUTES,
-  ...POP_MODE_ROUTES,
-  ...MESSAGES_ROUTES,
-  ...OFFSET_READS_ROUTES,
-  ...EPHEMERAL_ROUTES,
-  ...CLUSTER_ROUTES,
-  ...MAINTENANCE_ROUTES,
-  ...NODE_ROUTES,
+/** Every feature, in the order of the document. A new one is registered here and nowhere else. */
+export const FEATURES: readonly Feature[] = [
+  PUSH_API,
+  POP_API,
+  ACK_API,
+  LEASE_API,
+  TRANSACTION_API,
+  CONFIGURE_API,
+  QUEUES_API,
+  DEAD_LETTERS_API,
+  CONSUMER_GROUPS_API,
+  POP_MODE_API,
+  MESSAGES_API,
+  OFFSET_READS_API,
+  EPHEMERAL_API,
+  MAINTENANCE_API,
+  CLUSTER_API,
+  NODE_API,
 ];
+
+/** Every route. */
+export const ROUTES: readonly RouteRecord[] = FEATURES.flatMap(({ routes }) => routes);

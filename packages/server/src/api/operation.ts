@@ -4,26 +4,6 @@
 import type { ErrorCode } from '@queen-ts/protocol';
 import type { z } from 'zod';
 
-/** Sections of the document, in its order. */
-export const SECTIONS = [
-  'Push',
-  'Pop',
-  'Acknowledge',
-  'Transaction',
-  'Queues',
-  'Dead letters',
-  'Consumer groups',
-  'Messages',
-  'Reads by offset',
-  'Ephemeral queues',
-  'Maintenance',
-  'Cluster',
-  'Node',
-] as const;
-
-/** Name of a section. */
-export type Section = (typeof SECTIONS)[number];
-
 /** A JSON Schema of a parameter, written by hand: what a query may say is text. */
 export interface ParameterSchema {
   readonly type: 'string' | 'integer' | 'boolean';
@@ -69,7 +49,8 @@ export interface ResponseShape {
 export interface Operation {
   /** The OpenAPI `operationId`. */
   readonly id: string;
-  readonly section: Section;
+  /** The heading under which the document lists the route. */
+  readonly section: string;
   /** One sentence. */
   readonly summary: string;
   readonly description?: string;

@@ -1,6 +1,7 @@
 // The route record: everything about one route in one value, which needs no running node.
 
 import type { Registry } from 'prom-client';
+import type { z } from 'zod';
 import type { Edge } from '../edge.ts';
 import type { Exchange } from '../http/exchange.ts';
 import type { OpenApiDocument } from '../openapi/document-types.ts';
@@ -44,6 +45,20 @@ export interface RouteRecord extends Operation {
   readonly handler: (edge: Edge, app: AppContext) => Handler;
   /** Serves the route while the node loads its state and has no {@link Edge} yet. */
   readonly handlerWhileLoading?: Handler;
+}
+
+/** Schemas by their names in the OpenAPI document. Every body and response schema of a route needs a name. */
+export interface NamedSchemas {
+  /** Request bodies and their parts, described as clients may send them. */
+  readonly requests: Readonly<Record<string, z.ZodType>>;
+  /** Response bodies and their parts. */
+  readonly responses: Readonly<Record<string, z.ZodType>>;
+}
+
+/** What one folder of `api/` contributes. */
+export interface Feature {
+  readonly routes: readonly RouteRecord[];
+  readonly schemas: NamedSchemas;
 }
 
 /** A route that is ready to be mounted. */

@@ -4,16 +4,21 @@ import { z } from 'zod';
 import { describe, expect, test } from 'vitest';
 import { testEdge } from '../testing/test-edge.ts';
 import { buildDocument } from './document.ts';
-import { SECTIONS } from '../api/operation.ts';
-import { ROUTES } from '../api/index.ts';
+import { FEATURES, ROUTES } from '../api/index.ts';
 
 describe('the document', () => {
-  test('has one operation for each method of a path, each with its own id and a known section', () => {
+  test('has one operation for each method of a path, each with its own id', () => {
     const ids = ROUTES.map(({ id }) => id);
     const places = ROUTES.map(({ method, path }) => `${method} ${path}`);
     expect(new Set(ids).size).toBe(ids.length);
     expect(new Set(places).size).toBe(places.length);
-    expect(SECTIONS.filter((name) => !ROUTES.some(({ section }) => section === name))).toEqual([]);
+  });
+
+  test('gives no two schemas the same name', () => {
+    const names = FEATURES.flatMap(({ schemas }) => [schemas.requests, schemas.responses]).flatMap(
+      Object.keys,
+    );
+    expect(names.filter((name, i) => names.indexOf(name) !== i)).toEqual([]);
   });
 
   test('refers only to what it has, and has nothing that it does not refer to', () => {

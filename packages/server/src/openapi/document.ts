@@ -6,9 +6,8 @@ import type { z } from 'zod';
 import { ErrorEnvelope, NoSuchRoute } from '../api/error-schemas.ts';
 import { VERSION } from '../version.ts';
 import { componentSchemas, referTo } from './components.ts';
-import { SECTIONS } from '../api/operation.ts';
 import type { ResponseHeader, ResponseShape, Operation, QueryParameter } from '../api/operation.ts';
-import { ROUTES } from '../api/index.ts';
+import { FEATURES, ROUTES } from '../api/index.ts';
 import type { RouteRecord } from '../api/route.ts';
 import type {
   HeaderObject,
@@ -82,10 +81,16 @@ export function buildDocument(): OpenApiDocument {
       description: DESCRIPTION,
       license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
     },
-    tags: SECTIONS.map((name) => ({ name })),
+    tags: sections().map((name) => ({ name })),
     paths,
     components: { schemas: componentSchemas(), headers: HEADERS, responses: commonResponses() },
   };
+}
+
+/** Sections in the order of the features that begin with them. */
+function sections(): string[] {
+  const firstRoutes = FEATURES.flatMap(({ routes }) => routes.slice(0, 1));
+  return [...new Set([...firstRoutes, ...ROUTES].map(({ section }) => section))];
 }
 
 function commonResponses(): Record<string, ResponseObject> {

@@ -2,9 +2,9 @@
 
 import { LEASE_ID, PARTITION_ID } from '../examples.ts';
 import { WRITE_ERRORS } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { ackHandler } from './ack.ts';
-import { AckAnswer, AckBody } from './schemas.ts';
+import { AckAnswer, AckBody, SCHEMAS } from './schemas.ts';
 
 const ACK_DESCRIPTION =
   'Both paths take both forms. Messages of a partition below the highest completed one count as ' +
@@ -61,8 +61,7 @@ const ack = {
   errors: WRITE_ERRORS,
 } as const satisfies Partial<RouteRecord>;
 
-/** The routes. */
-export const ACK_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     ...ack,
     path: '/api/v1/ack',
@@ -82,3 +81,6 @@ export const ACK_ROUTES: readonly RouteRecord[] = [
     handler: ackHandler,
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const ACK_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

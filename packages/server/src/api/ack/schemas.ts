@@ -3,6 +3,7 @@
 
 import { z } from 'zod';
 import { Count, Milliseconds, Uuid } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 /** One acknowledgement. */
 export const AckItem = z.object({
@@ -35,10 +36,10 @@ export const AckItem = z.object({
 const ConsumerGroup = z.string().nullish().describe('Absent or null: queue mode.');
 
 /** One acknowledgement alone. */
-export const SingleAckBody = AckItem.extend({ consumerGroup: ConsumerGroup });
+const SingleAckBody = AckItem.extend({ consumerGroup: ConsumerGroup });
 
 /** Acknowledgements in the batch form, of one group. */
-export const BatchAckBody = z.object({
+const BatchAckBody = z.object({
   acknowledgments: z.array(AckItem),
   consumerGroup: ConsumerGroup,
 });
@@ -47,7 +48,7 @@ export const BatchAckBody = z.object({
 export const AckBody = z.union([BatchAckBody, SingleAckBody]);
 
 /** What became of one item. */
-export const AckVerdict = z.object({
+const AckVerdict = z.object({
   index: z.int().min(0),
   transactionId: z.string(),
   success: z.boolean(),
@@ -67,3 +68,9 @@ export const AckVerdict = z.object({
 
 /** One verdict an item, in the order of the request. */
 export const AckAnswer = z.array(AckVerdict);
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { AckBody, BatchAckBody, SingleAckBody, AckItem },
+  responses: { AckAnswer, AckVerdict },
+};

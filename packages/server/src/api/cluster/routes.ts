@@ -2,7 +2,7 @@
 
 import { BAD_QUERY, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
 import type { ResponseShape, QueryParameter } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import {
   addLearner,
   changeHandler,
@@ -25,6 +25,7 @@ import {
   TransferAnswer,
   TransferBody,
   VotersBody,
+  SCHEMAS,
 } from './schemas.ts';
 
 const PATH = '/api/v1/system/raft/membership';
@@ -122,8 +123,7 @@ const CHANGE = {
 
 const VIEW = { method: 'GET', section: 'Cluster', errors: READ_ERRORS } as const;
 
-/** The routes. */
-export const CLUSTER_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     ...VIEW,
     path: PATH,
@@ -304,3 +304,6 @@ export const CLUSTER_ROUTES: readonly RouteRecord[] = [
     handler: (edge) => () => liveness(edge),
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const CLUSTER_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 const NODE_ID_MAX = 2 ** 31 - 1;
 
@@ -60,7 +61,7 @@ const Member = z.object({
 });
 
 /** Who the members are. */
-export const Membership = z.object({
+const Membership = z.object({
   nodeId: NodeNumber,
   source: z.enum(['leader', 'follower']).describe('Whose view this is.'),
   viewAgeMs: Count,
@@ -169,3 +170,18 @@ export const RaftLivenessAnswer = z.object({
     }),
   ),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { LearnerBody, PromoteBody, VotersBody, TransferBody },
+  responses: {
+    Membership,
+    MembershipAnswer,
+    ChangedMembership,
+    ChangeRefusal,
+    TransferAnswer,
+    RaftStatusAnswer,
+    RaftMembersAnswer,
+    RaftLivenessAnswer,
+  },
+};

@@ -2,12 +2,11 @@
 
 import { QUEUE_ID, QUEUE_OPTIONS } from '../examples.ts';
 import { WRITE_ERRORS } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { configureHandler } from './configure.ts';
-import { ConfigureAnswer, ConfigureBody } from './schemas.ts';
+import { ConfigureAnswer, ConfigureBody, SCHEMAS } from './schemas.ts';
 
-/** The routes. */
-export const CONFIGURE_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     method: 'POST',
     path: '/api/v1/configure',
@@ -45,3 +44,6 @@ export const CONFIGURE_ROUTES: readonly RouteRecord[] = [
     handler: configureHandler,
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const CONFIGURE_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

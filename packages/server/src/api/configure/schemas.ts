@@ -4,6 +4,7 @@
 import { CONFIGURED_QUEUE_DEFAULTS as DEFAULTS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Uuid } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 const INT32_MIN = -(2 ** 31);
 const INT32_MAX = 2 ** 31 - 1;
@@ -43,7 +44,7 @@ const options = {
 };
 
 /** Options to change; null means an option's default. */
-export const QueueOptionsPatch = z.object(options);
+const QueueOptionsPatch = z.object(options);
 
 /** The body. Without `options`, the options may stand beside `queue`. */
 export const ConfigureBody = z.object({
@@ -94,3 +95,9 @@ export const ConfigureAnswer = z.object({
   storage: z.literal('segments'),
   options: QueueOptions,
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { ConfigureBody, QueueOptionsPatch },
+  responses: { ConfigureAnswer, QueueOptions },
+};

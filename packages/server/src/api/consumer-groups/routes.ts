@@ -5,7 +5,7 @@ import { PlainError, Unsuccessful } from '../error-schemas.ts';
 import { LEASE_ID, MICROSECONDS, MILLISECONDS, PARTITION_ID } from '../examples.ts';
 import { BAD_QUERY, BODY_READ_ERRORS, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
 import type { QueryParameter } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { listGroups, listLagging, listPositions, showGroup } from './consumer-groups.ts';
 import {
   deleteEverywhere,
@@ -26,6 +26,7 @@ import {
   SeekNotFound,
   SubscriptionAnswer,
   SubscriptionBody,
+  SCHEMAS,
 } from './schemas.ts';
 
 const GROUP = '/api/v1/consumer-groups/:group';
@@ -334,5 +335,5 @@ const CHANGES: readonly RouteRecord[] = [
   },
 ];
 
-/** The routes. */
-export const CONSUMER_GROUPS_ROUTES: readonly RouteRecord[] = [...READS, ...CHANGES];
+/** The feature, as `api/index.ts` registers it. */
+export const CONSUMER_GROUPS_API: Feature = { routes: [...READS, ...CHANGES], schemas: SCHEMAS };

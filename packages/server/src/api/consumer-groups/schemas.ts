@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { Count, Microseconds, Milliseconds, PartitionId, Seconds, Uuid } from '../fields.ts';
 import { PartitionName } from '../partition-name.ts';
+import type { NamedSchemas } from '../route.ts';
 
 /** Most partitions of one call for positions. */
 export const POSITIONS_MAX = 65_536;
@@ -29,7 +30,7 @@ export const PositionsBody = z.object({
 });
 
 /** One group of one queue. */
-export const GroupRow = z.object({
+const GroupRow = z.object({
   name: z.string(),
   topics: z.array(z.string()),
   queueName: z.string(),
@@ -142,3 +143,19 @@ export const SeekNotFound = z.object({
   queueName: z.string(),
   partitionsUpdated: z.literal(0),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { SeekBody, SubscriptionBody, PositionsBody },
+  responses: {
+    GroupList,
+    GroupRow,
+    GroupDetail,
+    LaggingList,
+    PositionsAnswer,
+    DeletedGroup,
+    SubscriptionAnswer,
+    SeekAnswer,
+    SeekNotFound,
+  },
+};

@@ -12,7 +12,7 @@ import {
   textFilter,
   WRITE_ERRORS,
 } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import {
   deleteByMessage,
   listDeadLetters,
@@ -30,6 +30,7 @@ import {
   ReplayBody,
   ReplayGone,
   ReplayRefused,
+  SCHEMAS,
 } from './schemas.ts';
 
 const MESSAGE = '/api/v1/messages/:partitionId/:transactionId';
@@ -96,8 +97,7 @@ const REPLAY = {
   errors: [...STORE_ERRORS, ...KEY_ERRORS],
 } as const satisfies Partial<RouteRecord>;
 
-/** The routes. */
-export const DEAD_LETTERS_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     method: 'GET',
     path: '/api/v1/dlq',
@@ -230,3 +230,6 @@ export const DEAD_LETTERS_ROUTES: readonly RouteRecord[] = [
     handler: (edge) => (exchange) => deleteByMessage(edge, exchange),
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const DEAD_LETTERS_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

@@ -10,6 +10,7 @@ import {
   Payload,
   Uuid,
 } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 const Name = z
   .string()
@@ -23,7 +24,7 @@ const Name = z
 export const ReplayBody = z.object({ queue: Name, partition: Name });
 
 /** One dead letter. */
-export const DeadLetter = z.object({
+const DeadLetter = z.object({
   id: Uuid,
   queue: z.string(),
   partition: z.string(),
@@ -121,3 +122,19 @@ export const PurgeRefused = z.object({
   error: z.string(),
   message: z.string(),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { ReplayBody },
+  responses: {
+    DeadLetterList,
+    DeadLetter,
+    ReplayAnswer,
+    ReplayGone,
+    ReplayRefused,
+    DeletedMessage,
+    MessageNotDeleted,
+    PurgeAnswer,
+    PurgeRefused,
+  },
+};

@@ -4,7 +4,7 @@ import { json } from '../../http/answers.ts';
 import { bodyHandler } from '../../http/control.ts';
 import { MaintenanceBody } from '../maintenance/schemas.ts';
 import { textFilter, WRITE_ERRORS } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import {
   ack,
   configure,
@@ -352,5 +352,8 @@ const INTERNAL = (
   handler: () => refuseInternal,
 }));
 
-/** The routes. */
-export const EPHEMERAL_ROUTES: readonly RouteRecord[] = [...DATA, ...CONTROL, ...INTERNAL];
+/** The feature, as `api/index.ts` registers it. */
+export const EPHEMERAL_API: Feature = {
+  routes: [...DATA, ...CONTROL, ...INTERNAL],
+  schemas: schemas.SCHEMAS,
+};

@@ -3,6 +3,7 @@
 
 import { z } from 'zod';
 import { Count, Payload } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 const QueueName = z.string().min(1).max(512).describe('At most 512 bytes, no control characters.');
 const Name = z.string().max(512);
@@ -73,7 +74,7 @@ export const EphemeralAckAnswer = z.object({
 const WindowBuffer = z.strictObject({ ms: Count, count: Count });
 
 /** Options as they are sent. */
-export const EphemeralOptions = z.strictObject({
+const EphemeralOptions = z.strictObject({
   maxBytes: Count.optional().describe('Payload bytes; default 16 MiB.'),
   maxLength: Count.optional().describe('Messages; default 10000.'),
   policy: z.enum(['reject', 'dropOldest']).optional().describe('When full; default `reject`.'),
@@ -161,3 +162,20 @@ export const EphemeralSwitch = z.object({
   ephemeralEnabled: z.boolean(),
   mirrored: z.literal(true).optional().describe('Every node follows; in answers to changes.'),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { EphemeralPushBody, EphemeralAckBody, EphemeralConfigureBody, EphemeralResetBody },
+  responses: {
+    EphemeralPushAnswer,
+    EphemeralPopAnswer,
+    EphemeralAckAnswer,
+    EphemeralConfigureAnswer,
+    EphemeralOptions,
+    EphemeralResetAnswer,
+    EphemeralDeleteAnswer,
+    EphemeralQueueList,
+    EphemeralDepth,
+    EphemeralSwitch,
+  },
+};

@@ -2,12 +2,11 @@
 
 import { LEASE_ID, MILLISECONDS } from '../examples.ts';
 import { WRITE_ERRORS } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { extendHandler } from './lease.ts';
-import { ExtendAnswer, ExtendBody } from './schemas.ts';
+import { ExtendAnswer, ExtendBody, SCHEMAS } from './schemas.ts';
 
-/** The routes. */
-export const LEASE_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     method: 'POST',
     path: '/api/v1/lease/:leaseId/extend',
@@ -41,3 +40,6 @@ export const LEASE_ROUTES: readonly RouteRecord[] = [
     handler: extendHandler,
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const LEASE_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

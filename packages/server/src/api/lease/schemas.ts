@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { Count, Milliseconds } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 /** The body; an empty or unreadable one means 60 seconds. */
 export const ExtendBody = z.object({
@@ -18,3 +19,9 @@ export const ExtendAnswer = z.object({
   lease_expires_at: Milliseconds.nullable(),
   code: z.string().optional().describe('Where the lease id is a receipt.'),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { ExtendBody },
+  responses: { ExtendAnswer },
+};

@@ -2,9 +2,9 @@
 
 import { READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
 import type { ResponseShape } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { changeHandler, showAll, showHandler, showPop } from './maintenance.ts';
-import { MaintenanceAnswer, MaintenanceBody, PopMaintenanceAnswer } from './schemas.ts';
+import { MaintenanceAnswer, MaintenanceBody, PopMaintenanceAnswer, SCHEMAS } from './schemas.ts';
 
 const PUSH_PATH = '/api/v1/system/maintenance';
 const POP_PATH = '/api/v1/system/maintenance/pop';
@@ -40,8 +40,7 @@ const CHANGE = {
   errors: WRITE_ERRORS,
 } as const satisfies Partial<RouteRecord>;
 
-/** The routes. */
-export const MAINTENANCE_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     ...SHOW,
     path: PUSH_PATH,
@@ -85,3 +84,6 @@ export const MAINTENANCE_ROUTES: readonly RouteRecord[] = [
     handler: (edge) => changeHandler(edge, 'pop', showPop),
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const MAINTENANCE_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

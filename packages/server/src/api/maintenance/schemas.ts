@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 /** `POST /system/maintenance` and `/system/maintenance/pop`. */
 export const MaintenanceBody = z.object({ enabled: z.boolean() });
@@ -23,3 +24,9 @@ export const PopMaintenanceAnswer = z.object({
   message: z.string(),
   mirrored: Mirrored,
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { MaintenanceBody },
+  responses: { MaintenanceAnswer, PopMaintenanceAnswer },
+};

@@ -3,9 +3,9 @@
 import { PlainError } from '../error-schemas.ts';
 import { MESSAGE_ID, MICROSECONDS, PARTITION_ID, QUEUE_OPTIONS } from '../examples.ts';
 import { BAD_QUERY, KEY_ERRORS, pageParameters, READ_ERRORS, textFilter } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { listMessages, showMessage } from './messages.ts';
-import { MessageDetail, MessageList } from './schemas.ts';
+import { MessageDetail, MessageList, SCHEMAS } from './schemas.ts';
 
 const MODE = { hasQueueMode: false, busGroupsCount: 1, type: 'bus' };
 
@@ -27,8 +27,7 @@ const SHOWN = {
   isEncrypted: false,
 };
 
-/** The routes. */
-export const MESSAGES_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     method: 'GET',
     path: '/api/v1/messages',
@@ -116,3 +115,6 @@ export const MESSAGES_ROUTES: readonly RouteRecord[] = [
     handler: (edge) => (exchange) => showMessage(edge, exchange),
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const MESSAGES_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

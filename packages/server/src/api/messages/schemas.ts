@@ -11,6 +11,7 @@ import {
   Payload,
   Uuid,
 } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 const Status = z.enum(['pending', 'processing', 'completed', 'dead_letter']);
 
@@ -21,7 +22,7 @@ const Mode = z.object({
 });
 
 /** One message of the listing. */
-export const MessageRow = z.object({
+const MessageRow = z.object({
   id: Uuid,
   transactionId: z.string(),
   txnHash: z.string().regex(/^[0-9a-f]{32}$/),
@@ -85,3 +86,9 @@ export const MessageDetail = z.object({
     }),
   ),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: {},
+  responses: { MessageList, MessageRow, MessageDetail },
+};

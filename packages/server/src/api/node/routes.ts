@@ -1,11 +1,11 @@
 // Routes of one node: health, metrics and the API documentation.
 
 import { json } from '../../http/answers.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { documentHandler, pageHandler } from './docs.ts';
 import { health, healthWhileLoading, live } from './health.ts';
 import { prometheus, summary } from './metrics.ts';
-import { Health, Liveness, MetricsSummary, OpenApi } from './schemas.ts';
+import { Health, Liveness, MetricsSummary, OpenApi, SCHEMAS } from './schemas.ts';
 
 const RAFT = {
   role: 'leader',
@@ -18,8 +18,7 @@ const RAFT = {
   storageReady: true,
 };
 
-/** The routes. */
-export const NODE_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     method: 'GET',
     path: '/health',
@@ -144,3 +143,6 @@ export const NODE_ROUTES: readonly RouteRecord[] = [
     handler: (_edge, app) => pageHandler(app),
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const NODE_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

@@ -2,9 +2,10 @@
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 /** A node's place in its cluster. */
-export const RaftView = z.object({
+const RaftView = z.object({
   role: z.enum(['leader', 'follower', 'candidate', 'learner', 'stopped']),
   leader: z.boolean(),
   term: Count,
@@ -57,3 +58,9 @@ export const MetricsSummary = z.object({
 
 /** This interface as a document. */
 export const OpenApi = z.looseObject({ openapi: z.string().regex(/^3\.1\./) });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: {},
+  responses: { Health, Liveness, RaftView, MetricsSummary, OpenApi },
+};

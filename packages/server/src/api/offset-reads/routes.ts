@@ -3,7 +3,7 @@
 import { bodyHandler } from '../../http/control.ts';
 import { MICROSECONDS, MILLISECONDS, PARTITION_ID } from '../examples.ts';
 import { BODY_READ_ERRORS, KEY_ERRORS } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { fetchRecords, findOffsets, listChanged } from './offset-reads.ts';
 import {
   ChangedAnswer,
@@ -12,12 +12,12 @@ import {
   FetchBody,
   OffsetsAnswer,
   OffsetsBody,
+  SCHEMAS,
 } from './schemas.ts';
 
 const READ = { method: 'POST', section: 'Reads by offset', errors: BODY_READ_ERRORS } as const;
 
-/** The routes. */
-export const OFFSET_READS_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     ...READ,
     path: '/api/v1/fetch',
@@ -142,3 +142,6 @@ export const OFFSET_READS_ROUTES: readonly RouteRecord[] = [
     handler: (edge) => bodyHandler(edge, (_exchange, body) => listChanged(edge, body)),
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const OFFSET_READS_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { Count, Microseconds, Offset, PartitionId, Payload } from '../fields.ts';
 import { PartitionName } from '../partition-name.ts';
+import type { NamedSchemas } from '../route.ts';
 
 /** Most entries of one call. */
 const ENTRIES_MAX = 1024;
@@ -136,3 +137,9 @@ export const ChangedAnswer = z.object({
     ]),
   ),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { FetchBody, OffsetsBody, ChangedBody },
+  responses: { FetchAnswer, OffsetsAnswer, ChangedAnswer },
+};

@@ -5,7 +5,7 @@ import { bodyHandler } from '../../http/control.ts';
 import { MILLISECONDS, PARTITION_ID } from '../examples.ts';
 import { BAD_QUERY, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
 import type { ResponseShape } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { deleteMode, listInFlight, putMode, reclaim, rotateKey, showMode } from './group-mode.ts';
 import { renew } from './renew.ts';
 import {
@@ -18,6 +18,7 @@ import {
   ReclaimBody,
   RenewAnswer,
   RenewBody,
+  SCHEMAS,
 } from './schemas.ts';
 
 const QUEUE = '/api/v1/consumer-groups/:group/queues/:queue';
@@ -315,5 +316,8 @@ const RECEIPTS: readonly RouteRecord[] = [
   },
 ];
 
-/** The routes. */
-export const POP_MODE_ROUTES: readonly RouteRecord[] = [...MODES, ...IN_FLIGHT, ...RECEIPTS];
+/** The feature, as `api/index.ts` registers it. */
+export const POP_MODE_API: Feature = {
+  routes: [...MODES, ...IN_FLIGHT, ...RECEIPTS],
+  schemas: SCHEMAS,
+};

@@ -9,6 +9,7 @@ import {
 } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Milliseconds, PartitionId } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 const Window = z.int().min(INVISIBLE_MS_MIN).max(POP_DURATION_MS_MAX);
 const Wait = z.int().min(0).max(POP_DURATION_MS_MAX);
@@ -174,3 +175,16 @@ export const ReceiptKeyAnswer = z.object({
   keyId: Count,
   keys: Count.describe('Keys whose receipts are taken.'),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { ModeBody, RenewBody, ReclaimBody },
+  responses: {
+    ModeAnswer,
+    ModeRefusal,
+    InFlightAnswer,
+    RenewAnswer,
+    ReclaimAnswer,
+    ReceiptKeyAnswer,
+  },
+};

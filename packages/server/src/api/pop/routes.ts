@@ -8,9 +8,9 @@ import {
 } from '@queen-ts/protocol';
 import { LEASE_ID, MESSAGE_ID, MICROSECONDS, PARTITION_ID } from '../examples.ts';
 import type { ResponseShape, QueryParameter } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { popLabelsHandler, popPartitionHandler, popQueueHandler } from './pop.ts';
-import { PopAnswer, PopRefusal } from './schemas.ts';
+import { PopAnswer, PopRefusal, SCHEMAS } from './schemas.ts';
 
 const QUERY: readonly QueryParameter[] = [
   {
@@ -158,8 +158,7 @@ const SHARED = {
   ],
 } as const satisfies Partial<RouteRecord>;
 
-/** The routes. */
-export const POP_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     ...SHARED,
     path: '/api/v1/pop/queue/:queue',
@@ -199,3 +198,6 @@ export const POP_ROUTES: readonly RouteRecord[] = [
     handler: popLabelsHandler,
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const POP_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

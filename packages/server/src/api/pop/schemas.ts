@@ -11,13 +11,14 @@ import {
   Receipt,
   Uuid,
 } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 const LeaseId = z
   .union([Uuid, Receipt, z.literal('')])
   .describe('Empty when nothing is leased; the receipt of the message in pop mode.');
 
 /** One delivered message. */
-export const PoppedMessage = z.object({
+const PoppedMessage = z.object({
   id: Uuid,
   transactionId: z.string(),
   traceId: Uuid.nullable(),
@@ -67,3 +68,9 @@ export const PopRefusal = z.object({
   error: z.string().min(1),
   messages: z.tuple([]),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: {},
+  responses: { PopAnswer, PoppedMessage, PopRefusal },
+};

@@ -2,12 +2,11 @@
 
 import { MESSAGE_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { pushHandler } from './push.ts';
-import { PushAnswer, PushBody } from './schemas.ts';
+import { PushAnswer, PushBody, SCHEMAS } from './schemas.ts';
 
-/** The routes. */
-export const PUSH_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     method: 'POST',
     path: '/api/v1/push',
@@ -53,3 +52,6 @@ export const PUSH_ROUTES: readonly RouteRecord[] = [
     handler: pushHandler,
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const PUSH_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

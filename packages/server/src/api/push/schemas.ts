@@ -5,6 +5,7 @@ import { ERRORS } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Offset, Uuid } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 /** A value that may be anything but must be there. */
 const AnyValue = z.unknown().refine((value) => value !== undefined, 'is missing');
@@ -36,7 +37,7 @@ const verdict = {
 };
 
 /** What became of one item. */
-export const PushVerdict = z.union([
+const PushVerdict = z.union([
   z.object({
     ...verdict,
     status: z.enum(['queued', 'duplicate']),
@@ -52,3 +53,9 @@ export const PushVerdict = z.union([
 
 /** One verdict an item, in the order of the request. */
 export const PushAnswer = z.array(PushVerdict);
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { PushBody, PushItem },
+  responses: { PushAnswer, PushVerdict },
+};

@@ -12,7 +12,7 @@ import {
 } from '../examples.ts';
 import { BAD_QUERY, pageParameters, READ_ERRORS, textFilter, WRITE_ERRORS } from '../operation.ts';
 import type { ResponseShape } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
+import type { Feature, RouteRecord } from '../route.ts';
 import { deleteQueue, listQueues, showDepth, showQueue, showSizes } from './queues.ts';
 import { listBusiest, listLabels, showOverview } from './rollups.ts';
 import {
@@ -26,6 +26,7 @@ import {
   QueueSizes,
   RefreshAnswer,
   TaskList,
+  SCHEMAS,
 } from './schemas.ts';
 
 const QUEUE = '/api/v1/resources/queues/:queue';
@@ -350,10 +351,8 @@ function overviewExample(): unknown {
   };
 }
 
-/** The routes. */
-export const QUEUES_ROUTES: readonly RouteRecord[] = [
-  ...QUEUE_READS,
-  DELETE,
-  DELETE_UNNAMED,
-  ...ROLLUPS,
-];
+/** The feature, as `api/index.ts` registers it. */
+export const QUEUES_API: Feature = {
+  routes: [...QUEUE_READS, DELETE, DELETE_UNNAMED, ...ROLLUPS],
+  schemas: SCHEMAS,
+};

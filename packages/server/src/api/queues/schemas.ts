@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { QueueOptions } from '../configure/schemas.ts';
 import { Count, Microseconds, Milliseconds, PartitionId, Seconds, Uuid } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
 
 const MessageCounts = z.object({
   total: Count,
@@ -13,7 +14,7 @@ const MessageCounts = z.object({
 });
 
 /** One queue of the listing. */
-export const QueueRow = z.object({
+const QueueRow = z.object({
   id: Uuid,
   name: z.string(),
   queue: z.string(),
@@ -178,3 +179,21 @@ export const RefreshAnswer = z.object({
   refreshed: z.literal(false),
   engine: z.literal('raft'),
 });
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: {},
+  responses: {
+    QueueListing,
+    QueueRow,
+    QueueDetail,
+    QueueDepth,
+    QueueSizes,
+    DeleteQueueAnswer,
+    NamespaceList,
+    TaskList,
+    Overview,
+    BusiestPartitions,
+    RefreshAnswer,
+  },
+};

@@ -2,12 +2,11 @@
 
 import { LEASE_ID, MESSAGE_ID, PARTITION_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../operation.ts';
-import type { RouteRecord } from '../route.ts';
-import { RolledBack, TransactionAnswer, TransactionBody } from './schemas.ts';
+import type { Feature, RouteRecord } from '../route.ts';
+import { RolledBack, TransactionAnswer, TransactionBody, SCHEMAS } from './schemas.ts';
 import { transactionHandler } from './transaction.ts';
 
-/** The routes. */
-export const TRANSACTION_ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly RouteRecord[] = [
   {
     method: 'POST',
     path: '/api/v1/transaction',
@@ -80,3 +79,6 @@ export const TRANSACTION_ROUTES: readonly RouteRecord[] = [
     handler: transactionHandler,
   },
 ];
+
+/** The feature, as `api/index.ts` registers it. */
+export const TRANSACTION_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

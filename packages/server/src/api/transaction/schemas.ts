@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { AckItem } from '../ack/schemas.ts';
 import { Uuid } from '../fields.ts';
 import { PushItem } from '../push/schemas.ts';
+import type { NamedSchemas } from '../route.ts';
 
 /** An item of a transaction; here a trace id is kept. */
 const TransactionItem = PushItem.extend({
@@ -11,13 +12,13 @@ const TransactionItem = PushItem.extend({
 });
 
 /** Pushes, in a list or one inline. */
-export const PushOperation = z.union([
+const PushOperation = z.union([
   z.object({ type: z.literal('push'), items: z.array(TransactionItem) }),
   TransactionItem.extend({ type: z.literal('push') }),
 ]);
 
 /** One acknowledgement; the group is its own. */
-export const AckOperation = AckItem.extend({
+const AckOperation = AckItem.extend({
   type: z.literal('ack'),
   consumerGroup: z.string().nullish(),
 });
@@ -34,7 +35,7 @@ export const TransactionBody = z.object({
 });
 
 /** What became of one part. */
-export const TransactionResult = z.union([
+const TransactionResult = z.union([
   z.object({
     index: z.int().min(0),
     type: z.literal('push'),
@@ -55,7 +56,7 @@ export const TransactionResult = z.union([
 ]);
 
 /** Everything was done. */
-export const Committed = z.object({
+const Committed = z.object({
   transactionId: Uuid.describe('Of the call; no key for repeats.'),
   success: z.literal(true),
   results: z.array(TransactionResult).describe('One a part; each pushed item is one.'),
@@ -75,3 +76,9 @@ export const RolledBack = z.object({
 
 /** The answer of 200. */
 export const TransactionAnswer = z.union([Committed, RolledBack]);
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { TransactionBody, PushOperation, AckOperation },
+  responses: { TransactionAnswer, TransactionResult, Committed, RolledBack },
+};
