@@ -8,7 +8,7 @@ import type { EphemeralPush } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../broker.ts';
 import { CALL, decodeAnswer, decodeCall } from '../transport/peer-calls.ts';
-import { encodeValue } from '../transport/peer-values.ts';
+import { encodeValue } from '../transport/protocol-1/values.ts';
 import { PeerRequestError } from '../transport/transport.ts';
 import type { PeerRequest, Transport } from '../transport/transport.ts';
 import type { EphemeralCall, EphemeralRequest, Presence } from './calls.ts';

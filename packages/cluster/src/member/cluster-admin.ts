@@ -14,7 +14,7 @@ import type { NodeView, ProcessFacts } from './membership-view.ts';
 import { CALL, decodeAnswer } from '../transport/peer-calls.ts';
 import type { MembersCall, TransferCall } from '../transport/peer-calls.ts';
 import { ANSWER_MARGIN_US } from './peer-service.ts';
-import { encodeValue } from '../transport/peer-values.ts';
+import { encodeValue } from '../transport/protocol-1/values.ts';
 import type { Places } from './places.ts';
 
 /** Parts of the administration. */

@@ -9,7 +9,7 @@ import type { NodeBroker } from '../node-broker.ts';
 import type { Transport } from '../transport/transport.ts';
 import { CALL } from '../transport/peer-calls.ts';
 import type { DiskCall } from '../transport/peer-calls.ts';
-import { encodeValue } from '../transport/peer-values.ts';
+import { encodeValue } from '../transport/protocol-1/values.ts';
 
 /** How long a report counts, in microseconds: several times the period of the reports. */
 const REPORT_US = 10_000_000;

@@ -48,7 +48,7 @@ import type { LeaderWatch } from './leader-watch.ts';
 import { CALL, decodeAnswer } from '../transport/peer-calls.ts';
 import type { PeerAnswer, PopCall, SubmitCall } from '../transport/peer-calls.ts';
 import { answerMarginUs } from './peer-service.ts';
-import { encodeValue } from '../transport/peer-values.ts';
+import { encodeValue } from '../transport/protocol-1/values.ts';
 import { PopAttempts } from './pop-attempts.ts';
 import { missingBlocks, newestIndexOf, OverlaidPayloads } from './remote-payloads.ts';
 import { attemptFailure } from './attempt-failure.ts';

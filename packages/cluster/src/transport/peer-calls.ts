@@ -5,7 +5,7 @@ import { CodecError } from '@queen-ts/base';
 import { BrokerError, ERRORS } from '@queen-ts/protocol';
 import type { Command, ErrorCode, PopCommand, RequestId } from '@queen-ts/protocol';
 import type { MembershipChange } from '@queen-ts/raft';
-import { decodeValue, encodeValue } from './peer-values.ts';
+import { decodeValue, encodeValue } from './protocol-1/values.ts';
 
 /** Kinds of calls; the numbers are part of the peer protocol. */
 export const CALL = {

@@ -3,7 +3,7 @@
 import { CodecError } from '@queen-ts/base';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decodeValue, encodeValue } from './peer-values.ts';
+import { decodeValue, encodeValue } from './values.ts';
 
 describe('a value between members', () => {
   test.each([
