@@ -45,6 +45,7 @@ export type { BrokerOptions, ClusterOptions } from './start-broker.ts';
 export type { HostPort, PeerAddress } from './transport/addresses.ts';
 export type { RefusalReason } from './transport/refusal.ts';
 export type { TcpTransportOptions } from './transport/tcp-transport.ts';
+export type { VersionRange } from './transport/versions.ts';
 export type { TransportLimits } from './transport/transport-limits.ts';
 export type {
   ConnectionClass,

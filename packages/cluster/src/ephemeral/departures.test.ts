@@ -3,7 +3,7 @@
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { CALL } from '../transport/peer-calls.ts';
-import { encodeValue } from '../transport/protocol-1/values.ts';
+import { encodeValue } from '../transport/peer-values.ts';
 import type { Member } from '../member/member.ts';
 import { ALL, Cluster, PARTITIONS, partitionsOf, placeAt } from '../testing/ephemeral-cluster.ts';
 import type { TestMembers } from '../testing/test-members.ts';
@@ -124,6 +124,7 @@ describe('a member that is lost', () => {
     const request = (call: EphemeralCall): PeerRequest => ({
       from: other.local.raftStatus.id,
       kind: CALL.EPHEMERAL,
+      version: 2,
       bytes: encodeValue({ view, call }),
       deadlineUs: Infinity,
       signal: new AbortController().signal,

@@ -4,7 +4,7 @@ import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 import { describe, expect, test } from 'vitest';
 import { CALL } from '../transport/peer-calls.ts';
-import { encodeValue } from '../transport/protocol-1/values.ts';
+import { encodeValue } from '../transport/peer-values.ts';
 import type { Member } from '../member/member.ts';
 import {
   ALL,
@@ -244,6 +244,7 @@ describe('a batch that nobody waits for any more goes back', () => {
     const answer = owner.ephemeral.queues.peers.answer({
       from: at.local.raftStatus.id,
       kind: CALL.EPHEMERAL,
+      version: 2,
       bytes: encodeValue({ view, call: { op: 'pop', pop, isPatient: false } }),
       deadlineUs: Infinity,
       signal: patience.signal,

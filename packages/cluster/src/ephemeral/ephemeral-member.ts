@@ -6,7 +6,7 @@ import { votersOf } from '@queen-ts/raft';
 import type { NodeId } from '@queen-ts/raft';
 import type { NodeBroker } from '../node-broker.ts';
 import type { Scheduler } from '../scheduler.ts';
-import type { Transport } from '../transport/transport.ts';
+import type { CallTransport } from '../transport/peer-calls.ts';
 import { EphemeralQueues } from './ephemeral-queues.ts';
 import type { EphemeralLimits } from './ephemeral-queues.ts';
 import { Mover } from './mover.ts';
@@ -36,7 +36,7 @@ export interface EphemeralLoss {
 export interface EphemeralMemberParts {
   readonly local: NodeBroker;
   /** Undefined for a node that is alone. */
-  readonly transport: Pick<Transport, 'request'> | undefined;
+  readonly transport: CallTransport | undefined;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly rng: Rng;

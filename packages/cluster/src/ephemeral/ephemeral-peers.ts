@@ -7,10 +7,10 @@ import { BrokerError } from '@queen-ts/protocol';
 import type { EphemeralPush } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../broker.ts';
-import { CALL, decodeAnswer, decodeCall } from '../transport/peer-calls.ts';
-import { encodeValue } from '../transport/protocol-1/values.ts';
+import { CALL, callPeer, decodeCall } from '../transport/peer-calls.ts';
+import type { CallTransport } from '../transport/peer-calls.ts';
 import { PeerRequestError } from '../transport/transport.ts';
-import type { PeerRequest, Transport } from '../transport/transport.ts';
+import type { PeerRequest } from '../transport/transport.ts';
 import type { EphemeralCall, EphemeralRequest, Presence } from './calls.ts';
 import type { EphemeralCounters } from './counters.ts';
 import type { LocalQueues } from './local-queues.ts';
@@ -24,7 +24,7 @@ export interface EphemeralPeersParts {
   readonly counters: EphemeralCounters;
   readonly clock: Clock;
   /** Undefined for a node that is alone. */
-  readonly transport: Pick<Transport, 'request'> | undefined;
+  readonly transport: CallTransport | undefined;
 }
 
 /** Waits for nobody. */
@@ -63,14 +63,12 @@ export class EphemeralPeers {
     const { self, transport, ownership, counters } = this.#parts;
     if (member === self) return (await this.#serve(call, signal)) as T;
     if (transport === undefined) throw unowned();
-    const request: EphemeralRequest = { view: ownership.view, call };
+    const body: EphemeralRequest = { view: ownership.view, call };
     const sizeHint = call.op === 'push' ? call.push.body.length + 1024 : 1024;
-    const bytes = encodeValue(request, sizeHint);
     counters.forwardedTotal += 1;
     try {
-      const options = { deadlineUs, signal };
-      const answer = await transport.request(member, { kind: CALL.EPHEMERAL, bytes }, options);
-      return decodeAnswer(answer).value as T;
+      const request = { kind: CALL.EPHEMERAL, body, sizeHint, deadlineUs, signal };
+      return (await callPeer(transport, member, request)).value as T;
     } catch (error) {
       if (isMoved(error) && error.details !== undefined) {
         ownership.learn(error.details as unknown as OwnerView);
@@ -100,8 +98,9 @@ export class EphemeralPeers {
   }
 
   /** Answers another member. Rejects with BrokerError. */
-  async answer({ from, bytes, signal }: PeerRequest): Promise<unknown> {
-    const { view, call } = decodeCall<EphemeralRequest>(bytes);
+  async answer(request: PeerRequest): Promise<unknown> {
+    const { from, signal } = request;
+    const { view, call } = decodeCall<EphemeralRequest>(request);
     const { ownership, local } = this.#parts;
     const proof = call.op === 'view' ? call.proof : undefined;
     // Another start of this node had another clock.

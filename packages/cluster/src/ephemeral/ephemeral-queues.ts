@@ -21,7 +21,7 @@ import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../broker.ts';
 import type { Settings } from '../replica.ts';
 import type { Scheduler } from '../scheduler.ts';
-import type { Transport } from '../transport/transport.ts';
+import type { CallTransport } from '../transport/peer-calls.ts';
 import { EphemeralCounters } from './counters.ts';
 import { EphemeralPeers } from './ephemeral-peers.ts';
 import { GroupHeritage } from './group-heritage.ts';
@@ -55,7 +55,7 @@ export interface EphemeralQueuesParts {
   /** Where declarations and the switch are. */
   readonly settings: () => Pick<Settings, 'ephemeral' | 'maintenance'>;
   /** Undefined for a node that is alone. */
-  readonly transport: Pick<Transport, 'request'> | undefined;
+  readonly transport: CallTransport | undefined;
 }
 
 /** Messages for one pop, and who holds them. */

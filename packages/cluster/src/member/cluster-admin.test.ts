@@ -13,6 +13,7 @@ function adminWhoseLeaderIsGone(outcome: PeerRequestError['outcome']): ClusterAd
   const parts = {
     local: { leaderId: LEADER, isLeader: false, raftStatus: { id: 1 } },
     transport: {
+      requestVersion: () => 2,
       request: () => Promise.reject(new PeerRequestError(LEADER, 'unreachable', outcome)),
     },
     clock: { monotonicUs: () => 0, wallUs: () => 0 },

@@ -11,17 +11,21 @@ import type { Transport } from '../transport/transport.ts';
 import { PeerRequestError } from '../transport/transport.ts';
 import { nodeViewOf } from './membership-view.ts';
 import type { NodeView, ProcessFacts } from './membership-view.ts';
-import { CALL, decodeAnswer } from '../transport/peer-calls.ts';
-import type { MembersCall, TransferCall } from '../transport/peer-calls.ts';
+import { CALL, callPeer } from '../transport/peer-calls.ts';
+import type {
+  CallTransport,
+  MembersCall,
+  PeerCall,
+  TransferCall,
+} from '../transport/peer-calls.ts';
 import { ANSWER_MARGIN_US } from './peer-service.ts';
-import { encodeValue } from '../transport/protocol-1/values.ts';
 import type { Places } from './places.ts';
 
 /** Parts of the administration. */
 export interface ClusterAdminParts {
   readonly local: NodeBroker;
   /** Undefined for a node that is alone. */
-  readonly transport: Pick<Transport, 'peers' | 'reach' | 'request'> | undefined;
+  readonly transport: (CallTransport & Pick<Transport, 'peers' | 'reach'>) | undefined;
   readonly places: Places;
   readonly clock: Clock;
   /** Period of the core's clock, in milliseconds. */
@@ -144,11 +148,7 @@ export class ClusterAdmin {
     return leader?.control.state === 'open' && leader.bulk.state === 'open';
   }
 
-  async #askLeader<T>(call: {
-    readonly kind: number;
-    readonly body: unknown;
-    readonly deadlineUs: number;
-  }): Promise<T> {
+  async #askLeader<T>(call: PeerCall & { readonly deadlineUs: number }): Promise<T> {
     const { leaderId } = this.#parts.local;
     if (leaderId === 0) throw notLeading();
     try {
@@ -162,14 +162,10 @@ export class ClusterAdmin {
     }
   }
 
-  async #ask(
-    to: NodeId,
-    call: { readonly kind: number; readonly body: unknown; readonly deadlineUs: number },
-  ): Promise<unknown> {
+  async #ask(to: NodeId, call: PeerCall & { readonly deadlineUs: number }): Promise<unknown> {
     const { transport } = this.#parts;
     if (transport === undefined) throw new PeerRequestError(to, 'unreachable', 'notApplied');
-    const request = { kind: call.kind, bytes: encodeValue(call.body) };
     const deadlineUs = call.deadlineUs + ANSWER_MARGIN_US;
-    return decodeAnswer(await transport.request(to, request, { deadlineUs })).value;
+    return (await callPeer(transport, to, { ...call, deadlineUs })).value;
   }
 }

@@ -37,8 +37,9 @@ beforeEach(() => {
       raftStatus: { id: ONE, membership } as RaftStatus,
     },
     transport: {
+      requestVersion: () => 2,
       request(to, { kind, bytes }) {
-        sent.push({ to, kind, used: decodeCall<DiskCall>(bytes).used });
+        sent.push({ to, kind, used: decodeCall<DiskCall>({ kind, bytes, version: 2 }).used });
         return answer();
       },
     },

@@ -6,10 +6,8 @@ import { votersOf } from '@queen-ts/raft';
 import type { NodeId } from '@queen-ts/raft';
 import type { DiskGate } from '../disk-gate.ts';
 import type { NodeBroker } from '../node-broker.ts';
-import type { Transport } from '../transport/transport.ts';
-import { CALL } from '../transport/peer-calls.ts';
-import type { DiskCall } from '../transport/peer-calls.ts';
-import { encodeValue } from '../transport/protocol-1/values.ts';
+import { CALL, callPeer } from '../transport/peer-calls.ts';
+import type { CallTransport, DiskCall } from '../transport/peer-calls.ts';
 
 /** How long a report counts, in microseconds: several times the period of the reports. */
 const REPORT_US = 10_000_000;
@@ -21,7 +19,7 @@ const SEND_US = 1_000_000;
 export interface DiskReportsParts {
   readonly local: Pick<NodeBroker, 'isLeader' | 'leaderId' | 'raftStatus'>;
   /** Undefined for a node that is alone. */
-  readonly transport: Pick<Transport, 'request'> | undefined;
+  readonly transport: CallTransport | undefined;
   readonly gate: DiskGate;
   readonly clock: Clock;
 }
@@ -68,10 +66,9 @@ export class DiskReports {
     const { transport, clock } = this.#parts;
     if (transport === undefined || this.#isSending) return;
     this.#isSending = true;
-    const bytes = encodeValue({ used } satisfies DiskCall);
-    const options = { deadlineUs: clock.monotonicUs() + SEND_US };
-    transport
-      .request(leader, { kind: CALL.DISK, bytes }, options)
+    const body: DiskCall = { used };
+    const deadlineUs = clock.monotonicUs() + SEND_US;
+    callPeer(transport, leader, { kind: CALL.DISK, body, deadlineUs })
       // Lost: the next one tells the same.
       .catch(() => {})
       .finally(() => {

@@ -39,16 +39,20 @@ import {
 } from '../refusals.ts';
 import { claimOf, emptyOutcome } from '../request.ts';
 import type { Scheduler } from '../scheduler.ts';
-import type { Transport } from '../transport/transport.ts';
 import { ForwardBudget } from './forward-budget.ts';
 import type { ForwardLimits } from './forward-budget.ts';
 import { forwardCallOf } from './forward-counters.ts';
 import type { ForwardCounters } from './forward-counters.ts';
 import type { LeaderWatch } from './leader-watch.ts';
-import { CALL, decodeAnswer } from '../transport/peer-calls.ts';
-import type { PeerAnswer, PopCall, SubmitCall } from '../transport/peer-calls.ts';
+import { CALL, decodeAnswer, encodeCall, versionFor } from '../transport/peer-calls.ts';
+import type {
+  CallTransport,
+  PeerAnswer,
+  PeerCall,
+  PopCall,
+  SubmitCall,
+} from '../transport/peer-calls.ts';
 import { answerMarginUs } from './peer-service.ts';
-import { encodeValue } from '../transport/protocol-1/values.ts';
 import { PopAttempts } from './pop-attempts.ts';
 import { missingBlocks, newestIndexOf, OverlaidPayloads } from './remote-payloads.ts';
 import { attemptFailure } from './attempt-failure.ts';
@@ -62,7 +66,7 @@ const RELEASE_US = 5_000_000;
 /** Parts of a member's broker. */
 export interface MemberBrokerParts {
   readonly local: NodeBroker;
-  readonly transport: Pick<Transport, 'request'>;
+  readonly transport: CallTransport;
   readonly watch: LeaderWatch;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
@@ -127,15 +131,13 @@ export class MemberBroker implements Broker {
     const { local } = this.#parts;
     const { deadlineUs } = options;
     const requestId = options.requestId ?? this.#mintRequestId();
-    // Encoded at most once, and only if this node does not lead.
-    let bytes: Uint8Array | undefined;
     return this.#attempt({
       deadlineUs,
       kind: command.kind,
       here: () => local.submit(command, { deadlineUs, requestId }),
       there: async (leader) => {
-        bytes ??= encodeValue({ command, requestId } satisfies SubmitCall, sizeHintOf(command));
-        const request = { kind: CALL.SUBMIT, bytes };
+        const body: SubmitCall = { command, requestId };
+        const request = { kind: CALL.SUBMIT, body, sizeHint: sizeHintOf(command) };
         const answer = await this.#ask(leader, request, { lane: laneOf(command.kind), deadlineUs });
         await this.#catchUp(answer.index, deadlineUs);
         return answer.value as Outcome;
@@ -181,7 +183,7 @@ export class MemberBroker implements Broker {
       kind: 'read',
       here: () => local.read(read, options),
       there: async (leader) => {
-        const request = { kind: CALL.READ_INDEX, bytes: encodeValue({}) };
+        const request = { kind: CALL.READ_INDEX, body: {} };
         const answer = await this.#ask(leader, request, { lane: 'settle', deadlineUs });
         const index = Number(answer.value);
         if (!(await local.applied(index, deadlineUs))) throw notPlanned(true);
@@ -222,7 +224,7 @@ export class MemberBroker implements Broker {
         here: () => local.pop(attempts.begin(), { deadlineUs, wait, signal, requestId }),
         there: async (leader) => {
           const call: PopCall = { command: attempts.begin(), wait, requestId };
-          const request = { kind: CALL.POP, bytes: encodeValue(call) };
+          const request = { kind: CALL.POP, body: call };
           const answer = await this.#ask(leader, request, { lane: 'pop', deadlineUs, signal });
           const value = answer.value as Outcome;
           // Also an empty pop may have done something: created its queue.
@@ -242,7 +244,7 @@ export class MemberBroker implements Broker {
   #giveBack(leaseId: Id128, deadlineUs: number): Promise<unknown> {
     const { local } = this.#parts;
     const command: Command = { kind: 'release', leaseId };
-    const bytes = encodeValue({ command, requestId: undefined } satisfies SubmitCall);
+    const body: SubmitCall = { command, requestId: undefined };
     return this.#attempt<unknown>({
       deadlineUs,
       kind: command.kind,
@@ -251,7 +253,7 @@ export class MemberBroker implements Broker {
         return Promise.resolve();
       },
       there: (leader) =>
-        this.#ask(leader, { kind: CALL.SUBMIT, bytes }, { lane: 'settle', deadlineUs }),
+        this.#ask(leader, { kind: CALL.SUBMIT, body }, { lane: 'settle', deadlineUs }),
     });
   }
 
@@ -271,7 +273,7 @@ export class MemberBroker implements Broker {
           from,
           to: from + blockSize,
         }));
-        const request = { kind: CALL.PAYLOADS, bytes: encodeValue({ ranges }) };
+        const request = { kind: CALL.PAYLOADS, body: { ranges } };
         const answer = await this.#ask(leader, request, { lane: 'pop', deadlineUs });
         const bytes = answer.value as readonly Uint8Array[];
         blocks.forEach((block, i) => overlay.add(block, bytes[i]!));
@@ -324,24 +326,26 @@ export class MemberBroker implements Broker {
   /** Sends one request to a member. */
   async #ask(
     to: NodeId,
-    request: { readonly kind: number; readonly bytes: Uint8Array },
+    call: PeerCall,
     options: { readonly lane: Lane; readonly deadlineUs: number; readonly signal?: CancelSignal },
   ): Promise<PeerAnswer> {
     const { transport, counters, clock } = this.#parts;
     const { lane, signal } = options;
-    const deadlineUs = options.deadlineUs + answerMarginUs(request.kind);
-    const { length } = request.bytes;
+    const deadlineUs = options.deadlineUs + answerMarginUs(call.kind);
+    let length = 0;
     const sentUs = clock.monotonicUs();
     counters.sentTotal += 1;
     counters.inFlight += 1;
-    counters.inFlightBytes += length;
     try {
+      const request = encodeCall(call, versionFor(transport, to));
+      length = request.bytes.length;
+      counters.inFlightBytes += length;
       const bytes = await this.#budget.within(lane, length, () =>
         transport.request(to, request, { deadlineUs, ...(signal !== undefined && { signal }) }),
       );
-      const answer = decodeAnswer(bytes);
-      const call = forwardCallOf(request.kind);
-      if (call !== undefined) counters.onAnswer(call, (clock.monotonicUs() - sentUs) / 1e6);
+      const answer = decodeAnswer(bytes, request.version);
+      const name = forwardCallOf(call.kind);
+      if (name !== undefined) counters.onAnswer(name, (clock.monotonicUs() - sentUs) / 1e6);
       return answer;
     } catch (error) {
       counters.countFailure(error);

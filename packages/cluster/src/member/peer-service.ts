@@ -70,9 +70,9 @@ export class PeerService {
     try {
       const value = await this.#serve(request);
       const index = this.#parts.local.raftStatus.commitIndex;
-      return encodeAnswer({ index, value });
+      return encodeAnswer({ index, value }, request.version);
     } catch (error) {
-      if (error instanceof BrokerError) return encodeError(error);
+      if (error instanceof BrokerError) return encodeError(error, request.version);
       throw error;
     }
   }
@@ -82,19 +82,19 @@ export class PeerService {
     const deadlineUs = request.deadlineUs - answerMarginUs(request.kind);
     switch (request.kind) {
       case CALL.SUBMIT:
-        return this.#submit(decodeCall<SubmitCall>(request.bytes), deadlineUs);
+        return this.#submit(decodeCall<SubmitCall>(request), deadlineUs);
       case CALL.POP:
-        return this.#pop(decodeCall<PopCall>(request.bytes), request, deadlineUs);
+        return this.#pop(decodeCall<PopCall>(request), request, deadlineUs);
       case CALL.READ_INDEX:
         return local.confirmedIndex(deadlineUs);
       case CALL.PAYLOADS:
-        return Promise.resolve(this.#payloads(decodeCall<PayloadCall>(request.bytes)));
+        return Promise.resolve(this.#payloads(decodeCall<PayloadCall>(request)));
       case CALL.CHANGE_MEMBERS:
-        return this.#parts.change(decodeCall<MembersCall>(request.bytes).change, deadlineUs);
+        return this.#parts.change(decodeCall<MembersCall>(request).change, deadlineUs);
       case CALL.TRANSFER:
-        return this.#transfer(decodeCall<TransferCall>(request.bytes), deadlineUs);
+        return this.#transfer(decodeCall<TransferCall>(request), deadlineUs);
       case CALL.DISK:
-        this.#parts.disks?.heard(request.from, decodeCall<DiskCall>(request.bytes));
+        this.#parts.disks?.heard(request.from, decodeCall<DiskCall>(request));
         return Promise.resolve(undefined);
       case CALL.EPHEMERAL:
         return this.#parts.ephemeral.answer(request);

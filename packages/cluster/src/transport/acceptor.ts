@@ -33,7 +33,11 @@ export interface AcceptorParts {
   /** Decides on a peer that proved itself. */
   readonly admit: (hello: Hello) => RefusalReason | undefined;
   /** Takes an authenticated connection; returns what to call when it is over. */
-  readonly established: (socket: FramedSocket, hello: Hello) => (end: SocketEnd) => void;
+  readonly established: (
+    socket: FramedSocket,
+    hello: Hello,
+    version: number,
+  ) => (end: SocketEnd) => void;
   readonly refused: (peer: RefusedPeer) => void;
 }
 
@@ -98,7 +102,7 @@ export class Acceptor {
       }
       finishHandshake();
       if (result.frame !== undefined) socket.write(result.frame);
-      onEnd = this.#parts.established(socket, handshake.hello!);
+      onEnd = this.#parts.established(socket, handshake.hello!, result.version);
     };
     const socket: FramedSocket = new FramedSocket(raw, {
       sink: new HandshakeSink(step),

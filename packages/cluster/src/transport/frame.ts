@@ -9,8 +9,8 @@
 import { crc32 } from '@node-rs/crc32';
 import { PeerProtocolError } from './peer-protocol-error.ts';
 
-/** The one format version so far; raised when a node can no longer be read by the one before. */
-export const PEER_FORMAT_VERSION = 1;
+/** Version of the frame header. It is the same in every version of the peer protocol. */
+const FRAME_FORMAT_VERSION = 1;
 
 /** Bytes before the body of a frame. */
 export const FRAME_HEADER_SIZE = 16;
@@ -56,7 +56,7 @@ export function writeFrameHeader(bytes: Uint8Array, header: FrameHeader): void {
   writeU32(bytes, 0, header.bodySize);
   bytes[4] = header.kind;
   bytes[5] = header.hasMore ? FLAG_MORE : 0;
-  bytes[6] = PEER_FORMAT_VERSION;
+  bytes[6] = FRAME_FORMAT_VERSION;
   bytes[7] = 0;
   writeU32(bytes, 8, header.bodyCrc);
   writeU32(bytes, CHECKED_SIZE, crc32(bytes.subarray(0, CHECKED_SIZE)));
@@ -70,7 +70,7 @@ export function readFrameHeader(bytes: Uint8Array, at: number, bodyBytesMax: num
   const crc = crc32(bytes.subarray(at, at + CHECKED_SIZE));
   if (readU32(bytes, at + CHECKED_SIZE) !== crc)
     throw new PeerProtocolError('frame header is damaged');
-  if (bytes[at + 6] !== PEER_FORMAT_VERSION) {
+  if (bytes[at + 6] !== FRAME_FORMAT_VERSION) {
     throw new PeerProtocolError(`frame of format version ${bytes[at + 6]}`);
   }
   const kind = bytes[at + 4]!;

@@ -12,6 +12,7 @@ import { encodeChallenge, proofOf } from './handshake-codec.ts';
 import type { HandshakeParts, HandshakeStep } from './handshake.ts';
 import type { RefusalReason } from './refusal.ts';
 import { randomBytesOf } from './testing/random-bytes.ts';
+import { ALL_VERSIONS } from './versions.ts';
 
 const CLUSTER: Id128 = [1, 2, 3, 4];
 const OTHER_CLUSTER: Id128 = [1, 2, 3, 5];
@@ -27,6 +28,7 @@ function partsOf(
       session: [nodeId, 0, 0, 7],
       clusterId: 'clusterId' in options ? options.clusterId : CLUSTER,
       address: `host-${nodeId}:7400`,
+      versions: ALL_VERSIONS,
     },
     token: options.token ?? 'secret',
     randomBytes: randomBytesOf(new SeededRng(nodeId)),
@@ -123,12 +125,29 @@ describe('a handshake', () => {
     expect(dialer.step(FRAME_KIND.ready, ready)).toEqual({ kind: 'refused', reason });
   });
 
-  it('is refused when no version is common', () => {
-    const acceptor = acceptorOf(partsOf(2));
-    const hello = dialerOf(partsOf(1)).begin().slice(FRAME_HEADER_SIZE);
-    hello[4] = 2;
-    hello[5] = 3;
-    expect(acceptor.step(FRAME_KIND.hello, hello)).toMatchObject({ reason: 'version' });
+  it.each([
+    [[1, 2], [1, 2], { kind: 'done', version: 2 }],
+    [[1, 1], [1, 2], { kind: 'done', version: 1 }],
+    [[1, 2], [1, 1], { kind: 'done', version: 1 }],
+    [[2, 3], [1, 2], { kind: 'done', version: 2 }],
+    [[1, 1], [2, 2], { kind: 'refused', reason: 'version' }],
+    [[2, 2], [1, 1], { kind: 'refused', reason: 'version' }],
+    [[3, 4], [1, 2], { kind: 'refused', reason: 'version' }],
+  ])('between the versions %j and %j ends with %j', (dialing, accepting, expected) => {
+    const [one, two] = [partsOf(1), partsOf(2)];
+    one.self.versions = { min: dialing[0], max: dialing[1] };
+    two.self.versions = { min: accepting[0], max: accepting[1] };
+    const result = shake(dialerOf(one), acceptorOf(two));
+    expect(result).toMatchObject({ dialer: expected, acceptor: expected });
+  });
+
+  it('is refused when the cluster version is raised while it runs', () => {
+    const [one, two] = [partsOf(1), partsOf(2)];
+    one.self.versions = { min: 1, max: 1 };
+    const [dialer, acceptor] = [dialerOf(one), acceptorOf(two)];
+    const proof = frameOf(give(dialer, frameOf(give(acceptor, dialer.begin()))));
+    two.self.versions = { min: 2, max: 2 };
+    expect(give(acceptor, proof)).toMatchObject({ kind: 'refused', reason: 'version' });
   });
 
   it('needs the frames in order', () => {

@@ -4,7 +4,7 @@
 import { cloneBytes, CodecError, idsEqual } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/base';
 import type { NodeId } from '@queen-ts/raft';
-import { encodeFrame, FRAME_KIND, PEER_FORMAT_VERSION } from './frame.ts';
+import { encodeFrame, FRAME_KIND } from './frame.ts';
 import type { FrameKind } from './frame.ts';
 import {
   decodeChallenge,
@@ -19,6 +19,8 @@ import type { Challenge, Hello, PeerIdentity } from './handshake-codec.ts';
 import { refusalCode, refusalOf } from './refusal.ts';
 import type { RefusalReason } from './refusal.ts';
 import type { ConnectionClass } from './transport.ts';
+import { commonVersion } from './versions.ts';
+import type { VersionRange } from './versions.ts';
 
 /** This node, as it introduces itself. */
 export interface LocalIdentity {
@@ -28,6 +30,7 @@ export interface LocalIdentity {
   clusterId: Id128 | undefined;
   /** Where peers reach it; '' if not known. */
   address: string;
+  versions: VersionRange;
 }
 
 /** What both sides need. */
@@ -59,7 +62,12 @@ export interface DialTarget {
 export type HandshakeStep =
   | { readonly kind: 'send'; readonly frame: Uint8Array }
   /** The connection may be used; `frame`, if any, goes out first. */
-  | { readonly kind: 'done'; readonly peer: PeerIdentity; readonly frame?: Uint8Array }
+  | {
+      readonly kind: 'done';
+      readonly peer: PeerIdentity;
+      readonly version: number;
+      readonly frame?: Uint8Array;
+    }
   /** The connection is to be closed, after `frame`, if any. */
   | { readonly kind: 'refused'; readonly reason: RefusalReason; readonly frame?: Uint8Array };
 
@@ -74,10 +82,10 @@ export class DialerHandshake {
   constructor(parts: HandshakeParts, target: DialTarget) {
     this.#parts = parts;
     this.#to = target.to;
-    const { address, ...from } = parts.self;
+    const { address, versions, ...from } = parts.self;
     this.#hello = encodeHello({
-      versionMin: PEER_FORMAT_VERSION,
-      versionMax: PEER_FORMAT_VERSION,
+      versionMin: versions.min,
+      versionMax: versions.max,
       connectionClass: target.connectionClass,
       isAnswering: target.isAnswering,
       from,
@@ -109,16 +117,18 @@ export class DialerHandshake {
   #prove(body: Uint8Array): HandshakeStep {
     const value = decoded(decodeChallenge, body);
     if (value === undefined) return { kind: 'refused', reason: 'malformed' };
-    if (value.version !== PEER_FORMAT_VERSION) return { kind: 'refused', reason: 'version' };
+    if (!speaks(this.#parts.self, value.version)) return { kind: 'refused', reason: 'version' };
     this.#challenge = { bytes: cloneBytes(body), value };
     return { kind: 'send', frame: encodeFrame(FRAME_KIND.proof, this.#proof('dialer')) };
   }
 
-  #finish({ from }: Challenge, body: Uint8Array): HandshakeStep {
+  #finish({ from, version }: Challenge, body: Uint8Array): HandshakeStep {
     if (!proofsEqual(this.#proof('acceptor'), body)) return { kind: 'refused', reason: 'token' };
     if (from.nodeId !== this.#to) return { kind: 'refused', reason: 'node' };
     if (isOtherCluster(this.#parts.self, from)) return { kind: 'refused', reason: 'cluster' };
-    return { kind: 'done', peer: from };
+    // The cluster version may have been raised since the challenge.
+    if (!speaks(this.#parts.self, version)) return { kind: 'refused', reason: 'version' };
+    return { kind: 'done', peer: from, version };
   }
 
   #proof(side: 'dialer' | 'acceptor'): Uint8Array {
@@ -134,6 +144,7 @@ export class AcceptorHandshake {
   readonly #admit: (hello: Hello) => RefusalReason | undefined;
   #hello: { readonly bytes: Uint8Array; readonly value: Hello } | undefined;
   #challenge = new Uint8Array(0);
+  #version = 0;
 
   constructor(parts: HandshakeParts, admit: (hello: Hello) => RefusalReason | undefined) {
     this.#parts = parts;
@@ -157,26 +168,27 @@ export class AcceptorHandshake {
   #challengeDialer(body: Uint8Array): HandshakeStep {
     const value = decoded(decodeHello, body);
     if (value === undefined) return refuse('malformed');
-    const hasVersion =
-      value.versionMin <= PEER_FORMAT_VERSION && value.versionMax >= PEER_FORMAT_VERSION;
-    if (!hasVersion) return refuse('version');
     this.#hello = { bytes: cloneBytes(body), value };
-    const { address: _, ...from } = this.#parts.self;
+    const { address: _, versions, ...from } = this.#parts.self;
+    const version = commonVersion(versions, { min: value.versionMin, max: value.versionMax });
+    if (version === undefined) return refuse('version');
+    this.#version = version;
     const nonce = this.#parts.randomBytes(NONCE_SIZE);
-    this.#challenge = cloneBytes(encodeChallenge({ version: PEER_FORMAT_VERSION, from, nonce }));
+    this.#challenge = cloneBytes(encodeChallenge({ version, from, nonce }));
     return { kind: 'send', frame: encodeFrame(FRAME_KIND.challenge, this.#challenge) };
   }
 
   #finish(hello: Hello, body: Uint8Array): HandshakeStep {
     if (!proofsEqual(this.#proof('dialer'), body)) return refuse('token');
     const { self } = this.#parts;
+    if (!speaks(self, this.#version)) return refuse('version');
     if (hello.to !== self.nodeId) return refuse('node');
     if (hello.from.nodeId === self.nodeId) return refuse('duplicate');
     if (isOtherCluster(self, hello.from)) return refuse('cluster');
     const reason = this.#admit(hello);
     if (reason !== undefined) return refuse(reason);
     const frame = encodeFrame(FRAME_KIND.ready, this.#proof('acceptor'));
-    return { kind: 'done', peer: hello.from, frame };
+    return { kind: 'done', peer: hello.from, version: this.#version, frame };
   }
 
   #proof(side: 'dialer' | 'acceptor'): Uint8Array {
@@ -189,6 +201,10 @@ export class AcceptorHandshake {
 function refuse(reason: RefusalReason): HandshakeStep {
   const frame = encodeFrame(FRAME_KIND.refused, Uint8Array.of(refusalCode(reason)));
   return { kind: 'refused', reason, frame };
+}
+
+function speaks({ versions }: LocalIdentity, version: number): boolean {
+  return version >= versions.min && version <= versions.max;
 }
 
 /** Two clusters that are both known and differ. A node without one may yet join either. */

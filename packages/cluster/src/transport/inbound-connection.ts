@@ -30,6 +30,10 @@ export interface InboundConnectionParts {
   readonly connectionClass: ConnectionClass;
   readonly self: NodeId;
   readonly peer: PeerIdentity;
+  /** The negotiated protocol version. */
+  readonly version: number;
+  /** The highest version that the peer offered. */
+  readonly supportedVersion: number;
   readonly clock: Clock;
   readonly limits: TransportLimits;
   readonly load: RequestLoad;
@@ -73,6 +77,14 @@ export class InboundConnection {
     return this.#parts.peer;
   }
 
+  get version(): number {
+    return this.#parts.version;
+  }
+
+  get supportedVersion(): number {
+    return this.#parts.supportedVersion;
+  }
+
   /** One probe interval passed; true if the dialer has been silent for too long. */
   tick(): boolean {
     const { socket, connectionClass, limits } = this.#parts;
@@ -95,6 +107,7 @@ export class InboundConnection {
     const { peer, clock, limits, load, handler, overloaded, failed } = this.#parts;
     return new IncomingRequests({
       from: peer.nodeId,
+      version: this.version,
       clock,
       limits,
       load,
@@ -117,6 +130,6 @@ export class InboundConnection {
     const { socket } = this.#parts;
     // An answer must not be dropped in silence; closing tells the peer that it will not come.
     if (this.#queue.offer(message)) socket.pump();
-    else socket.end('the peer does not read its answers');
+    else socket.end('the peer does not read its responses');
   }
 }

@@ -18,6 +18,8 @@ export interface RequestLoad {
 /** Parts of an {@link IncomingRequests}. */
 export interface IncomingRequestsParts {
   readonly from: NodeId;
+  /** The protocol version of the connection. */
+  readonly version: number;
   readonly clock: Clock;
   readonly limits: TransportLimits;
   readonly load: RequestLoad;
@@ -42,7 +44,7 @@ export class IncomingRequests {
 
   /** Begins a request, or refuses it without beginning. */
   begin(frame: RequestFrame): void {
-    const { load, limits, from, clock } = this.#parts;
+    const { load, limits, from, version, clock } = this.#parts;
     const { id, kind, bytes } = frame;
     const hasRoom =
       load.count < limits.incomingRequestsMax &&
@@ -57,7 +59,7 @@ export class IncomingRequests {
     load.count += 1;
     load.bytes += bytes.length;
     const deadlineUs = clock.monotonicUs() + frame.timeoutUs;
-    const request = { from, kind, bytes, deadlineUs, signal: cancellation };
+    const request = { from, version, kind, bytes, deadlineUs, signal: cancellation };
     const finish = (status: ResponseStatus, answer: Uint8Array): void => {
       load.count -= 1;
       load.bytes -= bytes.length;

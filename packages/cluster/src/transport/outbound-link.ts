@@ -87,6 +87,7 @@ export class OutboundLink {
   /** When the unanswered ping was sent. */
   #pingedAtUs: number | undefined;
   #roundTripUs: number | undefined;
+  #version = 0;
 
   constructor(target: OutboundLinkTarget, parts: OutboundLinkParts, events: OutboundLinkEvents) {
     this.#target = target;
@@ -101,6 +102,11 @@ export class OutboundLink {
 
   get isOpen(): boolean {
     return this.#state === 'open';
+  }
+
+  /** The negotiated protocol version; undefined while there is no connection. */
+  get version(): number | undefined {
+    return this.isOpen ? this.#version : undefined;
   }
 
   get roundTripUs(): number | undefined {
@@ -237,6 +243,7 @@ export class OutboundLink {
       handlers: this.#class === 'control' ? { pong } : { pong, response: this.#events.response },
     });
     this.#state = 'open';
+    this.#version = step.version;
     this.#connects += 1;
     this.#problem = '';
     this.#toldProblem = '';

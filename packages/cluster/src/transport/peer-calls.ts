@@ -4,8 +4,11 @@
 import { CodecError } from '@queen-ts/base';
 import { BrokerError, ERRORS } from '@queen-ts/protocol';
 import type { Command, ErrorCode, PopCommand, RequestId } from '@queen-ts/protocol';
-import type { MembershipChange } from '@queen-ts/raft';
-import { decodeValue, encodeValue } from './protocol-1/values.ts';
+import type { MembershipChange, NodeId } from '@queen-ts/raft';
+import * as messagePack from './peer-values.ts';
+import * as protocol1 from './protocol-1/values.ts';
+import { PeerRequestError } from './transport.ts';
+import type { PeerRequest, PeerRequestOptions, Transport } from './transport.ts';
 
 /** Kinds of calls; the numbers are part of the peer protocol. */
 export const CALL = {
@@ -76,31 +79,72 @@ export interface PeerAnswer {
   readonly value: unknown;
 }
 
-/** Encodes an answer. */
-export function encodeAnswer({ index, value }: PeerAnswer): Uint8Array {
-  return encodeValue({ index, value }, ANSWER_SIZE_HINT);
+/** A call before it is encoded. */
+export interface PeerCall {
+  readonly kind: number;
+  readonly body: object;
+  /** About how many bytes it takes; saves protocol 1 the copies of a growing buffer. */
+  readonly sizeHint?: number;
 }
 
-/** Encodes an operating error; the asker throws it. */
-export function encodeError({ code, message, details }: BrokerError): Uint8Array {
-  return encodeValue({ code, message, details });
+/** A call in the protocol version of one connection. */
+export type EncodedCall = Pick<PeerRequest, 'kind' | 'bytes' | 'version'>;
+
+/** What a caller needs of the transport. */
+export type CallTransport = Pick<Transport, 'request' | 'requestVersion'>;
+
+/** Calls a peer. Rejects with PeerRequestError, CodecError, or the BrokerError that the peer sent. */
+export async function callPeer(
+  transport: CallTransport,
+  to: NodeId,
+  { deadlineUs, signal, ...call }: PeerCall & PeerRequestOptions,
+): Promise<PeerAnswer> {
+  const request = encodeCall(call, versionFor(transport, to));
+  const bytes = await transport.request(to, request, { deadlineUs, ...(signal && { signal }) });
+  return decodeAnswer(bytes, request.version);
 }
 
-/** Decodes an answer; throws the BrokerError that it is, or CodecError. */
-export function decodeAnswer(bytes: Uint8Array): PeerAnswer {
-  const answer = decodeValue(bytes);
-  if (!isRecord(answer)) throw new CodecError('an answer is no record');
+/** The version to encode a call in that is sent in this turn. Throws PeerRequestError without a connection. */
+export function versionFor(transport: CallTransport, to: NodeId): number {
+  const version = transport.requestVersion(to);
+  if (version === undefined) throw new PeerRequestError(to, 'unreachable', 'notApplied');
+  return version;
+}
+
+/** Encodes a call. Throws CodecError. */
+export function encodeCall({ kind, body, sizeHint }: PeerCall, version: number): EncodedCall {
+  return { kind, version, bytes: codecOf(version).encodeValue(body, sizeHint) };
+}
+
+/** Decodes the body of a call. Throws CodecError. The peer is authenticated, so its shape is trusted. */
+export function decodeCall<T>({ bytes, version }: EncodedCall): T {
+  const call = codecOf(version).decodeValue(bytes);
+  if (!isRecord(call)) throw new CodecError('a call must be a record');
+  return call as T;
+}
+
+/** Encodes a response. */
+export function encodeAnswer({ index, value }: PeerAnswer, version: number): Uint8Array {
+  return codecOf(version).encodeValue({ index, value }, ANSWER_SIZE_HINT);
+}
+
+/** Encodes an operating error; the caller throws it. */
+export function encodeError({ code, message, details }: BrokerError, version: number): Uint8Array {
+  return codecOf(version).encodeValue({ code, message, details });
+}
+
+/** Decodes a response; throws the BrokerError that it is, or CodecError. */
+export function decodeAnswer(bytes: Uint8Array, version: number): PeerAnswer {
+  const answer = codecOf(version).decodeValue(bytes);
+  if (!isRecord(answer)) throw new CodecError('a response must be a record');
   if ('code' in answer) throw errorOf(answer);
   const { index, value } = answer;
-  if (typeof index !== 'number') throw new CodecError('an answer has no index');
+  if (typeof index !== 'number') throw new CodecError('a response has no index');
   return { index, value };
 }
 
-/** Decodes the body of a call. Throws CodecError. The peer runs the same code, so its shape is taken. */
-export function decodeCall<T>(bytes: Uint8Array): T {
-  const call = decodeValue(bytes);
-  if (!isRecord(call)) throw new CodecError('a call is no record');
-  return call as T;
+function codecOf(version: number): typeof protocol1 {
+  return version === 1 ? protocol1 : messagePack;
 }
 
 function errorOf({ code, message, details }: Readonly<Record<string, unknown>>): BrokerError {

@@ -70,6 +70,17 @@ export class Peer {
     return this.#inbound.size > 0;
   }
 
+  /** The highest version that the peer's process offered; undefined while it is not connected here. */
+  get supportedVersion(): number | undefined {
+    return (this.#inbound.get('control') ?? this.#inbound.get('bulk'))?.supportedVersion;
+  }
+
+  /** Whether any connection with the peer has a protocol version below `min`. */
+  isConnectedBelow(min: number): boolean {
+    const connections = [this.control, this.bulk, ...this.#inbound.values()];
+    return connections.some(({ version }) => version !== undefined && version < min);
+  }
+
   /** Dials this address from now on; '' dials nothing. */
   dial(address: string): void {
     this.#address = address;

@@ -25,10 +25,11 @@ const CODES: Readonly<Record<RefusalReason, number>> = {
 export const REFUSAL_REASONS = Object.keys(CODES) as readonly RefusalReason[];
 
 const TEXTS: Readonly<Record<RefusalReason, string>> = {
-  version: 'no common format version: upgrade one version at a time',
+  version:
+    'no common format version: one of the two nodes is too old for the cluster version of the other; upgrade it, or unset its QUEEN_RAFT_MAX_CLUSTER_VERSION',
   token: 'wrong token: QUEEN_RAFT_TOKEN must be the same on every node',
   cluster: 'belongs to another cluster',
-  node: 'answers under another node id: check QUEEN_RAFT_PEERS',
+  node: 'responds with a different node id: check QUEEN_RAFT_PEERS',
   duplicate: 'this node id is already in use by another live process',
   stranger: 'neither node has the other among its peers',
   overloaded: 'too many peers or handshakes',

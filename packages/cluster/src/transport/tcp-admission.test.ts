@@ -50,6 +50,7 @@ async function introduce(node: TcpNode, options: { readonly isAnswering: boolean
     session: CLUSTER,
     clusterId: undefined,
     address: '',
+    versions: { min: 1, max: 2 },
   };
   const randomBytes = randomBytesOf(new SeededRng(2));
   const dialer = new DialerHandshake(
@@ -180,7 +181,7 @@ describe('node ids', () => {
   it('must be those of the address book', async () => {
     const three = await startNode({ id: 3 });
     const one = await startNode({ id: 1, peers: [{ id: toNodeId(2), address: three.address }] });
-    await eventually(() => expect(linkOf(one, 2)?.problem).toMatch(/another node id/));
+    await eventually(() => expect(linkOf(one, 2)?.problem).toMatch(/different node id/));
     expect(three.transport.stats().refusedTotal.node).toBeGreaterThan(0);
   });
 
@@ -212,7 +213,7 @@ describe('node ids', () => {
     const three = { id: toNodeId(3), address: two.address };
     twin.transport.setPeers([{ id: toNodeId(2), address: two.address }, three]);
     // A node never dials itself, and another address of its own is another node's id.
-    await eventually(() => expect(linkOf(twin, 3)?.problem).toMatch(/another node id/));
+    await eventually(() => expect(linkOf(twin, 3)?.problem).toMatch(/different node id/));
     expect(twin.transport.peers()).toHaveLength(1);
   });
 });

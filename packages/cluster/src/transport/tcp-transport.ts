@@ -36,6 +36,8 @@ import type {
   TransportStats,
 } from './transport.ts';
 import { TransportCounters } from './transport-counters.ts';
+import { ALL_VERSIONS } from './versions.ts';
+import type { VersionRange } from './versions.ts';
 
 /** Everything a TCP transport is made of. */
 export interface TcpTransportOptions {
@@ -51,6 +53,8 @@ export interface TcpTransportOptions {
   /** Where peers reach this node; default: where it listens, unless that is no single address. */
   readonly advertise?: string;
   readonly peers: readonly PeerAddress[];
+  /** The protocol versions to offer; default: all that this build speaks. */
+  readonly versions?: VersionRange;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   /** For jitter. */
@@ -86,6 +90,7 @@ export class TcpTransport implements Transport {
       session: randomId(options.randomBytes),
       clusterId: options.clusterId,
       address: options.advertise ?? '',
+      versions: options.versions ?? ALL_VERSIONS,
     };
     this.#counters = new TransportCounters({ clock, limits, onEvent });
     this.#unreachable = new DeferredReports(scheduler, (id) => this.#handler?.unreachable(id));
@@ -94,7 +99,7 @@ export class TcpTransport implements Transport {
       scheduler,
       limits,
       admit: (hello) => this.#admit(hello),
-      established: (socket, hello) => this.#established(socket, hello),
+      established: (socket, hello, version) => this.#established(socket, hello, version),
       refused: (peer) => this.#refused(peer),
     });
   }
@@ -146,6 +151,21 @@ export class TcpTransport implements Transport {
     this.#self.clusterId = clusterId;
     // Peers were let in without being asked for their cluster: ask them now.
     for (const peer of this.#peers.values()) peer.reconnect('the cluster id became known');
+  }
+
+  requireVersion(min: number): void {
+    this.#self.versions = { ...this.#self.versions, min };
+    for (const peer of this.#peers.values()) {
+      if (peer.isConnectedBelow(min)) peer.reconnect('the cluster version was raised');
+    }
+  }
+
+  requestVersion(to: NodeId): number | undefined {
+    return this.#peers.get(to)?.bulk.version;
+  }
+
+  supportedVersion(id: NodeId): number | undefined {
+    return this.#peers.get(id)?.supportedVersion;
   }
 
   send(messages: readonly Message[]): void {
@@ -290,7 +310,7 @@ export class TcpTransport implements Transport {
     return peer.isOtherProcess(from.session) ? 'duplicate' : undefined;
   }
 
-  #established(socket: FramedSocket, hello: Hello): (end: SocketEnd) => void {
+  #established(socket: FramedSocket, hello: Hello, version: number): (end: SocketEnd) => void {
     const { connectionClass } = hello;
     const id = hello.from.nodeId;
     const handler = this.#handler;
@@ -301,6 +321,8 @@ export class TcpTransport implements Transport {
       connectionClass,
       self: this.#self.nodeId,
       peer: hello.from,
+      version,
+      supportedVersion: hello.versionMax,
       clock: this.#options.clock,
       limits: this.#options.limits,
       load: peer.load,

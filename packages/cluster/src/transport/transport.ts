@@ -14,6 +14,8 @@ export type ConnectionClass = 'control' | 'bulk';
 export interface PeerRequest {
   /** Who asks; proven by the handshake. */
   readonly from: NodeId;
+  /** The protocol version of the connection: the request is encoded in it, and the response must be. */
+  readonly version: number;
   /** What is asked, in [0, 256); the transport does not read it. */
   readonly kind: number;
   /** An exact-size buffer that the handler owns. */
@@ -142,6 +144,15 @@ export interface Transport {
   setPeers(peers: readonly PeerAddress[]): void;
   /** This node learned which cluster it belongs to. Peers of another one are refused from now on. */
   setClusterId(clusterId: Id128): void;
+  /** Closes connections with a protocol version below `min`, and refuses such peers from now on. */
+  requireVersion(min: number): void;
+  /**
+   * The protocol version that a request to this peer and its response have, if the request is made in
+   * the same turn of the event loop; undefined while there is no connection for requests.
+   */
+  requestVersion(to: NodeId): number | undefined;
+  /** The highest version that a peer reported in its handshake; undefined while it is not connected. */
+  supportedVersion(id: NodeId): number | undefined;
   /** Sends messages to their addressees, each on its class; any may be lost. Never throws. */
   send(messages: readonly Message[]): void;
   /**

@@ -1,5 +1,5 @@
-// Names of the members of records that travel with every forwarded request: they go as a number. The
-// order is part of the peer protocol: add at the end.
+// FROZEN: the field names that peer protocol 1 sends as a number. The first release rejects any other
+// number, so nothing may be added, removed or reordered.
 
 /** The n-th of these is number n, from 1. Any other name is spelled out. */
 export const MEMBER_NAMES: readonly string[] = [

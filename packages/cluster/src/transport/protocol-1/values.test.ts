@@ -3,6 +3,7 @@
 import { CodecError } from '@queen-ts/base';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { MEMBER_NAMES } from './member-names.ts';
 import { decodeValue, encodeValue } from './values.ts';
 
 describe('a value between members', () => {
@@ -40,6 +41,14 @@ describe('a value between members', () => {
         expect(decodeValue(encodeValue(value))).toStrictEqual(value);
       }),
     );
+  });
+
+  test('has the bytes that the first release reads', () => {
+    const value = { command: { kind: 'a', x: [null, 1.5] }, conflationConflict: Uint32Array.of(1) };
+    expect(Buffer.from(encodeValue(value)).toString('hex')).toBe(
+      '0c02010c02080601610001780b020105000000000000f83f36090101000000',
+    );
+    expect(MEMBER_NAMES).toHaveLength(54);
   });
 
   test('is refused when bytes are missing, too many or mean nothing', () => {

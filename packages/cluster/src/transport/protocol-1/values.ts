@@ -1,6 +1,6 @@
-// Plain values as bytes, for what members send each other beside raft messages: commands, outcomes and
-// views are records of columns, so a tag before each value costs little and keeps one codec for all.
-// What arrives comes from an authenticated peer in checksummed frames; bounds are checked all the same.
+// FROZEN: the value codec of peer protocol 1, used only on connections that negotiated version 1. The
+// first release speaks nothing else, so these bytes must not change. The current codec is
+// ../peer-values.ts.
 //
 //   value = tag u8, then: UINT varint | FLOAT f64 | STRING varint size, UTF-8 | UTF16 varint count, u16…
 //           BYTES varint size, bytes | WORDS varint count, u32… | FLOATS varint count, f64…

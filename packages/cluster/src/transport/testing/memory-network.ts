@@ -24,6 +24,8 @@ import type {
   TransportHandler,
   TransportStats,
 } from '../transport.ts';
+import { ALL_VERSIONS, commonVersion } from '../versions.ts';
+import type { VersionRange } from '../versions.ts';
 import { throughTheWire } from './wire.ts';
 
 const CLASSES: readonly ConnectionClass[] = ['bulk', 'control'];
@@ -48,8 +50,8 @@ export class MemoryNetwork {
   }
 
   /** A node of this network; it is connected once it has started. */
-  create(nodeId: NodeId, peers: readonly PeerAddress[]): MemoryTransport {
-    return new MemoryTransport(this, nodeId, peers);
+  create(nodeId: NodeId, peers: readonly PeerAddress[], versions = ALL_VERSIONS): MemoryTransport {
+    return new MemoryTransport(this, { nodeId, peers, versions });
   }
 
   /** Lets nothing through from `from` to `to`, in this direction only, and forgets what is under way. */
@@ -66,7 +68,20 @@ export class MemoryNetwork {
 
   /** The node that `from` can send to; undefined if nothing would arrive. */
   reach(from: NodeId, to: NodeId): MemoryTransport | undefined {
-    return this.#cuts.has(`${from}>${to}`) ? undefined : this.#nodes.get(to);
+    const isOpen = !this.#cuts.has(`${from}>${to}`) && this.versionOf(from, to) !== undefined;
+    return isOpen ? this.#nodes.get(to) : undefined;
+  }
+
+  /** The version that two nodes would negotiate; undefined if `to` is down or there is none. */
+  versionOf(from: NodeId, to: NodeId): number | undefined {
+    const target = this.#nodes.get(to);
+    const offered = this.#nodes.get(from)?.versions ?? ALL_VERSIONS;
+    return target && commonVersion(offered, target.versions);
+  }
+
+  /** The node, while it is up. */
+  node(id: NodeId): MemoryTransport | undefined {
+    return this.#nodes.get(id);
   }
 
   join(node: MemoryTransport): void {
@@ -94,6 +109,7 @@ interface MemoryPeer {
 /** One node. Requests are matched and bounded by the same code as over TCP. */
 export class MemoryTransport implements Transport {
   readonly nodeId: NodeId;
+  versions: VersionRange;
   readonly #network: MemoryNetwork;
   readonly #initialPeers: readonly PeerAddress[];
   readonly #peers = new Map<NodeId, MemoryPeer>();
@@ -103,8 +119,20 @@ export class MemoryTransport implements Transport {
   #handler: TransportHandler | undefined;
   #isStopped = false;
 
-  constructor(network: MemoryNetwork, nodeId: NodeId, peers: readonly PeerAddress[]) {
+  constructor(
+    network: MemoryNetwork,
+    {
+      nodeId,
+      peers,
+      versions,
+    }: {
+      readonly nodeId: NodeId;
+      readonly peers: readonly PeerAddress[];
+      readonly versions: VersionRange;
+    },
+  ) {
     this.nodeId = nodeId;
+    this.versions = versions;
     this.#network = network;
     this.#initialPeers = peers;
     const { clock, scheduler, limits } = network.options;
@@ -133,6 +161,20 @@ export class MemoryTransport implements Transport {
   }
 
   setClusterId(): void {}
+
+  requireVersion(min: number): void {
+    this.versions = { ...this.versions, min };
+  }
+
+  requestVersion(to: NodeId): number | undefined {
+    const isOpen = this.#peers.has(to) && this.#network.reach(this.nodeId, to) !== undefined;
+    return isOpen ? this.#network.versionOf(this.nodeId, to) : undefined;
+  }
+
+  supportedVersion(id: NodeId): number | undefined {
+    if (this.#network.reach(id, this.nodeId) === undefined) return undefined;
+    return this.#network.node(id)?.versions.max;
+  }
 
   send(messages: readonly Message[]): void {
     for (const message of messages) {
@@ -237,6 +279,7 @@ export class MemoryTransport implements Transport {
     const { clock, limits } = this.#network.options;
     const incoming = new IncomingRequests({
       from,
+      version: this.#network.versionOf(from, this.nodeId)!,
       clock,
       limits,
       load: { count: 0, bytes: 0 },

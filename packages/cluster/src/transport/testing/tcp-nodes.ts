@@ -10,6 +10,8 @@ import { TcpTransport } from '../tcp-transport.ts';
 import { TRANSPORT_LIMITS_DEFAULT } from '../transport-limits.ts';
 import type { TransportLimits } from '../transport-limits.ts';
 import type { TransportEvent } from '../transport.ts';
+import { ALL_VERSIONS } from '../versions.ts';
+import type { VersionRange } from '../versions.ts';
 import { randomBytesOf } from './random-bytes.ts';
 import { RealTime } from './real-time.ts';
 import { RecordingHandler } from './recording-handler.ts';
@@ -30,6 +32,7 @@ export interface TcpNodeOptions {
   readonly seed?: number;
   readonly limits?: Partial<TransportLimits>;
   readonly port?: number;
+  readonly versions?: VersionRange;
 }
 
 /** A transport and everything around it in reach. */
@@ -50,6 +53,7 @@ export class TcpNode {
       token: options.token ?? 'secret',
       listen: { host: '127.0.0.1', port: options.port ?? 0 },
       peers: options.peers ?? [],
+      versions: options.versions ?? ALL_VERSIONS,
       clock: this.time,
       scheduler: this.time,
       rng,
