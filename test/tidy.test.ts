@@ -20,6 +20,7 @@ const DIRECT_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   ephemeral: ['protocol', 'base'],
   storage: ['raft', 'base'],
   cluster: ['raft', 'engine', 'ephemeral', 'protocol', 'base'],
+  client: [],
   server: ['cluster', 'storage', 'engine', 'protocol', 'base'],
 };
 
@@ -104,7 +105,9 @@ describe('every package', () => {
   });
 
   it('asks for the same Node as the root and every other', () => {
-    const manifests = ['package.json', ...packages.map((name) => `packages/${name}/package.json`)];
+    // The client runs in applications, so it supports older versions than the broker does.
+    const ofBroker = packages.filter((name) => name !== 'client');
+    const manifests = ['package.json', ...ofBroker.map((name) => `packages/${name}/package.json`)];
     const other = manifests.filter(
       (file) => (JSON.parse(read(file)) as Manifest).engines?.node !== NODE_RANGE,
     );

@@ -1,0 +1,26 @@
+// What every part of one client shares.
+
+import { fetchTransport } from './http/fetch-transport.ts';
+import { HttpClient } from './http/http-client.ts';
+import { createLog } from './log.ts';
+import type { Log } from './log.ts';
+import type { Settings } from './options.ts';
+import type { Platform } from './platform.ts';
+
+/** A client's settings and its way to the broker. */
+export interface Connection {
+  readonly settings: Settings;
+  readonly platform: Platform;
+  readonly http: HttpClient;
+  readonly log: Log;
+}
+
+/** Opens no socket yet: the first request does. */
+export function createConnection(settings: Settings, platform: Platform): Connection {
+  const log = createLog(settings.logger, settings.structuredLogs);
+  const transport =
+    settings.fetch === undefined
+      ? platform.createTransport(settings)
+      : fetchTransport(settings.fetch, settings);
+  return { settings, platform, log, http: new HttpClient(settings, transport, log) };
+}

@@ -1,0 +1,121 @@
+// Encodes acks and sends them in shared requests, one stream of requests per consumer group.
+
+import type { Connection } from '../connection.ts';
+import { invalidArgument, messageOf } from '../errors.ts';
+import { Batcher } from '../http/batcher.ts';
+import type { BatchEntry } from '../http/batcher.ts';
+import { api } from '../http/paths.ts';
+import type { AckResult, AckStatus, AckTarget } from './message.ts';
+
+const ACK_PATH = api`/ack/batch`;
+const STATUSES: readonly unknown[] = ['completed', 'failed', 'retry', 'dlq'];
+
+/** The broker's name for consumers without a group. */
+const QUEUE_MODE = '__QUEUE_MODE__';
+
+/** The broker keeps no more of an error text. */
+const ERROR_LENGTH_MAX = 4096;
+
+/** One ack as the broker reads it. */
+export interface AckItem {
+  readonly transactionId: string;
+  readonly partitionId: string;
+  /** The lease or receipt. Without one the ack counts for whoever holds the message. */
+  leaseId: string | undefined;
+  readonly status: AckStatus;
+  readonly error?: string | undefined;
+  readonly delayMs?: number | undefined;
+}
+
+/** Acks on their way to the broker. */
+export interface AckEntry extends BatchEntry<AckResult> {
+  /** Whether every item is `completed`. */
+  readonly isCompletion: boolean;
+}
+
+/** Sends the acks of one client. */
+export class Acks {
+  readonly #connection: Connection;
+  readonly #batchers = new Map<string | undefined, Batcher<AckResult, AckEntry>>();
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  /** Queues acks behind the earlier ones of the group. Undefined is queue mode. */
+  add(group: string | undefined, entry: AckEntry): void {
+    (this.#batchers.get(group) ?? this.#createBatcher(group)).add(entry);
+  }
+
+  /** Acks `items` together and resolves with their results. */
+  send(group: string | undefined, items: readonly AckItem[]): Promise<AckResult[]> {
+    return new Promise((resolve, reject) => {
+      this.add(group, {
+        text: JSON.stringify(items).slice(1, -1),
+        count: items.length,
+        isCompletion: items.every((item) => item.status === 'completed'),
+        resolve: (all, from) =>
+          resolve(all.slice(from, from + items.length).map((it, index) => ({ ...it, index }))),
+        reject,
+      });
+    });
+  }
+
+  /** Resolves when every ack so far has its result. */
+  async drain(): Promise<void> {
+    for (const batcher of this.#batchers.values()) await batcher.running;
+  }
+
+  #createBatcher(group: string | undefined): Batcher<AckResult, AckEntry> {
+    const { http, platform } = this.#connection;
+    const head = group === undefined ? '' : `"consumerGroup":${JSON.stringify(group)},`;
+    const batcher = new Batcher<AckResult, AckEntry>(
+      platform,
+      (entries, text) =>
+        http.send({
+          method: 'POST',
+          path: ACK_PATH,
+          body: `{${head}"acknowledgments":[${text}]}`,
+          // Any other status ends the lease, so its plain repeat would be reported as rejected.
+          repeat: entries.every((entry) => entry.isCompletion) ? 'safe' : 'keyed',
+        }),
+      () => this.#batchers.delete(group),
+    );
+    this.#batchers.set(group, batcher);
+    return batcher;
+  }
+}
+
+/** The ack of `target`. Throws `invalid_argument`. */
+export function ackItem(
+  target: AckTarget,
+  status: AckStatus | boolean,
+  { error, delayMs }: { readonly error?: unknown; readonly delayMs?: number | undefined } = {},
+): AckItem {
+  const transactionId = target?.transactionId ?? target?.id;
+  if (typeof transactionId !== 'string' || !target.partitionId) {
+    throw invalidArgument('an ack needs the transactionId and partitionId of a popped message');
+  }
+  const name = typeof status === 'boolean' ? (status ? 'completed' : 'failed') : status;
+  if (!STATUSES.includes(name)) {
+    throw invalidArgument(`an ack status must be true, false or one of ${STATUSES.join(', ')}`);
+  }
+  return {
+    transactionId,
+    partitionId: target.partitionId,
+    leaseId: target.receipt ?? (target.leaseId || undefined),
+    status: name,
+    error: error === undefined || error === null ? undefined : errorText(error),
+    delayMs,
+  };
+}
+
+/** The group to name in a request; undefined for queue mode. */
+export function groupName(group: string | null | undefined): string | undefined {
+  return !group || group === QUEUE_MODE ? undefined : group;
+}
+
+/** A lone surrogate, also one left by the cut, would make the broker refuse the ack. */
+function errorText(error: unknown): string {
+  return messageOf(error).slice(0, ERROR_LENGTH_MAX).toWellFormed();
+}

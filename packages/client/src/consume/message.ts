@@ -1,0 +1,101 @@
+// Messages as pops and handlers get them, and the results of acks and renewals.
+
+/** A delivered message. */
+export interface Message<T = unknown> {
+  id: string;
+  transactionId: string;
+  traceId: string | null;
+  data: T;
+  producerSub: string | null;
+  createdAt: string;
+  partitionId: string;
+  partition: string;
+  /** The lease of the pop; in pop mode, the receipt. Empty with `commitOnDelivery`. */
+  leaseId: string;
+  consumerGroup: string;
+  deliveryAttempt: number;
+  offset: number;
+  /** This and the following fields exist only in pop mode. A renewal replaces the receipt in place. */
+  receipt?: string;
+  failureCount?: number;
+  redelivered?: boolean;
+  deliveredAt?: string;
+  visibleAt?: string;
+  remainingMs?: number;
+}
+
+/** An event to record about a message. */
+export interface TraceEvent {
+  readonly data: unknown;
+  readonly traceName?: string | readonly string[];
+  readonly eventType?: string;
+}
+
+/** A message that a worker hands to its handler. */
+export interface ConsumedMessage<T = unknown> extends Message<T> {
+  /** Records an event at the broker. Never rejects. */
+  trace(event: TraceEvent): Promise<{ success: boolean; error?: string }>;
+}
+
+/** How a message ended. `retry` gives it back without counting a failure. */
+export type AckStatus = 'completed' | 'failed' | 'retry' | 'dlq';
+
+/** What an ack needs of a message. A message itself will do. */
+export interface AckTarget {
+  readonly transactionId?: string | undefined;
+  readonly id?: string | undefined;
+  readonly partitionId: string;
+  readonly leaseId?: string | null | undefined;
+  readonly receipt?: string | undefined;
+  readonly consumerGroup?: string | null | undefined;
+  /** In a list: the status of this item. */
+  readonly _status?: AckStatus | boolean | undefined;
+  /** In a list: the error of this item. */
+  readonly _error?: string | undefined;
+}
+
+/** Options of an ack. */
+export interface AckOptions {
+  /** Default: the group that the message was delivered to. */
+  readonly group?: string | null | undefined;
+  /** Why the message failed. A dead letter keeps it. */
+  readonly error?: unknown;
+  /** Pop mode, with `failed` or `retry`: when to deliver the message again. */
+  readonly delayMs?: number | undefined;
+}
+
+/** The broker's result for one ack. */
+export interface AckResult {
+  index: number;
+  transactionId: string;
+  success: boolean;
+  error: string | null;
+  leaseReleased: boolean;
+  dlq: boolean;
+  noop: boolean;
+  /** This and the following fields exist only in pop mode. */
+  code?: string;
+  outcome?: string;
+  nextVisibleAt?: string | null;
+}
+
+/** The result of acking a list. `success` is true only if every item succeeded. */
+export interface BatchAckResult {
+  readonly success: boolean;
+  readonly processed: number;
+  readonly results: AckResult[];
+  /** The error of the first item that failed. */
+  readonly error?: string;
+}
+
+/** The result of extending a lease. */
+export interface RenewResult {
+  readonly leaseId: string;
+  /** False when the lease is over. */
+  readonly success: boolean;
+  /** By the broker's clock. */
+  readonly newExpiresAt: string | null;
+  /** Partitions that the lease still holds. */
+  readonly renewed: number;
+  readonly error?: string;
+}

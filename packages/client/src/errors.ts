@@ -1,0 +1,90 @@
+// The one error class of the SDK.
+
+/** What a {@link QueenError} says besides its code and message. */
+export interface QueenErrorDetails {
+  readonly status?: number | undefined;
+  readonly retryable?: boolean;
+  readonly outcomeKnown?: boolean;
+  readonly retryAfterSeconds?: number | null;
+  readonly body?: unknown;
+  readonly results?: readonly unknown[];
+  readonly reason?: string;
+  readonly cause?: unknown;
+}
+
+/**
+ * Every failure that the SDK reports.
+ *
+ * @example
+ * try {
+ *   await queen.queue('orders').push({ data: order, transactionId: order.id });
+ * } catch (error) {
+ *   if (error instanceof QueenError && !error.outcomeKnown) pushAgainLater(order);
+ *   else throw error;
+ * }
+ */
+export class QueenError extends Error {
+  override readonly name = 'QueenError';
+  /** The broker's error code, or one of the SDK's own such as `network`. Stable, unlike the message. */
+  readonly code: string;
+  /** The HTTP status; undefined when there was no response. */
+  readonly status: number | undefined;
+  /** Whether the same call may succeed later. */
+  readonly retryable: boolean;
+  /** False when the request may have taken effect although it failed. */
+  readonly outcomeKnown: boolean;
+  /** The broker's `Retry-After`, or null. */
+  readonly retryAfterSeconds: number | null;
+  /** The response body, parsed if it was JSON. */
+  readonly body: unknown;
+  /** The result of every item of a push or ack that failed in part, or the issues of a schema. */
+  readonly results: readonly unknown[] | undefined;
+  /** Why a transaction was rolled back. */
+  readonly reason: string | undefined;
+
+  constructor(code: string, message: string, details: QueenErrorDetails = {}) {
+    super(message, details.cause === undefined ? undefined : { cause: details.cause });
+    this.code = code;
+    this.status = details.status;
+    this.retryable = details.retryable ?? false;
+    this.outcomeKnown = details.outcomeKnown ?? true;
+    this.retryAfterSeconds = details.retryAfterSeconds ?? null;
+    this.body = details.body;
+    this.results = details.results;
+    this.reason = details.reason;
+  }
+
+  /** The body of a transaction that was rolled back, under the name that Queen MQ's client uses. */
+  get result(): unknown {
+    return this.body;
+  }
+}
+
+/** An error for a call that is wrong in itself. Nothing was sent. */
+export function invalidArgument(message: string, cause?: unknown): QueenError {
+  return new QueenError('invalid_argument', message, { cause });
+}
+
+/** The same failure, for a request of which an earlier attempt may have taken effect. */
+export function withUnknownOutcome(error: QueenError): QueenError {
+  if (!error.outcomeKnown) return error;
+  const { code, message, status, retryable, retryAfterSeconds, body, cause } = error;
+  const details = { status, retryable, retryAfterSeconds, body, cause, outcomeKnown: false };
+  return new QueenError(code, message, details);
+}
+
+/** Wraps a foreign error, so that callers see one class. */
+export function toQueenError(error: unknown, code: string): QueenError {
+  if (error instanceof QueenError) return error;
+  return new QueenError(code, messageOf(error), { cause: error });
+}
+
+/** The text of anything that was thrown. */
+export function messageOf(error: unknown): string {
+  if (error instanceof Error) return error.message || error.name;
+  try {
+    return typeof error === 'string' ? error : (JSON.stringify(error) ?? 'undefined');
+  } catch {
+    return 'an error that cannot be shown as text';
+  }
+}

@@ -1,0 +1,93 @@
+// Turns error responses and transport errors into QueenError: can a retry help, and is it certain
+// that nothing happened?
+
+import { messageOf, QueenError } from '../errors.ts';
+import type { TransportResponse } from './transport.ts';
+
+/** Codes of 5xx responses after which nothing has happened. After any other, something may have. */
+const NOT_APPLIED = new Set([
+  'encryption_key_mismatch',
+  'encryption_required',
+  'ephemeral_disabled',
+  'ephemeral_unavailable',
+  'maintenance',
+  'no_leader',
+  'owner_moved',
+  'shutting_down',
+  'storage_full',
+]);
+
+/** Codes of 5xx responses that a retry does not cure. */
+const PERMANENT = new Set(['encryption_key_mismatch']);
+
+/** System errors that occur before a connection exists. */
+const NOT_CONNECTED = new Set([
+  'EAI_AGAIN',
+  'ECONNREFUSED',
+  'ENOTFOUND',
+  'UND_ERR_CONNECT_TIMEOUT',
+]);
+
+const CODE_BY_STATUS: Readonly<Record<number, string>> = {
+  400: 'bad_request',
+  401: 'unauthorized',
+  403: 'forbidden',
+  404: 'not_found',
+  409: 'conflict',
+  413: 'too_large',
+  429: 'rate_limited',
+};
+
+const TEXT_SHOWN_MAX = 300;
+
+/** The error of a response whose status is not 2xx. */
+export function responseError({ status, text, retryAfter }: TransportResponse): QueenError {
+  const body = parseOrText(text);
+  const fields = (typeof body === 'object' ? (body ?? {}) : {}) as Record<string, unknown>;
+  const code = textOf(fields['code']) ?? CODE_BY_STATUS[status] ?? `http_${status}`;
+  const shown = text === '' ? '' : `: ${text.slice(0, TEXT_SHOWN_MAX)}`;
+  return new QueenError(code, textOf(fields['error']) ?? `HTTP ${status}${shown}`, {
+    status,
+    body,
+    retryable: status === 408 || status === 429 || (status >= 500 && !PERMANENT.has(code)),
+    outcomeKnown: status < 500 || NOT_APPLIED.has(code),
+    retryAfterSeconds: readRetryAfter(retryAfter),
+  });
+}
+
+/** The error of an attempt that got no complete response. */
+export function networkError(baseUrl: string, cause: unknown): QueenError {
+  // fetch wraps the system error.
+  const inner = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
+  const systemCode = textOf((inner as { code?: unknown } | null)?.code) ?? '';
+  const detail = inner instanceof AggregateError ? systemCode : messageOf(inner);
+  return new QueenError('network', `no response from ${baseUrl}: ${detail}`, {
+    retryable: true,
+    outcomeKnown: NOT_CONNECTED.has(systemCode),
+    cause,
+  });
+}
+
+/** The error of a 2xx response that no broker would send. */
+export function unexpectedResponse(what: string, body: unknown): QueenError {
+  const message = `the response is not ${what}: check that the URL is that of a broker`;
+  return new QueenError('bad_response', message, { body, outcomeKnown: false });
+}
+
+/** JSON if it is JSON, else the text itself. */
+export function parseOrText(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return text;
+  }
+}
+
+function textOf(value: unknown): string | undefined {
+  return typeof value === 'string' && value !== '' ? value : undefined;
+}
+
+/** The date form is not read: it would need the two clocks to agree. */
+function readRetryAfter(header: string | undefined): number | null {
+  return header !== undefined && /^\d+(\.\d+)?$/.test(header) ? Number(header) : null;
+}

@@ -1,0 +1,45 @@
+// The transport over `fetch`: for browsers, and for a client that was given a `fetch` of its own.
+
+import { invalidArgument } from '../errors.ts';
+import type { Transport, TransportResponse } from './transport.ts';
+
+/** The part of `fetch` that the SDK uses. */
+export type Fetch = (
+  url: string,
+  init: {
+    method: string;
+    headers: Record<string, string>;
+    body?: string;
+    signal: AbortSignal;
+    redirect: 'manual';
+  },
+) => FetchResponse | Promise<FetchResponse>;
+
+interface FetchResponse {
+  readonly status: number;
+  readonly headers: { get(name: string): string | null };
+  text(): Promise<string>;
+}
+
+/** Creates the transport. */
+export function fetchTransport(
+  fetch: Fetch,
+  { hostHeader }: { readonly hostHeader: string | null },
+): Transport {
+  if (hostHeader !== null) {
+    throw invalidArgument('hostHeader needs the Node transport: fetch cannot set the Host header');
+  }
+  return {
+    send({ baseUrl, path, method, headers, body }) {
+      const controller = new AbortController();
+      const init = { method, headers, signal: controller.signal, redirect: 'manual' as const };
+      const exchange = async (): Promise<TransportResponse> => {
+        const response = await fetch(baseUrl + path, body === undefined ? init : { ...init, body });
+        const retryAfter = response.headers.get('retry-after') ?? undefined;
+        return { status: response.status, retryAfter, text: await response.text() };
+      };
+      return { response: exchange(), cancel: () => controller.abort() };
+    },
+    close() {},
+  };
+}

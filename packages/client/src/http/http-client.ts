@@ -1,0 +1,198 @@
+// Sends a request until it succeeds or may not be tried again: timeouts, failover between nodes,
+// backoff and `Retry-After`. A request that may have taken effect is repeated only if that is safe.
+
+import { invalidArgument, messageOf, QueenError, withUnknownOutcome } from '../errors.ts';
+import { mintId } from '../ids.ts';
+import type { Log } from '../log.ts';
+import type { Settings } from '../options.ts';
+import { SYSTEM_TIMERS } from '../timers.ts';
+import { networkError, parseOrText, responseError } from './failures.ts';
+import { Nodes } from './nodes.ts';
+import { Retries } from './retries.ts';
+import type { Transport, TransportRequest, TransportResponse } from './transport.ts';
+
+/** One call to the broker. */
+export interface Request {
+  readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
+  readonly path: string;
+  /** JSON text. */
+  readonly body?: string | undefined;
+  /**
+   * What to do when an attempt may have taken effect. `safe`: repeat it. `keyed`: repeat it under
+   * an `Idempotency-Key`. `unsafe`: fail.
+   */
+  readonly repeat: 'safe' | 'keyed' | 'unsafe';
+  /** The key of a `keyed` request that the caller may send again itself. Minted when absent. */
+  readonly key?: string;
+  /** How long the broker may hold the request, on top of the client's timeout. */
+  readonly waitMs?: number;
+  /** Replaces the client's timeout. */
+  readonly timeoutMs?: number;
+  readonly affinityKey?: string;
+  readonly signal?: AbortSignal | undefined;
+  /** Called for each attempt that failed and may have taken effect. */
+  readonly onUnknownOutcome?: () => void;
+}
+
+/** The HTTP side of one client. */
+export class HttpClient {
+  readonly #settings: Settings;
+  readonly #transport: Transport;
+  readonly #log: Log;
+  readonly #nodes: Nodes;
+  readonly #headers: Record<string, string> = { 'queen-strict': 'true' };
+  /** Ends each attempt and pause in progress. */
+  readonly #interrupts = new Set<(error: QueenError) => void>();
+  #isClosed = false;
+
+  constructor(settings: Settings, transport: Transport, log: Log) {
+    this.#settings = settings;
+    this.#transport = transport;
+    this.#log = log;
+    this.#nodes = new Nodes(settings);
+    for (const [name, value] of Object.entries(settings.headers)) {
+      this.#headers[name.toLowerCase()] = value;
+    }
+  }
+
+  /** A GET without effects. */
+  get<T>(path: string): Promise<T> {
+    return this.send<T>({ method: 'GET', path, repeat: 'safe' });
+  }
+
+  /** A write under an `Idempotency-Key`. */
+  write<T>(method: Request['method'], path: string, body?: object): Promise<T> {
+    return this.send<T>({ method, path, body: body && JSON.stringify(body), repeat: 'keyed' });
+  }
+
+  /** Resolves with the parsed body, or undefined if it is empty. Rejects with a QueenError. */
+  async send<T>(request: Request): Promise<T> {
+    const key = request.repeat === 'keyed' ? (request.key ?? mintId()) : undefined;
+    const retries = new Retries(this.#settings, this.#nodes.order(request.affinityKey));
+    let isInDoubt = false;
+    let pauseMs: number | undefined = 0;
+    for (;;) {
+      const { baseUrl } = retries;
+      try {
+        if (pauseMs > 0) await this.pause(pauseMs, request.signal);
+        return (await this.#attempt(request, baseUrl, key)) as T;
+      } catch (caught) {
+        const error = caught as QueenError;
+        if (!error.outcomeKnown) request.onUnknownOutcome?.();
+        isInDoubt ||= !error.outcomeKnown;
+        if (error.retryable && error.status !== 429) this.#nodes.markFailed(baseUrl);
+        const mayRetry = error.retryable && !(isInDoubt && request.repeat === 'unsafe');
+        pauseMs = mayRetry ? retries.next(error) : undefined;
+        if (pauseMs === undefined) throw isInDoubt ? withUnknownOutcome(error) : error;
+        this.#log('warn', 'retrying a request', { url: baseUrl, code: error.code, pauseMs });
+      }
+    }
+  }
+
+  /** Waits on the client's clock. Rejects when `signal` aborts or the client closes. */
+  pause(delayMs: number, signal?: AbortSignal): Promise<void> {
+    return this.#interruptible(signal, true, (resolve) =>
+      this.#settings.timers.schedule(delayMs, resolve),
+    );
+  }
+
+  /** Fails every request in progress and all later ones, and closes the connections. */
+  close(): void {
+    this.#isClosed = true;
+    for (const interrupt of this.#interrupts) interrupt(clientClosed());
+    this.#transport.close();
+  }
+
+  async #attempt(request: Request, baseUrl: string, key: string | undefined): Promise<unknown> {
+    const { method, path, body } = request;
+    const headers = { ...this.#headers };
+    if (body !== undefined) headers['content-type'] = 'application/json';
+    if (key !== undefined) headers['idempotency-key'] = key;
+    const { bearerToken } = this.#settings;
+    const token = typeof bearerToken === 'function' ? await this.#token(bearerToken) : bearerToken;
+    if (token) headers['authorization'] = `Bearer ${token}`;
+    const response = await this.#exchange(request, { baseUrl, path, method, headers, body });
+    if (response.status < 200 || response.status > 299) throw responseError(response);
+    this.#nodes.markHealthy(baseUrl);
+    return response.text === '' ? undefined : parseOrText(response.text);
+  }
+
+  #token(source: () => string | Promise<string>): Promise<string> {
+    return this.#interruptible(undefined, true, (resolve, reject) => {
+      const fail = (cause: unknown): void => {
+        const message = `the bearerToken function failed: ${messageOf(cause)}`;
+        reject(new QueenError('token_unavailable', message, { retryable: true, cause }));
+      };
+      Promise.resolve().then(source).then(resolve, fail);
+      return SYSTEM_TIMERS.schedule(this.#settings.timeoutMillis, () => fail('it timed out'));
+    });
+  }
+
+  #exchange(request: Request, outgoing: TransportRequest): Promise<TransportResponse> {
+    const timeoutMs = request.timeoutMs ?? this.#settings.timeoutMillis + (request.waitMs ?? 0);
+    return this.#interruptible(request.signal, false, (resolve, reject) => {
+      const exchange = this.#transport.send(outgoing);
+      let isOver = false;
+      exchange.response.then(
+        (response) => {
+          isOver = true;
+          resolve(response);
+        },
+        (cause: unknown) => reject(networkError(outgoing.baseUrl, cause)),
+      );
+      const cancelTimer = SYSTEM_TIMERS.schedule(timeoutMs, () => {
+        const message = `no response from ${outgoing.baseUrl} within ${timeoutMs} ms`;
+        reject(new QueenError('timeout', message, { retryable: true, outcomeKnown: false }));
+      });
+      return () => {
+        cancelTimer();
+        if (!isOver) exchange.cancel();
+      };
+    });
+  }
+
+  /**
+   * Runs `start`, which settles later and returns its clean-up, until it settles, `signal` aborts
+   * or the client closes. `isLocal` says that an interruption leaves nothing in doubt.
+   */
+  #interruptible<T>(
+    signal: AbortSignal | undefined,
+    isLocal: boolean,
+    start: (resolve: (value: T) => void, reject: (error: QueenError) => void) => () => void,
+  ): Promise<T> {
+    if (this.#isClosed) return Promise.reject(clientClosed());
+    if (signal?.aborted) return Promise.reject(aborted(signal));
+    return new Promise<T>((resolve, reject) => {
+      let cleanUp: (() => void) | undefined;
+      const settle = <V>(finish: (value: V) => void, value: V): void => {
+        if (!this.#interrupts.delete(interrupt)) return;
+        signal?.removeEventListener('abort', onAbort);
+        cleanUp?.();
+        finish(value);
+      };
+      const interrupt = (error: QueenError): void =>
+        settle(reject, isLocal ? error : withUnknownOutcome(error));
+      const onAbort = (): void => interrupt(aborted(signal!));
+      this.#interrupts.add(interrupt);
+      signal?.addEventListener('abort', onAbort);
+      try {
+        cleanUp = start(
+          (value) => settle(resolve, value),
+          (error) => settle(reject, error),
+        );
+      } catch (cause) {
+        settle(reject, invalidArgument(`the request cannot be sent: ${messageOf(cause)}`, cause));
+      }
+    });
+  }
+}
+
+/** The error of a call on a client that is closed. */
+export function clientClosed(): QueenError {
+  return new QueenError('closed', 'the client is closed');
+}
+
+/** The error of a call whose signal aborted. */
+export function aborted(signal: AbortSignal): QueenError {
+  return new QueenError('aborted', 'the call was aborted', { cause: signal.reason });
+}

@@ -1,0 +1,54 @@
+// The transport on Node: `node:http` with keep-alive, which costs much less CPU than `fetch`.
+
+import http from 'node:http';
+import https from 'node:https';
+import { urlToHttpOptions } from 'node:url';
+import type { Settings } from '../options.ts';
+import type { Transport, TransportResponse } from './transport.ts';
+
+/** Idle connections are closed before the usual server limit of 5 s, so that none is reused as it ends. */
+const IDLE_TIMEOUT_MS = 4000;
+
+/** Creates the transport, with one connection pool per node. */
+export function nodeTransport({ urls, hostHeader }: Settings): Transport {
+  const nodes = new Map(urls.map((url) => [url, connectionPool(new URL(url))]));
+  return {
+    send({ baseUrl, path, method, headers, body }) {
+      const { module, agent, hostname, port, prefix } = nodes.get(baseUrl)!;
+      if (hostHeader !== null) headers['host'] = hostHeader;
+      const options = { agent, hostname, port, path: prefix + path, method, headers };
+      const request = module.request(options);
+      const response = new Promise<TransportResponse>((resolve, reject) => {
+        request.on('error', reject);
+        request.on('response', (incoming) => readResponse(incoming, resolve, reject));
+      });
+      request.end(body);
+      return { response, cancel: () => void request.destroy() };
+    },
+    close() {
+      for (const { agent } of nodes.values()) agent.destroy();
+    },
+  };
+}
+
+function connectionPool(url: URL) {
+  const module = url.protocol === 'https:' ? https : http;
+  const { hostname, port } = urlToHttpOptions(url);
+  const agent = new module.Agent({ keepAlive: true, timeout: IDLE_TIMEOUT_MS });
+  return { module, agent, hostname, port, prefix: url.pathname === '/' ? '' : url.pathname };
+}
+
+function readResponse(
+  incoming: http.IncomingMessage,
+  resolve: (response: TransportResponse) => void,
+  reject: (error: Error) => void,
+): void {
+  const chunks: Buffer[] = [];
+  incoming.on('data', (chunk: Buffer) => chunks.push(chunk));
+  incoming.on('error', reject);
+  incoming.on('end', () => {
+    const text = (chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)).toString();
+    const retryAfter = incoming.headers['retry-after'];
+    resolve({ status: incoming.statusCode ?? 0, retryAfter, text });
+  });
+}

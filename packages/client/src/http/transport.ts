@@ -1,0 +1,35 @@
+// The one interface between the SDK and HTTP.
+
+/** One attempt at one node. */
+export interface TransportRequest {
+  /** Origin and path prefix of the node, without a slash at the end. */
+  readonly baseUrl: string;
+  /** Path and query, already encoded. */
+  readonly path: string;
+  readonly method: string;
+  readonly headers: Record<string, string>;
+  readonly body: string | undefined;
+}
+
+/** A complete response. */
+export interface TransportResponse {
+  readonly status: number;
+  readonly retryAfter: string | undefined;
+  readonly text: string;
+}
+
+/** A request in flight. */
+export interface Exchange {
+  /** Rejects with the runtime's error when no complete response arrives. */
+  readonly response: Promise<TransportResponse>;
+  /** Closes the connection. `response` need not settle afterwards. */
+  cancel(): void;
+}
+
+/** Sends requests. It does not retry, time out or follow redirects. */
+export interface Transport {
+  /** Throws if the request cannot be formed, for example because of a bad header value. */
+  send(request: TransportRequest): Exchange;
+  /** Closes idle connections. */
+  close(): void;
+}

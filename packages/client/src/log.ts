@@ -1,0 +1,34 @@
+// Logging. Only messages and plain fields are logged, never options, tokens or payloads.
+
+type LogMethod = (first: never, second: never) => unknown;
+
+/** A logger such as `console`, or pino with `structuredLogs`. */
+export interface Logger {
+  readonly info: LogMethod;
+  readonly warn: LogMethod;
+  readonly error: LogMethod;
+  readonly debug?: LogMethod | undefined;
+}
+
+/** `warn` is for failures that the SDK handles, `error` for those that no caller would see. */
+export type Log = (level: 'warn' | 'error', message: string, fields: object) => void;
+
+/** Without a logger, errors go to the console, and warnings only with `QUEEN_CLIENT_LOG=true`. */
+export function createLog(logger: Logger | null, isStructured: boolean): Log {
+  const isVerbose = logger !== null || environment('QUEEN_CLIENT_LOG') === 'true';
+  const target = (logger ?? console) as Record<'warn' | 'error', (...args: unknown[]) => unknown>;
+  return (level, message, fields) => {
+    if (level === 'warn' && !isVerbose) return;
+    try {
+      if (isStructured) target[level](fields, `queen: ${message}`);
+      else target[level](`queen: ${message}`, fields);
+    } catch {
+      // A broken logger must not stop a worker or lose an ack.
+    }
+  };
+}
+
+/** An environment variable; undefined in a browser. */
+export function environment(name: string): string | undefined {
+  return (globalThis as { process?: { env?: Record<string, string> } }).process?.env?.[name];
+}

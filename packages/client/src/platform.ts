@@ -1,0 +1,29 @@
+// What differs between Node and browsers, and its form for browsers.
+
+import { fetchTransport } from './http/fetch-transport.ts';
+import type { Transport } from './http/transport.ts';
+import type { Settings } from './options.ts';
+
+/** The services of the runtime. */
+export interface Platform {
+  /** The transport of a client that was given no `fetch`. */
+  createTransport(settings: Settings): Transport;
+  /** Calls `callback` without delay, but after the work that is already runnable. */
+  defer(callback: () => void): void;
+  /** Has `close` called on SIGINT and SIGTERM. Returns a function that undoes this. */
+  onShutdown(close: () => Promise<void>): () => void;
+}
+
+/** Promise continuations that may run before a deferred callback where there is no `setImmediate`. */
+const DEFER_MICROTASKS = 8;
+
+/** Browsers, and every other runtime that has `fetch`. */
+export const WEB_PLATFORM: Platform = {
+  createTransport: (settings) => fetchTransport((url, init) => fetch(url, init), settings),
+  defer(callback) {
+    // A timer would be throttled in a background tab.
+    const hop = (left: number): void => queueMicrotask(left === 0 ? callback : () => hop(left - 1));
+    hop(DEFER_MICROTASKS);
+  },
+  onShutdown: () => () => {},
+};

@@ -1,0 +1,93 @@
+// Reads the items of a push and encodes them. A payload is serialized during the call, so a later
+// change to the caller's object does not change the message.
+
+import { identifier } from '../arguments.ts';
+import { invalidArgument, messageOf, QueenError } from '../errors.ts';
+import { mintId } from '../ids.ts';
+import { invalidPayload } from '../schema.ts';
+import type { SchemaResult, StandardSchema } from '../schema.ts';
+
+/** An item with every choice made. */
+export interface Item {
+  readonly queue: string;
+  readonly partition: string;
+  readonly payload: unknown;
+  readonly transactionId: string;
+  readonly isIdMinted: boolean;
+  readonly traceId: string | undefined;
+}
+
+/** Where the items of a call go unless they say otherwise. */
+export interface Destination {
+  readonly queue: string;
+  readonly partition: string | undefined;
+}
+
+/** Reads one item of a call. Throws `invalid_argument` or `not_supported`. */
+export function readItem(input: unknown, destination: Destination): Item {
+  if (typeof input !== 'object' || input === null || Array.isArray(input)) {
+    throw invalidArgument('a push item must be an object: wrap other values as { data: value }');
+  }
+  const fields = input as Record<string, unknown>;
+  const isEnvelope = 'data' in fields || 'payload' in fields;
+  if (isEnvelope && Object.keys(fields['headers'] ?? {}).length > 0) {
+    const message = 'the broker does not store message headers: put them into the payload';
+    throw new QueenError('not_supported', message);
+  }
+  const partition = isEnvelope ? (fields['partition'] ?? undefined) : undefined;
+  const id = fields['transactionId'] ?? '';
+  const { traceId } = fields;
+  return {
+    queue: destination.queue,
+    partition:
+      partition === undefined
+        ? (destination.partition ?? 'Default')
+        : identifier('partition', partition),
+    payload: isEnvelope ? fields['data' in fields ? 'data' : 'payload'] : input,
+    transactionId: id === '' ? mintId() : identifier('transactionId', id),
+    isIdMinted: id === '',
+    traceId: typeof traceId === 'string' ? traceId : undefined,
+  };
+}
+
+/** A payload as JSON. Throws `invalid_payload`. */
+export function encodePayload(payload: unknown): string {
+  let text: string | undefined;
+  try {
+    text = JSON.stringify(payload);
+  } catch (cause) {
+    const message = `the payload cannot be sent as JSON: ${messageOf(cause)}`;
+    throw new QueenError('invalid_payload', message, { cause });
+  }
+  if (text !== undefined) return text;
+  const message = `the payload cannot be sent as JSON: it is ${typeof payload}`;
+  throw new QueenError('invalid_payload', message);
+}
+
+/** An item as JSON. `extra` is further members, each with a comma in front. */
+export function encodeItem(item: Item, payloadText: string, extra = ''): string {
+  const queue = JSON.stringify(item.queue);
+  const partition = JSON.stringify(item.partition);
+  const id = item.isIdMinted ? `"${item.transactionId}"` : JSON.stringify(item.transactionId);
+  return `{"queue":${queue},"partition":${partition},"transactionId":${id},"payload":${payloadText}${extra}}`;
+}
+
+/**
+ * Validates payloads in the form that consumers will get, which is after a trip through JSON.
+ * Throws `invalid_payload`; returns a promise only if the validator does.
+ */
+export function validatePayloads(
+  schema: StandardSchema,
+  payloadTexts: readonly string[],
+): Promise<void> | undefined {
+  const results = payloadTexts.map((text) => schema['~standard'].validate(JSON.parse(text)));
+  if (results.some((result) => 'then' in result)) {
+    return Promise.all(results.map(async (result) => result)).then(throwFirstIssue);
+  }
+  throwFirstIssue(results as SchemaResult<unknown>[]);
+  return undefined;
+}
+
+function throwFirstIssue(results: readonly SchemaResult<unknown>[]): void {
+  for (const { issues } of results) if (issues) throw invalidPayload(issues);
+}

@@ -1,0 +1,119 @@
+// One call of push(): its promise, its callbacks, and its share of a request's results.
+
+import { QueenError } from '../errors.ts';
+import type { BatchEntry } from '../http/batcher.ts';
+import type { Item } from './items.ts';
+import type { PushedItem, PushPromise, PushResult } from './push-types.ts';
+
+const CALL = Symbol('push');
+
+type Callback = (items: PushedItem[], error: QueenError) => unknown;
+type Callbacks = Partial<Record<'onSuccess' | 'onDuplicate' | 'onError', Callback>>;
+
+/** Items on their way to the broker. */
+export interface PushEntry extends BatchEntry<PushResult> {
+  readonly items: readonly Item[];
+}
+
+/** The state behind a {@link PushPromise}. */
+export class PushCall implements PushEntry {
+  readonly items: readonly Item[];
+  readonly count: number;
+  readonly promise: PushPromise<unknown, unknown>;
+  text = '';
+  callbacks: Callbacks | undefined;
+  #resolve!: (value: unknown) => void;
+  #reject!: (error: unknown) => void;
+
+  constructor(items: readonly Item[]) {
+    this.items = items;
+    this.count = items.length;
+    // A native promise with shared methods: a subclass or closures would cost on every message.
+    const promise = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    }) as Promise<unknown> & Record<string | symbol, unknown>;
+    promise[CALL] = this;
+    promise['onSuccess'] = onSuccess;
+    promise['onDuplicate'] = onDuplicate;
+    promise['onError'] = onError;
+    this.promise = promise as unknown as PushPromise<unknown, unknown>;
+  }
+
+  resolve(all: readonly PushResult[], from: number): void {
+    const results = all.slice(from, from + this.count);
+    for (let i = 0; i < results.length; i += 1) results[i]!.index = i;
+    const error = refusalOf(results);
+    if (this.callbacks !== undefined) this.#resolve(this.#report(results, error));
+    else if (error === undefined) this.#resolve(results);
+    else this.#reject(error);
+  }
+
+  reject(error: QueenError): void {
+    this.#later(async () => {
+      if (this.callbacks?.onError === undefined) throw error;
+      await this.callbacks.onError(pushedItems(this.items), error);
+      return null;
+    });
+  }
+
+  /** Settles a call whose items have entered a buffer. */
+  resolveBuffered(): void {
+    this.#later(async () => {
+      await (this.callbacks?.onSuccess as SuccessCallback)?.(pushedItems(this.items));
+      return { buffered: true, count: this.count };
+    });
+  }
+
+  /** A call may end before push() has returned, when no callback can have been added yet. */
+  #later(finish: () => Promise<unknown>): void {
+    this.#resolve(Promise.resolve().then(finish));
+  }
+
+  async #report(results: PushResult[], error: QueenError | undefined): Promise<PushResult[]> {
+    const { onSuccess, onDuplicate, onError } = this.callbacks ?? {};
+    const items = pushedItems(this.items, results);
+    const having = (status: string) => items.filter((item) => item.result?.status === status);
+    const duplicates = having('duplicate');
+    if (duplicates.length > 0) {
+      const message = 'the partition already has a message with this transactionId';
+      await onDuplicate?.(duplicates, new QueenError('duplicate', message, { results }));
+    }
+    if (error !== undefined) await onError?.(having('error'), error);
+    const queued = having('queued');
+    if (queued.length > 0) await (onSuccess as SuccessCallback)?.(queued);
+    if (error !== undefined && onError === undefined) throw error;
+    return results;
+  }
+}
+
+type SuccessCallback = ((items: PushedItem[]) => unknown) | undefined;
+
+/** The error for the refused items among `results`, if there are any. */
+export function refusalOf(results: readonly PushResult[]): QueenError | undefined {
+  const refused = results.find((result) => result.status === 'error');
+  if (refused === undefined) return undefined;
+  const message = refused.error ?? 'the broker refused a message';
+  return new QueenError(refused.code ?? 'push_refused', message, { status: 201, results });
+}
+
+/** Items in the form that callbacks get. */
+export function pushedItems(items: readonly Item[], results?: readonly PushResult[]): PushedItem[] {
+  return items.map(({ queue, partition, payload, transactionId }, i) => {
+    const result = results?.[i];
+    const error = result?.error;
+    const item = { queue, partition, payload, transactionId };
+    return { ...item, ...(result && { result }), ...(error !== undefined && { error }) };
+  });
+}
+
+function callbackSetter(name: keyof Callbacks) {
+  return function (this: { [CALL]: PushCall }, callback: Callback): unknown {
+    (this[CALL].callbacks ??= {})[name] = callback;
+    return this;
+  };
+}
+
+const onSuccess = callbackSetter('onSuccess');
+const onDuplicate = callbackSetter('onDuplicate');
+const onError = callbackSetter('onError');

@@ -1,0 +1,65 @@
+// What a push takes and what it gives back.
+
+import type { QueenError } from '../errors.ts';
+
+/** What an envelope may say about its payload. */
+export interface PushEnvelope {
+  /** Wins over the partition of the builder. */
+  readonly partition?: string | number | undefined;
+  /** The identity of the message in its partition. Minted when absent. */
+  readonly transactionId?: string | number | undefined;
+  /** A UUID. The broker stores it only with messages that a transaction pushes. */
+  readonly traceId?: string | undefined;
+}
+
+type BarePayload<T> = unknown extends T
+  ? object
+  : T extends { data: unknown } | { payload: unknown } | readonly unknown[]
+    ? never
+    : T & object;
+
+/** An envelope with `data` or `payload`, or an object that has neither key and is itself the payload. */
+export type PushItem<T = unknown> =
+  (PushEnvelope & { readonly data: T }) | (PushEnvelope & { readonly payload: T }) | BarePayload<T>;
+
+/** The broker's result for one item. */
+export interface PushResult {
+  /** Position of the item in the call. */
+  index: number;
+  message_id: string;
+  transaction_id: string;
+  queueName: string;
+  status: 'queued' | 'duplicate' | 'error';
+  /** Position in the partition; absent when the item was refused. */
+  offset?: number;
+  error?: string;
+  code?: string;
+}
+
+/** What a buffered push resolves with. */
+export interface BufferedResult {
+  readonly buffered: true;
+  readonly count: number;
+}
+
+/** An item as callbacks get it. */
+export interface PushedItem<T = unknown> {
+  readonly queue: string;
+  readonly partition: string;
+  readonly payload: T;
+  readonly transactionId: string;
+  readonly result?: PushResult;
+  readonly error?: string;
+}
+
+/** A push in progress. Callbacks must be added before the first `await`. */
+export interface PushPromise<T, Result> extends Promise<Result> {
+  /** Gets the items that were stored or buffered. */
+  onSuccess(callback: (items: PushedItem<T>[]) => unknown): this;
+  /** Gets the items that the broker already had. */
+  onDuplicate(callback: (items: PushedItem<T>[], error: QueenError) => unknown): this;
+  /** Gets the items that failed. The promise then resolves, with null if the request failed. */
+  onError(
+    callback: (items: PushedItem<T>[], error: QueenError) => unknown,
+  ): PushPromise<T, Result | null>;
+}
