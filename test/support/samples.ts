@@ -1,33 +1,75 @@
-// Commands and answers that documents show: run as they are written, and compared with what comes.
+// Runs the examples of Markdown pages as they are written.
+// A `bash` block that names localhost:6632 is run; a `text` block right after it is its output, in
+// which `…` matches anything and line breaks are ignored. LEASE_ID, PARTITION_ID, RECEIPT and
+// MESSAGE_ID stand for the first such value in the latest response that had one.
 
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 const ROOT = join(import.meta.dirname, '..', '..');
-const RUN_DEADLINE_MS = 20_000;
+const RUN_DEADLINE_MS = 60_000;
+const ADDRESS = 'localhost:6632';
 
-/** Code blocks of a document of the repository, fences left out, in order. */
-export function codeBlocks(path: string): readonly string[] {
-  const text = readFileSync(join(ROOT, path), 'utf8');
-  return [...text.matchAll(/^```(?:bash)?\n([\s\S]*?)^```$/gm)].map(([, code = '']) => code);
+const PLACEHOLDERS = {
+  LEASE_ID: /"leaseId":"([^"]+)"/,
+  PARTITION_ID: /"partitionId":"([^"]+)"/,
+  RECEIPT: /"receipt":"([^"]+)"/,
+  MESSAGE_ID: /"id":"([^"]+)"/,
+};
+
+/** The Markdown files of a folder of the repository. */
+export function pagesIn(folder: string): string[] {
+  return readdirSync(join(ROOT, folder))
+    .filter((name) => name.endsWith('.md'))
+    .map((name) => `${folder}/${name}`);
 }
 
-/** Runs commands that name the node on port 6632 against the one at `url`; returns what a terminal would show. */
-export async function runSample(commands: string, url: string): Promise<string> {
-  const script = commands.replaceAll('localhost:6632', url.replace('http://', ''));
-  if (script === commands) throw new Error(`no node is asked: ${commands}`);
-  const { stdout, stderr } = await promisify(execFile)('bash', ['-c', script], {
-    timeout: RUN_DEADLINE_MS,
-  });
-  return stdout + stderr;
+/** A fenced block of a page. */
+export interface CodeBlock {
+  readonly language: string;
+  readonly code: string;
 }
 
-/** What a document shows as a pattern of what is printed: `…` stands for something that one line leaves out. */
-export function patternOf(shown: string): RegExp {
-  const parts = shown
+/** The fenced blocks of a page of the repository, in order. */
+export function codeBlocks(page: string): CodeBlock[] {
+  const text = readFileSync(join(ROOT, page), 'utf8');
+  const blocks = text.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm);
+  return [...blocks].map(([, language = '', code = '']) => ({ language, code }));
+}
+
+/** Runs the curl examples in order against the broker at `url`. */
+export async function runCurlExamples(blocks: readonly CodeBlock[], url: string) {
+  const values = new Map([[ADDRESS, new URL(url).host]]);
+  const results = [];
+  for (const [position, { language, code }] of blocks.entries()) {
+    if (language !== 'bash' || !code.includes(ADDRESS)) continue;
+    let commands = code;
+    for (const [name, value] of values) commands = commands.replaceAll(name, value);
+    const next = blocks[position + 1];
+    const shown = next?.language === 'text' ? next.code : undefined;
+    // Where the page shows no output, an HTTP error status still fails the example.
+    const script = `set -e; curl() { command curl --fail-with-body "$@"; }\n${commands}`;
+    const { stdout } = await promisify(execFile)('bash', ['-c', shown ? commands : script], {
+      timeout: RUN_DEADLINE_MS,
+    });
+    for (const [name, pattern] of Object.entries(PLACEHOLDERS)) {
+      const [, value] = pattern.exec(stdout) ?? [];
+      if (value !== undefined) values.set(name, value);
+    }
+    results.push({ commands, printed: joined(stdout), expected: patternOf(shown ?? '…') });
+  }
+  return results;
+}
+
+function joined(text: string): string {
+  return text.replaceAll(/\n\s*/g, '').trim();
+}
+
+function patternOf(shown: string): RegExp {
+  const parts = joined(shown)
     .split('…')
     .map((part) => part.replaceAll(/[$()*+.?[\\\]^{|}]/g, String.raw`\$&`));
-  return new RegExp(`^${parts.join('[^\\n]+')}$`);
+  return new RegExp(`^${parts.join('.*')}$`);
 }

@@ -1,0 +1,88 @@
+// Keeps the reference pages complete: every error code, metric family, environment variable and
+// queue option of the code has a table row, and every link to a heading resolves.
+
+import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { CONFIGURED_QUEUE_DEFAULTS, ERRORS } from '@queen-ts/protocol';
+import { createLog, readConfig, startNode } from '@queen-ts/server';
+import { expect, it, onTestFinished } from 'vitest';
+
+const ROOT = dirname(import.meta.dirname);
+const read = (file) => readFileSync(join(ROOT, file), 'utf8');
+const matches = (text, pattern) => [...text.matchAll(pattern)].map(([, first]) => first);
+
+/** The table rows of a reference page that start with a name in backticks, by that name. */
+function rowsOf(page) {
+  const rows = read(`docs/reference/${page}.md`).matchAll(/^\| `(\w+)[^`]*` *\|(.*)\|$/gm);
+  return [...rows].map(([, name, rest]) => [name, rest.split('|').map((cell) => cell.trim())]);
+}
+
+it('errors.md has every error code with its status, retry advice and outcome', () => {
+  const rows = rowsOf('errors');
+  for (const [code, { status, retryable, outcome }] of Object.entries(ERRORS)) {
+    const [, cells] = rows.find(([name]) => name === code) ?? [];
+    expect(cells?.slice(0, 3), code).toEqual([
+      String(status),
+      retryable ? 'yes' : 'no',
+      outcome === 'unknown' ? 'maybe' : 'no',
+    ]);
+  }
+});
+
+it('queue-options.md has every queue option with its default', () => {
+  const rows = new Map(rowsOf('queue-options'));
+  for (const [name, value] of Object.entries(CONFIGURED_QUEUE_DEFAULTS)) {
+    expect(rows.get(name)?.[0].replaceAll('`', ''), name).toBe(JSON.stringify(value));
+  }
+});
+
+it('configuration.md has every variable that the configuration code names, and no other', () => {
+  const sources = globSync('packages/server/src/config/**/*.ts', { cwd: ROOT })
+    .filter((file) => !file.endsWith('.test.ts'))
+    .map((file) => read(file));
+  const named = new Set(matches(sources.join('\n'), /'(PORT|[A-Z]+(?:_[A-Z0-9]+)+)'/g));
+  const page = read('docs/reference/configuration.md');
+  expect(named).toContain('QUEEN_RAFT_DIR');
+  // Some names are put together from a prefix, so the end of a name is what must be there.
+  expect([...named].filter((name) => !page.includes(`${name}\``))).toEqual([]);
+  expect(rowsOf('configuration').filter(([name]) => !named.has(name))).toEqual([]);
+});
+
+it('metrics.md has every family of a node with its type, and alerts on no other', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'queen-ts-docs-'));
+  const config = readConfig({ PORT: '0', QUEEN_BIND_ADDR: '127.0.0.1', QUEEN_RAFT_DIR: folder });
+  const log = createLog({ logLevel: 'silent', logJson: true, nodeId: 1 }, { write: () => {} });
+  const node = await startNode(config, { log, onFailure: (error) => expect.fail(String(error)) });
+  onTestFinished(async () => {
+    await node.stop();
+    rmSync(folder, { recursive: true });
+  });
+  const response = await fetch(`http://127.0.0.1:${node.address.port}/metrics/prometheus`);
+  const families = [...(await response.text()).matchAll(/^# TYPE (queen_\w+) (\w+)$/gm)];
+  const served = Object.fromEntries(families.map(([, name, type]) => [name, type]));
+  const listed = Object.fromEntries(rowsOf('metrics').map(([name, [type]]) => [name, type]));
+  expect(listed).toEqual(served);
+  const [alerts] = matches(read('docs/reference/metrics.md'), /```yaml([^`]+)```/g);
+  expect(matches(alerts, /(queen_\w+)/g).filter((name) => !(name in served))).toEqual([]);
+});
+
+it('every link to a heading finds it', () => {
+  const anchorsOf = (file) =>
+    matches(read(file), /^#+ (.*)$/gm).map((heading) =>
+      heading
+        .toLowerCase()
+        .replaceAll(/[^\p{L}\p{N}_ -]/gu, '')
+        .replaceAll(' ', '-'),
+    );
+  const pages = globSync(['*.md', '{deploy,docs}/**/*.md', 'packages/*/README.md'], { cwd: ROOT });
+  const broken = pages.flatMap((page) =>
+    [...read(page).matchAll(/\]\(([\w./-]*\.md)?#([^)]+)\)/g)]
+      .filter(([, path, anchor]) => {
+        const target = path === undefined ? page : join(dirname(page), path);
+        return !existsSync(join(ROOT, target)) || !anchorsOf(target).includes(anchor);
+      })
+      .map(([link]) => `${page}: ${link}`),
+  );
+  expect(broken).toEqual([]);
+});
