@@ -8,13 +8,13 @@ import type { State } from '../state/state.ts';
 import { applyAppend } from './append.ts';
 import { applyCursorDelete, applyCursorPut } from './cursor.ts';
 import { applyDeadLetterDelete, applyDeadLetterPut } from './dead-letter.ts';
-import { applyEphemeralQueue } from './ephemeral-queue.ts';
+import { applyEphemeralQueue } from '../ephemeral/feature.ts';
 import { applyGenesis } from './genesis.ts';
 import { applyGroupDelete, applyGroupPut } from './group.ts';
 import { applyGroupMode, applyReceiptKeys } from './group-mode.ts';
 import { applyHandoutPut, applyHandoutReset, applyHandoutSettle } from './handout.ts';
 import { applyLogStart } from './log-start.ts';
-import { applyMaintenance } from './maintenance.ts';
+import { applyMaintenance } from '../maintenance/feature.ts';
 import { applyPartitionDelete, applyPartitionPut } from './partition.ts';
 import { applyQueueDelete, applyQueuePut } from './queue.ts';
 

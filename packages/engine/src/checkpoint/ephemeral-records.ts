@@ -3,7 +3,7 @@
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { EFFECT, readEffect, writeEffect } from '@queen-ts/protocol';
-import { applyEphemeralQueue } from '../apply/ephemeral-queue.ts';
+import { applyEphemeralQueue } from '../ephemeral/feature.ts';
 import type { State } from '../state/state.ts';
 import { RECORD } from './format.ts';
 

@@ -25,7 +25,7 @@ import type {
   PushOutcome,
   Refused,
 } from '@queen-ts/protocol';
-import { refusePaused } from '../admin/maintenance.ts';
+import { refusePaused } from '../maintenance/plan.ts';
 import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
 import { findOriginal } from './originals.ts';

@@ -13,7 +13,7 @@ import type {
   TransactionCommand,
   TransactionOutcome,
 } from '@queen-ts/protocol';
-import { refusePaused } from '../admin/maintenance.ts';
+import { refusePaused } from '../maintenance/plan.ts';
 import { RequiredReceipts } from '../pop-mode/required-receipts.ts';
 import type { PairedItems } from '../pop-mode/required-receipts.ts';
 import { settleAtOnce } from '../pop-mode/settle.ts';

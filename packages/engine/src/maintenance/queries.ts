@@ -1,7 +1,7 @@
 // Which kinds of requests are paused.
 
 import type { Maintenance } from '../state/state.ts';
-import type { EngineView, Read } from './view.ts';
+import type { EngineView, Read } from '../queries/view.ts';
 
 /** Reads the flags. */
 export function* readMaintenance(view: EngineView): Read<Maintenance> {
