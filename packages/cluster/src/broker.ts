@@ -2,23 +2,15 @@
 // durable on a quorum. Knows nothing of HTTP.
 
 import type {
+  Command,
   Id128,
   Outcome,
   PayloadReader,
   PopCommand,
   PopOutcome,
-  PushCommand,
-  RequestId,
-} from '@queen-ts/protocol';
-import type {
-  AckCommand,
-  AdminCommand,
-  TransactionCommand,
-  ConfigureCommand,
-  DeleteQueueCommand,
-  ExtendCommand,
-  ReceiptCommand,
   ReceiptKey,
+  ReleaseCommand,
+  RequestId,
 } from '@queen-ts/protocol';
 import type { EngineView, Read } from '@queen-ts/engine';
 import type { AppendMark, WaitOptions } from './reads/append-watch.ts';
@@ -27,15 +19,7 @@ import type { LogUpkeepCounters } from './log-upkeep/log-upkeep.ts';
 import type { PopTimesView } from './planning/pop-times.ts';
 
 /** Commands that a client may send, other than pops. */
-export type WriteCommand =
-  | PushCommand
-  | AckCommand
-  | TransactionCommand
-  | ExtendCommand
-  | ConfigureCommand
-  | DeleteQueueCommand
-  | AdminCommand
-  | ReceiptCommand;
+export type WriteCommand = Exclude<Command, PopCommand | ReleaseCommand>;
 
 /** How long a request may take. */
 export interface RequestOptions {

@@ -2,9 +2,6 @@
 // entry lies on every one of them. Growth is refused from a high mark on, until the fullest disk is below
 // a low one; what settles, deletes or reads goes on, and with it what makes room.
 
-import { unreachable } from '@queen-ts/base';
-import type { Command } from '@queen-ts/protocol';
-
 /** The marks, as used parts of a disk in (0, 1]. */
 export interface DiskMarks {
   /** Growth is refused once a disk is used by this much. */
@@ -63,37 +60,5 @@ export class DiskGate {
     // Between the marks it stays as it is, so that it does not flap with every message.
     if (used >= this.#marks.high) this.#isClosed = true;
     else if (used < this.#marks.low) this.#isClosed = false;
-  }
-}
-
-/** Whether a command brings payloads to store. The rest is small, and much of it makes room. */
-export function isGrowth(command: Command): boolean {
-  switch (command.kind) {
-    case 'push':
-    case 'replayDeadLetter':
-      return true;
-    case 'transaction':
-      return command.push !== undefined;
-    case 'ack':
-    case 'pop':
-    case 'extend':
-    case 'release':
-    case 'configure':
-    case 'deleteQueue':
-    case 'seek':
-    case 'deleteGroup':
-    case 'subscribe':
-    case 'purgeDeadLetters':
-    case 'deleteDeadLetters':
-    case 'maintenance':
-    case 'declareEphemeral':
-    case 'settle':
-    case 'renew':
-    case 'setMode':
-    case 'rotateReceiptKey':
-    case 'reclaim':
-      return false;
-    default:
-      return unreachable(command);
   }
 }

@@ -5,6 +5,7 @@
 import { assert } from '@queen-ts/base';
 import type { Clock, Rng } from '@queen-ts/base';
 import type { ClusterIdentity, Engine, EngineView, Read } from '@queen-ts/engine';
+import { growsDisk } from '@queen-ts/protocol';
 import type { Id128, Outcome, PayloadReader, PopCommand, ReceiptKey } from '@queen-ts/protocol';
 import type {
   CheckpointStore,
@@ -32,7 +33,6 @@ import type {
 } from './broker.ts';
 import { CheckpointJob, sizeOfEntry } from './checkpoint-job.ts';
 import type { CheckpointJobStart, CheckpointSource } from './checkpoint-job.ts';
-import { isGrowth } from './disk-gate.ts';
 import type { DiskGate } from './disk-gate.ts';
 import type { InFlight } from './planning/in-flight.ts';
 import { Leadership } from './leadership.ts';
@@ -441,7 +441,7 @@ export class LocalBroker implements NodeBroker {
 
   /** A repeat of what was done before the disks filled up grows nothing, and must get its answer. */
   #isRefusedGrowth({ command, id }: Request): boolean {
-    if (this.#parts.diskGate?.isClosed !== true || !isGrowth(command)) return false;
+    if (this.#parts.diskGate?.isClosed !== true || !growsDisk(command)) return false;
     return id === undefined || !this.#replica.engine.remembers(id);
   }
 

@@ -27,7 +27,7 @@ async function rebuilding(loadState: () => Promise<EngineState>, { isPaused = fa
   await log.append(entries);
   const events: unknown[] = [];
   const engine = createEngine();
-  engine.state.ephemeral.queues.set('declared', '{}');
+  engine.ephemeral.queues.set('declared', '{}');
   engine.state.maintenance = { ...engine.maintenance, ephemeralPaused: isPaused };
   const replica = new Replica(
     {

@@ -1,7 +1,7 @@
 // One request between its arrival and its answer.
 
 import { assert } from '@queen-ts/base';
-import { ZERO_ID } from '@queen-ts/protocol';
+import { payloadBytesOf, ZERO_ID } from '@queen-ts/protocol';
 import type { Command, Id128, Outcome, PopCommand, RequestId } from '@queen-ts/protocol';
 
 /** Fixed cost that a queued command is charged on top of its body, in bytes. */
@@ -36,7 +36,7 @@ export class Request<C extends Command = Command> {
     this.command = command;
     this.id = id;
     this.deadlineUs = deadlineUs;
-    this.sizeBytes = COMMAND_OVERHEAD_BYTES + bodySize(command);
+    this.sizeBytes = COMMAND_OVERHEAD_BYTES + payloadBytesOf(command);
     this.#settlers = Promise.withResolvers<Outcome>();
     this.outcome = this.#settlers.promise;
   }
@@ -54,11 +54,6 @@ export class Request<C extends Command = Command> {
     this.state = 'answered';
     this.#settlers.reject(error);
   }
-}
-
-function bodySize(command: Command): number {
-  if (command.kind === 'push') return command.body.length;
-  return command.kind === 'transaction' ? (command.push?.body.length ?? 0) : 0;
 }
 
 /** A pop: it may park, and its client may leave. */

@@ -15,6 +15,8 @@ import type {
 import { applyEffect } from './apply/apply.ts';
 import { FrozenState } from './checkpoint/frozen-state.ts';
 import { EntryPayloads } from './entry-payloads.ts';
+import { EphemeralDeclarations } from './ephemeral/state.ts';
+import { FEATURES } from './features.ts';
 import type { EngineLimits } from './limits.ts';
 import { PlanContext } from './plan/context.ts';
 import { holdUs } from './plan/hold.ts';
@@ -36,7 +38,7 @@ import { State } from './state/state.ts';
 import type { DedupMemory } from './tables/dedup-index.ts';
 import { BLOCK_CACHE_SIZES_DEFAULT } from './tables/block-index.ts';
 import type { BlockCacheSizes } from './tables/block-index.ts';
-import type { ClusterIdentity, EphemeralDeclarations, Maintenance } from './state/state.ts';
+import type { ClusterIdentity, Maintenance } from './state/state.ts';
 
 /** Timers that applying one entry fires, on top of those it sets. */
 const TIMERS_PER_ENTRY = 64;
@@ -136,7 +138,7 @@ export class Engine {
   constructor(options: EngineOptions) {
     this.#payloads = new EntryPayloads(options.payloads);
     const { tableSeed = 0, blockCache = BLOCK_CACHE_SIZES_DEFAULT, dedupMemory = {} } = options;
-    this.#state = new State(this.#payloads, { tableSeed, blockCache, dedupMemory });
+    this.#state = new State(this.#payloads, FEATURES, { tableSeed, blockCache, dedupMemory });
     this.#context = new PlanContext(this.#state, options.limits);
   }
 
@@ -157,7 +159,7 @@ export class Engine {
 
   /** Declared ephemeral queues; to be looked at only. */
   get ephemeral(): Readonly<EphemeralDeclarations> {
-    return this.#state.ephemeral;
+    return this.#state.feature(EphemeralDeclarations);
   }
 
   /** The tables, for snapshots, queries and tests in this package. Read-only. */
@@ -275,6 +277,17 @@ export class Engine {
   planSweep(): boolean {
     this.#assertOpen();
     return planSweep(this.#context);
+  }
+
+  /** When {@link planDue} has work next, in microseconds of log time; Infinity when it has none. */
+  nextDeadlineUs(): number {
+    return this.#state.features.nextDeadlineUs();
+  }
+
+  /** Does one bounded step for each feature whose deadline has passed. Inside a cycle. */
+  planDue(): void {
+    this.#assertOpen();
+    this.#state.features.planDue(this.#context);
   }
 
   /** Keys of receipts, newest first. */
@@ -523,6 +536,7 @@ export class Engine {
     digest.number(cursors.count);
     digest.number(deadLetters.count);
     if (handouts.count > 0) digest.number(handouts.count);
+    this.#state.features.updateDigest();
   }
 
   #partitionsToRemove(): number {

@@ -11,7 +11,8 @@ export type {
   QueueLabels,
   SignalVisitor,
 } from './engine.ts';
-export type { ClusterIdentity, EphemeralDeclarations, Maintenance } from './state/state.ts';
+export type { EphemeralDeclarations } from './ephemeral/state.ts';
+export type { ClusterIdentity, Maintenance } from './state/state.ts';
 export type { DedupMemory } from './tables/dedup-index.ts';
 export type { SpillFile, SpillFiles } from './tables/dedup-spill.ts';
 export { CONFLATED_WIDTH_MAX, ENGINE_LIMITS_DEFAULT } from './limits.ts';

@@ -95,6 +95,19 @@ export type {
   TransactionCommand,
 } from './commands.ts';
 export type { Id128, RequestId } from './ids.ts';
+export {
+  clusterVersionOf,
+  growsDisk,
+  laneOf,
+  mayBeLong,
+  nextStep,
+  outcomeKindOf,
+  payloadBytesOf,
+} from './command-traits.ts';
+export type { OutcomeFor } from './command-traits.ts';
+export type { Lane } from './feature.ts';
+export { FEATURE_KINDS } from './feature-records.ts';
+export type { FeatureCommand, FeatureEffect } from './feature-records.ts';
 export { readEffect, writeEffect } from './entry/codec.ts';
 export { EFFECT, EXIT, GROUP_MODE, HANDOUT_ERROR_BYTES_MAX, ZERO_ID } from './entry/effects.ts';
 export type {
@@ -202,7 +215,7 @@ export type {
   RolledBack,
   TransactionOutcome,
 } from './outcomes.ts';
-export type { Command, Effect, Outcome, OutcomeOf } from './unions.ts';
+export type { Command, CommandOf, Effect, EffectOf, Outcome, OutcomeOf } from './unions.ts';
 export { parsePartitionId, partitionIdText, readPartitionId } from './partition-id.ts';
 export {
   BACKOFF_VALUES_MAX,

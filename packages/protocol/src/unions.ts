@@ -1,6 +1,8 @@
 // The unions of all commands, outcomes and effects. They have their own file so that any member may
 // contain another one without an import cycle.
 
+/* oxlint-disable typescript/no-redundant-type-constituents -- the list of features may be empty */
+
 import type { AdminCommand } from './admin-commands.ts';
 import type { AdminOutcome } from './admin-outcomes.ts';
 import type {
@@ -14,6 +16,7 @@ import type {
   TransactionCommand,
 } from './commands.ts';
 import type { CoreEffect } from './entry/effects.ts';
+import type { FeatureCommand, FeatureEffect, FeatureOutcome } from './feature-records.ts';
 import type {
   AckOutcome,
   ConfigureOutcome,
@@ -40,7 +43,11 @@ export type Command =
   | ConfigureCommand
   | DeleteQueueCommand
   | AdminCommand
-  | ReceiptCommand;
+  | ReceiptCommand
+  | FeatureCommand;
+
+/** The command of a kind. */
+export type CommandOf<K extends Command['kind']> = Extract<Command, { kind: K }>;
 
 /** Every outcome. */
 export type Outcome =
@@ -55,10 +62,14 @@ export type Outcome =
   | ConfigureOutcome
   | DeleteQueueOutcome
   | AdminOutcome
-  | ReceiptOutcome;
+  | ReceiptOutcome
+  | FeatureOutcome;
 
-/** Finds the outcome type of a command kind. */
+/** The outcome of a kind. */
 export type OutcomeOf<K extends Outcome['kind']> = Extract<Outcome, { kind: K }>;
 
 /** Every effect. */
-export type Effect = CoreEffect;
+export type Effect = CoreEffect | FeatureEffect;
+
+/** The effect of a kind. */
+export type EffectOf<K extends Effect['kind']> = Extract<Effect, { kind: K }>;

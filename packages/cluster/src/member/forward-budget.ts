@@ -1,7 +1,7 @@
 // How much of this node's requests may be on the way to the leader, in bytes: one budget a lane, so that
 // pushes that pile up leave room for what settles leases.
 
-import type { Lane } from '../planning/command-queue.ts';
+import type { Lane } from '@queen-ts/protocol';
 import { queueFull } from '../refusals.ts';
 
 /** Bytes of one lane; a lone larger request is still let in. */

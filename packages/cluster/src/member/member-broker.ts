@@ -4,9 +4,11 @@
 import { UuidMinter } from '@queen-ts/base';
 import type { Clock, Rng } from '@queen-ts/base';
 import type { EngineView, Read } from '@queen-ts/engine';
+import { laneOf } from '@queen-ts/protocol';
 import type {
   Command,
   Id128,
+  Lane,
   Outcome,
   PayloadReader,
   PopCommand,
@@ -26,8 +28,6 @@ import type {
   WriteCommand,
 } from '../broker.ts';
 import { Cancellation } from '../cancellation.ts';
-import { laneOf } from '../planning/command-queue.ts';
-import type { Lane } from '../planning/command-queue.ts';
 import type { NodeBroker } from '../node-broker.ts';
 import {
   clientLeft,

@@ -1,14 +1,13 @@
 // Commands that wait for the next planning cycle, in three lanes so that none starves another:
-// what settles leases first, then pops, then what stores messages (design §3).
+// what settles leases first, then pops, then what stores messages.
 
-import type { Command } from '@queen-ts/protocol';
-import { unreachable } from '@queen-ts/base';
+import { laneOf } from '@queen-ts/protocol';
+import type { Lane } from '@queen-ts/protocol';
 import { Fifo } from '../fifo.ts';
 import type { Request } from '../request.ts';
 
 /** The lanes in planning order. */
-export const LANES = ['settle', 'pop', 'store'] as const;
-export type Lane = (typeof LANES)[number];
+const LANES: readonly Lane[] = ['settle', 'pop', 'store'];
 
 /** Bounds of one lane. */
 export interface LaneLimits {
@@ -81,37 +80,5 @@ export class CommandQueue {
       });
     }
     return over;
-  }
-}
-
-/** Says which lane a command waits in. */
-export function laneOf(kind: Command['kind']): Lane {
-  switch (kind) {
-    case 'ack':
-    case 'extend':
-    case 'release':
-    case 'settle':
-    case 'renew':
-    case 'reclaim':
-    case 'deleteQueue':
-    case 'deleteGroup':
-    case 'purgeDeadLetters':
-    case 'deleteDeadLetters':
-    case 'maintenance':
-      return 'settle';
-    case 'pop':
-      return 'pop';
-    case 'push':
-    case 'transaction':
-    case 'configure':
-    case 'seek':
-    case 'subscribe':
-    case 'replayDeadLetter':
-    case 'declareEphemeral':
-    case 'setMode':
-    case 'rotateReceiptKey':
-      return 'store';
-    default:
-      return unreachable(kind);
   }
 }

@@ -1,5 +1,5 @@
 // When waiting ends: requests whose deadline passed, parked pops whose time is over, and the one timer
-// that looks at the parked pops again when the engine or a deadline says so.
+// that wakes the leader for parked pops and for the deadlines of features.
 
 import type { Clock } from '@queen-ts/base';
 import type { CommandQueue } from './command-queue.ts';
@@ -18,6 +18,9 @@ import type { Scheduler } from '../scheduler.ts';
  */
 export const POP_ANSWER_US = 3_000_000;
 
+/** The timer fires at least this often while it is set: Node's timers overflow after 24 days. */
+const TIMER_DELAY_US_MAX = 600_000_000;
+
 /** Parts of the deadlines; all owned by the broker. */
 export interface DeadlineParts {
   readonly clock: Clock;
@@ -26,7 +29,7 @@ export interface DeadlineParts {
   readonly queue: CommandQueue;
   readonly lot: ParkingLot;
   readonly inFlight: InFlight;
-  /** Called when parked pops should be tried again. */
+  /** Called when the timer fires. */
   readonly onTimer: () => void;
   /** Called, before `onTimer`, with parked pops whose time is over: they want their empty answer. */
   readonly onParkedOver: (pops: readonly PopRequest[]) => void;
@@ -62,17 +65,18 @@ export class Deadlines {
   }
 
   /**
-   * Sets the one timer for the parked pops: at `engineUs` (monotonic) something may become claimable,
-   * and at the next deadline one of them gives up.
+   * Sets the one timer: for `engineUs` (monotonic), when the engine has work, or for the next deadline
+   * of a parked pop if that comes first.
    */
   arm(engineUs: number): void {
     this.cancel();
     const { clock, limits, lot, scheduler, onTimer } = this.#parts;
-    if (lot.size === 0) return;
+    if (lot.size === 0 && engineUs === Infinity) return;
     // Half the resolution late on average: one sweep answers all pops that are due by then.
-    const deadlineUs = lot.nextDeadlineUs + limits.deadlineResolutionUs / 2;
+    const deadlineUs =
+      lot.size === 0 ? Infinity : lot.nextDeadlineUs + limits.deadlineResolutionUs / 2;
     const delayUs = Math.max(0, Math.min(engineUs, deadlineUs) - clock.monotonicUs());
-    this.#cancelTimer = scheduler.after(delayUs, () => {
+    this.#cancelTimer = scheduler.after(Math.min(delayUs, TIMER_DELAY_US_MAX), () => {
       this.#expireParked();
       onTimer();
     });

@@ -4,7 +4,7 @@
 // when the leadership ends in between, the rest is not done and the answer is `outcome_unknown`; the same
 // command again completes it.
 
-import { unreachable } from '@queen-ts/base';
+import { mayBeLong, nextStep } from '@queen-ts/protocol';
 import type { Command, Outcome } from '@queen-ts/protocol';
 import { Fifo } from '../fifo.ts';
 import { inDoubt, tooManyLongCommands } from '../refusals.ts';
@@ -85,73 +85,5 @@ export class LongCommands {
     if (request.state !== 'answered') request.state = 'planned';
     this.#waiting.push({ request, command: next });
     return true;
-  }
-}
-
-function mayBeLong(command: Command): boolean {
-  switch (command.kind) {
-    case 'seek':
-    case 'deleteGroup':
-    case 'purgeDeadLetters':
-    case 'deleteDeadLetters':
-    case 'reclaim':
-      return true;
-    case 'setMode':
-      return command.inFlight === 'force';
-    default:
-      return false;
-  }
-}
-
-/** The step after the one with this outcome; undefined when there is none. */
-function nextStep(command: Command, outcome: Outcome): Command | undefined {
-  switch (command.kind) {
-    case 'seek':
-      if (outcome.kind !== 'seek' || outcome.next === undefined) return undefined;
-      return {
-        ...command,
-        from: outcome.next,
-        countedBefore: outcome.partitionsUpdated,
-        endedBefore: outcome.ended,
-      };
-    case 'deleteGroup':
-      if (outcome.kind !== 'deleteGroup' || outcome.next === undefined) return undefined;
-      return { ...command, from: outcome.next, countedBefore: outcome.cursorsDeleted };
-    case 'purgeDeadLetters':
-    case 'deleteDeadLetters':
-      if (outcome.kind !== 'deletedDeadLetters' || outcome.next === undefined) return undefined;
-      return { ...command, from: outcome.next, countedBefore: outcome.deleted };
-    case 'ack':
-      if (outcome.kind !== 'ack' || outcome.next === undefined) return undefined;
-      return { ...command, from: outcome.next };
-    case 'settle':
-      if (outcome.kind !== 'settle' || outcome.next === undefined) return undefined;
-      return { ...command, from: outcome.next };
-    case 'renew':
-      if (outcome.kind !== 'renew' || outcome.next === undefined) return undefined;
-      return { ...command, from: outcome.next };
-    case 'setMode':
-      if (outcome.kind !== 'setMode' || outcome.next === undefined) return undefined;
-      return { ...command, from: outcome.next };
-    case 'reclaim':
-      if (outcome.kind !== 'reclaim' || outcome.next === undefined) return undefined;
-      return { ...command, from: outcome.next, countedBefore: outcome.released };
-    case 'pop':
-      // Nothing was found so far, and not everything was looked at: the search goes on where it was.
-      return outcome.kind === 'pop' && outcome.isCut ? command : undefined;
-    case 'push':
-    case 'transaction':
-    case 'extend':
-    case 'release':
-    case 'configure':
-    case 'deleteQueue':
-    case 'subscribe':
-    case 'replayDeadLetter':
-    case 'maintenance':
-    case 'declareEphemeral':
-    case 'rotateReceiptKey':
-      return undefined;
-    default:
-      return unreachable(command);
   }
 }

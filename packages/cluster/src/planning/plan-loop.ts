@@ -35,7 +35,7 @@ export interface PlanLoopParts {
   readonly limits: BrokerLimits;
   readonly genesis: ClusterIdentity;
   readonly isDiskFull: () => boolean;
-  /** Called when parked pops should be tried again. */
+  /** Called when the timer fires: a parked pop or a feature's deadline is due. */
   readonly pump: () => void;
   /** Whether a persist of the core runs: then what arrives waits for the next entry. */
   readonly isPersisting: () => boolean;
@@ -314,7 +314,10 @@ export class PlanLoop {
   #isTimerDue(): boolean {
     const { leadership, replica } = this.#parts;
     const { clock } = leadership;
-    if (this.#lot.size === 0 || clock === undefined) return false;
+    if (clock === undefined) return false;
+    const deadlineUs = replica.engine.nextDeadlineUs();
+    if (deadlineUs !== Infinity && deadlineUs <= clock.nowUs()) return true;
+    if (this.#lot.size === 0) return false;
     if (this.#planner.nextHoldEndUs <= this.#parts.clock.monotonicUs()) return true;
     return replica.engine.nextTimerUs() <= clock.nowUs();
   }
@@ -327,7 +330,17 @@ export class PlanLoop {
       this.#deadlines.arm(Infinity);
       return;
     }
-    const engineUs = clock.monotonicAtUs(replica.engine.nextTimerUs());
-    this.#deadlines.arm(Math.min(engineUs, this.#planner.nextHoldEndUs));
+    const { engine } = replica;
+    let dueUs = engine.nextDeadlineUs();
+    if (dueUs !== Infinity) dueUs = clock.monotonicAtUs(dueUs);
+    // The end of a lease or a delay has no effect of its own: it matters to parked pops only.
+    if (this.#lot.size > 0) {
+      dueUs = Math.min(
+        dueUs,
+        clock.monotonicAtUs(engine.nextTimerUs()),
+        this.#planner.nextHoldEndUs,
+      );
+    }
+    this.#deadlines.arm(dueUs);
   }
 }

@@ -4,8 +4,8 @@
 
 import { assert } from '@queen-ts/base';
 import type { ClusterIdentity, Engine, EntryParts } from '@queen-ts/engine';
-import type { Outcome } from '@queen-ts/protocol';
-import type { CommandQueue, Lane } from './command-queue.ts';
+import type { Lane, Outcome } from '@queen-ts/protocol';
+import type { CommandQueue } from './command-queue.ts';
 import type { BrokerLimits } from '../limits.ts';
 import { LongCommands } from './long-commands.ts';
 import type { ParkingLot } from './parking-lot.ts';
@@ -122,6 +122,7 @@ export class Planner {
     engine.openCycle({ index: time.index, nowUs: time.stampUs, payloadSizeHint, isDiskFull });
     if (time.genesis !== undefined) engine.planGenesis(time.genesis);
     engine.advanceTo(time.stampUs);
+    engine.planDue();
     this.#long.advance(
       (command, request) => engine.plan(command, request.id),
       (request, outcome) => this.#settle(request, outcome),

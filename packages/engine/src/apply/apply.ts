@@ -1,20 +1,17 @@
 // One function per effect changes the tables. The leader calls it when it plans, replicas when they
 // apply: there is no second way to change state.
 
-import { unreachable } from '@queen-ts/base';
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
 import type { State } from '../state/state.ts';
 import { applyAppend } from './append.ts';
 import { applyCursorDelete, applyCursorPut } from './cursor.ts';
 import { applyDeadLetterDelete, applyDeadLetterPut } from './dead-letter.ts';
-import { applyEphemeralQueue } from '../ephemeral/feature.ts';
 import { applyGenesis } from './genesis.ts';
 import { applyGroupDelete, applyGroupPut } from './group.ts';
 import { applyGroupMode, applyReceiptKeys } from './group-mode.ts';
 import { applyHandoutPut, applyHandoutReset, applyHandoutSettle } from './handout.ts';
 import { applyLogStart } from './log-start.ts';
-import { applyMaintenance } from '../maintenance/feature.ts';
 import { applyPartitionDelete, applyPartitionPut } from './partition.ts';
 import { applyQueueDelete, applyQueuePut } from './queue.ts';
 
@@ -47,10 +44,6 @@ export function applyEffect(state: State, effect: Effect): void {
       return applyDeadLetterPut(state, effect);
     case EFFECT.DEAD_LETTER_DELETE:
       return applyDeadLetterDelete(state, effect);
-    case EFFECT.MAINTENANCE:
-      return applyMaintenance(state, effect);
-    case EFFECT.EPHEMERAL_QUEUE:
-      return applyEphemeralQueue(state, effect);
     case EFFECT.RECEIPT_KEYS:
       return applyReceiptKeys(state, effect);
     case EFFECT.GROUP_MODE:
@@ -62,6 +55,6 @@ export function applyEffect(state: State, effect: Effect): void {
     case EFFECT.HANDOUT_RESET:
       return applyHandoutReset(state, effect);
     default:
-      return unreachable(effect);
+      return state.features.apply(effect);
   }
 }

@@ -363,6 +363,9 @@ describe('a frozen state', () => {
   });
 });
 
+/** The counts of a checkpoint without feature records, which has version 5. */
+const COUNT_NAMES = ROW_COUNT_NAMES.filter((name) => name !== 'featureRecords');
+
 describe('a restorer', () => {
   const driver = new Workload(8);
   driver.run(400);
@@ -380,7 +383,7 @@ describe('a restorer', () => {
     const other = Buffer.from(bytes);
     other[1] = 1;
     expect(() => restored(driver.driver, [other])).toThrow(
-      'state format version 1, this program reads 3 to 5',
+      'state format version 1, this program reads 3 to 6',
     );
   });
 
@@ -396,7 +399,7 @@ describe('a restorer', () => {
     for (const _ of ['time', 'index']) reader.varint();
     reader.skip(8);
     for (const _ of ['queue', 'group', 'partition', 'dead letter']) reader.varint();
-    for (const _ of ROW_COUNT_NAMES.slice(0, -missing)) reader.varint();
+    for (const _ of COUNT_NAMES.slice(0, -missing)) reader.varint();
     const before = Buffer.concat([
       now.subarray(0, reader.position),
       now.subarray(reader.position + missing),
@@ -413,7 +416,7 @@ describe('a restorer', () => {
     for (const next of ['queue', 'group', 'partition', 'dead letter']) {
       expect(reader.varint(), next).toBeGreaterThan(0);
     }
-    for (const name of ROW_COUNT_NAMES) {
+    for (const name of COUNT_NAMES) {
       const at = reader.position;
       const count = reader.varint();
       const other = Buffer.from(bytes);

@@ -3,10 +3,13 @@
 
 import type { ByteWriter } from '@queen-ts/base';
 
-/** Version of the records that this build writes. */
-export const STATE_FORMAT_VERSION = 5;
+/** The newest version of the records: written when there is a `FEATURE` record. */
+export const STATE_FORMAT_VERSION = 6;
 
-/** The oldest version that it reads. Version 4 brought ephemeral queues, 5 hand-outs. */
+/** The version that is written otherwise, so that older nodes can read the checkpoint. */
+export const STATE_FORMAT_VERSION_BASE = 5;
+
+/** The oldest version that this build reads. Version 4 brought ephemeral queues, 5 hand-outs. */
 export const STATE_FORMAT_VERSION_MIN = 3;
 
 /** A piece ends with the first record that brings it to this size, in bytes. */
@@ -32,6 +35,7 @@ export const RECORD = {
   RECEIPT_KEYS: 16,
   HANDOUTS: 17,
   HANDOUT: 18,
+  FEATURE: 19,
 } as const;
 
 /** Rows of each kind: what the first record promises and the reader counts. */
@@ -46,6 +50,7 @@ export interface RowCounts {
   recentRequests: number;
   ephemeralQueues: number;
   handouts: number;
+  featureRecords: number;
 }
 
 /** The counts in the order of the first record. */
@@ -60,6 +65,7 @@ export const ROW_COUNT_NAMES = [
   'recentRequests',
   'ephemeralQueues',
   'handouts',
+  'featureRecords',
 ] as const satisfies readonly (keyof RowCounts)[];
 
 /** Counts of an empty state. */
@@ -74,6 +80,7 @@ export const NO_ROWS: Readonly<RowCounts> = {
   recentRequests: 0,
   ephemeralQueues: 0,
   handouts: 0,
+  featureRecords: 0,
 };
 
 /** Hands over what was written, as a copy, and empties the writer. */

@@ -11,7 +11,7 @@ import {
   writeDedupSegment,
   writeDedupSlices,
 } from './dedup-records.ts';
-import { writeEphemeralQueue } from './ephemeral-records.ts';
+import { writeFeatureRecord } from './feature-records.ts';
 import { PIECE_BYTES, RECORD, takePiece } from './format.ts';
 import type { RowCounts } from './format.ts';
 import { hasHandouts, writeHandouts, writeKeys } from './handout-records.ts';
@@ -19,6 +19,8 @@ import { writePartition } from './partition-records.ts';
 import { freezeQueues, writeGroup, writeQueue } from './queue-records.ts';
 import { freezeRequests, writeRequests } from './request-records.ts';
 import { writeState } from './state-record.ts';
+import { EphemeralDeclarations } from '../ephemeral/state.ts';
+import type { FrozenEffects } from '../feature.ts';
 import type { State } from '../state/state.ts';
 
 /** Step of which nothing is to be written. */
@@ -41,7 +43,7 @@ export class FrozenState {
   readonly #deadLetters: ReturnType<State['deadLetters']['freeze']>;
   readonly #dedup: ReturnType<State['dedup']['freeze']>;
   readonly #requests: ReturnType<typeof freezeRequests>;
-  readonly #ephemeralQueues: readonly (readonly [name: string, options: string])[];
+  readonly #features: readonly FrozenEffects[];
   readonly #onRelease: () => void;
   #isReleased = false;
 
@@ -52,8 +54,9 @@ export class FrozenState {
     this.#nowUs = state.closedUs;
     this.#state = state;
     this.#onRelease = onRelease;
+    this.#features = state.features.freeze();
     const writer = new ByteWriter();
-    writeState(writer, state, countRows(state));
+    writeState(writer, state, countRows(state, this.#features));
     writeKeys(writer, state.receiptKeys, state.closedUs);
     this.#start = takePiece(writer);
     this.#queues = freezeQueues(state);
@@ -64,7 +67,6 @@ export class FrozenState {
     this.#deadLetters = state.deadLetters.freeze();
     this.#dedup = state.dedup.freeze();
     this.#requests = freezeRequests(state);
-    this.#ephemeralQueues = [...state.ephemeral.queues];
   }
 
   /**
@@ -80,10 +82,7 @@ export class FrozenState {
     yield* this.#deadLetterPieces(writer);
     yield* this.#dedupPieces(writer);
     yield* this.#requestPieces(writer);
-    for (const [name, options] of this.#ephemeralQueues) {
-      writeEphemeralQueue(writer, { name, options });
-      if (writer.length >= PIECE_BYTES) yield takePiece(writer);
-    }
+    yield* this.#featurePieces(writer);
     writer.u8(RECORD.END);
     yield takePiece(writer);
   }
@@ -95,6 +94,7 @@ export class FrozenState {
     const { partitions, cursors, handouts, blocks, deadLetters, dedup } = this.#state;
     const tables = [partitions, cursors, handouts, blocks.tails, deadLetters, dedup];
     for (const table of tables) table.thaw();
+    for (const effects of this.#features) effects.release?.();
     this.#onRelease();
   }
 
@@ -148,6 +148,15 @@ export class FrozenState {
     }
   }
 
+  *#featurePieces(writer: ByteWriter): Generator<Uint8Array> {
+    for (const effects of this.#features) {
+      for (const effect of effects) {
+        writeFeatureRecord(writer, effect);
+        if (writer.length >= PIECE_BYTES) yield takePiece(writer);
+      }
+    }
+  }
+
   *#dedupPieces(writer: ByteWriter): Generator<Uint8Array> {
     const isLive = liveSlices(this.#dedup);
     writeDedupSlices(writer, this.#dedup);
@@ -165,7 +174,8 @@ export class FrozenState {
   }
 }
 
-function countRows(state: State): RowCounts {
+function countRows(state: State, features: readonly FrozenEffects[]): RowCounts {
+  const ephemeralQueues = state.feature(EphemeralDeclarations).queues.size;
   return {
     queues: state.queues.size,
     groups: state.groups.size,
@@ -176,6 +186,7 @@ function countRows(state: State): RowCounts {
     rememberedIds: state.dedup.count,
     handouts: state.handouts.count,
     recentRequests: state.mintedRequests.count + state.clientRequests.count,
-    ephemeralQueues: state.ephemeral.queues.size,
+    ephemeralQueues,
+    featureRecords: features.reduce((sum, { length }) => sum + length, 0) - ephemeralQueues,
   };
 }

@@ -10,7 +10,7 @@ import type { State } from '../state/state.ts';
 import { CursorReader } from './cursor-records.ts';
 import { readDeadLetter } from './dead-letter-records.ts';
 import { DedupReader } from './dedup-records.ts';
-import { readEphemeralQueue } from './ephemeral-records.ts';
+import { readFeatureRecord } from './feature-records.ts';
 import { NO_ROWS, RECORD, ROW_COUNT_NAMES } from './format.ts';
 import type { RowCounts } from './format.ts';
 import { HandoutReader, readKeys, readMode } from './handout-records.ts';
@@ -154,7 +154,10 @@ class RecordReader {
         return;
       case RECORD.EPHEMERAL_QUEUE:
         counts.ephemeralQueues += 1;
-        return readEphemeralQueue(reader, this.#state);
+        return readFeatureRecord(reader, kind, this.#state);
+      case RECORD.FEATURE:
+        counts.featureRecords += 1;
+        return readFeatureRecord(reader, kind, this.#state);
       default:
         throw new CodecError(`unknown record ${kind}`);
     }

@@ -9,19 +9,30 @@ import {
   RECORD,
   ROW_COUNT_NAMES,
   STATE_FORMAT_VERSION,
+  STATE_FORMAT_VERSION_BASE,
   STATE_FORMAT_VERSION_MIN,
 } from './format.ts';
 import type { RowCounts } from './format.ts';
 
 /** Versions that brought rows of a new kind. */
-const SINCE_VERSION: Partial<Record<keyof RowCounts, number>> = { ephemeralQueues: 4, handouts: 5 };
+const SINCE_VERSION: Partial<Record<keyof RowCounts, number>> = {
+  ephemeralQueues: 4,
+  handouts: 5,
+  featureRecords: 6,
+};
+
+/** The counts that the first record has in a version. */
+function countNames(version: number): (keyof RowCounts)[] {
+  return ROW_COUNT_NAMES.filter((name) => version >= (SINCE_VERSION[name] ?? 0));
+}
 
 /** Writes what the state has once. */
 export function writeState(writer: ByteWriter, state: State, counts: RowCounts): void {
   const { identity, closedUs, closedIndex, digest } = state;
   const [a, b] = digest.lanes();
+  const version = counts.featureRecords > 0 ? STATE_FORMAT_VERSION : STATE_FORMAT_VERSION_BASE;
   writer.u8(RECORD.STATE);
-  writer.u8(STATE_FORMAT_VERSION);
+  writer.u8(version);
   writer.varint(closedUs);
   writer.varint(closedIndex);
   writer.u32(a);
@@ -30,7 +41,7 @@ export function writeState(writer: ByteWriter, state: State, counts: RowCounts):
   writer.varint(state.nextGroup);
   writer.varint(state.nextPartition);
   writer.varint(state.nextDeadLetter);
-  for (const name of ROW_COUNT_NAMES) writer.varint(counts[name]);
+  for (const name of countNames(version)) writer.varint(counts[name]);
   writeEffect(writer, { kind: EFFECT.MAINTENANCE, ...state.maintenance }, closedUs);
   writer.u8(identity === undefined ? 0 : 1);
   if (identity === undefined) return;
@@ -59,10 +70,7 @@ export function readState(reader: ByteReader, state: State): RowCounts {
   state.nextPartition = reader.varint();
   state.nextDeadLetter = reader.varint();
   const counts = { ...NO_ROWS };
-  for (const name of ROW_COUNT_NAMES) {
-    const isKnown = version >= (SINCE_VERSION[name] ?? STATE_FORMAT_VERSION_MIN);
-    if (isKnown) counts[name] = reader.varint();
-  }
+  for (const name of countNames(version)) counts[name] = reader.varint();
   const maintenance = readEffect(reader, state.closedUs);
   if (maintenance.kind !== EFFECT.MAINTENANCE) {
     throw new CodecError(`maintenance of kind ${maintenance.kind}`);

@@ -4,6 +4,7 @@
 import { EFFECT } from '@queen-ts/protocol';
 import type { DeclareEphemeralCommand, DeclareEphemeralOutcome, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
+import { EphemeralDeclarations } from './state.ts';
 
 /** Declared queues of a cluster, at most: every node holds all of them. */
 const DECLARED_MAX = 10_000;
@@ -13,7 +14,7 @@ export function planDeclareEphemeral(
   context: PlanContext,
   { queue: name, options = '' }: DeclareEphemeralCommand,
 ): DeclareEphemeralOutcome | Refused {
-  const { queues } = context.state.ephemeral;
+  const { queues } = context.state.feature(EphemeralDeclarations);
   const before = queues.get(name) ?? '';
   if (before === '' && options !== '' && queues.size >= DECLARED_MAX) {
     const message = `${DECLARED_MAX} ephemeral queues are declared: delete one, or use this one undeclared`;

@@ -1,7 +1,11 @@
 // The planner: one function per command decides and applies its effects.
 
 import type { Command, Outcome } from '@queen-ts/protocol';
-import { planAdminCommand } from '../admin/plan-admin.ts';
+import { planDeleteDeadLetters, planPurgeDeadLetters } from '../admin/delete-dead-letters.ts';
+import { planDeleteGroup } from '../admin/delete-group.ts';
+import { planReplayDeadLetter } from '../admin/replay-dead-letter.ts';
+import { planSeek } from '../admin/seek.ts';
+import { planSubscribe } from '../admin/subscribe.ts';
 import { planAck } from './ack.ts';
 import { planConfigure } from './configure.ts';
 import type { PlanContext } from './context.ts';
@@ -46,7 +50,19 @@ export function planCommand(context: PlanContext, command: Command): Outcome {
       return planRotateReceiptKey(context, command);
     case 'reclaim':
       return planReclaim(context, command);
+    case 'seek':
+      return planSeek(context, command);
+    case 'deleteGroup':
+      return planDeleteGroup(context, command);
+    case 'subscribe':
+      return planSubscribe(context, command);
+    case 'replayDeadLetter':
+      return planReplayDeadLetter(context, command);
+    case 'purgeDeadLetters':
+      return planPurgeDeadLetters(context, command);
+    case 'deleteDeadLetters':
+      return planDeleteDeadLetters(context, command);
     default:
-      return planAdminCommand(context, command);
+      return context.state.features.plan(context, command);
   }
 }

@@ -13,8 +13,10 @@ export interface LiveRange {
   readonly toExclusive: number;
 }
 
+const NONE: readonly LiveRange[] = [];
+
 /**
- * The parts of a payload that hold a retained message or the record of a dead letter, in the order of
+ * The parts of a payload that hold a retained message, a dead letter or a feature's data, in the order of
  * the effects that made them; none if nothing refers to the entry. A block is live as long as its last
  * message is retained.
  * @param entry.head of an entry of type command that the state contains. Throws InvariantError on damage.
@@ -27,8 +29,7 @@ export function liveRanges(
   try {
     const reader = new EntryHeadReader(entry.head);
     for (let effect = reader.next(); effect !== undefined; effect = reader.next()) {
-      const range = liveRange(state, effect);
-      if (range !== undefined) ranges.push(range);
+      for (const range of rangesOf(state, effect, entry.index)) ranges.push(range);
     }
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
@@ -37,21 +38,39 @@ export function liveRanges(
   return ranges;
 }
 
-function liveRange(state: State, effect: Effect): LiveRange | undefined {
+/** Every kind of effect is named here or handled by a feature: an unknown one must not count as dead. */
+function rangesOf(state: State, effect: Effect, entryIndex: number): readonly LiveRange[] {
   const { partitions, deadLetters } = state;
   switch (effect.kind) {
     case EFFECT.APPEND: {
       const row = partitions.numbers.get(effect.partition);
       const isLive = row !== 0 && partitions.logStart.get(row) < effect.baseOffset + effect.count;
       const { blockStart: from, blockSize } = effect;
-      return isLive ? { from, toExclusive: from + blockSize } : undefined;
+      return isLive ? [{ from, toExclusive: from + blockSize }] : NONE;
     }
     case EFFECT.DEAD_LETTER_PUT: {
-      if (deadLetters.numbers.get(effect.deadLetter) === 0) return undefined;
+      if (deadLetters.numbers.get(effect.deadLetter) === 0) return NONE;
       const { recordStart: from, recordSize } = effect;
-      return { from, toExclusive: from + recordSize };
+      return [{ from, toExclusive: from + recordSize }];
     }
+    case EFFECT.GENESIS:
+    case EFFECT.QUEUE_PUT:
+    case EFFECT.QUEUE_DELETE:
+    case EFFECT.PARTITION_PUT:
+    case EFFECT.PARTITION_DELETE:
+    case EFFECT.LOG_START:
+    case EFFECT.GROUP_PUT:
+    case EFFECT.GROUP_DELETE:
+    case EFFECT.CURSOR_PUT:
+    case EFFECT.CURSOR_DELETE:
+    case EFFECT.DEAD_LETTER_DELETE:
+    case EFFECT.RECEIPT_KEYS:
+    case EFFECT.GROUP_MODE:
+    case EFFECT.HANDOUT_PUT:
+    case EFFECT.HANDOUT_SETTLE:
+    case EFFECT.HANDOUT_RESET:
+      return NONE;
     default:
-      return undefined;
+      return state.features.livePayload(effect, entryIndex);
   }
 }

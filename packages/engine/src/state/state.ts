@@ -1,11 +1,14 @@
-// Everything an engine remembers. Planning reads it; only the functions of `apply/` and `readiness.ts`
-// change it. What `readiness.ts` keeps (rings, wheels, signals) is derived and never in the digest.
+// Everything an engine remembers. Planning reads it; only `apply/`, the features' effects and
+// `readiness.ts` change it. What `readiness.ts` keeps (rings, wheels, signals) is derived and never
+// in the digest.
 
 import type { Id128, ReceiptKey } from '@queen-ts/protocol';
 import { Cursors } from './cursors.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { Digest } from './digest.ts';
 import type { EntryPayloads } from '../entry-payloads.ts';
+import type { EngineFeature } from '../feature.ts';
+import { FeatureSet } from '../feature-set.ts';
 import { Handouts } from './handouts.ts';
 import { OpenBlocks } from '../open-blocks.ts';
 import { Partitions } from './partitions.ts';
@@ -43,14 +46,6 @@ export interface Maintenance {
   readonly ephemeralPaused: boolean;
 }
 
-/** Declared ephemeral queues. */
-export interface EphemeralDeclarations {
-  /** Options as JSON text by name. */
-  readonly queues: Map<string, string>;
-  /** Changes so far. */
-  changes: number;
-}
-
 /** What does not show in entries, answers and digests. */
 export interface StateOptions {
   /** Seeds the hash tables. */
@@ -64,7 +59,6 @@ export interface StateOptions {
 export class State {
   identity: ClusterIdentity | undefined = undefined;
   maintenance: Maintenance = { pushPaused: false, popPaused: false, ephemeralPaused: false };
-  readonly ephemeral: EphemeralDeclarations = { queues: new Map(), changes: 0 };
   /** Keys of receipts, newest first; none before the first group is in pop mode. */
   receiptKeys: readonly ReceiptKey[] = [];
   /** Time of the newest entry. */
@@ -96,7 +90,7 @@ export class State {
   readonly digest = new Digest();
 
   /**
-   * Counts what let go of stored messages or dead letters, since this state was made: as long as it stays, what the
+   * Counts what let go of stored payloads, since this state was made: as long as it stays, what the
    * log holds is needed as before.
    */
   releases = 0;
@@ -131,7 +125,14 @@ export class State {
   /** Seeds the hashes of everything that clients name. */
   readonly tableSeed: number;
 
-  constructor(payload: EntryPayloads, { tableSeed, blockCache, dedupMemory }: StateOptions) {
+  readonly features: FeatureSet;
+  readonly #featureStates = new Map<unknown, unknown>();
+
+  constructor(
+    payload: EntryPayloads,
+    features: readonly EngineFeature[],
+    { tableSeed, blockCache, dedupMemory }: StateOptions,
+  ) {
     this.payload = payload;
     this.tableSeed = tableSeed;
     this.dedup = new DedupIndex({ sliceUs: DEDUP_SLICE_US, ...dedupMemory });
@@ -140,6 +141,17 @@ export class State {
     this.openBlocks = new OpenBlocks(payload, this.blocks);
     this.cursors = new Cursors(tableSeed);
     this.handouts = new Handouts(tableSeed);
+    this.features = new FeatureSet(this, features);
+  }
+
+  /** The one instance of a feature's state class. It is created on first use. */
+  feature<T>(StateClass: new (state: State) => T): T {
+    let instance = this.#featureStates.get(StateClass) as T | undefined;
+    if (instance === undefined) {
+      instance = new StateClass(this);
+      this.#featureStates.set(StateClass, instance);
+    }
+    return instance;
   }
 
   /** The live queue of a partition, or undefined when its queue is deleted. */

@@ -1,10 +1,12 @@
 // The byte form of one effect: a tag byte (`EFFECT`), then its fields in the order of its interface.
 // Integers are varints; times are zigzag varints relative to the entry's `nowUs`; ids are four u32;
-// texts are a varint size and UTF-8. docs/format/entry.md has the table.
+// texts are a varint size and UTF-8. docs/format/entry.md has the table. A feature's effect is
+// `FEATURE_TAG` and a stored record.
 
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import type { Id128 } from '../ids.ts';
+import { FEATURE_EFFECTS, FEATURE_TAG } from '../feature-records.ts';
 import { readCursorPut, writeCursorPut } from './cursor-codec.ts';
 import {
   readHandoutPut,
@@ -23,6 +25,7 @@ import {
 import { EFFECT, GROUP_MODE } from './effects.ts';
 import type {
   AppendEffect,
+  CoreEffect,
   DeadLetterPutEffect,
   GroupMode,
   GroupPutEffect,
@@ -40,6 +43,16 @@ const GROUP_FLAG = { REGISTERED: 1, CONFLATION: 2 } as const;
 
 /** Writes one effect. Times are relative to `nowUs`. */
 export function writeEffect(writer: ByteWriter, effect: Effect, nowUs: number): void {
+  if (isCore(effect)) return writeCoreEffect(writer, effect, nowUs);
+  writer.u8(FEATURE_TAG);
+  FEATURE_EFFECTS.write(writer, effect);
+}
+
+function isCore(effect: Effect): effect is CoreEffect {
+  return typeof effect.kind === 'number';
+}
+
+function writeCoreEffect(writer: ByteWriter, effect: CoreEffect, nowUs: number): void {
   writer.u8(effect.kind);
   switch (effect.kind) {
     case EFFECT.GENESIS:
@@ -134,6 +147,8 @@ export function readEffect(reader: ByteReader, nowUs: number): Effect {
       return readHandoutSettle(reader);
     case EFFECT.HANDOUT_RESET:
       return readHandoutReset(reader);
+    case FEATURE_TAG:
+      return FEATURE_EFFECTS.read(reader);
     default:
       throw new CodecError(`unknown effect ${kind}`);
   }

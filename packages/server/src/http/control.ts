@@ -1,15 +1,10 @@
 // What the control routes do alike: read the state, submit commands, take bodies.
 
 import { utf8Size } from '@queen-ts/base';
+import type { WriteCommand } from '@queen-ts/cluster';
 import type { EngineView, Read } from '@queen-ts/engine';
 import { BrokerError, DEFAULT_TENANT, nameBudgetError, QueryReader } from '@queen-ts/protocol';
-import type {
-  AckCommand,
-  AdminCommand,
-  OutcomeOf,
-  ReceiptCommand,
-  Refused,
-} from '@queen-ts/protocol';
+import type { OutcomeFor, Refused } from '@queen-ts/protocol';
 import { deadlineIn } from '../edge.ts';
 import type { Edge } from '../edge.ts';
 import type { Exchange } from './exchange.ts';
@@ -29,38 +24,23 @@ export function readState<T>(
   return edge.broker.read(read, { deadlineUs, from });
 }
 
-/** Which outcome each command comes to. */
-interface Outcomes {
-  readonly ack: OutcomeOf<'ack'>;
-  readonly settle: OutcomeOf<'settle'>;
-  readonly renew: OutcomeOf<'renew'>;
-  readonly seek: OutcomeOf<'seek'>;
-  readonly deleteGroup: OutcomeOf<'deleteGroup'>;
-  readonly subscribe: OutcomeOf<'subscribe'>;
-  readonly replayDeadLetter: OutcomeOf<'replayDeadLetter'>;
-  readonly purgeDeadLetters: OutcomeOf<'deletedDeadLetters'>;
-  readonly deleteDeadLetters: OutcomeOf<'deletedDeadLetters'>;
-  readonly maintenance: OutcomeOf<'maintenance'>;
-  readonly declareEphemeral: OutcomeOf<'declareEphemeral'>;
-  readonly setMode: OutcomeOf<'setMode'>;
-  readonly rotateReceiptKey: OutcomeOf<'rotateReceiptKey'>;
-  readonly reclaim: OutcomeOf<'reclaim'>;
-}
+/** Commands with a single kind of outcome; a transaction may also be rolled back. */
+type ControlCommand = Exclude<WriteCommand, { kind: 'transaction' }>;
 
 /**
  * Submits a command that comes to an outcome of its own. Throws its refusal as a BrokerError.
  * @param write the request that it comes from; `part` tells its commands apart if it has several.
  */
-export async function submitCommand<K extends keyof Outcomes>(
+export async function submitCommand<K extends ControlCommand['kind']>(
   edge: Edge,
   write: Write & { readonly part?: string },
-  command: (AckCommand | AdminCommand | ReceiptCommand) & { readonly kind: K },
-): Promise<Outcomes[K]> {
+  command: ControlCommand & { readonly kind: K },
+): Promise<OutcomeFor<K>> {
   const timeoutMs = edge.config.statementTimeoutMs;
   const outcome = await edge.broker.submit(command, requestOptions(edge, { ...write, timeoutMs }));
   if (outcome.kind === 'refused') throw refusal(outcome);
   // The planner answers each command with its own outcome.
-  return outcome as Outcomes[K];
+  return outcome as OutcomeFor<K>;
 }
 
 /** Wraps the handler of a small body. */

@@ -8,6 +8,8 @@ import type { ByteWriter } from '@queen-ts/base';
 import type { PushCommand, TransactionCommand } from '../../commands.ts';
 import type { AckOutcome, PushOutcome } from '../../outcomes.ts';
 import type { Command, Outcome, OutcomeOf } from '../../unions.ts';
+import { outcomeKindOf } from '../../command-traits.ts';
+import { FEATURE_OUTCOMES, FEATURE_TAG } from '../../feature-records.ts';
 import { readId, writeId } from '../fields.ts';
 import { readQueueOptions, writeQueueOptions } from '../options-codec.ts';
 import { readAckOutcome, writeAckOutcome } from './ack-outcome.ts';
@@ -93,8 +95,18 @@ export function writeOutcome(
     case 'rotateReceiptKey':
     case 'reclaim':
       return writeReceiptOutcome(writer, outcome);
-    default:
+    case 'seek':
+    case 'deleteGroup':
+    case 'subscribe':
+    case 'replayDeadLetter':
+    case 'deletedDeadLetters':
+    case 'maintenance':
+    case 'declareEphemeral':
       return writeControl(writer, outcome);
+    default:
+      writer.u8(FEATURE_TAG);
+      FEATURE_OUTCOMES.write(writer, outcome);
+      return true;
   }
 }
 
@@ -106,13 +118,19 @@ export function readOutcome(bytes: Uint8Array, command: Command): Outcome | unde
   const reader = new ByteReader(bytes);
   const tag = reader.u8();
   try {
-    const outcome = readFields(reader, tag, command);
+    const outcome =
+      tag === FEATURE_TAG ? readFeatureOutcome(reader, command) : readFields(reader, tag, command);
     return outcome === undefined || reader.remaining > 0 ? undefined : outcome;
   } catch (error) {
     // The fields of a command with other items end early.
     if (error instanceof CodecError) return undefined;
     throw error;
   }
+}
+
+function readFeatureOutcome(reader: ByteReader, command: Command): Outcome | undefined {
+  const outcome = FEATURE_OUTCOMES.read(reader) as Outcome;
+  return outcome.kind === outcomeKindOf(command.kind) ? outcome : undefined;
 }
 
 function readFields(reader: ByteReader, tag: number, command: Command): Outcome | undefined {

@@ -1,0 +1,8 @@
+// The list of engine features. Checkpoints and the digest follow its order: add new ones at the end.
+
+import { EPHEMERAL } from './ephemeral/feature.ts';
+import type { EngineFeature } from './feature.ts';
+import { MAINTENANCE } from './maintenance/feature.ts';
+
+/** Everything that the engine does beside queues, messages and consumer groups. */
+export const FEATURES: readonly EngineFeature[] = [MAINTENANCE, EPHEMERAL];

@@ -1,0 +1,163 @@
+// What the cluster and the HTTP layer must know about each kind of command, in one table. The compiler
+// checks that every core command has a row; features bring their own rows (`features.ts`).
+
+import { assert, InvariantError } from '@queen-ts/base';
+import type { CommandTraits, Lane, Trait } from './feature.ts';
+import { FEATURE_COMMANDS } from './feature-records.ts';
+import type { FeatureCommand, FeatureTraits } from './feature-records.ts';
+import type { Command, CommandOf, Outcome, OutcomeOf } from './unions.ts';
+
+type CoreKind = Exclude<Command['kind'], FeatureCommand['kind']>;
+
+/** The kind of a core command's outcome. */
+type CoreOutcomeKind<K> = K extends 'purgeDeadLetters' | 'deleteDeadLetters'
+  ? 'deletedDeadLetters'
+  : Extract<K, Outcome['kind']>;
+
+/** The outcome of a command of kind `K` that was neither refused nor rolled back. */
+export type OutcomeFor<K extends Command['kind']> = OutcomeOf<
+  K extends CoreKind ? CoreOutcomeKind<K> : Extract<FeatureTraits, { kind: K }>['outcome']['kind']
+>;
+
+/** The traits that most core commands share. */
+const SETTLE = { lane: 'settle', growsDisk: false, clusterVersion: 1 } as const;
+const STORE = { lane: 'store', growsDisk: false, clusterVersion: 1 } as const;
+
+const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K>> } = {
+  push: {
+    ...STORE,
+    outcome: { kind: 'push' },
+    growsDisk: true,
+    payloadBytes: ({ body }) => body.length,
+  },
+  pop: {
+    outcome: { kind: 'pop' },
+    lane: 'pop',
+    growsDisk: false,
+    clusterVersion: 1,
+    // The search was cut short before it found anything; the engine resumes it where it stopped.
+    nextStep: (command, { isCut }) => (isCut ? command : undefined),
+  },
+  ack: { ...SETTLE, outcome: { kind: 'ack' }, nextStep: resume },
+  transaction: {
+    ...STORE,
+    outcome: { kind: 'transaction' },
+    growsDisk: ({ push }) => push !== undefined,
+    payloadBytes: ({ push }) => push?.body.length ?? 0,
+  },
+  extend: { ...SETTLE, outcome: { kind: 'extend' } },
+  release: { ...SETTLE, outcome: { kind: 'release' } },
+  configure: { ...STORE, outcome: { kind: 'configure' } },
+  deleteQueue: { ...SETTLE, outcome: { kind: 'deleteQueue' } },
+  seek: {
+    ...STORE,
+    outcome: { kind: 'seek' },
+    mayBeLong: true,
+    nextStep: (command, outcome) =>
+      resume(
+        { ...command, countedBefore: outcome.partitionsUpdated, endedBefore: outcome.ended },
+        outcome,
+      ),
+  },
+  deleteGroup: {
+    ...SETTLE,
+    outcome: { kind: 'deleteGroup' },
+    mayBeLong: true,
+    nextStep: (command, outcome) =>
+      resume({ ...command, countedBefore: outcome.cursorsDeleted }, outcome),
+  },
+  subscribe: { ...STORE, outcome: { kind: 'subscribe' } },
+  replayDeadLetter: { ...STORE, outcome: { kind: 'replayDeadLetter' }, growsDisk: true },
+  purgeDeadLetters: {
+    ...SETTLE,
+    outcome: { kind: 'deletedDeadLetters' },
+    mayBeLong: true,
+    nextStep: (command, outcome) => resume({ ...command, countedBefore: outcome.deleted }, outcome),
+  },
+  deleteDeadLetters: {
+    ...SETTLE,
+    outcome: { kind: 'deletedDeadLetters' },
+    mayBeLong: true,
+    nextStep: (command, outcome) => resume({ ...command, countedBefore: outcome.deleted }, outcome),
+  },
+  maintenance: { ...SETTLE, outcome: { kind: 'maintenance' } },
+  declareEphemeral: { ...STORE, outcome: { kind: 'declareEphemeral' } },
+  settle: { ...SETTLE, outcome: { kind: 'settle' }, nextStep: resume },
+  renew: { ...SETTLE, outcome: { kind: 'renew' }, nextStep: resume },
+  setMode: {
+    ...STORE,
+    outcome: { kind: 'setMode' },
+    mayBeLong: ({ inFlight }) => inFlight === 'force',
+    nextStep: resume,
+  },
+  rotateReceiptKey: { ...STORE, outcome: { kind: 'rotateReceiptKey' } },
+  reclaim: {
+    ...SETTLE,
+    outcome: { kind: 'reclaim' },
+    mayBeLong: true,
+    nextStep: (command, outcome) =>
+      resume({ ...command, countedBefore: outcome.released }, outcome),
+  },
+};
+
+const TRAITS = new Map<string, unknown>(Object.entries(CORE));
+for (const traits of FEATURE_COMMANDS) {
+  assert(!TRAITS.has(traits.kind), () => `command ${traits.kind} is declared twice`);
+  TRAITS.set(traits.kind, traits);
+}
+
+/** The lane in which a command waits to be planned. */
+export function laneOf(kind: Command['kind']): Lane {
+  return traitsOf(kind).lane;
+}
+
+/** The kind of a command's outcome, unless it is refused or rolled back. */
+export function outcomeKindOf(kind: Command['kind']): Outcome['kind'] {
+  return traitsOf(kind).outcome.kind;
+}
+
+/** Whether a command stores users' data, and so is refused while a disk is full. */
+export function growsDisk(command: Command): boolean {
+  return valueOf(traitsOf(command.kind).growsDisk, command);
+}
+
+/** The lowest cluster version at which a command may be planned. */
+export function clusterVersionOf(command: Command): number {
+  return valueOf(traitsOf(command.kind).clusterVersion, command);
+}
+
+/** Bytes of users' data that a command holds. */
+export function payloadBytesOf(command: Command): number {
+  return valueOf(traitsOf(command.kind).payloadBytes ?? 0, command);
+}
+
+/** Whether a command counts against the limit of multi-step commands. */
+export function mayBeLong(command: Command): boolean {
+  return valueOf(traitsOf(command.kind).mayBeLong ?? false, command);
+}
+
+/** The step after the one with this outcome; undefined when the command is complete or was refused. */
+export function nextStep(command: Command, outcome: Outcome): Command | undefined {
+  const traits = traitsOf(command.kind);
+  if (traits.nextStep === undefined || outcome.kind !== traits.outcome.kind) return undefined;
+  return traits.nextStep(command, outcome);
+}
+
+function traitsOf(kind: Command['kind']): CommandTraits<Command, Outcome> {
+  const traits = TRAITS.get(kind);
+  if (traits === undefined) throw new InvariantError(`unknown command ${kind}`);
+  // A row is only called with commands of its own kind.
+  return traits as CommandTraits<Command, Outcome>;
+}
+
+function valueOf<T extends boolean | number>(trait: Trait<Command, T>, command: Command): T {
+  return typeof trait === 'function' ? trait(command) : trait;
+}
+
+/** The command again, starting where the last step stopped. */
+function resume<C extends { readonly from?: unknown }>(
+  command: C,
+  { next }: { readonly next?: C['from'] | undefined },
+): C | undefined {
+  return next === undefined ? undefined : { ...command, from: next };
+}

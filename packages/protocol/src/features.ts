@@ -1,0 +1,6 @@
+// The list of features. The unions, the table of command traits and the codecs are derived from it.
+
+import type { ProtocolFeature } from './feature.ts';
+
+/** Every feature whose records are MessagePack tuples. */
+export const FEATURES = [] as const satisfies readonly ProtocolFeature[];

@@ -1,0 +1,122 @@
+// Stored records of features: effects, outcomes and checkpoint rows (ADR 0024). A record is a varint size
+// and the MessagePack array `[kind, version, ...fields]`.
+
+import { assert, CodecError } from '@queen-ts/base';
+import type { ByteReader, ByteWriter } from '@queen-ts/base';
+import { Packr } from 'msgpackr/pack';
+import { field, named } from './field.ts';
+import type { Fields, ValuesOf } from './field.ts';
+
+/** Without record structures, the bytes of a value do not depend on what was packed before. */
+const PACKR = new Packr({ useRecords: false });
+
+/** The stored form of one kind of record. Both methods throw CodecError on invalid input. */
+export interface StoredRecord<R extends { readonly kind: string }> {
+  /** Stored in every record: never rename or reuse it. */
+  readonly kind: R['kind'];
+  /** The tuple of a record, in the oldest version that can hold it. */
+  store(record: R): unknown[];
+  load(tuple: readonly unknown[]): R;
+}
+
+/** The type of the records that `S` stores. */
+export type RecordOf<S> = S extends StoredRecord<infer R> ? R : never;
+
+/** The fields that later versions add: each may be absent. */
+type Added<Versions> = Versions extends readonly [infer F extends Fields, ...infer Rest]
+  ? { readonly [Name in keyof F]?: ValuesOf<F>[Name] | undefined } & Added<Rest>
+  : unknown;
+
+/**
+ * Declares a kind of record. Released fields never change; to add some, append a version.
+ * @param fields the fields of version 1.
+ * @param added the fields that versions 2, 3, … add. A record that sets none of them is written in the
+ * older version, which older nodes can read.
+ */
+export function storedRecord<
+  const K extends string,
+  F extends Fields,
+  Later extends readonly Fields[],
+>(
+  kind: K,
+  fields: F,
+  ...added: Later
+): StoredRecord<{ readonly kind: K } & ValuesOf<F> & Added<Later>> {
+  const all: Record<string, Fields[string]> = { ...fields };
+  const versions = [field.struct(all)];
+  for (const more of added) {
+    for (const [name, type] of Object.entries(more)) {
+      assert(!Object.hasOwn(all, name), () => `record ${kind} declares ${name} twice`);
+      all[name] = field.optional(type);
+    }
+    versions.push(field.struct(all));
+  }
+  assert(!Object.hasOwn(all, 'kind'), () => `record ${kind} has a field named kind`);
+  const addedNames = added.map((more) => Object.keys(more));
+  type Values = { readonly kind: K } & ValuesOf<F> & Added<Later>;
+  return {
+    kind: kind as Values['kind'],
+    store(record) {
+      const values: ValuesOf<Fields> = record;
+      const isUsed = (name: string): boolean => values[name] !== undefined;
+      const position = addedNames.findLastIndex((names) => names.some(isUsed)) + 1;
+      const stored = named(`record ${kind}`, () => versions[position]!.store(values));
+      return [kind, position + 1, ...(stored as unknown[])];
+    },
+    load([, version, ...stored]) {
+      const layout = typeof version === 'number' ? versions[version - 1] : undefined;
+      if (layout === undefined) {
+        throw new CodecError(
+          `record ${kind} has version ${String(version)}, this program reads 1 to ${versions.length}`,
+        );
+      }
+      const values = named(`record ${kind}`, () => layout.load(stored));
+      return { kind, ...values } as Values;
+    },
+  };
+}
+
+/** Writes and reads the records of a fixed set of kinds. */
+export class RecordCodec<R extends { readonly kind: string }> {
+  readonly #byKind = new Map<unknown, StoredRecord<{ readonly kind: string }>>();
+
+  /** Throws InvariantError when two different declarations have the same kind. */
+  constructor(records: readonly StoredRecord<{ readonly kind: string }>[]) {
+    for (const record of records) {
+      const known = this.#byKind.get(record.kind) ?? record;
+      assert(known === record, () => `record ${record.kind} is declared twice`);
+      this.#byKind.set(record.kind, record);
+    }
+  }
+
+  /** Writes one record. Throws CodecError, and writes nothing, when a field is invalid. */
+  write(writer: ByteWriter, record: R): void {
+    const bytes: Uint8Array = PACKR.pack(this.#declared(record.kind).store(record));
+    writer.varint(bytes.length);
+    writer.raw(bytes);
+  }
+
+  /** Reads one record; it shares no memory with the reader. Throws CodecError on anything else. */
+  read(reader: ByteReader): R {
+    const tuple = unpack(reader.raw(reader.varint()));
+    if (!Array.isArray(tuple) || typeof tuple[0] !== 'string') {
+      throw new CodecError('a record must be an array that starts with its kind');
+    }
+    return this.#declared(tuple[0]).load(tuple) as R;
+  }
+
+  #declared(kind: string): StoredRecord<{ readonly kind: string }> {
+    const record = this.#byKind.get(kind);
+    if (record === undefined) throw new CodecError(`unknown record ${kind}`);
+    return record;
+  }
+}
+
+function unpack(bytes: Uint8Array): unknown {
+  try {
+    return PACKR.unpack(bytes);
+  } catch {
+    // The library's message may quote stored values, which must not reach a log.
+    throw new CodecError('a record is not valid MessagePack');
+  }
+}
