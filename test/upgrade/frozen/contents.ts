@@ -1,0 +1,83 @@
+// Reads everything that a node stores through its API, as a list of requests with their responses.
+
+import { hash } from 'node:crypto';
+import type { HttpClient } from '../../support/http-client.ts';
+
+/** Fields that depend on the moment of the request or on the process, not on stored data. */
+const VOLATILE = new Set([
+  'safeTime',
+  'maxTimeLag',
+  'timeLagSeconds',
+  'oldestUnsettledAgeMs',
+  'cellBytes',
+]);
+/** Longer strings are compared by their hash, which keeps the recordings small. */
+const STRING_LENGTH_MAX = 1000;
+
+/** A request that changes nothing (a POST if it has a body), and its response. */
+export interface Read {
+  readonly path: string;
+  readonly body?: object;
+  readonly response: unknown;
+}
+
+/** The part of a response to `POST /api/v1/fetch` that tests look at. */
+export interface Fetched {
+  readonly entries: readonly {
+    readonly queue: string;
+    readonly partition: string;
+    readonly highWatermark: number;
+    readonly records: readonly { offset: number; transactionId: string; payload: unknown }[];
+  }[];
+}
+
+interface Partitions {
+  readonly entries: readonly { partitions: readonly { name: string; logStart: number }[] }[];
+}
+
+/** Sends a request and returns the stored data in its response; throws unless the status is 200. */
+export async function send(client: HttpClient, read: Omit<Read, 'response'>): Promise<unknown> {
+  const { path, body } = read;
+  const { status, text } = await (body ? client.post(path, body) : client.request('GET', path));
+  if (status !== 200) throw new Error(`${path}: ${status} ${text}`);
+  return JSON.parse(text, (key, value: unknown) => {
+    // A group turns from `Stable` to `Lagging` by time alone.
+    if (VOLATILE.has(key) || value === 'Stable' || value === 'Lagging') return undefined;
+    const isLong = typeof value === 'string' && value.length > STRING_LENGTH_MAX;
+    return isLong ? `sha256:${hash('sha256', value)}` : value;
+  });
+}
+
+/** Reads every queue, option, message, group, cursor, delivery and dead letter. */
+export async function readContents(client: HttpClient): Promise<Read[]> {
+  const reads: Read[] = [];
+  const read = async <T>(route: string, body?: object): Promise<T> => {
+    const request = { path: `/api/v1/${route}`, ...(body && { body }) };
+    const response = (await send(client, request)) as T;
+    reads.push({ ...request, response });
+    return response;
+  };
+  const { queues } = await read<{ queues: { name: string }[] }>('resources/queues');
+  for (const { name: queue } of queues) {
+    await read(`resources/queues/${queue}`);
+    await read(`dlq?queue=${queue}`);
+    const listed = await read<Partitions>('partitions/changed', { entries: [{ queue }] });
+    const entries = listed.entries[0]!.partitions.map(({ name, logStart }) => {
+      return { queue, partition: name, offset: logStart };
+    });
+    await read('fetch', { entries });
+  }
+  const groups = await read<{ name: string; queueName: string }[]>('consumer-groups');
+  for (const name of new Set(groups.map((group) => group.name))) {
+    await read(`consumer-groups/${name}`);
+    await read('consumer-groups/positions', { consumerGroup: name });
+  }
+  for (const { name, queueName } of groups) {
+    const path = `consumer-groups/${name}/queues/${queueName}`;
+    const { mode } = await read<{ mode: string }>(`${path}/mode`);
+    if (mode === 'pop') await read(`${path}/inflight`);
+  }
+  await read('ephemeral/queues');
+  await read('system/maintenance');
+  return reads;
+}

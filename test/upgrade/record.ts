@@ -1,0 +1,44 @@
+// `npm run record:release -- <commit>`: builds a release, and records its public surface and data
+// directories written by it. Existing recordings stand for data in the field and are never replaced.
+
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { SIZES } from './frozen/deployment.ts';
+import { freeze } from './frozen/freeze.ts';
+import { buildRelease, recordingsOf, RELEASES } from './releases.ts';
+import { readSurface } from './surface/surface.ts';
+
+const [commit = ''] = process.argv.slice(2);
+if (!RELEASES.includes(commit)) {
+  throw new Error(`name a commit listed in test/upgrade/releases.ts: ${RELEASES.join(', ')}`);
+}
+const checkout = await buildRelease(commit);
+const folder = recordingsOf(commit);
+mkdirSync(folder, { recursive: true });
+
+await record('surface', async () => {
+  const places = Object.entries(await readSurface(checkout)).filter(([, it]) => it.length > 0);
+  return Object.fromEntries(places.map(([place, names]) => [place, [...new Set(names)].sort()]));
+});
+for (const [name, size] of Object.entries(SIZES)) {
+  await record(name, () => freeze(checkout, size, join(folder, `${name}.tar.gz`)));
+}
+
+async function record(name: string, produce: () => Promise<object>): Promise<void> {
+  const file = join(folder, `${name}.json`);
+  const exists = existsSync(file);
+  if (!exists) writeFileSync(file, format(await produce()));
+  process.stdout.write(`${exists ? 'kept' : 'recorded'} ${commit}/${name}.json\n`);
+}
+
+/** JSON with one line for each member, and for each object in a member's list. */
+function format(value: object): string {
+  const members = Object.entries(value).map(([key, member]: [string, unknown]) => {
+    const text =
+      Array.isArray(member) && typeof member[0] === 'object'
+        ? `[\n${member.map((element) => JSON.stringify(element)).join(',\n')}\n]`
+        : JSON.stringify(member);
+    return `${JSON.stringify(key)}: ${text}`;
+  });
+  return `{\n${members.join(',\n')}\n}\n`;
+}

@@ -1,0 +1,99 @@
+// A live three-node cluster of each release is upgraded to the current build one member at a time,
+// under load. Old and new members lead in turn, and send each other snapshots.
+
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { logStatus, untilPurged } from '../cluster/harness/log-start.ts';
+import { MemberCluster } from '../cluster/harness/member-cluster.ts';
+import { eventually } from '../support/eventually.ts';
+import { metric } from './metric.ts';
+import { buildRelease, CURRENT, RELEASES } from './releases.ts';
+import { Traffic } from './rolling/traffic.ts';
+import { Workload } from './rolling/workload.ts';
+
+const BUILD_DEADLINE_MS = 600_000;
+const UPGRADE_DEADLINE_MS = 600_000;
+const ENVIRONMENT = {
+  QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32),
+  // The log is compacted soon, so that a member that was away needs a snapshot.
+  QUEEN_RAFT_DURABLE_EVERY_BYTES: '262144',
+  QUEEN_RAFT_PURGE_HOLD_S: '0',
+};
+
+describe.each(RELEASES)('a live cluster of %s', (commit) => {
+  let released: string;
+  let cluster: MemberCluster;
+  let traffic: Traffic;
+
+  beforeAll(async () => {
+    released = await buildRelease(commit);
+    cluster = await MemberCluster.found({ size: 3, checkout: released, environment: ENVIRONMENT });
+    traffic = new Traffic(cluster);
+  }, BUILD_DEADLINE_MS);
+
+  afterAll(async () => {
+    await traffic?.stop();
+    await cluster?.dispose();
+  });
+
+  /** Shuts a member down gracefully, and starts it from the given build. */
+  async function restart(id: number, checkout: string, whileAway?: () => Promise<void>) {
+    expect(await cluster.terminate(id)).toBe(0);
+    await whileAway?.();
+    cluster.member(id).checkout = checkout;
+    await cluster.start(id);
+    await cluster.healthy();
+    await traffic.throughEveryMember();
+  }
+
+  /** As `restart`, but the member is away until it can only catch up by a snapshot. */
+  async function restartWithSnapshot(id: number, checkout: string, others: number[]) {
+    await restart(id, checkout, async () => {
+      const { client } = cluster.member(others[0]!);
+      const { lastLogIndex } = await logStatus(cluster.member(others[0]!));
+      for (const other of others) {
+        await untilPurged(cluster.member(other), lastLogIndex, async () => {
+          await client.push([{ queue: 'scratch', payload: 'x'.repeat(100_000) }]);
+          await client.deleteQueue('scratch');
+        });
+      }
+    });
+    const installed = 'queen_raft_snapshots_total{outcome="installed"}';
+    await eventually('a snapshot', async () => (await metric(cluster.member(id), installed)) > 0);
+  }
+
+  async function lead(id: number) {
+    await cluster.lead(id);
+    await traffic.throughEveryMember();
+  }
+
+  it(
+    'is upgraded without losing, repeating or reordering a message',
+    { timeout: UPGRADE_DEADLINE_MS },
+    async () => {
+      const workload = new Workload(traffic);
+      await cluster.lead(3);
+      await workload.start(cluster.member(3).client);
+      await traffic.throughEveryMember();
+
+      // A new member installs the snapshot of an old leader, then leads the old members.
+      await restartWithSnapshot(1, CURRENT, [2, 3]);
+      await lead(1);
+
+      // An old member installs the snapshot of a new leader, then leads the new members.
+      await restart(2, CURRENT);
+      await restartWithSnapshot(3, released, [1, 2]);
+      await lead(3);
+
+      // A member is rolled back onto the checkpoints that the new build wrote, and upgraded again.
+      await restart(1, released);
+      await restart(1, CURRENT);
+
+      // The last old member is upgraded while it leads.
+      await lead(3);
+      await restart(3, CURRENT);
+
+      await workload.drain();
+      for (const id of cluster.members) await workload.verifyStored(cluster.member(id).client);
+    },
+  );
+});
