@@ -1,4 +1,4 @@
-// §3 of the reference: POST /api/v1/ack and /api/v1/ack/batch.
+// §3 of the wire contract: POST /api/v1/ack and /api/v1/ack/batch.
 
 import { expect } from 'vitest';
 import type { AckVerdict } from '../../support/wire.ts';

@@ -1,4 +1,4 @@
-// What the broker adds to the reference; none of it changes a compatible answer.
+// §17 of the wire contract: idempotency keys and maintenance.
 
 import { expect } from 'vitest';
 import { rule, uncheckedRule } from '../rule.ts';
@@ -21,22 +21,22 @@ async function keyedGet(scene: Scene, path: string): Promise<Batch> {
 
 /** Additions. */
 export const ADDITIONS: Section = {
-  title: 'additions',
+  title: '17 idempotency and maintenance',
   rules: [
-    rule('§0 a push repeated with its Idempotency-Key gets the first answer', async (scene) => {
+    rule('§17 a push repeated with its Idempotency-Key gets the first answer', async (scene) => {
       const body = { items: [{ queue: scene.queue, payload: 1 }] };
       const once = await keyed(scene, '/push', body, 'k');
       expect(JSON.parse(once)).toMatchObject([{ status: 'queued', offset: 0 }]);
       expect(await keyed(scene, '/push', body, 'k')).toBe(once);
       expect((await scene.claim()).messages).toHaveLength(1);
     }),
-    rule('§0 another Idempotency-Key is another request', async (scene) => {
+    rule('§17 another Idempotency-Key is another request', async (scene) => {
       const body = { items: [{ queue: scene.queue, payload: 1 }] };
       await keyed(scene, '/push', body, 'k');
       await keyed(scene, '/push', body, 'l');
       expect((await scene.claim()).messages).toHaveLength(2);
     }),
-    rule('§0 a transaction repeated with its Idempotency-Key is done once', async (scene) => {
+    rule('§17 a transaction repeated with its Idempotency-Key is done once', async (scene) => {
       const body = { operations: [{ type: 'push', queue: scene.queue, payload: 1 }] };
       await keyed(scene, '/transaction', body, 'k');
       expect(JSON.parse(await keyed(scene, '/transaction', body, 'k'))).toMatchObject({
@@ -44,20 +44,20 @@ export const ADDITIONS: Section = {
       });
       expect((await scene.claim()).messages).toHaveLength(1);
     }),
-    rule('§0 the query counts as part of a request under an Idempotency-Key', async (scene) => {
+    rule('§17 the query counts as part of a request under an Idempotency-Key', async (scene) => {
       await scene.fill(2);
       const pop = (query: string) => keyedGet(scene, `/pop/queue/${scene.queue}?${query}`);
       expect(payloads(await pop('autoAck=true&batch=1'))).toEqual([0]);
       expect(payloads(await pop('batch=1&autoAck=true'))).toEqual([1]);
     }),
-    rule('§0 a pop that commits delivers the same under its Idempotency-Key', async (scene) => {
+    rule('§17 a pop that commits delivers the same under its Idempotency-Key', async (scene) => {
       await scene.fill(3);
       const path = `/pop/queue/${scene.queue}?autoAck=true&batch=2`;
       expect(payloads(await keyedGet(scene, path))).toEqual([0, 1]);
       expect(payloads(await keyedGet(scene, path))).toEqual([0, 1]);
       expect(payloads(await scene.claim())).toEqual([2]);
     }),
-    rule('§0 a seek repeated with its Idempotency-Key moves nothing', async (scene) => {
+    rule('§17 a seek repeated with its Idempotency-Key moves nothing', async (scene) => {
       await scene.fill(2);
       await scene.claim({ consumerGroup: scene.group, batch: 1 });
       const path = `/consumer-groups/${scene.group}/queues/${scene.queue}/seek`;
@@ -67,7 +67,7 @@ export const ADDITIONS: Section = {
       expect(await keyed(scene, path, { toEnd: true }, 'k')).toBe(once);
       expect(payloads(await scene.claim({ consumerGroup: scene.group }))).toEqual(['later']);
     }),
-    rule('§0 a replay repeated with its Idempotency-Key gets the first answer', async (scene) => {
+    rule('§17 a replay repeated with its Idempotency-Key gets the first answer', async (scene) => {
       await scene.fill(1);
       await scene.bury();
       const [letter] = await scene.letters();
@@ -81,14 +81,14 @@ export const ADDITIONS: Section = {
       }
       expect((await scene.claim()).messages).toHaveLength(1);
     }),
-    rule('§0 several Idempotency-Keys are refused', async (scene) => {
+    rule('§17 several Idempotency-Keys are refused', async (scene) => {
       const body = JSON.stringify({ items: [{ queue: scene.queue, payload: 1 }] });
       const headers = { 'idempotency-key': ['a', 'b'] };
       const answer = await scene.client.request('POST', '/api/v1/push', { body, headers });
       expectError(answer, 400, 'bad_request');
     }),
     rule(
-      '§0 a group called lagging is shown where its name is spelled another way',
+      '§9 a group called lagging is shown where its name is spelled another way',
       async (scene) => {
         await scene.fill(1);
         await scene.claim({ consumerGroup: 'lagging' });
@@ -96,7 +96,7 @@ export const ADDITIONS: Section = {
         expect(await scene.get('/consumer-groups/%6Cagging')).toHaveProperty([scene.queue]);
       },
     ),
-    uncheckedRule('§0 an Idempotency-Key is remembered for 10 minutes', 'takes minutes'),
-    uncheckedRule('§0 push and pop maintenance', 'would stop a shared broker; integration'),
+    uncheckedRule('§17 an Idempotency-Key is remembered for 10 minutes', 'takes minutes'),
+    uncheckedRule('§17 push and pop maintenance', 'would stop a shared broker; integration'),
   ],
 };

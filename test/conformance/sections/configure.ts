@@ -1,4 +1,4 @@
-// §6 of the reference: POST /api/v1/configure.
+// §6 of the wire contract: POST /api/v1/configure.
 
 import { expect } from 'vitest';
 import { rule } from '../rule.ts';

@@ -1,4 +1,4 @@
-// §2.6 of the reference: pops that deliver the last value per partition.
+// §2.6 of the wire contract: pops that deliver the last value per partition.
 
 import { expect } from 'vitest';
 import { expectJson } from '../../support/http-client.ts';

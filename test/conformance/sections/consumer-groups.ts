@@ -1,4 +1,4 @@
-// §9 of the reference: consumer groups.
+// §9 of the wire contract: consumer groups.
 
 import { expect } from 'vitest';
 import { expectJson } from '../../support/http-client.ts';

@@ -1,4 +1,4 @@
-// §0 of the reference: transport, identifiers, timestamps, the name budget, the error envelope.
+// §0 of the wire contract: transport, identifiers, timestamps, the name budget, the error envelope.
 
 import { expect } from 'vitest';
 import { rule, uncheckedRule } from '../rule.ts';

@@ -1,4 +1,4 @@
-// §8 of the reference: dead letters.
+// §8 of the wire contract: dead letters.
 
 import { expect } from 'vitest';
 import { expectJson } from '../../support/http-client.ts';

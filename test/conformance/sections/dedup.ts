@@ -1,4 +1,4 @@
-// §12 of the reference: deduplication.
+// §12 of the wire contract: deduplication.
 
 import { expect } from 'vitest';
 import { brokenRule, rule, uncheckedRule } from '../rule.ts';

@@ -1,4 +1,4 @@
-// §7 of the reference, first row: DELETE /api/v1/resources/queues/:queue.
+// §7 of the wire contract: DELETE /api/v1/resources/queues/:queue.
 
 import { expect } from 'vitest';
 import { rule } from '../rule.ts';

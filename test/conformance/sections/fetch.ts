@@ -1,4 +1,4 @@
-// §11 of the reference: reads by offset and the map of partitions.
+// §11 of the wire contract: reads by offset and the map of partitions.
 
 import { expect } from 'vitest';
 import { rule, uncheckedRule } from '../rule.ts';

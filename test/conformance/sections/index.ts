@@ -1,4 +1,4 @@
-// All sections, in the order of the reference.
+// All sections, in the order of docs/reference/wire-contract.md.
 
 import type { Section } from '../rule.ts';
 import { ACK } from './ack.ts';

@@ -1,4 +1,4 @@
-// §14 of the reference: labels and discovery.
+// §14 of the wire contract: labels and discovery.
 
 import { expect } from 'vitest';
 import { rule } from '../rule.ts';

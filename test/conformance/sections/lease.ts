@@ -1,4 +1,4 @@
-// §4 of the reference: POST /api/v1/lease/:leaseId/extend.
+// §4 of the wire contract: POST /api/v1/lease/:leaseId/extend.
 
 import { expect } from 'vitest';
 import { expectJson } from '../../support/http-client.ts';

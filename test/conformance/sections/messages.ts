@@ -1,4 +1,4 @@
-// §10 of the reference: looking at messages.
+// §10 of the wire contract: looking at messages.
 
 import { expect } from 'vitest';
 import { expectJson } from '../../support/http-client.ts';

@@ -1,4 +1,4 @@
-// Pop mode: several workers share a partition, each message has a receipt of its own.
+// §16 of the wire contract: pop mode, where workers share a partition and each message has a receipt.
 
 import { expect } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
@@ -53,16 +53,16 @@ async function renew(scene: Scene, receipt: string, invisibleMs: number): Promis
 const fieldsOf = (receipt: unknown): string | undefined => String(receipt).split('.')[2];
 
 const MODES: readonly Rule[] = [
-  rule('§0 pop mode: a group is ordered until it is told otherwise', async (scene) => {
+  rule('§16 a group is ordered until it is told otherwise', async (scene) => {
     await scene.fill(1);
     const mode = await scene.get(modePath(scene));
     expect(mode).toMatchObject({ mode: 'ordered', version: 0, state: 'active' });
   }),
-  rule('§0 pop mode: an unknown queue is 404 and is not created', async (scene) => {
+  rule('§16 an unknown queue is 404 and is not created', async (scene) => {
     expect((await scene.send('PUT', modePath(scene), { mode: 'pop' })).status).toBe(404);
     expect((await scene.send('GET', modePath(scene))).status).toBe(404);
   }),
-  rule('§0 pop mode: options merge, null gives one its default back', async (scene) => {
+  rule('§16 options merge, null gives one its default back', async (scene) => {
     await share(scene, 1, { maxInFlight: 7, backoffMs: [5] });
     const options = { maxInFlight: null, maxUnsettled: 2000 };
     const answer = expectJson<Json>(
@@ -83,14 +83,14 @@ const MODES: readonly Rule[] = [
     { expiryBackoffMs: [-1] },
     { lateAck: 'maybe' },
   ].map((options) =>
-    rule(`§0 pop mode: the options ${JSON.stringify(options)} are 400 by name`, async (scene) => {
+    rule(`§16 the options ${JSON.stringify(options)} are 400 by name`, async (scene) => {
       await scene.fill(1);
       const answer = await scene.send('PUT', modePath(scene), { mode: 'pop', options });
       expect(answer.status).toBe(400);
       expect(answer.text).toContain(Object.keys(options)[0]);
     }),
   ),
-  rule('§0 pop mode: of two changes with one expectedVersion, one is 409', async (scene) => {
+  rule('§16 of two changes with one expectedVersion, one is 409', async (scene) => {
     await share(scene, 1);
     const change = (maxInFlight: number) =>
       scene.send('PUT', modePath(scene), {
@@ -101,7 +101,7 @@ const MODES: readonly Rule[] = [
     const statuses = (await Promise.all([change(5), change(6)])).map(({ status }) => status);
     expect(statuses.toSorted((a, b) => a - b)).toEqual([200, 409]);
   }),
-  rule('§0 pop mode: a change with messages in flight is 409 with their number', async (scene) => {
+  rule('§16 a change with messages in flight is 409 with their number', async (scene) => {
     await share(scene, 3);
     await take(scene, { batch: 2 });
     const answer = await scene.send('PUT', modePath(scene), { mode: 'ordered' });
@@ -110,7 +110,7 @@ const MODES: readonly Rule[] = [
       inFlight: { leased: 2, partitions: 1 },
     });
   }),
-  rule('§0 pop mode: a drain is 202 and ends with the last ack', async (scene) => {
+  rule('§16 a drain is 202 and ends with the last ack', async (scene) => {
     await share(scene, 3);
     const [message] = await take(scene, { batch: 1 });
     const body = { mode: 'ordered', inFlight: 'drain' };
@@ -122,25 +122,22 @@ const MODES: readonly Rule[] = [
     const next = await scene.claimLater({ consumerGroup });
     expect([payloads(next), 'receipt' in first(next)]).toEqual([[1, 2], false]);
   }),
-  rule(
-    '§0 pop mode: DELETE goes back to order; by force, nothing acked comes again',
-    async (scene) => {
-      await share(scene, 4);
-      const messages = await take(scene);
-      await ack(scene, [{ receipt: messages[1]!.receipt }]);
-      expect((await scene.send('DELETE', modePath(scene))).status).toBe(409);
-      expect((await scene.send('DELETE', `${modePath(scene)}?inFlight=force`)).status).toBe(200);
-      expect(codes(await ack(scene, [{ receipt: messages[0]!.receipt }]))).toEqual([
-        'receipt_revoked',
-      ]);
-      const consumerGroup = scene.group;
-      const batch = await scene.claim({ consumerGroup });
-      expect(payloads(batch)).toEqual([0]);
-      await scene.ackAll(batch, consumerGroup);
-      expect(payloads(await scene.claim({ consumerGroup }))).toEqual([2, 3]);
-    },
-  ),
-  rule('§0 pop mode: a conflating group is 422', async (scene) => {
+  rule('§16 DELETE goes back to order; by force, nothing acked comes again', async (scene) => {
+    await share(scene, 4);
+    const messages = await take(scene);
+    await ack(scene, [{ receipt: messages[1]!.receipt }]);
+    expect((await scene.send('DELETE', modePath(scene))).status).toBe(409);
+    expect((await scene.send('DELETE', `${modePath(scene)}?inFlight=force`)).status).toBe(200);
+    expect(codes(await ack(scene, [{ receipt: messages[0]!.receipt }]))).toEqual([
+      'receipt_revoked',
+    ]);
+    const consumerGroup = scene.group;
+    const batch = await scene.claim({ consumerGroup });
+    expect(payloads(batch)).toEqual([0]);
+    await scene.ackAll(batch, consumerGroup);
+    expect(payloads(await scene.claim({ consumerGroup }))).toEqual([2, 3]);
+  }),
+  rule('§16 a conflating group is 422', async (scene) => {
     await scene.fill(1);
     await scene.claim({ consumerGroup: scene.group, conflation: true });
     expect((await scene.send('PUT', modePath(scene), { mode: 'pop' })).status).toBe(422);
@@ -148,7 +145,7 @@ const MODES: readonly Rule[] = [
 ];
 
 const DELIVERIES: readonly Rule[] = [
-  rule('§0 pop mode: a message has the usual keys, and its own behind them', async (scene) => {
+  rule('§16 a message has the usual keys, and its own behind them', async (scene) => {
     await share(scene, 1);
     const consumerGroup = scene.group;
     const batch = await scene.claim({ consumerGroup });
@@ -157,33 +154,27 @@ const DELIVERIES: readonly Rule[] = [
     expect(batch).toMatchObject({ mode: 'pop', leaseId: message!.receipt });
     expect(message).toMatchObject({ leaseId: message!.receipt, deliveryAttempt: 1 });
   }),
-  rule(
-    '§0 pop mode: workers share a partition, an ordered group sees nothing of it',
-    async (scene) => {
-      await share(scene, 6);
-      const both = [...(await take(scene, { batch: 3 })), ...(await take(scene, { batch: 3 }))];
-      expect(both.map(({ offset }) => offset)).toEqual([0, 1, 2, 3, 4, 5]);
-      expect(new Set(both.map(({ receipt }) => receipt)).size).toBe(6);
-      expect(payloads(await scene.claim({ consumerGroup: scene.name('other') }))).toHaveLength(6);
-    },
-  ),
-  rule(
-    '§0 pop mode: a client that knows no receipts acks by leaseId, in any order',
-    async (scene) => {
-      await share(scene, 3);
-      const batch = await scene.claim({ consumerGroup: scene.group });
-      const acknowledgments = [2, 0, 1].map((at) => ackItem(batch, at));
-      const verdicts = await scene.post<AckVerdict[]>('/ack/batch', {
-        acknowledgments,
-        consumerGroup: null,
-      });
-      expect(verdicts.map(({ success, leaseReleased }) => [success, leaseReleased])).toEqual(
-        Array(3).fill([true, true]),
-      );
-      expect(await take(scene)).toEqual([]);
-    },
-  ),
-  rule('§0 pop mode: discovery mixes both modes, one batch acks them', async (scene) => {
+  rule('§16 workers share a partition, an ordered group sees nothing of it', async (scene) => {
+    await share(scene, 6);
+    const both = [...(await take(scene, { batch: 3 })), ...(await take(scene, { batch: 3 }))];
+    expect(both.map(({ offset }) => offset)).toEqual([0, 1, 2, 3, 4, 5]);
+    expect(new Set(both.map(({ receipt }) => receipt)).size).toBe(6);
+    expect(payloads(await scene.claim({ consumerGroup: scene.name('other') }))).toHaveLength(6);
+  }),
+  rule('§16 a client that knows no receipts acks by leaseId, in any order', async (scene) => {
+    await share(scene, 3);
+    const batch = await scene.claim({ consumerGroup: scene.group });
+    const acknowledgments = [2, 0, 1].map((at) => ackItem(batch, at));
+    const verdicts = await scene.post<AckVerdict[]>('/ack/batch', {
+      acknowledgments,
+      consumerGroup: null,
+    });
+    expect(verdicts.map(({ success, leaseReleased }) => [success, leaseReleased])).toEqual(
+      Array(3).fill([true, true]),
+    );
+    expect(await take(scene)).toEqual([]);
+  }),
+  rule('§16 discovery mixes both modes, one batch acks them', async (scene) => {
     const ordered = scene.name('ordered');
     for (const queue of [scene.queue, ordered]) {
       await scene.post('/configure', { queue, namespace: scene.queue });
@@ -198,26 +189,23 @@ const DELIVERIES: readonly Rule[] = [
     expect(verdicts.map(({ success }) => success)).toEqual(Array(4).fill(true));
     expect(await scene.popAnswer('', query)).toMatchObject({ status: 204 });
   }),
-  rule('§0 pop mode: a named pop repeated gets the same receipts', async (scene) => {
+  rule('§16 a named pop repeated gets the same receipts', async (scene) => {
     await share(scene, 5);
     const query = { batch: 2, attemptId: 'a1' };
     const receipts = (await take(scene, query)).map(({ receipt }) => fieldsOf(receipt));
     const again = (await take(scene, query)).map(({ receipt }) => fieldsOf(receipt));
     expect(again).toEqual(receipts);
   }),
-  rule(
-    '§0 pop mode: a window that is over lets the message go to the next worker',
-    async (scene) => {
-      await share(scene, 1);
-      const [lost] = await take(scene, { invisibleMs: 100 });
-      const again = await scene.claimLater({ consumerGroup: scene.group });
-      expect(again.messages).toMatchObject([{ deliveryAttempt: 2, redelivered: true }]);
-      expect(codes(await ack(scene, [{ receipt: lost!.receipt }]))).toEqual([
-        'receipt_stale_attempt',
-      ]);
-    },
-  ),
-  rule('§0 pop mode: a full partition says so, and an ack wakes who waits', async (scene) => {
+  rule('§16 a window that is over lets the message go to the next worker', async (scene) => {
+    await share(scene, 1);
+    const [lost] = await take(scene, { invisibleMs: 100 });
+    const again = await scene.claimLater({ consumerGroup: scene.group });
+    expect(again.messages).toMatchObject([{ deliveryAttempt: 2, redelivered: true }]);
+    expect(codes(await ack(scene, [{ receipt: lost!.receipt }]))).toEqual([
+      'receipt_stale_attempt',
+    ]);
+  }),
+  rule('§16 a full partition says so, and an ack wakes who waits', async (scene) => {
     await share(scene, 3, { maxInFlight: 1 });
     const [message] = await take(scene);
     const consumerGroup = scene.group;
@@ -227,29 +215,26 @@ const DELIVERIES: readonly Rule[] = [
     await ack(scene, [{ receipt: message!.receipt }]);
     expect(payloads(await waiting)).toEqual([1]);
   }),
-  rule(
-    '§0 pop mode: without workerId a pop of a group that counts workers is 400',
-    async (scene) => {
-      await share(scene, 2, { shareWorkers: 1 });
-      const consumerGroup = scene.group;
-      const answer = await scene.popAnswer(`/queue/${scene.queue}`, { consumerGroup });
-      expect([answer.status, answer.text.includes('workerId')]).toEqual([400, true]);
-      expect(await take(scene, { workerId: 'a', batch: 1 })).toHaveLength(1);
-      expect(await take(scene, { workerId: 'b' })).toEqual([]);
-      expect(await take(scene, { workerId: 'a' })).toHaveLength(1);
-    },
-  ),
+  rule('§16 without workerId a pop of a group that counts workers is 400', async (scene) => {
+    await share(scene, 2, { shareWorkers: 1 });
+    const consumerGroup = scene.group;
+    const answer = await scene.popAnswer(`/queue/${scene.queue}`, { consumerGroup });
+    expect([answer.status, answer.text.includes('workerId')]).toEqual([400, true]);
+    expect(await take(scene, { workerId: 'a', batch: 1 })).toHaveLength(1);
+    expect(await take(scene, { workerId: 'b' })).toEqual([]);
+    expect(await take(scene, { workerId: 'a' })).toHaveLength(1);
+  }),
 ];
 
 const ACKS: readonly Rule[] = [
-  rule('§0 pop mode: a verdict has the usual keys, and its own behind them', async (scene) => {
+  rule('§16 a verdict has the usual keys, and its own behind them', async (scene) => {
     await share(scene, 1);
     const [message] = await take(scene);
     const [verdict] = await ack(scene, [{ receipt: message!.receipt }]);
     expectKeys(verdict, VERDICT_KEYS);
     expect(verdict).toMatchObject({ success: true, code: 'ok', outcome: 'acked' });
   }),
-  rule('§0 pop mode: each item is judged alone, and the header sums them up', async (scene) => {
+  rule('§16 each item is judged alone, and the header sums them up', async (scene) => {
     await share(scene, 3);
     const [good, other] = await take(scene);
     const forged = other!.receipt.replace(/\.(.)([^.]*)\.([^.]*)$/, (_, a: string, b, c) => {
@@ -271,7 +256,7 @@ const ACKS: readonly Rule[] = [
       'ok=2;failed=2;receipt_invalid=1;receipt_malformed=1',
     );
   }),
-  rule('§0 pop mode: without a receipt an ack is refused by name', async (scene) => {
+  rule('§16 without a receipt an ack is refused by name', async (scene) => {
     await share(scene, 1);
     const [message] = await take(scene);
     const { transactionId, partitionId } = message!;
@@ -283,7 +268,7 @@ const ACKS: readonly Rule[] = [
     ];
     expect(codes(await ack(scene, items, rest))).toEqual(['receipt_required', 'receipt_malformed']);
   }),
-  rule('§0 pop mode: what is no receipt is malformed, whatever it is', async (scene) => {
+  rule('§16 what is no receipt is malformed, whatever it is', async (scene) => {
     const tokens = ['', 'x', 'r1.', 'x'.repeat(10_000), '0198f2c1-9a7b-7d20-8e31-4c5d6e7f8a90', 7];
     const verdicts = await ack(
       scene,
@@ -291,7 +276,7 @@ const ACKS: readonly Rule[] = [
     );
     expect(codes(verdicts)).toEqual(tokens.map(() => 'receipt_malformed'));
   }),
-  rule('§0 pop mode: no group means that of the receipt, queue mode is a group', async (scene) => {
+  rule('§16 no group means that of the receipt, queue mode is a group', async (scene) => {
     await share(scene, 1);
     const [message] = await take(scene);
     const items = [{ receipt: message!.receipt }];
@@ -299,17 +284,14 @@ const ACKS: readonly Rule[] = [
     expect(codes(wrong)).toEqual(['receipt_wrong_group']);
     expect(codes(await ack(scene, items, { consumerGroup: null }))).toEqual(['ok']);
   }),
-  rule(
-    '§0 pop mode: receipts of a deleted queue touch no message of the next one',
-    async (scene) => {
-      await share(scene, 1);
-      const [message] = await take(scene);
-      await scene.send('DELETE', `/resources/queues/${scene.queue}`);
-      await scene.fill(1);
-      expect(codes(await ack(scene, [{ receipt: message!.receipt }]))).toEqual(['partition_gone']);
-    },
-  ),
-  rule('§0 pop mode: what an item says besides must fit its receipt', async (scene) => {
+  rule('§16 receipts of a deleted queue touch no message of the next one', async (scene) => {
+    await share(scene, 1);
+    const [message] = await take(scene);
+    await scene.send('DELETE', `/resources/queues/${scene.queue}`);
+    await scene.fill(1);
+    expect(codes(await ack(scene, [{ receipt: message!.receipt }]))).toEqual(['partition_gone']);
+  }),
+  rule('§16 what an item says besides must fit its receipt', async (scene) => {
     await share(scene, 2);
     const [one, two] = await take(scene);
     const { receipt, partitionId } = one!;
@@ -324,7 +306,7 @@ const ACKS: readonly Rule[] = [
     const right = { receipt, partitionId, transactionId: one!.transactionId };
     expect(codes(await ack(scene, [right], { consumerGroup: scene.group }))).toEqual(['ok']);
   }),
-  rule('§0 pop mode: a failure waits as long as delayMs says', async (scene) => {
+  rule('§16 a failure waits as long as delayMs says', async (scene) => {
     await share(scene, 1);
     const [message] = await take(scene);
     const { receipt } = message!;
@@ -334,7 +316,7 @@ const ACKS: readonly Rule[] = [
     ]);
     expect(await take(scene)).toMatchObject([{ deliveryAttempt: 2, failureCount: 1 }]);
   }),
-  rule('§0 pop mode: a rejected message is a dead letter with its deliveries', async (scene) => {
+  rule('§16 a rejected message is a dead letter with its deliveries', async (scene) => {
     await share(scene, 1);
     const [message] = await take(scene, { workerId: 'w' });
     const { receipt } = message!;
@@ -345,7 +327,7 @@ const ACKS: readonly Rule[] = [
     ]);
     expect(await ack(scene, [{ receipt }])).toMatchObject([{ success: false, settledBy: 'dlq' }]);
   }),
-  rule('§0 pop mode: a message that nobody answers ends by itself', async (scene) => {
+  rule('§16 a message that nobody answers ends by itself', async (scene) => {
     await share(scene, 1, { maxDeliveries: 1, invisibleMs: 100 });
     await take(scene);
     await eventually(
@@ -357,7 +339,7 @@ const ACKS: readonly Rule[] = [
 ];
 
 const RENEWALS: readonly Rule[] = [
-  rule('§0 pop mode: a renewal replaces the receipt; its repeat changes nothing', async (scene) => {
+  rule('§16 a renewal replaces the receipt; its repeat changes nothing', async (scene) => {
     await share(scene, 1);
     const [message] = await take(scene);
     const { receipt } = message!;
@@ -369,7 +351,7 @@ const RENEWALS: readonly Rule[] = [
     const items = [{ receipt }, { receipt: renewed['receipt'] }];
     expect(codes(await ack(scene, items))).toEqual(['receipt_superseded', 'ok']);
   }),
-  rule('§0 pop mode: a lease extension keeps the receipt', async (scene) => {
+  rule('§16 a lease extension keeps the receipt', async (scene) => {
     await share(scene, 1);
     const [message] = await take(scene);
     const { receipt } = message!;
@@ -379,12 +361,12 @@ const RENEWALS: readonly Rule[] = [
     expect(await scene.post(path, {})).toMatchObject({ success: false, code: 'already_settled' });
   }),
   ...[0, 50, 46_800_000].map((invisibleMs) =>
-    rule(`§0 pop mode: a renewal by ${invisibleMs} ms is 400`, async (scene) => {
+    rule(`§16 a renewal by ${invisibleMs} ms is 400`, async (scene) => {
       const body = { items: [{ receipt: 'r1.1.a.b', invisibleMs }] };
       expect((await scene.send('POST', '/receipt/renew', body)).status).toBe(400);
     }),
   ),
-  rule('§0 pop mode: receipts outlive a change of key', async (scene) => {
+  rule('§16 receipts outlive a change of key', async (scene) => {
     await share(scene, 2);
     const [message] = await take(scene, { batch: 1 });
     expect(await scene.post('/system/receipt-keys', {})).toMatchObject({ success: true });
@@ -396,49 +378,43 @@ const RENEWALS: readonly Rule[] = [
 ];
 
 const TRANSACTIONS: readonly Rule[] = [
-  rule(
-    '§0 pop mode: a transaction settles by receipt and pushes, or does neither',
-    async (scene) => {
-      await share(scene, 1);
-      const [message] = await take(scene);
-      const { receipt, partitionId, transactionId } = message!;
-      const queue = scene.name('out');
-      const operations = [
-        { type: 'ack', leaseId: receipt, partitionId, transactionId },
-        { type: 'push', queue, payload: 1 },
-      ];
-      expect(await scene.post('/transaction', { operations })).toMatchObject({ success: true });
-      const again = await scene.post('/transaction', { operations });
-      expect(again).toMatchObject({ success: false, reason: 'rejected_ack' });
-      const pushed = await scene.get<Batch>(`/pop/queue/${queue}`);
-      expect(pushed.messages).toHaveLength(1);
-    },
-  ),
-  rule(
-    '§0 pop mode: acks of a transaction find their receipts in requiredLeases',
-    async (scene) => {
-      await share(scene, 3);
-      const messages = await take(scene);
-      const requiredLeases = messages.map(({ receipt }) => receipt);
-      const operations = messages.slice(1).map(({ partitionId, transactionId }) => ({
-        type: 'ack',
-        partitionId,
-        transactionId,
-        consumerGroup: scene.group,
-      }));
-      const answer = await scene.post('/transaction', { operations, requiredLeases });
-      expect(answer).toMatchObject({ success: true });
-      expect(
-        codes(
-          await ack(
-            scene,
-            messages.map(({ receipt }) => ({ receipt })),
-          ),
+  rule('§16 a transaction settles by receipt and pushes, or does neither', async (scene) => {
+    await share(scene, 1);
+    const [message] = await take(scene);
+    const { receipt, partitionId, transactionId } = message!;
+    const queue = scene.name('out');
+    const operations = [
+      { type: 'ack', leaseId: receipt, partitionId, transactionId },
+      { type: 'push', queue, payload: 1 },
+    ];
+    expect(await scene.post('/transaction', { operations })).toMatchObject({ success: true });
+    const again = await scene.post('/transaction', { operations });
+    expect(again).toMatchObject({ success: false, reason: 'rejected_ack' });
+    const pushed = await scene.get<Batch>(`/pop/queue/${queue}`);
+    expect(pushed.messages).toHaveLength(1);
+  }),
+  rule('§16 acks of a transaction find their receipts in requiredLeases', async (scene) => {
+    await share(scene, 3);
+    const messages = await take(scene);
+    const requiredLeases = messages.map(({ receipt }) => receipt);
+    const operations = messages.slice(1).map(({ partitionId, transactionId }) => ({
+      type: 'ack',
+      partitionId,
+      transactionId,
+      consumerGroup: scene.group,
+    }));
+    const answer = await scene.post('/transaction', { operations, requiredLeases });
+    expect(answer).toMatchObject({ success: true });
+    expect(
+      codes(
+        await ack(
+          scene,
+          messages.map(({ receipt }) => ({ receipt })),
         ),
-      ).toEqual(['ok', 'already_settled', 'already_settled']);
-    },
-  ),
-  rule('§0 pop mode: two acks of one message are a bad request', async (scene) => {
+      ),
+    ).toEqual(['ok', 'already_settled', 'already_settled']);
+  }),
+  rule('§16 two acks of one message are a bad request', async (scene) => {
     await share(scene, 1);
     const [message] = await take(scene);
     const { receipt, partitionId, transactionId } = message!;
@@ -447,7 +423,7 @@ const TRANSACTIONS: readonly Rule[] = [
     expect(answer).toMatchObject({ success: false, reason: 'bad_request' });
     expect(codes(await ack(scene, [{ receipt }]))).toEqual(['ok']);
   }),
-  rule('§0 pop mode: an ack of a transaction without a receipt rolls it back', async (scene) => {
+  rule('§16 an ack of a transaction without a receipt rolls it back', async (scene) => {
     await share(scene, 1);
     const [message] = await take(scene);
     const { partitionId, transactionId } = message!;
@@ -460,23 +436,20 @@ const TRANSACTIONS: readonly Rule[] = [
 ];
 
 const OPERATING: readonly Rule[] = [
-  rule(
-    '§0 pop mode: the messages in flight are listed in pages, without receipts',
-    async (scene) => {
-      await share(scene, 3);
-      await take(scene, { workerId: 'w' });
-      const path = `/consumer-groups/${scene.group}/queues/${scene.queue}/inflight`;
-      const page = await scene.get<{ items: Json[]; next: string }>(`${path}?limit=2`);
-      expect(page.items).toMatchObject([
-        { transactionId: 't0', state: 'leased' },
-        { transactionId: 't1', state: 'leased' },
-      ]);
-      expect(JSON.stringify(page)).not.toContain('r1.');
-      const rest = await scene.get<{ items: Json[] }>(`${path}?limit=2&after=${page.next}`);
-      expect(rest).toMatchObject({ items: [{ transactionId: 't2' }], next: null });
-    },
-  ),
-  rule('§0 pop mode: a seek says what it ended', async (scene) => {
+  rule('§16 the messages in flight are listed in pages, without receipts', async (scene) => {
+    await share(scene, 3);
+    await take(scene, { workerId: 'w' });
+    const path = `/consumer-groups/${scene.group}/queues/${scene.queue}/inflight`;
+    const page = await scene.get<{ items: Json[]; next: string }>(`${path}?limit=2`);
+    expect(page.items).toMatchObject([
+      { transactionId: 't0', state: 'leased' },
+      { transactionId: 't1', state: 'leased' },
+    ]);
+    expect(JSON.stringify(page)).not.toContain('r1.');
+    const rest = await scene.get<{ items: Json[] }>(`${path}?limit=2&after=${page.next}`);
+    expect(rest).toMatchObject({ items: [{ transactionId: 't2' }], next: null });
+  }),
+  rule('§16 a seek says what it ended', async (scene) => {
     await share(scene, 3);
     const messages = await take(scene);
     expect(codes(await ack(scene, [{ receipt: messages[1]!.receipt }]))).toEqual(['ok']);
@@ -485,14 +458,14 @@ const OPERATING: readonly Rule[] = [
     expect(answer).toMatchObject({ partitionsUpdated: 1, revoked: 2, clearedSettled: 1 });
     expect(await take(scene)).toEqual([]);
   }),
-  rule('§0 pop mode: a failure that waits makes room at maxInFlight', async (scene) => {
+  rule('§16 a failure that waits makes room at maxInFlight', async (scene) => {
     await share(scene, 2, { maxInFlight: 1 });
     const [first] = await take(scene);
     const item = { receipt: first!.receipt, status: 'failed', delayMs: 3_600_000 };
     expect(codes(await ack(scene, [item]))).toEqual(['ok']);
     expect(await take(scene)).toMatchObject([{ offset: 1 }]);
   }),
-  rule('§0 pop mode: a hung worker gives its messages up', async (scene) => {
+  rule('§16 a hung worker gives its messages up', async (scene) => {
     await share(scene, 2);
     const [mine] = await take(scene, { workerId: 'a', batch: 1 });
     const [other] = await take(scene, { workerId: 'b' });
@@ -512,6 +485,6 @@ const OPERATING: readonly Rule[] = [
 
 /** Pop mode. */
 export const POP_MODE: Section = {
-  title: 'pop mode',
+  title: '16 pop mode',
   rules: [...MODES, ...DELIVERIES, ...ACKS, ...RENEWALS, ...TRANSACTIONS, ...OPERATING],
 };

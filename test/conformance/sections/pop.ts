@@ -1,4 +1,4 @@
-// §2 of the reference: the three pop routes.
+// §2 of the wire contract: the three pop routes.
 
 import { expect } from 'vitest';
 import { rule, uncheckedRule } from '../rule.ts';

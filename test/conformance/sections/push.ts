@@ -1,4 +1,4 @@
-// §1 of the reference: POST /api/v1/push.
+// §1 of the wire contract: POST /api/v1/push.
 
 import { expect } from 'vitest';
 import type { Verdict } from '../../support/wire.ts';
@@ -259,7 +259,7 @@ const response: readonly Rule[] = [
     const { messages } = await scene.claim();
     expect(messages.map(({ offset }) => offset)).toEqual(verdicts.map(({ offset }) => offset));
   }),
-  uncheckedRule('§1.3 alternative encodings', 'not described by the reference'),
+  uncheckedRule('§1.3 alternative encodings', 'there are none'),
 ];
 
 /** §1. */

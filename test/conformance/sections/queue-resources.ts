@@ -1,4 +1,4 @@
-// §7 of the reference: what the queue resources show.
+// §7 of the wire contract: what the queue resources show.
 
 import { expect } from 'vitest';
 import { expectJson } from '../../support/http-client.ts';

@@ -1,4 +1,4 @@
-// §13 of the reference: retention. Its loop runs every few seconds, so these cases wait for it.
+// §13 of the wire contract: retention. Its loop runs every few seconds, so these cases wait for it.
 
 import { expect } from 'vitest';
 import { eventually } from '../../support/eventually.ts';

@@ -1,4 +1,4 @@
-// §5 of the reference: POST /api/v1/transaction.
+// §5 of the wire contract: POST /api/v1/transaction.
 
 import { expect } from 'vitest';
 import { rule, uncheckedRule } from '../rule.ts';
