@@ -153,7 +153,7 @@ describe('a body that is too large', () => {
     const answer = await client.answer();
     expect(answer.status).toBe(413);
     expect(answer.json).toEqual({
-      error: `the request body is larger than ${BYTES_MAX} bytes: send less at once`,
+      error: `the request body is larger than ${BYTES_MAX} bytes: split it into smaller requests`,
       code: 'body_too_large',
     });
     expect(answer.headers.get('connection')).toBe('close');

@@ -69,7 +69,7 @@ describe('what no route takes', () => {
         const answer = await app().app.request(path, { method });
         expect(answer.status).toBe(404);
         expect(answer.headers.get('content-type')).toBe('application/json');
-        const error = expect.stringMatching(/^no route has this path: .*\/docs.*openapi\.json/);
+        const error = expect.stringMatching(/^no route matches this path: .*\/docs.*openapi\.json/);
         expect(await answer.json()).toEqual({ code: 'no_such_route', error, path });
       }
     },
@@ -80,7 +80,7 @@ describe('what no route takes', () => {
     expect(answer.status).toBe(404);
     expect(await answer.json()).toEqual({
       code: 'no_such_route',
-      error: 'no route has this path: leave out the slash at its end',
+      error: 'no route matches this path: remove the trailing slash',
       path: '/api/v1/things/',
     });
   });
@@ -90,7 +90,7 @@ describe('what no route takes', () => {
     expect(answer.status).toBe(405);
     expect(answer.headers.get('allow')).toBe('POST, DELETE');
     expect(await answer.json()).toEqual({
-      error: '/api/v1/things does not take PUT, only POST, DELETE',
+      error: '/api/v1/things does not support PUT, only POST, DELETE',
       code: 'method_not_allowed',
     });
     const pattern = await app().app.request('/api/v1/things/x/of/y', { method: 'POST' });

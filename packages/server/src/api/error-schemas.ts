@@ -9,8 +9,8 @@ const CODES = Object.keys(ERRORS) as ErrorCode[];
 /** What nearly every refusal looks like. */
 export const ErrorEnvelope = z.object({
   error: z.string().min(1).describe('What was wrong, and what to send instead.'),
-  code: z.enum(CODES).describe('Stable; programs look at this and not at the text.'),
-  leader: z.string().optional().describe('Where the leader is, where that helps.'),
+  code: z.enum(CODES).describe('Stable error code. Match on this, not on the text.'),
+  leader: z.string().optional().describe('The leader’s address, when relevant.'),
 });
 
 /** The answer where no route is. */

@@ -13,7 +13,9 @@ export const Uuid = z.string().regex(UUID_FORM).meta({ format: 'uuid' });
 export const Receipt = z.string().regex(/^r1\.\d+\.[\w-]+\.[\w-]{22}$/);
 
 /** The id of a partition: a UUID text. Routes that take one also take the decimal number in it. */
-export const PartitionId = Uuid.describe('Id of a partition; a partition made anew has another.');
+export const PartitionId = Uuid.describe(
+  'Id of a partition. A re-created partition gets a new id.',
+);
 
 /** UTC with six digits of a second. */
 export const Microseconds = z.string().regex(MICROSECONDS_FORM).meta({ format: 'date-time' });
@@ -25,10 +27,10 @@ export const Milliseconds = z.string().regex(MILLISECONDS_FORM).meta({ format: '
 export const Count = z.int().min(0);
 
 /** Position of a message in its partition, from 0 on. */
-export const Offset = z.int().min(0).describe('Position in the partition, from 0 on.');
+export const Offset = z.int().min(0).describe('Position in the partition, starting at 0.');
 
 /** A payload: any JSON value, spelled as it was pushed. */
-export const Payload = z.unknown().describe('Any JSON value, spelled as it was pushed.');
+export const Payload = z.unknown().describe('Any JSON value, byte for byte as pushed.');
 
 /** Seconds, rounded. */
 export const Seconds = z.int().min(0);

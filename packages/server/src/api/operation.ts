@@ -107,7 +107,7 @@ export const KEY_ERRORS: readonly ErrorCode[] = ['encryption_key_mismatch'];
 
 /** A parameter of the query that cannot be read. */
 export const BAD_QUERY: ResponseShape = {
-  description: 'A query parameter cannot be read; the text names it.',
+  description: 'A query parameter is malformed; the text names it.',
   contentType: 'text/plain; charset=utf-8',
   example: 'query parameter limit must be an integer, not "x"',
 };
@@ -120,12 +120,12 @@ export function pageParameters(limits: {
   return [
     {
       name: 'limit',
-      description: `Rows of the page, from 1 to ${limits.limitMax}; what is beyond counts as the bound.`,
+      description: `Page size, clamped to the range 1 to ${limits.limitMax}.`,
       schema: { type: 'integer', default: limits.limitDefault },
     },
     {
       name: 'offset',
-      description: 'Rows to skip; less than 0 counts as 0.',
+      description: 'Rows to skip. Negative values count as 0.',
       schema: { type: 'integer', default: 0 },
     },
   ];

@@ -10,5 +10,5 @@ export const PartitionName = z.preprocess(
     .union([z.string(), z.number()])
     .nullish()
     .transform((name) => (name === null || name === undefined ? DEFAULT_PARTITION : String(name)))
-    .describe('Absent and null: `Default`. A number is taken as it is spelled.'),
+    .describe('Omitted or null: `Default`. A number is used as written.'),
 );

@@ -6,9 +6,9 @@ import type { Exchange } from '../http/exchange.ts';
 import type { Route } from './route.ts';
 
 const NO_SUCH_ROUTE =
-  'no route has this path: GET /docs shows all routes, GET /api/v1/openapi.json describes them';
+  'no route matches this path: see GET /docs or GET /api/v1/openapi.json for all routes';
 
-const SLASH_AT_END = 'no route has this path: leave out the slash at its end';
+const SLASH_AT_END = 'no route matches this path: remove the trailing slash';
 
 /** The pattern under which the router knows `route`. */
 export function mountPathOf({ path, record }: Route): string {
@@ -39,6 +39,6 @@ export function createUnknownHandler(routes: readonly Route[]): (exchange: Excha
 
 /** Answers 405. `allow` lists the methods that the path has. */
 export function methodNotAllowed(exchange: Exchange, allow: string): Response {
-  const text = `${exchange.req.path} does not take ${exchange.req.method}, only ${allow}`;
+  const text = `${exchange.req.path} does not support ${exchange.req.method}, only ${allow}`;
   return codeAnswer('method_not_allowed', text, { Allow: allow });
 }

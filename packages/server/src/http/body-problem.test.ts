@@ -42,7 +42,7 @@ describe('what is wrong with a body', () => {
     ['{"group":"g","entries":[]}', 'entries is empty: send at least 1'],
     [
       '{"group":"g","entries":[{"offset":0},{"offset":0},{"offset":0}]}',
-      'too many entries: entries has 3, one call takes at most 2',
+      'too many entries: entries has 3, the maximum per request is 2',
     ],
     ['{"group":"g","entries":[7]}', 'entries[0] must be an object, not 7'],
     ['{"group":"g","entries":[{}]}', 'entries[0].offset is missing: send an integer'],
@@ -83,11 +83,11 @@ describe('what is wrong with a body', () => {
     const options = z.strictObject({ invisibleMs: z.int().nullish(), lateAck: z.string() });
     const schema = z.strictObject({ options: options.nullish(), all: z.array(options).optional() });
     const wrong = '{"invisibleMS":1,"lateAck":"x"}';
-    const problem = 'must not have "invisibleMS": there are invisibleMs, lateAck';
+    const problem = 'must not have "invisibleMS": the known fields are invisibleMs, lateAck';
     expect(problemOf(`{"options":${wrong}}`, schema)).toBe(`options ${problem}`);
     expect(problemOf(`{"all":[${wrong}]}`, schema)).toBe(`all[0] ${problem}`);
     expect(problemOf('{"option":{}}', schema)).toBe(
-      'the body must not have "option": there are options, all',
+      'the body must not have "option": the known fields are options, all',
     );
   });
 

@@ -30,7 +30,7 @@ export function bodyProblem(schema: z.ZodType, body: unknown, issues: readonly I
     // A number kept as it was sent is an object to the schema.
     if (value instanceof RawNumber) return `${place} must be an object, not ${shown(value)}`;
     const wrong = issue.keys.map((key) => JSON.stringify(key)).join(' or ');
-    return `${place} must not have ${wrong}: there are ${memberNames(schema, path).join(', ')}`;
+    return `${place} must not have ${wrong}: the known fields are ${memberNames(schema, path).join(', ')}`;
   }
   return path.length === 0 ? rootProblem(schema, body, issue) : sentence(issue, value, place);
 }
@@ -130,7 +130,7 @@ function tooSmall(issue: z.core.$ZodIssueTooSmall, value: unknown, place: string
 function tooBig(issue: z.core.$ZodIssueTooBig, value: unknown, place: string): string {
   const { origin, maximum } = issue;
   if (origin === 'array') {
-    return `too many entries: ${place} has ${lengthOf(value)}, one call takes at most ${maximum}`;
+    return `too many entries: ${place} has ${lengthOf(value)}, the maximum per request is ${maximum}`;
   }
   if (origin === 'string') return `${place} has more than ${maximum} characters`;
   return `${place} must be at most ${maximum}, not ${shown(value)}`;

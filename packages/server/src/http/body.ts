@@ -140,6 +140,6 @@ async function readWithoutSocket(
 }
 
 function bodyTooLarge(bytesMax: number): BrokerError {
-  const message = `the request body is larger than ${bytesMax} bytes: send less at once`;
+  const message = `the request body is larger than ${bytesMax} bytes: split it into smaller requests`;
   return new BrokerError('body_too_large', message);
 }

@@ -28,7 +28,7 @@ const VERDICTS: ReadonlyMap<string, Verdict> = new Map([
     {
       status: '431 Request Header Fields Too Large',
       code: 'bad_request',
-      text: 'the request head is too large: send fewer or shorter headers and parameters',
+      text: 'the request headers are too large: send fewer or shorter headers and parameters',
     },
   ],
   [
@@ -36,7 +36,7 @@ const VERDICTS: ReadonlyMap<string, Verdict> = new Map([
     {
       status: '408 Request Timeout',
       code: 'bad_request',
-      text: 'the request took too long to arrive: send it again, and without pauses',
+      text: 'timed out reading the request: send it again without pauses',
     },
   ],
 ]);
@@ -44,7 +44,7 @@ const VERDICTS: ReadonlyMap<string, Verdict> = new Map([
 const TOO_MANY_CONNECTIONS: Verdict = {
   status: '503 Service Unavailable',
   code: 'overloaded',
-  text: 'this node has as many connections as it takes; nothing was changed, try again later',
+  text: 'this node has reached its connection limit; nothing was changed, try again later',
   retryAfterSeconds: 1,
 };
 
@@ -57,7 +57,7 @@ const NO_HOST: Verdict = {
 const UNKNOWN_EXPECTATION: Verdict = {
   status: '417 Expectation Failed',
   code: 'bad_request',
-  text: 'the only expectation that can be met is 100-continue',
+  text: 'the Expect header supports only 100-continue',
 };
 
 /** The answer that is due next on a socket; undocumented, yet Node's manual reads it here too. */

@@ -225,6 +225,7 @@ export class Grant {
 }
 
 function overloaded(): BrokerError {
-  const message = 'this node has no room for the request now; nothing was stored, try again later';
+  const message =
+    'the memory budget for request bodies on this node is full; nothing was stored, try again later';
   return new BrokerError('overloaded', message);
 }

@@ -65,7 +65,7 @@ export function errorAnswer(
     options.log.debug({ path }, 'client gone');
     return codeAnswer(
       'bad_body',
-      'the request ended before its body did: send as much as Content-Length says',
+      'the request body is incomplete: send as many bytes as Content-Length declares',
     );
   }
   if (isFinal(error)) options.crash(error);

@@ -40,5 +40,5 @@ export class LongAnswers {
 }
 
 function tooManyPops(): BrokerError {
-  return new BrokerError('overloaded', 'too many pops wait at this node; try again later');
+  return new BrokerError('overloaded', 'too many pops are waiting on this node; try again later');
 }

@@ -21,15 +21,15 @@ import type {
 const JSON_TYPE = 'application/json';
 
 const DESCRIPTION = `
-Bodies are JSON in UTF-8. What a body or a query has beyond what is described here is ignored, and answers
-may get further members. Path segments are percent-encoded; an encoded slash stays inside its segment.
+Bodies are JSON in UTF-8. Unknown body fields and query parameters are ignored, and later versions may add
+fields to responses. Path segments are percent-encoded; an encoded slash stays inside its segment.
 
-A refusal is \`{"error", "code"}\`, where the code is stable and the text is for people. With 429, 503 and
-507 comes \`Retry-After\`. After \`timeout\`, \`retry\` and \`outcome_unknown\` a write may have happened: repeat it
-under the same \`Idempotency-Key\` or transaction id.
+An error response is \`{"error", "code"}\`: the code is stable and the text is for people. 429, 503 and 507
+include \`Retry-After\`. After \`timeout\`, \`retry\` or \`outcome_unknown\`, a write may have been applied: retry it
+with the same \`Idempotency-Key\` or transaction id.
 
-A path that no route has is 404 \`no_such_route\`; a method that a path does not take is 405 with \`Allow\`.
-Requests that are not valid HTTP are 400, 408, 417 or 431 with the same envelope.
+An unknown path returns 404 \`no_such_route\`, and an unsupported method returns 405 with \`Allow\`.
+A request that is not valid HTTP returns 400, 408, 417 or 431 in the same error format.
 `.trim();
 
 const POP_REASONS = [
@@ -50,8 +50,11 @@ const HEADERS: Readonly<Record<ResponseHeader, HeaderObject>> = {
     description: 'Why nothing was delivered.',
     schema: { type: 'string', enum: POP_REASONS },
   },
-  'Retry-After': { description: 'Seconds to wait.', schema: { type: 'integer', minimum: 0 } },
-  Allow: { description: 'Methods that the path takes.', schema: { type: 'string' } },
+  'Retry-After': {
+    description: 'Seconds to wait before retrying.',
+    schema: { type: 'integer', minimum: 0 },
+  },
+  Allow: { description: 'The methods that the path supports.', schema: { type: 'string' } },
 };
 
 const PATH_PARAMETERS: Readonly<Record<string, string>> = {
@@ -59,7 +62,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   queue: 'Name of the queue.',
   partition: 'Name of the partition.',
   group: 'Name of the consumer group.',
-  leaseId: 'Lease of a pop.',
+  leaseId: 'Lease id returned by a pop.',
   id: 'Id of the dead letter.',
   partitionId: 'Id of the partition, as UUID or as decimal number.',
   transactionId: 'Transaction id of the message.',
@@ -96,17 +99,18 @@ function sections(): string[] {
 function commonResponses(): Record<string, ResponseObject> {
   return {
     NoSuchRoute: {
-      description: 'No route has this path (404).',
+      description: 'No route matches this path (404).',
       content: { [JSON_TYPE]: { schema: referTo(NoSuchRoute) } },
     },
     MethodNotAllowed: {
-      description: 'The path does not take this method (405).',
+      description: 'The path does not support this method (405).',
       headers: { Allow: { $ref: '#/components/headers/Allow' } },
       content: { [JSON_TYPE]: { schema: referTo(ErrorEnvelope) } },
     },
     BrokenRequest: {
       description:
-        'The request is not valid HTTP, or its path is not valid percent-encoded UTF-8 (400); it took too long (408), expects what is not known (417), or its head is too large (431).',
+        'The request is not valid HTTP or its path is not percent-encoded UTF-8 (400), it timed out ' +
+        '(408), its `Expect` header is not supported (417), or its headers are too large (431).',
       content: { [JSON_TYPE]: { schema: referTo(ErrorEnvelope) } },
     },
   };
@@ -154,8 +158,8 @@ function parametersOf({ path, query, takesIdempotencyKey }: RouteRecord): Parame
     in: 'header',
     required: false,
     description:
-      `Names the request, in 1 to ${IDEMPOTENCY_KEY_BYTES_MAX} bytes: sent again with the same ` +
-      'body within 10 minutes, it gets the first answer and changes nothing.',
+      `Identifies the request (1 to ${IDEMPOTENCY_KEY_BYTES_MAX} bytes). A retry with the same key and ` +
+      'body within 10 minutes returns the original response and changes nothing.',
     schema: { type: 'string', minLength: 1, maxLength: IDEMPOTENCY_KEY_BYTES_MAX },
   };
   return [

@@ -35,12 +35,12 @@ export function renderPage(document: OpenApiDocument): string {
   );
   return `<!doctype html>
 <html lang="en"><head><meta charset="utf-8"><meta name="viewport" content="width=device-width">
-<title>${escaped(title)} HTTP interface</title><style>${PAGE_STYLE}</style></head>
+<title>${escaped(title)} HTTP API</title><style>${PAGE_STYLE}</style></head>
 <body><nav><strong>${escaped(title)}</strong> <span class="dim">${escaped(version)}</span>${nav}</nav>
-<main><h1>${escaped(title)} HTTP interface</h1><p>${escaped(summary)}</p>
+<main><h1>${escaped(title)} HTTP API</h1><p>${escaped(summary)}</p>
 ${prose(String(description))}
 ${pre(schemaText({ $ref: ENVELOPE }, document.components.schemas))}
-<p>As a document: <a href="/api/v1/openapi.json"><code>/api/v1/openapi.json</code></a></p>
+<p>OpenAPI document: <a href="/api/v1/openapi.json"><code>/api/v1/openapi.json</code></a></p>
 ${body.join('\n')}</main></body></html>
 `;
 }
@@ -61,7 +61,7 @@ function article({ method, path, operation }: Entry, document: OpenApiDocument):
     description === undefined ? '' : prose(description),
     parameterTable(operation),
     requestBody(operation, document),
-    '<h4>Answers</h4>',
+    '<h4>Responses</h4>',
     ...Object.entries(operation.responses).map(([status, response]) =>
       answer(status, response, document),
     ),
@@ -85,7 +85,7 @@ function parameterTable({ parameters = [] }: OperationObject): string {
 
 function requestBody({ requestBody: body }: OperationObject, document: OpenApiDocument): string {
   if (body === undefined) return '';
-  const note = body.required ? '' : '<p class="dim">May be left out.</p>';
+  const note = body.required ? '' : '<p class="dim">Optional.</p>';
   return `<h4>Body</h4>${note}${content(body.content, document)}`;
 }
 

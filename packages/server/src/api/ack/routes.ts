@@ -7,9 +7,10 @@ import { ackHandler } from './ack.ts';
 import { AckAnswer, AckBody, SCHEMAS } from './schemas.ts';
 
 const ACK_DESCRIPTION =
-  'Both paths take both forms. Messages of a partition below the highest completed one count as ' +
-  'completed too. An item that cannot be settled fails alone, with an `error`. In pop mode an item settles its ' +
-  'own message only, by its receipt, and the header `Queen-Ack-Summary` counts the codes.';
+  'Both paths accept a single ack or a batch. Completing a message also completes the earlier ' +
+  'messages of its partition. An item that cannot be acknowledged gets an `error` and does not ' +
+  'affect the others. In pop mode an item acknowledges only its own message, by receipt, and ' +
+  'the `Queen-Ack-Summary` header counts the result codes.';
 
 const ack = {
   method: 'POST',
@@ -28,12 +29,12 @@ const ack = {
             partitionId: PARTITION_ID,
             leaseId: LEASE_ID,
             status: 'failed',
-            error: 'no stock',
+            error: 'out of stock',
           },
         ],
         consumerGroup: 'billing',
       },
-      'one alone': {
+      'a single ack': {
         transactionId: 'order-1001',
         partitionId: PARTITION_ID,
         leaseId: LEASE_ID,
@@ -43,7 +44,7 @@ const ack = {
   },
   responses: {
     200: {
-      description: 'One verdict an item, in request order.',
+      description: 'One result per item, in request order.',
       schema: AckAnswer,
       example: [
         {
@@ -77,7 +78,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'ackBatch',
-    summary: 'Acknowledges many messages.',
+    summary: 'Acknowledges a batch of messages.',
     handler: ackHandler,
   },
 ];

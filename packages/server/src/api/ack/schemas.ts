@@ -8,12 +8,14 @@ import type { NamedSchemas } from '../route.ts';
 /** One acknowledgement. */
 export const AckItem = z.object({
   transactionId: z.string(),
-  partitionId: z.string().describe('As it was popped, or its decimal number.'),
+  partitionId: z
+    .string()
+    .describe('The id returned by the pop, or the partition’s decimal number.'),
   leaseId: z
     .string()
     .nullish()
     .describe(
-      'Fences the ack: it then counts only under this lease. Absent, null and "": unfenced.',
+      'Fences the ack: it is valid only under this lease. Omitted, null or "": not fenced.',
     ),
   status: z
     .string()
@@ -21,16 +23,19 @@ export const AckItem = z.object({
     .describe(
       '`completed` (also `success`, `acked`, `ok`, or absent), `failed`, `retry` or `dlq`.',
     ),
-  error: z.string().nullish().describe('Kept with a dead letter.'),
+  error: z.string().nullish().describe('Stored with the dead letter, if one is created.'),
   receipt: z
     .string()
     .nullish()
-    .describe('Pop mode: the receipt of the message; a `leaseId` that holds it is as good.'),
-  queue: z.string().nullish().describe('Pop mode: refused unless it is the queue of the receipt.'),
+    .describe('Pop mode: the message’s receipt. It may be sent in `leaseId` instead.'),
+  queue: z
+    .string()
+    .nullish()
+    .describe('Pop mode: the ack is rejected unless this is the receipt’s queue.'),
   delayMs: z
     .int()
     .nullish()
-    .describe('Pop mode, `failed` and `retry`: when to deliver it again, from now on.'),
+    .describe('Pop mode, for `failed` and `retry`: milliseconds until redelivery.'),
 });
 
 const ConsumerGroup = z.string().nullish().describe('Absent or null: queue mode.');
@@ -53,10 +58,13 @@ const AckVerdict = z.object({
   transactionId: z.string(),
   success: z.boolean(),
   error: z.string().nullable(),
-  leaseReleased: z.boolean().describe('The lease of its partition ended with this call.'),
-  dlq: z.boolean().describe('Its partition filed a dead letter.'),
-  noop: z.boolean().describe('It was acknowledged before.'),
-  code: z.string().optional().describe('This and what follows: in pop mode only.'),
+  leaseReleased: z.boolean().describe('This request released the lease on the partition.'),
+  dlq: z.boolean().describe('A message of this partition was dead-lettered.'),
+  noop: z.boolean().describe('The message was already acknowledged.'),
+  code: z
+    .string()
+    .optional()
+    .describe('This field and the following ones appear only in pop mode.'),
   outcome: z.string().optional(),
   deliveryAttempt: Count.optional(),
   failureCount: Count.optional(),

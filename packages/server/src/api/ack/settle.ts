@@ -38,7 +38,7 @@ export async function settle(
 ): Promise<Response> {
   const { command, receipts } = request;
   if (receipts.size > RECEIPTS_MAX) {
-    const message = `one request may hold ${RECEIPTS_MAX} receipts: send the rest in another`;
+    const message = `a request may contain at most ${RECEIPTS_MAX} receipts: send the rest in another request`;
     throw new BrokerError('bad_request', message);
   }
   const tokens = [...receipts.values()].map(({ token }) => token);

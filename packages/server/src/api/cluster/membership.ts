@@ -83,7 +83,7 @@ async function transfer(edge: Edge, exchange: Exchange, body: Uint8Array): Promi
   if (to === before.nodeId) return json({ ok: true, leader: to });
   const result = await admin.transfer(to, deadlineUs);
   if (!result.ok) {
-    const message = `the leadership was not handed over (${result.refusal})`;
+    const message = `leadership transfer failed (${result.refusal})`;
     throw new ChangeRefused(result.refusal === 'notVoter' ? 'not_a_voter' : 'in_flight', message);
   }
   // The new leader is known here a moment later.
@@ -91,7 +91,7 @@ async function transfer(edge: Edge, exchange: Exchange, body: Uint8Array): Promi
     const { leaderId, term } = admin.view();
     if (leaderId !== 0 && term > before.term) return json({ ok: true, leader: leaderId });
     if (clock.monotonicUs() >= deadlineUs) {
-      throw new BrokerError('outcome_unknown', 'no new leader was heard of before the deadline');
+      throw new BrokerError('outcome_unknown', 'timed out waiting for the new leader');
     }
     await pause(POLL_MS);
   }
@@ -132,7 +132,7 @@ function memberId(exchange: Exchange): NodeId {
   const text = pathSegment(exchange, ID_SEGMENT);
   const id = /^\d{1,10}$/.test(text) ? Number(text) : 0;
   if (id < 1 || id >= 2 ** 31) {
-    const message = `the id of a member must be an integer from 1 to 2147483647, not ${shown(text)}`;
+    const message = `the member id must be an integer from 1 to 2147483647, not ${shown(text)}`;
     throw new BrokerError('bad_request', message);
   }
   return id as NodeId;

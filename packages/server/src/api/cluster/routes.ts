@@ -38,7 +38,7 @@ const TIMEOUT: QueryParameter = {
 
 const FORCE: QueryParameter = {
   name: 'force',
-  description: 'Do not look at the lag of learners.',
+  description: 'Skip the check that learners have caught up.',
   schema: { type: 'boolean', default: false },
 };
 
@@ -98,19 +98,19 @@ const NODE = {
 };
 
 const CHANGED: ResponseShape = {
-  description: 'Committed, or so already.',
+  description: 'The change is committed, or was already in effect.',
   schema: ChangedMembership,
   example: { ok: true, membership: MEMBERSHIP },
 };
 
 const REFUSED: ResponseShape = {
-  description: 'Refused; `code` says why. Steps that went before are done.',
+  description: 'Rejected; `code` gives the reason. Earlier steps of the change remain in effect.',
   schema: ChangeRefusal,
   example: { error: 'node 4: the learner has not caught up', code: 'learner_behind' },
 };
 
 const LATE: ResponseShape = {
-  description: 'Not committed in time; it may still be.',
+  description: 'The change was not committed before the timeout. It may still commit.',
   schema: ChangeRefusal,
   example: { error: 'the outcome is unknown: the leader changed', code: 'timeout' },
 };
@@ -134,7 +134,7 @@ const ROUTES: readonly RouteRecord[] = [
     summary: 'Shows the members as the leader sees them.',
     responses: {
       200: {
-        description: 'The members; of a node that reaches no leader, what it knows itself.',
+        description: 'The membership. A node that cannot reach the leader returns its own view.',
         schema: MembershipAnswer,
         example: { engine: 'raft', membership: MEMBERSHIP },
       },
@@ -149,7 +149,7 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'cluster',
     servesWithoutLeader: true,
     id: 'addLearner',
-    summary: 'Adds a node that replicates and does not vote yet.',
+    summary: 'Adds a learner: a node that replicates the log but does not vote.',
     query: [TIMEOUT],
     body: {
       schema: LearnerBody,
@@ -166,7 +166,7 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'cluster',
     servesWithoutLeader: true,
     id: 'promote',
-    summary: 'Makes learners that have caught up voters.',
+    summary: 'Promotes learners that have caught up to voters.',
     query: [TIMEOUT, FORCE],
     body: { schema: PromoteBody, isRequired: true, examples: { one: { ids: [4] } } },
     handler: (edge) => changeHandler(edge, promote),
@@ -179,7 +179,8 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'cluster',
     servesWithoutLeader: true,
     id: 'setVoters',
-    summary: 'Makes exactly these members the voters: promotes learners, then drops the others.',
+    summary:
+      'Replaces the set of voters: promotes the listed learners, then removes the other voters.',
     query: [TIMEOUT, FORCE],
     body: { schema: VotersBody, isRequired: true, examples: { replace: { voters: [1, 2, 4] } } },
     handler: (edge) => changeHandler(edge, setVoters),
@@ -192,7 +193,7 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'cluster',
     servesWithoutLeader: true,
     id: 'removeMember',
-    summary: 'Drops a member.',
+    summary: 'Removes a member.',
     query: [TIMEOUT],
     handler: (edge) => changeHandler(edge, removeMember),
   },
@@ -204,13 +205,13 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'cluster',
     servesWithoutLeader: true,
     id: 'transferLeadership',
-    summary: 'Hands the leadership over.',
+    summary: 'Transfers leadership to another voter.',
     query: [TIMEOUT],
     body: { schema: TransferBody, isRequired: false, examples: { 'to node 2': { to: 2 } } },
     responses: {
       ...CHANGE.responses,
       200: {
-        description: 'Who leads now.',
+        description: 'The new leader.',
         schema: TransferAnswer,
         example: { ok: true, leader: 2 },
       },
@@ -224,7 +225,7 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'cluster',
     servesWithoutLeader: true,
     id: 'raftStatus',
-    summary: 'Shows what this node knows of itself and its cluster.',
+    summary: 'Shows the Raft status of this node.',
     responses: {
       200: {
         description: 'The status.',
@@ -249,10 +250,10 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'cluster',
     servesWithoutLeader: true,
     id: 'raftMembers',
-    summary: 'Asks every member for its status.',
+    summary: 'Collects the Raft status of every member.',
     responses: {
       200: {
-        description: 'All members, those that did not answer included.',
+        description: 'All members, including unreachable ones.',
         schema: RaftMembersAnswer,
         example: {
           engine: 'raft',
@@ -274,7 +275,7 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'cluster',
     servesWithoutLeader: true,
     id: 'raftLiveness',
-    summary: 'Shows who was heard when, as this node knows it.',
+    summary: 'Shows when each member was last heard from, as this node sees it.',
     responses: {
       200: {
         description: 'The members.',

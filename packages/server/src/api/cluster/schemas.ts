@@ -21,7 +21,7 @@ export const LearnerBody = z
   })
   .refine(
     ({ id, nodeId }) => id !== undefined || nodeId !== undefined,
-    'id is missing: send the number of the node',
+    'id is missing: send the node id',
   );
 
 /** `POST /system/raft/membership/promote`. */
@@ -29,11 +29,11 @@ export const PromoteBody = z
   .object({
     ids: z.array(NodeNumber).min(1).max(64).optional(),
     id: NodeNumber.optional(),
-    force: z.boolean().optional().describe('Do not look at the lag.'),
+    force: z.boolean().optional().describe('Skip the check that learners have caught up.'),
   })
   .refine(
     ({ ids, id }) => ids !== undefined || id !== undefined,
-    'ids is missing: send the numbers of the nodes, [2,3]',
+    'ids is missing: send the node ids, such as [2,3]',
   );
 
 /** `PUT /system/raft/membership/voters`. */
@@ -44,7 +44,7 @@ export const VotersBody = z.object({
 
 /** `POST /system/raft/transfer`. */
 export const TransferBody = z.object({
-  to: NodeNumber.optional().describe('Absent: the voter whose log is closest.'),
+  to: NodeNumber.optional().describe('Default: the voter whose log is most up to date.'),
 });
 
 const Member = z.object({
@@ -52,20 +52,22 @@ const Member = z.object({
   voter: z.boolean(),
   raft: Address,
   http: Address,
-  matched: Count.nullable().describe('Highest index known to be on its disk.'),
-  lag: Count.nullable().describe('Entries that it lacks.'),
-  lastAckMs: Count.nullable().describe('How long ago the leader heard it.'),
+  matched: Count.nullable().describe('Highest log index known to be on the member’s disk.'),
+  lag: Count.nullable().describe('Log entries by which the member lags behind.'),
+  lastAckMs: Count.nullable().describe('Milliseconds since the leader last heard from the member.'),
   live: z.boolean(),
-  identityRefused: z.boolean().describe('Its disk is not the one that was admitted.'),
+  identityRefused: z
+    .boolean()
+    .describe('The member’s data directory is not the one that joined the cluster.'),
   receivesSnapshot: z.boolean(),
 });
 
 /** Who the members are. */
 const Membership = z.object({
   nodeId: NodeNumber,
-  source: z.enum(['leader', 'follower']).describe('Whose view this is.'),
+  source: z.enum(['leader', 'follower']).describe('The node whose view this is.'),
   viewAgeMs: Count,
-  leader: z.int().min(0).describe('0 when nobody leads.'),
+  leader: z.int().min(0).describe('0 when there is no leader.'),
   term: Count,
   voters: z.array(NodeNumber),
   learners: z.array(NodeNumber),
@@ -118,7 +120,7 @@ const Node = z.object({
 const Replication = z
   .array(z.object({ nodeId: NodeNumber, matchIndex: Count, heartbeatAgeMs: Count }))
   .nullable()
-  .describe('How far the others are; only where this node leads.');
+  .describe('Replication progress of the other members. Only on the leader.');
 
 /** `GET /raft/status`. */
 export const RaftStatusAnswer = z.object({

@@ -21,12 +21,16 @@ const ROUTES: readonly RouteRecord[] = [
       isRequired: true,
       examples: {
         'shorter leases': { queue: 'orders', options: { leaseTime: 30, retryLimit: 5 } },
-        'start over': { queue: 'orders', options: { retentionEnabled: true }, mode: 'replace' },
+        'reset all other options': {
+          queue: 'orders',
+          options: { retentionEnabled: true },
+          mode: 'replace',
+        },
       },
     },
     responses: {
       200: {
-        description: 'The queue as it is now.',
+        description: 'The queue with its current options.',
         schema: ConfigureAnswer,
         example: {
           configured: true,

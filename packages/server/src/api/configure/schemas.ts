@@ -14,20 +14,41 @@ const integer = (absent: number, unit: string) =>
 const flag = (absent: boolean, meaning: string) =>
   z.boolean().nullish().describe(`${meaning} Default ${absent}.`);
 /** What is no string counts as empty, so that nothing is refused. */
-const label = z.unknown().optional().describe('Text; null and anything else count as "".');
+const label = z.unknown().optional().describe('A string. Null and other types count as "".');
 
 const options = {
-  leaseTime: integer(DEFAULTS.leaseTime, 'Seconds a pop leases; at least 1.'),
-  retryLimit: integer(DEFAULTS.retryLimit, 'Failures before a message is filed or dropped.'),
-  deadLetterQueue: flag(DEFAULTS.deadLetterQueue, 'File what failed too often.'),
-  dlqAfterMaxRetries: flag(DEFAULTS.dlqAfterMaxRetries, 'The same; either one is enough.'),
+  leaseTime: integer(DEFAULTS.leaseTime, 'Lease duration in seconds, at least 1.'),
+  retryLimit: integer(
+    DEFAULTS.retryLimit,
+    'Failures before a message is dead-lettered or dropped.',
+  ),
+  deadLetterQueue: flag(
+    DEFAULTS.deadLetterQueue,
+    'Dead-letter messages that exceed the retry limit.',
+  ),
+  dlqAfterMaxRetries: flag(
+    DEFAULTS.dlqAfterMaxRetries,
+    'Same effect as `deadLetterQueue`; either one enables it.',
+  ),
   dedupWindowSeconds: integer(DEFAULTS.dedupWindowSeconds, 'Seconds; 0: no deduplication.'),
-  delayedProcessing: integer(DEFAULTS.delayedProcessing, 'Seconds until delivery.'),
-  windowBuffer: integer(DEFAULTS.windowBuffer, 'Seconds of quiet before a partition delivers.'),
-  retentionEnabled: flag(DEFAULTS.retentionEnabled, 'Turns the two retentions below on.'),
-  retentionSeconds: integer(DEFAULTS.retentionSeconds, 'Seconds; 0: for ever.'),
-  completedRetentionSeconds: integer(DEFAULTS.completedRetentionSeconds, 'Seconds; 0: for ever.'),
-  maxWaitTimeSeconds: integer(DEFAULTS.maxWaitTimeSeconds, 'Seconds; older ones are removed.'),
+  delayedProcessing: integer(
+    DEFAULTS.delayedProcessing,
+    'Seconds before a new message can be delivered.',
+  ),
+  windowBuffer: integer(
+    DEFAULTS.windowBuffer,
+    'Seconds without a push before a partition delivers.',
+  ),
+  retentionEnabled: flag(
+    DEFAULTS.retentionEnabled,
+    'Enables `retentionSeconds` and `completedRetentionSeconds`.',
+  ),
+  retentionSeconds: integer(DEFAULTS.retentionSeconds, 'Seconds; 0: keep forever.'),
+  completedRetentionSeconds: integer(
+    DEFAULTS.completedRetentionSeconds,
+    'Seconds; 0: keep forever.',
+  ),
+  maxWaitTimeSeconds: integer(DEFAULTS.maxWaitTimeSeconds, 'Seconds; older messages are removed.'),
   encryptionEnabled: flag(DEFAULTS.encryptionEnabled, 'Encrypts new messages at rest.'),
   retentionSinkHold: z
     .string()
@@ -35,10 +56,10 @@ const options = {
     .nullish(),
   retentionSinkHoldMaxSeconds: z.int().min(60).max(31_536_000).nullish(),
   minPopWaitTime: integer(DEFAULTS.minPopWaitTime, 'Milliseconds, from 0 to 60000.'),
-  priority: integer(DEFAULTS.priority, 'Stored only.'),
-  retryDelay: integer(DEFAULTS.retryDelay, 'Stored only.'),
-  ttl: integer(DEFAULTS.ttl, 'Stored only.'),
-  maxSize: integer(DEFAULTS.maxSize, 'Stored only.'),
+  priority: integer(DEFAULTS.priority, 'Stored, but has no effect.'),
+  retryDelay: integer(DEFAULTS.retryDelay, 'Stored, but has no effect.'),
+  ttl: integer(DEFAULTS.ttl, 'Stored, but has no effect.'),
+  maxSize: integer(DEFAULTS.maxSize, 'Stored, but has no effect.'),
   namespace: label,
   task: label,
 };
@@ -50,12 +71,12 @@ const QueueOptionsPatch = z.object(options);
 export const ConfigureBody = z.object({
   queue: z.string(),
   options: QueueOptionsPatch.nullish(),
-  namespace: label.describe('Counts when it is text and `options` has none.'),
-  task: label.describe('Counts when it is text and `options` has none.'),
+  namespace: label.describe('Used if it is a string and `options` does not set it.'),
+  task: label.describe('Used if it is a string and `options` does not set it.'),
   mode: z
     .enum(['merge', 'replace'])
     .nullish()
-    .describe('`merge` (default) keeps what is not named, `replace` resets it.'),
+    .describe('`merge` (default) keeps omitted options; `replace` resets them to their defaults.'),
 });
 
 const Int32 = z.int().min(INT32_MIN).max(INT32_MAX);
@@ -81,7 +102,7 @@ export const QueueOptions = z.object({
   retryDelay: Int32,
   ttl: Int32,
   maxSize: Int32,
-  maxQueueSize: Int32.describe('`maxSize` under its older name.'),
+  maxQueueSize: Int32.describe('Alias of `maxSize`.'),
 });
 
 /** The answer. */

@@ -177,7 +177,7 @@ function readTarget(body: Uint8Array): Target | { readonly error: string } {
   if (sent.toEnd === true) return { to: { kind: 'end' }, timestamp: null };
   const { timestamp } = sent;
   if (typeof timestamp !== 'string') {
-    return { error: `the body names no target: send {"toEnd":true} or {"timestamp":"…"}` };
+    return { error: `the body has no seek target: send {"toEnd":true} or {"timestamp":"…"}` };
   }
   const atUs = parseTimestampUs(timestamp);
   if (atUs !== undefined) return { to: { kind: 'instant', atUs }, timestamp };

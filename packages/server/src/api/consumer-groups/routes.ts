@@ -40,11 +40,11 @@ const READS: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'listGroups',
-    summary: 'Lists groups by queue.',
+    summary: 'Lists consumer groups by queue.',
     description: 'Queue mode is the group `__QUEUE_MODE__`.',
     responses: {
       200: {
-        description: 'One row a group and queue, by group, then by queue.',
+        description: 'One row per group and queue, sorted by group and then by queue.',
         schema: GroupList,
         example: [
           {
@@ -99,7 +99,7 @@ const READS: readonly RouteRecord[] = [
         },
       },
       404: {
-        description: 'The group has no cursor anywhere.',
+        description: 'The group has no cursor in any queue.',
         schema: PlainError,
         example: { error: 'Consumer group not found' },
       },
@@ -113,15 +113,19 @@ const READS: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'listLagging',
-    summary: 'Lists cursors that are far behind, the oldest first.',
-    description: 'A group of the name `lagging` is shown by `/consumer-groups/%6Cagging`.',
+    summary: 'Lists lagging cursors, largest time lag first.',
+    description: 'To show a group named `lagging`, request `/consumer-groups/%6Cagging`.',
     query: [
       {
         name: 'minLagSeconds',
-        description: 'Only those that are more than this behind.',
+        description: 'Only cursors that lag by more than this many seconds.',
         schema: { type: 'integer', default: 3600 },
       },
-      { name: 'limit', description: 'Most rows.', schema: { type: 'integer', default: 10_000 } },
+      {
+        name: 'limit',
+        description: 'Maximum number of rows.',
+        schema: { type: 'integer', default: 10_000 },
+      },
     ],
     responses: {
       200: {
@@ -155,8 +159,8 @@ const READS: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'listPositions',
     section: 'Consumer groups',
-    summary: 'Says which offset a group reads next.',
-    description: 'With every write that was answered before.',
+    summary: 'Shows the next offset that a group will read in each partition.',
+    description: 'Reflects every write that was acknowledged before this request.',
     body: {
       schema: PositionsBody,
       isRequired: true,
@@ -165,12 +169,12 @@ const READS: readonly RouteRecord[] = [
           consumerGroup: 'billing',
           entries: [{ queue: 'orders', partition: 'cust-42' }],
         },
-        'all of the group': { consumerGroup: 'billing' },
+        'all partitions of the group': { consumerGroup: 'billing' },
       },
     },
     responses: {
       200: {
-        description: 'One position an entry.',
+        description: 'One position per entry.',
         schema: PositionsAnswer,
         example: {
           consumerGroup: 'billing',
@@ -185,7 +189,7 @@ const READS: readonly RouteRecord[] = [
 
 const DELETE_METADATA: QueryParameter = {
   name: 'deleteMetadata',
-  description: '`false` keeps the registration, so that the group stays where it was subscribed.',
+  description: '`false` deletes the cursors but keeps the group’s subscription start point.',
   schema: { type: 'string', default: 'true' },
 };
 
@@ -211,8 +215,8 @@ const SEEK = {
   takesIdempotencyKey: true,
   section: 'Consumer groups',
   description:
-    'To the end, or before the first append at or after a time. Live leases are dropped; ' +
-    'cursors are made where there are none. An empty body means the end.',
+    'Seeks to the end, or to the first message appended at or after a time. Active leases are ' +
+    'dropped and missing cursors are created. An empty body seeks to the end.',
   body: {
     schema: SeekBody,
     isRequired: false,
@@ -220,7 +224,7 @@ const SEEK = {
   },
   responses: {
     200: {
-      description: 'Moved.',
+      description: 'The cursors were moved.',
       schema: SeekAnswer,
       example: {
         success: true,
@@ -234,7 +238,7 @@ const SEEK = {
       },
     },
     400: {
-      description: 'The body names no target.',
+      description: 'The body has no valid seek target.',
       schema: Unsuccessful,
       example: { success: false, error: 'send {"toEnd":true} or {"timestamp":"<ISO 8601 time>"}' },
     },
@@ -263,7 +267,7 @@ const CHANGES: readonly RouteRecord[] = [
     summary: 'Deletes a group from all queues.',
     responses: {
       200: {
-        description: 'Also when there was nothing to delete.',
+        description: 'Deleted, or there was nothing to delete.',
         schema: DeletedGroup,
         example: DELETED,
       },
@@ -279,7 +283,7 @@ const CHANGES: readonly RouteRecord[] = [
     summary: 'Deletes a group from one queue.',
     responses: {
       200: {
-        description: 'Also when there was nothing to delete.',
+        description: 'Deleted, or there was nothing to delete.',
         schema: DeletedGroup,
         example: { ...DELETED, queueName: 'orders' },
       },
@@ -298,11 +302,11 @@ const CHANGES: readonly RouteRecord[] = [
     body: {
       schema: SubscriptionBody,
       isRequired: true,
-      examples: { 'from a time on': { subscriptionTimestamp: MILLISECONDS } },
+      examples: { 'from a given time': { subscriptionTimestamp: MILLISECONDS } },
     },
     responses: {
       200: {
-        description: 'Changed on every queue where the group is registered.',
+        description: 'The subscription was changed in every queue where the group is registered.',
         schema: SubscriptionAnswer,
         example: {
           success: true,
@@ -321,7 +325,7 @@ const CHANGES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'seekQueue',
-    summary: 'Moves a group in all partitions of a queue.',
+    summary: 'Seeks a group in all partitions of a queue.',
     handler: (edge) => bodyHandler(edge, (exchange, body) => seekQueue(edge, exchange, body)),
   },
   {
@@ -330,7 +334,7 @@ const CHANGES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'seekPartition',
-    summary: 'Moves a group in one partition.',
+    summary: 'Seeks a group in one partition.',
     handler: (edge) => bodyHandler(edge, (exchange, body) => seekPartition(edge, exchange, body)),
   },
 ];

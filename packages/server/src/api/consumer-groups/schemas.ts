@@ -10,7 +10,7 @@ export const POSITIONS_MAX = 65_536;
 
 /** `POST …/seek`: to the end, or to the first append at or after a time; the end wins. */
 export const SeekBody = z.object({
-  toEnd: z.boolean().nullish().describe('Wins over `timestamp`.'),
+  toEnd: z.boolean().nullish().describe('Overrides `timestamp`.'),
   timestamp: z.string().nullish().describe('ISO 8601.'),
 });
 
@@ -60,7 +60,7 @@ export const GroupDetail = z.record(
     partitions: z.array(
       z.object({
         partition: z.string(),
-        workerId: Uuid.nullable().describe('The live lease; workers have no names.'),
+        workerId: Uuid.nullable().describe('Id of the active lease; workers have no names.'),
         lastConsumedAt: z.null(),
         totalConsumed: Count,
         offsetLag: Count,
@@ -96,7 +96,7 @@ export const PositionsAnswer = z.object({
       queue: z.string(),
       partition: z.string(),
       offset: Count.nullable(),
-      metadata: z.string().optional().describe('There exactly when there is an offset.'),
+      metadata: z.string().optional().describe('Present only when `offset` is not null.'),
     }),
   ),
 });
@@ -129,9 +129,9 @@ export const SeekAnswer = z.object({
   targetTimestamp: z.string().nullable(),
   partitionsUpdated: Count,
   updated: z.literal(true),
-  revoked: Count.optional().describe('Pop mode: deliveries whose receipts are worth nothing now.'),
+  revoked: Count.optional().describe('Pop mode: deliveries whose receipts are no longer valid.'),
   clearedSettled: Count.optional().describe(
-    'Pop mode: messages settled ahead of others. Behind the target they come again.',
+    'Pop mode: messages that were acknowledged out of order. Those after the target are delivered again.',
   ),
 });
 

@@ -64,7 +64,8 @@ export async function purgeDeadLetters(edge: Edge, exchange: Exchange): Promise<
   const group = query.text('consumerGroup') ?? '';
   if (queue === '') {
     edge.counters.countError('bad_request');
-    const message = 'name the queue whose dead letters are to be removed';
+    const message =
+      'set the query parameter queue to the queue whose dead letters you want to delete';
     return json({ success: false, error: 'queue is required', message }, 400);
   }
   const { deleted } = await submitCommand(
@@ -153,7 +154,7 @@ function readDestination(body: Uint8Array): Destination | { readonly error: stri
   } catch (error) {
     // This route has an answer of its own for what others answer with the error envelope.
     if (!(error instanceof BrokerError)) throw error;
-    const or = 'leave it out to replay to where the message was';
+    const or = 'omit it to replay to the original queue and partition';
     return { error: `${error.message}; ${or}` };
   }
 }
@@ -172,7 +173,8 @@ export async function deleteByMessage(edge: Edge, exchange: Exchange): Promise<R
         );
   if (deleted > 0) return json({ success: true, partitionId, transactionId, deleted });
   const error = 'Message not found';
-  const message = 'no dead letter has this address, and live messages cannot be deleted';
+  const message =
+    'no dead letter has this partition id and transaction id, and live messages cannot be deleted';
   return json({ success: false, partitionId, transactionId, error, message }, 404);
 }
 

@@ -40,16 +40,18 @@ const REPLAY = {
   section: 'Dead letters',
   takesIdempotencyKey: true,
   description:
-    'One step: a copy at the end of the destination, under the transaction id `dlq:<id>`, and the ' +
-    'dead letter is gone. Without a body it goes back to where it came from.',
+    'Atomically appends a copy to the destination, with the transaction id `dlq:<id>`, and ' +
+    'deletes the dead letter. Without a body, the destination is the original queue and ' +
+    'partition.',
   body: {
     schema: ReplayBody,
     isRequired: false,
-    examples: { 'to another queue': { queue: 'orders-retry' }, 'to where it was': {} },
+    examples: { 'to another queue': { queue: 'orders-retry' }, 'to the original queue': {} },
   },
   responses: {
     200: {
-      description: 'Moved; or a duplicate of an earlier move, and the dead letter stays.',
+      description:
+        'Replayed. If the copy is a duplicate of an earlier replay, the dead letter is kept.',
       schema: ReplayAnswer,
       example: {
         success: true,
@@ -71,7 +73,7 @@ const REPLAY = {
       },
     },
     400: {
-      description: 'The body names no destination.',
+      description: 'The body has no valid destination.',
       schema: Unsuccessful,
       example: {
         success: false,
@@ -79,12 +81,12 @@ const REPLAY = {
       },
     },
     404: {
-      description: 'Unknown, or moved before.',
+      description: 'The dead letter does not exist or was already replayed.',
       schema: ReplayGone,
       example: { success: false, result: 'gone', error: 'Dead letter not found' },
     },
     409: {
-      description: 'The destination refuses it; the dead letter stays.',
+      description: 'The destination rejected the message. The dead letter is kept.',
       schema: ReplayRefused,
       example: {
         success: false,
@@ -107,13 +109,13 @@ const ROUTES: readonly RouteRecord[] = [
     section: 'Dead letters',
     summary: 'Lists dead letters, newest failure first.',
     query: [
-      textFilter('queue', 'Only those of this queue.'),
-      textFilter('consumerGroup', 'Only those of this group.'),
+      textFilter('queue', 'Filter by queue.'),
+      textFilter('consumerGroup', 'Filter by consumer group.'),
       ...pageParameters({ limitDefault: 100, limitMax: 1000 }),
     ],
     responses: {
       200: {
-        description: 'A page; shorter than `limit` when the payloads are large.',
+        description: 'One page. It has fewer than `limit` rows when the payloads are large.',
         schema: DeadLetterList,
         example: {
           messages: [
@@ -129,7 +131,7 @@ const ROUTES: readonly RouteRecord[] = [
               transactionId: 'order-1001',
               data: { total: 9.5 },
               payload: { total: 9.5 },
-              errorMessage: 'no stock',
+              errorMessage: 'out of stock',
               retryCount: 3,
               failedAt: MICROSECONDS,
             },
@@ -150,25 +152,26 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'purgeDeadLetters',
     section: 'Dead letters',
-    summary: 'Removes the dead letters of a queue.',
+    summary: 'Deletes the dead letters of a queue.',
     takesIdempotencyKey: true,
     query: [
       { ...textFilter('queue', 'The queue.'), isRequired: true },
-      textFilter('consumerGroup', 'Only those of this group.'),
+      textFilter('consumerGroup', 'Filter by consumer group.'),
     ],
     responses: {
       200: {
-        description: 'Removed.',
+        description: 'Deleted.',
         schema: PurgeAnswer,
         example: { success: true, queue: 'orders', consumerGroup: null, deleted: 3 },
       },
       400: {
-        description: 'No queue was named.',
+        description: 'The `queue` parameter is missing.',
         schema: PurgeRefused,
         example: {
           success: false,
           error: 'queue is required',
-          message: 'name the queue whose dead letters are to be removed',
+          message:
+            'set the query parameter queue to the queue whose dead letters you want to delete',
         },
       },
     },
@@ -181,7 +184,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'replayDeadLetter',
-    summary: 'Moves a dead letter to the end of a queue.',
+    summary: 'Replays a dead letter to the end of a queue.',
     handler: (edge) => bodyHandler(edge, (exchange, body) => replayById(edge, exchange, body)),
   },
   {
@@ -190,7 +193,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'retryMessage',
-    summary: 'Moves the first dead letter of a message to the end of a queue.',
+    summary: 'Replays the first dead letter of a message to the end of a queue.',
     handler: (edge) => bodyHandler(edge, (exchange, body) => replayByMessage(edge, exchange, body)),
   },
   {
@@ -200,12 +203,12 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'deleteMessage',
     section: 'Dead letters',
-    summary: 'Removes the dead letters of a message, of all groups.',
+    summary: 'Deletes the dead letters of a message in all groups.',
     takesIdempotencyKey: true,
     description: 'A live message cannot be deleted.',
     responses: {
       200: {
-        description: 'Removed.',
+        description: 'Deleted.',
         schema: DeletedMessage,
         example: {
           success: true,
@@ -215,14 +218,15 @@ const ROUTES: readonly RouteRecord[] = [
         },
       },
       404: {
-        description: 'No dead letter has this address.',
+        description: 'No dead letter has this partition id and transaction id.',
         schema: MessageNotDeleted,
         example: {
           success: false,
           partitionId: PARTITION_ID,
           transactionId: 'order-1001',
           error: 'Message not found',
-          message: 'no dead letter has this address, and live messages cannot be deleted',
+          message:
+            'no dead letter has this partition id and transaction id, and live messages cannot be deleted',
         },
       },
     },

@@ -18,7 +18,7 @@ const Name = z
   .min(1)
   .refine((name) => name.isWellFormed(), 'has an unpaired surrogate: send valid Unicode')
   .nullish()
-  .describe('Absent: where the message was.');
+  .describe('Default: the message’s original location.');
 
 /** Where a replay goes; either half defaults to where the message came from. */
 export const ReplayBody = z.object({ queue: Name, partition: Name });
@@ -39,7 +39,10 @@ const DeadLetter = z.object({
   errorMessage: z.string(),
   retryCount: Count,
   failedAt: Microseconds,
-  mode: z.literal('pop').optional().describe('This and what follows: in pop mode only.'),
+  mode: z
+    .literal('pop')
+    .optional()
+    .describe('This field and the following ones appear only in pop mode.'),
   reason: z.string().optional(),
   deliveryAttempt: Count.optional(),
   failureCount: Count.optional(),
@@ -52,7 +55,7 @@ const DeadLetter = z.object({
 /** A page, newest failure first. */
 export const DeadLetterList = z.object({
   messages: z.array(DeadLetter),
-  total: Count.describe('All matches, on this page or not.'),
+  total: Count.describe('Total number of matches across all pages.'),
   pagination: z.object({ limit: Count, offset: Count }),
 });
 
@@ -94,7 +97,7 @@ export const ReplayRefused = z.object({
 /** Dead letters of one address are gone. */
 export const DeletedMessage = z.object({
   success: z.literal(true),
-  partitionId: z.string().describe('As it stood in the path.'),
+  partitionId: z.string().describe('As given in the path.'),
   transactionId: z.string(),
   deleted: Count,
 });

@@ -113,7 +113,10 @@ export function depth(edge: Edge, exchange: Exchange): Response {
 
 /** Rejects the node-to-node routes of Queen MQ: our members use the peer connection. */
 export function refuseInternal(): Response {
-  return codeAnswer('internal_only', 'members use this route among themselves; clients cannot');
+  return codeAnswer(
+    'internal_only',
+    'this route is internal to the cluster and not available to clients',
+  );
 }
 
 /** Whether ephemeral queues are enabled. */

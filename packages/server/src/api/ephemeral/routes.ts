@@ -64,9 +64,10 @@ const DATA: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralPush',
     section,
-    summary: 'Puts messages into memory: all of them or none.',
+    summary: 'Pushes messages to an in-memory queue, all or nothing.',
     description:
-      'The first push or pop that names a queue creates it. A crash of the node that owns the partition loses its messages.',
+      'The first push or pop creates the queue. If the node that owns a partition crashes, that ' +
+      'partition’s messages are lost.',
     body: {
       schema: schemas.EphemeralPushBody,
       isRequired: true,
@@ -80,7 +81,7 @@ const DATA: readonly RouteRecord[] = [
     },
     responses: {
       201: {
-        description: 'They can be popped.',
+        description: 'The messages are available to consumers.',
         schema: schemas.EphemeralPushAnswer,
         example: { pushed: 2 },
       },
@@ -102,15 +103,16 @@ const DATA: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralPop',
     section,
-    summary: 'Takes messages under a lease; an empty answer is 200, too.',
-    description: 'Groups get every message each; consumers without a group share one.',
+    summary: 'Pops messages under a lease. An empty result is also a 200.',
+    description:
+      'Each group receives every message. Consumers without a group share one default group.',
     query: [
       { ...textFilter('queue', 'Created when it does not exist.'), isRequired: true },
-      textFilter('partition', 'Absent: any, wherever their owners are.'),
-      textFilter('group', 'Absent: the group of all that name none.'),
+      textFilter('partition', 'Default: any partition, on any node.'),
+      textFilter('group', 'Default: the group shared by all consumers that name none.'),
       {
         name: 'batch',
-        description: 'Most messages, up to 10000.',
+        description: 'Maximum number of messages, up to 10000.',
         schema: { type: 'integer', default: 1 },
       },
       {
@@ -125,13 +127,13 @@ const DATA: readonly RouteRecord[] = [
       },
       {
         name: 'commitOnDelivery',
-        description: 'Settle at once instead of leasing. `autoAck` means the same.',
+        description: 'Acknowledge on delivery instead of leasing.',
         schema: { type: 'boolean', default: false },
       },
     ],
     responses: {
       200: {
-        description: 'Messages in the order of their partitions, or none.',
+        description: 'The messages, in order within each partition. May be empty.',
         schema: schemas.EphemeralPopAnswer,
         example: {
           queue: 'presence',
@@ -154,17 +156,20 @@ const DATA: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralAck',
     section,
-    summary: 'Settles messages that a pop has leased.',
+    summary: 'Acknowledges leased messages.',
     body: {
       schema: schemas.EphemeralAckBody,
       isRequired: true,
       examples: {
-        'one done, one not': { queue: 'q', acks: [{ id: ID }, { id: ID, status: 'retry' }] },
+        'one completed, one to retry': {
+          queue: 'q',
+          acks: [{ id: ID }, { id: ID, status: 'retry' }],
+        },
       },
     },
     responses: {
       200: {
-        description: 'One outcome an ack, in request order.',
+        description: 'One outcome per ack, in request order.',
         schema: schemas.EphemeralAckAnswer,
         example: { results: [{ id: ID, outcome: 'acked' }] },
       },
@@ -182,16 +187,16 @@ const CONTROL: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralConfigure',
     section,
-    summary: 'Declares a queue: it keeps its options and comes back, empty, after every restart.',
+    summary: 'Declares a queue. Its options survive restarts; its messages do not.',
     takesIdempotencyKey: true,
     body: {
       schema: schemas.EphemeralConfigureBody,
       isRequired: true,
-      examples: { 'the newest 500': { queue: 'presence', options: OPTIONS } },
+      examples: { 'keep the newest 500': { queue: 'presence', options: OPTIONS } },
     },
     responses: {
       201: {
-        description: 'The options as they were sent; those that are not named have their defaults.',
+        description: 'The options as sent. Omitted options have their defaults.',
         schema: schemas.EphemeralConfigureAnswer,
         example: { queue: 'presence', options: OPTIONS, declared: true },
       },
@@ -206,7 +211,7 @@ const CONTROL: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralReset',
     section,
-    summary: 'Drops the messages that this node has of a queue.',
+    summary: 'Drops this node’s messages of a queue.',
     body: {
       schema: schemas.EphemeralResetBody,
       isRequired: true,
@@ -214,7 +219,7 @@ const CONTROL: readonly RouteRecord[] = [
     },
     responses: {
       200: {
-        description: 'How many there were.',
+        description: 'The number of dropped messages.',
         schema: schemas.EphemeralResetAnswer,
         example: { queue: 'presence', dropped: 2 },
       },
@@ -229,11 +234,11 @@ const CONTROL: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralDelete',
     section,
-    summary: 'Removes a queue, its declaration and its messages from all members.',
+    summary: 'Deletes a queue, its declaration and its messages on all members.',
     takesIdempotencyKey: true,
     responses: {
       200: {
-        description: 'Also when there was none.',
+        description: 'Deleted, or the queue did not exist.',
         schema: schemas.EphemeralDeleteAnswer,
         example: { queue: 'presence', deleted: true, declared: true },
       },
@@ -248,10 +253,10 @@ const CONTROL: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralQueues',
     section,
-    summary: 'Lists the queues of this node: the partitions that it owns.',
+    summary: 'Lists the ephemeral queues on this node, counting only the partitions that it owns.',
     responses: {
       200: {
-        description: 'Declared ones also without messages.',
+        description: 'The queues. Declared queues are listed even when empty.',
         schema: schemas.EphemeralQueueList,
         example: { queues: [QUEUE], count: 1, cellBytes: 68_000 },
       },
@@ -266,8 +271,13 @@ const CONTROL: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralDepth',
     section,
-    summary: 'Counts what waits in this node’s part of a queue.',
-    query: [textFilter('group', 'What this group is not done with; absent: everything.')],
+    summary: 'Counts the pending messages in this node’s partitions of a queue.',
+    query: [
+      textFilter(
+        'group',
+        'Count only messages that this group has not acknowledged. Default: all messages.',
+      ),
+    ],
     responses: {
       200: {
         description: 'The counts.',
@@ -294,10 +304,10 @@ const CONTROL: readonly RouteRecord[] = [
     scope: 'cluster',
     id: 'showEphemeralSwitch',
     section,
-    summary: 'Says whether ephemeral queues are switched on.',
+    summary: 'Shows whether ephemeral queues are enabled.',
     responses: {
       200: {
-        description: 'As this node knows it.',
+        description: 'The setting as this node has applied it.',
         schema: schemas.EphemeralSwitch,
         example: { ephemeralEnabled: true },
       },
@@ -312,8 +322,8 @@ const CONTROL: readonly RouteRecord[] = [
     scope: 'cluster',
     id: 'changeEphemeralSwitch',
     section,
-    summary: 'Switches ephemeral queues of the whole cluster on or off.',
-    description: 'While they are off, pushes and pops are answered 503; acks go on.',
+    summary: 'Enables or disables ephemeral queues in the whole cluster.',
+    description: 'While they are disabled, pushes and pops return 503. Acks still work.',
     takesIdempotencyKey: true,
     body: {
       schema: MaintenanceBody,
@@ -322,7 +332,7 @@ const CONTROL: readonly RouteRecord[] = [
     },
     responses: {
       200: {
-        description: 'The switch.',
+        description: 'The new setting.',
         schema: schemas.EphemeralSwitch,
         example: { ephemeralEnabled: false, mirrored: true },
       },
@@ -346,7 +356,7 @@ const INTERNAL = (
   scope: 'cluster',
   id,
   section,
-  summary: 'Refuses clients: members ask each other this, on connections of their own.',
+  summary: 'Always rejected: members use the peer connection instead of this route.',
   responses: {},
   errors: ['internal_only'],
   handler: () => refuseInternal,

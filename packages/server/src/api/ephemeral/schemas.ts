@@ -14,7 +14,7 @@ const Message = z.object({
   payload: z
     .unknown()
     .refine((value) => value !== undefined, 'is missing')
-    .describe('Any JSON value. Delivered as it is spelled here, byte by byte.'),
+    .describe('Any JSON value. Delivered byte for byte as sent.'),
 });
 
 /** `POST /push`. */
@@ -27,7 +27,7 @@ export const EphemeralPushBody = z.object({
 export const EphemeralPushAnswer = z.object({ pushed: Count });
 
 /** An opaque id that is good until its message is settled or changes its owner. */
-const MessageId = z.string().describe('Opaque; for acks.');
+const MessageId = z.string().describe('Opaque id, used to acknowledge the message.');
 
 /** `GET /pop`. */
 export const EphemeralPopAnswer = z.object({
@@ -37,7 +37,7 @@ export const EphemeralPopAnswer = z.object({
       id: MessageId,
       partition: z.string(),
       payload: Payload,
-      attempts: Count.describe('Earlier deliveries to the group that came to nothing.'),
+      attempts: Count.describe('Earlier deliveries to this group that were not completed.'),
     }),
   ),
 });
@@ -45,13 +45,13 @@ export const EphemeralPopAnswer = z.object({
 /** `POST /ack`. */
 export const EphemeralAckBody = z.object({
   queue: QueueName,
-  group: Name.nullish().describe('The group of the pop; absent as there.'),
+  group: Name.nullish().describe('The group used in the pop. Omit it if the pop had none.'),
   acks: z
     .array(
       z.object({
         id: MessageId,
         status: z.enum(['completed', 'failed', 'retry']).nullish(),
-        error: z.unknown().optional().describe('Not looked at.'),
+        error: z.unknown().optional().describe('Ignored.'),
       }),
     )
     .max(10_000),
@@ -64,8 +64,9 @@ export const EphemeralAckAnswer = z.object({
       outcome: z
         .enum(['acked', 'redelivered', 'stale', 'unknown'])
         .describe(
-          '`acked`: it does not come again; one that failed was dropped. `redelivered`: it comes again at once. `stale`: another ' +
-            'start of a node has given the id. `unknown`: the group does not hold it.',
+          '`acked`: the message will not be delivered again (a failed one was dropped). `redelivered`: ' +
+            'it is available again immediately. `stale`: the id was issued by another node start. ' +
+            '`unknown`: the group holds no lease on it.',
         ),
     }),
   ),
@@ -79,10 +80,12 @@ const EphemeralOptions = z.strictObject({
   maxLength: Count.optional().describe('Messages; default 10000.'),
   policy: z.enum(['reject', 'dropOldest']).optional().describe('When full; default `reject`.'),
   ttlSeconds: Count.optional().describe('Older messages are dropped; default 0: never.'),
-  leaseSeconds: Count.optional().describe('Until an unsettled message comes again; default 30.'),
-  retryLimit: Count.optional().describe('Deliveries after the first; default 5.'),
+  leaseSeconds: Count.optional().describe(
+    'Seconds until an unacknowledged message is redelivered; default 30.',
+  ),
+  retryLimit: Count.optional().describe('Maximum number of redeliveries; default 5.'),
   windowBuffer: WindowBuffer.optional().describe(
-    'A waiting pop is held for `count` messages, for `ms` milliseconds at most; default: not at all.',
+    'Holds a long poll until `count` messages are ready, for at most `ms` milliseconds; default: off.',
   ),
 });
 
@@ -105,8 +108,8 @@ export const EphemeralResetAnswer = z.object({ queue: z.string(), dropped: Count
 
 export const EphemeralDeleteAnswer = z.object({
   queue: z.string(),
-  deleted: z.boolean().describe('Whether it was there.'),
-  declared: z.boolean().describe('Whether it was declared.'),
+  deleted: z.boolean().describe('Whether the queue existed.'),
+  declared: z.boolean().describe('Whether the queue was declared.'),
 });
 
 const Tier = z.enum(['declared', 'implicit']);
@@ -117,9 +120,9 @@ export const EphemeralQueueList = z.object({
     z.object({
       queue: z.string(),
       tier: Tier,
-      depth: Count.describe('Messages.'),
-      bytes: Count.describe('Their payloads.'),
-      partitions: Count.describe('Those with messages.'),
+      depth: Count.describe('Number of messages.'),
+      bytes: Count.describe('Total payload size.'),
+      partitions: Count.describe('Partitions that have messages.'),
       groups: Count,
       drops: z.object({ bounds: Count, ttl: Count, retry: Count }),
       options: z
@@ -132,11 +135,11 @@ export const EphemeralQueueList = z.object({
           retryLimit: Positive,
           windowBuffer: WindowBuffer.nullable(),
         })
-        .describe('In force on this node.'),
+        .describe('The options in effect on this node.'),
     }),
   ),
   count: Count,
-  cellBytes: Count.describe('Memory that the ephemeral queues of this node take.'),
+  cellBytes: Count.describe('Memory used by the ephemeral queues of this node.'),
 });
 
 /** `GET /queues/:queue/depth`: this node's part. */
@@ -152,7 +155,7 @@ export const EphemeralDepth = z.object({
     z.object({
       group: z.string(),
       pending: Count,
-      skipped: Count.describe('Messages that were dropped before the group was done with them.'),
+      skipped: Count.describe('Messages dropped before the group acknowledged them.'),
     }),
   ),
 });
@@ -160,7 +163,10 @@ export const EphemeralDepth = z.object({
 /** `GET` and `POST /api/v1/system/ephemeral`. */
 export const EphemeralSwitch = z.object({
   ephemeralEnabled: z.boolean(),
-  mirrored: z.literal(true).optional().describe('Every node follows; in answers to changes.'),
+  mirrored: z
+    .literal(true)
+    .optional()
+    .describe('Every node applies the change. Only in responses to changes.'),
 });
 
 /** The schemas that the OpenAPI document names. */

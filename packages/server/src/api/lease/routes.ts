@@ -14,8 +14,8 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'extendLease',
     section: 'Acknowledge',
-    summary: 'Makes a live lease last longer.',
-    description: 'Every partition of the pop. A lease that is over is not revived.',
+    summary: 'Extends an active lease.',
+    description: 'Applies to every partition of the pop. An expired lease cannot be extended.',
     takesIdempotencyKey: true,
     body: {
       schema: ExtendBody,
@@ -24,7 +24,8 @@ const ROUTES: readonly RouteRecord[] = [
     },
     responses: {
       200: {
-        description: '`renewed` is 0 and `success` false when no such lease lives.',
+        description:
+          '`renewed` is 0 and `success` is false if the lease is unknown or has expired.',
         schema: ExtendAnswer,
         example: {
           leaseId: LEASE_ID,

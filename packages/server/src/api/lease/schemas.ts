@@ -6,18 +6,21 @@ import type { NamedSchemas } from '../route.ts';
 
 /** The body; an empty or unreadable one means 60 seconds. */
 export const ExtendBody = z.object({
-  seconds: z.int().optional().describe('From now on; less than 1 counts as 1. Never shortens.'),
+  seconds: z
+    .int()
+    .optional()
+    .describe('Seconds from now. Values below 1 count as 1. Never shortens the lease.'),
 });
 
 /** The same instant three times, as clients of several ages look for it. */
 export const ExtendAnswer = z.object({
-  leaseId: z.string().describe('As it stood in the path.'),
+  leaseId: z.string().describe('As given in the path.'),
   success: z.boolean(),
-  renewed: Count.describe('Partitions whose lease now lasts longer.'),
+  renewed: Count.describe('Number of partitions whose lease was extended.'),
   newExpiresAt: Milliseconds.nullable(),
   expiresAt: Milliseconds.nullable(),
   lease_expires_at: Milliseconds.nullable(),
-  code: z.string().optional().describe('Where the lease id is a receipt.'),
+  code: z.string().optional().describe('Only when the lease id is a receipt.'),
 });
 
 /** The schemas that the OpenAPI document names. */

@@ -39,6 +39,8 @@ export function showAll({ pushPaused, popPaused }: Maintenance): object {
 
 /** The pop flag. */
 export function showPop({ popPaused }: Maintenance): object {
-  const message = popPaused ? 'pops deliver nothing until they are resumed' : 'pops deliver';
+  const message = popPaused
+    ? 'pops are paused and return no messages until they are resumed'
+    : 'pops are not paused';
   return { popMaintenanceMode: popPaused, message };
 }

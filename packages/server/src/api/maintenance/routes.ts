@@ -10,7 +10,7 @@ const PUSH_PATH = '/api/v1/system/maintenance';
 const POP_PATH = '/api/v1/system/maintenance/pop';
 
 const FLAGS: ResponseShape = {
-  description: 'Both flags.',
+  description: 'The push and pop maintenance flags.',
   schema: MaintenanceAnswer,
   example: {
     maintenanceMode: false,
@@ -21,9 +21,9 @@ const FLAGS: ResponseShape = {
 };
 
 const POP_FLAG: ResponseShape = {
-  description: 'The flag.',
+  description: 'The pop maintenance flag.',
   schema: PopMaintenanceAnswer,
-  example: { popMaintenanceMode: false, message: 'pops deliver' },
+  example: { popMaintenanceMode: false, message: 'pops are not paused' },
 };
 
 const SHOW = { method: 'GET', section: 'Maintenance', errors: READ_ERRORS } as const;
@@ -47,7 +47,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'cluster',
     id: 'showMaintenance',
-    summary: 'Shows which requests the cluster pauses.',
+    summary: 'Shows whether pushes and pops are paused.',
     responses: { 200: FLAGS },
     handler: (edge) => showHandler(edge, showAll),
   },
@@ -57,8 +57,8 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'cluster',
     id: 'changeMaintenance',
-    summary: 'Pauses or resumes pushes of the whole cluster.',
-    description: 'While they are paused, a push is answered 503 `maintenance`.',
+    summary: 'Pauses or resumes pushes in the whole cluster.',
+    description: 'While paused, a push returns 503 `maintenance`.',
     responses: { 200: FLAGS },
     handler: (edge) => changeHandler(edge, 'push', showAll),
   },
@@ -68,7 +68,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'cluster',
     id: 'showPopMaintenance',
-    summary: 'Shows whether the cluster pauses pops.',
+    summary: 'Shows whether pops are paused.',
     responses: { 200: POP_FLAG },
     handler: (edge) => showHandler(edge, showPop),
   },
@@ -78,8 +78,8 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'cluster',
     id: 'changePopMaintenance',
-    summary: 'Pauses or resumes pops of the whole cluster.',
-    description: 'While they are paused, a pop is a 204 with `Queen-Pop-Reason: paused`.',
+    summary: 'Pauses or resumes pops in the whole cluster.',
+    description: 'While paused, a pop returns 204 with `Queen-Pop-Reason: paused`.',
     responses: { 200: POP_FLAG },
     handler: (edge) => changeHandler(edge, 'pop', showPop),
   },

@@ -7,11 +7,14 @@ import type { NamedSchemas } from '../route.ts';
 /** `POST /system/maintenance` and `/system/maintenance/pop`. */
 export const MaintenanceBody = z.object({ enabled: z.boolean() });
 
-const Mirrored = z.literal(true).optional().describe('Every node follows; in answers to changes.');
+const Mirrored = z
+  .literal(true)
+  .optional()
+  .describe('Every node applies the change. Only in responses to changes.');
 
 /** Both flags. Nothing is ever buffered. */
 export const MaintenanceAnswer = z.object({
-  maintenanceMode: z.boolean().describe('Pushes are refused with 503.'),
+  maintenanceMode: z.boolean().describe('Pushes are rejected with 503.'),
   popMaintenanceMode: z.boolean().describe('Pops deliver nothing.'),
   bufferedMessages: Count,
   bufferHealthy: z.boolean(),

@@ -35,12 +35,12 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'listMessages',
     section: 'Messages',
-    summary: 'Lists messages of a range of time, newest first.',
+    summary: 'Lists messages in a time range, newest first.',
     query: [
-      textFilter('queue', 'Only those of this queue.'),
-      textFilter('partition', 'Only those of partitions with this name.'),
-      textFilter('namespace', 'Only those of queues with this namespace.'),
-      textFilter('task', 'Only those of queues with this task.'),
+      textFilter('queue', 'Filter by queue.'),
+      textFilter('partition', 'Filter by partition name.'),
+      textFilter('namespace', 'Filter by the queue’s namespace.'),
+      textFilter('task', 'Filter by the queue’s task.'),
       textFilter('status', '`pending`, `processing`, `completed` or `dead_letter`.'),
       {
         name: 'from',
@@ -56,7 +56,7 @@ const ROUTES: readonly RouteRecord[] = [
     ],
     responses: {
       200: {
-        description: 'A page.',
+        description: 'One page of messages.',
         schema: MessageList,
         example: {
           messages: [
@@ -89,7 +89,7 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'showMessage',
     section: 'Messages',
-    summary: 'Shows one message with what became of it.',
+    summary: 'Shows one message and its delivery status.',
     responses: {
       200: {
         description: 'The first message with this transaction id in the partition.',
@@ -106,7 +106,7 @@ const ROUTES: readonly RouteRecord[] = [
         },
       },
       404: {
-        description: 'No message has this address.',
+        description: 'No message has this partition id and transaction id.',
         schema: PlainError,
         example: { error: 'Message not found' },
       },

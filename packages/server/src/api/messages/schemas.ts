@@ -42,7 +42,9 @@ const MessageRow = z.object({
   namespace: z.string(),
   task: z.string(),
   queuePriority: z.int(),
-  payloadAvailable: z.boolean().describe('False when the page has no room for it.'),
+  payloadAvailable: z
+    .boolean()
+    .describe('False when the payload was omitted to limit the page size.'),
   leaseExpiresAt: Milliseconds.nullable(),
   segment: z.object({ seq: Count, frameIdx: Count }),
   isEncrypted: z.boolean(),
@@ -51,7 +53,7 @@ const MessageRow = z.object({
 /** A page, newest first. */
 export const MessageList = z.object({
   messages: z.array(MessageRow),
-  total: Count.describe('Rows of this page.'),
+  total: Count.describe('Number of rows on this page.'),
   pagination: z.object({ limit: Count, offset: Count }),
   mode: Mode,
 });

@@ -27,15 +27,15 @@ const ROUTES: readonly RouteRecord[] = [
     servesWithoutLeader: true,
     id: 'health',
     section: 'Node',
-    summary: 'Says whether this node can serve.',
+    summary: 'Readiness check: whether this node can serve requests.',
     responses: {
       200: {
-        description: 'It can.',
+        description: 'The node is ready.',
         schema: Health,
         example: { status: 'healthy', engine: 'raft', version: '0.1.0', raft: RAFT },
       },
       503: {
-        description: 'It is not ready; `reason` says why.',
+        description: 'The node is not ready; `reason` says why.',
         schema: Health,
       },
     },
@@ -51,10 +51,10 @@ const ROUTES: readonly RouteRecord[] = [
     servesWithoutLeader: true,
     id: 'live',
     section: 'Node',
-    summary: 'Says whether this process should go on running.',
+    summary: 'Liveness check: whether this process should keep running.',
     responses: {
-      200: { description: 'It should.', schema: Liveness, example: { status: 'alive' } },
-      503: { description: 'It has failed.', schema: Liveness },
+      200: { description: 'The process is alive.', schema: Liveness, example: { status: 'alive' } },
+      503: { description: 'The node has failed.', schema: Liveness },
     },
     errors: [],
     handler: (edge) => () => live(edge),
@@ -68,7 +68,7 @@ const ROUTES: readonly RouteRecord[] = [
     servesWithoutLeader: true,
     id: 'metrics',
     section: 'Node',
-    summary: 'Sums up this node’s work.',
+    summary: 'Shows a JSON summary of this node’s metrics.',
     responses: {
       200: {
         description: 'The summary.',
@@ -95,10 +95,10 @@ const ROUTES: readonly RouteRecord[] = [
     servesWithoutLeader: true,
     id: 'prometheus',
     section: 'Node',
-    summary: 'Shows this node’s metrics to Prometheus.',
+    summary: 'Exposes this node’s metrics to Prometheus.',
     responses: {
       200: {
-        description: 'The text format, version 0.0.4.',
+        description: 'The Prometheus text format, version 0.0.4.',
         contentType: 'text/plain; version=0.0.4; charset=utf-8',
         example: 'queen_raft_is_leader 1\n',
       },
@@ -117,7 +117,7 @@ const ROUTES: readonly RouteRecord[] = [
     servesWithoutLeader: true,
     id: 'openapi',
     section: 'Node',
-    summary: 'Describes this interface in OpenAPI 3.1.',
+    summary: 'Returns the OpenAPI 3.1 document of this API.',
     responses: {
       200: {
         description: 'The document.',
@@ -135,9 +135,12 @@ const ROUTES: readonly RouteRecord[] = [
     servesWithoutLeader: true,
     id: 'docs',
     section: 'Node',
-    summary: 'Shows the same document to people.',
+    summary: 'Renders the OpenAPI document as an HTML page.',
     responses: {
-      200: { description: 'A page that loads nothing.', contentType: 'text/html; charset=utf-8' },
+      200: {
+        description: 'A self-contained page without scripts.',
+        contentType: 'text/html; charset=utf-8',
+      },
     },
     errors: [],
     handler: (_edge, app) => pageHandler(app),

@@ -12,7 +12,7 @@ const RaftView = z.object({
   applied: Count,
   commit: Count,
   lagEntries: Count,
-  quorumAgeMs: Count.nullable().describe('How long ago a quorum stood behind the leader.'),
+  quorumAgeMs: Count.nullable().describe('Milliseconds since a quorum last confirmed the leader.'),
   storageReady: z.boolean(),
 });
 

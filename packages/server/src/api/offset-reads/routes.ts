@@ -25,13 +25,14 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'fetch',
     errors: [...BODY_READ_ERRORS, ...KEY_ERRORS],
-    summary: 'Reads messages from an offset on, without cursor or lease.',
-    description: 'Waits up to `maxWaitMs` until there are `minBytes`. Reads what this node has.',
+    summary: 'Reads messages starting at an offset, without a cursor or lease.',
+    description:
+      'Waits up to `maxWaitMs` for `minBytes` to be available. Reads this node’s replica.',
     body: {
       schema: FetchBody,
       isRequired: true,
       examples: {
-        'wait for news': {
+        'wait for new messages': {
           entries: [{ queue: 'orders', partition: 'cust-42', offset: 17 }],
           maxWaitMs: 5000,
         },
@@ -39,7 +40,7 @@ const ROUTES: readonly RouteRecord[] = [
     },
     responses: {
       200: {
-        description: 'Records of each entry, or why it has none.',
+        description: 'The records or an error for each entry.',
         schema: FetchAnswer,
         example: {
           entries: [
@@ -84,7 +85,7 @@ const ROUTES: readonly RouteRecord[] = [
     },
     responses: {
       200: {
-        description: 'One offset an entry.',
+        description: 'One offset per entry.',
         schema: OffsetsAnswer,
         example: {
           entries: [
@@ -108,7 +109,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'listChangedPartitions',
-    summary: 'Lists partitions that were written to since a time, page by page.',
+    summary: 'Lists the partitions written to since a given time, with pagination.',
     body: {
       schema: ChangedBody,
       isRequired: true,
@@ -116,7 +117,7 @@ const ROUTES: readonly RouteRecord[] = [
     },
     responses: {
       200: {
-        description: 'A page an entry, or why it has none.',
+        description: 'A page or an error for each entry.',
         schema: ChangedAnswer,
         example: {
           safeTime: MICROSECONDS,

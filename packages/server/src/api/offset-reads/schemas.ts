@@ -32,9 +32,9 @@ export const FetchBody = z.object({
     z.object({
       queue: z.string(),
       partition: PartitionName,
-      offset: z.int().min(0).describe('The first one to read.'),
+      offset: z.int().min(0).describe('The first offset to read.'),
       maxBytes: held({ min: 1, max: ENTRY_BYTES_MAX, absent: ENTRY_BYTES_DEFAULT }).describe(
-        'Default 1 MiB, at most 8 MiB; the first record comes in any case.',
+        'Default 1 MiB, at most 8 MiB. The first record is always returned.',
       ),
     }),
   ),
@@ -42,7 +42,7 @@ export const FetchBody = z.object({
     'How long to wait for `minBytes`. Default 0, at most 30000.',
   ),
   minBytes: held({ min: 1, max: Number.MAX_SAFE_INTEGER, absent: 1 }).describe(
-    'Over all entries. Default 1.',
+    'Total across all entries. Default 1.',
   ),
 });
 
@@ -65,9 +65,9 @@ export const ChangedBody = z.object({
     z.object({
       queue: z.string(),
       since: z.string().nullish().describe('ISO 8601; absent: all partitions.'),
-      after: z.string().nullish().describe('`next` of the page before.'),
+      after: z.string().nullish().describe('The `next` value of the previous page.'),
       limit: held({ min: 1, max: PAGE_MAX, absent: PAGE_MAX }).describe(
-        'Default and at most 1000.',
+        'Default and maximum: 1000.',
       ),
     }),
   ),
@@ -89,8 +89,8 @@ export const FetchAnswer = z.object({
           ts: Microseconds,
         }),
       ),
-      highWatermark: Count.describe('The offset that the next message gets.'),
-      logStartOffset: Count.describe('The first offset that is still there.'),
+      highWatermark: Count.describe('The offset of the next message to be appended.'),
+      logStartOffset: Count.describe('The oldest retained offset.'),
       error: ReadError.optional(),
     }),
   ),
@@ -113,7 +113,7 @@ export const OffsetsAnswer = z.object({
 
 /** A page of partitions of each entry's queue, or why there is none. */
 export const ChangedAnswer = z.object({
-  safeTime: Microseconds.describe('Everything appended up to here was looked at.'),
+  safeTime: Microseconds.describe('The response covers everything appended up to this time.'),
   safeTimeDegraded: z.literal(false),
   entries: z.array(
     z.union([
@@ -128,7 +128,10 @@ export const ChangedAnswer = z.object({
             lastWriteAt: Microseconds.nullable(),
           }),
         ),
-        next: z.string().nullable().describe('`after` of the next page; null at the end.'),
+        next: z
+          .string()
+          .nullable()
+          .describe('Pass as `after` to get the next page. Null on the last page.'),
       }),
       z.object({
         queue: z.string(),

@@ -33,7 +33,7 @@ const PAGE = { limitDefault: 100, limitMax: 1000 };
 
 const NO_QUEUE = 'there is no such queue';
 const EPHEMERAL_QUEUE =
-  'this queue is ephemeral, and its groups have no mode: push to /api/v1/push, which makes a queue that has modes';
+  'ephemeral queues do not support consumption modes: push to /api/v1/push to create a durable queue';
 /** A deletion has no body in which to say it. */
 const DELETE_IN_FLIGHT =
   'messages are in flight: add the query parameter inFlight=drain or inFlight=force';
@@ -160,7 +160,8 @@ export async function listInFlight(edge: Edge, exchange: Exchange): Promise<Resp
 function readAfter(text: string | undefined): { partition: number; offset: number } | undefined {
   if (text === undefined) return undefined;
   const match = /^(\d{1,10})-(\d{1,15})$/.exec(text);
-  if (match === null) throw new QueryError('query parameter after must be the "next" of a page');
+  if (match === null)
+    throw new QueryError('query parameter after must be the "next" value of the previous page');
   return { partition: Number(match[1]), offset: Number(match[2]) };
 }
 
@@ -194,8 +195,8 @@ function refuseFieldsInQuery(exchange: Exchange): void {
   const name = [...fields, 'state', 'limit', 'after'].find((it) => query.text(it) !== undefined);
   if (name === undefined) return;
   const why = fields.includes(name)
-    ? 'belongs into the JSON body, not the query'
-    : 'narrows only the list';
+    ? 'belongs in the JSON body, not the query'
+    : 'is a filter of the in-flight list only';
   throw new BrokerError('bad_request', `${name} ${why}: nothing was released`);
 }
 

@@ -52,7 +52,7 @@ const SHARED = { section: 'Consumer groups', takesIdempotencyKey: true } as cons
 /** A change that is refused; `how` says what to send instead. */
 function inFlightResponse(how: string): ResponseShape {
   return {
-    description: 'Messages are in flight, or the version is another one.',
+    description: 'Messages are in flight, or `expectedVersion` does not match.',
     schema: ModeRefusal,
     example: {
       success: false,
@@ -65,19 +65,19 @@ function inFlightResponse(how: string): ResponseShape {
 
 const CHANGE_RESPONSES: RouteRecord['responses'] = {
   200: {
-    description: 'The group consumes like this from now on.',
+    description: 'The change is in effect.',
     schema: ModeAnswer,
     example: { ...MODE, previousMode: 'ordered' },
   },
   202: {
-    description: 'It will, once nothing is in flight any more.',
+    description: 'The group is draining. The change takes effect when no messages are in flight.',
     schema: ModeAnswer,
     example: { ...MODE, mode: 'ordered', previousMode: 'ordered', state: 'draining' },
   },
   404: NO_QUEUE,
   409: inFlightResponse('send "inFlight":"drain" or "force"'),
   422: {
-    description: 'The group conflates, or the queue is ephemeral.',
+    description: 'The group uses conflation, or the queue is ephemeral.',
     schema: ModeRefusal,
     example: {
       success: false,
@@ -95,19 +95,19 @@ const MODES: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'tenant',
     id: 'setGroupMode',
-    summary: 'Says how a group consumes a queue: in order, or with one receipt a message.',
+    summary: 'Sets a group’s consumption mode: ordered, or pop mode with one receipt per message.',
     body: {
       schema: ModeBody,
       isRequired: true,
       examples: {
         'pop mode': { mode: 'pop', options: { invisibleMs: 60_000, maxInFlight: 500 } },
-        'back, when all is acked': { mode: 'ordered', inFlight: 'drain' },
+        'back to ordered, after draining': { mode: 'ordered', inFlight: 'drain' },
       },
     },
     responses: {
       ...CHANGE_RESPONSES,
       400: {
-        description: 'Options that do not fit together.',
+        description: 'The options conflict with each other.',
         schema: ModeRefusal,
         example: {
           success: false,
@@ -126,9 +126,13 @@ const MODES: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'showGroupMode',
-    summary: 'Shows how a group consumes a queue.',
+    summary: 'Shows a group’s consumption mode and options.',
     responses: {
-      200: { description: 'All options have their values.', schema: ModeAnswer, example: MODE },
+      200: {
+        description: 'The mode and all options, including defaults.',
+        schema: ModeAnswer,
+        example: MODE,
+      },
       404: NO_QUEUE,
     },
     errors: READ_ERRORS,
@@ -141,21 +145,21 @@ const MODES: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'tenant',
     id: 'deleteGroupMode',
-    summary: 'Lets a group consume in order again, and forgets its options.',
+    summary: 'Returns a group to ordered mode and resets its options.',
     query: [
       {
         name: 'inFlight',
-        description: 'What happens while messages are in flight.',
+        description: 'What to do if messages are in flight.',
         schema: { type: 'string', enum: ['refuse', 'drain', 'force'], default: 'refuse' },
       },
       {
         name: 'expectedVersion',
-        description: 'Refused unless it is the version now.',
+        description: 'Reject the change unless this is the current version.',
         schema: { type: 'integer' },
       },
       {
         name: 'dryRun',
-        description: 'Answers as if, and changes nothing.',
+        description: 'Return the response without changing anything.',
         schema: { type: 'boolean', default: false },
       },
     ],
@@ -177,20 +181,28 @@ const IN_FLIGHT: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'listInFlight',
-    summary: 'Lists the messages that workers of a group in pop mode have, or that wait.',
+    summary: 'Lists the leased and waiting messages of a group in pop mode.',
     query: [
-      { name: 'partition', description: 'Only of this one.', schema: { type: 'string' } },
+      { name: 'partition', description: 'Filter by partition.', schema: { type: 'string' } },
       {
         name: 'state',
-        description: 'Only those; `ready` ones wait for nothing but a pop.',
+        description: 'Filter by state. `ready` messages can be delivered by the next pop.',
         schema: { type: 'string', enum: ['leased', 'waiting', 'ready'] },
       },
-      { name: 'limit', description: 'Most rows.', schema: { type: 'integer', default: 100 } },
-      { name: 'after', description: '`next` of the page before.', schema: { type: 'string' } },
+      {
+        name: 'limit',
+        description: 'Maximum number of rows.',
+        schema: { type: 'integer', default: 100 },
+      },
+      {
+        name: 'after',
+        description: 'The `next` value of the previous page.',
+        schema: { type: 'string' },
+      },
     ],
     responses: {
       200: {
-        description: 'By partition and offset. Receipts are never shown.',
+        description: 'Sorted by partition and offset. Receipts are never included.',
         schema: InFlightAnswer,
         example: {
           success: true,
@@ -209,7 +221,7 @@ const IN_FLIGHT: readonly RouteRecord[] = [
               worker: '5f0c9a71',
               deliveredAt: MILLISECONDS,
               visibleAt: MILLISECONDS,
-              lastError: 'no stock',
+              lastError: 'out of stock',
             },
           ],
           next: null,
@@ -228,14 +240,15 @@ const IN_FLIGHT: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'tenant',
     id: 'releaseInFlight',
-    summary: 'Takes messages back from a worker that hangs: they are delivered again at once.',
+    summary:
+      'Releases in-flight messages, such as those of a stuck worker, for immediate redelivery.',
     body: {
       schema: ReclaimBody,
       isRequired: false,
       examples: {
-        'of one worker': { workerId: 'w-7' },
-        'of one partition': { partition: 'cust-42' },
-        'two messages, and why': {
+        'by worker': { workerId: 'w-7' },
+        'by partition': { partition: 'cust-42' },
+        'two messages, with a reason': {
           transactionIds: ['order-1001', 'order-1002'],
           reason: 'w-7 lost its database',
         },
@@ -243,7 +256,7 @@ const IN_FLIGHT: readonly RouteRecord[] = [
     },
     responses: {
       200: {
-        description: 'Their receipts are worth nothing any more.',
+        description: 'The messages are released and their receipts are no longer valid.',
         schema: ReclaimAnswer,
         example: { success: true, released: 3 },
       },
@@ -262,8 +275,8 @@ const RECEIPTS: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'renewReceipts',
-    summary: 'Gives deliveries in pop mode another window, and new receipts.',
-    description: 'A repeat with the receipt that was replaced last gets the current one.',
+    summary: 'Extends the visibility timeout of messages in pop mode and issues new receipts.',
+    description: 'A retry with the most recently replaced receipt returns the current one.',
     takesIdempotencyKey: true,
     body: {
       schema: RenewBody,
@@ -272,7 +285,7 @@ const RECEIPTS: readonly RouteRecord[] = [
     },
     responses: {
       200: {
-        description: 'One result an item, in request order.',
+        description: 'One result per item, in request order.',
         schema: RenewAnswer,
         example: {
           success: true,
@@ -302,11 +315,11 @@ const RECEIPTS: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'cluster',
     id: 'rotateReceiptKey',
-    summary: 'Makes a new key for receipts; the older ones are taken for 13 more hours.',
+    summary: 'Rotates the key that signs receipts. Older keys are accepted for 13 more hours.',
     takesIdempotencyKey: true,
     responses: {
       200: {
-        description: 'New receipts have the new key.',
+        description: 'New receipts are signed with the new key.',
         schema: ReceiptKeyAnswer,
         example: { success: true, keyId: 2, keys: 2 },
       },

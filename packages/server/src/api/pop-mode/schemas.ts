@@ -23,15 +23,29 @@ function within({ min, max }: { readonly min: number; readonly max: number }): z
 
 /** Every option with its value. */
 const ResolvedOptions = z.object({
-  invisibleMs: Window.describe('Window of a delivery; default: the queue’s `leaseTime`.'),
-  maxInvisibleMs: Window.describe('Longest window of one delivery over all renewals.'),
-  maxInFlight: within(RULES.maxInFlight).describe('Leased messages of one partition.'),
-  maxUnsettled: within(RULES.maxUnsettled).describe('The same with those that wait.'),
-  shareWorkers: within(RULES.shareWorkers).describe('Workers that share a partition; 0: any.'),
-  maxDeliveries: within(RULES.maxDeliveries).describe('Deliveries of a message; 0: any number.'),
-  retryLimit: within(RULES.retryLimit).describe('Failures that are tried again.'),
-  backoffMs: Waits.describe('Wait after the n-th failure; the last value repeats.'),
-  expiryBackoffMs: Waits.describe('The same after a window that ran out.'),
+  invisibleMs: Window.describe(
+    'Visibility timeout of a delivery; default: the queue’s `leaseTime`.',
+  ),
+  maxInvisibleMs: Window.describe(
+    'Maximum total visibility timeout of one delivery, including renewals.',
+  ),
+  maxInFlight: within(RULES.maxInFlight).describe(
+    'Maximum number of leased messages per partition.',
+  ),
+  maxUnsettled: within(RULES.maxUnsettled).describe(
+    'Maximum number of leased and waiting messages per partition.',
+  ),
+  shareWorkers: within(RULES.shareWorkers).describe(
+    'Maximum number of workers per partition; 0: unlimited.',
+  ),
+  maxDeliveries: within(RULES.maxDeliveries).describe(
+    'Maximum number of deliveries per message; 0: unlimited.',
+  ),
+  retryLimit: within(RULES.retryLimit).describe('Number of failures that are retried.'),
+  backoffMs: Waits.describe('Backoff after the n-th failure; the last value repeats.'),
+  expiryBackoffMs: Waits.describe(
+    'Backoff after an expired visibility timeout; the last value repeats.',
+  ),
   lateAck: z.enum(RULES.lateAck.words),
   deadLetter: z.enum(RULES.deadLetter.words),
 });
@@ -59,18 +73,22 @@ export const InFlightRules = z.enum(['refuse', 'drain', 'force']);
 /** `PUT …/mode`. */
 export const ModeBody = z.object({
   mode: Mode,
-  options: Options.nullish().describe('Only those that are to change; null: the default.'),
+  options: Options.nullish().describe(
+    'Only the options to change. Null resets an option to its default.',
+  ),
   optionsMode: z.enum(['merge', 'replace']).nullish(),
   inFlight: InFlightRules.nullish(),
   drainTimeoutMs: Wait.nullish(),
-  expectedVersion: Count.nullish().describe('Refused unless it is the version now.'),
+  expectedVersion: Count.nullish().describe(
+    'Reject the change unless this is the current version.',
+  ),
   dryRun: z.boolean().nullish(),
 });
 
 const InFlight = z.object({
   leased: Count,
   waiting: Count,
-  holes: Count.describe('Settled messages behind one that is not.'),
+  holes: Count.describe('Acknowledged messages that follow an unacknowledged one.'),
   partitions: Count,
   latestDeadline: Milliseconds.nullable(),
 });
@@ -81,10 +99,10 @@ export const ModeAnswer = z.object({
   queue: z.string(),
   consumerGroup: z.string(),
   mode: Mode,
-  previousMode: Mode.optional().describe('In answers to changes.'),
+  previousMode: Mode.optional().describe('Only in responses to changes.'),
   state: z.enum(['active', 'draining']),
   drainTimedOutAt: Milliseconds.nullable().describe(
-    'When the last change ran out of time: it was a drain, and the mode stayed. Else null.',
+    'When the last drain timed out and left the mode unchanged; otherwise null.',
   ),
   version: Count,
   inFlight: InFlight,
@@ -116,11 +134,14 @@ export const RenewAnswer = z.object({
       success: z.boolean(),
       code: z.string(),
       error: z.string().optional(),
-      receipt: z.string().optional().describe('Takes the place of the one that was sent.'),
+      receipt: z.string().optional().describe('Replaces the receipt that was sent.'),
       previousReceipt: z.string(),
       visibleAt: Milliseconds.optional(),
       remainingMs: z.int().optional(),
-      replayed: z.boolean().optional().describe('It was renewed before; nothing moved.'),
+      replayed: z
+        .boolean()
+        .optional()
+        .describe('The receipt was already renewed; nothing changed.'),
       capped: z.boolean().optional(),
     }),
   ),
@@ -135,11 +156,11 @@ export const ReclaimBody = z.strictObject({
     .min(1)
     .max(RECEIPTS_MAX)
     .nullish()
-    .describe('Only these messages, as far as they are in flight.'),
+    .describe('Release only these messages, if they are in flight.'),
   reason: z
     .string()
     .nullish()
-    .describe('`lastError` of the messages from now on; 256 bytes are kept.'),
+    .describe('Becomes the `lastError` of the messages. Truncated to 256 bytes.'),
 });
 
 /** What was taken back. */
@@ -166,14 +187,14 @@ export const InFlightAnswer = z.object({
       lastError: z.string().nullable(),
     }),
   ),
-  next: z.string().nullable().describe('`after` of the next page.'),
+  next: z.string().nullable().describe('Pass as `after` to get the next page.'),
 });
 
 /** `POST /system/receipt-keys`. */
 export const ReceiptKeyAnswer = z.object({
   success: z.literal(true),
   keyId: Count,
-  keys: Count.describe('Keys whose receipts are taken.'),
+  keys: Count.describe('Number of keys whose receipts are accepted.'),
 });
 
 /** The schemas that the OpenAPI document names. */

@@ -15,89 +15,94 @@ import { PopAnswer, PopRefusal, SCHEMAS } from './schemas.ts';
 const QUERY: readonly QueryParameter[] = [
   {
     name: 'batch',
-    description: 'Most messages of the whole call; less than 1 counts as 1.',
+    description: 'Maximum number of messages across all partitions. Values below 1 count as 1.',
     schema: { type: 'integer', default: POP_BATCH_DEFAULT },
   },
   {
     name: 'wait',
-    description: 'Long poll: an empty pop waits until something comes or `timeout` is over.',
+    description: 'Long poll: wait until messages are available or `timeout` expires.',
     schema: { type: 'boolean', default: false },
   },
   {
     name: 'timeout',
-    description: `Milliseconds the call may take, up to ${POP_TIMEOUT_MS_MAX}. Default: the node's DEFAULT_TIMEOUT.`,
+    description: `Timeout in milliseconds, up to ${POP_TIMEOUT_MS_MAX}. Default: the node's DEFAULT_TIMEOUT.`,
     schema: { type: 'integer', minimum: 0 },
   },
   {
     name: 'leaseSeconds',
-    description: "Length of the lease; absent or less than 1: the queue's `leaseTime`.",
+    description: 'Lease duration in seconds. If omitted or below 1, the queue’s `leaseTime`.',
     schema: { type: 'integer' },
   },
   {
     name: 'consumerGroup',
-    description: 'Reads on its own; absent: queue mode, where all consumers share the queue.',
+    description:
+      'Consumer group with its own cursors. If omitted, all consumers share the queue (queue mode).',
     schema: { type: 'string' },
   },
   {
     name: 'subscriptionMode',
     description:
-      '`new` starts a new group at its first contact, anything else at the oldest message. ' +
-      'Looked at only then.',
+      'Where a new group starts: `new` at the time of its first pop, any other value at the oldest ' +
+      'message. Ignored for an existing group.',
     schema: { type: 'string' },
   },
   {
     name: 'subscriptionFrom',
-    description: '`now` or an ISO 8601 time where a new group starts; wins over the mode.',
+    description:
+      'Where a new group starts: `now` or an ISO 8601 time. Overrides `subscriptionMode`.',
     schema: { type: 'string' },
   },
   {
     name: 'commitOnDelivery',
-    description: 'Delivers at most once: no lease, nothing to acknowledge.',
+    description: 'At-most-once delivery: no lease and no ack.',
     schema: { type: 'boolean', default: false },
   },
   {
     name: 'autoAck',
-    description: 'The older name of `commitOnDelivery`; either one is enough.',
+    description: 'Alias of `commitOnDelivery`.',
     schema: { type: 'boolean', default: false },
   },
   {
     name: 'conflation',
     description:
-      'Delivers only the newest message of a partition. Belongs to the group from its start.',
+      'Deliver only the newest message of each partition. Fixed when the group is created.',
     schema: { type: 'boolean' },
   },
   {
     name: 'invisibleMs',
     description:
-      'Pop mode: length of the window in milliseconds; wins over `leaseSeconds`, and may not be above the group’s `maxInvisibleMs`.',
+      'Pop mode: visibility timeout in milliseconds. Overrides `leaseSeconds` and must not exceed ' +
+      'the group’s `maxInvisibleMs`.',
     schema: { type: 'integer', minimum: INVISIBLE_MS_MIN, maximum: POP_DURATION_MS_MAX },
   },
   {
     name: 'workerId',
-    description: 'Pop mode: who asks, where the group limits how many workers share a partition.',
+    description:
+      'Pop mode: identifies the worker, for groups that limit how many workers share a partition.',
     schema: { type: 'string' },
   },
   {
     name: 'attemptId',
-    description: 'Pop mode: a repeat under the same id gets what is left of the first.',
+    description:
+      'Pop mode: a retry with the same id returns the messages of the first attempt that are still leased.',
     schema: { type: 'string' },
   },
   {
     name: 'autopilot',
-    description: 'Accepted; the defaults apply.',
+    description: 'Accepted for compatibility; has no effect.',
     schema: { type: 'boolean', default: false },
   },
 ];
 
 const PARTITIONS: QueryParameter = {
   name: 'partitions',
-  description: 'Most partitions to claim; less than 1: as many as `batch` fills.',
+  description: 'Maximum number of partitions to claim. Below 1: as many as needed to fill `batch`.',
   schema: { type: 'integer', default: 1 },
 };
 
 const DELIVERED: ResponseShape = {
   description:
-    'Messages, leased until they are acknowledged. Also an empty pop of a group that conflates.',
+    'The messages, leased until acknowledged. A group with conflation also gets 200 for an empty pop.',
   schema: PopAnswer,
   example: {
     success: true,
@@ -133,7 +138,7 @@ const RESPONSES: RouteRecord['responses'] = {
     headers: ['Queen-Pop-Reason'],
   },
   400: {
-    description: 'A parameter cannot be read (text), or parameters contradict each other (JSON).',
+    description: 'A parameter is malformed (text), or parameters conflict (JSON).',
     schema: PopRefusal,
     contentType: 'text/plain; charset=utf-8',
     example: { success: false, error: 'namespace or task is required', messages: [] },
@@ -165,7 +170,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'popQueue',
-    summary: 'Takes messages from any ready partitions of a queue.',
+    summary: 'Pops messages from any ready partitions of a queue.',
     description: 'Creates the queue when it does not exist, and registers a new group.',
     query: [PARTITIONS, ...QUERY],
     handler: popQueueHandler,
@@ -176,8 +181,8 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'popPartition',
-    summary: 'Takes messages from one partition.',
-    description: 'Creates nothing.',
+    summary: 'Pops messages from one partition.',
+    description: 'Does not create the queue or the partition.',
     query: QUERY,
     handler: popPartitionHandler,
   },
@@ -187,7 +192,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'popLabels',
-    summary: 'Takes messages from all queues with a namespace or a task.',
+    summary: 'Pops messages from all queues that match a namespace or task.',
     description: 'At least one of `namespace` and `task` must be given.',
     query: [
       { name: 'namespace', description: 'Label of the queues.', schema: { type: 'string' } },

@@ -25,7 +25,7 @@ const PoppedMessage = z.object({
   data: Payload,
   producerSub: z.string().nullable(),
   createdAt: Microseconds.describe(
-    'When its append was planned; shared by one request’s messages.',
+    'When the leader accepted the message; the same for all messages of one request.',
   ),
   partitionId: PartitionId,
   partition: z.string(),
@@ -34,20 +34,22 @@ const PoppedMessage = z.object({
   deliveryAttempt: z
     .int()
     .min(1)
-    .describe('How often the batch was delivered that begins with the same message.'),
+    .describe('Number of deliveries of the batch that starts with the same message.'),
   offset: Offset,
-  receipt: Receipt.optional().describe('This and what follows: in pop mode only.'),
+  receipt: Receipt.optional().describe(
+    'This field and the following ones appear only in pop mode.',
+  ),
   failureCount: Count.optional(),
   redelivered: z.boolean().optional(),
   deliveredAt: Milliseconds.optional(),
-  visibleAt: Milliseconds.optional().describe('When others may get the message.'),
+  visibleAt: Milliseconds.optional().describe('When the message becomes visible to other workers.'),
   remainingMs: Count.optional(),
 });
 
 /** What a pop delivers. */
 export const PopAnswer = z.object({
   success: z.literal(true),
-  queue: z.string().describe('Empty on the discovery route.'),
+  queue: z.string().describe('Empty for a pop by namespace or task.'),
   partition: z.string().describe('The first claimed partition.'),
   partitionId: z.union([PartitionId, z.literal('')]),
   leaseId: LeaseId,
@@ -58,7 +60,7 @@ export const PopAnswer = z.object({
   conflationConflict: z
     .literal(true)
     .optional()
-    .describe('The group began the other way, and `conflation` was ignored.'),
+    .describe('The group was created with the opposite setting, so `conflation` was ignored.'),
   mode: z.enum(['pop', 'mixed']).optional().describe('`mixed`: some of the groups are ordered.'),
 });
 

@@ -14,11 +14,12 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'push',
     section: 'Push',
-    summary: 'Stores messages, each at the end of its partition.',
+    summary: 'Appends messages to their partitions.',
     description:
-      'Items of one queue and partition become one append with offsets in request order; appends of ' +
-      'several partitions are independent. Queues and partitions are created as needed. A repeated ' +
-      '`transactionId` inside the dedup window is answered `duplicate` with the first message.',
+      'Items for the same queue and partition are appended together, with offsets in request order. ' +
+      'Appends to different partitions are independent. Queues and partitions are created as ' +
+      'needed. A `transactionId` repeated within the deduplication window returns `duplicate` and ' +
+      'the original message id.',
     takesIdempotencyKey: true,
     body: {
       schema: PushBody,
@@ -27,14 +28,14 @@ const ROUTES: readonly RouteRecord[] = [
         'one message': {
           items: [{ queue: 'orders', partition: 'cust-42', payload: { total: 9.5 } }],
         },
-        'safe to repeat': {
+        'safe to retry': {
           items: [{ queue: 'orders', payload: 'hello', transactionId: 'order-1001' }],
         },
       },
     },
     responses: {
       201: {
-        description: 'One verdict an item; an item with `status` `error` was not stored.',
+        description: 'One result per item. An item whose `status` is `error` was not stored.',
         schema: PushAnswer,
         example: [
           {

@@ -17,12 +17,12 @@ export const PushItem = z.object({
     .string()
     .nullish()
     .describe('Absent, null and "" mean `Default`. Created when it does not exist.'),
-  payload: AnyValue.describe('Any JSON value. Delivered as it is spelled here, byte by byte.'),
+  payload: AnyValue.describe('Any JSON value. Delivered byte for byte as sent.'),
   transactionId: z
     .string()
     .nullish()
     .describe(
-      'Identity of the message in its partition: a repeat is not stored again. Minted when absent.',
+      'Identifies the message in its partition; a duplicate is not stored again. Generated if omitted.',
     ),
 });
 

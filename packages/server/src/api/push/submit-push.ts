@@ -42,6 +42,6 @@ function rethrowInDoubt(error: unknown): never {
 }
 
 function inDoubt(why: string, cause?: BrokerError): BrokerError {
-  const message = `some partitions have their messages, the rest was refused: ${why}`;
+  const message = `the messages for some partitions were stored and the rest were rejected: ${why}`;
   return new BrokerError('outcome_unknown', message, { cause });
 }

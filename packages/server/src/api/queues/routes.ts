@@ -66,10 +66,10 @@ const QUEUE_READS: readonly RouteRecord[] = [
     query: [
       textFilter('namespace', 'Only queues with this namespace.'),
       textFilter('task', 'Only queues with this task.'),
-      textFilter('search', 'Only queues whose name has this in it.'),
+      textFilter('search', 'Only queues whose name contains this text.'),
       {
         name: 'limit',
-        description: 'Most rows; absent: all.',
+        description: 'Maximum number of rows. Default: all.',
         schema: { type: 'integer', minimum: 0 },
       },
       {
@@ -77,11 +77,15 @@ const QUEUE_READS: readonly RouteRecord[] = [
         description: 'Rows to skip.',
         schema: { type: 'integer', minimum: 0, default: 0 },
       },
-      { name: 'stats', description: '`lanes`: the short listing.', schema: { type: 'string' } },
+      {
+        name: 'stats',
+        description: '`lanes` selects the short listing.',
+        schema: { type: 'string' },
+      },
     ],
     responses: {
       200: {
-        description: 'The listing; the short one with `stats=lanes`.',
+        description: 'The queues; in the short form with `stats=lanes`.',
         schema: QueueListing,
         example: { queues: [QUEUE_ROW], kvRows: 0, kvBytes: 0, timerRows: 0, timerBytes: 0 },
       },
@@ -145,10 +149,11 @@ const QUEUE_READS: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'showQueueDepth',
-    summary: 'Says how much a group has before it.',
-    description: 'With every write that was answered before. For autoscalers.',
+    summary: 'Shows a group’s backlog in a queue.',
+    description:
+      'Reflects every write that was acknowledged before this request. Intended for autoscalers.',
     query: [
-      textFilter('group', 'Absent: the slowest named group, queue mode when there is none.'),
+      textFilter('group', 'Default: the slowest named group, or queue mode if there is none.'),
       ...PARTITION_PAGE,
     ],
     responses: {
@@ -202,12 +207,12 @@ const DELETE: RouteRecord = {
   scope: 'tenant',
   id: 'deleteQueue',
   section: 'Queues',
-  summary: 'Deletes a queue with everything in it.',
-  description: 'The name is free again at once.',
+  summary: 'Deletes a queue and all its data.',
+  description: 'The name can be reused immediately.',
   takesIdempotencyKey: true,
   responses: {
     200: {
-      description: 'Also when there was no such queue.',
+      description: 'Deleted, or the queue did not exist.',
       schema: DeleteQueueAnswer,
       example: { deleted: true, existed: true, queue: 'orders' },
     },
@@ -223,10 +228,10 @@ const DELETE_UNNAMED: RouteRecord = {
   scope: 'tenant',
   id: 'deleteUnnamedQueue',
   summary: 'Deletes the queue whose name is empty.',
-  description: 'Only a configuration creates it; nothing can be pushed to it.',
+  description: 'Only a configure request can create this queue, and nothing can be pushed to it.',
   responses: {
     200: {
-      description: 'Also when there was no such queue.',
+      description: 'Deleted, or the queue did not exist.',
       schema: DeleteQueueAnswer,
       example: { deleted: true, existed: true, queue: '' },
     },
@@ -279,7 +284,7 @@ const ROLLUPS: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'showOverview',
-    summary: 'Counts everything.',
+    summary: 'Shows totals across all queues.',
     responses: {
       200: { description: 'The counts.', schema: Overview, example: overviewExample() },
     },
@@ -291,14 +296,14 @@ const ROLLUPS: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'listBusiestPartitions',
-    summary: 'Lists the partitions with the most to do.',
+    summary: 'Lists the partitions with the largest backlog.',
     query: [
       textFilter('queue', 'Only partitions of this queue.'),
       ...pageParameters({ limitDefault: 610, limitMax: 10_000 }).slice(0, 1),
     ],
     responses: {
       200: {
-        description: 'The partitions, the busiest first.',
+        description: 'The partitions, largest backlog first.',
         schema: BusiestPartitions,
         example: {
           partitions: [
@@ -327,7 +332,7 @@ const ROLLUPS: readonly RouteRecord[] = [
     summary: 'Does nothing: statistics are never stale.',
     responses: {
       200: {
-        description: 'Always.',
+        description: 'Always succeeds.',
         schema: RefreshAnswer,
         example: { success: true, refreshed: false, engine: 'raft' },
       },

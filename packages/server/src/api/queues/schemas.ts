@@ -23,7 +23,7 @@ const QueueRow = z.object({
   storage: z.literal('segments'),
   partitions: Count,
   segments: z.object({ segments: Count, messages: Count }),
-  messages: MessageCounts.describe('`pending` is without what is leased.'),
+  messages: MessageCounts.describe('`pending` excludes leased messages.'),
   retainedBytes: Count,
   options: QueueOptions,
   createdAt: Microseconds,
@@ -65,7 +65,9 @@ const PartitionRow = z.object({
   retainedBytes: Count,
 });
 
-const PartitionCount = Count.optional().describe('All of them, when the page does not show all.');
+const PartitionCount = Count.optional().describe(
+  'Total number of partitions, when the page does not show them all.',
+);
 
 /** One queue with a page of its partitions. */
 export const QueueDetail = z.object({
@@ -79,7 +81,7 @@ export const QueueDetail = z.object({
   segments: z.object({ segments: Count, messages: Count }),
   totals: z.object({
     total: Count,
-    pending: Count.describe('With what is leased.'),
+    pending: Count.describe('Includes leased messages.'),
     processing: Count,
     completed: Count,
     failed: z.null(),
@@ -99,7 +101,9 @@ export const QueueDepth = z.object({
   partitionsPending: Count,
   partitionsReady: Count,
   conflation: z.boolean(),
-  effectivePending: Count.describe('Deliveries: partitions for a conflating group.'),
+  effectivePending: Count.describe(
+    'Expected deliveries; with conflation, the number of partitions.',
+  ),
   effectiveReady: Count,
   partitions: z.array(
     z.object({ partition: z.string(), pending: Count, processing: Count, ready: Count }),

@@ -14,16 +14,17 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'transaction',
     section: 'Transaction',
-    summary: 'Acknowledges and pushes, everything or nothing.',
+    summary: 'Acknowledges and pushes messages atomically.',
     description:
-      'One log entry. An ack with a lease counts only while the lease lives and holds its message; ' +
-      'otherwise everything is rolled back. `kv`, `timers` and `positions` are not available.',
+      'The transaction is one log entry. An ack with a lease is valid only while that lease is ' +
+      'active and covers the message; otherwise the whole transaction is rolled back. `kv`, ' +
+      '`timers` and `positions` are not supported.',
     takesIdempotencyKey: true,
     body: {
       schema: TransactionBody,
       isRequired: true,
       examples: {
-        'move one message on': {
+        'ack one message and push another': {
           operations: [
             {
               type: 'ack',
@@ -38,7 +39,7 @@ const ROUTES: readonly RouteRecord[] = [
     },
     responses: {
       200: {
-        description: 'Committed, or rolled back with a `reason` and nothing changed.',
+        description: 'Committed, or rolled back with a `reason` and no changes.',
         schema: TransactionAnswer,
         example: {
           transactionId: MESSAGE_ID,
@@ -64,7 +65,7 @@ const ROUTES: readonly RouteRecord[] = [
         },
       },
       400: {
-        description: 'The request itself is wrong; nothing changed.',
+        description: 'The request is invalid. Nothing was changed.',
         schema: RolledBack,
         example: {
           transactionId: MESSAGE_ID,

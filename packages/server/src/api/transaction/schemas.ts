@@ -30,7 +30,7 @@ export const TransactionBody = z.object({
     .array(z.string())
     .optional()
     .describe(
-      'When it and the acks name exactly one lease, that fences every ack without its own.',
+      'If this list and the acks together name exactly one lease, that lease fences every ack that has none.',
     ),
 });
 
@@ -43,7 +43,7 @@ const TransactionResult = z.union([
     transactionId: z.string(),
     messageId: Uuid,
     queueName: z.string(),
-    duplicate: z.literal(true).optional().describe('A repeat inside this call.'),
+    duplicate: z.literal(true).optional().describe('A duplicate within this request.'),
   }),
   z.object({
     index: z.int().min(0),
@@ -57,9 +57,9 @@ const TransactionResult = z.union([
 
 /** Everything was done. */
 const Committed = z.object({
-  transactionId: Uuid.describe('Of the call; no key for repeats.'),
+  transactionId: Uuid.describe('Id of this request. It is not an idempotency key.'),
   success: z.literal(true),
-  results: z.array(TransactionResult).describe('One a part; each pushed item is one.'),
+  results: z.array(TransactionResult).describe('One result per ack and per pushed item.'),
 });
 
 /** Nothing was done. */

@@ -79,7 +79,7 @@ async function splitReceipts(
   if (receipts === undefined) return { kind: 'split', command, join: (outcome) => outcome };
   const tokens = tokensOf(receipts);
   if (tokens.length > RECEIPTS_MAX) {
-    const message = `one transaction may hold ${RECEIPTS_MAX} receipts`;
+    const message = `a transaction may contain at most ${RECEIPTS_MAX} receipts`;
     throw new BrokerError('bad_request', message);
   }
   const opened = await edge.receipts.open(tokens, deadlineIn(edge, edge.config.statementTimeoutMs));
