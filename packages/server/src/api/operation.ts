@@ -135,3 +135,8 @@ export function pageParameters(limits: {
 export function textFilter(name: string, description: string): QueryParameter {
   return { name, description, schema: { type: 'string' } };
 }
+
+/** A parameter that a shared parser reads and this route does not use. */
+export function ignoredParameter(name: string, type: ParameterSchema['type']): QueryParameter {
+  return { name, description: 'Accepted, but has no effect on this route.', schema: { type } };
+}

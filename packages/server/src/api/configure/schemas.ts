@@ -60,6 +60,7 @@ const options = {
   retryDelay: integer(DEFAULTS.retryDelay, 'Stored, but has no effect.'),
   ttl: integer(DEFAULTS.ttl, 'Stored, but has no effect.'),
   maxSize: integer(DEFAULTS.maxSize, 'Stored, but has no effect.'),
+  maxQueueSize: z.unknown().optional().describe('Ignored; accepted because responses include it.'),
   namespace: label,
   task: label,
 };
@@ -70,7 +71,10 @@ const QueueOptionsPatch = z.object(options);
 /** The body. Without `options`, the options may stand beside `queue`. */
 export const ConfigureBody = z.object({
   queue: z.string(),
-  options: QueueOptionsPatch.nullish(),
+  options: QueueOptionsPatch.nullish().describe(
+    'If omitted or null, options are read from the top level.',
+  ),
+  ...options,
   namespace: label.describe('Used if it is a string and `options` does not set it.'),
   task: label.describe('Used if it is a string and `options` does not set it.'),
   mode: z

@@ -3,7 +3,13 @@
 import { bodyHandler } from '../../http/control.ts';
 import { PlainError, Unsuccessful } from '../error-schemas.ts';
 import { LEASE_ID, MICROSECONDS, MILLISECONDS, PARTITION_ID } from '../examples.ts';
-import { BAD_QUERY, BODY_READ_ERRORS, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
+import {
+  BAD_QUERY,
+  BODY_READ_ERRORS,
+  ignoredParameter,
+  READ_ERRORS,
+  WRITE_ERRORS,
+} from '../operation.ts';
 import type { QueryParameter } from '../operation.ts';
 import type { Feature, RouteRecord } from '../route.ts';
 import { listGroups, listLagging, listPositions, showGroup } from './consumer-groups.ts';
@@ -126,6 +132,7 @@ const READS: readonly RouteRecord[] = [
         description: 'Maximum number of rows.',
         schema: { type: 'integer', default: 10_000 },
       },
+      ignoredParameter('offset', 'integer'),
     ],
     responses: {
       200: {

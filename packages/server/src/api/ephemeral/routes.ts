@@ -130,6 +130,11 @@ const DATA: readonly RouteRecord[] = [
         description: 'Acknowledge on delivery instead of leasing.',
         schema: { type: 'boolean', default: false },
       },
+      {
+        name: 'autoAck',
+        description: 'Alias of `commitOnDelivery`.',
+        schema: { type: 'boolean', default: false },
+      },
     ],
     responses: {
       200: {

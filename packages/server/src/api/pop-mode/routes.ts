@@ -3,7 +3,7 @@
 import { CONFIGURED_QUEUE_DEFAULTS, resolvePopOptions } from '@queen-ts/protocol';
 import { bodyHandler } from '../../http/control.ts';
 import { MILLISECONDS, PARTITION_ID } from '../examples.ts';
-import { BAD_QUERY, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
+import { BAD_QUERY, ignoredParameter, READ_ERRORS, WRITE_ERRORS } from '../operation.ts';
 import type { ResponseShape } from '../operation.ts';
 import type { Feature, RouteRecord } from '../route.ts';
 import { deleteMode, listInFlight, putMode, reclaim, rotateKey, showMode } from './group-mode.ts';
@@ -199,6 +199,7 @@ const IN_FLIGHT: readonly RouteRecord[] = [
         description: 'The `next` value of the previous page.',
         schema: { type: 'string' },
       },
+      ignoredParameter('offset', 'integer'),
     ],
     responses: {
       200: {

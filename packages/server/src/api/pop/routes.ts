@@ -7,6 +7,7 @@ import {
   POP_TIMEOUT_MS_MAX,
 } from '@queen-ts/protocol';
 import { LEASE_ID, MESSAGE_ID, MICROSECONDS, PARTITION_ID } from '../examples.ts';
+import { ignoredParameter } from '../operation.ts';
 import type { ResponseShape, QueryParameter } from '../operation.ts';
 import type { Feature, RouteRecord } from '../route.ts';
 import { popLabelsHandler, popPartitionHandler, popQueueHandler } from './pop.ts';
@@ -100,6 +101,12 @@ const PARTITIONS: QueryParameter = {
   schema: { type: 'integer', default: 1 },
 };
 
+/** One parser reads all three routes, so each accepts the parameters of the others. */
+const IGNORED_LABELS = [
+  ignoredParameter('namespace', 'string'),
+  ignoredParameter('task', 'string'),
+];
+
 const DELIVERED: ResponseShape = {
   description:
     'The messages, leased until acknowledged. A group with conflation also gets 200 for an empty pop.',
@@ -172,7 +179,7 @@ const ROUTES: readonly RouteRecord[] = [
     id: 'popQueue',
     summary: 'Pops messages from any ready partitions of a queue.',
     description: 'Creates the queue when it does not exist, and registers a new group.',
-    query: [PARTITIONS, ...QUERY],
+    query: [PARTITIONS, ...QUERY, ...IGNORED_LABELS],
     handler: popQueueHandler,
   },
   {
@@ -183,7 +190,7 @@ const ROUTES: readonly RouteRecord[] = [
     id: 'popPartition',
     summary: 'Pops messages from one partition.',
     description: 'Does not create the queue or the partition.',
-    query: QUERY,
+    query: [ignoredParameter('partitions', 'integer'), ...QUERY, ...IGNORED_LABELS],
     handler: popPartitionHandler,
   },
   {

@@ -24,6 +24,7 @@ export const PushItem = z.object({
     .describe(
       'Identifies the message in its partition; a duplicate is not stored again. Generated if omitted.',
     ),
+  traceId: z.unknown().optional().describe('Ignored here; only a transaction stores it.'),
 });
 
 /** The body of a push. */

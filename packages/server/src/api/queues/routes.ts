@@ -10,7 +10,14 @@ import {
   QUEUE_ID,
   QUEUE_OPTIONS,
 } from '../examples.ts';
-import { BAD_QUERY, pageParameters, READ_ERRORS, textFilter, WRITE_ERRORS } from '../operation.ts';
+import {
+  BAD_QUERY,
+  ignoredParameter,
+  pageParameters,
+  READ_ERRORS,
+  textFilter,
+  WRITE_ERRORS,
+} from '../operation.ts';
 import type { ResponseShape } from '../operation.ts';
 import type { Feature, RouteRecord } from '../route.ts';
 import { deleteQueue, listQueues, showDepth, showQueue, showSizes } from './queues.ts';
@@ -300,6 +307,7 @@ const ROLLUPS: readonly RouteRecord[] = [
     query: [
       textFilter('queue', 'Only partitions of this queue.'),
       ...pageParameters({ limitDefault: 610, limitMax: 10_000 }).slice(0, 1),
+      ignoredParameter('offset', 'integer'),
     ],
     responses: {
       200: {

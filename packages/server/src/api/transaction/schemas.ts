@@ -23,6 +23,12 @@ const AckOperation = AckItem.extend({
   consumerGroup: z.string().nullish(),
 });
 
+const Unsupported = z
+  .array(z.unknown())
+  .max(0)
+  .optional()
+  .describe('Not supported: must be empty.');
+
 /** The body: everything or nothing. */
 export const TransactionBody = z.object({
   operations: z.array(z.union([PushOperation, AckOperation])),
@@ -32,6 +38,9 @@ export const TransactionBody = z.object({
     .describe(
       'If this list and the acks together name exactly one lease, that lease fences every ack that has none.',
     ),
+  kv: Unsupported,
+  timers: Unsupported,
+  positions: Unsupported,
 });
 
 /** What became of one part. */
