@@ -127,13 +127,6 @@ export class ByteArena {
     return (chunk[at] as number) | ((chunk[at + 1] as number) << 8);
   }
 
-  /** Copies the record to `target` from `at` on and returns its length. */
-  copyInto(ref: number, target: Uint8Array, at: number): number {
-    const length = this.lengthOf(ref);
-    copyBytes(target, at, this.chunkOf(ref), this.startOf(ref), length);
-    return length;
-  }
-
   /** Whether the record equals `length` bytes of `bytes` from `start` on. */
   equals(ref: number, bytes: Uint8Array, start: number, length: number): boolean {
     if (this.lengthOf(ref) !== length) return false;

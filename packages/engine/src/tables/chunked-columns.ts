@@ -1,7 +1,7 @@
 // Columns of a struct-of-arrays table: one typed array per 16,384 rows. Growing appends a chunk and
 // copies none but the first, which begins with 16 rows and grows by four: small tables stay small (each
 // queue has one), and large ones have few buffers, for each of which every full garbage collection has
-// work to do. Each column class has its own code so that every access stays monomorphic. Rows start as zero; a column
+// work to do. Each column class has its own `get` and `set` so that every access stays monomorphic. Rows start as zero; a column
 // never shrinks.
 //
 // A column can be frozen: the frozen one shares all chunks, and whoever writes to a shared chunk first
@@ -61,12 +61,8 @@ export class U8Column {
   /** Makes rows [0, rowCount) usable; new rows are zero. */
   ensure(rowCount: number): void {
     while (this.#rowCount < rowCount) {
-      const position = this.#rowCount >>> CHUNK_SHIFT;
-      const first = this.#chunks[position];
+      addChunk(this.#chunks, Uint8Array, this.#rowCount);
       this.#rowCount = grownRowCount(this.#rowCount);
-      const chunk = new Uint8Array(Math.min(this.#rowCount, CHUNK_ROWS));
-      if (first !== undefined) chunk.set(first);
-      this.#chunks[position] = chunk;
     }
   }
 
@@ -107,12 +103,8 @@ export class U16Column {
   /** Makes rows [0, rowCount) usable; new rows are zero. */
   ensure(rowCount: number): void {
     while (this.#rowCount < rowCount) {
-      const position = this.#rowCount >>> CHUNK_SHIFT;
-      const first = this.#chunks[position];
+      addChunk(this.#chunks, Uint16Array, this.#rowCount);
       this.#rowCount = grownRowCount(this.#rowCount);
-      const chunk = new Uint16Array(Math.min(this.#rowCount, CHUNK_ROWS));
-      if (first !== undefined) chunk.set(first);
-      this.#chunks[position] = chunk;
     }
   }
 
@@ -153,13 +145,12 @@ export class U32Column {
   /** Makes rows [0, rowCount) usable; new rows are zero. */
   ensure(rowCount: number): void {
     while (this.#rowCount < rowCount) {
-      const position = this.#rowCount >>> CHUNK_SHIFT;
-      const first = this.#chunks[position];
+      this.#writable[this.#rowCount >>> CHUNK_SHIFT] = addChunk(
+        this.#chunks,
+        Uint32Array,
+        this.#rowCount,
+      );
       this.#rowCount = grownRowCount(this.#rowCount);
-      const chunk = new Uint32Array(Math.min(this.#rowCount, CHUNK_ROWS));
-      if (first !== undefined) chunk.set(first);
-      this.#chunks[position] = chunk;
-      this.#writable[position] = chunk;
     }
   }
 
@@ -189,11 +180,7 @@ export class U32Column {
 
   /** Replaces the shared chunk of a row by a copy that may be written. */
   #ownChunk(row: number): Uint32Array {
-    const chunk = this.#chunks[row >>> CHUNK_SHIFT]?.slice();
-    if (chunk === undefined) throw missingRow(row, this.#rowCount);
-    this.#chunks[row >>> CHUNK_SHIFT] = chunk;
-    this.#writable[row >>> CHUNK_SHIFT] = chunk;
-    return chunk;
+    return (this.#writable[row >>> CHUNK_SHIFT] = copyChunk(this.#chunks, row, this.#rowCount));
   }
 }
 
@@ -223,13 +210,12 @@ export class F64Column {
   /** Makes rows [0, rowCount) usable; new rows are zero. */
   ensure(rowCount: number): void {
     while (this.#rowCount < rowCount) {
-      const position = this.#rowCount >>> CHUNK_SHIFT;
-      const first = this.#chunks[position];
+      this.#writable[this.#rowCount >>> CHUNK_SHIFT] = addChunk(
+        this.#chunks,
+        Float64Array,
+        this.#rowCount,
+      );
       this.#rowCount = grownRowCount(this.#rowCount);
-      const chunk = new Float64Array(Math.min(this.#rowCount, CHUNK_ROWS));
-      if (first !== undefined) chunk.set(first);
-      this.#chunks[position] = chunk;
-      this.#writable[position] = chunk;
     }
   }
 
@@ -259,11 +245,7 @@ export class F64Column {
 
   /** Replaces the shared chunk of a row by a copy that may be written. */
   #ownChunk(row: number): Float64Array {
-    const chunk = this.#chunks[row >>> CHUNK_SHIFT]?.slice();
-    if (chunk === undefined) throw missingRow(row, this.#rowCount);
-    this.#chunks[row >>> CHUNK_SHIFT] = chunk;
-    this.#writable[row >>> CHUNK_SHIFT] = chunk;
-    return chunk;
+    return (this.#writable[row >>> CHUNK_SHIFT] = copyChunk(this.#chunks, row, this.#rowCount));
   }
 }
 
@@ -301,17 +283,13 @@ export class U48Column {
   /** Makes rows [0, rowCount) usable; new rows are zero. */
   ensure(rowCount: number): void {
     while (this.#rowCount < rowCount) {
-      const position = this.#rowCount >>> CHUNK_SHIFT;
-      const firstLow = this.#lows[position];
-      const firstHigh = this.#highs[position];
+      addChunk(this.#highs, Uint16Array, this.#rowCount);
+      this.#writable[this.#rowCount >>> CHUNK_SHIFT] = addChunk(
+        this.#lows,
+        Uint32Array,
+        this.#rowCount,
+      );
       this.#rowCount = grownRowCount(this.#rowCount);
-      const low = new Uint32Array(Math.min(this.#rowCount, CHUNK_ROWS));
-      const high = new Uint16Array(low.length);
-      if (firstLow !== undefined) low.set(firstLow);
-      if (firstHigh !== undefined) high.set(firstHigh);
-      this.#lows[position] = low;
-      this.#highs[position] = high;
-      this.#writable[position] = low;
     }
   }
 
@@ -342,14 +320,8 @@ export class U48Column {
 
   /** Replaces the shared chunks of a row by copies that may be written. */
   #ownChunk(row: number): Uint32Array {
-    const position = row >>> CHUNK_SHIFT;
-    const low = this.#lows[position]?.slice();
-    const high = this.#highs[position]?.slice();
-    if (low === undefined || high === undefined) throw missingRow(row, this.#rowCount);
-    this.#lows[position] = low;
-    this.#highs[position] = high;
-    this.#writable[position] = low;
-    return low;
+    copyChunk(this.#highs, row, this.#rowCount);
+    return (this.#writable[row >>> CHUNK_SHIFT] = copyChunk(this.#lows, row, this.#rowCount));
   }
 }
 
@@ -358,6 +330,29 @@ function highBits(row: number, value: number): number {
   if (value >= 0 && value <= U48_MAX && Number.isInteger(value))
     return Math.floor(value / U32_RANGE);
   throw outOfRange('U48Column', row, value);
+}
+
+type Chunk = Uint8Array | Uint16Array | Uint32Array | Float64Array;
+
+/** Grows the first chunk of a column of `rowCount` rows, or appends one. Returns the new chunk. */
+function addChunk<T extends Chunk>(
+  chunks: T[],
+  Type: new (length: number) => T,
+  rowCount: number,
+): T {
+  const position = rowCount >>> CHUNK_SHIFT;
+  const chunk = new Type(Math.min(grownRowCount(rowCount), CHUNK_ROWS));
+  chunk.set(chunks[position] ?? []);
+  chunks[position] = chunk;
+  return chunk;
+}
+
+/** Replaces the chunk of a row by a copy, and returns the copy. */
+function copyChunk<T extends Chunk>(chunks: T[], row: number, rowCount: number): T {
+  const chunk = chunks[row >>> CHUNK_SHIFT]?.slice() as T | undefined;
+  if (chunk === undefined) throw missingRow(row, rowCount);
+  chunks[row >>> CHUNK_SHIFT] = chunk;
+  return chunk;
 }
 
 /** Rows after the next growth: the first chunk is not full yet, or another one is added. */
