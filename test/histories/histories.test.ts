@@ -49,6 +49,14 @@ describe.each(NAMES)('%s', (name) => {
   });
 });
 
+it('a state that uses no newer feature has the checkpoint of version 0.1, byte for byte', () => {
+  const history = readHistory('version-0.1.history');
+  const restorer = new EngineRestorer(optionsFor(history));
+  for (const piece of history.pieces) restorer.accept(piece);
+  const pieces = [...restorer.finish().freeze().pieces()];
+  expect(Buffer.concat(pieces).toString('hex')).toBe(Buffer.concat(history.pieces).toString('hex'));
+});
+
 it('every kind of effect is in some history: record one before a new kind is released', () => {
   const found = new Set<number>();
   for (const { head } of NAMES.flatMap((name) => readHistory(name).entries)) {
