@@ -428,7 +428,7 @@ export class LocalBroker implements NodeBroker {
     if (pop.state === 'answered') return;
     const isParked = pop.state === 'parked';
     pop.fail(clientLeft());
-    if (isParked) this.#plans.parkedPopAnswered();
+    if (isParked) this.#plans.parkedPopAnswered(pop);
   }
 
   #enqueue(request: Request): void {

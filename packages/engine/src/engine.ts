@@ -84,8 +84,8 @@ export interface EntryParts {
 export interface SignalVisitor {
   /**
    * Messages were appended, or the delay or window that held them back is over: every group of the
-   * queue may find them. Partition 0 stands for all of them: the queue has other labels, no delay any
-   * more, or pops were resumed.
+   * queue may find them. Partition 0 stands for all of them: the queue has other labels, or no delay
+   * any more.
    */
   appended(queueNumber: number, partitionNumber: number): void;
   /**
@@ -93,6 +93,8 @@ export interface SignalVisitor {
    * Partition 0 means that the group should look at the whole queue.
    */
   armed(queueNumber: number, group: string, partitionNumber: number): void;
+  /** Pops were resumed. A visitor without this method gets `appended` for every queue instead. */
+  everything?(): void;
 }
 
 /** Labels of a queue, for pops by label. */
@@ -346,6 +348,11 @@ export class Engine {
   /** Reports and forgets what became claimable since the last call. */
   drainSignals(visitor: SignalVisitor): void {
     this.#state.signals.drain((queue, groupNumber, partition) => {
+      if (queue === 0 && groupNumber === 0) {
+        if (visitor.everything !== undefined) return visitor.everything();
+        for (const { number } of this.#state.queuesByName.values()) visitor.appended(number, 0);
+        return;
+      }
       if (groupNumber === 0) {
         visitor.appended(queue, partition);
         return;

@@ -44,6 +44,8 @@ export interface EngineLimits {
   readonly clientRequestBytesMax: number;
   /** Consumer groups of one queue: each append is offered to all of them. */
   readonly groupsMax: number;
+  /** Queues of the cluster (`QUEEN_MAX_QUEUES`); the leader's value counts. */
+  readonly queuesMax: number;
 }
 
 /** Block headers that one walk over the appends of a partition reads, unless it is told otherwise. */
@@ -65,6 +67,7 @@ export const ENGINE_LIMITS_DEFAULT: EngineLimits = {
   deadLetterBytesMax: 16 * 1024 * 1024,
   clientRequestBytesMax: 64 * 1024 * 1024,
   groupsMax: 1000,
+  queuesMax: 1_000_000,
 };
 
 /** Most partitions that one pop claims, also when it asked for no cap: the core thread has others to serve. */

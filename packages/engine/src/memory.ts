@@ -10,12 +10,5 @@ const INTERVAL_US = 1_000_000;
 export function forgetIds(state: State): void {
   if (state.dedup.count === 0 || state.nowUs < state.forgetAtUs) return;
   state.forgetAtUs = state.nowUs + INTERVAL_US;
-  if (state.rememberVersion !== state.queuesVersion) {
-    state.rememberVersion = state.queuesVersion;
-    state.rememberUs = 0;
-    for (const queue of state.queuesByName.values()) {
-      state.rememberUs = Math.max(state.rememberUs, queue.rememberUs);
-    }
-  }
-  state.dedup.forgetBefore(state.nowUs - state.rememberUs);
+  state.dedup.forgetBefore(state.nowUs - state.idMemory.max);
 }

@@ -1,9 +1,9 @@
 // Moves the log's start behind what the checkpoints cover, and keeps it far enough behind the end that a
 // member which was briefly away needs no snapshot; not while a disk is full.
 
+import { Fifo } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
 import type { CheckpointStore, LogStore } from '@queen-ts/raft';
-import { Fifo } from '../fifo.ts';
 import type { LogLimits } from './limits.ts';
 
 /** Marks that the time and the bytes that may be held are divided into. */

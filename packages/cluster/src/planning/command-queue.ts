@@ -1,9 +1,9 @@
 // Commands that wait for the next planning cycle, in three lanes so that none starves another:
 // what settles leases first, then pops, then what stores messages.
 
+import { Fifo } from '@queen-ts/base';
 import { laneOf } from '@queen-ts/protocol';
 import type { Lane } from '@queen-ts/protocol';
-import { Fifo } from '../fifo.ts';
 import type { Request } from '../request.ts';
 
 /** The lanes in planning order. */

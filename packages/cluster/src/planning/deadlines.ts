@@ -92,6 +92,6 @@ export class Deadlines {
     const { clock, lot, onParkedOver } = this.#parts;
     const nowUs = clock.monotonicUs();
     if (lot.nextDeadlineUs > nowUs) return;
-    onParkedOver(lot.expire((pop) => pop.state === 'answered' || pop.deadlineUs <= nowUs));
+    onParkedOver(lot.expire(nowUs));
   }
 }

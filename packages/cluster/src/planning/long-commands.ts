@@ -4,9 +4,9 @@
 // when the leadership ends in between, the rest is not done and the answer is `outcome_unknown`; the same
 // command again completes it.
 
+import { Fifo } from '@queen-ts/base';
 import { mayBeLong, nextStep } from '@queen-ts/protocol';
 import type { Command, Outcome } from '@queen-ts/protocol';
-import { Fifo } from '../fifo.ts';
 import { inDoubt, tooManyLongCommands } from '../refusals.ts';
 import type { Request } from '../request.ts';
 

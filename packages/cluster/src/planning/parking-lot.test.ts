@@ -15,10 +15,11 @@ function appended(queue: string, partitions: readonly string[] = ['p']): Claimab
 /** Wakes and returns the pops that were tried; the first `served` of them claim something. */
 function wake(lot: ParkingLot, claimable: Claimable, served: number): PopRequest[] {
   const tried: PopRequest[] = [];
-  lot.wake(claimable, (pop) => {
-    tried.push(pop);
-    return tried.length <= served;
-  });
+  lot.notify(claimable);
+  lot.wake(
+    (pop) => tried.push(pop) <= served,
+    () => false,
+  );
   return tried;
 }
 
@@ -31,7 +32,6 @@ describe('ParkingLot', () => {
     expect(lot.size).toBe(2);
     expect(wake(lot, appended('q'), 9)).toEqual(pops.slice(2));
     expect(lot.size).toBe(0);
-    expect(lot.mayWake('q')).toBe(false);
   });
 
   it('leaves pops of other queues, groups and partitions alone', () => {
@@ -87,9 +87,41 @@ describe('ParkingLot', () => {
     });
     for (const pop of [b, a, c]) lot.park(pop);
     expect(lot.nextDeadlineUs).toBe(10);
-    expect(lot.expire((pop) => pop.deadlineUs <= 20)).toEqual([b, a]);
+    expect(lot.expire(20)).toEqual([b, a]);
     expect(lot.nextDeadlineUs).toBe(90);
     expect(lot.size).toBe(1);
+  });
+
+  it('tries one pop of a label scope when it finds nothing, however many wait', () => {
+    const lot = new ParkingLot();
+    const scope = { kind: 'labels', namespace: 'sales', task: '' } as const;
+    const pops = Array.from({ length: 100 }, () => waitingPop({ scope }));
+    for (const pop of pops) lot.park(pop);
+    lot.notify(appended('a'));
+    expect(wake(lot, appended('b'), 0)).toEqual([pops[0]]);
+  });
+
+  it('keeps the order of a lane when a pop in its middle leaves', () => {
+    const lot = new ParkingLot();
+    const pops = [1, 2, 3].map(() => waitingPop({ scope: { kind: 'queue', queue: 'q' } }));
+    for (const pop of pops) lot.park(pop);
+    lot.remove(pops[1]);
+    expect(wake(lot, appended('q'), 9)).toEqual([pops[0], pops[2]]);
+    expect(lot.nextDeadlineUs).toBe(Infinity);
+  });
+
+  it('leaves lanes due when the work of a cycle is used up', () => {
+    const lot = new ParkingLot();
+    const pops = ['a', 'a', 'b'].map((queue) => waitingPop({ scope: { kind: 'queue', queue } }));
+    for (const pop of pops) lot.park(pop);
+    lot.notifyAll();
+    const tried = [];
+    const attempt = (pop) => tried.push(pop) > 0;
+    lot.wake(attempt, () => tried.length === 1);
+    expect(lot.hasDueLanes).toBe(true);
+    lot.wake(attempt, () => false);
+    expect(tried).toEqual([pops[0], pops[2], pops[1]]);
+    expect(lot.hasDueLanes).toBe(false);
   });
 
   it('never parks a pop that was planned already', () => {

@@ -1,18 +1,11 @@
-// Pops that found nothing and wait. An append or a freed lease names the partitions that became
-// claimable; only the pops that could claim there are tried again, oldest first, and as many as
-// claim something, never all of them (design §4, §10).
+// Long polls that found nothing and wait. Pops that could claim the same messages share a lane, oldest
+// first. An append or a freed lease makes the lanes that it concerns due, and only those are tried
+// again. Parking, leaving and timing out never look at another pop.
 
-import { assert } from '@queen-ts/base';
-import { Fifo } from '../fifo.ts';
+import { assert, Fifo } from '@queen-ts/base';
+import type { PopCommand } from '@queen-ts/protocol';
 import type { PopRequest } from '../request.ts';
-
-/** Pops of one (queue, group). */
-interface GroupWaiters {
-  /** Pops that take any partition. */
-  readonly anyPartition: Fifo<PopRequest>;
-  /** Pops of one partition, by its name. */
-  readonly pinned: Map<string, Fifo<PopRequest>>;
-}
+import { DeadlineHeap } from './deadline-heap.ts';
 
 /** Labels of a queue, as a discovery pop matches them. */
 export interface QueueLabels {
@@ -30,201 +23,194 @@ export interface Claimable {
   readonly partitions: () => Iterable<string> | 'all';
 }
 
+/** One parked pop, linked to its neighbours in the lane. */
+interface Slot {
+  readonly pop: PopRequest;
+  readonly lane: Lane;
+  readonly deadlineUs: number;
+  heapPosition: number;
+  older: Slot | undefined;
+  newer: Slot | undefined;
+}
+
+/** The pops of one group with the same scope. */
+interface Lane {
+  readonly waiters: GroupWaiters;
+  /** Undefined for pops that take any partition. */
+  readonly partition: string | undefined;
+  oldest: Slot | undefined;
+  newest: Slot | undefined;
+  isDue: boolean;
+}
+
+/** The lanes of one group on one queue, or on one pair of labels. */
+interface GroupWaiters {
+  anyPartition: Lane | undefined;
+  pinned: Map<string, Lane> | undefined;
+}
+
+/** Waiters by queue name or by {@link labelKey}, and then by group. */
+type WaiterIndex = Map<string, Map<string, GroupWaiters>>;
+
 /** Parked pops of this node, bounded by its owner. */
 export class ParkingLot {
-  readonly #queues = new Map<string, Map<string, GroupWaiters>>();
-  /** Discovery pops, in arrival order. */
-  #discovery: PopRequest[] = [];
-  #size = 0;
-  #nextDeadlineUs = Infinity;
+  readonly #byQueue: WaiterIndex = new Map();
+  readonly #byLabels: WaiterIndex = new Map();
+  readonly #slots = new Map<PopRequest, Slot>();
+  readonly #deadlines = new DeadlineHeap<Slot>();
+  readonly #due = new Fifo<Lane>();
 
-  /** No parked pop is due before this monotonic time; Infinity when none is parked. */
+  /** The earliest deadline of a parked pop in monotonic time; Infinity when none is parked. */
   get nextDeadlineUs(): number {
-    return this.#nextDeadlineUs;
+    return this.#deadlines.first?.deadlineUs ?? Infinity;
   }
 
   /** Number of parked pops. */
   get size(): number {
-    return this.#size;
+    return this.#slots.size;
   }
 
-  /** Parks a pop behind the older ones of its scope. */
+  /** Whether {@link wake} has lanes to try. */
+  get hasDueLanes(): boolean {
+    return this.#due.size > 0;
+  }
+
+  /** Parks a pop behind the older ones of its lane. */
   park(pop: PopRequest): void {
     assert(pop.state === 'queued', () => `a ${pop.state} pop cannot park`);
     pop.state = 'parked';
-    this.#size += 1;
-    this.#nextDeadlineUs = Math.min(this.#nextDeadlineUs, pop.deadlineUs);
-    const { scope, group } = pop.command;
-    if (scope.kind === 'labels') {
-      this.#discovery.push(pop);
-      return;
-    }
-    const waiters = this.#groupWaiters(scope.queue, group);
-    if (scope.kind === 'queue') {
-      waiters.anyPartition.push(pop);
-      return;
-    }
-    let lane = waiters.pinned.get(scope.partition);
-    if (lane === undefined) {
-      lane = new Fifo();
-      waiters.pinned.set(scope.partition, lane);
-    }
-    lane.push(pop);
+    const lane = this.#laneOf(pop.command);
+    const { deadlineUs } = pop;
+    const slot = { pop, lane, deadlineUs, heapPosition: 0, older: lane.newest, newer: undefined };
+    if (lane.newest === undefined) lane.oldest = slot;
+    else lane.newest.newer = slot;
+    lane.newest = slot;
+    this.#slots.set(pop, slot);
+    this.#deadlines.add(slot);
   }
 
-  /**
-   * Says that some parked pops were answered elsewhere: they leave with the next {@link expire}, which
-   * is due now. One sweep for all of them keeps a mass of leaving clients cheap.
-   */
-  expectAnswered(nowUs: number): void {
-    this.#nextDeadlineUs = Math.min(this.#nextDeadlineUs, nowUs);
-  }
-
-  /** True when anybody waits on the queue or by labels: spares the callers work on the hot path. */
-  mayWake(queue: string): boolean {
-    return this.#discovery.length > 0 || this.#queues.has(queue);
-  }
-
-  /**
-   * Tries the pops that `claimable` may serve, oldest first within a lane. `attempt` returns true
-   * when the pop is done (it claimed something, or is over) and leaves the lot; at the first false
-   * the lane stops: what was claimable there is gone.
-   */
-  wake(claimable: Claimable, attempt: (pop: PopRequest) => boolean): void {
-    const groups = this.#queues.get(claimable.queue);
-    if (groups !== undefined) this.#wakeGroups(groups, claimable, attempt);
-    if (this.#discovery.length > 0) this.#wakeDiscovery(claimable, attempt);
-  }
-
-  /** Takes out one pop that was answered elsewhere. */
+  /** Takes a pop out; does nothing when it is not parked. */
   remove(pop: PopRequest): void {
-    const { scope, group } = pop.command;
-    const before = this.#size;
-    const keep = (other: PopRequest): boolean => {
-      if (other !== pop) return true;
-      this.#size -= 1;
-      return false;
-    };
-    if (scope.kind === 'labels') this.#discovery = this.#discovery.filter(keep);
-    else {
-      const groups = this.#queues.get(scope.queue);
-      const waiters = groups?.get(group);
-      if (groups === undefined || waiters === undefined) return;
-      retainWaiters(waiters, keep);
-      if (isIdle(waiters)) groups.delete(group);
-      if (groups.size === 0) this.#queues.delete(scope.queue);
-    }
-    assert(this.#size === before - 1, 'a pop that was not parked');
+    const slot = this.#slots.get(pop);
+    if (slot === undefined) return;
+    this.#slots.delete(pop);
+    this.#deadlines.remove(slot);
+    const { lane, older, newer } = slot;
+    if (older === undefined) lane.oldest = newer;
+    else older.newer = newer;
+    if (newer === undefined) lane.newest = older;
+    else newer.older = older;
+    if (lane.oldest === undefined) this.#closeLane(lane, pop.command);
   }
 
-  /** Takes out the pops for which `isOver` holds, oldest first. */
-  expire(isOver: (pop: PopRequest) => boolean): PopRequest[] {
-    const over: PopRequest[] = [];
-    let nextDeadlineUs = Infinity;
-    const keep = (pop: PopRequest): boolean => {
-      if (isOver(pop)) {
-        over.push(pop);
-        return false;
+  /** Takes out the pops whose deadline is at or before `nowUs`, in the order of their arrival. */
+  expire(nowUs: number): PopRequest[] {
+    const expired: PopRequest[] = [];
+    for (let slot = this.#deadlines.first; slot !== undefined; slot = this.#deadlines.first) {
+      if (slot.deadlineUs > nowUs) break;
+      expired.push(slot.pop);
+      this.remove(slot.pop);
+    }
+    return expired.sort((a, b) => a.ticket - b.ticket);
+  }
+
+  /** Takes out every pop, in the order of their arrival. */
+  drain(): PopRequest[] {
+    this.#due.drain();
+    return this.expire(Infinity);
+  }
+
+  /** Makes the lanes due that `claimable` may serve. */
+  notify(claimable: Claimable): void {
+    this.#notifyGroups(this.#byQueue.get(claimable.queue), claimable);
+    if (this.#byLabels.size === 0) return;
+    const { namespace, task } = claimable.labels;
+    for (const key of [labelKey(namespace, task), labelKey(namespace, ''), labelKey('', task)]) {
+      this.#notifyGroups(this.#byLabels.get(key), claimable);
+    }
+  }
+
+  /** Makes every lane due. */
+  notifyAll(): void {
+    for (const { lane } of this.#slots.values()) this.#markDue(lane);
+  }
+
+  /** Makes the lane of a parked pop due. */
+  notifyLaneOf(pop: PopRequest): void {
+    this.#markDue(this.#slots.get(pop)?.lane);
+  }
+
+  /**
+   * Tries the pops of the lanes that are due now, oldest first within a lane. `attempt` returns true
+   * when the pop is done (it claimed something, or is over) and leaves; at the first false the lane
+   * stops, because what was claimable there is gone. Once `isEnough` holds the rest stays due.
+   */
+  wake(attempt: (pop: PopRequest) => boolean, isEnough: () => boolean): void {
+    for (let count = this.#due.size; count > 0 && !isEnough(); count -= 1) {
+      const lane = this.#due.shift()!;
+      lane.isDue = false;
+      for (let slot = lane.oldest; slot !== undefined && attempt(slot.pop); slot = lane.oldest) {
+        this.remove(slot.pop);
+        if (isEnough()) return this.#markDue(lane);
       }
-      nextDeadlineUs = Math.min(nextDeadlineUs, pop.deadlineUs);
-      return true;
-    };
-    for (const [queue, groups] of this.#queues) {
-      for (const [group, waiters] of groups) {
-        retainWaiters(waiters, keep);
-        if (isIdle(waiters)) groups.delete(group);
-      }
-      if (groups.size === 0) this.#queues.delete(queue);
     }
-    this.#discovery = this.#discovery.filter(keep);
-    this.#size -= over.length;
-    this.#nextDeadlineUs = nextDeadlineUs;
-    return over.sort(byTicket);
   }
 
-  #groupWaiters(queue: string, group: string): GroupWaiters {
-    let groups = this.#queues.get(queue);
-    if (groups === undefined) {
-      groups = new Map();
-      this.#queues.set(queue, groups);
-    }
-    let waiters = groups.get(group);
-    if (waiters === undefined) {
-      waiters = { anyPartition: new Fifo(), pinned: new Map() };
-      groups.set(group, waiters);
-    }
-    return waiters;
-  }
-
-  #wakeGroups(
-    groups: Map<string, GroupWaiters>,
-    claimable: Claimable,
-    attempt: (pop: PopRequest) => boolean,
-  ): void {
-    for (const [group, waiters] of groups) {
-      if (claimable.groups?.has(group) === false) continue;
+  #notifyGroups(groups: Map<string, GroupWaiters> | undefined, claimable: Claimable): void {
+    if (groups === undefined) return;
+    for (const group of claimable.groups ?? groups.keys()) {
+      const waiters = groups.get(group);
       // A pop that can only be served here goes before those that can be served elsewhere too.
-      if (waiters.pinned.size > 0) this.#wakePinned(waiters, claimable.partitions(), attempt);
-      this.#wakeLane(waiters.anyPartition, attempt);
-      if (isIdle(waiters)) groups.delete(group);
-    }
-    if (groups.size === 0) this.#queues.delete(claimable.queue);
-  }
-
-  #wakePinned(
-    waiters: GroupWaiters,
-    partitions: Iterable<string> | 'all',
-    attempt: (pop: PopRequest) => boolean,
-  ): void {
-    const names = partitions === 'all' ? [...waiters.pinned.keys()] : partitions;
-    for (const partition of names) {
-      const lane = waiters.pinned.get(partition);
-      if (lane === undefined) continue;
-      this.#wakeLane(lane, attempt);
-      if (lane.size === 0) waiters.pinned.delete(partition);
+      if (waiters?.pinned !== undefined) this.#notifyPinned(waiters.pinned, claimable.partitions());
+      this.#markDue(waiters?.anyPartition);
     }
   }
 
-  #wakeLane(lane: Fifo<PopRequest>, attempt: (pop: PopRequest) => boolean): void {
-    for (let pop = lane.peek(); pop !== undefined; pop = lane.peek()) {
-      if (!attempt(pop)) return;
-      lane.shift();
-      this.#size -= 1;
+  #notifyPinned(pinned: Map<string, Lane>, partitions: Iterable<string> | 'all'): void {
+    for (const name of partitions === 'all' ? pinned.keys() : partitions) {
+      this.#markDue(pinned.get(name));
     }
   }
 
-  #wakeDiscovery(claimable: Claimable, attempt: (pop: PopRequest) => boolean): void {
-    const exhausted = new Set<string>();
-    this.#discovery = this.#discovery.filter((pop) => {
-      const { scope, group } = pop.command;
-      assert(scope.kind === 'labels', 'a discovery pop has labels');
-      const matches =
-        claimable.groups?.has(group) !== false &&
-        (scope.namespace === '' || scope.namespace === claimable.labels.namespace) &&
-        (scope.task === '' || scope.task === claimable.labels.task);
-      if (!matches || exhausted.has(group)) return true;
-      if (attempt(pop)) {
-        this.#size -= 1;
-        return false;
-      }
-      exhausted.add(group);
-      return true;
-    });
+  #markDue(lane: Lane | undefined): void {
+    if (lane?.oldest === undefined || lane.isDue) return;
+    lane.isDue = true;
+    this.#due.push(lane);
+  }
+
+  #laneOf({ scope, group }: PopCommand): Lane {
+    const [index, key] = this.#placeOf(scope);
+    const groups = index.get(key) ?? new Map<string, GroupWaiters>();
+    const waiters = groups.get(group) ?? { anyPartition: undefined, pinned: undefined };
+    index.set(key, groups.set(group, waiters));
+    if (scope.kind !== 'partition') return (waiters.anyPartition ??= newLane(waiters, undefined));
+    waiters.pinned ??= new Map();
+    const lane = waiters.pinned.get(scope.partition) ?? newLane(waiters, scope.partition);
+    waiters.pinned.set(scope.partition, lane);
+    return lane;
+  }
+
+  #closeLane({ waiters, partition }: Lane, { scope, group }: PopCommand): void {
+    if (partition === undefined) waiters.anyPartition = undefined;
+    else waiters.pinned?.delete(partition);
+    if (waiters.pinned?.size === 0) waiters.pinned = undefined;
+    if (waiters.anyPartition !== undefined || waiters.pinned !== undefined) return;
+    const [index, key] = this.#placeOf(scope);
+    const groups = index.get(key)!;
+    groups.delete(group);
+    if (groups.size === 0) index.delete(key);
+  }
+
+  #placeOf(scope: PopCommand['scope']): readonly [WaiterIndex, string] {
+    if (scope.kind !== 'labels') return [this.#byQueue, scope.queue];
+    return [this.#byLabels, labelKey(scope.namespace, scope.task)];
   }
 }
 
-function retainWaiters(waiters: GroupWaiters, keep: (pop: PopRequest) => boolean): void {
-  waiters.anyPartition.retain(keep);
-  for (const [partition, lane] of waiters.pinned) {
-    lane.retain(keep);
-    if (lane.size === 0) waiters.pinned.delete(partition);
-  }
+function newLane(waiters: GroupWaiters, partition: string | undefined): Lane {
+  return { waiters, partition, oldest: undefined, newest: undefined, isDue: false };
 }
 
-function isIdle(waiters: GroupWaiters): boolean {
-  return waiters.anyPartition.size === 0 && waiters.pinned.size === 0;
-}
-
-function byTicket(a: PopRequest, b: PopRequest): number {
-  return a.ticket - b.ticket;
+function labelKey(namespace: string, task: string): string {
+  return `${namespace.length}:${namespace}${task}`;
 }

@@ -111,15 +111,15 @@ export class PlanLoop {
     return this.#queue.offer(request);
   }
 
-  /** A parked pop was answered from outside: it takes no room in the lot any more. */
-  parkedPopAnswered(): void {
-    this.#lot.expectAnswered(this.#parts.clock.monotonicUs());
+  /** The client of a parked pop has left: its long-poll slot is freed. */
+  parkedPopAnswered(pop: PopRequest): void {
+    this.#lot.remove(pop);
     this.#armDeadlines();
   }
 
   /** Answers the parked pops with what they would answer at their deadline. */
   endParked(): void {
-    this.#parkedOver(this.#lot.expire(() => true));
+    this.#parkedOver(this.#lot.drain());
   }
 
   /**
@@ -198,7 +198,7 @@ export class PlanLoop {
 
   /** Refuses what waits to be planned, parked pops included: another node leads. */
   handBack(): void {
-    for (const request of [...this.#queue.expire(() => true), ...this.#lot.expire(() => true)]) {
+    for (const request of [...this.#queue.expire(() => true), ...this.#lot.drain()]) {
       if (request.state !== 'answered') request.fail(notLeading());
     }
   }
@@ -224,7 +224,7 @@ export class PlanLoop {
       ...[...planned, ...this.#barrier.abort()].map((settlement) => settlement.request),
       ...this.#planner.drain(),
       ...this.#queue.expire(() => true),
-      ...this.#lot.expire(() => true),
+      ...this.#lot.drain(),
     ];
     for (const request of open) {
       if (request.state !== 'answered') request.fail(reason(request));
@@ -304,7 +304,7 @@ export class PlanLoop {
 
   /** What parked pops were told rests on tables that may be thrown away: they start over. */
   #unpark(): void {
-    for (const pop of this.#lot.expire(() => true)) {
+    for (const pop of this.#lot.drain()) {
       if (pop.state === 'answered') continue;
       pop.state = 'queued';
       if (!this.offer(pop)) pop.fail(queueFull());

@@ -64,7 +64,6 @@ export class Planner {
   #monotonicUs = 0;
   readonly #upkeep: Upkeep;
   readonly #long: LongCommands;
-  #hasWakes = false;
   #isCostly = false;
   /** Parked pops that could claim something and wait for more. */
   readonly #held = new Set<PopRequest>();
@@ -79,7 +78,7 @@ export class Planner {
 
   /** True when a cycle at this monotonic time has something to do although no request waits. */
   hasWork(nowUs: number): boolean {
-    return this.#hasWakes || this.#upkeep.isDue(nowUs) || this.nextHoldEndUs <= nowUs;
+    return this.#parts.lot.hasDueLanes || this.#upkeep.isDue(nowUs) || this.nextHoldEndUs <= nowUs;
   }
 
   /** When a pop stops waiting for a fuller batch, in monotonic time; Infinity when none does. */
@@ -187,9 +186,15 @@ export class Planner {
       pop.fail(lotFull(limits.parkedPopsMax));
       return;
     }
-    pop.lastEmpty = outcome;
     pop.anchorAt(this.#engine.nowUs);
     lot.park(pop);
+    this.#noteEmpty(pop, outcome);
+  }
+
+  /** A parked pop that ran out of its work budget before it had looked everywhere is tried again. */
+  #noteEmpty(pop: PopRequest, outcome: Outcome): void {
+    pop.lastEmpty = outcome;
+    if (outcome.kind === 'pop' && outcome.isCut) this.#parts.lot.notifyLaneOf(pop);
   }
 
   #settle(request: Request, outcome: Outcome): void {
@@ -199,24 +204,27 @@ export class Planner {
 
   /** Offers what became claimable to the parked pops; their claims may make more claimable. */
   #wakeParked(): void {
-    for (let round = 0; round < WAKE_ROUNDS_MAX; round += 1) {
-      const signals = this.#takeSignals();
-      this.#hasWakes = signals.size > 0;
-      if (!this.#hasWakes) return;
-      for (const [queueNumber, signal] of signals) this.#wakeQueue(queueNumber, signal);
+    const { lot, limits } = this.#parts;
+    const costEnd = this.#engine.cycleCostBytes + limits.laneCostBytesMax;
+    const isEnough = (): boolean => this.#engine.cycleCostBytes >= costEnd;
+    for (let round = 0; ; round += 1) {
+      for (const [queueNumber, signal] of this.#takeSignals()) this.#notify(queueNumber, signal);
+      if (!lot.hasDueLanes) return;
+      if (round === WAKE_ROUNDS_MAX || isEnough()) break;
+      lot.wake((pop) => this.#attempt(pop), isEnough);
     }
+    this.#isCostly = true;
   }
 
-  #wakeQueue(queueNumber: number, signal: QueueSignals): void {
-    const { lot } = this.#parts;
+  #notify(queueNumber: number, signal: QueueSignals): void {
     const engine = this.#engine;
     const queue = engine.queueName(queueNumber);
     const labels = engine.queueLabels(queueNumber);
-    if (queue === undefined || labels === undefined || !lot.mayWake(queue)) return;
+    if (queue === undefined || labels === undefined) return;
     const isWhole = signal.partitions.has(0);
     const partitions = (): Iterable<string> | 'all' =>
       isWhole ? 'all' : this.#partitionNames(signal.partitions);
-    lot.wake({ queue, labels, groups: signal.groups, partitions }, (pop) => this.#attempt(pop));
+    this.#parts.lot.notify({ queue, labels, groups: signal.groups, partitions });
   }
 
   #takeSignals(): ReadonlyMap<number, QueueSignals> {
@@ -243,6 +251,7 @@ export class Planner {
         signal.groups?.add(group);
         signal.partitions.add(partitionNumber);
       },
+      everything: () => this.#parts.lot.notifyAll(),
     });
     return signals;
   }
@@ -303,7 +312,7 @@ export class Planner {
     if (this.#isHeld(pop)) return false;
     const outcome = this.#engine.plan(pop.command, pop.id);
     if (isEmptyPop(outcome)) {
-      pop.lastEmpty = outcome;
+      this.#noteEmpty(pop, outcome);
       return false;
     }
     pop.sinceUs = this.#monotonicUs;

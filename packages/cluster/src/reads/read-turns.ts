@@ -1,9 +1,9 @@
 // Runs reads of the state beside everything else: a little of the oldest in every turn of the event
 // loop, so that neither one long read nor many of them hold up planning.
 
+import { Fifo } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
 import type { Read } from '@queen-ts/engine';
-import { Fifo } from '../fifo.ts';
 import type { BrokerLimits } from '../limits.ts';
 import { readLate, tooManyReads } from '../refusals.ts';
 import type { Scheduler } from '../scheduler.ts';

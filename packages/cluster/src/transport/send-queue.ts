@@ -1,7 +1,6 @@
 // What waits to be sent on one connection, bounded by bytes.
 
-import { assert, Slab } from '@queen-ts/base';
-import { Fifo } from '../fifo.ts';
+import { assert, Fifo, Slab } from '@queen-ts/base';
 import { FrameWriter, outgoingSize } from './frame-writer.ts';
 import type { OutgoingMessage } from './frame-writer.ts';
 

@@ -2,6 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { GroupDeleteEffect, GroupPutEffect } from '@queen-ts/protocol';
+import { unwatchGroup } from '../discovery/discovery.ts';
 import { groupByNumber, queueByNumber } from '../state/invariants.ts';
 import { GroupState } from '../state/queue-state.ts';
 import { startWalk } from '../state/readiness.ts';
@@ -23,6 +24,7 @@ export function applyGroupPut(state: State, effect: GroupPutEffect): void {
   assert(group.queue === queue && group.name === effect.name, () => `group ${effect.group}`);
   const isOtherStart = effect.mode !== group.mode || effect.fromUs !== group.fromUs;
   const isWalking = effect.registered && (!group.isRegistered || isOtherStart);
+  if (!effect.registered || effect.conflation !== group.conflation) unwatchGroup(group);
   group.isRegistered = effect.registered;
   group.registeredUs = effect.registeredUs;
   group.mode = effect.mode;
@@ -40,6 +42,7 @@ export function applyGroupDelete(state: State, effect: GroupDeleteEffect): void 
     () => `group ${effect.group} has ${group.cursors} cursors, ${group.deadLetters} dead letters`,
   );
   state.draining.delete(group);
+  unwatchGroup(group);
   group.queue.removeGroup(group);
   state.groups.delete(effect.group);
 }

@@ -3,6 +3,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { QueueDeleteEffect, QueuePutEffect } from '@queen-ts/protocol';
+import { unwatchQueue } from '../discovery/discovery.ts';
 import { queueByNumber } from '../state/invariants.ts';
 import { QueueState } from '../state/queue-state.ts';
 import { restartWalks } from '../state/readiness.ts';
@@ -10,14 +11,20 @@ import type { State } from '../state/state.ts';
 
 /** Creates a queue, or replaces the options of one. */
 export function applyQueuePut(state: State, effect: QueuePutEffect): void {
-  state.queuesVersion += 1;
   const known = state.queues.get(effect.queue);
   if (known !== undefined) {
     assert(!known.isDeleted && known.name === effect.name, () => `queue ${effect.queue}`);
     const waited = [known.delayUs, known.windowUs].join();
     const { namespace, task } = known.options;
-    known.options = effect.options;
     const isRelabelled = namespace !== effect.options.namespace || task !== effect.options.task;
+    if (isRelabelled) {
+      unwatchQueue(known);
+      state.labels.remove(known);
+    }
+    state.idMemory.remove(known.rememberUs);
+    known.options = effect.options;
+    state.idMemory.add(known.rememberUs);
+    if (isRelabelled) state.labels.add(known);
     const waitsOtherwise = waited !== [known.delayUs, known.windowUs].join();
     if (waitsOtherwise) restartWalks(state, known);
     // Pops may have waited for what it holds: by other labels, or for a delay that has ended now.
@@ -31,7 +38,14 @@ export function applyQueuePut(state: State, effect: QueuePutEffect): void {
   const queue = new QueueState({ number, name, id, createdUs, options });
   state.nextQueue += 1;
   state.queues.set(number, queue);
-  state.queuesByName.set(name, queue);
+  publishQueue(state, queue);
+}
+
+/** Makes a queue visible by its name and labels. */
+export function publishQueue(state: State, queue: QueueState): void {
+  state.queuesByName.set(queue.name, queue);
+  state.labels.add(queue);
+  state.idMemory.add(queue.rememberUs);
 }
 
 /** Hides a queue and frees its name. */
@@ -39,8 +53,10 @@ export function applyQueueDelete(state: State, effect: QueueDeleteEffect): void 
   const queue = queueByNumber(state, effect.queue);
   assert(!queue.isDeleted, () => `queue ${effect.queue} is deleted already`);
   queue.isDeleted = true;
-  state.queuesVersion += 1;
   state.queuesByName.delete(queue.name);
+  state.labels.remove(queue);
+  state.idMemory.remove(queue.rememberUs);
+  unwatchQueue(queue);
   for (const group of queue.groups) {
     group.ready.clear();
     state.draining.delete(group);

@@ -1,4 +1,4 @@
-// Queues, each followed by its groups, in the order of their numbers. They are few and plain objects,
+// Queues, each followed by its groups, in the order of their numbers. They are plain objects,
 // so they are copied when the state is frozen. Counters over rows are stored to be compared with what
 // the restored rows add up to.
 
@@ -6,6 +6,7 @@ import { assert, CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { EFFECT, readEffect, writeEffect } from '@queen-ts/protocol';
 import type { GroupPutEffect, QueuePutEffect } from '@queen-ts/protocol';
+import { publishQueue } from '../apply/queue.ts';
 import { GroupState, QueueState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
 import { RECORD } from './format.ts';
@@ -38,8 +39,9 @@ export interface FrozenGroup {
 
 /** Copies the queues and groups of a state. */
 export function freezeQueues(state: State): FrozenQueue[] {
-  const queues = [...state.queues.values()].toSorted((a, b) => a.number - b.number);
-  return queues.map((queue) => ({
+  const deletedPositions = new Map(state.deletedQueues.map((queue, i) => [queue, i + 1]));
+  // Queues and groups are created and restored in the order of their numbers.
+  return Array.from(state.queues.values(), (queue) => ({
     queue: {
       kind: EFFECT.QUEUE_PUT,
       queue: queue.number,
@@ -48,11 +50,9 @@ export function freezeQueues(state: State): FrozenQueue[] {
       createdUs: queue.createdUs,
       options: queue.options,
     },
-    deletedPosition: queue.isDeleted ? state.deletedQueues.indexOf(queue) + 1 : 0,
+    deletedPosition: queue.isDeleted ? deletedPositions.get(queue)! : 0,
     sums: sumsOf(queue),
-    groups: queue.groups
-      .toSorted((a, b) => a.number - b.number)
-      .map((group) => ({ effect: groupPut(group), mode: freezeMode(group) })),
+    groups: queue.groups.map((group) => ({ effect: groupPut(group), mode: freezeMode(group) })),
   }));
 }
 
@@ -102,7 +102,7 @@ export class QueueReader {
     state.queues.set(number, queue);
     queue.isDeleted = deletedPosition > 0;
     if (queue.isDeleted) this.#deleted[deletedPosition - 1] = queue;
-    else state.queuesByName.set(name, queue);
+    else publishQueue(state, queue);
   }
 
   /** Reads the fields of a group after the kind byte. */
@@ -131,7 +131,7 @@ export class QueueReader {
       const found = JSON.stringify(sumsOf(queue));
       assert(found === stored, () => `queue ${queue.number} has ${found} where ${stored} was`);
     }
-    this.#state.deletedQueues.push(...this.#deleted);
+    for (const queue of this.#deleted) this.#state.deletedQueues.push(queue);
   }
 }
 

@@ -21,5 +21,5 @@ function applyMaintenance(state: State, effect: MaintenanceEffect): void {
   const isResumed = state.maintenance.popPaused && !popPaused;
   state.maintenance = { pushPaused, popPaused, ephemeralPaused };
   if (!isResumed || !state.isSignalling) return;
-  for (const queue of state.queuesByName.values()) state.signals.appended(queue.number, 0);
+  state.signals.everything();
 }

@@ -7,13 +7,20 @@ import type {
   ConfigureOutcome,
   QueueOptions,
   QueueOptionsPatch,
+  Refused,
 } from '@queen-ts/protocol';
 import type { PlanContext } from './context.ts';
+import { refuseNewQueue } from './queues.ts';
 
 const MIN_POP_WAIT_TIME_MS_MAX = 60_000;
 
 /** Plans a configuration. A change that changes nothing has no effect. */
-export function planConfigure(context: PlanContext, command: ConfigureCommand): ConfigureOutcome {
+export function planConfigure(
+  context: PlanContext,
+  command: ConfigureCommand,
+): ConfigureOutcome | Refused {
+  const refusal = refuseNewQueue(context, command.queue);
+  if (refusal !== undefined) return refusal;
   const { state } = context;
   const known = state.queuesByName.get(command.queue);
   const base =

@@ -5,8 +5,9 @@ import { ByteWriter, Slab } from '@queen-ts/base';
 import { BLOCK_LINKS_SIZE_MAX, EntryWriter } from '@queen-ts/protocol';
 import type { Effect, EncodedLinks, LinkedBlock } from '@queen-ts/protocol';
 import { applyEffect } from '../apply/apply.ts';
+import { Discoveries } from '../discovery/discovery.ts';
 import type { EngineLimits } from '../limits.ts';
-import type { GroupState, QueueState } from '../state/queue-state.ts';
+import type { GroupState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
 import { writeNextLinks } from './block-links.ts';
 import { IdMatcher } from './id-matcher.ts';
@@ -29,11 +30,8 @@ export class PlanContext {
   readonly matcher: IdMatcher;
   /** Whether dead letters have to wait: they copy messages, and a disk is full. */
   isDiskFull = false;
-  /** Counts pops by label, so that none of the queues is always first. */
-  labelTurn = 0;
-  /** Queues by labels, valid for one version of the queue table. */
-  readonly labelled = new Map<string, readonly QueueState[]>();
-  labelledVersion = -1;
+  /** What discovery pops know of their queues. */
+  readonly discoveries = new Discoveries();
   /** Groups that got no fresh messages because the engine has handed out as many as it may. */
   readonly capped = new Set<GroupState>();
   /** Passes of retention and of the cleanup of partitions. */

@@ -5,7 +5,7 @@ import type { PopCommand } from '@queen-ts/protocol';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
 import { countVisible } from './claim.ts';
 import type { PlanContext } from './context.ts';
-import { walk } from './pop.ts';
+import { walk } from './pop-queue.ts';
 
 const US_PER_MS = 1000;
 

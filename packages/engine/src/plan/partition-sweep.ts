@@ -9,8 +9,11 @@ const QUEUES_PER_RUN = 8192;
 
 /** One pass after the other. */
 export class PartitionSweep {
-  /** Numbers of the queues that this pass has yet to visit, last one first; undefined between passes. */
-  #queues: number[] | undefined = undefined;
+  /** The queues that this pass has yet to visit, in the order of their numbers; undefined between passes. */
+  #queues: Iterator<QueueState, undefined> | undefined = undefined;
+  /** Queues from this number on were created during the pass and wait for the next one. */
+  #numberEnd = 0;
+  #queue: QueueState | undefined = undefined;
   #ordinal = 0;
 
   /**
@@ -28,18 +31,21 @@ export class PartitionSweep {
       readonly isSpent?: () => boolean;
     },
   ): boolean {
-    this.#queues ??= [...state.queues.keys()].reverse();
+    if (this.#queues === undefined) {
+      this.#queues = state.queues.values();
+      this.#numberEnd = state.nextQueue;
+      this.#queue = this.#queues.next().value;
+    }
     let left = budget;
     for (let entered = 0; ; entered += 1) {
-      const number = this.#queues.at(-1);
-      if (number === undefined) break;
+      const queue = this.#queue;
+      if (queue === undefined || queue.number >= this.#numberEnd) break;
       if (entered === QUEUES_PER_RUN) return false;
-      const queue = state.queues.get(number);
-      if (queue !== undefined && !queue.isDeleted && pass.wants(queue)) {
+      if (!queue.isDeleted && pass.wants(queue)) {
         left -= this.#visitSome(queue, left, pass);
         if (this.#ordinal < queue.partitions.end) return false;
       }
-      this.#queues.pop();
+      this.#queue = this.#queues.next().value;
       this.#ordinal = 0;
     }
     this.#queues = undefined;

@@ -29,7 +29,7 @@ import { refusePaused } from '../maintenance/plan.ts';
 import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
 import { findOriginal } from './originals.ts';
-import { ensureQueue } from './queues.ts';
+import { ensureQueue, refuseNewQueue } from './queues.ts';
 import { missingKey, refuseUnsealed, sealingOf } from './sealing.ts';
 
 /** Why an item was not stored. */
@@ -73,9 +73,14 @@ export function checkPush(
   const push = newPush(context, command);
   let refusal: ItemError | undefined = undefined;
   const { groupColumns } = command;
+  const newQueues = new Set<string>();
   for (let group = 0; group < groupColumns.length; group += PUSH_GROUP.WIDTH) {
-    const { known, sealing, survivors, count } = examineGroup(context, push, group);
+    const { queueName, known, sealing, survivors, count } = examineGroup(context, push, group);
     if (count === 0) continue;
+    if (known === undefined) {
+      newQueues.add(queueName);
+      refusal ??= refuseNewQueue(context, queueName, newQueues.size - 1);
+    }
     refusal ??= refusalOf(context, command, { queue: known, sealing, survivors, count });
   }
   const position = push.statuses.indexOf(PUSH_STATUS.DUPLICATE);
@@ -133,7 +138,9 @@ function planGroup(context: PlanContext, push: Push, group: number): void {
   const examined = examineGroup(context, push, group);
   const { queueName, known, sealing, survivors, count } = examined;
   if (count === 0) return;
-  const refusal = refusalOf(context, push.command, { queue: known, sealing, survivors, count });
+  const refusal =
+    refuseNewQueue(context, queueName) ??
+    refusalOf(context, push.command, { queue: known, sealing, survivors, count });
   if (refusal !== undefined) {
     refuse(push, refusal, survivors, count);
     return;

@@ -1,10 +1,28 @@
 // Queues that come into being by being used.
 
 import { EFFECT, implicitQueueOptions } from '@queen-ts/protocol';
-import type { Id128 } from '@queen-ts/protocol';
+import type { Id128, Refused } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
 import type { PlanContext } from './context.ts';
+
+/**
+ * The refusal of a request that would create a queue beyond the limit; undefined when the queue exists or fits.
+ * @param pendingCount queues that the same request creates before this one.
+ */
+export function refuseNewQueue(
+  { state, limits }: PlanContext,
+  name: string,
+  pendingCount = 0,
+): Refused | undefined {
+  const { queuesByName } = state;
+  if (queuesByName.size + pendingCount < limits.queuesMax || queuesByName.has(name))
+    return undefined;
+  const message =
+    `the cluster has reached its limit of ${limits.queuesMax} queues: delete unused queues, ` +
+    'use one partition per entity instead of one queue, or raise QUEEN_MAX_QUEUES';
+  return { kind: 'refused', code: 'bad_request', message };
+}
 
 /** The queue of a name, created with implicit options if it is missing. */
 export function ensureQueue(context: PlanContext, name: string): QueueState {

@@ -1,6 +1,6 @@
-// What the engine knows of one queue and of its groups. Queues and groups are few: plain objects.
+// What the engine knows of one queue and of its groups. They are plain objects, but a node may hold a
+// million of them: what most never need is allocated on first use.
 
-import { assert } from '@queen-ts/base';
 import type {
   Consumption,
   EmptyReason,
@@ -11,83 +11,23 @@ import type {
 } from '@queen-ts/protocol';
 import { CONSUMPTION, GROUP_MODE, resolvePopOptions } from '@queen-ts/protocol';
 import type { ResolvedPopOptions } from '@queen-ts/protocol';
+import type { Watch } from '../discovery/discovery.ts';
+import type { Listing } from '../discovery/label-index.ts';
 import { Distribution } from '../distribution.ts';
-import { U32Column } from '../tables/chunked-columns.ts';
 import { ReadyRing } from '../tables/ready-ring.ts';
 import { TICK_US } from '../tables/timing-wheel.ts';
+import { PartitionList } from './partition-list.ts';
 
 const US_PER_SECOND = 1_000_000;
 
 /** Ids are remembered for acks this long even with a shorter dedup window (reference §12). */
 const REMEMBER_SECONDS_MIN = 900;
 
-/** The partitions of one queue by ordinal; ordinals of removed ones are used again. */
-class PartitionList {
-  readonly #rows = new U32Column();
-  readonly #free: number[] = [];
-  #end = 0;
+/** Groups of a queue that are searched one by one; with more it gets an index. */
+const UNINDEXED_GROUPS_MAX = 4;
 
-  /** Ordinals are below this. */
-  get end(): number {
-    return this.#end;
-  }
-
-  /** Partitions present. */
-  get count(): number {
-    return this.#end - this.#free.length;
-  }
-
-  /** The ordinal that the next {@link set} must use. */
-  nextOrdinal(): number {
-    return this.#free.at(-1) ?? this.#end;
-  }
-
-  /** Row at an ordinal below {@link end}, or 0 when it was removed. */
-  row(ordinal: number): number {
-    return this.#rows.get(ordinal);
-  }
-
-  /** Row of the highest ordinal in use, or 0. */
-  last(): number {
-    for (let ordinal = this.#end - 1; ordinal >= 0; ordinal -= 1) {
-      const row = this.#rows.get(ordinal);
-      if (row !== 0) return row;
-    }
-    return 0;
-  }
-
-  /** Puts a row at {@link nextOrdinal}. */
-  set(ordinal: number, row: number): void {
-    if (ordinal === this.#end) {
-      this.#end += 1;
-      this.#rows.ensure(this.#end);
-    } else {
-      this.#free.pop();
-    }
-    this.#rows.set(ordinal, row);
-  }
-
-  /** Puts a row at any ordinal that is free; {@link endRestore} follows when all rows are in. */
-  restore(ordinal: number, row: number): void {
-    this.#rows.ensure(ordinal + 1);
-    assert(this.#rows.get(ordinal) === 0, () => `two partitions at ordinal ${ordinal}`);
-    this.#rows.set(ordinal, row);
-    this.#end = Math.max(this.#end, ordinal + 1);
-  }
-
-  /** Makes the ordinals that {@link restore} left out free. */
-  endRestore(): void {
-    for (let ordinal = this.#end - 1; ordinal >= 0; ordinal -= 1) {
-      if (this.#rows.get(ordinal) === 0) this.#free.push(ordinal);
-    }
-  }
-
-  /** Removes the row at an ordinal. */
-  remove(ordinal: number): void {
-    this.#rows.set(ordinal, 0);
-    this.#free.push(ordinal);
-  }
-}
+const NONE: readonly never[] = [];
+const NO_COUNTS: ReadonlyMap<string, number> = new Map();
 
 /** One queue. */
 export class QueueState {
@@ -100,8 +40,10 @@ export class QueueState {
   isDeleted = false;
   readonly partitions = new PartitionList();
   /** In the order they were created. */
-  readonly groups: GroupState[] = [];
-  readonly #groupsByName = new Map<string, GroupState>();
+  groups: readonly GroupState[] = NONE;
+  #groupsByName: Map<string, GroupState> | undefined = undefined;
+  /** Its place in the label index; undefined without labels. Derived. */
+  listing: Listing | undefined = undefined;
   /** Retained messages and blocks of all partitions, and the size of the blocks in bytes. */
   retainedMessages = 0;
   retainedBlocks = 0;
@@ -126,19 +68,23 @@ export class QueueState {
 
   /** The group of a name. */
   groupByName(name: string): GroupState | undefined {
-    return this.#groupsByName.get(name);
+    if (this.#groupsByName !== undefined) return this.#groupsByName.get(name);
+    for (const group of this.groups) if (group.name === name) return group;
+    return undefined;
   }
 
   /** Adds a group whose name is free. */
   addGroup(group: GroupState): void {
-    this.groups.push(group);
-    this.#groupsByName.set(group.name, group);
+    this.groups = this.groups.concat(group);
+    this.#groupsByName?.set(group.name, group);
+    if (this.groups.length <= UNINDEXED_GROUPS_MAX) return;
+    this.#groupsByName ??= new Map(this.groups.map((it) => [it.name, it]));
   }
 
   /** Removes a group. */
   removeGroup(group: GroupState): void {
-    this.groups.splice(this.groups.indexOf(group), 1);
-    this.#groupsByName.delete(group.name);
+    this.groups = this.groups.filter((it) => it !== group);
+    this.#groupsByName?.delete(group.name);
   }
 
   /** Age at which an append becomes deliverable, in microseconds. */
@@ -214,6 +160,8 @@ export class GroupState {
   readonly ready = new ReadyRing();
   /** Ordinals from here on were not looked at yet since the group was registered. */
   walkFrom = 0;
+  /** The discovery pops that cover the queue for this group. Derived. */
+  watches: readonly Watch[] = NONE;
   /** Cursors, and those among them with a lease whose end has not been noticed. */
   cursors = 0;
   leases = 0;
@@ -235,15 +183,9 @@ export class GroupState {
   leasedHandouts = 0;
   /** Why it got nothing last. Derived. */
   blockedBy: EmptyReason = 'empty';
-  /**
-   * What its messages went through in pop mode while this node led, by name; a colon stands before the reason of
-   * an end. Derived, and gone with the process.
-   */
-  readonly counts = new Map<string, number>();
-  /** Deliveries of a message when it was acked or ended. Derived, like {@link counts}. */
-  readonly attempts = new Distribution(ATTEMPT_BOUNDS);
-  /** Part of its window that had passed when a message was acked; above 1 when that was late. */
-  readonly windowUsed = new Distribution(WINDOW_USED_BOUNDS);
+  #counts: Map<string, number> | undefined = undefined;
+  #attempts: Distribution | undefined = undefined;
+  #windowUsed: Distribution | undefined = undefined;
   /** The newest exits, oldest first. */
   exits: ExitRange[] = [];
 
@@ -280,9 +222,45 @@ export class GroupState {
     return this.#popOptions;
   }
 
+  /** False when a pop of the whole queue would certainly claim nothing. */
+  get mayHaveWork(): boolean {
+    return this.ready.size > 0 || this.walkFrom < this.queue.partitions.end;
+  }
+
+  /** Makes the next pops of the whole queue look at the partition with this ordinal. */
+  offer(ordinal: number): void {
+    if (!this.isRegistered) return;
+    if (ordinal < this.walkFrom) this.ready.push(ordinal);
+    this.notifyWatches();
+  }
+
+  /** Makes discovery pops visit the queue. */
+  notifyWatches(): void {
+    for (let i = 0; i < this.watches.length; i += 1) this.watches[i]!.markReady();
+  }
+
+  /**
+   * What its messages went through in pop mode while this node led, by name; a colon stands before the reason of
+   * an end. Derived, and gone with the process.
+   */
+  get counts(): ReadonlyMap<string, number> {
+    return this.#counts ?? NO_COUNTS;
+  }
+
+  /** Deliveries of a message when it was acked or ended. Derived, like {@link counts}. */
+  get attempts(): Distribution {
+    return (this.#attempts ??= new Distribution(ATTEMPT_BOUNDS));
+  }
+
+  /** Part of its window that had passed when a message was acked; above 1 when that was late. */
+  get windowUsed(): Distribution {
+    return (this.#windowUsed ??= new Distribution(WINDOW_USED_BOUNDS));
+  }
+
   /** Adds to {@link counts}. */
   count(name: string, by = 1): void {
-    this.counts.set(name, (this.counts.get(name) ?? 0) + by);
+    this.#counts ??= new Map();
+    this.#counts.set(name, (this.#counts.get(name) ?? 0) + by);
   }
 
   /** Remembers how messages left circulation, and forgets the oldest such note. Neighbours share one. */

@@ -10,7 +10,7 @@ const US_PER_MS = 1000;
 /** Puts a partition into a group's ring and tells who waits. */
 export function arm(state: State, group: GroupState, partitionRow: number): void {
   const ordinal = state.partitions.ordinal.get(partitionRow);
-  if (group.isRegistered && ordinal < group.walkFrom) group.ready.push(ordinal);
+  group.offer(ordinal);
   if (state.isSignalling) {
     state.signals.armed(group.number, state.partitions.number.get(partitionRow));
   }
@@ -24,6 +24,8 @@ export function noteAppend(state: State, queue: QueueState, partitionRow: number
   if (waitUs > 0) {
     // A window moves with every append: its timer finds out when it fires.
     deferUntil(state, partitionRow, lastAppendUs + waitUs);
+    // An empty discovery pop names the delay as its reason.
+    for (const group of queue.groups) group.notifyWatches();
     return;
   }
   offer(state, queue, partitionRow);
@@ -32,9 +34,7 @@ export function noteAppend(state: State, queue: QueueState, partitionRow: number
 /** Puts a partition into the rings of all groups and tells who waits, groups yet unknown included. */
 function offer(state: State, queue: QueueState, partitionRow: number): void {
   const ordinal = state.partitions.ordinal.get(partitionRow);
-  for (const group of queue.groups) {
-    if (group.isRegistered && ordinal < group.walkFrom) group.ready.push(ordinal);
-  }
+  for (const group of queue.groups) group.offer(ordinal);
   if (state.isSignalling) {
     state.signals.appended(queue.number, state.partitions.number.get(partitionRow));
   }
@@ -42,9 +42,7 @@ function offer(state: State, queue: QueueState, partitionRow: number): void {
 
 /** Notes that nothing is retained: a pop of each group seals its cursor, nobody needs to be woken. */
 export function noteEmptied(queue: QueueState, ordinal: number): void {
-  for (const group of queue.groups) {
-    if (group.isRegistered && ordinal < group.walkFrom) group.ready.push(ordinal);
-  }
+  for (const group of queue.groups) group.offer(ordinal);
 }
 
 /** Arms the partition for all groups at `atUs`, or when an earlier timer fires. */
@@ -68,6 +66,7 @@ export function restartWalks(state: State, queue: QueueState): void {
 export function startWalk(state: State, group: GroupState): void {
   group.ready.clear();
   group.walkFrom = 0;
+  group.notifyWatches();
   if (state.isSignalling) state.signals.armed(group.number, 0);
 }
 

@@ -18,6 +18,11 @@ export class Signals {
     this.#push(0, group, partition);
   }
 
+  /** Records that any waiting pop may find something, in whichever queue. */
+  everything(): void {
+    this.#push(0, 0, 0);
+  }
+
   /** Visits and forgets all signals. The visitor must not add any. */
   drain(visit: (queue: number, group: number, partition: number) => void): void {
     const columns = this.#columns;

@@ -5,6 +5,7 @@
 import type { Id128, ReceiptKey } from '@queen-ts/protocol';
 import { Cursors } from './cursors.ts';
 import { DeadLetters } from './dead-letters.ts';
+import { LabelIndex } from '../discovery/label-index.ts';
 import { Digest } from './digest.ts';
 import type { EntryPayloads } from '../entry-payloads.ts';
 import type { EngineFeature } from '../feature.ts';
@@ -18,6 +19,7 @@ import { BlockIndex } from '../tables/block-index.ts';
 import type { BlockCacheSizes } from '../tables/block-index.ts';
 import { DedupIndex } from '../tables/dedup-index.ts';
 import type { DedupMemory } from '../tables/dedup-index.ts';
+import { MaxCounter } from '../tables/max-counter.ts';
 import { ReadyRing } from '../tables/ready-ring.ts';
 import { RecentRequests } from '../tables/recent-requests.ts';
 import { TimingWheel } from '../tables/timing-wheel.ts';
@@ -74,8 +76,7 @@ export class State {
 
   readonly queuesByName = new Map<string, QueueState>();
   readonly queues = new Map<number, QueueState>();
-  /** Counts changes of queues and their options. */
-  queuesVersion = 0;
+  readonly labels = new LabelIndex();
   readonly groups = new Map<number, GroupState>();
   readonly partitions: Partitions;
   readonly cursors: Cursors;
@@ -113,9 +114,8 @@ export class State {
   readonly spent = new ReadyRing();
   readonly draining = new Set<GroupState>();
   readonly signals = new Signals();
-  /** Longest memory of ids over all queues, for which version of the queues, and when to look. */
-  rememberUs = 0;
-  rememberVersion = -1;
+  /** How long the live queues remember transaction ids, in microseconds, and when to forget next. */
+  readonly idMemory = new MaxCounter();
   forgetAtUs = 0;
   /** Scratch for one 128-bit value. */
   readonly words = new Uint32Array(4);

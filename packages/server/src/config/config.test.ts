@@ -28,6 +28,7 @@ describe('readConfig', () => {
       entryBytesMax: 96 * 1024 * 1024,
       dedupMemoryBytes: 256 * 1024 * 1024,
       popEntriesMax: 1_000_000,
+      queuesMax: 1_000_000,
       popTimeoutMs: 30_000,
       pushTimeoutMs: 30_000,
       statementTimeoutMs: 30_000,
@@ -67,6 +68,7 @@ describe('readConfig', () => {
       QUEEN_RAFT_REPLICATOR: 'local',
       QUEEN_MAX_BODY_BYTES: '4096',
       QUEEN_RAFT_ENTRY_MAX_BYTES: '8192',
+      QUEEN_MAX_QUEUES: '40',
       QUEEN_DEDUP_MEMORY_BYTES: '20000000',
       POP_MAX_ENTRIES: '500',
       DEFAULT_TIMEOUT: '90000',
@@ -108,6 +110,7 @@ describe('readConfig', () => {
       entryBytesMax: 8192,
       dedupMemoryBytes: 20_000_000,
       popEntriesMax: 500,
+      queuesMax: 40,
       popTimeoutMs: 90_000,
       // Only a pop may take longer than a minute.
       pushTimeoutMs: 60_000,

@@ -40,6 +40,8 @@ export interface Config extends EncryptionSettings, LogSettings {
   readonly dedupMemoryBytes: number;
   /** Messages that groups in pop mode may have taken and not settled. */
   readonly popEntriesMax: number;
+  /** Durable queues of the cluster. */
+  readonly queuesMax: number;
   /** Default `timeout` of a pop. */
   readonly popTimeoutMs: number;
   /** Deadline of a push: the same, up to a minute. */
@@ -92,6 +94,7 @@ const SUBSCRIPTION_MODES: ReadonlyMap<string, 'all' | 'new'> = new Map([
 /** The least makes runs of 200,000 ids: smaller ones would be many, and each is looked into. */
 const DEDUP_MEMORY = { min: 16 * MEBIBYTE, max: 64 * 1024 * MEBIBYTE, fallback: 256 * MEBIBYTE };
 
+const QUEUES = { min: 1, max: 10_000_000, fallback: 1_000_000 };
 const POP_ENTRIES = { min: 1, max: 100_000_000, fallback: 1_000_000 };
 
 const LOG_LEVELS: ReadonlyMap<string, LogLevel> = new Map(
@@ -124,6 +127,7 @@ export function readConfig(environment: Environment): Config {
     entryBytesMax: readSize(environment, 'QUEEN_RAFT_ENTRY_MAX_BYTES', ENTRY_BYTES_MAX_DEFAULT),
     dedupMemoryBytes: readInteger(environment, 'QUEEN_DEDUP_MEMORY_BYTES', DEDUP_MEMORY),
     popEntriesMax: readInteger(environment, 'POP_MAX_ENTRIES', POP_ENTRIES),
+    queuesMax: readInteger(environment, 'QUEEN_MAX_QUEUES', QUEUES),
     popTimeoutMs,
     pushTimeoutMs: Math.min(popTimeoutMs, WRITE_TIMEOUT_MS_MAX),
     statementTimeoutMs,

@@ -177,6 +177,7 @@ export function memberOptions(
       ...ENGINE_LIMITS_DEFAULT,
       entryBytesMax: config.entryBytesMax,
       handoutsMax: config.popEntriesMax,
+      queuesMax: config.queuesMax,
     },
     limits: {
       ...BROKER_LIMITS_DEFAULT,
