@@ -37,6 +37,7 @@ export class BrokerCluster {
   /** Founds a cluster, with these variables on top; resolves once every member is healthy. */
   static async found(
     ownEnvironment: Readonly<Record<string, string>> = {},
+    entry: string = BROKER_ENTRY,
   ): Promise<BrokerCluster> {
     const places: { id: number; raft: number; port: number }[] = [];
     for (const id of IDS) places.push({ id, raft: await reservePort(), port: await reservePort() });
@@ -50,7 +51,7 @@ export class BrokerCluster {
         QUEEN_RAFT_LISTEN: `127.0.0.1:${raft}`,
         ...ownEnvironment,
       };
-      const place = { entry: BROKER_ENTRY, directory: join(folder.path, `member-${id}`), port };
+      const place = { entry, directory: join(folder.path, `member-${id}`), port };
       return [id, { ...place, environment }] as const;
     });
     const cluster = new BrokerCluster(folder, new Map(starts));

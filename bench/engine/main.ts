@@ -18,6 +18,7 @@ import { FULL_GC } from './scenarios/full-gc.ts';
 import { PARTITION_CREATION } from './scenarios/partition-creation.ts';
 import { MEMORY_1M, MEMORY_5M } from './scenarios/partition-memory.ts';
 import { PUSH_DEEP, PUSH_WIDE } from './scenarios/push-throughput.ts';
+import { QUEUE_MEMORY } from './scenarios/queue-memory.ts';
 import { RETAINED_BATCHES, RETAINED_SINGLES } from './scenarios/retained-messages.ts';
 import { WILDCARD_CLAIM } from './scenarios/wildcard-claim.ts';
 
@@ -27,6 +28,7 @@ const SCENARIOS: readonly Scenario[] = [
   CLAIM_ACK,
   MEMORY_1M,
   MEMORY_5M,
+  QUEUE_MEMORY,
   PARTITION_CREATION,
   RETAINED_BATCHES,
   RETAINED_SINGLES,
