@@ -1,4 +1,4 @@
-// The engine against a naive model of the reference, on random sequences that are new with every commit.
+// The engine against a naive model of the wire contract, on random sequences that are new with every commit.
 // Set MODEL_SEED to try others, MODEL_SEQUENCES to search longer.
 
 import { caseCount } from '@queen-ts/base/testing';

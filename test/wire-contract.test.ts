@@ -22,7 +22,8 @@ it('has every section that is cited', () => {
     cwd: ROOT,
     exclude: ['**/node_modules', '**/dist'],
   });
-  const citations = files.flatMap((file) =>
+  const citing = files.filter((file) => /wire contract/i.test(read(file)));
+  const citations = citing.flatMap((file) =>
     numbers(read(file), /(?<!RFC \d+ )§(\d+(?:\.\d+)?)/g).map((number) => ({ file, number })),
   );
   expect(citations).not.toEqual([]);

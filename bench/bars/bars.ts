@@ -1,4 +1,4 @@
-// The bars of design §9. Whoever measures a figure takes its bar from here.
+// The bars of docs/performance/bars.md. Whoever measures a figure takes its bar from here.
 
 import type { Bar } from '../figure.ts';
 

@@ -1,4 +1,4 @@
-// The model's ack (reference §3.2), target by target, message by message.
+// The model's ack (wire contract §3.2), target by target, message by message.
 
 import { ACK_ERROR, ACK_STATUS } from '@queen-ts/protocol';
 import { formatUuid } from '@queen-ts/base';
@@ -14,7 +14,7 @@ import type {
 } from './state.ts';
 import { isLive } from './visibility.ts';
 
-/** What one ack item may be answered with; several values where the reference is open. */
+/** What one ack item may be answered with; several values where the wire contract is open. */
 export interface ModelAckVerdict {
   readonly errors: readonly number[];
   readonly leaseReleased: readonly boolean[];
@@ -112,7 +112,7 @@ function ackTarget(target: Target | undefined, items: Item[], verdicts: ModelAck
   for (const it of named) verdicts[it.item.position] = verdictOf(it, settling);
 }
 
-/** Items of the batch that this very lease settled succeed again (reference §3.2, 2). */
+/** Items of the batch that this very lease settled succeed again (wire contract §3.2, 2). */
 function repeatVerdict(target: Target, item: Item, leaseId: string): ModelAckVerdict {
   const { cursor, partition } = target;
   const settled = cursor.settled.find((it) => it?.id === leaseId);
@@ -285,7 +285,7 @@ interface HeadSettling {
   readonly named: readonly Named[];
 }
 
-/** Files or drops the head and settles what follows it (reference §3.2, 8). What retention removed is dropped. */
+/** Files or drops the head and settles what follows it (wire contract §3.2, 8). What retention removed is dropped. */
 function settleHead(target: Target, at: HeadSettling): Settling {
   const { cursor, queue, partition } = target;
   const { lease, head, statements, completed } = at;

@@ -1,4 +1,4 @@
-// The model's control plane: groups (reference §9) and dead letters (§8).
+// The model's control plane: groups (wire contract §9) and dead letters (§8).
 
 import { formatUuid } from '@queen-ts/base';
 import type {

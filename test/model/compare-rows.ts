@@ -106,7 +106,7 @@ function compareCursors(
 }
 
 /**
- * A pop moves a cursor to the tail when retention removed everything before it (reference §2.5). An
+ * A pop moves a cursor to the tail when retention removed everything before it (wire contract §2.5). An
  * ended lease goes with that; when exactly is the engine's choice.
  */
 function seal(cursor: ModelCursor, row: CursorPutEffect): void {

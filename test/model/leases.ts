@@ -1,4 +1,4 @@
-// The model's extend and release: every live lease that carries the id (reference §4, decisions D2).
+// The model's extend and release: every live lease that carries the id (wire contract §4).
 
 import { SECOND_US } from './state.ts';
 import type { ModelCursor, ModelLease, ModelQueues } from './state.ts';

@@ -1,4 +1,4 @@
-// The model's pop (reference §2). Which of several ready partitions comes first is the engine's
+// The model's pop (wire contract §2). Which of several ready partitions comes first is the engine's
 // choice; everything else follows.
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
@@ -16,14 +16,14 @@ import type {
 } from './state.ts';
 import { claimableOf, isLive, startOf, TICK_US } from './visibility.ts';
 
-/** Most messages of one conflating pop (reference §2.6). */
+/** Most messages of one conflating pop (wire contract §2.6). */
 const CONFLATED_MAX = 64;
 
 /** What one partition gave. */
 export interface ModelClaim {
   readonly queue: string;
   readonly partition: string;
-  /** Delivery attempts that the reference allows. */
+  /** Delivery attempts that the wire contract allows. */
   readonly attempts: readonly number[];
   readonly messages: readonly ModelMessage[];
 }
@@ -143,7 +143,7 @@ function allOf(queue: ModelQueue): Candidate[] {
   return [...queue.partitions.values()].map((partition) => ({ queue, partition }));
 }
 
-/** Registers the group on first contact; a pinned pop only makes it known (reference §2.3). */
+/** Registers the group on first contact; a pinned pop only makes it known (wire contract §2.3). */
 function touchGroup(queue: ModelQueue, pop: PopCommand, nowUs: number): void {
   const known = queue.groups.get(pop.group);
   const registers = pop.scope.kind !== 'partition' || pop.conflation === true;
@@ -241,7 +241,7 @@ function claimFrom(
 
 /**
  * The cursor that the pop meets. The first pinned pop of an unregistered group decides where the
- * group starts, whether it delivers something or not (reference §2.3, §2.4).
+ * group starts, whether it delivers something or not (wire contract §2.3, §2.4).
  */
 function contact(
   queue: ModelQueue,

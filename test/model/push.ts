@@ -1,11 +1,11 @@
-// The model's push (reference §1, §12): collapse repeats, look for originals in the window, append.
+// The model's push (wire contract §1, §12): collapse repeats, look for originals in the window, append.
 
 import { implicitQueueOptions, PUSH_STATUS } from '@queen-ts/protocol';
 import type { PlainPush, PlainPushItem } from './plain-commands.ts';
 import { addQueue, SECOND_US } from './state.ts';
 import type { ModelMessage, ModelPartition, ModelQueue, ModelQueues } from './state.ts';
 
-/** Seconds for which ids are remembered at least, whatever the window (reference §12). */
+/** Seconds for which ids are remembered at least, whatever the window (wire contract §12). */
 const MEMORY_SECONDS_MIN = 900;
 
 /** What a push item was answered with. */
@@ -24,7 +24,7 @@ export interface PushChoices {
   readonly refusedFromBytes: number;
 }
 
-/** Returns the queue; creates it with implicit options when it is missing (reference §6.3). */
+/** Returns the queue; creates it with implicit options when it is missing (wire contract §6.3). */
 export function ensureQueue(queues: ModelQueues, name: string, nowUs: number): ModelQueue {
   const found = queues.get(name);
   if (found !== undefined) return found;

@@ -1,4 +1,4 @@
-// The model's configure, delete and listing (reference §6, §7).
+// The model's configure, delete and listing (wire contract §6, §7).
 
 import {
   CONFIGURED_QUEUE_DEFAULTS,

@@ -1,4 +1,4 @@
-// The model's retention and cleanup (reference §13): whole appends from the front, by age.
+// The model's retention and cleanup (wire contract §13): whole appends from the front, by age.
 
 import { SECOND_US, tailOf } from './state.ts';
 import type { ModelAppend, ModelPartition, ModelQueue, ModelQueues } from './state.ts';

@@ -1,5 +1,5 @@
 // The state of the naive model: plain objects and arrays, every message ever pushed kept in full. It
-// is written from the reference only and shares nothing with the engine but names and constants.
+// is written from the wire contract only and shares nothing with the engine but names and constants.
 
 import type { QueueOptions } from '@queen-ts/protocol';
 
@@ -15,7 +15,7 @@ export interface ModelMessage {
   readonly txn: string | null;
   readonly payload: string;
   readonly createdUs: number;
-  /** True once some moment passed at which the engine was free to forget the id (reference §12). */
+  /** True once some moment passed at which the engine was free to forget the id (wire contract §12). */
   mayBeForgotten: boolean;
 }
 
@@ -35,7 +35,7 @@ export interface ModelLease {
   readonly toExclusive: number;
 }
 
-/** How often the batch starting at `from` was delivered; several counts where the reference is open. */
+/** How often the batch starting at `from` was delivered; several counts where the wire contract is open. */
 export interface AttemptMarker {
   from: number;
   counts: readonly number[];
@@ -45,16 +45,16 @@ export interface AttemptMarker {
 export interface ModelCursor {
   /** Committed + 1. */
   next: number;
-  /** Retry counter; several values where the reference is open. */
+  /** Retry counter; several values where the wire contract is open. */
   retries: readonly number[];
   lease: ModelLease | undefined;
   attempt: AttemptMarker;
   /**
-   * The lease whose batch was settled last, none (undefined), or several where the reference is
+   * The lease whose batch was settled last, none (undefined), or several where the wire contract is
    * open: whether a lease that filed its head and gave the rest back counts as settled.
    */
   settled: readonly (ModelLease | undefined)[];
-  /** Where a pop may have moved it to since retention removed everything before (reference §2.5). */
+  /** Where a pop may have moved it to since retention removed everything before (wire contract §2.5). */
   sealTo?: number;
 }
 
@@ -91,7 +91,7 @@ export interface ModelDeadLetter {
   readonly number: number;
   readonly retryCounts: readonly number[];
   readonly failedUs: number;
-  /** Texts the reference allows; undefined stands for a default text of the engine's choice. */
+  /** Texts the wire contract allows; undefined stands for a default text of the engine's choice. */
   readonly errors: readonly (string | undefined)[];
 }
 

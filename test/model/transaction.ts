@@ -1,4 +1,4 @@
-// What keeps a transaction from committing (reference §5.3), decided on a copy of the model.
+// What keeps a transaction from committing (wire contract §5.3), decided on a copy of the model.
 
 import { ACK_ERROR, ACK_STATUS, PUSH_STATUS } from '@queen-ts/protocol';
 import type { RollbackReason } from '@queen-ts/protocol';

@@ -1,4 +1,4 @@
-// What a group could take from a partition at a moment (reference §2.4, §2.5), and when time alone
+// What a group could take from a partition at a moment (wire contract §2.4, §2.5), and when time alone
 // will change that. Everything is computed anew from the messages each time it is asked.
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
@@ -28,7 +28,7 @@ function firstSince(partition: ModelPartition, instantUs: number): number {
   return Math.max(append?.baseOffset ?? tailOf(partition), partition.logStart);
 }
 
-/** Where a group without a cursor would start in a partition (reference §2.4). */
+/** Where a group without a cursor would start in a partition (wire contract §2.4). */
 export function startOf(
   partition: ModelPartition,
   group: { readonly name: string; readonly row: ModelGroup | undefined },

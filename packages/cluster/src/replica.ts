@@ -1,6 +1,6 @@
 // This node's copy of the state: the engine and the index up to which it has applied the log. A
 // leader's engine runs ahead of what is committed; when the leadership ends with entries in flight,
-// the engine is thrown away and rebuilt from committed entries only (design §7, crash-only).
+// the engine is thrown away and rebuilt from committed entries only (crash-only recovery).
 
 import { assert } from '@queen-ts/base';
 import type { Engine } from '@queen-ts/engine';

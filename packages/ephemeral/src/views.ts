@@ -1,4 +1,4 @@
-// What a node shows of its queues (control-plane reference §1.1).
+// What a node shows of its queues (wire contract §15.1).
 
 import type { EphemeralOptions } from '@queen-ts/protocol';
 import type { Drops } from './contents.ts';

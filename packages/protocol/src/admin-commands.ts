@@ -30,7 +30,7 @@ export interface EndedDeliveries {
   readonly clearedSettled: number;
 }
 
-/** Moves a group's cursors in one partition or in all of a queue (reference §9). */
+/** Moves a group's cursors in one partition or in all of a queue (wire contract §9). */
 export interface SeekCommand extends Step {
   readonly kind: 'seek';
   readonly queue: string;
@@ -42,7 +42,7 @@ export interface SeekCommand extends Step {
   readonly endedBefore?: EndedDeliveries | undefined;
 }
 
-/** Removes a group from a queue (reference §9). */
+/** Removes a group from a queue (wire contract §9). */
 export interface DeleteGroupCommand extends Step {
   readonly kind: 'deleteGroup';
   readonly queue: string;
@@ -51,14 +51,14 @@ export interface DeleteGroupCommand extends Step {
   readonly withRegistration: boolean;
 }
 
-/** Rewrites a group's stored subscription on every queue where it is registered (reference §9). */
+/** Rewrites a group's stored subscription on every queue where it is registered (wire contract §9). */
 export interface SubscribeCommand {
   readonly kind: 'subscribe';
   readonly group: string;
   readonly fromUs: number;
 }
 
-/** Moves a dead letter to the tail of a partition, under the transaction id `dlq:<id>` (§8.2). */
+/** Moves a dead letter to the tail of a partition, under the transaction id `dlq:<id>` (wire contract §8.2). */
 export interface ReplayDeadLetterCommand {
   readonly kind: 'replayDeadLetter';
   readonly id: Id128;
@@ -73,14 +73,14 @@ export interface ReplayDeadLetterCommand {
   readonly payload?: Uint8Array;
 }
 
-/** Removes the dead letters of one queue, of one group if named (§8.3). */
+/** Removes the dead letters of one queue, of one group if named (wire contract §8.3). */
 export interface PurgeDeadLettersCommand extends Step {
   readonly kind: 'purgeDeadLetters';
   readonly queue: string;
   readonly group: string | undefined;
 }
 
-/** Removes all dead letters of one message (§8.3). */
+/** Removes all dead letters of one message (wire contract §8.3). */
 export interface DeleteDeadLettersCommand extends Step {
   readonly kind: 'deleteDeadLetters';
   /** Wire number. */
@@ -89,7 +89,7 @@ export interface DeleteDeadLettersCommand extends Step {
 }
 
 /**
- * Pauses or resumes pushes, pops or ephemeral queues of the whole cluster (decisions D1). A paused push
+ * Pauses or resumes pushes, pops or ephemeral queues of the whole cluster. A paused push
  * is refused with `maintenance`; a paused pop finds nothing, and a waiting one waits on.
  */
 export interface MaintenanceCommand {

@@ -43,7 +43,7 @@ export const PUSH_GROUP = {
 } as const;
 
 /**
- * One push request (data-plane reference §1). Items of one (queue, partition) form a group; groups
+ * One push request (wire contract §1). Items of one (queue, partition) form a group; groups
  * are in first-seen order and independent of each other: each becomes one append of its own.
  * Buffers are lent until the outcome is released; the planner copies what it stores.
  */
@@ -74,7 +74,7 @@ export interface PushCommand {
   readonly sealings?: Uint8Array;
 }
 
-/** Where a cursor that does not exist yet starts (reference §2.4). */
+/** Where a cursor that does not exist yet starts (wire contract §2.4). */
 export type Subscription =
   | { readonly mode: 'all' }
   | { readonly mode: 'new' }
@@ -86,7 +86,7 @@ export type PopScope =
   | { readonly kind: 'partition'; readonly queue: string; readonly partition: string }
   | { readonly kind: 'labels'; readonly namespace: string; readonly task: string };
 
-/** One attempt to claim (reference §2). Parking and deadlines belong to the broker, not to the plan. */
+/** One attempt to claim (wire contract §2). Parking and deadlines belong to the broker, not to the plan. */
 export interface PopCommand {
   readonly kind: 'pop';
   readonly scope: PopScope;
@@ -102,7 +102,7 @@ export interface PopCommand {
   /** Lease length in seconds, or 0 for the queue's own. */
   readonly leaseSeconds: number;
   readonly subscription: Subscription;
-  /** The conflation the request asked for, or undefined when it did not say (reference §2.6). */
+  /** The conflation the request asked for, or undefined when it did not say (wire contract §2.6). */
   readonly conflation: boolean | undefined;
   /** What groups in pop mode look at besides; the others ignore it. */
   readonly shared?: SharedPop;
@@ -146,7 +146,7 @@ export interface AckProgress {
   readonly kind: 'ackProgress';
 }
 
-/** One ack request, single or batch (reference §3). Items are columns in request order. */
+/** One ack request, single or batch (wire contract §3). Items are columns in request order. */
 export interface AckCommand {
   readonly kind: 'ack';
   readonly group: string;
@@ -170,7 +170,7 @@ export interface AckCommand {
 }
 
 /**
- * Acks and pushes that apply all or nothing, in one entry (reference §5). Leases that the request left
+ * Acks and pushes that apply all or nothing, in one entry (wire contract §5). Leases that the request left
  * to be inferred are filled in.
  */
 export interface TransactionCommand {
@@ -189,7 +189,7 @@ export interface TransactionCommand {
   readonly requiredReceipts?: Float64Array;
 }
 
-/** Extends every live lease that carries the id (reference §4). */
+/** Extends every live lease that carries the id (wire contract §4). */
 export interface ExtendCommand {
   readonly kind: 'extend';
   /** Undefined when the path segment is not a lease id: nothing can match. */
@@ -199,7 +199,7 @@ export interface ExtendCommand {
 }
 
 /**
- * Gives a claim back that nobody received (decisions D2): every live lease with the id ends, its
+ * Gives a claim back that nobody received: every live lease with the id ends, its
  * attempt is taken back and the retry counter stays as it was.
  */
 export interface ReleaseCommand {
@@ -207,7 +207,7 @@ export interface ReleaseCommand {
   readonly leaseId: Id128;
 }
 
-/** Creates or changes a queue (reference §6). */
+/** Creates or changes a queue (wire contract §6). */
 export interface ConfigureCommand {
   readonly kind: 'configure';
   readonly queue: string;
@@ -217,7 +217,7 @@ export interface ConfigureCommand {
   readonly queueId: Id128;
 }
 
-/** Deletes a queue with everything it holds; the name is free again at once (reference §7). */
+/** Deletes a queue with everything it holds; the name is free again at once (wire contract §7). */
 export interface DeleteQueueCommand {
   readonly kind: 'deleteQueue';
   readonly queue: string;

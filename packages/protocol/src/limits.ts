@@ -9,7 +9,7 @@ export const DEFAULT_PARTITION = 'Default';
 /** Tenant of every request while tenancy is off. */
 export const DEFAULT_TENANT = '00000000-0000-0000-0000-000000000001';
 
-/** bytes(tenant) + bytes(queue) + max(bytes(partition), bytes(group)) (reference §0.4). */
+/** bytes(tenant) + bytes(queue) + max(bytes(partition), bytes(group)) (wire contract §0.4). */
 export const NAME_BUDGET_BYTES = 447;
 
 /**
@@ -64,7 +64,7 @@ export const POP_BATCH_DEFAULT = 200;
 /** Most that one pop delivers, in bytes, unless a single message is larger. */
 export const POP_BYTES_MAX_DEFAULT = 16 * 1024 * 1024;
 
-/** Most partitions that a conflating pop asks for by itself (reference §2.1). */
+/** Most partitions that a conflating pop asks for by itself (wire contract §2.1). */
 export const CONFLATED_PARTITIONS_MAX = 64;
 
 /** Seconds of a lease extension that does not say. */
@@ -73,5 +73,5 @@ export const EXTEND_SECONDS_DEFAULT = 60;
 /** Longest lease extension in seconds. */
 export const EXTEND_SECONDS_MAX = 2 ** 31 - 1;
 
-/** Longest `timeout` of a pop in milliseconds (decisions D1). */
+/** Longest `timeout` of a pop in milliseconds. */
 export const POP_TIMEOUT_MS_MAX = 600_000;

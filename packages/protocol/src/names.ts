@@ -1,4 +1,4 @@
-// The budget that names share (data-plane reference §0.4), in bytes of UTF-8.
+// The budget that names share (wire contract §0.4), in bytes of UTF-8.
 
 import { NAME_BUDGET_BYTES } from './limits.ts';
 

@@ -81,7 +81,7 @@ export interface ClaimedHandouts {
   readonly visibleUs: Float64Array;
 }
 
-/** Why a pop delivered nothing (`Queen-Pop-Reason`, decisions D2). */
+/** Why a pop delivered nothing (`Queen-Pop-Reason`). */
 export type EmptyReason =
   | 'empty'
   | 'paused'
@@ -175,7 +175,7 @@ export interface TransactionOutcome {
 export type RollbackReason =
   'rejected_ack' | 'duplicate' | 'too_large' | 'bad_request' | 'not_supported' | ErrorCode;
 
-/** A transaction that changed nothing (reference §5.3). */
+/** A transaction that changed nothing (wire contract §5.3). */
 export interface RolledBack {
   readonly kind: 'rolledBack';
   readonly transactionId: Id128;

@@ -1,4 +1,4 @@
-// The options of a queue (data-plane reference §6.1): one table gives name, type, default, clamp and
+// The options of a queue (wire contract §6.1): one table gives name, type, default, clamp and
 // order, and everything else (validation, storage, echo) follows it.
 
 /** All options of a queue, labels included. Integers are i32. */
@@ -64,10 +64,10 @@ export const QUEUE_OPTION_NAMES = Object.keys(
   CONFIGURED_QUEUE_DEFAULTS,
 ) as readonly QueueOptionName[];
 
-/** Lease time of a queue created by a push or a pop, in seconds (reference §6.3). */
+/** Lease time of a queue created by a push or a pop, in seconds (wire contract §6.3). */
 export const IMPLICIT_LEASE_TIME_SECONDS = 60;
 
-/** Options of a queue created by a push or a pop: labels come from the dotted name (reference §14). */
+/** Options of a queue created by a push or a pop: labels come from the dotted name (wire contract §14). */
 export function implicitQueueOptions(queue: string): QueueOptions {
   const firstDot = queue.indexOf('.');
   const namespace = firstDot < 0 ? queue : queue.slice(0, firstDot);

@@ -1,4 +1,4 @@
-// The request id of a client's `Idempotency-Key` (decisions D2): the keyed hash of tenant, request and key, so
+// The request id of a client's `Idempotency-Key`: the keyed hash of tenant, request and key, so
 // that nobody can aim at another's id and the memory of requests holds no texts.
 
 import { encodeUtf8, hash128 } from '@queen-ts/base';

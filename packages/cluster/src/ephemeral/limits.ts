@@ -1,4 +1,4 @@
-// What a node runs its ephemeral queues with unless it is told otherwise (control-plane reference §8.3).
+// What a node runs its ephemeral queues with unless it is told otherwise (docs/reference/configuration.md).
 
 import type { EphemeralLimits } from './ephemeral-queues.ts';
 

@@ -1,4 +1,4 @@
-// What a node tells of the cluster (control-plane reference §9): what it sees itself and, while it leads,
+// What a node tells of the cluster: what it sees itself and, while it leads,
 // how far the others are. Plain values: they travel between members and become answers.
 
 import type { MemberRole, RaftStatus } from '@queen-ts/raft';

@@ -1,5 +1,5 @@
 // One ack target: the fence of its lease, the offsets of its items, and the verdicts that do not
-// depend on how the batch is settled (reference §3.2, steps 1 to 4).
+// depend on how the batch is settled (wire contract §3.2, steps 1 to 4).
 
 import { ACK_ERROR, ACK_LEASE, ACK_STATUS, ID_WORDS } from '@queen-ts/protocol';
 import type { AckCommand } from '@queen-ts/protocol';

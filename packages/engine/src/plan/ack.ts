@@ -1,5 +1,5 @@
 // Ack: items are grouped into targets by (partition, lease); each target is fenced, resolved to
-// offsets and settled on its own, in the order of the request (reference §3.2).
+// offsets and settled on its own, in the order of the request (wire contract §3.2).
 
 import { assert } from '@queen-ts/base';
 import { ACK_ERROR, ACK_LEASE, ACK_STATUS, ID_WORDS, NO_PARTITION } from '@queen-ts/protocol';

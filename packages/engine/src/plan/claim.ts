@@ -1,5 +1,5 @@
 // Claims from one partition: what is visible past the cursor, as much as the call's budget allows,
-// under a lease or committed at once (reference §2.5, §2.6).
+// under a lease or committed at once (wire contract §2.5, §2.6).
 
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, EmptyReason, PopCommand } from '@queen-ts/protocol';

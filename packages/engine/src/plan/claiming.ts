@@ -1,4 +1,4 @@
-// What a claim works on, and which messages of a partition it may see (reference §2.5).
+// What a claim works on, and which messages of a partition it may see (wire contract §2.5).
 
 import type { Claim, EmptyReason, PopCommand } from '@queen-ts/protocol';
 import type { GroupState, QueueState } from '../state/queue-state.ts';

@@ -1,4 +1,4 @@
-// Lease extension: every live lease with the id ends later, never earlier (reference §4).
+// Lease extension: every live lease with the id ends later, never earlier (wire contract §4).
 
 import type { ExtendCommand, ExtendOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from './context.ts';

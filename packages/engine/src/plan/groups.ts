@@ -1,4 +1,4 @@
-// Groups that come into being by popping, and where their new cursors start (reference §2.3, §2.4).
+// Groups that come into being by popping, and where their new cursors start (wire contract §2.3, §2.4).
 
 import { EFFECT, GROUP_MODE, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { GroupMode, PopCommand, Refused, Subscription } from '@queen-ts/protocol';

@@ -1,4 +1,4 @@
-// Deduplication (reference §12): finds the message that a pushed transaction id repeats. The index
+// Deduplication (wire contract §12): finds the message that a pushed transaction id repeats. The index
 // nominates offsets, the stored key decides, so that the answer is exact.
 
 import type { QueueState } from '../state/queue-state.ts';

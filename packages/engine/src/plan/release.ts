@@ -1,4 +1,4 @@
-// Release: a claim that nobody received ends at once, as if it had not been made (decisions D2).
+// Release: a claim that nobody received ends at once, as if it had not been made.
 
 import type { ReleaseCommand, ReleaseOutcome } from '@queen-ts/protocol';
 import { releaseClaim } from '../pop-mode/reclaim.ts';

@@ -1,4 +1,4 @@
-// Repeated requests (decisions D2): a request that had effects is remembered by its id on every node,
+// Repeated requests: a request that had effects is remembered by its id on every node,
 // and a repeat, also one that reaches another leader, is answered with the first outcome instead of
 // being planned again. A pop under a lease is remembered by its lease.
 

@@ -1,4 +1,4 @@
-// Retention (reference §13): the oldest whole appends of a partition go when a rule of the queue lets
+// Retention (wire contract §13): the oldest whole appends of a partition go when a rule of the queue lets
 // them. Leases do not protect; dead letters and the memory of ids are not touched.
 
 import { EFFECT } from '@queen-ts/protocol';

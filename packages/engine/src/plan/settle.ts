@@ -1,4 +1,4 @@
-// How a batch is settled (reference §3.2, steps 5 to 8): the head signal decides, completed items
+// How a batch is settled (wire contract §3.2, steps 5 to 8): the head signal decides, completed items
 // before it complete everything below them, and after a filed or dropped head the walk goes on. A signal
 // for a message that retention removed drops it: nothing is left to deliver again or to file.
 

@@ -1,4 +1,4 @@
-// Transaction: acks and pushes that apply all or nothing, in one entry (reference §5). Nothing can be
+// Transaction: acks and pushes that apply all or nothing, in one entry (wire contract §5). Nothing can be
 // undone, so everything that can fail is decided first, acks before pushes; then nothing fails any more.
 
 import { assert } from '@queen-ts/base';

@@ -1,5 +1,5 @@
 // Partitions of a queue in the order of their creation, and those that were written since an instant
-// (reference §11.3). The cursor of a page is the number of its last partition: numbers only grow.
+// (wire contract §11.3). The cursor of a page is the number of its last partition: numbers only grow.
 
 import type { QueueState } from '../state/queue-state.ts';
 import { TopList } from './top-list.ts';

@@ -1,4 +1,4 @@
-// Message counts of one partition (control-plane reference §3.1): what the slowest named group has not
+// Message counts of one partition (wire contract §7): what the slowest named group has not
 // acked is pending (queue mode counts only when no named group has a cursor), leased batches are
 // processing, the rest is completed. They are computed, not kept: acks and appends stay as cheap as
 // they are, and an answer is exact for every partition at the moment it is looked at.

@@ -1,4 +1,4 @@
-// The listing of dead letters (reference §8.1): newest first, with the number of all matches.
+// The listing of dead letters (wire contract §8.1): newest first, with the number of all matches.
 
 import type { Id128 } from '@queen-ts/protocol';
 import { deadLetterId, deadLetterRow } from '../admin/dead-letter-id.ts';

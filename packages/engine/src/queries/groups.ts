@@ -1,4 +1,4 @@
-// Consumer groups: where they stand and how far behind (reference §9).
+// Consumer groups: where they stand and how far behind (wire contract §9).
 
 import { GROUP_MODE } from '@queen-ts/protocol';
 import type { GroupMode, Id128, RequestId } from '@queen-ts/protocol';

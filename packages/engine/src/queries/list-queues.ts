@@ -1,4 +1,4 @@
-// The listing of queues with their counts (reference §7).
+// The listing of queues with their counts (wire contract §7).
 
 import type { QueueState } from '../state/queue-state.ts';
 import { CountsSum, countPartition } from './counts.ts';

@@ -1,4 +1,4 @@
-// The listing of messages: newest first over a range of time (reference §10.1). It goes back in time
+// The listing of messages: newest first over a range of time (wire contract §10.1). It goes back in time
 // by windows that grow, so that a page of a busy hour costs as much as its newest messages.
 
 import { encodeUtf8 } from '@queen-ts/base';

@@ -1,4 +1,4 @@
-// What became of a message, over all groups (reference §10.1).
+// What became of a message, over all groups (wire contract §10.1).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { GroupState } from '../state/queue-state.ts';

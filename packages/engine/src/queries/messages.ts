@@ -1,4 +1,4 @@
-// One message by its address: where it lies, and what became of it (reference §10.2).
+// One message by its address: where it lies, and what became of it (wire contract §10.2).
 
 import { encodeUtf8, hash128, parseUuid, uuidTimeMs } from '@queen-ts/base';
 import { BLOCK_FLAG, ID_WORDS, QUEUE_MODE_GROUP } from '@queen-ts/protocol';

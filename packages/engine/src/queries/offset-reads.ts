@@ -1,4 +1,4 @@
-// Reads by offset, without cursor and lease (reference §11): what lies where in a partition's log.
+// Reads by offset, without cursor and lease (wire contract §11): what lies where in a partition's log.
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { BlockSpan } from '@queen-ts/protocol';

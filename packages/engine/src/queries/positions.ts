@@ -1,4 +1,4 @@
-// Positions of a group: the offset it reads next in a partition (reference §9).
+// Positions of a group: the offset it reads next in a partition (wire contract §9).
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { queuesOfGroup } from './groups.ts';

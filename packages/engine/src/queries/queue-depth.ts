@@ -1,4 +1,4 @@
-// How much of a queue waits for a group, and how much of it could be claimed now (reference §7).
+// How much of a queue waits for a group, and how much of it could be claimed now (wire contract §7).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { GroupState, QueueState } from '../state/queue-state.ts';

@@ -1,4 +1,4 @@
-// One queue with its partitions: the detail and the sizes (reference §7, control-plane §3.1).
+// One queue with its partitions: the detail and the sizes (wire contract §7).
 
 import type { Id128, QueueOptions } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';

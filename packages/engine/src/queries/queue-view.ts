@@ -1,4 +1,4 @@
-// What a listing of queues shows (data-plane reference §7). Times are microseconds of wall time.
+// What a listing of queues shows (wire contract §7). Times are microseconds of wall time.
 
 import type { Id128, QueueOptions } from '@queen-ts/protocol';
 

@@ -1,4 +1,4 @@
-// Counts over many queues: by label, and over all (reference §7, control-plane §3.2).
+// Counts over many queues: by label, and over all (wire contract §7).
 
 import type { QueueState } from '../state/queue-state.ts';
 import { CountsSum, countPartition, lagSeconds } from './counts.ts';

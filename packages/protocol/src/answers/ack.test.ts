@@ -28,7 +28,7 @@ function render(outcome: Partial<AckOutcome>, body: string): string {
 }
 
 describe('renderAck', () => {
-  it('has the keys of the reference, in their order', () => {
+  it('has the keys of the wire contract, in their order', () => {
     expect(
       render({ leaseReleased: Uint8Array.of(1) }, '{"transactionId":"t-1","partitionId":"1"}'),
     ).toBe(

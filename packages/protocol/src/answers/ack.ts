@@ -1,4 +1,4 @@
-// The answer of the ack routes (data-plane reference §3.1): 200 with one element an item.
+// The answer of the ack routes (wire contract §3.1): 200 with one element an item.
 
 import {
   ackErrorText,

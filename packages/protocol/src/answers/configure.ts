@@ -1,4 +1,4 @@
-// The answer of `/configure` (data-plane reference §6.2), and the options object that queue listings
+// The answer of `/configure` (wire contract §6.2), and the options object that queue listings
 // show as well.
 
 import { encodeUtf8, formatUuid } from '@queen-ts/base';

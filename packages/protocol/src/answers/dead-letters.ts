@@ -1,4 +1,4 @@
-// The listing of dead letters (data-plane reference §8.1).
+// The listing of dead letters (wire contract §8.1).
 
 import { formatTimestampMs, formatTimestampUs, formatUuid } from '@queen-ts/base';
 import type { Id128 } from '../ids.ts';

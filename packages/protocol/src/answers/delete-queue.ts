@@ -1,4 +1,4 @@
-// The answer of a queue deletion (data-plane reference §7): always 200, also when nothing existed.
+// The answer of a queue deletion (wire contract §7): always 200, also when nothing existed.
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { DeleteQueueOutcome } from '../outcomes.ts';

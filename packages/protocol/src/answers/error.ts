@@ -1,4 +1,4 @@
-// The error envelope (data-plane reference §0.5).
+// The error envelope (wire contract §0.5).
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { ErrorCode } from '../errors.ts';

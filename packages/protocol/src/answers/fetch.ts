@@ -1,4 +1,4 @@
-// The answer of a read by offset (data-plane reference §11.1). Payloads are spliced as they were pushed.
+// The answer of a read by offset (wire contract §11.1). Payloads are spliced as they were pushed.
 
 import { formatTimestampUs } from '@queen-ts/base';
 import type { PayloadReader } from '../block.ts';

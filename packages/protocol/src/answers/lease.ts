@@ -1,4 +1,4 @@
-// The answer of a lease extension (data-plane reference §4): always 200.
+// The answer of a lease extension (wire contract §4): always 200.
 
 import { encodeUtf8, formatTimestampMs } from '@queen-ts/base';
 import type { ExtendOutcome } from '../outcomes.ts';

@@ -1,4 +1,4 @@
-// The listing of messages and the view of one (data-plane reference §10).
+// The listing of messages and the view of one (wire contract §10).
 
 import { encodeUtf8, formatTimestampMs, formatTimestampUs, hash128 } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';

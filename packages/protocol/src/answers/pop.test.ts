@@ -84,7 +84,7 @@ function claimOf(spans: readonly BlockSpan[], change: Partial<Claim> = {}): Clai
 }
 
 describe('renderPop', () => {
-  it('has the keys of the reference, in their order', () => {
+  it('has the keys of the wire contract, in their order', () => {
     const entry = new Entry();
     const span = entry.append('{"queue":"q","transactionId":"t-1","payload":{"n":1}}', 17);
     expect(entry.render({ claims: [claimOf([span])] })).toBe(

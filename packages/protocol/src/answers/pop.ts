@@ -1,4 +1,4 @@
-// The answer of the pop routes (data-plane reference §2.2). Payloads are spliced as they were pushed.
+// The answer of the pop routes (wire contract §2.2). Payloads are spliced as they were pushed.
 
 import { encodeUtf8, formatUuid, UUID_TEXT_SIZE } from '@queen-ts/base';
 import { BLOCK_FLAG } from '../block.ts';

@@ -35,7 +35,7 @@ function outcomeOf(count: number, change: Partial<PushOutcome> = {}): PushOutcom
 }
 
 describe('renderPush', () => {
-  it('has the keys of the reference, in their order', () => {
+  it('has the keys of the wire contract, in their order', () => {
     const body = renderPush(
       outcomeOf(1),
       commandOf([{ queue: 'orders', payload: 1, transactionId: 't-1' }]),

@@ -1,4 +1,4 @@
-// The answer of `POST /api/v1/push` (data-plane reference §1.2): 201 with one element an item.
+// The answer of `POST /api/v1/push` (wire contract §1.2): 201 with one element an item.
 
 import { UUID_TEXT_SIZE } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '../commands.ts';

@@ -1,4 +1,4 @@
-// The answers of replaying a dead letter (data-plane reference §8.2).
+// The answers of replaying a dead letter (wire contract §8.2).
 
 import { encodeUtf8, formatUuid, readIdWords } from '@queen-ts/base';
 import type { ReplayDeadLetterOutcome } from '../admin-outcomes.ts';

@@ -1,4 +1,4 @@
-// The answer of `POST /api/v1/transaction` (data-plane reference §5.3).
+// The answer of `POST /api/v1/transaction` (wire contract §5.3).
 
 import { formatUuid } from '@queen-ts/base';
 import { ackErrorText } from '../ack-error-text.ts';

@@ -1,4 +1,4 @@
-// Options of an ephemeral queue (control-plane reference §1.2). The list is closed: an unknown one, a
+// Options of an ephemeral queue (wire contract §15.2). The list is closed: an unknown one, a
 // negative number and a fraction are refused. What is stored is what was sent; what is in force is held
 // to the ceilings of the node that looks.
 

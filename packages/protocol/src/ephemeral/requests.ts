@@ -1,4 +1,4 @@
-// Bodies and queries of `/api/v1/ephemeral` (control-plane reference §1). Payloads stay where they are in
+// Bodies and queries of `/api/v1/ephemeral` (wire contract §15). Payloads stay where they are in
 // the body: only where each one starts and ends is noted.
 
 import { utf8Size } from '@queen-ts/base';

@@ -41,7 +41,7 @@ export const ACK_FIELD_NAMES = [
 ];
 const ITEM_NAMES = new NameSet(ACK_FIELD_NAMES);
 
-/** Spellings of a status (decisions D1), and what each means. */
+/** Spellings of a status, and what each means. */
 const STATUS_NAMES = new NameSet(['completed', 'failed', 'retry', 'dlq', 'success', 'acked', 'ok']);
 const STATUSES: readonly AckStatus[] = [
   ACK_STATUS.COMPLETED,

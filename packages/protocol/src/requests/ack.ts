@@ -1,4 +1,4 @@
-// `POST /api/v1/ack` and `/ack/batch` (data-plane reference §3): one parser, either path takes either
+// `POST /api/v1/ack` and `/ack/batch` (wire contract §3): one parser, either path takes either
 // body. Only malformed JSON, a non-object and an over-long group fail the request; everything else
 // that is wrong fails its item.
 

@@ -89,7 +89,7 @@ describe('parseConfigure', () => {
     expect(parse({ queue: 'q', task: long.slice(1) })).toMatchObject({ kind: 'configure' });
   });
 
-  it('bounds what the reference bounds', () => {
+  it('bounds what the wire contract bounds', () => {
     const sent = {
       leaseTime: 0,
       retryLimit: -1,

@@ -1,4 +1,4 @@
-// `POST /api/v1/configure` (data-plane reference §6): a patch of queue options. Rare, so the body is read into
+// `POST /api/v1/configure` (wire contract §6): a patch of queue options. Rare, so the body is read into
 // values.
 
 import { utf8Size } from '@queen-ts/base';
@@ -27,7 +27,7 @@ type Members = Readonly<Record<string, unknown>>;
 
 /**
  * Reads a configuration. The options lie in `options`, or, when that is absent or null, at the top
- * level. Values are checked here, and those that the reference bounds are stored as bounded.
+ * level. Values are checked here, and those that the wire contract bounds are stored as bounded.
  */
 export function parseConfigure(
   body: Uint8Array,

@@ -1,4 +1,4 @@
-// `POST /api/v1/lease/:leaseId/extend` (data-plane reference §4). Nothing in this request is refused:
+// `POST /api/v1/lease/:leaseId/extend` (wire contract §4). Nothing in this request is refused:
 // a body that says nothing means the default, and an id that is none matches nothing.
 
 import { parseUuid } from '@queen-ts/base';
@@ -15,7 +15,7 @@ export function parseExtend(leaseId: string, body: Uint8Array): ExtendCommand {
 
 function readSeconds(body: Uint8Array): number | undefined {
   const document = readDocument(body);
-  // The reference treats an unreadable body like an empty one.
+  // The wire contract treats an unreadable body like an empty one.
   if (!document.ok) return undefined;
   const { value } = document;
   if (typeof value !== 'object' || value === null || !('seconds' in value)) return undefined;

@@ -33,7 +33,7 @@ function request(
 }
 
 describe('parsePop', () => {
-  it('has the defaults of the reference', () => {
+  it('has the defaults of the wire contract', () => {
     expect(request(QUEUE, {})).toEqual({
       kind: 'request',
       wait: false,

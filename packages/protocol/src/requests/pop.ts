@@ -1,5 +1,5 @@
-// The three pop routes (data-plane reference §2): path and query to a command. Query values are read
-// strictly; what is out of range but readable is bounded as the reference and decisions D1 say.
+// The three pop routes (wire contract §2): path and query to a command. Query values are read
+// strictly; what is out of range but readable is bounded as the wire contract says.
 
 import { parseTimestampUs, utf8Size } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
@@ -95,7 +95,7 @@ function readPop(
   const leaseSeconds = Math.max(0, query.int32('leaseSeconds') ?? 0);
   const timeoutMs = query.unsigned('timeout') ?? context.defaultTimeoutMs;
   const wait = query.boolean('wait') === true;
-  // Sizing of its own choice is optional for a broker (reference §2.7); the defaults apply.
+  // Sizing of its own choice is optional for a broker (wire contract §2.7); the defaults apply.
   query.boolean('autopilot');
   if (path.kind === 'labels' && namespace === '' && task === '') {
     return { kind: 'popRefused', message: 'namespace or task is required' };

@@ -152,7 +152,7 @@ export class PushItems {
     this.count = position + 1;
   }
 
-  /** A trace id that is no UUID is ignored (reference §5.1). */
+  /** A trace id that is no UUID is ignored (wire contract §5.1). */
   #keepTraceId(position: number): void {
     const spans = this.#spans;
     const { bytes } = this.scanner;

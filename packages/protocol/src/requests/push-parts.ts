@@ -1,6 +1,6 @@
 // Cuts a large push into commands that the leader plans one at a time. Planned as one it could hold the leader up
 // for longer than an election takes, and the next one after it. Items of one partition stay together: groups
-// are independent of each other, and each is one append (data-plane reference §1).
+// are independent of each other, and each is one append (wire contract §1).
 
 import { assert, ByteWriter, copyBytes, idPlus } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '../commands.ts';

@@ -1,4 +1,4 @@
-// `POST /api/v1/push` (data-plane reference §1): body to command. The body is scanned once; payloads
+// `POST /api/v1/push` (wire contract §1): body to command. The body is scanned once; payloads
 // stay where they are, and what a name or a transaction id says is decoded into `text`.
 
 import { utf8Size } from '@queen-ts/base';

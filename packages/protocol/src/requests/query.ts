@@ -1,4 +1,4 @@
-// Strict reading of query parameters (data-plane reference §0.1): booleans are the words `true` and
+// Strict reading of query parameters (wire contract §0.1): booleans are the words `true` and
 // `false`, numbers are decimal digits in range. Unknown parameters are nobody's business.
 
 import { shown } from '../json/shown.ts';

@@ -1,4 +1,4 @@
-// The rules of one queue option's value (data-plane reference §6.1): its type is that of its default,
+// The rules of one queue option's value (wire contract §6.1): its type is that of its default,
 // and some values are bounded or refused.
 
 import { shown } from '../json/shown.ts';
@@ -77,7 +77,7 @@ function refused(must: string, raw: unknown): OptionResult {
   return { ok: false, message: `${must}, not ${shown(raw)}` };
 }
 
-/** `1.0` and `1e3` arrive here as what they are: no integers (reference §6). */
+/** `1.0` and `1e3` arrive here as what they are: no integers (wire contract §6). */
 function readInteger(name: QueueOptionName, raw: unknown): OptionResult {
   const isInt32 =
     typeof raw === 'number' && Number.isInteger(raw) && raw >= INT32_MIN && raw <= INT32_MAX;

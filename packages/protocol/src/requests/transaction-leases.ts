@@ -1,4 +1,4 @@
-// Which lease an ack of a transaction is fenced by when it names none (reference §5.1): the one lease
+// Which lease an ack of a transaction is fenced by when it names none (wire contract §5.1): the one lease
 // that the request names, in `requiredLeases` and in all its acks together, if it is exactly one.
 
 import { formatUuid, parseUuid, readIdWords } from '@queen-ts/base';

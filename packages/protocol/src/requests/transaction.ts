@@ -1,4 +1,4 @@
-// `POST /api/v1/transaction` (data-plane reference §5): body to command. Operations are looked at twice:
+// `POST /api/v1/transaction` (wire contract §5): body to command. Operations are looked at twice:
 // once to see what each of them is, once to read it the way the push and ack routes do.
 
 import { utf8Size } from '@queen-ts/base';

@@ -1,4 +1,4 @@
-// The settings that make a node a member of a cluster (control-plane reference §8.2). Whatever could let
+// The settings that make a node a member of a cluster (docs/reference/configuration.md). Whatever could let
 // a node found, join or open a cluster that the operator did not mean stops the start.
 
 import { MEMBER_COUNT_MAX, parseAddress, peerSecurityProblem } from '@queen-ts/cluster';

@@ -1,4 +1,4 @@
-// Settings of ephemeral queues (control-plane reference §8.3).
+// Settings of ephemeral queues (docs/reference/configuration.md).
 
 import { EPHEMERAL_LIMITS_DEFAULT } from '@queen-ts/cluster';
 import type { EphemeralLimits } from '@queen-ts/cluster';

@@ -1,5 +1,5 @@
 // Encryption at rest of one node: its key if it has one, and what happens to messages of queues that
-// encrypt if it has none (decisions D1). The node that receives a push seals it, before the command leaves
+// encrypt if it has none. The node that receives a push seals it, before the command leaves
 // for the leader; each node opens what it shows.
 
 import type { Clock } from '@queen-ts/base';

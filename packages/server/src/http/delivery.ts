@@ -1,5 +1,5 @@
 // Whether the client is still there: while its pop waits, and when the answer goes out. A batch that
-// nobody received must go back at once (decisions D2).
+// nobody received must go back at once.
 
 import { assert } from '@queen-ts/base';
 import type { CancelSignal } from '@queen-ts/cluster';

@@ -1,4 +1,4 @@
-// `Idempotency-Key` on every write (decisions D2), over an engine: a repeat gets the first answer to the
+// `Idempotency-Key` on every write, over an engine: a repeat gets the first answer to the
 // byte and has no effect, whatever happened in between.
 
 import { formatUuid } from '@queen-ts/base';

@@ -1,5 +1,5 @@
 // What travels with a write besides its command: its deadline, and the id under which a client repeats
-// it (`Idempotency-Key`, decisions D2).
+// it (`Idempotency-Key`).
 
 import { hash } from 'node:crypto';
 

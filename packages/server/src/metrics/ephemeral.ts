@@ -1,4 +1,4 @@
-// Metrics of ephemeral queues (control-plane reference §4): of this node and its clients.
+// Metrics of ephemeral queues: of this node and its clients.
 
 import type { EphemeralQueues } from '@queen-ts/cluster';
 import type { Registry } from 'prom-client';

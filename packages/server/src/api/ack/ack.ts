@@ -1,4 +1,4 @@
-// POST /api/v1/ack and /api/v1/ack/batch (data-plane reference §3): either takes either body.
+// POST /api/v1/ack and /api/v1/ack/batch (wire contract §3): either takes either body.
 
 import { assert } from '@queen-ts/base';
 import {

@@ -1,4 +1,4 @@
-// What a node tells of the cluster as it sees it (control-plane reference §9.1). Never forwarded: a node
+// What a node tells of the cluster as it sees it. Never forwarded: a node
 // that is cut off must be able to say so.
 
 import type { MemberView, NodeId, NodeView } from '@queen-ts/cluster';

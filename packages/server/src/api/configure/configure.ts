@@ -1,4 +1,4 @@
-// POST /api/v1/configure (data-plane reference §6).
+// POST /api/v1/configure (wire contract §6).
 
 import { assert } from '@queen-ts/base';
 import { DEFAULT_TENANT, parseConfigure, renderConfigure } from '@queen-ts/protocol';

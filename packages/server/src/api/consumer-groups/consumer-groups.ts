@@ -1,4 +1,4 @@
-// Consumer groups: what they are and how far they are (data-plane reference §9).
+// Consumer groups: what they are and how far they are (wire contract §9).
 
 import { formatTimestampMs, formatTimestampUs, formatUuid } from '@queen-ts/base';
 import { readGroup, readGroups, readLagging, readPositions } from '@queen-ts/engine';

@@ -1,4 +1,4 @@
-// POST /api/v1/lease/:leaseId/extend (data-plane reference §4).
+// POST /api/v1/lease/:leaseId/extend (wire contract §4).
 
 import { assert } from '@queen-ts/base';
 import { parseExtend, RECEIPT_PREFIX, renderExtend } from '@queen-ts/protocol';

@@ -1,4 +1,4 @@
-// Messages: list and detail (data-plane reference §10). They take nothing and change nothing.
+// Messages: list and detail (wire contract §10). They take nothing and change nothing.
 
 import { MESSAGE_STATUSES, readMessage, readMessages } from '@queen-ts/engine';
 import type { MessageFilter } from '@queen-ts/engine';

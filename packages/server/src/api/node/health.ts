@@ -1,4 +1,4 @@
-// Readiness and liveness (control-plane reference §4).
+// Readiness and liveness.
 
 import type { BrokerStatus, NodeView } from '@queen-ts/cluster';
 import type { Edge } from '../../edge.ts';

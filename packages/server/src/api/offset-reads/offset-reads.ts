@@ -1,5 +1,5 @@
-// Reads by offset, without cursor and lease, from the state that this node has applied (data-plane
-// reference §11). A fetch may wait until there is something.
+// Reads by offset, without cursor and lease, from the state that this node has applied
+// (wire contract §11). A fetch may wait until there is something.
 
 import { formatTimestampUs, parseTimestampUs } from '@queen-ts/base';
 import {

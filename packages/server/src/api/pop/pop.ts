@@ -1,4 +1,4 @@
-// The three pop routes (data-plane reference §2): wildcard, pinned, discovery.
+// The three pop routes (wire contract §2): wildcard, pinned, discovery.
 
 import { DEFAULT_TENANT, parsePop, renderPopRefusal } from '@queen-ts/protocol';
 import type { PopContext, PopPath } from '@queen-ts/protocol';

@@ -20,7 +20,7 @@ import { errorAnswer, refusedAnswer } from '../../http/error-answer.ts';
 import type { AnyLongWork } from '../../http/long-answers.ts';
 import { paced } from '../../http/paced.ts';
 
-/** Headers of a 204 by its reason (decisions D2). */
+/** Headers of a 204 by its reason. */
 const REASON_HEADERS: Readonly<Record<EmptyReason, Readonly<Record<string, string>>>> = {
   empty: { 'Queen-Pop-Reason': 'empty' },
   paused: { 'Queen-Pop-Reason': 'paused' },

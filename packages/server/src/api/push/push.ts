@@ -1,4 +1,4 @@
-// POST /api/v1/push (data-plane reference §1).
+// POST /api/v1/push (wire contract §1).
 
 import { assert } from '@queen-ts/base';
 import {

@@ -1,4 +1,4 @@
-// What the queue resources show (data-plane reference §7, control-plane §3.1).
+// What the queue resources show (wire contract §7).
 
 import { formatTimestampUs, formatUuid } from '@queen-ts/base';
 import type {

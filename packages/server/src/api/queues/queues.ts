@@ -1,4 +1,4 @@
-// Queue resources: list, detail, depth, sizes, deletion (data-plane reference §7).
+// Queue resources: list, detail, depth, sizes, deletion (wire contract §7).
 
 import { assert } from '@queen-ts/base';
 import { readQueueDepth, readQueueDetail, readQueueLanes, readQueues } from '@queen-ts/engine';

@@ -1,5 +1,5 @@
 // Counts over many queues: labels, overview, busiest partitions; and the refresh of statistics, which
-// are never stale here (data-plane reference §7, control-plane §3.1, §3.2, §3.6).
+// are never stale here (wire contract §7).
 
 import { formatTimestampMs } from '@queen-ts/base';
 import { readBusiestPartitions, readLabels, readOverview } from '@queen-ts/engine';
