@@ -24,7 +24,9 @@ const listed: readonly ProtocolFeature[] = FEATURES;
 const effects = listed.flatMap((feature) => feature.effects);
 
 /** The traits of the listed commands. */
-export const FEATURE_COMMANDS = listed.flatMap((feature) => feature.commands);
+export const FEATURE_COMMANDS: ProtocolFeature['commands'] = listed.flatMap(
+  (feature) => feature.commands,
+);
 
 /** The kinds of commands and effects for which the engine must have a handler. */
 export const FEATURE_KINDS: {
