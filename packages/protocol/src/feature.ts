@@ -2,7 +2,7 @@
 
 import type { StoredRecord } from './records/stored-record.ts';
 
-interface Kinded {
+export interface Kinded {
   readonly kind: string;
 }
 
