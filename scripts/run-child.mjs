@@ -1,13 +1,14 @@
 // Runs a child process in the foreground: it gets our signals and we get its exit code.
 
 import { spawn } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 /** A signal to our process group reaches this process once more through npm; the child needs one. */
 const SAME_SIGNAL_MS = 500;
 const PARENT_POLL_MS = 500;
-const PARENT_PID = process.ppid;
+const FIRST_ANCESTRY = npmAncestry();
 
 /**
  * Resolves when the child has ended and closed its output. This process outlives the signals that
@@ -15,18 +16,22 @@ const PARENT_PID = process.ppid;
  * a chance to pass on a signal, the child is asked to end.
  * @param {string} command
  * @param {string[]} args
- * @param {{ onSpawn?: (pid: number) => void }} options `onSpawn`, and what `spawn` takes
+ * @param {{ onSpawn?: (pid: number) => void, onMessage?: (message: any) => void }} options these,
+ *   and what `spawn` takes
  * @returns {Promise<{ exitCode: number, output: string }>} 128 + n if signal n ended the child;
  *   `output` is what it wrote to piped streams
  */
-export async function runChild(command, args, { onSpawn, ...options }) {
+export async function runChild(command, args, { onSpawn, onMessage, ...options }) {
   const child = spawn(command, args, options);
+  if (onMessage !== undefined) child.on('message', onMessage);
   const output = [];
   for (const stream of [child.stdout, child.stderr])
     stream?.on('data', (data) => output.push(data));
 
   const lastAt = new Map();
+  let isAskedToEnd = false;
   const forward = (signal) => {
+    isAskedToEnd = true;
     // Ctrl-C: the terminal has sent it to the child as well.
     if (signal === 'SIGINT' && process.stdin.isTTY) return;
     if (Date.now() - (lastAt.get(signal) ?? 0) < SAME_SIGNAL_MS) return;
@@ -35,10 +40,10 @@ export async function runChild(command, args, { onSpawn, ...options }) {
   };
   for (const signal of SIGNALS) process.on(signal, forward);
   const parentPoll = setInterval(() => {
-    const isRunByNpm = process.env.npm_lifecycle_event !== undefined;
-    if (!isRunByNpm || process.ppid === PARENT_PID) return;
+    if (npmAncestry() === FIRST_ANCESTRY) return;
     clearInterval(parentPoll);
-    forward('SIGTERM');
+    // A second signal would cut a graceful shutdown short.
+    if (!isAskedToEnd) forward('SIGTERM');
   }, PARENT_POLL_MS);
   try {
     const ended = new Promise((resolve, reject) => {
@@ -50,5 +55,27 @@ export async function runChild(command, args, { onSpawn, ...options }) {
   } finally {
     clearInterval(parentPoll);
     for (const signal of SIGNALS) process.off(signal, forward);
+  }
+}
+
+/**
+ * A text that changes when the npm that runs us in the foreground dies. `npx` leaves a shell between
+ * itself and us, which outlives it; Linux shows the parent of that shell too.
+ * @returns {string} always empty if npm does not run us, or runs us in the background
+ */
+function npmAncestry() {
+  const { npm_lifecycle_event: event, npm_lifecycle_script: script = '' } = process.env;
+  if (event === undefined || /(?<![&>])&(?![&>])/.test(script)) return '';
+  const shell = /^\d+ \(sh\) \S (\d+)/.exec(readProcessStat(process.ppid));
+  return `${process.ppid} ${shell?.[1] ?? ''}`;
+}
+
+/** @param {number} pid */
+function readProcessStat(pid) {
+  try {
+    return readFileSync(`/proc/${pid}/stat`, 'utf8');
+  } catch {
+    // Not Linux, or the process has just ended.
+    return '';
   }
 }

@@ -21,7 +21,8 @@ const DIRECT_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   storage: ['raft', 'base'],
   cluster: ['raft', 'engine', 'ephemeral', 'protocol', 'base'],
   client: [],
-  server: ['cluster', 'storage', 'engine', 'protocol', 'base'],
+  cli: ['client'],
+  server: ['cluster', 'storage', 'engine', 'protocol', 'raft', 'base', 'client'],
 };
 
 /** What a built package runs on; `npm start` brings a Node of its own, whatever starts it. */
@@ -105,8 +106,8 @@ describe('every package', () => {
   });
 
   it('asks for the same Node as the root and every other', () => {
-    // The client runs in applications, so it supports older versions than the broker does.
-    const ofBroker = packages.filter((name) => name !== 'client');
+    // The client and the commands run on the user's own Node, which may be older than the broker's.
+    const ofBroker = packages.filter((name) => name !== 'client' && name !== 'cli');
     const manifests = ['package.json', ...ofBroker.map((name) => `packages/${name}/package.json`)];
     const other = manifests.filter(
       (file) => (JSON.parse(read(file)) as Manifest).engines?.node !== NODE_RANGE,

@@ -2,19 +2,25 @@
 // modules (ADR 0023). There are two because `main.ts` listens for signals before it loads the rest.
 
 import { defineConfig } from 'rolldown';
+import type { BuildOptions } from 'rolldown';
 
-export default defineConfig({
-  input: 'src/main.ts',
+/** Shared with the bundles of the published package (`scripts/package/build.ts`). */
+export const BUNDLE_OPTIONS = {
   platform: 'node',
   // From the sources, so that the map leads to them.
   resolve: { conditionNames: ['source', 'node', 'import', 'default'] },
-  // These look for files beside their own.
+  // These look for files beside their own. The root package.json lists them as its dependencies.
   external: ['@node-rs/crc32', 'level', 'pino', 'prom-client'],
   output: {
-    dir: 'dist',
     chunkFileNames: '[name].js',
     comments: { jsdoc: false },
     sourcemap: true,
     sourcemapExcludeSources: true,
   },
+} satisfies BuildOptions;
+
+export default defineConfig({
+  ...BUNDLE_OPTIONS,
+  input: 'src/main.ts',
+  output: { ...BUNDLE_OPTIONS.output, dir: 'dist' },
 });

@@ -3,15 +3,14 @@
 import { StorageError } from '@queen-ts/storage';
 import { ConfigError } from '../config/config-error.ts';
 
-const LISTEN_REASONS: ReadonlyMap<string, string> = new Map([
-  [
-    'EADDRINUSE',
-    'the port is in use: stop what listens there, or set PORT (and QUEEN_RAFT_DIR for a second node)',
-  ],
-  ['EACCES', 'this user may not open the port: set PORT to 1024 or more'],
-  ['EADDRNOTAVAIL', 'this machine does not have the address: set QUEEN_BIND_ADDR'],
-  ['ENOTFOUND', 'the host name is not known: set QUEEN_BIND_ADDR'],
-]);
+/** What the remedies call the settings: variables for the program, options for an embedded broker. */
+interface SettingNames {
+  readonly port: string;
+  readonly dir: string;
+  readonly host: string;
+}
+
+const VARIABLES: SettingNames = { port: 'PORT', dir: 'QUEEN_RAFT_DIR', host: 'QUEEN_BIND_ADDR' };
 
 /** Something about the machine keeps the node from starting. The message is one line for the operator. */
 export class StartRefusal extends Error {
@@ -37,18 +36,32 @@ interface ListenError extends Error {
 }
 
 /** Returns the text to show. */
-export function refusalText(error: unknown): string {
+export function refusalText(error: unknown, names: SettingNames = VARIABLES): string {
   if (error instanceof ConfigError || error instanceof StorageError) return error.message;
   if (error instanceof StartRefusal) return error.message;
   if (isListenError(error)) {
     const host = error.address ?? error.hostname ?? '';
     const where = error.port === undefined ? host : `${host}:${error.port}`;
-    return `cannot listen on ${where} (${error.code}): ${LISTEN_REASONS.get(error.code) ?? error.message}`;
+    return `cannot listen on ${where} (${error.code}): ${listenReason(error, names)}`;
   }
   return error instanceof Error ? (error.stack ?? error.message) : String(error);
 }
 
-function isListenError(error: unknown): error is ListenError {
+function listenReason(error: ListenError, { port, dir, host }: SettingNames): string {
+  const reasons = new Map([
+    [
+      'EADDRINUSE',
+      `the port is in use: stop what listens there, or set ${port} (and ${dir} for a second node)`,
+    ],
+    ['EACCES', `this user may not open the port: set ${port} to 1024 or more`],
+    ['EADDRNOTAVAIL', `this machine does not have the address: set ${host}`],
+    ['ENOTFOUND', `the host name is not known: set ${host}`],
+  ]);
+  return reasons.get(error.code) ?? error.message;
+}
+
+/** True for a failure to resolve or bind the address of a listener. */
+export function isListenError(error: unknown): error is ListenError {
   if (!(error instanceof Error) || !('code' in error) || !('syscall' in error)) return false;
   return error.syscall === 'listen' || error.syscall === 'getaddrinfo';
 }

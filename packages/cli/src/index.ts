@@ -1,0 +1,4 @@
+// The entry point of @queen-ts/cli. It runs on Node 20, as the executable does.
+
+export { runCli } from './program.ts';
+export type { BrokerLaunch, CliHost } from './host.ts';

@@ -1,0 +1,6 @@
+// `queen-ts/testing`: a broker in memory with a manual clock, for unit tests of producers and workers.
+
+/// <reference lib="esnext.disposable" preserve="true" />
+
+export { createTestBroker } from './test-broker/create-test-broker.ts';
+export type { TestBroker, TestBrokerOptions, TestClock } from './test-broker/create-test-broker.ts';

@@ -1,0 +1,67 @@
+// Builds `dist/` at the root, the content of the published package: the SDK as its own package ships
+// it, and bundles of the broker, the embedded broker, the test broker and the commands. The workspaces
+// must be built already. Prints nothing on standard output, which belongs to `npm pack`.
+
+import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { build } from 'rolldown';
+import type { OutputChunk } from 'rolldown';
+import { BUNDLE_OPTIONS } from '../../packages/server/rolldown.config.ts';
+import { copyDeclarations } from './declarations.ts';
+import { dependencyProblems } from './dependencies.ts';
+import type { Manifest } from './dependencies.ts';
+import { thirdPartyLicenses } from './licenses.ts';
+
+const ROOT = dirname(dirname(import.meta.dirname));
+const DIST = join(ROOT, 'dist');
+const CLIENT = '@queen-ts/client';
+
+rmSync(DIST, { recursive: true, force: true });
+// With the sources, to which its source maps refer.
+for (const part of ['dist', 'src']) {
+  const filter = (path: string): boolean => !path.endsWith('.test.ts');
+  cpSync(join(ROOT, 'packages/client', part), join(DIST, 'client', part), {
+    recursive: true,
+    filter,
+  });
+}
+
+const { output } = await build({
+  ...BUNDLE_OPTIONS,
+  cwd: ROOT,
+  input: {
+    main: 'packages/server/src/main.ts',
+    embed: 'packages/server/src/embed.ts',
+    testing: 'packages/server/src/test-broker.ts',
+    cli: 'packages/cli/src/index.ts',
+  },
+  // One copy of the SDK serves every entry point, so that `instanceof` works across them.
+  external: [...BUNDLE_OPTIONS.external, CLIENT],
+  // The commands run on Node 20, and the other entry points must load there to report its version.
+  transform: { target: 'node20' },
+  output: { ...BUNDLE_OPTIONS.output, dir: DIST, paths: { [CLIENT]: './client/dist/node.js' } },
+});
+const chunks = output.filter((file): file is OutputChunk => file.type === 'chunk');
+
+copyDeclarations({
+  from: join(ROOT, 'packages/server/dist'),
+  entries: ['embed.d.ts', 'test-broker.d.ts'],
+  to: join(DIST, 'types'),
+  packages: new Map([[CLIENT, join(DIST, 'client/dist/index.js')]]),
+});
+const modules = chunks.flatMap((chunk) => chunk.moduleIds);
+writeFileSync(join(DIST, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(modules));
+
+const ownFiles = new Set([CLIENT, ...chunks.map((chunk) => chunk.fileName)]);
+const problems = dependencyProblems({
+  imports: chunks
+    .flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports])
+    .filter((specifier) => !ownFiles.has(specifier)),
+  published: readManifest('package.json'),
+  server: readManifest('packages/server/package.json'),
+});
+if (problems.length > 0) throw new Error(problems.join('\n'));
+
+function readManifest(path: string): Manifest {
+  return JSON.parse(readFileSync(join(ROOT, path), 'utf8')) as Manifest;
+}

@@ -1,0 +1,37 @@
+#!/usr/bin/env node
+// The `queen-ts` executable. It runs on Node 20 or newer, from the installed package or from a
+// checkout, which it prepares first. The commands are in packages/cli.
+
+import { existsSync, readFileSync } from 'node:fs';
+import { fileURLToPath } from 'node:url';
+import { runBroker } from './run-broker.mjs';
+
+const fromRoot = (path) => new URL(`../${path}`, import.meta.url);
+const isCheckout = existsSync(fromRoot('packages'));
+const cli = fromRoot(isCheckout ? 'packages/cli/dist/index.js' : 'dist/cli.js');
+const broker = fromRoot(isCheckout ? 'packages/server/dist/main.js' : 'dist/main.js');
+
+// The reader has gone, as in `queen-ts dev | head`. The broker keeps running.
+process.stdout.on('error', () => {});
+process.exitCode = await main();
+
+async function main() {
+  if (isCheckout) {
+    const { prepare } = await import('./prepare.mjs');
+    const exitCode = await prepare();
+    if (exitCode !== 0) return exitCode;
+  } else if (!existsSync(cli)) {
+    console.error(
+      'queen-ts: this copy was installed from git without being built. Install it again with install scripts enabled, or install the tarball of `npm pack`.',
+    );
+    return 1;
+  }
+  const { runCli } = await import(cli.href);
+  return runCli(process.argv.slice(2), {
+    version: JSON.parse(readFileSync(fromRoot('package.json'), 'utf8')).version,
+    env: process.env,
+    writeOut: (text) => process.stdout.write(text),
+    writeError: (text) => process.stderr.write(text),
+    runBroker: (launch) => runBroker(fileURLToPath(broker), launch),
+  });
+}
