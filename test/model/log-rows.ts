@@ -143,13 +143,9 @@ export class LogRows {
       case EFFECT.EPHEMERAL_QUEUE:
         // No operation declares any.
         return;
-      case EFFECT.RECEIPT_KEYS:
-      case EFFECT.GROUP_MODE:
-      case EFFECT.HANDOUT_PUT:
-      case EFFECT.HANDOUT_SETTLE:
-      case EFFECT.HANDOUT_RESET:
-        // Pop mode has a model of its own; its histories do not come here.
-        throw new Error(`effect ${effect.kind} belongs to pop mode`);
+      default:
+        // Pop mode and features have their own tests; their histories do not come here.
+        throw new Error(`the model does not know effect ${effect.kind}`);
     }
   }
 
