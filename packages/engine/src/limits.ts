@@ -76,5 +76,5 @@ export const CLAIMED_PARTITIONS_MAX = 4_096;
 /** Most messages that one pop takes from groups in pop mode: each has a row of its own to write. */
 export const HANDED_OUT_MAX = 4_096;
 
-/** Most messages that one conflating pop delivers (reference §2.6). */
+/** Most messages that one conflating pop delivers (wire contract §2.6). */
 export const CONFLATED_WIDTH_MAX = 64;

@@ -1,4 +1,4 @@
-// Configure: creates a queue or changes its options (reference §6). Types were checked at the edge;
+// Configure: creates a queue or changes its options (wire contract §6). Types were checked at the edge;
 // here values are merged and clamped.
 
 import { CONFIGURED_QUEUE_DEFAULTS, EFFECT, QUEUE_OPTION_NAMES } from '@queen-ts/protocol';

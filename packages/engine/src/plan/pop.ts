@@ -1,5 +1,5 @@
 // Pop: one attempt to claim from a queue, from one partition of it, or from all queues with some
-// labels (reference §2). Waiting is the broker's business.
+// labels (wire contract §2). Waiting is the broker's business.
 
 import { assert, encodeUtf8, unreachable } from '@queen-ts/base';
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';

@@ -20,7 +20,7 @@ import { PartitionList } from './partition-list.ts';
 
 const US_PER_SECOND = 1_000_000;
 
-/** Ids are remembered for acks this long even with a shorter dedup window (reference §12). */
+/** Ids are remembered for acks this long even with a shorter dedup window (wire contract §12). */
 const REMEMBER_SECONDS_MIN = 900;
 
 /** Groups of a queue that are searched one by one; with more it gets an index. */

@@ -1,4 +1,4 @@
-// Bodies of refusals (data-plane reference §0.5).
+// Bodies of refusals (wire contract §0.5).
 
 import { ERRORS } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';

@@ -1,4 +1,4 @@
-// Fields that many answers have, as they look on the wire (data-plane reference §0.2, §0.3).
+// Fields that many answers have, as they look on the wire (wire contract §0.2, §0.3).
 
 import { z } from 'zod';
 

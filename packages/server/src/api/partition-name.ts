@@ -1,4 +1,4 @@
-// How bodies name a partition (data-plane reference §11).
+// How bodies name a partition (wire contract §11).
 
 import { DEFAULT_PARTITION, RawNumber } from '@queen-ts/protocol';
 import { z } from 'zod';

@@ -1,4 +1,4 @@
-// `POST /ack` and `/ack/batch` (data-plane reference §3). The scanner of the protocol package reads these
+// `POST /ack` and `/ack/batch` (wire contract §3). The scanner of the protocol package reads these
 // bodies: what does not fit the description of an item fails that item, not the request.
 
 import { z } from 'zod';

@@ -1,4 +1,4 @@
-// `POST /configure` (data-plane reference §6). The protocol package reads these bodies; a test holds the
+// `POST /configure` (wire contract §6). The protocol package reads these bodies; a test holds the
 // two to each other.
 
 import { CONFIGURED_QUEUE_DEFAULTS as DEFAULTS } from '@queen-ts/protocol';

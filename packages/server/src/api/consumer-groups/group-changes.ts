@@ -1,4 +1,4 @@
-// Consumer groups: seek, subscription, deletion (data-plane reference §9).
+// Consumer groups: seek, subscription, deletion (wire contract §9).
 
 import { parseTimestampUs } from '@queen-ts/base';
 import { readGroupQueues } from '@queen-ts/engine';

@@ -1,4 +1,4 @@
-// Bodies and answers of the routes of consumer groups (data-plane reference §9).
+// Bodies and answers of the routes of consumer groups (wire contract §9).
 
 import { z } from 'zod';
 import { Count, Microseconds, Milliseconds, PartitionId, Seconds, Uuid } from '../fields.ts';

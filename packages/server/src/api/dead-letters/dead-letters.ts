@@ -1,4 +1,4 @@
-// Dead letters: list, replay, removal (data-plane reference §8).
+// Dead letters: list, replay, removal (wire contract §8).
 
 import { parseUuid } from '@queen-ts/base';
 import { readDeadLetterById, readDeadLetterId, readDeadLetters } from '@queen-ts/engine';

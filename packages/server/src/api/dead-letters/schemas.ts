@@ -1,4 +1,4 @@
-// Bodies and answers of the routes of dead letters (data-plane reference §8).
+// Bodies and answers of the routes of dead letters (wire contract §8).
 
 import { z } from 'zod';
 import {

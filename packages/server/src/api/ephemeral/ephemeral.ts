@@ -1,4 +1,4 @@
-// Ephemeral queues: `/api/v1/ephemeral` (control-plane reference §1). Their messages are in memory only;
+// Ephemeral queues: `/api/v1/ephemeral` (wire contract §15). Their messages are in memory only;
 // their declarations and the switch are entries of the log.
 
 import {

@@ -1,4 +1,4 @@
-// Bodies and answers of ephemeral queues (control-plane reference §1). The protocol package reads the
+// Bodies and answers of ephemeral queues (wire contract §15). The protocol package reads the
 // bodies; a test holds the two to each other.
 
 import { z } from 'zod';

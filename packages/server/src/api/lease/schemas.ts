@@ -1,4 +1,4 @@
-// `POST /lease/:leaseId/extend` (data-plane reference §4).
+// `POST /lease/:leaseId/extend` (wire contract §4).
 
 import { z } from 'zod';
 import { Count, Milliseconds } from '../fields.ts';

@@ -1,4 +1,4 @@
-// Maintenance: pushes or pops of the whole cluster pause (decisions D1, control-plane reference §5).
+// Maintenance: pushes or pops of the whole cluster pause (wire contract §17).
 
 import { readMaintenance } from '@queen-ts/engine';
 import type { Maintenance } from '@queen-ts/engine';

@@ -1,4 +1,4 @@
-// Bodies and answers of the maintenance routes (control-plane reference §5).
+// Bodies and answers of the maintenance routes (wire contract §17).
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';

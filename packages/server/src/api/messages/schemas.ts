@@ -1,4 +1,4 @@
-// Answers of the message routes (data-plane reference §10).
+// Answers of the message routes (wire contract §10).
 
 import { z } from 'zod';
 import { QueueOptions } from '../configure/schemas.ts';

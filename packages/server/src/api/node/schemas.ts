@@ -1,4 +1,4 @@
-// Answers of health and metrics (control-plane reference §4).
+// Answers of health and metrics.
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';

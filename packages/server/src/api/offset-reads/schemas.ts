@@ -1,4 +1,4 @@
-// Bodies and answers of the reads by offset (data-plane reference §11).
+// Bodies and answers of the reads by offset (wire contract §11).
 
 import { z } from 'zod';
 import { Count, Microseconds, Offset, PartitionId, Payload } from '../fields.ts';

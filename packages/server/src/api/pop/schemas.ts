@@ -1,4 +1,4 @@
-// Answers of the pop routes (data-plane reference §2.2).
+// Answers of the pop routes (wire contract §2.2).
 
 import { z } from 'zod';
 import {

@@ -1,4 +1,4 @@
-// `POST /push` (data-plane reference §1). The scanner of the protocol package reads these bodies; the
+// `POST /push` (wire contract §1). The scanner of the protocol package reads these bodies; the
 // schema describes them, and a test holds the two to each other.
 
 import { ERRORS } from '@queen-ts/protocol';

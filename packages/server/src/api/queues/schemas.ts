@@ -1,4 +1,4 @@
-// Answers of the queue resources and of the counts over many queues (data-plane reference §7).
+// Answers of the queue resources and of the counts over many queues (wire contract §7).
 
 import { z } from 'zod';
 import { QueueOptions } from '../configure/schemas.ts';

@@ -1,4 +1,4 @@
-// `POST /transaction` (data-plane reference §5). The scanner of the protocol package reads these bodies.
+// `POST /transaction` (wire contract §5). The scanner of the protocol package reads these bodies.
 
 import { z } from 'zod';
 import { AckItem } from '../ack/schemas.ts';

@@ -1,4 +1,4 @@
-// POST /api/v1/transaction (data-plane reference §5): acks and pushes, all of them or none.
+// POST /api/v1/transaction (wire contract §5): acks and pushes, all of them or none.
 
 import { assert } from '@queen-ts/base';
 import {
