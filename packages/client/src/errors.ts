@@ -1,5 +1,11 @@
 // The one error class of the SDK.
 
+/** Exported so that programs written for Queen MQ's client load. This broker has both features. */
+export const CONFLATION_UNSUPPORTED = 'conflation_unsupported';
+
+/** See {@link CONFLATION_UNSUPPORTED}. */
+export const EPHEMERAL_UNSUPPORTED = 'ephemeral_unsupported';
+
 /** What a {@link QueenError} says besides its code and message. */
 export interface QueenErrorDetails {
   readonly status?: number | undefined;

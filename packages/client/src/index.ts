@@ -1,9 +1,56 @@
 // The package's entry for browsers, and the list of its exports. On Node, node.ts is loaded instead.
 
-export { QueenError } from './errors.ts';
-export { Queen } from './queen.ts';
+/// <reference lib="esnext.disposable" preserve="true" />
 
-export type { Message } from './consume/message.ts';
+export { Admin } from './admin.ts';
+export { CONSUME_DEFAULTS } from './consume/handler.ts';
+export { POP_DEFAULTS } from './consume/pop.ts';
+export { Ephemeral, EPHEMERAL_QUEUE_NOT_FOUND } from './ephemeral.ts';
+export { QueenError } from './errors.ts';
+export { CLIENT_DEFAULTS } from './options.ts';
+export { BUFFER_DEFAULTS } from './produce/buffers.ts';
+export { Queen } from './queen.ts';
+export { QUEUE_DEFAULTS } from './queue-options.ts';
+export { CONFLATION_UNSUPPORTED, EPHEMERAL_UNSUPPORTED } from './errors.ts';
+
+export type { AdminBody, QueueDepth, SeekTarget } from './admin.ts';
+export type { ConsumeOptions, Consumer, Handler, HandlerContext } from './consume/handler.ts';
+export type { IteratedMessage, MessageIterator } from './consume/iterator.ts';
+export type {
+  AckOptions,
+  AckResult,
+  AckStatus,
+  AckTarget,
+  BatchAckResult,
+  ConsumedMessage,
+  Message,
+  RenewResult,
+  TraceEvent,
+} from './consume/message.ts';
+export type { PopResult } from './consume/pop.ts';
+export type { DeadLetter, DeadLetterPage, DeadLetterQuery } from './dead-letters.ts';
+export type {
+  EphemeralMessage,
+  EphemeralOptions,
+  EphemeralPopOptions,
+  EphemeralPushOptions,
+} from './ephemeral.ts';
+export type { GroupMode, ModeChange, ModeState, PopModeOptions } from './group-mode.ts';
 export type { Fetch } from './http/fetch-transport.ts';
+export type { Logger } from './log.ts';
+export type { Operation } from './operation.ts';
 export type { QueenOptions } from './options.ts';
+export type { ChangedPartitions, FetchedPartition, FetchOptions } from './partition-reads.ts';
+export type { BufferOptions, BufferStats } from './produce/buffers.ts';
+export type {
+  BufferedResult,
+  PushedItem,
+  PushItem,
+  PushPromise,
+  PushResult,
+} from './produce/push-types.ts';
+export type { ConfiguredQueue, QueueBuilder } from './queue-builder.ts';
+export type { QueueConfig, QueueOptions } from './queue-options.ts';
+export type { StandardSchema } from './schema.ts';
 export type { Timers } from './timers.ts';
+export type { Transaction, TransactionQueue, TransactionResult } from './transaction.ts';

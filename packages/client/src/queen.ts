@@ -1,53 +1,227 @@
-// The client.
+// The client: the way to queues, acks, transactions and administration, and their shutdown.
 
-import { listOf } from './arguments.ts';
+import { Admin } from './admin.ts';
+import type { AdminBody } from './admin.ts';
+import { bound, knownKeys, listOf, nonEmpty, timestamp } from './arguments.ts';
 import { createConnection } from './connection.ts';
-import type { Connection } from './connection.ts';
-import { ackItem, Acks, groupName } from './consume/acks.ts';
-import type { AckResult, AckStatus, AckTarget } from './consume/message.ts';
+import { Consumers } from './consume/consumers.ts';
+import type {
+  AckOptions,
+  AckResult,
+  AckStatus,
+  AckTarget,
+  BatchAckResult,
+  RenewResult,
+} from './consume/message.ts';
+import { Ephemeral } from './ephemeral.ts';
+import { invalidArgument, QueenError } from './errors.ts';
+import { api, queryString } from './http/paths.ts';
+import { environment } from './log.ts';
 import { readSettings } from './options.ts';
 import type { QueenOptions } from './options.ts';
 import { WEB_PLATFORM } from './platform.ts';
 import type { Platform } from './platform.ts';
+import type { BufferStats } from './produce/buffers.ts';
 import { Producer } from './produce/producer.ts';
 import { QueueBuilder } from './queue-builder.ts';
+import type { ClientParts } from './queue-builder.ts';
+import type { StandardSchema } from './schema.ts';
+import { SYSTEM_TIMERS } from './timers.ts';
+import { Transaction } from './transaction.ts';
 
-/** A client of one broker or cluster. */
-export class Queen {
+const CLOSE_TIMEOUT_MS = 30_000;
+
+type LeaseHolder = string | { readonly leaseId: string };
+
+/**
+ * A client of one broker or cluster. Create one and share it: calls share requests and connections.
+ *
+ * @example
+ * await using queen = new Queen({ urls: ['http://node-1:6632', 'http://node-2:6632'] });
+ * await queen.queue('orders').partition('customer-42').push({ data: { orderId: 9137 } });
+ */
+export class Queen implements AsyncDisposable {
   protected static readonly platform: Platform = WEB_PLATFORM;
-  readonly #connection: Connection;
-  readonly #producer: Producer;
-  readonly #acks: Acks;
-  readonly #removeSignals: (() => void) | undefined;
+  /** Inspection and repair. */
+  readonly admin: Admin;
+  /** Queues in the broker's memory. */
+  readonly ephemeral: Ephemeral;
+  /** True when `QUEEN_SDK_POP_AUTOPILOT=off` makes `autopilot(false)` the default. */
+  readonly autopilotOff: boolean = environment('QUEEN_SDK_POP_AUTOPILOT') === 'off';
+  readonly #parts: ClientParts;
+  #removeSignalHandlers: (() => void) | undefined;
+  #closed: Promise<void> | undefined;
 
   constructor(options: string | readonly string[] | QueenOptions) {
-    const settings = readSettings(options);
-    const { platform } = new.target;
-    this.#connection = createConnection(settings, platform);
-    this.#producer = new Producer(this.#connection);
-    this.#acks = new Acks(this.#connection);
-    if (settings.handleSignals) this.#removeSignals = platform.onShutdown(() => this.close());
+    const connection = createConnection(readSettings(options), new.target.platform);
+    const producer = new Producer(connection);
+    this.#parts = { connection, producer, consumers: new Consumers(connection) };
+    this.admin = new Admin(connection.http);
+    this.ephemeral = new Ephemeral(connection, producer);
+    if (connection.settings.handleSignals) this.enableGracefulShutdown();
   }
 
-  queue<T = unknown>(name: string): QueueBuilder<T> {
-    return new QueueBuilder(this.#connection, this.#producer, name);
+  /**
+   * A queue whose payloads a Standard Schema validator checks, before a push and before a handler.
+   *
+   * @example
+   * const orders = queen.queue('orders', { schema: z.object({ orderId: z.number() }) });
+   */
+  queue<Input, Output>(
+    name: string | undefined,
+    options: { readonly schema: StandardSchema<Input, Output> },
+  ): QueueBuilder<Input, Output>;
+  /** A queue with payloads of type `T`. Without a name, `namespace()` and `task()` select queues to pop. */
+  queue<T = unknown>(
+    name?: string | null,
+    options?: { readonly schema?: StandardSchema<unknown, T> },
+  ): QueueBuilder<T>;
+  queue(name?: string | null, options?: { readonly schema?: StandardSchema }): QueueBuilder {
+    if (options !== undefined) knownKeys('queue()', options, ['schema']);
+    const schema = options?.schema;
+    if (schema !== undefined && typeof schema['~standard']?.validate !== 'function') {
+      throw invalidArgument('schema must be a validator that implements Standard Schema');
+    }
+    const queue =
+      name === undefined || name === null ? undefined : nonEmpty('the queue name', name);
+    return new QueueBuilder(this.#parts, { queue, schema, autopilot: !this.autopilotOff });
   }
 
+  /**
+   * Settles a message: `true` is `completed` and `false` is `failed`. Rejects if the request fails.
+   * An ack that the broker rejects, for example after the lease has ended, has `success: false`.
+   *
+   * @example
+   * const { success } = await queen.ack(message, 'dlq', { error: 'no such product' });
+   */
+  ack(target: AckTarget, status?: AckStatus | boolean, options?: AckOptions): Promise<AckResult>;
+  /** Settles messages of one group in one request. */
+  ack(
+    targets: readonly AckTarget[],
+    status?: AckStatus | boolean,
+    options?: AckOptions,
+  ): Promise<BatchAckResult>;
   async ack(
     target: AckTarget | readonly AckTarget[],
     status: AckStatus | boolean = true,
-  ): Promise<{ success: boolean; results: AckResult[] }> {
-    const targets = listOf(target);
-    if (targets.length === 0) return { success: true, results: [] };
-    const items = targets.map((it) => ackItem(it, status));
-    const results = await this.#acks.send(groupName(targets[0]?.consumerGroup), items);
-    return { success: results.every((it) => it.success), results };
+    options: AckOptions = {},
+  ): Promise<AckResult | BatchAckResult> {
+    const results = await this.#parts.consumers.ack(listOf(target), status, options);
+    if (!Array.isArray(target)) return results[0]!;
+    const failed = results.find((result) => !result.success);
+    const error = failed && { error: failed.error ?? 'the broker rejected an ack' };
+    return { success: failed === undefined, processed: results.length, results, ...error };
   }
 
-  async close(): Promise<void> {
-    await this.#producer.drain();
-    await this.#acks.drain();
-    this.#connection.http.close();
-    this.#removeSignals?.();
+  /** Makes a lease last `seconds` from now (default: 60). Workers do this by themselves. */
+  renew(lease: LeaseHolder, seconds?: number): Promise<RenewResult>;
+  /** Renews each distinct lease of a list. */
+  renew(leases: readonly LeaseHolder[], seconds?: number): Promise<RenewResult[]>;
+  async renew(
+    leases: LeaseHolder | readonly LeaseHolder[],
+    seconds?: number,
+  ): Promise<RenewResult | RenewResult[]> {
+    const ids = listOf(leases).map((it) =>
+      nonEmpty('leaseId', typeof it === 'string' ? it : it?.leaseId),
+    );
+    const renewals = [...new Set(ids)].map((id) => this.#parts.consumers.renew(id, seconds));
+    return Array.isArray(leases) ? Promise.all(renewals) : renewals[0]!;
+  }
+
+  /**
+   * Begins a transaction.
+   *
+   * @example
+   * await queen.transaction().ack(message).queue('invoices').push({ data: invoice }).commit();
+   */
+  transaction(): Transaction {
+    return new Transaction(this.#parts);
+  }
+
+  /** Deletes a consumer group from every queue. */
+  async deleteConsumerGroup(group: string, deleteMetadata = true): Promise<AdminBody> {
+    const path = api`/consumer-groups/${group}` + queryString({ deleteMetadata });
+    return this.#parts.connection.http.write('DELETE', path);
+  }
+
+  /** Sets the time at which a group starts in partitions that it has not read yet. */
+  async updateConsumerGroupTimestamp(group: string, time: string | Date): Promise<AdminBody> {
+    const path = api`/consumer-groups/${group}/subscription`;
+    return this.#parts.connection.http.write('POST', path, {
+      subscriptionTimestamp: timestamp(time),
+    });
+  }
+
+  /** Sends every buffer and waits until all are empty. Rejects if messages were dropped meanwhile. */
+  flushAllBuffers(): Promise<void> {
+    return this.#parts.producer.flush();
+  }
+
+  getBufferStats(): BufferStats {
+    return this.#parts.producer.buffers.stats();
+  }
+
+  /** On Node: closes the client on SIGINT and SIGTERM, then exits. A second signal exits at once. */
+  enableGracefulShutdown(): this {
+    if (this.#closed === undefined) {
+      this.#removeSignalHandlers ??= this.#parts.connection.platform.onShutdown(() => this.close());
+    }
+    return this;
+  }
+
+  /** Leaves signals to the application. */
+  disableGracefulShutdown(): this {
+    this.#removeSignalHandlers?.();
+    this.#removeSignalHandlers = undefined;
+    return this;
+  }
+
+  /**
+   * Stops the workers, lets their handlers finish, sends what is pending and closes the connections.
+   * After `timeoutMillis` (default: 30 s) it aborts what is left and rejects with `close_timeout`.
+   */
+  close(options: { readonly timeoutMillis?: number | undefined } = {}): Promise<void> {
+    const timeoutMs = bound('timeoutMillis', options.timeoutMillis ?? CLOSE_TIMEOUT_MS, 0);
+    return (this.#closed ??= this.#close(timeoutMs));
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(timeoutMs: number): Promise<void> {
+    const { connection, producer, consumers } = this.#parts;
+    let cancelTimer: (() => void) | undefined;
+    let isLate = false;
+    const deadline = new Promise<never>((_, reject) => {
+      cancelTimer = SYSTEM_TIMERS.schedule(timeoutMs, () => {
+        const message = `handlers or requests were still running ${timeoutMs} ms after close()`;
+        const error = new QueenError('close_timeout', message, { outcomeKnown: false });
+        isLate = true;
+        reject(error);
+        consumers.abandonAll(error);
+      });
+    });
+    try {
+      await Promise.race([deadline, this.#drain()]);
+    } finally {
+      cancelTimer?.();
+      connection.http.close();
+      // What is still buffered fails now, and is reported before close() returns.
+      if (isLate) await producer.abandon();
+      this.disableGracefulShutdown();
+    }
+  }
+
+  /** Handlers may push and ack until they are done. */
+  async #drain(): Promise<void> {
+    const { connection, producer, consumers } = this.#parts;
+    await consumers.stopAll();
+    try {
+      await producer.close();
+    } finally {
+      await consumers.acks.drain();
+      await connection.http.drainWrites();
+    }
   }
 }

@@ -1,54 +1,227 @@
-// The builder that `queen.queue()` returns.
+// The builder that `queen.queue()` returns: everything that is done with one queue.
 
-import { identifier, listOf, nonEmpty, wholeNumber } from './arguments.ts';
+import { listOf, nonEmpty } from './arguments.ts';
 import type { Connection } from './connection.ts';
-import type { Message } from './consume/message.ts';
+import type { Consumers } from './consume/consumers.ts';
+import type { ConsumeOptions, Consumer, Handler, HandlerInput } from './consume/handler.ts';
+import { iterateMessages } from './consume/iterator.ts';
+import type { MessageIterator } from './consume/iterator.ts';
+import type { ConsumedMessage, Message } from './consume/message.ts';
 import { pop } from './consume/pop.ts';
-import type { PopSettings } from './consume/pop.ts';
+import type { PopResult } from './consume/pop.ts';
+import { DeadLetterQuery } from './dead-letters.ts';
+import { modeBody } from './group-mode.ts';
+import type { GroupMode, ModeChange, ModeState } from './group-mode.ts';
+import { api } from './http/paths.ts';
+import { operation } from './operation.ts';
+import type { Operation } from './operation.ts';
+import { changedPartitions, fetchRecords } from './partition-reads.ts';
+import type { ChangedPartitions, FetchedPartition, FetchOptions } from './partition-reads.ts';
+import { readBufferOptions } from './produce/buffers.ts';
+import type { BufferOptions, BufferSettings } from './produce/buffers.ts';
 import { readItem } from './produce/items.ts';
 import type { Producer } from './produce/producer.ts';
-import type { PushItem, PushPromise, PushResult } from './produce/push-types.ts';
+import type { BufferedResult, PushItem, PushPromise, PushResult } from './produce/push-types.ts';
+import type { QueueOptions } from './queue-options.ts';
+import { QueueSettings } from './queue-settings.ts';
+import type { BuilderSettings } from './queue-settings.ts';
 
-/** Pushes to and pops from a queue. Setters change the builder and return it. */
-export class QueueBuilder<T = unknown> {
-  readonly #connection: Connection;
-  readonly #producer: Producer;
-  readonly #pop: PopSettings;
+/** The parts of a client that builders use. */
+export interface ClientParts {
+  readonly connection: Connection;
+  readonly producer: Producer;
+  readonly consumers: Consumers;
+}
 
-  constructor(connection: Connection, producer: Producer, queue: string) {
-    this.#connection = connection;
-    this.#producer = producer;
-    this.#pop = { queue };
+/** What `create()` resolves with. */
+export interface ConfiguredQueue {
+  readonly configured: true;
+  readonly queue: string;
+  readonly namespace: string;
+  readonly task: string;
+  readonly options: QueueOptions;
+}
+
+/**
+ * A queue, with the settings for the next call. Setters change the builder, so take a new one from
+ * `queen.queue()` for each use.
+ *
+ * `Input` is the payload as it is pushed and stored, and `Output` the payload that handlers get.
+ * They differ only with a schema that transforms.
+ */
+export class QueueBuilder<
+  Input = unknown,
+  Output = Input,
+  IsEach extends boolean = false,
+  Pushed = PushResult[],
+> extends QueueSettings {
+  readonly #parts: ClientParts;
+  #buffer: BufferSettings | undefined;
+
+  constructor(parts: ClientParts, settings: BuilderSettings) {
+    super(settings);
+    this.#parts = parts;
   }
 
-  partition(name: string | number): this {
-    this.#pop.partition = identifier('partition', name);
-    return this;
+  /**
+   * Creates the queue, or changes the options that `config()` named.
+   *
+   * @example
+   * await queen.queue('orders').config({ leaseTime: 30, retryLimit: 5 }).create();
+   */
+  create(): Operation<ConfiguredQueue> {
+    const { namespace, task, config } = this.settings;
+    const body = { queue: this.#queue, namespace, task, options: config ?? {} };
+    return this.#change(() => this.#parts.connection.http.write('POST', api`/configure`, body));
   }
 
-  group(name: string): this {
-    this.#pop.group = nonEmpty('group', name);
-    return this;
+  /** Deletes the queue with all that it holds. Nothing can block that, so `force` changes nothing. */
+  delete(_options?: { force?: boolean }): Operation<{ deleted: boolean; existed: boolean }> {
+    const { http } = this.#parts.connection;
+    return this.#change(() => http.write('DELETE', api`/resources/queues/${this.#queue}`));
   }
 
-  batch(count: number): this {
-    this.#pop.batch = wholeNumber('batch', count, 0) || undefined;
-    return this;
+  /**
+   * Stores messages. Calls that are made while a request is in flight share the next one, in the
+   * order of the calls. A retry does not store a message twice.
+   *
+   * @example
+   * await queen.queue<Order>('orders').partition(order.customerId).push({ data: order });
+   */
+  push(items: PushItem<Input> | readonly PushItem<Input>[]): PushPromise<Input, Pushed> {
+    const { partition, schema } = this.settings;
+    const target = { queue: this.#queue, partition, schema, buffer: this.#buffer };
+    const read = listOf(items).map((item) => readItem(item, target));
+    return this.#parts.producer.push(read, target).promise as PushPromise<Input, Pushed>;
   }
 
-  wait(enabled = true): this {
-    this.#pop.wait = enabled;
-    return this;
+  /** Makes `push()` resolve once its messages are in a buffer of the client, before they are stored. */
+  buffer(options: BufferOptions = {}): QueueBuilder<Input, Output, IsEach, BufferedResult> {
+    this.#buffer = readBufferOptions(options);
+    return this as unknown as QueueBuilder<Input, Output, IsEach, BufferedResult>;
   }
 
-  push(items: PushItem<T> | readonly PushItem<T>[]): PushPromise<T, PushResult[]> {
-    const queue = nonEmpty('the queue name', this.#pop.queue);
-    const read = listOf(items).map((it) => readItem(it, { queue, partition: this.#pop.partition }));
-    const call = this.#producer.push(read, { queue, schema: undefined, buffer: undefined });
-    return call.promise as PushPromise<T, PushResult[]>;
+  /** Sends the queue's buffer and waits until it is empty. Rejects if messages were dropped meanwhile. */
+  async flushBuffer(): Promise<void> {
+    await this.#parts.producer.flush(this.#queue);
   }
 
-  async pop(): Promise<Message<T>[]> {
-    return (await pop(this.#connection, this.#pop)).messages as Message<T>[];
+  /**
+   * Leases messages, which the caller must ack. They are not validated, and their lease is not renewed.
+   *
+   * @example
+   * const messages = await queen.queue('orders').group('billing').batch(10).wait(false).pop();
+   * await queen.ack(messages);
+   */
+  async pop(options: ConsumeOptions = {}): Promise<Message<Input>[]> {
+    return (await this.popResult(options)).messages;
+  }
+
+  /** Like {@link pop}, with what else the broker reported. */
+  popResult({ signal }: ConsumeOptions = {}): Promise<PopResult<Input>> {
+    return pop(this.#parts.connection, this.settings, signal) as Promise<PopResult<Input>>;
+  }
+
+  /** Makes `consume()` call its handler with one message at a time instead of a list. */
+  each(): QueueBuilder<Input, Output, true, Pushed> {
+    return this.set({ each: true }) as unknown as QueueBuilder<Input, Output, true, Pushed>;
+  }
+
+  /**
+   * Starts a worker. It keeps the order of each partition, renews its leases, completes the
+   * messages of a handler that returns, and fails those of a handler that throws.
+   *
+   * @example
+   * await using worker = queen
+   *   .queue<Order>('orders')
+   *   .group('billing')
+   *   .concurrency(16)
+   *   .each()
+   *   .consume(async (message, { signal }) => charge(message.data, signal));
+   */
+  consume(
+    handler: Handler<HandlerInput<Output, IsEach>>,
+    options?: ConsumeOptions,
+  ): Consumer<Output, HandlerInput<Output, IsEach>>;
+  /** The form for `consume(handler).each()`. The handler's parameter needs a type annotation. */
+  consume(
+    handler: Handler<ConsumedMessage<Output>>,
+    options?: ConsumeOptions,
+  ): Pick<Consumer<Output, never>, 'each'>;
+  consume(handler: Handler<never>, options: ConsumeOptions = {}): unknown {
+    return this.#parts.consumers.consume(this.settings, handler, options);
+  }
+
+  /**
+   * The messages of the queue, one at a time. A message is completed when the loop asks for the
+   * next. If the loop is left early, the current one is given back unless it was acked.
+   *
+   * @example
+   * for await (const message of queen.queue<Order>('orders').group('audit').messages({ signal })) {
+   *   await record(message.data);
+   * }
+   */
+  messages(options: ConsumeOptions = {}): MessageIterator<Output> {
+    return iterateMessages(
+      this.#parts.consumers,
+      this.settings,
+      options,
+    ) as MessageIterator<Output>;
+  }
+
+  /**
+   * Sets the mode of the builder's group on this queue.
+   *
+   * @example
+   * await queen.queue('thumbnails').group('resizers').setMode('pop', { invisibleMs: 30_000 });
+   */
+  async setMode(mode: GroupMode, change: ModeChange = {}): Promise<ModeState> {
+    return this.#parts.connection.http.write('PUT', this.#modePath, modeBody(mode, change));
+  }
+
+  /** The mode of the builder's group on this queue. */
+  async getMode(): Promise<ModeState> {
+    return this.#parts.connection.http.get(this.#modePath);
+  }
+
+  /**
+   * The dead letters of `group`, else of the builder's group, else of all groups.
+   *
+   * @example
+   * const { messages, total } = await queen.queue<Order>('orders').dlq('billing').limit(20).get();
+   */
+  dlq(group?: string | null): DeadLetterQuery<Input> {
+    const { partition, group: own } = this.settings;
+    const scope = { queue: this.#queue, consumerGroup: group ?? own, partition };
+    return new DeadLetterQuery(this.#parts.connection.http, scope);
+  }
+
+  /** Reads stored messages by offset, with no group, lease or effect. */
+  async fetch(
+    partitions: string | number | readonly (string | number)[],
+    options: FetchOptions = {},
+  ): Promise<Map<string, FetchedPartition<Input>>> {
+    const fetched = fetchRecords(this.#parts.connection.http, this.#queue, partitions, options);
+    return fetched as Promise<Map<string, FetchedPartition<Input>>>;
+  }
+
+  /** The partitions that were written to since `time`; with null, all. */
+  async changedSince(time: string | Date | null = null): Promise<ChangedPartitions> {
+    return changedPartitions(this.#parts.connection.http, this.#queue, time);
+  }
+
+  get #queue(): string {
+    return nonEmpty('the queue name', this.settings.queue);
+  }
+
+  get #modePath(): string {
+    const group = this.settings.group ?? '__QUEUE_MODE__';
+    return api`/consumer-groups/${group}/queues/${this.#queue}/mode`;
+  }
+
+  #change<Result>(send: () => Promise<Result>): Operation<Result> {
+    const queue = this.#queue;
+    const change = async (): Promise<Result> => send();
+    return operation(change().finally(() => this.#parts.producer.keys.forget(queue)));
   }
 }

@@ -43,6 +43,7 @@ export class HttpClient {
   readonly #headers: Record<string, string> = { 'queen-strict': 'true' };
   /** Ends each attempt and pause in progress. */
   readonly #interrupts = new Set<(error: QueenError) => void>();
+  readonly #writes = new Set<Promise<void>>();
   #isClosed = false;
 
   constructor(settings: Settings, transport: Transport, log: Log) {
@@ -66,7 +67,23 @@ export class HttpClient {
   }
 
   /** Resolves with the parsed body, or undefined if it is empty. Rejects with a QueenError. */
-  async send<T>(request: Request): Promise<T> {
+  send<T>(request: Request): Promise<T> {
+    const response = this.#sendWithRetries<T>(request);
+    if (request.method !== 'GET') {
+      const forget = (): void => void this.#writes.delete(write);
+      const write = response.then(forget, forget);
+      this.#writes.add(write);
+    }
+    // A promise of the caller's own, so that a failure nobody handles is still reported.
+    return response.then();
+  }
+
+  /** Resolves when the writes that are in progress now have ended. */
+  async drainWrites(): Promise<void> {
+    await Promise.all(this.#writes);
+  }
+
+  async #sendWithRetries<T>(request: Request): Promise<T> {
     const key = request.repeat === 'keyed' ? (request.key ?? mintId()) : undefined;
     const retries = new Retries(this.#settings, this.#nodes.order(request.affinityKey));
     let isInDoubt = false;

@@ -3,6 +3,7 @@
 
 import { messageOf, QueenError, toQueenError, withUnknownOutcome } from '../errors.ts';
 import { Batcher } from '../http/batcher.ts';
+import { clientClosed } from '../http/http-client.ts';
 import type { HttpClient, Request } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
 import { mintId } from '../ids.ts';
@@ -39,6 +40,7 @@ export class Producer {
   /** By queue: the last call that waits for an asynchronous validator, or behind one. */
   readonly #validating = new Map<string, Promise<void>>();
   #pendingBytes = 0;
+  #isClosed = false;
 
   constructor(connection: Connection) {
     this.#connection = connection;
@@ -53,6 +55,7 @@ export class Producer {
     try {
       const payloads = items.map((item) => encodePayload(item.payload));
       call.text = items.map((item, i) => encodeItem(item, payloads[i]!)).join(',');
+      this.checkOpen();
       const validation = settings.schema && validatePayloads(settings.schema, payloads);
       const earlier = this.#validating.size > 0 ? this.#validating.get(settings.queue) : undefined;
       if (validation === undefined && earlier === undefined) this.#enqueue(call, settings);
@@ -69,13 +72,25 @@ export class Producer {
     await this.buffers.flush((key) => queue === undefined || key === bufferKey(queue));
   }
 
-  /** Resolves when every push so far has ended. Rejects if buffered messages were dropped. */
-  async drain(): Promise<void> {
+  /** Refuses further pushes and waits for the others. Rejects if buffered messages were dropped. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
     try {
       await this.flush();
     } finally {
       await this.#batcher.running;
     }
+  }
+
+  /** After the connection has closed: waits until what was buffered has been reported as dropped. */
+  async abandon(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.allSettled([this.buffers.flush()]);
+  }
+
+  /** Throws `closed` once the client accepts no more pushes. */
+  checkOpen(): void {
+    if (this.#isClosed) throw clientClosed();
   }
 
   /** Counts a call against `maxPendingBytes`, or throws `backpressure`. */

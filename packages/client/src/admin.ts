@@ -1,0 +1,168 @@
+// Inspection and repair. Each method calls one route and resolves with the broker's body as it is.
+
+import { invalidArgument, QueenError } from './errors.ts';
+import type { HttpClient } from './http/http-client.ts';
+import { api, queryString } from './http/paths.ts';
+import type { Query } from './http/paths.ts';
+
+/** A response body. The broker's OpenAPI document describes its fields. */
+export type AdminBody = Record<string, unknown>;
+
+/** How much a group has left to do in a queue. */
+export type QueueDepth = AdminBody & { pending: number; processing: number; ready: number };
+
+/** Where a seek goes. */
+export type SeekTarget = { readonly toEnd: true } | { readonly timestamp: string | Date };
+
+/**
+ * The administrative routes. Parameters that are null or undefined are left out of the query.
+ *
+ * @example
+ * const { pending } = await queen.admin.getQueueDepth('orders', 'billing');
+ */
+export class Admin {
+  readonly #http: HttpClient;
+
+  constructor(http: HttpClient) {
+    this.#http = http;
+  }
+
+  async getOverview(): Promise<AdminBody> {
+    return this.#http.get(api`/resources/overview`);
+  }
+
+  async getNamespaces(): Promise<AdminBody> {
+    return this.#http.get(api`/resources/namespaces`);
+  }
+
+  async getTasks(): Promise<AdminBody> {
+    return this.#http.get(api`/resources/tasks`);
+  }
+
+  async listQueues(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/resources/queues` + queryString(params));
+  }
+
+  async getPartitions(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/resources/partitions` + queryString(params));
+  }
+
+  async getQueue(queue: string, params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/resources/queues/${queue}` + queryString(params));
+  }
+
+  async getQueueDepth(queue: string, group?: string | null): Promise<QueueDepth> {
+    return this.#http.get(api`/resources/queues/${queue}/depth` + queryString({ group }));
+  }
+
+  async listMessages(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/messages` + queryString(params));
+  }
+
+  async getMessage(partitionId: string, transactionId: string): Promise<AdminBody> {
+    return this.#http.get(api`/messages/${partitionId}/${transactionId}`);
+  }
+
+  async deleteMessage(partitionId: string, transactionId: string): Promise<AdminBody> {
+    return this.#http.write('DELETE', api`/messages/${partitionId}/${transactionId}`);
+  }
+
+  async retryMessage(partitionId: string, transactionId: string): Promise<AdminBody> {
+    return this.#http.write('POST', api`/messages/${partitionId}/${transactionId}/retry`);
+  }
+
+  async getTraceNames(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/traces/names` + queryString(params));
+  }
+
+  async getTracesByName(name: string, params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/traces/by-name/${name}` + queryString(params));
+  }
+
+  async getTracesForMessage(partitionId: string, transactionId: string): Promise<AdminBody> {
+    return this.#http.get(api`/traces/${partitionId}/${transactionId}`);
+  }
+
+  async getStatus(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/status` + queryString(params));
+  }
+
+  async getQueueStats(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/status/queues` + queryString(params));
+  }
+
+  async getQueueDetail(queue: string, params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/status/queues/${queue}` + queryString(params));
+  }
+
+  async getAnalytics(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/status/analytics` + queryString(params));
+  }
+
+  async listConsumerGroups(): Promise<AdminBody[]> {
+    return this.#http.get(api`/consumer-groups`);
+  }
+
+  async getConsumerGroup(group: string): Promise<AdminBody> {
+    return this.#http.get(api`/consumer-groups/${group}`);
+  }
+
+  async getLaggingConsumers(minLagSeconds = 60): Promise<AdminBody[]> {
+    return this.#http.get(api`/consumer-groups/lagging` + queryString({ minLagSeconds }));
+  }
+
+  async deleteConsumerGroupForQueue(
+    group: string,
+    queue: string,
+    deleteMetadata = true,
+  ): Promise<AdminBody> {
+    return this.#http.write(
+      'DELETE',
+      api`/consumer-groups/${group}/queues/${queue}` + queryString({ deleteMetadata }),
+    );
+  }
+
+  /** The target is required, because the broker takes a seek without one as a seek to the end. */
+  async seekConsumerGroup(group: string, queue: string, target: SeekTarget): Promise<AdminBody> {
+    const { toEnd, timestamp } = { ...target } as { toEnd?: boolean; timestamp?: unknown };
+    if (!toEnd && !timestamp)
+      throw invalidArgument('a seek needs { toEnd: true } or { timestamp }');
+    return this.#http.write('POST', api`/consumer-groups/${group}/queues/${queue}/seek`, target);
+  }
+
+  async refreshConsumerStats(): Promise<AdminBody> {
+    return this.#http.send({ method: 'POST', path: api`/stats/refresh`, repeat: 'safe' });
+  }
+
+  async getSystemMetrics(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/analytics/system-metrics` + queryString(params));
+  }
+
+  async getWorkerMetrics(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/analytics/worker-metrics` + queryString(params));
+  }
+
+  async health(): Promise<AdminBody> {
+    return this.#http.get('/health');
+  }
+
+  async metrics(): Promise<AdminBody> {
+    return this.#http.get('/metrics');
+  }
+
+  /** Always rejects: the broker has no such operation. */
+  async clearQueue(_queue?: string, _partition?: string): Promise<never> {
+    throw new QueenError(
+      'not_supported',
+      'a queue cannot be cleared: seek its groups to the end, or delete it',
+    );
+  }
+
+  /** Always rejects: the broker has no such operation. */
+  async moveMessageToDLQ(_partitionId?: string, _transactionId?: string): Promise<never> {
+    throw new QueenError(
+      'not_supported',
+      'only a consumer can make a dead letter: ack the message with the status dlq',
+    );
+  }
+}

@@ -1,0 +1,132 @@
+// The consume side of a client: starts and tracks workers, and sends the application's own acks
+// and renewals.
+
+import { bound, knownKeys, wholeNumber } from '../arguments.ts';
+import type { Connection } from '../connection.ts';
+import { invalidArgument } from '../errors.ts';
+import type { QueenError } from '../errors.ts';
+import { clientClosed } from '../http/http-client.ts';
+import { api } from '../http/paths.ts';
+import { ackItem, Acks, groupName } from './acks.ts';
+import { Claims } from './claims.ts';
+import type { ConsumeOptions, Consumer, Handler, WorkerSettings } from './handler.ts';
+import type { AckOptions, AckResult, AckStatus, AckTarget, RenewResult } from './message.ts';
+import { Worker } from './worker.ts';
+
+/** Setters that exist both on a builder and on a consumer. Each returns the settings that it changes. */
+export const WORKER_SETTERS = {
+  each: () => ({ each: true }),
+  autoAck: (enabled = true) => ({ autoAck: enabled }),
+  concurrency: (count: number) => ({ concurrency: wholeNumber('concurrency', count, 1) }),
+  limit: (count: number) => ({ limit: bound('limit', count ?? 0, 0) || undefined }),
+  idleMillis: (ms: number) => ({ idleMillis: bound('idleMillis', ms ?? 0, 0) || undefined }),
+  renewLease: (enabled = true, intervalMillis?: number) => ({
+    renewLease: enabled,
+    renewLeaseMillis: intervalMillis ? wholeNumber('intervalMillis', intervalMillis, 1) : undefined,
+  }),
+  onSuccess: (onSuccess: WorkerSettings['onSuccess']) => ({ onSuccess }),
+  onError: (onError: WorkerSettings['onError']) => ({ onError }),
+  onAckError: (onAckError: WorkerSettings['onAckError']) => ({ onAckError }),
+} satisfies Record<string, (...args: never[]) => Partial<WorkerSettings>>;
+
+/** The workers and acks of one client. */
+export class Consumers {
+  readonly connection: Connection;
+  readonly acks: Acks;
+  readonly claims = new Claims();
+  readonly #workers = new Set<Worker>();
+  #isClosing = false;
+
+  constructor(connection: Connection) {
+    this.connection = connection;
+    this.acks = new Acks(connection);
+  }
+
+  /** Creates a worker. It starts in a microtask, after the setters that are chained to this call. */
+  consume(
+    settings: WorkerSettings,
+    handler: Handler<never>,
+    options: ConsumeOptions,
+  ): Consumer<unknown, never> {
+    if (typeof handler !== 'function') throw invalidArgument('consume() needs a handler function');
+    knownKeys('consume()', options, ['signal']);
+    const { signal } = options;
+    const worker = new Worker(this, { ...settings }, handler);
+    const stop = (): void => worker.stop();
+    let isStarted = false;
+    this.#workers.add(worker);
+    if (this.#isClosing) worker.stop(clientClosed());
+    if (signal?.aborted) stop();
+    signal?.addEventListener('abort', stop);
+    queueMicrotask(() => {
+      isStarted = true;
+      worker.start();
+    });
+    const promise = worker.ended.then((error) => {
+      this.#workers.delete(worker);
+      signal?.removeEventListener('abort', stop);
+      if (error !== undefined) throw error;
+    });
+    const close = async (): Promise<void> => {
+      stop();
+      await worker.ended;
+    };
+    const setters = Object.entries(WORKER_SETTERS).map(([name, setter]) => {
+      const method = (...args: never[]): unknown => {
+        if (isStarted) throw invalidArgument(`call ${name}() before the worker has started`);
+        Object.assign(worker.settings, (setter as (...args: never[]) => object)(...args));
+        return promise;
+      };
+      return [name, method];
+    });
+    const methods = { ...Object.fromEntries(setters), close, [Symbol.asyncDispose]: close };
+    return Object.assign(promise, methods) as Consumer<unknown, never>;
+  }
+
+  /** Acks messages of one group together. */
+  async ack(
+    targets: readonly AckTarget[],
+    status: AckStatus | boolean,
+    options: AckOptions,
+  ): Promise<AckResult[]> {
+    if (targets.length === 0) return [];
+    const items = targets.map((target) =>
+      ackItem(target, target?._status ?? status, {
+        error: target?._error ?? options.error,
+        delayMs: options.delayMs,
+      }),
+    );
+    const groups = new Set(targets.map((it) => groupName(options.group ?? it.consumerGroup)));
+    if (groups.size > 1) {
+      throw invalidArgument('the messages belong to several consumer groups: ack each group alone');
+    }
+    const send = (): Promise<AckResult[]> => this.acks.send([...groups][0], items);
+    return this.claims.settle(items, send, (results, i) => results[i]!.success);
+  }
+
+  /** Extends a lease or the window of a receipt. */
+  async renew(leaseId: string, seconds: number | undefined): Promise<RenewResult> {
+    const result = await this.connection.http.send<RenewResult & { code?: string }>({
+      method: 'POST',
+      path: api`/lease/${leaseId}/extend`,
+      body: JSON.stringify(
+        seconds === undefined ? {} : { seconds: wholeNumber('seconds', seconds, 1) },
+      ),
+      repeat: 'safe',
+    });
+    const { success, newExpiresAt, renewed, code = 'the lease is over' } = result;
+    return { leaseId, success, newExpiresAt, renewed, ...(!success && { error: code }) };
+  }
+
+  /** Stops every worker gracefully, and refuses new ones. */
+  async stopAll(): Promise<void> {
+    this.#isClosing = true;
+    for (const worker of this.#workers) worker.stop();
+    await Promise.all([...this.#workers].map((worker) => worker.ended));
+  }
+
+  /** Ends every worker without waiting for its handlers. */
+  abandonAll(reason: QueenError): void {
+    for (const worker of this.#workers) worker.abandon(reason);
+  }
+}

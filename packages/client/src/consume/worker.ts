@@ -1,0 +1,288 @@
+// The worker: polls for as many partitions as it has free slots, so that a leased partition never
+// waits behind a slow one, and runs one job per slot.
+
+import type { Connection } from '../connection.ts';
+import { invalidArgument, messageOf, toQueenError } from '../errors.ts';
+import type { QueenError } from '../errors.ts';
+import { mintId } from '../ids.ts';
+import { backoffMs, retryAfterMs, sleep, SYSTEM_TIMERS } from '../timers.ts';
+import type { Acks } from './acks.ts';
+import { claimsOf } from './claims.ts';
+import type { Claim, Claims } from './claims.ts';
+import type { Handler, WorkerSettings } from './handler.ts';
+import { Job } from './job.ts';
+import type { JobHost } from './job.ts';
+import type { ConsumedMessage, Message } from './message.ts';
+import { pop, POP_DEFAULTS } from './pop.ts';
+import { Renewals } from './renewal.ts';
+import { traceMethod } from './trace.ts';
+
+/** Pops in flight at once. Browsers allow six connections to a host, and acks need one. */
+const POLLS_MAX = 4;
+
+/** Pause after an empty pop that did not wait. */
+const EMPTY_PAUSE_MS = 100;
+
+/** At a stop, a pop younger than this may finish: its response is probably on the way. */
+const POLL_GRACE_MS = 100;
+
+/** Batch of a worker with a limit and no batch size of its own: the default of the broker. */
+const LIMITED_BATCH = 200;
+
+const POLL_BACKOFF = { baseMs: 1000, capMs: 30_000 };
+
+/** What a worker needs of its client. */
+export interface WorkerServices {
+  readonly connection: Connection;
+  readonly acks: Acks;
+  readonly claims: Claims;
+}
+
+/** One call of `consume()`. Its settings may change until {@link Worker.start}. */
+export class Worker implements JobHost {
+  readonly connection: Connection;
+  readonly acks: Acks;
+  readonly claims: Claims;
+  readonly settings: WorkerSettings;
+  readonly handler: Handler<never>;
+  /** Resolves when the worker has ended, with the error that ended it, if any. */
+  readonly ended: Promise<QueenError | undefined>;
+  isStopping = false;
+  #finish!: (error: QueenError | undefined) => void;
+  #error: QueenError | undefined;
+  #renewals: Renewals | undefined;
+  readonly #trace: ConsumedMessage['trace'];
+  readonly #polling = new AbortController();
+  /** Jobs from their delivery until their acks are confirmed. */
+  readonly #jobs = new Set<Job>();
+  /** Jobs that wait for a slot, or for an earlier handler of their partition whose lease was lost. */
+  #waiting: Job[] = [];
+  readonly #busyPartitions = new Set<string>();
+  #runningCount = 0;
+  #pollCount = 0;
+  #polledSlots = 0;
+  #lastPollAtMs = -Infinity;
+  #cancelGrace: (() => void) | undefined;
+  /** Messages that count against the limit: handled, or held and not yet started. */
+  #takenCount = 0;
+  #failureCount = 0;
+  #activeAtMs = 0;
+  #isOrdered = false;
+  #isPumpDue = false;
+
+  constructor(services: WorkerServices, settings: WorkerSettings, handler: Handler<never>) {
+    this.connection = services.connection;
+    this.acks = services.acks;
+    this.claims = services.claims;
+    this.settings = settings;
+    this.handler = handler;
+    this.#trace = traceMethod(services.connection);
+    this.ended = new Promise((resolve) => (this.#finish = resolve));
+  }
+
+  start(): void {
+    const { settings } = this;
+    settings.workerId ??= mintId();
+    if (settings.autopilot === false) settings.batch ??= POP_DEFAULTS.batch;
+    this.#renewals = new Renewals(this, settings, {
+      isEnabled: settings.renewLease ?? true,
+      intervalMs: settings.renewLeaseMillis,
+    });
+    this.#activeAtMs = this.connection.settings.timers.now();
+    if (settings.commitOnDelivery) {
+      this.stop(invalidArgument('commitOnDelivery works only with pop(): a worker acks messages'));
+    }
+    this.#pump();
+  }
+
+  /** Begins a graceful stop. `error` is what the worker ends with. */
+  stop(error?: QueenError): void {
+    if (this.isStopping) return;
+    this.isStopping = true;
+    this.#error = error;
+    // Deferring twice lets the event loop read a response that has already arrived.
+    const { platform } = this.connection;
+    const abort = (): void => platform.defer(() => platform.defer(() => this.#polling.abort()));
+    const graceMs = this.#lastPollAtMs + POLL_GRACE_MS - SYSTEM_TIMERS.now();
+    if (graceMs > 0 && this.#pollCount > 0)
+      this.#cancelGrace = SYSTEM_TIMERS.schedule(graceMs, abort);
+    else abort();
+    this.#pumpSoon();
+  }
+
+  /** Gives up on running handlers: aborts their signals, stops renewing, and ends at once. */
+  abandon(reason: QueenError): void {
+    this.stop();
+    for (const claim of [...this.#jobs].flatMap((job) => job.claims)) {
+      claim.lose(reason);
+      this.claims.end(claim);
+    }
+    this.#finish(this.#error);
+  }
+
+  onConfirmed(job: Job): void {
+    this.#jobs.delete(job);
+    this.#pumpSoon();
+  }
+
+  get #capacity(): number {
+    return this.settings.concurrency ?? this.settings.partitions ?? 1;
+  }
+
+  /** The limit is per unit of concurrency, as in Queen MQ's client. */
+  get #remainingCount(): number {
+    const { limit = Infinity, concurrency = 1 } = this.settings;
+    return limit * concurrency - this.#takenCount;
+  }
+
+  /** Slots that become free in the same turn share one pop. */
+  #pumpSoon(): void {
+    if (this.#isPumpDue) return;
+    this.#isPumpDue = true;
+    this.connection.platform.defer(() => {
+      this.#isPumpDue = false;
+      this.#pump();
+    });
+  }
+
+  #pump(): void {
+    this.#startJobs();
+    if (this.#jobs.size === 0 && this.#remainingCount <= 0) this.stop();
+    if (!this.isStopping) {
+      for (let slots = this.#slotsToPoll(); slots > 0; slots = this.#slotsToPoll()) {
+        void this.#poll(slots);
+      }
+    } else if (this.#jobs.size === 0 && this.#pollCount === 0) {
+      this.#cancelGrace?.();
+      this.#finish(this.#error);
+    }
+  }
+
+  /** The number of slots that a further pop should fill, or 0. */
+  #slotsToPoll(): number {
+    const capacity = this.#capacity;
+    const free = capacity - this.#runningCount - this.#waiting.length - this.#polledSlots;
+    // While acks are stuck, more messages would only pile up behind them.
+    if (free <= 0 || this.#jobs.size >= 2 * capacity || this.#remainingCount <= 0) return 0;
+    const { batch = Infinity, partitions = Infinity, limit } = this.settings;
+    const fullSize = Math.min(capacity, batch, this.#isOrdered ? partitions : Infinity);
+    if (this.#pollCount === 0) return Math.min(free, fullSize);
+    return this.#pollCount < POLLS_MAX && limit === undefined && free >= fullSize ? fullSize : 0;
+  }
+
+  async #poll(slots: number): Promise<void> {
+    const { timers } = this.connection.settings;
+    const { signal } = this.#polling;
+    const settings = this.#popSettings(slots);
+    const startedAtMs = timers.now();
+    this.#pollCount += 1;
+    this.#polledSlots += slots;
+    this.#lastPollAtMs = SYSTEM_TIMERS.now();
+    let pauseMs = 0;
+    try {
+      const { messages } = await pop(this.connection, settings, signal);
+      this.#failureCount = 0;
+      if (messages.length > 0) this.#accept(messages);
+      else if (this.#isIdle()) this.stop();
+      else pauseMs = startedAtMs + EMPTY_PAUSE_MS - timers.now();
+    } catch (error) {
+      pauseMs = this.#onPollFailure(toQueenError(error, 'internal'));
+    }
+    if (pauseMs > 0 && !this.isStopping) await sleep(timers, pauseMs, signal);
+    this.#pollCount -= 1;
+    this.#polledSlots -= slots;
+    this.#startJobs();
+    this.#pumpSoon();
+  }
+
+  #popSettings(slots: number): WorkerSettings {
+    const { settings } = this;
+    // In pop mode each message takes a slot, and one that waited here would be kept from other workers.
+    let batch = settings.batch ?? (settings.each && !this.#isOrdered ? slots : undefined);
+    if (settings.each && settings.limit !== undefined) {
+      batch = Math.min(batch ?? Math.max(slots, LIMITED_BATCH), this.#remainingCount);
+    }
+    const { timeoutMillis = POP_DEFAULTS.timeoutMillis, idleMillis = Infinity } = settings;
+    const idleMs = this.#jobs.size > 0 ? 0 : this.#sinceActiveMs();
+    return {
+      ...settings,
+      batch,
+      partitions: Math.min(slots, settings.partitions ?? Infinity),
+      timeoutMillis: Math.max(1, Math.ceil(Math.min(timeoutMillis, idleMillis - idleMs))),
+    };
+  }
+
+  /** Returns the pause before the next pop. */
+  #onPollFailure(error: QueenError): number {
+    if (!error.retryable || this.#isIdle()) this.stop(error);
+    if (this.isStopping) return 0;
+    this.#failureCount += 1;
+    const { queue } = this.settings;
+    // One line per outage: nobody else would learn that the worker gets nothing.
+    const level = this.#failureCount === 1 ? 'error' : 'warn';
+    this.connection.log(level, `polling failed and goes on: ${messageOf(error)}`, { queue });
+    const { retryAfterSeconds: seconds } = error;
+    const backoff = backoffMs(this.#failureCount, POLL_BACKOFF);
+    return seconds === null || seconds === 0 ? backoff : retryAfterMs(seconds);
+  }
+
+  #sinceActiveMs(): number {
+    return this.connection.settings.timers.now() - this.#activeAtMs;
+  }
+
+  #isIdle(): boolean {
+    const { idleMillis = Infinity } = this.settings;
+    const isWorking = this.#runningCount > 0 || this.#waiting.length > 0;
+    return !isWorking && this.#sinceActiveMs() >= idleMillis;
+  }
+
+  #accept(messages: readonly Message[]): void {
+    for (const message of messages) (message as ConsumedMessage).trace = this.#trace;
+    this.#takenCount += messages.length;
+    this.#isOrdered = messages[0]!.receipt === undefined;
+    const claims = claimsOf(messages);
+    for (const claim of claims) this.claims.register(claim);
+    for (const group of this.settings.each ? claims.map((it) => [it]) : byPartition(claims)) {
+      const job = new Job(this, group);
+      this.#jobs.add(job);
+      this.#waiting.push(job);
+    }
+    this.#renewals!.keep(claims);
+  }
+
+  /** During a stop every job starts at once, since all it does then is give its messages back. */
+  #startJobs(): void {
+    const capacity = this.isStopping ? Infinity : this.#capacity;
+    if (this.#waiting.length === 0 || this.#runningCount >= capacity) return;
+    const jobs = this.#waiting;
+    this.#waiting = [];
+    for (const job of jobs) {
+      const partition = job.exclusivePartition;
+      const isBlocked = partition !== undefined && this.#busyPartitions.has(partition);
+      if (isBlocked || this.#runningCount >= capacity) this.#waiting.push(job);
+      else void this.#run(job, partition);
+    }
+  }
+
+  async #run(job: Job, partition: string | undefined): Promise<void> {
+    this.#runningCount += 1;
+    if (partition !== undefined) this.#busyPartitions.add(partition);
+    await job.run();
+    if (partition !== undefined) this.#busyPartitions.delete(partition);
+    this.#runningCount -= 1;
+    this.#takenCount -= job.messageCount - job.startedCount;
+    this.#activeAtMs = this.connection.settings.timers.now();
+    this.#pumpSoon();
+  }
+}
+
+function byPartition(claims: readonly Claim[]): Claim[][] {
+  const groups = new Map<string, Claim[]>();
+  for (const claim of claims) {
+    const { partitionId } = claim.messages[0]!;
+    const group = groups.get(partitionId);
+    if (group === undefined) groups.set(partitionId, [claim]);
+    else group.push(claim);
+  }
+  return [...groups.values()];
+}
