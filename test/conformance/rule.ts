@@ -14,6 +14,8 @@ export interface Rule {
   readonly check: Check | undefined;
   /** Why there is no check, or which known deviation makes the check fail. */
   readonly reason: string | undefined;
+  /** Of a known deviation: matches the message of the error that the check throws. */
+  readonly expectedError?: RegExp;
 }
 
 /** The rules of one section of the reference. */
@@ -28,11 +30,16 @@ export function rule(sentence: string, check: Check): Rule {
 }
 
 /**
- * A rule that the broker is known to break. Its check still runs, and once it passes the suite
- * fails until the rule is an ordinary one again.
+ * A rule that the broker is known to break. Its check still runs and must throw `expectedError`.
+ * Any other error fails the suite, and so does a pass, until the rule is an ordinary one again.
  */
-export function brokenRule(sentence: string, deviation: string, check: Check): Rule {
-  return { sentence, check, reason: deviation };
+export function brokenRule(
+  sentence: string,
+  deviation: string,
+  expectedError: RegExp,
+  check: Check,
+): Rule {
+  return { sentence, check, reason: deviation, expectedError };
 }
 
 /** A rule that no black-box case over one shared node can check. */

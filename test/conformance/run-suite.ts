@@ -102,14 +102,15 @@ async function sweep(client: HttpClient, prefix: string): Promise<void> {
   );
 }
 
-async function find(rule: Rule, scene: Scene): Promise<Finding> {
-  const { check, reason, sentence } = rule;
+/** Runs the check of one rule. */
+export async function find(rule: Rule, scene: Scene): Promise<Finding> {
+  const { check, expectedError, sentence } = rule;
   if (check === undefined) return { rule, verdict: 'unchecked', error: undefined };
-  const isKnown = reason !== undefined;
   try {
     await within(sentence, check(scene), CHECK_DEADLINE_MS);
-    return { rule, verdict: isKnown ? 'mended' : 'holds', error: undefined };
+    return { rule, verdict: expectedError === undefined ? 'holds' : 'mended', error: undefined };
   } catch (error) {
+    const isKnown = error instanceof Error && expectedError?.test(error.message) === true;
     return { rule, verdict: isKnown ? 'known' : 'broken', error };
   }
 }

@@ -105,10 +105,12 @@ export const DEDUP: Section = {
     brokenRule(
       '§12 a minted id can be repeated by the client',
       'minted ids are not remembered',
+      /expected 'queued' to be 'duplicate'/,
       async (scene) => {
         const [original] = await scene.push([1], { transactionId: null });
         const transactionId = original?.message_id ?? '';
-        expect(await scene.fill(1, { transactionId })).toMatchObject([{ status: 'duplicate' }]);
+        const [repeat] = await scene.fill(1, { transactionId });
+        expect(repeat?.status).toBe('duplicate');
       },
     ),
     rule('§12 concurrent pushes of one id store one message', async (scene) => {
