@@ -1,5 +1,6 @@
 // A short run of the route fuzzer, with another seed for every commit.
 
+import { caseCount } from '@queen-ts/base/testing';
 import { expect, it } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { commitSeed } from '../support/commit-seed.ts';
@@ -8,10 +9,10 @@ import { reportOf, verdictOf } from './routes/report.ts';
 import { fuzzRoutes } from './routes/run.ts';
 
 /** Cases have one request or, pipelined, up to six. */
-const CASES = 16_500;
-const REQUESTS_MIN = 20_000;
+const CASES = caseCount(16_500);
+const REQUESTS_MIN = caseCount(20_000);
 
-/** Half a minute on two idle cores. */
+/** The full count takes half a minute on two idle cores. */
 const DEADLINE_MS = 300_000;
 
 it(

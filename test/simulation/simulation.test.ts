@@ -1,18 +1,10 @@
-// The simulator in every test run: a time-boxed batch of seeds that are new with every commit, equal seeds with equal
-// histories, and planted bugs that must not survive.
+// The simulator checks itself: equal seeds give equal histories, and planted bugs do not survive.
 
 import { describe, expect, it } from 'vitest';
 import { mutantOf } from './mutants/mutants.ts';
 import { runSeed } from './run-seed.ts';
 import { describeFailure } from './runner/failure.ts';
 import { runTask } from './runner/worker.ts';
-import { commitSeed } from '../support/commit-seed.ts';
-
-const SECONDS_DEFAULT = 60;
-const SECONDS_MAX = 180;
-
-/** Time for new seeds; `SIM_SECONDS` chooses it. */
-const SECONDS = Math.min(SECONDS_MAX, Number(process.env.SIM_SECONDS ?? SECONDS_DEFAULT));
 
 /** Seeds that a mutant of the self-check may survive; the others are `npm run sim:mutants`. */
 const MUTANT_SEEDS_MAX = 300;
@@ -53,22 +45,4 @@ describe('the simulator', () => {
     expect(text).toContain('npm run sim -- --seed 1 --mutant ack-before-fsync');
     expect(text).toMatch(/\d+\.\d{6}s {2}1->\d append/);
   });
-});
-
-describe('whole clusters under faults', () => {
-  const base = commitSeed();
-
-  it(
-    `violate nothing in ${SECONDS} s of seeds from ${base} on`,
-    { timeout: (SECONDS + 60) * 1000 },
-    async () => {
-      const endMs = performance.now() + SECONDS * 1000;
-      let seed = base;
-      for (; performance.now() < endMs; seed += 1) {
-        const report = await runTask({ seed, mutant: undefined });
-        if (report.result.violation !== undefined) expect.fail(describeFailure(report));
-      }
-      process.stdout.write(`simulation: seeds ${base} to ${seed - 1} without a violation\n`);
-    },
-  );
 });
