@@ -1,17 +1,22 @@
-// Three real processes as one cluster: any of them answers, and any one may die.
+// Three real processes as one cluster: any of them responds, and members restart, join and are replaced.
 
 import { afterEach, describe, expect, test } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import { readEverything } from '../support/push-load.ts';
-import { checkAvailability } from './checkers/availability.ts';
 import { MemberCluster } from './harness/member-cluster.ts';
 import type { MemberProcess } from './harness/member-process.ts';
 import { JOIN, MembershipRoutes } from './harness/membership.ts';
 import { findPlaces, memberAt } from './harness/places.ts';
 import type { Place } from './harness/places.ts';
+import {
+  expectExactly,
+  expectNoPause,
+  PUSH_COUNT_MIN,
+  report,
+  storedAt,
+  untilStored,
+} from './harness/push-checks.ts';
 import { SteadyPushes } from './harness/steady-pushes.ts';
-
-const PUSH_COUNT_MIN = 50;
 
 const disposables: { dispose(): Promise<void> }[] = [];
 
@@ -23,36 +28,6 @@ async function found(): Promise<MemberCluster> {
   const cluster = await MemberCluster.found({ size: 3 });
   disposables.push(cluster);
   return cluster;
-}
-
-/** What is stored, by transaction id, read through one member. */
-async function storedAt(member: MemberProcess, queue: string): Promise<readonly string[]> {
-  const messages = await readEverything(member.client, queue, `reader-${member.id}`);
-  return messages.map(({ transactionId }) => transactionId);
-}
-
-async function untilStored(pushes: SteadyPushes, more: number): Promise<void> {
-  const count = pushes.stored.length + more;
-  await eventually(`${count} stored messages`, () => pushes.stored.length >= count, 60_000);
-}
-
-/** Nothing acknowledged is lost, nothing is stored twice, order is kept. */
-function expectExactly(found: readonly string[], pushes: SteadyPushes): void {
-  expect(found).toEqual(pushes.stored);
-}
-
-/** Nothing but documented retries, and no long time without a stored message. */
-function expectNoPause({ availability }: SteadyPushes): void {
-  expect(checkAvailability([availability])).toMatchObject({ status: 'PASS', details: [] });
-}
-
-function report(what: string, { availability }: SteadyPushes): void {
-  const { longestGapMs, stored, refusals } = availability;
-  const told =
-    [...refusals].map(([refusal, count]) => `${count} × ${refusal}`).join(', ') || 'none';
-  process.stdout.write(
-    `  ${what}: longest gap ${Math.round(longestGapMs)} ms, ${stored} stored, retries: ${told}\n`,
-  );
 }
 
 describe('three members', () => {
@@ -67,25 +42,6 @@ describe('three members', () => {
       const messages = await readEverything(cluster.member(id).client, 'q', `group-${id}`);
       expect(new Set(messages.map(({ data }) => data))).toEqual(new Set([1, 2, 3]));
     }
-  });
-
-  test('lose nothing acknowledged when their leader is killed under pushes', async () => {
-    const cluster = await found();
-    const leader = await cluster.electedLeader();
-    const [other, third] = cluster.members.filter((id) => id !== leader) as [number, number];
-    const pushes = new SteadyPushes([cluster.member(other).client], 'q');
-    await untilStored(pushes, PUSH_COUNT_MIN);
-    await cluster.kill(leader);
-    await untilStored(pushes, PUSH_COUNT_MIN);
-    await cluster.start(leader);
-    await cluster.healthy();
-    await pushes.stop();
-    report('leader killed', pushes);
-    for (const id of [leader, third]) {
-      expectExactly(await storedAt(cluster.member(id), 'q'), pushes);
-    }
-    // A client of the member that stays need not know that a leader died.
-    expect([...pushes.refusals]).toEqual([]);
   });
 
   test('restart one after the other while clients go on', async () => {
