@@ -1,10 +1,14 @@
 // A Vitest reporter that closes a run with its totals on one plain line, for logs and for CI.
 
+import { appendFileSync } from 'node:fs';
 import type { Reporter, TestModule } from 'vitest/node';
 
-/** Prints why tests were skipped, and `Tests: 3 passed, 0 failed, 1 skipped` after everything else. */
+/**
+ * Prints why tests were skipped, and `Tests: 3 passed, 0 failed, 1 skipped` after everything else.
+ * Appends the three numbers to the file that `QUEEN_TEST_TOTALS` names, for `.ci/run` to add up.
+ */
 export class TotalsReporter implements Reporter {
-  onTestRunEnd(modules: readonly TestModule[]): void {
+  onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
     const counts = { passed: 0, failed: 0, skipped: 0, pending: 0 };
     let brokenFiles = 0;
     const reasons = new Set<string>();
@@ -17,11 +21,15 @@ export class TotalsReporter implements Reporter {
         }
       }
       // A file that fails outside its tests (it cannot be loaded, a hook throws) counts as one.
-      if (module.errors().length > 0) brokenFiles += 1;
+      const parents = [module, ...module.children.allSuites()];
+      if (parents.some((parent) => parent.errors().length > 0)) brokenFiles += 1;
     }
+    const { passed, skipped } = counts;
     // Pending here means that the run ended before the test did.
-    const failed = counts.failed + counts.pending + brokenFiles;
+    const failed = counts.failed + counts.pending + brokenFiles + unhandledErrors.length;
     for (const reason of reasons) console.log(`SKIP ${reason}`);
-    console.log(`Tests: ${counts.passed} passed, ${failed} failed, ${counts.skipped} skipped`);
+    console.log(`Tests: ${passed} passed, ${failed} failed, ${skipped} skipped`);
+    const file = process.env['QUEEN_TEST_TOTALS'];
+    if (file !== undefined) appendFileSync(file, `${passed} ${failed} ${skipped}\n`);
   }
 }

@@ -27,6 +27,7 @@ export async function unmount(directory: string): Promise<void> {
 /**
  * Tries `attempt` in a folder of its own and returns, on one line, why it fails; undefined if it does
  * not. The reason is printed as well: a reporter may show no more than the number of skipped tests.
+ * With QUEEN_TEST_REQUIRE_MOUNTS=1, as in CI, it throws the reason, so that no test is skipped.
  */
 export async function findObstacle(
   what: string,
@@ -39,6 +40,10 @@ export async function findObstacle(
   } catch (error) {
     const text = error instanceof Error ? error.message : String(error);
     const reason = `${what}: ${text.trim().replaceAll(/\s*[\r\n]+\s*/g, ' ')}`;
+    if (process.env['QUEEN_TEST_REQUIRE_MOUNTS'] === '1') {
+      const remedy = 'allow mounts, or set QUEEN_TEST_REQUIRE_MOUNTS=0 to skip this test';
+      throw new Error(`${reason}; ${remedy}`, { cause: error });
+    }
     process.stderr.write(`SKIP ${reason}\n`);
     return reason;
   } finally {
