@@ -1,26 +1,35 @@
 // The Vitest projects of `npm test` and `npm run test:long`. Workspace packages resolve to their
 // sources through the `source` condition: only tests that start real processes need a build.
 
+import { availableParallelism } from 'node:os';
 import { defineConfig } from 'vitest/config';
-import { parseSuite, projectOf, PROJECTS, testFiles } from './scripts/test-files.ts';
+import { parseSuite, PROJECTS, testFiles } from './scripts/test-files.ts';
 import { TotalsReporter } from './scripts/totals-reporter.ts';
 
 const files = testFiles(import.meta.dirname, parseSuite(process.env['QUEEN_TEST_SUITE']));
+
+/** More than the cores, because tests with real processes spend much of their time waiting. */
+const PARALLEL = { maxWorkers: availableParallelism() + 2, sequence: { groupOrder: 1 } };
+
+/** Real elections depend on timing, so these files run after all others, one at a time. */
+const ALONE = { maxWorkers: 1, sequence: { groupOrder: 2 } };
 
 export default defineConfig({
   resolve: { conditions: ['source'] },
   ssr: { resolve: { conditions: ['source'] } },
   test: {
     reporters: ['default', new TotalsReporter()],
-    maxWorkers: '100%',
     projects: PROJECTS.map((name) => ({
       extends: true as const,
       test: {
         name,
-        include: files.filter((file) => projectOf(file) === name),
+        include: files.filter(({ project }) => project === name).map(({ path }) => path),
+        ...(name === 'cluster' ? ALONE : PARALLEL),
+        // Unit test files share their workers, which load each module once.
+        isolate: name !== 'unit',
         // Far beyond what any test takes: a machine that is busy with other work is no failure.
-        testTimeout: name === 'unit' ? 30_000 : 120_000,
-        hookTimeout: 60_000,
+        testTimeout: name.startsWith('unit') ? 60_000 : 240_000,
+        hookTimeout: 120_000,
       },
     })),
   },

@@ -13,7 +13,18 @@ const GENERATED = ['**/node_modules', '**/dist'];
 const FOLDER_PROJECTS = ['integration', 'conformance', 'fuzz', 'cluster', 'simulation'];
 
 /** Every project. `system` takes `examples/` and the remaining folders of `test/`. */
-export const PROJECTS = ['unit', ...FOLDER_PROJECTS, 'system'];
+export const PROJECTS = ['unit', 'unit-isolated', ...FOLDER_PROJECTS, 'system'];
+
+/** Calls that change or measure a whole process, which unit test files otherwise share. */
+const NEEDS_OWN_PROCESS =
+  /\bvi\.(mock|doMock|resetModules|stubEnv|stubGlobal|useFakeTimers)\(|\bmemoryUsage\b|\bsetFlagsFromString\b/;
+
+/** A test file. */
+export interface TestFile {
+  /** Relative to the repository. */
+  readonly path: string;
+  readonly project: string;
+}
 
 /** Reads the value of `QUEEN_TEST_SUITE`; throws if it names no suite. */
 export function parseSuite(value: string | undefined): Suite {
@@ -22,21 +33,26 @@ export function parseSuite(value: string | undefined): Suite {
   throw new Error(`QUEEN_TEST_SUITE must be "short" or "long", not "${value}"`);
 }
 
-/** Returns the test files of a suite, as sorted paths relative to `root`. */
-export function testFiles(root: string, suite: Suite): string[] {
-  const isLong = (file: string): boolean => /\.long\.test\.\w+$/.test(file);
-  const isScaled = (file: string): boolean =>
-    /\bcaseCount\(/.test(readFileSync(join(root, file), 'utf8'));
-  const files = globSync(PATTERN, { cwd: root, exclude: GENERATED }).sort();
-  if (suite === 'short') return files.filter((file) => !isLong(file));
-  if (suite === 'long') return files.filter((file) => isLong(file) || isScaled(file));
-  return files;
+/** Returns the test files of a suite in the repository at `root`. */
+export function testFiles(root: string, suite: Suite): TestFile[] {
+  return globSync(PATTERN, { cwd: root, exclude: GENERATED }).flatMap((path) => {
+    const source = readFileSync(join(root, path), 'utf8');
+    return isInSuite(suite, path, source) ? [{ path, project: projectOf(path, source) }] : [];
+  });
 }
 
-/** Returns the project of a test file, given its path relative to the repository. */
-export function projectOf(file: string): string {
-  if (file.startsWith('examples/')) return 'system';
-  const [, folder] = /^test\/([^/]+)\//.exec(file) ?? [];
-  if (folder === undefined || folder === 'histories') return 'unit';
+function isInSuite(suite: Suite, path: string, source: string): boolean {
+  const isLong = /\.long\.test\.\w+$/.test(path);
+  if (suite === 'short') return !isLong;
+  return suite === 'any' || isLong || /\bcaseCount\(/.test(source);
+}
+
+function projectOf(path: string, source: string): string {
+  if (/\bMemberCluster\.\w+\(/.test(source)) return 'cluster';
+  if (path.startsWith('examples/')) return 'system';
+  const [, folder] = /^test\/([^/]+)\//.exec(path) ?? [];
+  if (folder === undefined || folder === 'histories') {
+    return NEEDS_OWN_PROCESS.test(source) ? 'unit-isolated' : 'unit';
+  }
   return FOLDER_PROJECTS.includes(folder) ? folder : 'system';
 }

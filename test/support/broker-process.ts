@@ -11,7 +11,8 @@ import { eventually, within } from './eventually.ts';
 import { HttpClient } from './http-client.ts';
 import { outputOf } from './output-of.ts';
 
-const HEALTH_DEADLINE_MS = 20_000;
+/** For a process to start, and then to be healthy or to refuse its configuration. */
+const START_DEADLINE_MS = 60_000;
 const EXIT_DEADLINE_MS = 15_000;
 
 /** What a test may choose. */
@@ -159,7 +160,7 @@ export async function runToExit(
 ): Promise<FinishedRun> {
   const run = spawnBroker({ PORT: String(await reservePort()), ...env }, args);
   try {
-    const exit = await within('the exit of the broker', run.exited, EXIT_DEADLINE_MS);
+    const exit = await within('the exit of the broker', run.exited, START_DEADLINE_MS);
     return { ...exit, ...run.output };
   } catch (error) {
     run.child.kill('SIGKILL');
@@ -197,7 +198,7 @@ async function waitForHealth(run: Run, url: string): Promise<void> {
     await eventually(
       `a healthy broker at ${url}`,
       async () => ended.exit !== undefined || (await isHealthy(client)),
-      HEALTH_DEADLINE_MS,
+      START_DEADLINE_MS,
     );
   } catch (error) {
     throw new Error(`the broker did not become healthy:\n${run.output.stderr}`, { cause: error });
