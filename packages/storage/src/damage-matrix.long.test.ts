@@ -382,7 +382,7 @@ function renderMatrix(): string {
 
 const INTRODUCTION = `# Damage matrix
 
-Written by \`packages/storage/src/damage-matrix.test.ts\` (\`vitest -u\`); do not edit.
+Written by \`packages/storage/src/damage-matrix.long.test.ts\` (\`vitest -u\`); do not edit.
 
 Each cell damages one file of a data directory of ${ENTRY_COUNT} acknowledged entries and a saved vote, then opens
 it twice. «closed» was closed in order, «killed» is what a killed process leaves, «checkpoints» was closed
