@@ -1,10 +1,11 @@
 // Random histories of small clusters: what Raft promises holds on every seed.
 
+import { caseCount } from '@queen-ts/base/testing';
 import { describe, expect, it } from 'vitest';
 import { runRandomCluster } from './testing/random-cluster.ts';
 import type { RandomRunOptions, RandomRunResult } from './testing/random-cluster.ts';
 
-const SEED_COUNT = 70;
+const SEED_COUNT = caseCount(70);
 
 describe('a cluster under random faults', () => {
   it.each([

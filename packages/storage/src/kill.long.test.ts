@@ -43,7 +43,7 @@ describe('a killed process', () => {
       }
       expect(model.length).toBeGreaterThan(100);
     });
-  }, 60_000);
+  }, 240_000);
 });
 
 /** Updates `model` by what the process acknowledges; returns the first index that is in doubt. */

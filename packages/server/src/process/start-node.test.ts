@@ -1,5 +1,6 @@
 // A whole node in this process, on a real data directory.
 
+import { reservePort } from '@queen-ts/base/testing';
 import type { NodeView } from '@queen-ts/cluster';
 import { existsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
@@ -66,19 +67,6 @@ function warnings() {
   return { lines, written: createLog({ logLevel: 'warn', logJson: true, nodeId: 1 }, sink) };
 }
 
-/** A port that nobody listened on a moment ago. */
-async function freePort(): Promise<number> {
-  const probe = createServer();
-  await new Promise<void>((resolve) => {
-    probe.listen(0, '127.0.0.1', resolve);
-  });
-  const { port } = probe.address() as AddressInfo;
-  await new Promise((resolve) => {
-    probe.close(resolve);
-  });
-  return port;
-}
-
 describe('a node', () => {
   test(
     'stores what it acknowledges, and delivers it after a restart',
@@ -128,7 +116,7 @@ describe('a node', () => {
   ])(
     'that is %s, but has one of its own, says so and serves that',
     async (_name, more) => {
-      const own = `127.0.0.1:${await freePort()}`;
+      const own = `127.0.0.1:${await reservePort()}`;
       const founder = {
         QUEEN_RAFT_REPLICATOR: 'raft',
         QUEEN_RAFT_PEERS: `1=${own}/127.0.0.1:1`,
@@ -180,7 +168,7 @@ describe('a node', () => {
     'that finds its directory in use lets go of its port',
     async () => {
       const first = await start();
-      const port = await freePort();
+      const port = await reservePort();
       await expect(start({ PORT: String(port) })).rejects.toMatchObject({
         code: 'DIRECTORY_LOCKED',
       });
@@ -229,7 +217,7 @@ describe('a start that is broken off', () => {
   test(
     'lets go of its directory and ports, whenever that is',
     async () => {
-      const own = `127.0.0.1:${await freePort()}`;
+      const own = `127.0.0.1:${await reservePort()}`;
       const founder = {
         QUEEN_RAFT_REPLICATOR: 'raft',
         QUEEN_RAFT_PEERS: `1=${own}/127.0.0.1:1,2=127.0.0.1:2/127.0.0.1:2`,
