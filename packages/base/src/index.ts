@@ -3,6 +3,7 @@
 export { assert, InvariantError, unreachable } from './assert.ts';
 export { ByteReader, ByteWriter, cloneBytes, CodecError, copyBytes, putVarint } from './bytes.ts';
 export type { Clock } from './clock.ts';
+export { DeadlineHeap } from './deadline-heap.ts';
 export { Fifo } from './fifo.ts';
 export { hash32, hash128, HASH_WORDS } from './hash.ts';
 export type { HashKey } from './hash.ts';

@@ -11,6 +11,7 @@ export type {
   QueueLabels,
   SignalVisitor,
 } from './engine.ts';
+export { RecentRequests } from './tables/recent-requests.ts';
 export type { EphemeralDeclarations } from './ephemeral/state.ts';
 export type { ClusterIdentity, Maintenance } from './state/state.ts';
 export type { DedupMemory } from './tables/dedup-index.ts';

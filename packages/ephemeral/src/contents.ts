@@ -263,6 +263,12 @@ export class Contents implements MessageList {
     this.#remove(address);
   }
 
+  /** Counts messages as dropped that newer ones of the same push displaced before they were stored. */
+  countUnstored(count: number): void {
+    this.drops.bounds += count;
+    for (const group of this.groups.values()) group.skipped += count;
+  }
+
   /** Returns false when the group was done with it. */
   #takeAway(cell: Cell, address: number): boolean {
     const { group } = cell;

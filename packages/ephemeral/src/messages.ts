@@ -50,6 +50,8 @@ type Links = readonly [next: number, previous: number];
 /** See the head of the file. */
 export class Messages {
   readonly heap = new PageHeap();
+  /** Messages that are stored. */
+  count = 0;
 
   /** Stores a payload; returns its address, or NO_ADDRESS when there is no room. */
   add(bytes: Uint8Array, from: number, toExclusive: number): number {
@@ -57,6 +59,7 @@ export class Messages {
     const size = toExclusive - from;
     const address = heap.allocate(HEAD_WORDS, size);
     if (address === NO_ADDRESS) return NO_ADDRESS;
+    this.count += 1;
     heap.set(address, WORD.SIZE, size);
     heap.write(address, HEAD_WORDS, { bytes, from, toExclusive });
     return address;
@@ -75,6 +78,7 @@ export class Messages {
 
   /** Forgets a message that is in no list any more. */
   remove(address: number): void {
+    this.count -= 1;
     this.heap.release(address, HEAD_WORDS, this.sizeOf(address));
   }
 

@@ -13,7 +13,7 @@ import { Watches } from './watches.ts';
 import type { Watch } from './watches.ts';
 
 /** Why a push was not taken; nothing was changed. */
-export type PushProblem = 'queue_full' | 'ephemeral_unavailable';
+export type PushProblem = 'queue_full' | 'never_fits' | 'ephemeral_unavailable';
 
 /** What became of one ack. */
 export type AckOutcome = (typeof EPHEMERAL_OUTCOMES)[number];
@@ -36,6 +36,9 @@ export class EphemeralQueue {
   readonly watches = new Watches();
   /** When somebody last pushed or popped. */
   usedMs: number;
+  /** Its place in the store's timers: the {@link dueMs} that it was scheduled with. */
+  deadline = Infinity;
+  heapPosition = 0;
   readonly #node: NodeParts;
   /** When a batch that is held back is due. */
   #heldUntilMs = Infinity;
@@ -59,7 +62,10 @@ export class EphemeralQueue {
     return count === 0 && groups.size === 0 && this.watches.count === 0;
   }
 
-  /** Stores messages, all or none. `spans`: where each payload starts and ends in `body`. */
+  /**
+   * Stores messages, all or none; under `dropOldest` a push larger than the queue displaces its own first ones.
+   * `spans`: where each payload starts and ends in `body`.
+   */
   push(
     partition: string,
     { body, spans }: { readonly body: Uint8Array; readonly spans: Uint32Array },
@@ -69,17 +75,18 @@ export class EphemeralQueue {
     const { maxBytes, maxLength, policy } = this.options;
     this.usedMs = nowMs;
     this.expire(nowMs);
-    const count = spans.length / 2;
-    let bytes = 0;
-    for (let i = 0; i < spans.length; i += 2) bytes += spans[i + 1]! - spans[i]!;
+    const { from, bytes, isAnyTooLarge } = newestThatFit(spans, this.options);
+    if (isAnyTooLarge || (from > 0 && policy === 'reject')) return 'never_fits';
+    const count = spans.length / 2 - from;
     const isFull = (): boolean =>
       contents.count + count > maxLength || contents.bytes + bytes > maxBytes;
-    const canNeverFit = count > maxLength || bytes > maxBytes;
-    if (canNeverFit || (policy === 'reject' && isFull())) return 'queue_full';
+    if (policy === 'reject' && isFull()) return 'queue_full';
     if (!contents.hasRoomForPartition(partition)) return 'ephemeral_unavailable';
-    const addresses = contents.store(body, spans);
+    const addresses = contents.store(body, from === 0 ? spans : spans.subarray(from * 2));
     if (addresses === undefined) return 'ephemeral_unavailable';
-    while (isFull()) contents.drop(contents.first, 'bounds');
+    // What is older than a dropped message of this push goes before it.
+    while (from > 0 ? contents.count > 0 : isFull()) contents.drop(contents.first, 'bounds');
+    if (from > 0) contents.countUnstored(from);
     contents.append(partition, addresses, nowMs);
     return undefined;
   }
@@ -220,4 +227,21 @@ export class EphemeralQueue {
     this.contents.readied.add(cell);
     return true;
   }
+}
+
+/** The longest end of a push that fits into an empty queue: where it starts, and its payload bytes. */
+function newestThatFit(
+  spans: Uint32Array,
+  { maxBytes, maxLength }: EphemeralOptions,
+): { readonly from: number; readonly bytes: number; readonly isAnyTooLarge: boolean } {
+  const count = spans.length / 2;
+  let [from, bytes] = [count, 0];
+  for (let i = count - 1; i >= 0; i -= 1) {
+    const size = spans[i * 2 + 1]! - spans[i * 2]!;
+    if (size > maxBytes) return { from, bytes, isAnyTooLarge: true };
+    if (from !== i + 1 || count - i > maxLength || bytes + size > maxBytes) continue;
+    from = i;
+    bytes += size;
+  }
+  return { from, bytes, isAnyTooLarge: from === count };
 }

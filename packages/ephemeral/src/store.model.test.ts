@@ -57,17 +57,19 @@ class Model {
     return progress;
   }
 
-  push(partition: string, payloads: readonly string[], nowMs: number): boolean {
+  push(partition: string, payloads: readonly string[], nowMs: number): string | undefined {
     this.expire(nowMs);
     const { maxLength, maxBytes, policy } = this.options;
     const sizeOf = (texts: readonly string[]): number => texts.join('').length;
-    const isOver = (messages: readonly Message[]): boolean =>
-      messages.length + payloads.length > maxLength ||
-      sizeOf(messages.map(({ payload }) => payload)) + sizeOf(payloads) > maxBytes;
-    if (isOver([]) || (policy === 'reject' && isOver(this.messages))) return false;
-    while (isOver(this.messages)) this.messages.shift();
+    const isOver = (texts: readonly string[]): boolean =>
+      texts.length > maxLength || sizeOf(texts) > maxBytes;
+    const stored = (): string[] => this.messages.map(({ payload }) => payload);
+    if (payloads.some((payload) => isOver([payload]))) return 'never_fits';
+    if (policy === 'reject' && isOver(payloads)) return 'never_fits';
+    if (policy === 'reject' && isOver([...stored(), ...payloads])) return 'queue_full';
     for (const payload of payloads) this.messages.push({ payload, partition, createdMs: nowMs });
-    return true;
+    while (isOver(stored())) this.messages.shift();
+    return undefined;
   }
 
   /** What a group may be given of a partition, in order. */
@@ -208,9 +210,9 @@ class Run {
       this.#serial += 1;
       return JSON.stringify(String(this.#serial).padEnd(size, '.'));
     });
-    const isTaken = this.model.push(partition, payloads, this.#nowMs);
+    const expected = this.model.push(partition, payloads, this.#nowMs);
     const problem = this.store.push(pushOf(QUEUE, partition, payloads), this.#nowMs);
-    expect(problem).toBe(isTaken || payloads.length === 0 ? undefined : 'queue_full');
+    expect(problem).toBe(payloads.length === 0 ? undefined : expected);
   }
 
   #pop(pop: Command & { readonly kind: 'pop' }): void {

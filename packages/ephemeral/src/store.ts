@@ -1,7 +1,7 @@
 // All ephemeral queues of one node, within one cap of memory. Pure: time comes in, and who is to be woken comes
 // out of `serve`, which is called after everything that could have brought something.
 
-import { encodeUtf8 } from '@queen-ts/base';
+import { DeadlineHeap, encodeUtf8 } from '@queen-ts/base';
 import { EPHEMERAL_OUTCOMES, ephemeralOptionsOf } from '@queen-ts/protocol';
 import type {
   EphemeralAck,
@@ -21,7 +21,7 @@ import { restoreShipment, shipPartition } from './shipment.ts';
 import type { Shipment } from './shipment.ts';
 import type { Watch } from './watches.ts';
 
-/** The declared queues of the cluster by name. Never changed, only replaced. */
+/** The declared queues of the cluster by name. */
 export type Declarations = ReadonlyMap<string, SentEphemeralOptions>;
 
 /** Bounds of a store. */
@@ -55,8 +55,9 @@ export class EphemeralStore {
   /** What may be taken by anything but deliveries. */
   readonly #keptBytesMax: number;
   readonly #touched = new Set<EphemeralQueue>();
-  #declarations: Declarations = new Map();
-  #dueMs = Infinity;
+  readonly #declarations = new Map<string, SentEphemeralOptions>();
+  /** The queues that have something to do at some time. */
+  readonly #timers = new DeadlineHeap<EphemeralQueue>();
 
   /** @param epoch 16 hexadecimal digits, drawn at the start of the node. */
   constructor(limits: StoreLimits, epoch: string) {
@@ -81,14 +82,12 @@ export class EphemeralStore {
 
   /** Messages of all queues. */
   get messageCount(): number {
-    let count = 0;
-    for (const { contents } of this.queues.values()) count += contents.count;
-    return count;
+    return this.#node.messages.count;
   }
 
   /** When {@link expire} has something to do next; Infinity for never. */
   get dueMs(): number {
-    return this.#dueMs;
+    return this.#timers.first?.deadline ?? Infinity;
   }
 
   /**
@@ -96,20 +95,22 @@ export class EphemeralStore {
    * more was deleted; whoever has used it since then goes on with an implicit one.
    */
   declare(declarations: Declarations, nowMs: number): void {
-    if (declarations === this.#declarations) return;
-    this.#declarations = declarations;
-    for (const name of declarations.keys()) this.#queueOf(name, nowMs);
-    for (const queue of this.queues.values()) {
-      const sent = declarations.get(queue.name);
-      if (queue.sent === sent) continue;
-      if (sent === undefined && queue.isUnused) {
-        this.#remove(queue);
-        continue;
-      }
-      queue.sent = sent;
-      queue.options = ephemeralOptionsOf(sent, this.#limits);
-      this.#touch(queue);
+    for (const name of this.#declarations.keys()) {
+      if (!declarations.has(name)) this.redeclare(name, undefined, nowMs);
     }
+    for (const [name, sent] of declarations) this.redeclare(name, sent, nowMs);
+  }
+
+  /** Takes over the change of one declaration, as {@link declare} does; undefined takes it back. */
+  redeclare(name: string, sent: SentEphemeralOptions | undefined, nowMs: number): void {
+    if (sent === undefined) this.#declarations.delete(name);
+    else this.#declarations.set(name, sent);
+    const queue = sent === undefined ? this.queues.get(name) : this.#queueOf(name, nowMs);
+    if (queue === undefined || queue.sent === sent) return;
+    if (sent === undefined && queue.isUnused) return this.#remove(queue);
+    queue.sent = sent;
+    queue.options = ephemeralOptionsOf(sent, this.#limits);
+    this.#touch(queue);
   }
 
   /** Stores messages, all or none; creates their queue. */
@@ -206,7 +207,7 @@ export class EphemeralStore {
     const served: Watch[] = [];
     for (const queue of this.#touched) {
       served.push(...queue.serve(nowMs));
-      this.#dueMs = Math.min(this.#dueMs, queue.dueMs);
+      this.#advanceTimer(queue);
     }
     this.#touched.clear();
     return served;
@@ -214,14 +215,12 @@ export class EphemeralStore {
 
   /** Ends what is over by time. Call {@link serve} afterwards. */
   expire(nowMs: number): void {
-    this.#dueMs = Infinity;
-    for (const queue of this.queues.values()) {
-      const { dueMs } = queue;
-      if (dueMs > nowMs) this.#dueMs = Math.min(this.#dueMs, dueMs);
-      else {
-        queue.expire(nowMs);
-        this.#touch(queue);
-      }
+    for (const queue of this.#touched) this.#advanceTimer(queue);
+    while (this.dueMs <= nowMs) {
+      const queue = this.#timers.first!;
+      this.#schedule(queue, Infinity);
+      queue.expire(nowMs);
+      this.#touch(queue);
     }
   }
 
@@ -327,6 +326,19 @@ export class EphemeralStore {
     queue.close();
     this.queues.delete(queue.name);
     this.#touched.delete(queue);
+    this.#schedule(queue, Infinity);
+  }
+
+  /** Never moves a timer back: one that fires too early only finds nothing to do. */
+  #advanceTimer(queue: EphemeralQueue): void {
+    const { dueMs } = queue;
+    if (dueMs < queue.deadline) this.#schedule(queue, dueMs);
+  }
+
+  #schedule(queue: EphemeralQueue, dueMs: number): void {
+    if (queue.deadline !== Infinity) this.#timers.remove(queue);
+    queue.deadline = dueMs;
+    if (dueMs !== Infinity) this.#timers.add(queue);
   }
 
   #touch(queue: EphemeralQueue): void {

@@ -2,14 +2,18 @@
 // that came from a member is answered where it arrives and never sent on.
 
 import type { Shipment, Watch } from '@queen-ts/ephemeral';
-import type { EphemeralAck, EphemeralPop, EphemeralPush } from '@queen-ts/protocol';
+import type { EphemeralAck, EphemeralPop, EphemeralPush, RequestId } from '@queen-ts/protocol';
 import type { OwnerView } from './ownership.ts';
 
-/** One request. */
+/** One request. A write with the `requestId` of an earlier one gets its result and changes nothing. */
 export type EphemeralCall =
-  | { readonly op: 'push'; readonly push: EphemeralPush }
+  | {
+      readonly op: 'push';
+      readonly push: EphemeralPush;
+      readonly requestId?: RequestId | undefined;
+    }
   | { readonly op: 'pop'; readonly pop: EphemeralPop; readonly isPatient: boolean }
-  | { readonly op: 'ack'; readonly ack: EphemeralAck }
+  | { readonly op: 'ack'; readonly ack: EphemeralAck; readonly requestId?: RequestId | undefined }
   /** A group wants what comes from now on. */
   | { readonly op: 'join'; readonly pop: Pick<EphemeralPop, 'queue' | 'group'> }
   /** Which groups there are, answered with {@link GroupsPage}; goes on behind the queue `after`. */
@@ -22,7 +26,7 @@ export type EphemeralCall =
       readonly pop: Pick<EphemeralPop, 'queue' | 'group'>;
       readonly handed: Float64Array;
     }
-  | { readonly op: 'delete'; readonly queue: string }
+  | { readonly op: 'delete'; readonly queue: string; readonly requestId?: RequestId | undefined }
   /** All owners have removed a queue: none of them knows its groups any more. */
   | { readonly op: 'forget'; readonly queue: string }
   /** Messages that the receiver owns now; answered with how many had no room. */

@@ -31,6 +31,15 @@ describe('members', () => {
     expect(await cluster.drain(third)).toEqual([]);
   });
 
+  test('store a push once when it is repeated through each of them', async () => {
+    const cluster = await Cluster.start();
+    const requestId = { words: [1, 2, 3, 4], isClientKey: true } as const;
+    for (const member of cluster.all) {
+      await cluster.members.finish(cluster.push(member, 'p', 'once', requestId), 10_000);
+    }
+    expect(await cluster.drain(cluster.all[0])).toHaveLength(1);
+  });
+
   test('wake a pop that waits at another one', async () => {
     const cluster = await Cluster.start();
     const [first, second] = cluster.all as [Member, Member];

@@ -4,7 +4,7 @@
 import type { Clock } from '@queen-ts/base';
 import type { Batch, Shipment } from '@queen-ts/ephemeral';
 import { BrokerError } from '@queen-ts/protocol';
-import type { EphemeralPush } from '@queen-ts/protocol';
+import type { EphemeralAck, EphemeralPush, RequestId } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../broker.ts';
 import { CALL, callPeer, decodeCall } from '../transport/peer-calls.ts';
@@ -15,17 +15,21 @@ import type { EphemeralCall, EphemeralRequest, Presence } from './calls.ts';
 import type { EphemeralCounters } from './counters.ts';
 import type { LocalQueues } from './local-queues.ts';
 import type { Ownership, OwnerView, PartitionPlace } from './ownership.ts';
+import type { RepeatedWrites } from './repeated-writes.ts';
 
 /** Parts of the way to other members. */
 export interface EphemeralPeersParts {
   readonly self: NodeId;
   readonly local: LocalQueues;
+  readonly repeats: RepeatedWrites;
   readonly ownership: Ownership;
   readonly counters: EphemeralCounters;
   readonly clock: Clock;
   /** Undefined for a node that is alone. */
   readonly transport: CallTransport | undefined;
 }
+
+const NO_RESULT = new Uint8Array(0);
 
 /** Waits for nobody. */
 const NEVER: CancelSignal = {
@@ -120,10 +124,10 @@ export class EphemeralPeers {
   }
 
   #serve(call: EphemeralCall, signal: CancelSignal): unknown {
-    const { local } = this.#parts;
+    const { local, repeats } = this.#parts;
     switch (call.op) {
       case 'push':
-        return this.#push(call.push);
+        return this.#push(call.push, call.requestId);
       case 'pop': {
         const { queue, partition } = call.pop;
         if (partition !== undefined) this.#refuseForeign({ queue, partition });
@@ -132,7 +136,7 @@ export class EphemeralPeers {
       case 'join':
         return local.join(call.pop);
       case 'ack':
-        return local.ack(call.ack);
+        return this.#ack(call.ack, call.requestId);
       case 'watch':
         return local.watch(call.watch, signal);
       case 'groups':
@@ -141,7 +145,7 @@ export class EphemeralPeers {
         return local.release(call.pop, call.handed);
       case 'delete':
         this.onDelete(call.queue);
-        return local.delete(call.queue);
+        return repeats.once(call.requestId, () => Number(local.delete(call.queue))) === 1;
       case 'forget':
         return this.onDelete(call.queue);
       case 'adopt':
@@ -153,11 +157,24 @@ export class EphemeralPeers {
     }
   }
 
-  #push(push: EphemeralPush): void | Promise<void> {
+  /** Returns true for a repeat. The node that stored the first push recognises it even if it owns nothing now. */
+  #push(push: EphemeralPush, requestId: RequestId | undefined): boolean | Promise<boolean> {
+    const { local, repeats } = this.#parts;
+    if (repeats.find(requestId) !== undefined) return true;
     this.#refuseForeign(push);
     const gate = this.pushGate();
-    if (gate === undefined) return this.#parts.local.push(push);
-    return gate.then(() => this.#push(push));
+    if (gate !== undefined) return gate.then(() => this.#push(push, requestId));
+    local.push(push);
+    repeats.remember(requestId, NO_RESULT);
+    return false;
+  }
+
+  #ack(ack: EphemeralAck, requestId: RequestId | undefined): Uint8Array {
+    const { local, repeats } = this.#parts;
+    const first = repeats.find(requestId);
+    // After a change of owners this node may be asked for another part of the request.
+    if (first?.length === ack.statuses.length) return first;
+    return repeats.remember(requestId, local.ack(ack));
   }
 
   #adopt(shipments: readonly Shipment[]): number {

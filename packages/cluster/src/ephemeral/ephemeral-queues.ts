@@ -16,7 +16,7 @@ import {
   EPHEMERAL_ACK,
   EPHEMERAL_OUTCOMES,
 } from '@queen-ts/protocol';
-import type { EphemeralAck, EphemeralPop, EphemeralPush } from '@queen-ts/protocol';
+import type { EphemeralAck, EphemeralPop, EphemeralPush, RequestId } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../broker.ts';
 import type { Settings } from '../replica.ts';
@@ -30,6 +30,7 @@ import { LocalQueues } from './local-queues.ts';
 import { News } from './news.ts';
 import { Ownership } from './ownership.ts';
 import type { OwnerView } from './ownership.ts';
+import { RepeatedWrites } from './repeated-writes.ts';
 
 /** How long one watch lasts at another member, in microseconds. */
 const WATCH_US = 60_000_000;
@@ -78,7 +79,7 @@ type Positions = readonly number[] | undefined;
 
 const ACKED = EPHEMERAL_OUTCOMES.indexOf('acked');
 
-/** See the head of the file. */
+/** The ephemeral queues of one member. A write that repeats the `requestId` of an earlier one changes nothing. */
 export class EphemeralQueues {
   readonly counters = new EphemeralCounters();
   readonly ownership: Ownership;
@@ -87,6 +88,7 @@ export class EphemeralQueues {
   readonly #parts: EphemeralQueuesParts;
   readonly #news: News;
   readonly #rate: PushRate;
+  readonly #repeats: RepeatedWrites;
   readonly #knownGroups: KnownGroups;
   #rotation = 0;
 
@@ -102,7 +104,17 @@ export class EphemeralQueues {
       memberTtlUs: transport === undefined ? Infinity : limits.memberTtlUs,
     });
     const { counters, local, ownership } = this;
-    this.peers = new EphemeralPeers({ self, local, ownership, counters, clock, transport });
+    const repeats = new RepeatedWrites(clock);
+    this.#repeats = repeats;
+    this.peers = new EphemeralPeers({
+      self,
+      local,
+      repeats,
+      ownership,
+      counters,
+      clock,
+      transport,
+    });
     const { peers } = this;
     const { memberTtlUs } = limits;
     const heritage = new GroupHeritage({ self, local, ownership, peers, clock, memberTtlUs });
@@ -137,14 +149,15 @@ export class EphemeralQueues {
   }
 
   /** Stores messages at the owner of their partition, all or none. Rejects with BrokerError. */
-  async push(push: EphemeralPush, deadlineUs: number): Promise<void> {
+  async push(push: EphemeralPush, deadlineUs: number, requestId?: RequestId): Promise<void> {
     this.#refuseDisabled();
     const count = push.spans.length / 2;
     if (!this.#rate.take(count, this.local.nowMs)) throw rateLimited(this.#parts.limits.rate);
     if (count === 0) return;
     const options = this.#hop(deadlineUs);
-    await this.peers.atOwner(push, (owner) => this.peers.at(owner, { op: 'push', push }, options));
-    this.counters.pushedTotal += count;
+    const call = { op: 'push', push, requestId } as const;
+    const isRepeat = await this.peers.atOwner(push, (owner) => this.peers.at(owner, call, options));
+    if (isRepeat !== true) this.counters.pushedTotal += count;
   }
 
   /** Takes messages; undefined when nothing came in time. Rejects with BrokerError. */
@@ -173,11 +186,11 @@ export class EphemeralQueues {
    * Settles messages, each at the owner of its partition; for each the position of its outcome in
    * `EPHEMERAL_OUTCOMES`. Rejects with BrokerError.
    */
-  async ack(ack: EphemeralAck, deadlineUs: number): Promise<Uint8Array> {
+  async ack(ack: EphemeralAck, deadlineUs: number, requestId?: RequestId): Promise<Uint8Array> {
     const outcomes = new Uint8Array(ack.statuses.length);
     const settle = async ([owner, positions]: readonly [NodeId, Positions]): Promise<void> => {
       const part = positions === undefined ? ack : partOf(ack, positions);
-      const call = { op: 'ack', ack: part } as const;
+      const call = { op: 'ack', ack: part, requestId } as const;
       const settled = await this.peers.at<Uint8Array>(owner, call, this.#hop(deadlineUs));
       settled.forEach((outcome, i) => {
         outcomes[positions?.[i] ?? i] = outcome;
@@ -191,15 +204,17 @@ export class EphemeralQueues {
   }
 
   /** Drops the messages that this node has of a queue; returns how many there were. */
-  reset(queue: string): number {
-    return this.local.store.reset(queue);
+  reset(queue: string, requestId?: RequestId): number {
+    return this.#repeats.once(requestId, () => this.local.store.reset(queue));
   }
 
   /** Removes a queue from all members; returns whether any had it. Rejects with BrokerError. */
-  async delete(queue: string): Promise<boolean> {
+  async delete(queue: string, requestId?: RequestId): Promise<boolean> {
     const { members } = this.ownership;
     const tell = (op: 'delete' | 'forget'): Promise<unknown[]> =>
-      Promise.all(members.map((member) => this.peers.at(member, { op, queue }, this.#hop())));
+      Promise.all(
+        members.map((member) => this.peers.at(member, { op, queue, requestId }, this.#hop())),
+      );
     const wereThere = await tell('delete');
     // A group that came meanwhile is gone where the queue was removed after that.
     await tell('forget');

@@ -33,6 +33,9 @@ const PAGE_GROUPS = 1000;
 
 const PROBLEMS: Readonly<Record<PushProblem | PopProblem, string>> = {
   queue_full: 'the queue is full: consume its messages, or configure higher limits',
+  never_fits:
+    "the push can never fit: it exceeds the queue's maxLength or maxBytes even when the queue is " +
+    'empty, so do not retry it; send fewer or smaller messages, or configure higher limits',
   ephemeral_unavailable: 'the memory budget of this node for ephemeral queues is exhausted',
   ephemeral_quota_exceeded: 'the queue has reached its limit of consumer groups',
 };
@@ -74,6 +77,7 @@ export class LocalQueues {
   push(push: EphemeralPush): void {
     this.refresh();
     const problem = this.store.push(push, this.nowMs);
+    if (problem === 'never_fits') throw new BrokerError('queue_full', PROBLEMS[problem]);
     if (problem !== undefined) throw new BrokerError(problem, PROBLEMS[problem]);
     this.#changed();
   }
@@ -155,13 +159,19 @@ export class LocalQueues {
 
   /** Takes over what was declared or taken back meanwhile. */
   refresh(): void {
-    const { queues, changes } = this.#parts.declared();
-    if (queues === this.#seen.queues && changes === this.#seen.changes) return;
+    const { queues, changes, recentNames } = this.#parts.declared();
+    const missedCount = queues === this.#seen.queues ? changes - this.#seen.changes : Infinity;
+    if (missedCount === 0) return;
     this.#seen = { queues, changes };
-    const options = [...queues].map(
-      ([name, text]) => [name, JSON.parse(text) as SentEphemeralOptions] as const,
-    );
-    this.store.declare(new Map(options), this.nowMs);
+    const parse = (text: string): SentEphemeralOptions => JSON.parse(text) as SentEphemeralOptions;
+    if (missedCount > recentNames.length) {
+      const all = Array.from(queues, ([name, text]) => [name, parse(text)] as const);
+      return this.store.declare(new Map(all), this.nowMs);
+    }
+    for (const name of recentNames.slice(-missedCount)) {
+      const text = queues.get(name);
+      this.store.redeclare(name, text === undefined ? undefined : parse(text), this.nowMs);
+    }
   }
 
   /** Ends watches and timers. */

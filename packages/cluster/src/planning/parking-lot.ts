@@ -2,10 +2,9 @@
 // first. An append or a freed lease makes the lanes that it concerns due, and only those are tried
 // again. Parking, leaving and timing out never look at another pop.
 
-import { assert, Fifo } from '@queen-ts/base';
+import { assert, DeadlineHeap, Fifo } from '@queen-ts/base';
 import type { PopCommand } from '@queen-ts/protocol';
 import type { PopRequest } from '../request.ts';
-import { DeadlineHeap } from './deadline-heap.ts';
 
 /** Labels of a queue, as a discovery pop matches them. */
 export interface QueueLabels {
@@ -27,7 +26,7 @@ export interface Claimable {
 interface Slot {
   readonly pop: PopRequest;
   readonly lane: Lane;
-  readonly deadlineUs: number;
+  readonly deadline: number;
   heapPosition: number;
   older: Slot | undefined;
   newer: Slot | undefined;
@@ -62,7 +61,7 @@ export class ParkingLot {
 
   /** The earliest deadline of a parked pop in monotonic time; Infinity when none is parked. */
   get nextDeadlineUs(): number {
-    return this.#deadlines.first?.deadlineUs ?? Infinity;
+    return this.#deadlines.first?.deadline ?? Infinity;
   }
 
   /** Number of parked pops. */
@@ -80,8 +79,8 @@ export class ParkingLot {
     assert(pop.state === 'queued', () => `a ${pop.state} pop cannot park`);
     pop.state = 'parked';
     const lane = this.#laneOf(pop.command);
-    const { deadlineUs } = pop;
-    const slot = { pop, lane, deadlineUs, heapPosition: 0, older: lane.newest, newer: undefined };
+    const deadline = pop.deadlineUs;
+    const slot = { pop, lane, deadline, heapPosition: 0, older: lane.newest, newer: undefined };
     if (lane.newest === undefined) lane.oldest = slot;
     else lane.newest.newer = slot;
     lane.newest = slot;
@@ -107,7 +106,7 @@ export class ParkingLot {
   expire(nowUs: number): PopRequest[] {
     const expired: PopRequest[] = [];
     for (let slot = this.#deadlines.first; slot !== undefined; slot = this.#deadlines.first) {
-      if (slot.deadlineUs > nowUs) break;
+      if (slot.deadline > nowUs) break;
       expired.push(slot.pop);
       this.remove(slot.pop);
     }

@@ -6,6 +6,7 @@ import {
   parseEphemeralPush,
   QUEUE_MODE_GROUP,
 } from '@queen-ts/protocol';
+import type { RequestId } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 import type { Member } from '../member/member.ts';
 import { TestMembers } from './test-members.ts';
@@ -40,11 +41,11 @@ export class Cluster {
     return [...this.members.members.values()];
   }
 
-  push(at: Member, partition: string, payload: string): Promise<void> {
+  push(at: Member, partition: string, payload: string, requestId?: RequestId): Promise<void> {
     const text = JSON.stringify({ queue: 'q', partition, messages: [{ payload }] });
     const push = parseEphemeralPush(new TextEncoder().encode(text));
     if ('kind' in push) throw new Error(push.message);
-    return at.ephemeral.queues.push(push, this.#deadline(5_000_000));
+    return at.ephemeral.queues.push(push, this.#deadline(5_000_000), requestId);
   }
 
   async pushAll(at: Member): Promise<void> {

@@ -7,6 +7,8 @@ import type { State } from '../state/state.ts';
 import { planDeclareEphemeral } from './plan.ts';
 import { EphemeralDeclarations } from './state.ts';
 
+const RECENT_NAMES_MAX = 256;
+
 /** Stores the options of declared ephemeral queues. */
 export const EPHEMERAL: EngineFeature = {
   commands: { declareEphemeral: planDeclareEphemeral },
@@ -22,6 +24,7 @@ function applyDeclaration(state: State, { name, options }: EphemeralQueueEffect)
   if (options === '') declared.queues.delete(name);
   else declared.queues.set(name, options);
   declared.changes += 1;
+  if (declared.recentNames.push(name) > RECENT_NAMES_MAX) declared.recentNames.shift();
 }
 
 function declarations(state: State): EphemeralQueueEffect[] {

@@ -15,7 +15,7 @@ describe('a declaration of an ephemeral queue', () => {
     expect([...ephemeral.queues]).toEqual([['q', '{"ttlSeconds":5}']]);
     expect(declare(driver, 'q', undefined)).toBe(true);
     expect(declare(driver, 'q', undefined)).toBe(false);
-    expect(ephemeral).toEqual({ queues: new Map(), changes: 3 });
+    expect(ephemeral).toMatchObject({ queues: new Map(), changes: 3 });
   });
 
   test('has an effect only where it changes something', () => {

@@ -6,4 +6,6 @@ export class EphemeralDeclarations {
   readonly queues = new Map<string, string>();
   /** Changes so far. */
   changes = 0;
+  /** Names of the newest changes, oldest first, so that a reader need not compare all queues. */
+  readonly recentNames: string[] = [];
 }

@@ -21,7 +21,7 @@ import { RawClient } from './raw-client.ts';
 export const TEST_NOW_US = 5_000_000;
 
 const NOTHING_DECLARED: Pick<Engine, 'ephemeral' | 'maintenance'> = {
-  ephemeral: { queues: new Map(), changes: 0 },
+  ephemeral: { queues: new Map(), changes: 0, recentNames: [] },
   maintenance: { pushPaused: false, popPaused: false, ephemeralPaused: false },
 };
 

@@ -135,3 +135,57 @@ describe('an ephemeral pop', () => {
     expect(text).not.toContain('"attempts":1');
   });
 });
+
+describe('an ephemeral write that is repeated with its Idempotency-Key', () => {
+  async function twice({ app }, method, path, body, between = async () => {}) {
+    const init = { method, headers: { 'Idempotency-Key': 'k' }, body: JSON.stringify(body) };
+    const first = await (await app.request(`${BASE}/${path}`, init)).json();
+    await between();
+    expect(await (await app.request(`${BASE}/${path}`, init)).json()).toEqual(first);
+    return first;
+  }
+  const popAll = async (edge) => (await edge.get(`${POP}&batch=10`)).messages;
+
+  test('pushes once', async () => {
+    const edge = engineEdge();
+    expect(await twice(edge, 'POST', 'push', pushOf(2))).toEqual({ pushed: 2 });
+    expect(await popAll(edge)).toHaveLength(2);
+  });
+
+  test('does not fail the next delivery of a message', async () => {
+    const edge = engineEdge();
+    await edge.send('POST', `${BASE}/push`, pushOf(1));
+    const [{ id }] = await popAll(edge);
+    const body = { queue: 'q', acks: [{ id, status: 'failed' }] };
+    await twice(edge, 'POST', 'ack', body, () => popAll(edge));
+    expect(await popAll(edge)).toEqual([]);
+  });
+
+  test.each([
+    ['POST', 'reset', { queue: 'q' }],
+    ['DELETE', 'queue/q', undefined],
+  ])('%s %s keeps the messages that came since', async (method, path, body) => {
+    const edge = engineEdge();
+    await edge.send('POST', `${BASE}/push`, pushOf(1));
+    await twice(edge, method, path, body, () => edge.send('POST', `${BASE}/push`, pushOf(3)));
+    expect(await popAll(edge)).toHaveLength(3);
+  });
+});
+
+describe('a push that is larger than its ephemeral queue', () => {
+  test('keeps its last messages under dropOldest, and counts the others', async () => {
+    const { send, get } = engineEdge();
+    const options = { maxLength: 3, policy: 'dropOldest' };
+    await send('POST', `${BASE}/configure`, { queue: 'q', options });
+    expect((await send('POST', `${BASE}/push`, pushOf(5))).status).toBe(201);
+    expect((await get(`${BASE}/queues`)).queues).toMatchObject([{ drops: { bounds: 2 } }]);
+    expect((await get(`${POP}&batch=9`)).messages.map((it) => it.payload)).toEqual([2, 3, 4]);
+  });
+
+  test('is told under reject that it can never fit', async () => {
+    const { send } = engineEdge();
+    await send('POST', `${BASE}/configure`, { queue: 'q', options: { maxLength: 3 } });
+    const { body } = await send('POST', `${BASE}/push`, pushOf(5));
+    expect(body).toMatchObject({ code: 'queue_full', error: expect.stringContaining('never fit') });
+  });
+});

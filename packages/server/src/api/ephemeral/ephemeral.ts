@@ -8,7 +8,7 @@ import {
   parseEphemeralConfigure,
 } from '@queen-ts/protocol';
 import { parseEphemeralPop, parseEphemeralPush, parseEphemeralReset } from '@queen-ts/protocol';
-import type { Refused } from '@queen-ts/protocol';
+import type { Refused, RequestId } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/answers.ts';
@@ -18,6 +18,8 @@ import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/json-body.ts';
 import { LongAnswers } from '../../http/long-answers.ts';
 import { parseQuery } from '../../http/query.ts';
+import { requestIds } from '../../http/request-options.ts';
+import type { Write } from '../../http/request-options.ts';
 import { pathSegment, rawQuery } from '../../http/target.ts';
 import { withBody } from '../../http/with-body.ts';
 import { MaintenanceBody } from '../maintenance/schemas.ts';
@@ -31,18 +33,22 @@ const QUEUE_SEGMENT = 4;
 /** Creates the push handler. */
 export function pushHandler(edge: Edge): Handler {
   const pushes = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
-  return (exchange) => withBody(exchange, pushes, (_exchange, body) => push(edge, body));
+  return (exchange) => withBody(exchange, pushes, (_exchange, body) => push(edge, exchange, body));
 }
 
 /** Drops this node's messages of a queue. */
-export async function reset(edge: Edge, body: Uint8Array): Promise<Response> {
+export async function reset(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
   const { queue } = accepted(parseEphemeralReset(body));
-  return json({ queue, dropped: edge.ephemeral.reset(queue) });
+  return json({
+    queue,
+    dropped: edge.ephemeral.reset(queue, requestIdOf(edge, { exchange, body })),
+  });
 }
 
-async function push(edge: Edge, body: Uint8Array): Promise<Response> {
+async function push(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
   const request = accepted(parseEphemeralPush(body));
-  await edge.ephemeral.push(request, deadlineIn(edge, edge.config.pushTimeoutMs));
+  const deadlineUs = deadlineIn(edge, edge.config.pushTimeoutMs);
+  await edge.ephemeral.push(request, deadlineUs, requestIdOf(edge, { exchange, body }));
   return json({ pushed: request.spans.length / 2 }, 201);
 }
 
@@ -60,10 +66,14 @@ export function popHandler(edge: Edge): Handler {
 }
 
 /** Acknowledges leased messages. */
-export async function ack(edge: Edge, body: Uint8Array): Promise<Response> {
+export async function ack(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
   const request = accepted(parseEphemeralAck(body));
   const deadlineUs = deadlineIn(edge, edge.config.statementTimeoutMs);
-  const outcomes = await edge.ephemeral.ack(request, deadlineUs);
+  const outcomes = await edge.ephemeral.ack(
+    request,
+    deadlineUs,
+    requestIdOf(edge, { exchange, body }),
+  );
   return jsonBytes(renderEphemeralAck(request, outcomes));
 }
 
@@ -91,7 +101,7 @@ export async function remove(edge: Edge, exchange: Exchange): Promise<Response> 
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
   const command = { kind: 'declareEphemeral', queue, options: undefined } as const;
   const { wasDeclared } = await submitCommand(edge, { exchange }, command);
-  const wasThere = await edge.ephemeral.delete(queue);
+  const wasThere = await edge.ephemeral.delete(queue, requestIdOf(edge, { exchange }));
   return json({ queue, deleted: wasThere || wasDeclared, declared: wasDeclared });
 }
 
@@ -132,6 +142,11 @@ export function switchHandler(edge: Edge): Handler {
     const { ephemeralPaused } = await submitCommand(edge, { exchange, body }, command);
     return json({ ephemeralEnabled: !ephemeralPaused, mirrored: true });
   });
+}
+
+/** The id under which a write with an `Idempotency-Key` is applied once. */
+function requestIdOf(edge: Edge, write: Write): RequestId | undefined {
+  return requestIds(edge, write)?.('ephemeral');
 }
 
 /** What a parser has read. Throws its refusal. */

@@ -47,6 +47,7 @@ const QUEUE = {
 
 /** What every request to the owner of a partition may end in. */
 const OWNER_ERRORS = [
+  'bad_request',
   'ephemeral_bad_request',
   'ephemeral_forward_failed',
   'owner_moved',
@@ -64,6 +65,7 @@ const DATA: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralPush',
     section,
+    takesIdempotencyKey: true,
     summary: 'Pushes messages to an in-memory queue, all or nothing.',
     description:
       'The first push or pop creates the queue. If the node that owns a partition crashes, that ' +
@@ -161,6 +163,7 @@ const DATA: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralAck',
     section,
+    takesIdempotencyKey: true,
     summary: 'Acknowledges leased messages.',
     body: {
       schema: schemas.EphemeralAckBody,
@@ -180,7 +183,7 @@ const DATA: readonly RouteRecord[] = [
       },
     },
     errors: [...OWNER_ERRORS, 'body_too_large'],
-    handler: (edge) => bodyHandler(edge, (_exchange, body) => ack(edge, body)),
+    handler: (edge) => bodyHandler(edge, (exchange, body) => ack(edge, exchange, body)),
   },
 ];
 
@@ -216,6 +219,7 @@ const CONTROL: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'ephemeralReset',
     section,
+    takesIdempotencyKey: true,
     summary: 'Drops this node’s messages of a queue.',
     body: {
       schema: schemas.EphemeralResetBody,
@@ -229,8 +233,8 @@ const CONTROL: readonly RouteRecord[] = [
         example: { queue: 'presence', dropped: 2 },
       },
     },
-    errors: ['ephemeral_bad_request', 'body_too_large', 'overloaded', 'internal'],
-    handler: (edge) => bodyHandler(edge, (_exchange, body) => reset(edge, body)),
+    errors: ['bad_request', 'ephemeral_bad_request', 'body_too_large', 'overloaded', 'internal'],
+    handler: (edge) => bodyHandler(edge, (exchange, body) => reset(edge, exchange, body)),
   },
   {
     method: 'DELETE',

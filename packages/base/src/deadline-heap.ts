@@ -2,7 +2,8 @@
 
 /** What the heap holds. It owns `heapPosition` while the item is in it. */
 export interface HeapItem {
-  readonly deadlineUs: number;
+  /** In any unit; it must not change while the item is in the heap. */
+  readonly deadline: number;
   heapPosition: number;
 }
 
@@ -31,8 +32,8 @@ export class DeadlineHeap<T extends HeapItem> {
     const items = this.#items;
     for (let gap = position; ;) {
       const [left, right] = [items[gap * 2 + 1], items[gap * 2 + 2]];
-      const child = right !== undefined && right.deadlineUs < left!.deadlineUs ? right : left;
-      if (child === undefined || child.deadlineUs >= item.deadlineUs) return gap;
+      const child = right !== undefined && right.deadline < left!.deadline ? right : left;
+      if (child === undefined || child.deadline >= item.deadline) return gap;
       const next = child.heapPosition;
       this.#place(child, gap);
       gap = next;
@@ -44,7 +45,7 @@ export class DeadlineHeap<T extends HeapItem> {
     let gap = position;
     while (gap > 0) {
       const parent = this.#items[(gap - 1) >> 1]!;
-      if (parent.deadlineUs <= item.deadlineUs) break;
+      if (parent.deadline <= item.deadline) break;
       this.#place(parent, gap);
       gap = (gap - 1) >> 1;
     }

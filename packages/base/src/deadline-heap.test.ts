@@ -10,11 +10,11 @@ test('shows the earliest deadline after any additions and removals', () => {
       const items = [];
       for (const [kind, value] of operations) {
         if (kind > 0 || items.length === 0) {
-          items.push({ deadlineUs: value, heapPosition: 0 });
+          items.push({ deadline: value, heapPosition: 0 });
           heap.add(items.at(-1));
         } else heap.remove(items.splice(value % items.length, 1)[0]);
-        const earliest = Math.min(...items.map((item) => item.deadlineUs));
-        expect(heap.first?.deadlineUs ?? Infinity).toBe(earliest);
+        const earliest = Math.min(...items.map((item) => item.deadline));
+        expect(heap.first?.deadline ?? Infinity).toBe(earliest);
       }
     }),
   );
