@@ -104,8 +104,8 @@ describe('openDataDirectory', () => {
     await create();
     const identityPath = join(path, 'identity.json');
     const text = await readFile(identityPath, 'utf8');
-    await writeFile(identityPath, text.replace('"version": 1', '"version": 2'));
-    await expectRefusal('FORMAT_UNSUPPORTED', identityPath);
+    await writeFile(identityPath, text.replace('"version": 1', '"version": 99'));
+    await expectRefusal('FORMAT_UNSUPPORTED', `${identityPath}: the data is at cluster version 99`);
   });
 
   it('refuses an edited, emptied or deleted identity', async () => {

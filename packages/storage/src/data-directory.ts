@@ -1,7 +1,7 @@
 // The data directory as a whole: which files it has, how it is created so that a crash leaves either
 // nothing of it or all of it, and what makes it refuse to open.
 //
-//   identity.json   whose directory this is; written last, so its presence ends creation
+//   identity.json   whose directory this is, and its version; written last, so its presence ends creation
 //   vote            hard state (hard-state.ts)
 //   durable         lower bound of the durable log (durable-bound.ts)
 //   log/            the Raft log, a LevelDB (log-database.ts, record.ts)
@@ -28,6 +28,7 @@ import type {
 import { CHECKPOINT_DIRECTORY, CheckpointDirectory } from './checkpoint-directory.ts';
 import { checkDamageNote, noteDamage } from './damage-note.ts';
 import { DirectoryLock, LOCK_DIRECTORY } from './directory-lock.ts';
+import { DirectoryVersion } from './directory-version.ts';
 import { BOUND_FILE, createDurableBound, type LogStart, type Schedule } from './durable-bound.ts';
 import { corruption, describeError, hasSystemCode, StorageError } from './errors.ts';
 import { FailureLatch } from './failure-latch.ts';
@@ -38,6 +39,7 @@ import {
   newIdentity,
   readIdentity,
   writeIdentity,
+  type IdentityFile,
   type NodeIdentity,
 } from './identity.ts';
 import { createLogDatabase, LOG_DIRECTORY, WRITE_BUFFER_BYTES } from './log-database.ts';
@@ -111,6 +113,8 @@ export class DataDirectory {
   /** Absolute path. */
   readonly path: string;
   readonly identity: NodeIdentity;
+  /** The highest cluster version whose formats it may contain; 1 when it is new. */
+  readonly version: DirectoryVersion;
   /** Whether it was created by this opening. */
   readonly isNew: boolean;
   /** Term, vote and commit index. */
@@ -134,6 +138,7 @@ export class DataDirectory {
   constructor(parts: {
     readonly options: DataDirectoryOptions;
     readonly identity: NodeIdentity;
+    readonly version?: number;
     readonly isNew: boolean;
     readonly hardState: HardStateFile;
     readonly lock: DirectoryLock;
@@ -141,6 +146,8 @@ export class DataDirectory {
   }) {
     this.path = parts.options.path;
     this.identity = parts.identity;
+    const { identity, version = 1 } = parts;
+    this.version = new DirectoryVersion(this.path, { identity, version }, parts.latch);
     this.isNew = parts.isNew;
     this.hardState = parts.hardState;
     this.#hardState = parts.hardState;
@@ -247,6 +254,7 @@ export class DataDirectory {
     try {
       await this.#log?.close();
     } finally {
+      await this.version.settled();
       await this.#hardState.close();
       await this.#lock.release();
     }
@@ -262,7 +270,7 @@ async function openOrCreate(options: DataDirectoryOptions): Promise<DataDirector
   try {
     // Again under the lock: another process may have created the directory in between.
     const found = await inspect(path, nodeId);
-    const identity = found ?? (await create(path, newIdentity(nodeId, options.rng)));
+    const { identity, version } = found ?? (await create(path, newIdentity(nodeId, options.rng)));
     if (found !== undefined) {
       await rm(join(path, CREATING_FILE), { force: true });
       await settleIncoming(path);
@@ -274,7 +282,7 @@ async function openOrCreate(options: DataDirectoryOptions): Promise<DataDirector
     const votePath = join(path, VOTE_FILE);
     const hardState = await HardStateFile.open({ path: votePath, owner: identity, latch });
     const isNew = found === undefined;
-    return new DataDirectory({ options, identity, isNew, hardState, lock, latch });
+    return new DataDirectory({ options, identity, version, isNew, hardState, lock, latch });
   } catch (error) {
     await lock.release();
     throw error;
@@ -282,13 +290,14 @@ async function openOrCreate(options: DataDirectoryOptions): Promise<DataDirector
 }
 
 /** Returns the identity of an existing directory, `undefined` for one to create; else throws. */
-async function inspect(path: string, nodeId: NodeId): Promise<NodeIdentity | undefined> {
-  const identity = await readIdentity(path);
+async function inspect(path: string, nodeId: NodeId): Promise<IdentityFile | undefined> {
+  const file = await readIdentity(path);
   const identityPath = join(path, IDENTITY_FILE);
-  if (identity !== undefined) {
+  if (file !== undefined) {
+    const { identity } = file;
     if (identity.nodeId === nodeId) {
       checkDamageNote(path);
-      return identity;
+      return file;
     }
     const message = `${identityPath}: belongs to node ${identity.nodeId}, but this is node ${nodeId}`;
     throw new StorageError({ code: 'NODE_MISMATCH', message, details: { path } });
@@ -304,7 +313,7 @@ async function inspect(path: string, nodeId: NodeId): Promise<NodeIdentity | und
   throw new StorageError({ code: 'DIRECTORY_FOREIGN', message, details: { path } });
 }
 
-async function create(path: string, identity: NodeIdentity): Promise<NodeIdentity> {
+async function create(path: string, identity: NodeIdentity): Promise<IdentityFile> {
   const marker = join(path, CREATING_FILE);
   await writeFileAtomically(marker, '');
   // Left over by a creation that a crash interrupted: nobody was ever told that it succeeded.
@@ -313,11 +322,12 @@ async function create(path: string, identity: NodeIdentity): Promise<NodeIdentit
   await createHardStateFile(join(path, VOTE_FILE), identity);
   await createDurableBound(join(path, BOUND_FILE), identity, LOG_START);
   await syncDirectory(path);
-  await writeIdentity(path, identity);
+  const file = { identity, version: 1 };
+  await writeIdentity(path, file);
   await rm(marker);
   await syncDirectory(path);
   await syncDirectory(dirname(path));
-  return identity;
+  return file;
 }
 
 function translate(path: string, error: unknown): unknown {

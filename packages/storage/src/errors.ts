@@ -41,7 +41,7 @@ const REMEDIES: Readonly<Record<StorageErrorCode, string>> = {
   STORE_CLOSED: 'open the data directory again',
   DIRECTORY_LOCKED: 'stop the process that uses it, or set QUEEN_RAFT_DIR to another directory',
   DIRECTORY_FOREIGN: 'choose an empty directory; nothing in this one was changed',
-  FORMAT_UNSUPPORTED: 'start the version of the program that wrote it',
+  FORMAT_UNSUPPORTED: 'start the release that wrote it, or a newer one',
   NODE_MISMATCH: 'give this node its own directory and no files of another one',
 };
 

@@ -1,6 +1,7 @@
-// identity.json: who a data directory belongs to. Written once, as the last step of creating the
-// directory, so its presence means that creation was finished. The text is canonical: a reader
-// renders what it parsed and compares, so every changed byte is noticed.
+// identity.json: who a data directory belongs to, and the version of what is in it. Written as the last
+// step of creating the directory, so its presence means that creation was finished, and again when the
+// version is raised. The text is canonical: a reader renders what it parsed and compares, so every
+// changed byte is noticed.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -15,8 +16,8 @@ import { writeFileAtomically } from './files.ts';
 /** File name inside the data directory. */
 export const IDENTITY_FILE = 'identity.json';
 
-/** Version of the directory layout and of everything in it. */
-const DIRECTORY_FORMAT_VERSION = 1;
+/** The newest version of a directory that this build opens: its newest cluster version. */
+export const DIRECTORY_VERSION_MAX = 2;
 
 const FORMAT_NAME = 'queen-ts data directory';
 
@@ -27,6 +28,13 @@ export interface NodeIdentity {
   readonly incarnation: number;
 }
 
+/** The contents of the file. */
+export interface IdentityFile {
+  readonly identity: NodeIdentity;
+  /** The highest cluster version whose formats the directory may contain. */
+  readonly version: number;
+}
+
 /** Draws the incarnation of a new directory. */
 export function newIdentity(nodeId: NodeId, rng: Rng): NodeIdentity {
   let incarnation = 0;
@@ -35,15 +43,15 @@ export function newIdentity(nodeId: NodeId, rng: Rng): NodeIdentity {
 }
 
 /** Writes the file atomically and syncs it and its directory. */
-export async function writeIdentity(directory: string, identity: NodeIdentity): Promise<void> {
-  await writeFileAtomically(join(directory, IDENTITY_FILE), render(identity));
+export async function writeIdentity(directory: string, file: IdentityFile): Promise<void> {
+  await writeFileAtomically(join(directory, IDENTITY_FILE), render(file));
 }
 
 /**
  * Reads and verifies the file; `undefined` when there is none.
  * Throws CORRUPTION or FORMAT_UNSUPPORTED.
  */
-export async function readIdentity(directory: string): Promise<NodeIdentity | undefined> {
+export async function readIdentity(directory: string): Promise<IdentityFile | undefined> {
   const path = join(directory, IDENTITY_FILE);
   let text: string;
   try {
@@ -55,18 +63,13 @@ export async function readIdentity(directory: string): Promise<NodeIdentity | un
   return parse(path, text);
 }
 
-function render({ nodeId, incarnation }: NodeIdentity): string {
-  const fields = {
-    format: FORMAT_NAME,
-    version: DIRECTORY_FORMAT_VERSION,
-    nodeId,
-    incarnation,
-  };
+function render({ identity: { nodeId, incarnation }, version }: IdentityFile): string {
+  const fields = { format: FORMAT_NAME, version, nodeId, incarnation };
   const checksum = crc32(JSON.stringify(fields)).toString(16).padStart(8, '0');
   return `${JSON.stringify({ ...fields, checksum }, undefined, 2)}\n`;
 }
 
-function parse(path: string, text: string): NodeIdentity {
+function parse(path: string, text: string): IdentityFile {
   let value: unknown;
   try {
     value = JSON.parse(text);
@@ -77,20 +80,24 @@ function parse(path: string, text: string): NodeIdentity {
     throw corruption(path, 'not an identity file');
   }
   const { version, nodeId, incarnation } = value;
-  if (typeof version === 'number' && version !== DIRECTORY_FORMAT_VERSION) {
-    const message = `${path}: directory format version ${version}, this program knows ${DIRECTORY_FORMAT_VERSION}`;
+  if (typeof version === 'number' && version > DIRECTORY_VERSION_MAX) {
+    const message = `${path}: the data is at cluster version ${version}, but this release supports versions up to ${DIRECTORY_VERSION_MAX}`;
     throw new StorageError({ code: 'FORMAT_UNSUPPORTED', message, details: { path } });
   }
-  if (!isNodeId(nodeId) || !isIncarnation(incarnation)) {
+  if (!isVersion(version) || !isNodeId(nodeId) || !isIncarnation(incarnation)) {
     throw corruption(path, 'a field is missing or out of range');
   }
-  const identity = { nodeId, incarnation };
-  if (render(identity) !== text) throw corruption(path, 'checksum mismatch');
-  return identity;
+  const file = { identity: { nodeId, incarnation }, version };
+  if (render(file) !== text) throw corruption(path, 'checksum mismatch');
+  return file;
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {
   return typeof value === 'object' && value !== null;
+}
+
+function isVersion(value: unknown): value is number {
+  return typeof value === 'number' && Number.isInteger(value) && value >= 1;
 }
 
 function isNodeId(value: unknown): value is NodeId {

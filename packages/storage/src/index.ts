@@ -2,6 +2,7 @@
 
 export { DataDirectory, ENTRY_CACHE_BYTES, openDataDirectory } from './data-directory.ts';
 export type { DataDirectoryOptions, OpenLogOptions } from './data-directory.ts';
+export type { DirectoryVersion } from './directory-version.ts';
 export type { Schedule } from './durable-bound.ts';
 export { StorageError } from './errors.ts';
 export type { StorageErrorCode, StorageErrorOptions } from './errors.ts';
