@@ -5,6 +5,7 @@ import { deepStrictEqual } from 'node:assert/strict';
 import { Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
 import { dump, MemoryPayloads } from '@queen-ts/engine/testing';
 import type { EngineLimits, EngineOptions, EntryParts, FrozenState } from '@queen-ts/engine';
+import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 
 type Entry = { readonly index: number } & EntryParts;
 
@@ -32,6 +33,7 @@ export class Replicas {
     this.#replica = this.#newEngine();
     this.open(START_US);
     this.#leader.planGenesis({ clusterId: [9, 9, 9, 9], hashKey: HASH_KEY });
+    this.#leader.planClusterVersion(CLUSTER_VERSION_MAX);
     this.close();
   }
 

@@ -28,6 +28,7 @@ export type {
   RequestOptions,
   WriteCommand,
 } from './broker.ts';
+export type { DataVersionStore, PeerVersions } from './cluster-version/version-gate.ts';
 export type { DiskMarks, VoterDisk } from './disk-gate.ts';
 export type { ClusterAdmin } from './member/cluster-admin.ts';
 export type { MemberOptions } from './member/member.ts';

@@ -33,6 +33,7 @@ import type {
 } from './broker.ts';
 import { CheckpointJob, sizeOfEntry } from './checkpoint-job.ts';
 import type { CheckpointJobStart, CheckpointSource } from './checkpoint-job.ts';
+import type { VersionGate } from './cluster-version/version-gate.ts';
 import type { DiskGate } from './disk-gate.ts';
 import type { InFlight } from './planning/in-flight.ts';
 import { Leadership } from './leadership.ts';
@@ -66,6 +67,7 @@ export interface LocalBrokerParts extends RaftDriverParts {
   /** Loads the newest state that the log continues. */
   readonly loadState: () => Promise<EngineState>;
   readonly checkpoints: CheckpointStore;
+  readonly versions: VersionGate;
   /** The reader that engines are built with: it must see planned entries. */
   readonly inFlight: InFlight;
   readonly clock: Clock;
@@ -193,6 +195,10 @@ export class LocalBroker implements NodeBroker {
 
   get replica(): ReplicaView {
     return this.#replica;
+  }
+
+  get versions(): VersionGate {
+    return this.#parts.versions;
   }
 
   get leaderId(): NodeId | 0 {

@@ -1,4 +1,4 @@
-// One member's broker with the doors that only its own node uses: messages of peers, what a forwarded
+// One member's broker with the methods that only its own node uses: messages of peers, what a forwarded
 // request needs, and changes of the cluster itself.
 
 import type { ClusterIdentity } from '@queen-ts/engine';
@@ -11,6 +11,7 @@ import type {
   TransferResult,
 } from '@queen-ts/raft';
 import type { Broker } from './broker.ts';
+import type { VersionGate } from './cluster-version/version-gate.ts';
 import type { ReplicaView } from './replica.ts';
 
 /** A node that takes requests and the messages of its peers. */
@@ -24,7 +25,7 @@ export interface NodeBroker extends Broker {
   receiveSnapshot(from: NodeId, bytes: Uint8Array): Promise<Uint8Array>;
   /** Bulk messages to this peer were lost. */
   unreachable(to: NodeId): void;
-  /** This node's copy of the state, to compare digests with those of its peers (I9). Read-only. */
+  /** This node's copy of the state, read-only. Tests compare its digest with those of other nodes (I9). */
   readonly replica: ReplicaView;
   /**
    * Starts the timers; resolves with the cluster's identity when there is a leader and this node knows
@@ -32,6 +33,8 @@ export interface NodeBroker extends Broker {
    * stopped before.
    */
   start(): Promise<ClusterIdentity>;
+  /** Which cluster versions this node and its peers support. */
+  readonly versions: Pick<VersionGate, 'range' | 'supportedBy' | 'refusal'>;
   /** Who leads, as far as this node knows; 0 when nobody does. */
   readonly leaderId: NodeId | 0;
   /** Whether this node leads; what it is asked for then is planned here. */

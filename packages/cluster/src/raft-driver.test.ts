@@ -5,6 +5,8 @@ import { expect, it } from 'vitest';
 import { RaftDriver } from './raft-driver.ts';
 import type { RaftDriverEvents, RaftDriverParts } from './raft-driver.ts';
 
+const versions = { beforeAppend: () => undefined };
+
 const NO_WORK = {
   messages: [],
   messagesAfterPersist: [],
@@ -47,7 +49,13 @@ it('reports what fails at the end of a persist, and hands out nothing more', asy
     failed: (error: unknown) => failures.push(error),
     persisted: () => calls.push('persisted'),
   } as unknown as RaftDriverEvents;
-  const parts = { raft: brokenCore(), log: {}, hardState: {}, send: () => calls.push('send') };
+  const parts = {
+    raft: brokenCore(),
+    log: {},
+    hardState: {},
+    versions,
+    send: () => calls.push('send'),
+  };
   const driver = new RaftDriver(parts as unknown as RaftDriverParts, events);
   driver.pump();
   await driver.settled();
@@ -105,6 +113,7 @@ it('saves no commit index of a snapshot that a stop leaves uninstalled', async (
     log,
     hardState,
     clock,
+    versions,
     limits: { checkpointLogBytesMin: 1000 },
     send: () => {},
   };
@@ -155,7 +164,7 @@ it('sums the time of appends, and not the time between them', async () => {
     persisted: () => {},
   };
   const log = { append: () => Promise.resolve().then(() => (nowUs += 300)) };
-  const parts = { raft, log, clock: { monotonicUs: () => nowUs } };
+  const parts = { raft, log, versions, clock: { monotonicUs: () => nowUs } };
   const events = { persisted: () => {} } as unknown as RaftDriverEvents;
   const driver = new RaftDriver(parts as unknown as RaftDriverParts, events);
   for (const index of [1, 2]) {

@@ -20,6 +20,7 @@ import type {
   SoftState,
 } from '@queen-ts/raft';
 import { sizeOfEntry } from './checkpoint-job.ts';
+import type { VersionGate } from './cluster-version/version-gate.ts';
 import type { BrokerLimits } from './limits.ts';
 
 /** Parts of a driver. */
@@ -29,6 +30,7 @@ export interface RaftDriverParts {
   readonly hardState: HardStateStore;
   readonly clock: Pick<Clock, 'monotonicUs'>;
   readonly limits: Pick<BrokerLimits, 'checkpointLogBytesMin'>;
+  readonly versions: Pick<VersionGate, 'beforeAppend'>;
   /** Hands messages to the peers; may drop them. */
   readonly send: (messages: readonly Message[]) => void;
 }
@@ -186,11 +188,14 @@ export class RaftDriver {
   }
 
   async #persistBatch(batch: Ready): Promise<void> {
-    const { log, clock } = this.#parts;
+    const { log, clock, versions } = this.#parts;
     // What a snapshot replaces is out of bounds from this moment on, not when the vote is saved.
     const installing = batch.snapshot && this.#events.installing(batch.snapshot);
     // It is awaited below; until then nobody would hear of its failure.
     installing?.catch(() => undefined);
+    // At once, so that no older peer is sent these entries; awaited before they are written.
+    const marking = versions.beforeAppend(batch.entries);
+    marking?.catch(() => undefined);
     const { hardState: state } = batch;
     if (state !== undefined) await this.#save(() => state);
     if (batch.snapshot !== undefined) {
@@ -200,6 +205,7 @@ export class RaftDriver {
       await this.#events.installed(batch.snapshot);
     }
     if (batch.entries.length === 0) return;
+    if (marking !== undefined) await marking;
     const startUs = clock.monotonicUs();
     await log.append(batch.entries);
     this.#appendUsTotal += clock.monotonicUs() - startUs;

@@ -13,10 +13,13 @@ import type {
   LogStore,
   Message,
   NodeId,
+  RaftNodeOptions,
   SnapshotStore,
 } from '@queen-ts/raft';
 import type { Broker } from './broker.ts';
 import { sizeOfEntry } from './checkpoint-job.ts';
+import { VersionGate } from './cluster-version/version-gate.ts';
+import type { DataVersionStore, PeerVersions } from './cluster-version/version-gate.ts';
 import type { DiskGate } from './disk-gate.ts';
 import { InFlight } from './planning/in-flight.ts';
 import type { BrokerLimits } from './limits.ts';
@@ -36,6 +39,10 @@ export interface BrokerOptions {
   /** Identity of this node's disk (RaftNodeOptions). */
   readonly incarnation: number;
   readonly hardState: HardStateStore;
+  /** Raised before anything of a newer cluster version is written; absent: nothing is marked. */
+  readonly dataVersion?: DataVersionStore;
+  /** Holds the cluster at this version or below; default: the newest. */
+  readonly clusterVersionMax?: number | undefined;
   /** States to start from; must work before the log is open. */
   readonly checkpoints: CheckpointStore;
   /**
@@ -76,6 +83,8 @@ export interface ClusterOptions {
    * nobody gets snapshots from here.
    */
   readonly requestSnapshot?: SnapshotRequester;
+  /** Which cluster versions the other members support; absent: the same as this one. */
+  readonly peerVersions?: PeerVersions;
   /** Called after role, leader or members changed. */
   readonly onChange?: () => void;
 }
@@ -128,15 +137,13 @@ export async function openBroker(
     rng: options.rng,
     electionTicks: Math.max(2, Math.round(options.electionMs / options.heartbeatMs)),
     heartbeatTicks: 1,
-    limits: {
-      maxAppendBytes: options.limits.appendBytesMax,
-      maxInflightBytes: options.limits.appendInFlightBytesMax,
-      maxUncommittedBytes: uncommittedBytesMax(options),
-    },
+    limits: raftLimitsOf(options),
   });
+  const versions = versionGateOf(options, cluster, raft);
   return new LocalBroker(
     {
       raft,
+      versions,
       log,
       hardState: options.hardState,
       send: cluster.send,
@@ -149,7 +156,7 @@ export async function openBroker(
       scheduler: options.scheduler,
       limits: options.limits,
       logLimits: options.logLimits ?? LOG_LIMITS_DEFAULT,
-      snapshots: snapshotParts(options, cluster),
+      snapshots: snapshotParts(options, cluster, versions),
       rng: options.rng,
       tickUs: options.heartbeatMs * 1000,
       genesis: options.genesis,
@@ -167,12 +174,29 @@ function engineOptionsOf(
   return { payloads, limits: engineLimits, tableSeed: rng.u32(), dedupMemory };
 }
 
+function versionGateOf(
+  { clusterVersionMax: hold, dataVersion: store }: BrokerOptions,
+  { peerVersions: peers }: ClusterOptions,
+  raft: RaftNode,
+): VersionGate {
+  return new VersionGate({ raft, hold, store, peers });
+}
+
 function snapshotParts(
   { snapshots: store, incarnation }: BrokerOptions,
   { requestSnapshot: request }: ClusterOptions,
+  versions: VersionGate,
 ): SnapshotParts | undefined {
   if (store === undefined || request === undefined) return undefined;
-  return { store, incarnation, request };
+  return { store, incarnation, request, versions };
+}
+
+function raftLimitsOf(options: BrokerOptions): NonNullable<RaftNodeOptions['limits']> {
+  return {
+    maxAppendBytes: options.limits.appendBytesMax,
+    maxInflightBytes: options.limits.appendInFlightBytesMax,
+    maxUncommittedBytes: uncommittedBytesMax(options),
+  };
 }
 
 /** Room for every entry that may be in flight, so that the core never refuses a planned one. */

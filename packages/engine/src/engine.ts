@@ -14,6 +14,7 @@ import type {
 } from '@queen-ts/protocol';
 import { applyEffect } from './apply/apply.ts';
 import { FrozenState } from './checkpoint/frozen-state.ts';
+import { clusterVersionIn } from './cluster-version/feature.ts';
 import { EntryPayloads } from './entry-payloads.ts';
 import { EphemeralDeclarations } from './ephemeral/state.ts';
 import { FEATURES } from './features.ts';
@@ -154,6 +155,11 @@ export class Engine {
     return this.#state.identity;
   }
 
+  /** The cluster version; 1 until it is raised. */
+  get clusterVersion(): number {
+    return clusterVersionIn(this.#state);
+  }
+
   /** Which kinds of requests are paused. */
   get maintenance(): Maintenance {
     return this.#state.maintenance;
@@ -193,6 +199,12 @@ export class Engine {
     const [a, b, c, d] = identity.hashKey;
     const hashKey = [a ?? 0, b ?? 0, c ?? 0, d ?? 0] as const;
     this.#context.emit({ kind: EFFECT.GENESIS, clusterId: identity.clusterId, hashKey });
+  }
+
+  /** Raises the cluster version. Inside a cycle, before any effect but the genesis. */
+  planClusterVersion(version: number): void {
+    this.#assertOpen();
+    this.#context.emit({ kind: 'clusterVersion', version });
   }
 
   /** Work of the open cycle so far, as the bytes of stored blocks looked at and dead letters filed. */

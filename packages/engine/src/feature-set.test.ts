@@ -183,12 +183,12 @@ describe('a listed feature', () => {
     restored.apply(driver.entries.at(-1));
     expect(restored.digest()).toBe(driver.engine.digest());
     expect(() => restore(driver, [pieces[0], Uint8Array.of(10)])).toThrow(
-      'featureRecords where 200 were',
+      'featureRecords where 201 were',
     );
   });
 
   test('raises the checkpoint version only while it has rows', () => {
-    const driver = new EngineDriver();
+    const driver = new EngineDriver({}, 1);
     const version = () => piecesOf(driver.engine.freeze())[0][1];
     driver.plan({ kind: 'declareEphemeral', queue: 'q', options: '{}' });
     expect(version()).toBe(5);

@@ -1,8 +1,9 @@
 // The list of engine features. Checkpoints and the digest follow its order: add new ones at the end.
 
+import { CLUSTER_VERSION } from './cluster-version/feature.ts';
 import { EPHEMERAL } from './ephemeral/feature.ts';
 import type { EngineFeature } from './feature.ts';
 import { MAINTENANCE } from './maintenance/feature.ts';
 
 /** Everything that the engine does beside queues, messages and consumer groups. */
-export const FEATURES: readonly EngineFeature[] = [MAINTENANCE, EPHEMERAL];
+export const FEATURES: readonly EngineFeature[] = [MAINTENANCE, EPHEMERAL, CLUSTER_VERSION];

@@ -36,6 +36,8 @@ export const ERRORS = {
   timeout: { status: 503, retryable: true, outcome: 'unknown' },
   outcome_unknown: { status: 503, retryable: true, outcome: 'unknown' },
   maintenance: { status: 503, retryable: true, outcome: 'notApplied' },
+  /** The request needs a newer cluster version than every member supports. */
+  cluster_version: { status: 503, retryable: true, outcome: 'notApplied' },
   shutting_down: { status: 503, retryable: true, outcome: 'notApplied' },
   ephemeral_disabled: { status: 503, retryable: true, outcome: 'notApplied' },
   /** The memory that this node has for ephemeral queues is used up. */

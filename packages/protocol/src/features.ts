@@ -1,6 +1,7 @@
 // The list of features. The unions, the table of command traits and the codecs are derived from it.
 
+import { CLUSTER_VERSION } from './cluster-version/feature.ts';
 import type { ProtocolFeature } from './feature.ts';
 
 /** Every feature whose records are MessagePack tuples. */
-export const FEATURES = [] as const satisfies readonly ProtocolFeature[];
+export const FEATURES = [CLUSTER_VERSION] as const satisfies readonly ProtocolFeature[];

@@ -59,6 +59,8 @@ export {
   BLOCK_TRACE_ID_SIZE,
 } from './block.ts';
 export type { PayloadReader } from './block.ts';
+export { CLUSTER_VERSION_MAX } from './cluster-version/feature.ts';
+export { raisedVersionOf } from './cluster-version/raised-version.ts';
 export {
   BLOCK_LINKS_MAX,
   BLOCK_LINKS_SIZE_MAX,

@@ -12,6 +12,7 @@ import type {
   SnapshotRequest,
   SnapshotStore,
 } from '@queen-ts/raft';
+import type { VersionGate } from '../cluster-version/version-gate.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { ArchiveSweeper } from './archive-sweeper.ts';
 import type { JudgedState } from './archive-sweeper.ts';
@@ -27,6 +28,7 @@ export interface SnapshotParts {
   /** Incarnation of this node's disk. */
   readonly incarnation: number;
   readonly request: SnapshotRequester;
+  readonly versions: VersionGate;
 }
 
 /** Parts of a {@link LogUpkeep}. */

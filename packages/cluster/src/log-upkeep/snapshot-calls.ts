@@ -3,7 +3,8 @@
 // may be repeated after a broken connection. Little-endian; integers are varints unless said otherwise.
 //
 //   call:   u8 version (1), u8 kind, transfer, then
-//     offer:  term, incarnation, index, term and checksum of the last record covered, membership (size, bytes)
+//     offer:  term, incarnation, index, term and checksum of the last record covered, membership (size, bytes),
+//             cluster version unless it is 1
 //     piece:  number from 0, bytes up to the end
 //     finish: nothing
 //   answer: u8 version (1), u8 status, next piece
@@ -27,6 +28,8 @@ export interface SnapshotOffer {
   readonly incarnation: number;
   readonly position: LogPosition;
   readonly membership: Uint8Array;
+  /** The version of the sender's data: the snapshot contains nothing newer. */
+  readonly clusterVersion: number;
 }
 
 /** One call. */
@@ -69,6 +72,7 @@ export function encodeSnapshotCall(call: SnapshotCall): Uint8Array {
     for (const number of numbers) writer.varint(number);
     writer.varint(membership.length);
     writer.raw(membership);
+    if (call.clusterVersion > 1) writer.varint(call.clusterVersion);
   }
   return writer.written();
 }
@@ -92,8 +96,9 @@ export function decodeSnapshotCall(bytes: Uint8Array): SnapshotCall {
   const incarnation = reader.varint();
   const position = { index: reader.varint(), term: reader.varint(), checksum: reader.varint() };
   const membership = reader.raw(reader.varint());
+  const clusterVersion = reader.remaining > 0 ? reader.varint() : 1;
   reader.expectEnd();
-  return { kind: 'offer', transfer, term, incarnation, position, membership };
+  return { kind: 'offer', transfer, term, incarnation, position, membership, clusterVersion };
 }
 
 /** Encodes an answer. */

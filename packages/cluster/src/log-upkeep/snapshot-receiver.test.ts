@@ -3,7 +3,7 @@
 
 import { encodeMembership, membershipOf } from '@queen-ts/raft';
 import type { IncomingSnapshot, NodeId, SnapshotStore } from '@queen-ts/raft';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { ManualTime } from '../testing/manual-scheduler.ts';
 import { LOG_LIMITS_DEFAULT } from './limits.ts';
 import { decodeSnapshotAnswer, encodeSnapshotCall } from './snapshot-calls.ts';
@@ -36,6 +36,7 @@ it.each([
       open: () => Promise.resolve(undefined),
       receive: () => Promise.resolve(incoming),
     } satisfies SnapshotStore,
+    versions: { beforeWrite: () => Promise.resolve() },
     clock: time,
     scheduler: time,
     limits: LOG_LIMITS_DEFAULT,
@@ -52,9 +53,32 @@ it.each([
     return decodeSnapshotAnswer(await receiver.serve(FROM, encodeSnapshotCall(what))).status;
   };
   const transfer = 77;
-  const offer = { kind: 'offer', transfer, term: 1, incarnation: 5 } as const;
+  const offer = { kind: 'offer', transfer, term: 1, incarnation: 5, clusterVersion: 1 } as const;
   expect(await call({ ...offer, position: POSITION, membership })).toBe('go');
   expect(await call({ kind: 'finish', transfer })).toBe(way.status);
   expect([receiver.isReceiving, abandons]).toEqual([way.isTaken, way.isTaken ? 0 : 1]);
   await receiver.stop();
 });
+
+it.each([1, 2])(
+  'marks the directory with cluster version %i before it writes',
+  async (clusterVersion) => {
+    const time = new ManualTime();
+    const marked = Promise.withResolvers();
+    const versions = { beforeWrite: vi.fn(() => marked.promise) };
+    const store = { receive: vi.fn(() => Promise.resolve({ abandon: () => Promise.resolve() })) };
+    const parts = { store, versions, clock: time, scheduler: time, limits: LOG_LIMITS_DEFAULT };
+    const receiver = new SnapshotReceiver({ ...parts, isWanted: () => true });
+    const offer = { kind: 'offer', transfer: 7, term: 1, incarnation: 5, position: POSITION };
+    const bytes = encodeSnapshotCall({ ...offer, membership: new Uint8Array(0), clusterVersion });
+    // The first release refuses an offer with a version behind it.
+    expect([...bytes]).toEqual([1, 1, 7, 1, 5, 9, 1, 0, 0, ...(clusterVersion === 1 ? [] : [2])]);
+    const answer = receiver.serve(FROM, bytes);
+    await time.settle();
+    expect(versions.beforeWrite).toHaveBeenCalledWith(clusterVersion);
+    expect(store.receive).not.toHaveBeenCalled();
+    marked.resolve();
+    expect(decodeSnapshotAnswer(await answer).status).toBe('go');
+    await receiver.stop();
+  },
+);

@@ -11,6 +11,7 @@ import type {
   SnapshotMessage,
   SnapshotStore,
 } from '@queen-ts/raft';
+import type { VersionGate } from '../cluster-version/version-gate.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { LogLimits } from './limits.ts';
 import { decodeSnapshotCall, encodeSnapshotAnswer } from './snapshot-calls.ts';
@@ -20,6 +21,7 @@ import type { SnapshotAnswer, SnapshotCall, SnapshotOffer } from './snapshot-cal
 export interface SnapshotReceiverParts {
   readonly nodeId: NodeId;
   readonly store: SnapshotStore;
+  readonly versions: Pick<VersionGate, 'beforeWrite'>;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly limits: LogLimits;
@@ -117,7 +119,7 @@ export class SnapshotReceiver {
   }
 
   async #offer(from: NodeId, offer: SnapshotOffer): Promise<SnapshotAnswer> {
-    const { store, clock, isWanted } = this.#parts;
+    const { store, clock, isWanted, versions } = this.#parts;
     const known = this.#transfer;
     if (known?.isTaken === true) return { status: 'busy', next: 0 };
     if (!isWanted(offer.position.index)) return { status: 'done', next: 0 };
@@ -126,6 +128,7 @@ export class SnapshotReceiver {
     }
     // Of another leader, or of an earlier attempt: nobody goes on with it.
     await this.#end();
+    await versions.beforeWrite(offer.clusterVersion);
     const incoming = await store.receive();
     // The bytes of the call are lent.
     const kept = { ...offer, membership: cloneBytes(offer.membership) };

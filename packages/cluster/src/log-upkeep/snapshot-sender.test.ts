@@ -18,6 +18,7 @@ function senderOf(snapshot: Partial<OutgoingSnapshot>) {
   const sender = new SnapshotSender({
     store,
     incarnation: 1,
+    versions: { range: { min: 1, max: 2 } },
     request: () => Promise.reject(new Error('out of reach')),
     clock: time,
     scheduler: time,

@@ -4,6 +4,7 @@
 import { CodecError, InvariantError } from '@queen-ts/base';
 import type { Clock, Rng } from '@queen-ts/base';
 import type { NodeId, OutgoingSnapshot, SnapshotRequest, SnapshotStore } from '@queen-ts/raft';
+import type { VersionGate } from '../cluster-version/version-gate.ts';
 import type { Scheduler } from '../scheduler.ts';
 import type { LogLimits } from './limits.ts';
 import { decodeSnapshotAnswer, encodeSnapshotCall } from './snapshot-calls.ts';
@@ -28,6 +29,7 @@ export interface SnapshotSenderParts {
   readonly store: SnapshotStore;
   readonly incarnation: number;
   readonly request: SnapshotRequester;
+  readonly versions: Pick<VersionGate, 'range'>;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly rng: Rng;
@@ -158,6 +160,7 @@ export class SnapshotSender {
       incarnation,
       position,
       membership,
+      clusterVersion: this.#parts.versions.range.min,
     } as const;
     const offered = await this.#ask(transfer, offer, limits.pieceUs);
     if (offered.status !== 'go') return offered.status === 'done' ? position.index : undefined;

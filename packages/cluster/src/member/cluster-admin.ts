@@ -71,6 +71,8 @@ export class ClusterAdmin {
       tickMs,
       appliedIndex: local.replica.appliedIndex,
       clusterId: clusterIdOf(local.replica.engine),
+      clusterVersion: local.replica.settings.clusterVersion,
+      supportedBy: (id) => local.versions.supportedBy(id),
       knownCommitIndex: local.knownCommitIndex,
       isLeaderReachable: this.#isLeaderReachable(),
       quorumAgeMs: ageUs === undefined ? null : Math.min(Math.floor(ageUs / 1000), AGE_MS_MAX),
@@ -81,14 +83,17 @@ export class ClusterAdmin {
   /** What another member says of itself. Rejects with PeerRequestError when it cannot be asked. */
   async viewOf(id: NodeId, deadlineUs: number): Promise<NodeView> {
     if (id === this.#parts.local.raftStatus.id) return this.view();
-    return (await this.#ask(id, { kind: CALL.NODE_VIEW, body: {}, deadlineUs })) as NodeView;
+    const view = await this.#ask(id, { kind: CALL.NODE_VIEW, body: {}, deadlineUs });
+    return this.#withVersions(view as NodeView);
   }
 
   /** What the leader says. Rejects with `no_leader` when it cannot be asked. */
   async leaderView(deadlineUs: number): Promise<NodeView> {
     const { leaderId } = this.#parts.local;
     if (leaderId === this.#parts.local.raftStatus.id) return this.view();
-    return this.#askLeader({ kind: CALL.NODE_VIEW, body: {}, deadlineUs });
+    return this.#withVersions(
+      await this.#askLeader({ kind: CALL.NODE_VIEW, body: {}, deadlineUs }),
+    );
   }
 
   /** Changes the members by one step; see {@link changeHere}. */
@@ -137,6 +142,17 @@ export class ClusterAdmin {
       .filter((peer) => peer.state === 'replicate')
       .sort((a, b) => b.matchIndex - a.matchIndex || a.ticksSinceHeard - b.ticksSinceHeard);
     return best?.id ?? 0;
+  }
+
+  /** The view of a member of the first release has no versions: this node fills in what it knows. */
+  #withVersions(view: NodeView): NodeView {
+    if (Object.hasOwn(view, 'clusterVersion')) return view;
+    const { versions } = this.#parts.local;
+    const members = view.members.map((member) => ({
+      ...member,
+      supportedVersion: versions.supportedBy(member.nodeId as NodeId) ?? null,
+    }));
+    return { ...view, clusterVersion: 1, members };
   }
 
   /** Acks go on the one connection to the leader, requests on the other; hearing it needs neither. */

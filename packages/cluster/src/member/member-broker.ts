@@ -4,7 +4,7 @@
 import { UuidMinter } from '@queen-ts/base';
 import type { Clock, Rng } from '@queen-ts/base';
 import type { EngineView, Read } from '@queen-ts/engine';
-import { laneOf } from '@queen-ts/protocol';
+import { clusterVersionOf, laneOf } from '@queen-ts/protocol';
 import type {
   Command,
   Id128,
@@ -136,6 +136,7 @@ export class MemberBroker implements Broker {
       kind: command.kind,
       here: () => local.submit(command, { deadlineUs, requestId }),
       there: async (leader) => {
+        this.#checkVersion(command, leader);
         const body: SubmitCall = { command, requestId };
         const request = { kind: CALL.SUBMIT, body, sizeHint: sizeHintOf(command) };
         const answer = await this.#ask(leader, request, { lane: laneOf(command.kind), deadlineUs });
@@ -223,6 +224,7 @@ export class MemberBroker implements Broker {
         },
         here: () => local.pop(attempts.begin(), { deadlineUs, wait, signal, requestId }),
         there: async (leader) => {
+          this.#checkVersion(command, leader);
           const call: PopCall = { command: attempts.begin(), wait, requestId };
           const request = { kind: CALL.POP, body: call };
           const answer = await this.#ask(leader, request, { lane: 'pop', deadlineUs, signal });
@@ -238,6 +240,17 @@ export class MemberBroker implements Broker {
       for (const leaseId of attempts.doubt()) this.release(leaseId);
       throw error;
     }
+  }
+
+  /**
+   * Throws `cluster_version` rather than forward a command to a leader that is too old to know it. Any
+   * other leader decides itself: this node may not have applied the newest cluster version yet.
+   */
+  #checkVersion(command: Command, leader: NodeId): void {
+    const { local, transport } = this.#parts;
+    const required = clusterVersionOf(command);
+    if (required <= (transport.requestVersion(leader) ?? Infinity)) return;
+    throw local.versions.refusal({ required, current: local.replica.settings.clusterVersion });
   }
 
   /** Resolves once the leader has the release: what it plans later finds the claim gone. */

@@ -48,7 +48,7 @@ export interface MemberOptions extends BrokerOptions {
   readonly onEphemeralLoss: (loss: EphemeralLoss) => void;
   /** Called once when another member says that this node's disk is not the one that was admitted. */
   readonly onIdentityRefused: () => void;
-  /** Builds the way to the others; undefined for a node that is alone. */
+  /** Builds a transport that offers `local.versions.range`; undefined for a single node. */
   readonly openTransport: ((local: NodeBroker) => Transport) | undefined;
 }
 
@@ -125,6 +125,10 @@ export class Member {
         const transport = member?.transport;
         if (transport !== undefined) return transport.request(to, request, call);
         return Promise.reject(new PeerRequestError(to, 'unreachable', 'notApplied'));
+      },
+      peerVersions: {
+        supportedVersion: (id) => member?.transport?.supportedVersion(id),
+        requireVersion: (min) => member?.transport?.requireVersion(min),
       },
       onChange: () => {
         if (member !== undefined) member.#changed();

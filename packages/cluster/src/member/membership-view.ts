@@ -1,7 +1,7 @@
 // What a node tells of the cluster: what it sees itself and, while it leads,
 // how far the others are. Plain values: they travel between members and become answers.
 
-import type { MemberRole, RaftStatus } from '@queen-ts/raft';
+import type { MemberRole, NodeId, RaftStatus } from '@queen-ts/raft';
 import type { Places } from './places.ts';
 
 /** One member as the leader sees it. */
@@ -18,6 +18,8 @@ export interface MemberView {
   readonly isIdentityRefused: boolean;
   /** Gets a snapshot because the log does not reach back to where it is. */
   readonly isReceivingSnapshot: boolean;
+  /** The highest cluster version that it reports; null while it is not connected. */
+  readonly supportedVersion: number | null;
 }
 
 /** What a process says of itself, for people. */
@@ -32,6 +34,7 @@ export interface NodeView extends ProcessFacts {
   readonly uptimeSeconds: number;
   /** As text; '' while it is not known. */
   readonly clusterId: string;
+  readonly clusterVersion: number;
   /**
    * How long ago a quorum is known to have stood behind the leader, in milliseconds; null while there
    * is no leader.
@@ -62,6 +65,7 @@ export function nodeViewOf(
     NodeView,
     | 'appliedIndex'
     | 'clusterId'
+    | 'clusterVersion'
     | 'isLeaderReachable'
     | 'knownCommitIndex'
     | 'quorumAgeMs'
@@ -70,6 +74,7 @@ export function nodeViewOf(
     readonly facts: ProcessFacts;
     readonly places: Places;
     readonly tickMs: number;
+    readonly supportedBy: (id: NodeId) => number | undefined;
   },
 ): NodeView {
   const { id, role, leaderId, term, membership } = status;
@@ -78,6 +83,7 @@ export function nodeViewOf(
     nodeId: id,
     uptimeSeconds: options.uptimeSeconds,
     clusterId: options.clusterId,
+    clusterVersion: options.clusterVersion,
     quorumAgeMs: options.quorumAgeMs,
     role,
     leaderId,
@@ -107,6 +113,7 @@ export function nodeViewOf(
         heardAgeMs: isSelf ? 0 : heardMs,
         isIdentityRefused: isSelf ? status.isIdentityRefused : (peer?.isIdentityRefused ?? false),
         isReceivingSnapshot: peer?.state === 'snapshot',
+        supportedVersion: options.supportedBy(member.id) ?? null,
       };
     }),
   };

@@ -6,6 +6,7 @@ import type { Clock } from '@queen-ts/base';
 import type { ClusterIdentity } from '@queen-ts/engine';
 import type { Id128 } from '@queen-ts/protocol';
 import type { Entry, RaftNode, ReadState } from '@queen-ts/raft';
+import type { VersionGate } from '../cluster-version/version-gate.ts';
 import { CommandQueue } from './command-queue.ts';
 import { Deadlines } from './deadlines.ts';
 import type { InFlight } from './in-flight.ts';
@@ -34,6 +35,7 @@ export interface PlanLoopParts {
   readonly scheduler: Scheduler;
   readonly limits: BrokerLimits;
   readonly genesis: ClusterIdentity;
+  readonly versions: VersionGate;
   readonly isDiskFull: () => boolean;
   /** Called when the timer fires: a parked pop or a feature's deadline is due. */
   readonly pump: () => void;
@@ -57,14 +59,14 @@ export class PlanLoop {
 
   constructor(parts: PlanLoopParts) {
     this.#parts = parts;
-    const { raft, clock, scheduler, limits, inFlight, isDiskFull } = parts;
+    const { raft, clock, scheduler, limits, inFlight, isDiskFull, versions } = parts;
     const lot = this.#lot;
     const queue = new CommandQueue({
       commands: limits.queuedCommandsMax,
       bytes: limits.queuedBytesMax,
     });
     this.#queue = queue;
-    this.#planner = new Planner({ queue, lot, limits, isDiskFull });
+    this.#planner = new Planner({ queue, lot, limits, isDiskFull, versions });
     this.#barrier = new ReadBarrier(raft, 0);
     const onTimer = parts.pump;
     const onParkedOver = (pops: readonly PopRequest[]): void => this.#parkedOver(pops);
@@ -232,12 +234,13 @@ export class PlanLoop {
   }
 
   #mayPlan(isDue: boolean): boolean {
-    const { leadership, clock, replica } = this.#parts;
+    const { leadership, clock, replica, versions } = this.#parts;
     if (!leadership.isReadyToPlan() || this.#isHeldUp) return false;
     return (
       this.#queue.commandCount > 0 ||
       this.#planner.hasWork(clock.monotonicUs()) ||
       replica.engine.identity === undefined ||
+      versions.raiseFrom(replica.engine.clusterVersion) !== undefined ||
       isDue
     );
   }

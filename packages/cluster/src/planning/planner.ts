@@ -4,7 +4,9 @@
 
 import { assert } from '@queen-ts/base';
 import type { ClusterIdentity, Engine, EntryParts } from '@queen-ts/engine';
+import { clusterVersionOf } from '@queen-ts/protocol';
 import type { Lane, Outcome } from '@queen-ts/protocol';
+import type { VersionGate } from '../cluster-version/version-gate.ts';
 import type { CommandQueue } from './command-queue.ts';
 import type { BrokerLimits } from '../limits.ts';
 import { LongCommands } from './long-commands.ts';
@@ -48,6 +50,7 @@ export interface PlannerParts {
   readonly lot: ParkingLot;
   readonly limits: BrokerLimits;
   readonly isDiskFull: () => boolean;
+  readonly versions: Pick<VersionGate, 'raiseFrom' | 'refusal'>;
 }
 
 /** What the signals of one queue add up to. */
@@ -111,7 +114,7 @@ export class Planner {
 
   /** Runs one cycle on the engine. */
   cycle(engine: Engine, time: CycleTime): PlannedCycle {
-    const { queue, limits } = this.#parts;
+    const { queue, limits, versions } = this.#parts;
     this.#cycleEngine = engine;
     this.#settlements = [];
     this.#monotonicUs = time.monotonicUs;
@@ -120,6 +123,8 @@ export class Planner {
     const isDiskFull = this.#parts.isDiskFull();
     engine.openCycle({ index: time.index, nowUs: time.stampUs, payloadSizeHint, isDiskFull });
     if (time.genesis !== undefined) engine.planGenesis(time.genesis);
+    const version = versions.raiseFrom(engine.clusterVersion);
+    if (version !== undefined) engine.planClusterVersion(version);
     engine.advanceTo(time.stampUs);
     engine.planDue();
     this.#long.advance(
@@ -164,6 +169,13 @@ export class Planner {
     if (request.state === 'answered') return;
     if (request.deadlineUs <= this.#monotonicUs) {
       request.fail(notPlanned(true));
+      return;
+    }
+    const required = clusterVersionOf(request.command);
+    if (required > this.#engine.clusterVersion) {
+      request.fail(
+        this.#parts.versions.refusal({ required, current: this.#engine.clusterVersion }),
+      );
       return;
     }
     if (this.#long.refuse(request)) return;

@@ -19,6 +19,23 @@ import { MemoryNetwork } from '../transport/testing/memory-network.ts';
 import { TRANSPORT_LIMITS_DEFAULT } from '../transport/transport-limits.ts';
 import { ManualTime } from './manual-scheduler.ts';
 
+/** What a member keeps over a restart. */
+interface TestDisk {
+  readonly hardState: MemoryHardStateStore;
+  readonly log: MemoryLogStore;
+  readonly checkpoints: MemoryCheckpointStore;
+  readonly dataVersion: { current: number; raise: (version: number) => Promise<void> };
+}
+
+/** How a member differs from a founder with an empty disk. */
+interface AddOptions {
+  readonly isJoining?: boolean;
+  readonly incarnation?: number;
+  /** The cluster version that it is held at. To its peers it then looks like an older release. */
+  readonly hold?: number | undefined;
+  readonly disk?: TestDisk;
+}
+
 /** Three founders, and whoever joins. */
 export class TestMembers {
   readonly time = new ManualTime();
@@ -29,6 +46,8 @@ export class TestMembers {
   /** Nodes that were told that their disk is not the admitted one. */
   readonly refused: number[] = [];
   readonly network: MemoryNetwork;
+  /** The disks, by node: they outlive a restart. */
+  readonly disks = new Map<number, TestDisk>();
   readonly #ids: UuidMinter;
 
   private constructor() {
@@ -38,11 +57,12 @@ export class TestMembers {
     this.#ids = new UuidMinter(time, new SeededRng(3));
   }
 
-  static async start(): Promise<TestMembers> {
+  /** @param holds the cluster version that each founder is held at, by id. */
+  static async start(holds: Readonly<Record<number, number>> = {}): Promise<TestMembers> {
     const cluster = new TestMembers();
     const founders = [1, 2, 3];
     const started = [];
-    for (const id of founders) started.push(await cluster.add(id, founders));
+    for (const id of founders) started.push(await cluster.add(id, founders, { hold: holds[id] }));
     await cluster.time.pass(5_000_000);
     await Promise.all(started.map(({ start }) => start));
     return cluster;
@@ -52,17 +72,28 @@ export class TestMembers {
   async add(
     id: number,
     configured: readonly number[],
-    { isJoining = false, incarnation = 100 + id } = {},
+    {
+      isJoining = false,
+      incarnation = 100 + id,
+      hold,
+      disk = newDisk(incarnation),
+    }: AddOptions = {},
   ): Promise<{ readonly start: Promise<void> }> {
-    const hardState = new MemoryHardStateStore(incarnation);
-    const log = new MemoryLogStore();
+    const { hardState, log, checkpoints, dataVersion } = disk;
+    this.disks.set(id, disk);
     const peers = configured.map((other) => other as NodeId);
     const member = await Member.open({
       nodeId: id as NodeId,
       incarnation: hardState.incarnation,
       hardState,
-      checkpoints: new MemoryCheckpointStore((index) => log.term(index)),
-      openLog: () => Promise.resolve(log),
+      checkpoints,
+      dataVersion,
+      clusterVersionMax: hold,
+      openLog: (onEntry, { index }) => {
+        const range = { from: index + 1, toExclusive: log.lastIndex + 1, maxBytes: Infinity };
+        if (log.lastIndex > index) log.entries(range).forEach(onEntry);
+        return Promise.resolve(log);
+      },
       clock: this.time,
       rng: new SeededRng(id + incarnation),
       scheduler: this.time,
@@ -78,14 +109,26 @@ export class TestMembers {
       ephemeral: EPHEMERAL_LIMITS_DEFAULT,
       onEphemeralLoss: (loss) => this.losses.push(loss),
       onIdentityRefused: () => this.refused.push(id),
-      openTransport: () =>
+      openTransport: (local) =>
         this.network.create(
           id as NodeId,
           peers.map((other) => ({ id: other, address: placeOf(other).raft })),
+          local.versions.range,
         ),
     });
     this.members.set(id, member);
     return { start: member.start() };
+  }
+
+  /** Stops a founder and starts it again on its disk. */
+  async restart(id: number, hold?: number): Promise<void> {
+    await this.finish(this.member(id).stop());
+    const before = this.disks.get(id)!;
+    const log = before.log.crash();
+    const checkpoints = before.checkpoints.crash((index) => log.term(index));
+    const disk = { ...before, log, checkpoints, hardState: before.hardState.crash() };
+    const { start } = await this.finish(this.add(id, [1, 2, 3], { hold, disk }));
+    await this.finish(start, 5_000_000);
   }
 
   member(id: number): Member {
@@ -155,6 +198,19 @@ export class TestMembers {
     await this.time.pass(passUs);
     return answer;
   }
+}
+
+function newDisk(incarnation: number): TestDisk {
+  const log = new MemoryLogStore();
+  const dataVersion = {
+    current: 1,
+    raise: (version: number): Promise<void> => {
+      dataVersion.current = version;
+      return Promise.resolve();
+    },
+  };
+  const checkpoints = new MemoryCheckpointStore((index) => log.term(index));
+  return { hardState: new MemoryHardStateStore(incarnation), log, checkpoints, dataVersion };
 }
 
 /** Where a test member is said to be. */

@@ -1,6 +1,8 @@
 // The versions that a node offers in a handshake. The peer protocol version and the cluster version are
 // one number, so the handshake is also how a member reports which cluster version it supports.
 
+import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
+
 /** An inclusive range of versions. */
 export interface VersionRange {
   /** The cluster version of this node's data: a peer that supports less could not read it. */
@@ -10,7 +12,7 @@ export interface VersionRange {
 }
 
 /** All versions that this build speaks. */
-export const ALL_VERSIONS: VersionRange = { min: 1, max: 2 };
+export const ALL_VERSIONS: VersionRange = { min: 1, max: CLUSTER_VERSION_MAX };
 
 /** The highest version in both ranges; undefined if there is none. */
 export function commonVersion(a: VersionRange, b: VersionRange): number | undefined {

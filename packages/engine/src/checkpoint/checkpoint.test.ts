@@ -391,7 +391,7 @@ describe('a restorer', () => {
     [3, 2],
     [4, 1],
   ])('reads version %i, which lacks %i of the counts', (version, missing) => {
-    const { driver: old } = new Workload(8);
+    const old = new EngineDriver({}, 1);
     old.push({ queue: 'q' });
     const [now] = [frozenBytes(old.engine)];
     const reader = new ByteReader(now);

@@ -3,7 +3,14 @@
 // what the leader planned, and both must have the same digest and the same rows.
 
 import { assert, decodeUtf8, formatUuid, readIdWords } from '@queen-ts/base';
-import { ACK_ERROR, BLOCK_FRAME, BlockReader, MINTED_TXN, PUSH_STATUS } from '@queen-ts/protocol';
+import {
+  CLUSTER_VERSION_MAX,
+  ACK_ERROR,
+  BLOCK_FRAME,
+  BlockReader,
+  MINTED_TXN,
+  PUSH_STATUS,
+} from '@queen-ts/protocol';
 import type {
   AdminCommand,
   BlockSpan,
@@ -167,7 +174,7 @@ export class EngineDriver {
   #isOpen = false;
   #minted = 0;
 
-  constructor(limits: Partial<EngineLimits> = {}) {
+  constructor(limits: Partial<EngineLimits> = {}, clusterVersion = CLUSTER_VERSION_MAX) {
     this.limits = { ...ENGINE_LIMITS_DEFAULT, ...limits };
     this.engine = new Engine({ payloads: this.payloads, limits: this.limits });
     // Other hashes than the leader's, no place of a block in memory but the newest ones, and hardly any
@@ -179,7 +186,10 @@ export class EngineDriver {
     };
     this.replica = new Engine({ payloads: this.payloads, limits: this.limits, ...replica });
     const clusterId = this.mintId();
-    this.cycle(() => this.engine.planGenesis({ clusterId, hashKey: this.hashKey }));
+    this.cycle(() => {
+      this.engine.planGenesis({ clusterId, hashKey: this.hashKey });
+      if (clusterVersion > 1) this.engine.planClusterVersion(clusterVersion);
+    });
   }
 
   /** Lets time pass. */

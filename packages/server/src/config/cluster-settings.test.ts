@@ -99,3 +99,12 @@ describe('the start is refused', () => {
     expect(text).not.toContain('a secret');
   });
 });
+
+test('the cluster version is held only by a version, also on a single node', () => {
+  const name = 'QUEEN_RAFT_MAX_CLUSTER_VERSION';
+  expect(readConfig({}).clusterVersionMax).toBeUndefined();
+  expect(readConfig({ [name]: '1' }).clusterVersionMax).toBe(1);
+  for (const text of ['0', 'true', '1.5']) {
+    expect(() => readConfig({ [name]: text })).toThrow(name);
+  }
+});

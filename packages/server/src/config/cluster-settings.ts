@@ -74,6 +74,13 @@ export function readCluster(environment: Environment, nodeId: number): ClusterSe
   return { peers, self, listen, token, isJoining };
 }
 
+/** Reads the hold on the cluster version, which applies to a single node too. Throws ConfigError. */
+export function readClusterVersionMax(environment: Environment): number | undefined {
+  const name = 'QUEEN_RAFT_MAX_CLUSTER_VERSION';
+  if (readText(environment, name) === undefined) return undefined;
+  return readInteger(environment, name, { min: 1, max: 255, fallback: 1 });
+}
+
 function readPeers(environment: Environment): readonly PeerSetting[] {
   const name = 'QUEEN_RAFT_PEERS';
   const text = readText(environment, name);

@@ -11,7 +11,12 @@ import { hostname } from 'node:os';
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import type { EncryptionSettings } from '../encryption/encryption.ts';
-import { readCluster, readPromoteLag, readReadyLag } from './cluster-settings.ts';
+import {
+  readCluster,
+  readClusterVersionMax,
+  readPromoteLag,
+  readReadyLag,
+} from './cluster-settings.ts';
 import type { ClusterSettings } from './cluster-settings.ts';
 import { badValue } from './config-error.ts';
 import { readEphemeral } from './ephemeral-settings.ts';
@@ -33,6 +38,8 @@ export interface Config extends EncryptionSettings, LogSettings {
   /** Absolute path. */
   readonly dataDirectory: string;
   readonly nodeId: number;
+  /** Holds the cluster version at or below this; absent: it rises as far as all members allow. */
+  readonly clusterVersionMax?: number | undefined;
   readonly bodyBytesMax: number;
   /** Largest planned command. */
   readonly entryBytesMax: number;
@@ -141,6 +148,7 @@ export function readConfig(environment: Environment): Config {
     ...readEncryption(environment),
     ...readUpkeep(environment),
     ...readLogSettings(environment),
+    clusterVersionMax: readClusterVersionMax(environment),
     ...readDiskMarks(environment),
     ...readRaftTimes(environment, cluster !== undefined),
     ephemeral: readEphemeral(environment),

@@ -26,6 +26,7 @@ import type { Config } from '../config/config.ts';
 import type { DiskWatch } from '../disk/disk-watch.ts';
 import { VERSION } from '../version.ts';
 import { BreakableLoading } from './breakable-loading.ts';
+import { dataVersionOf } from './data-version.ts';
 import { newClusterIdentity } from './genesis.ts';
 import { StartRefusal } from './refusal.ts';
 import type { SystemRng } from './system.ts';
@@ -89,6 +90,8 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
     ...memberOptions(config, parts),
     incarnation,
     hardState: directory.hardState,
+    dataVersion: dataVersionOf(directory, config.clusterVersionMax, parts.log),
+    clusterVersionMax: config.clusterVersionMax,
     snapshots: directory.snapshots,
     diskGate: disk.gate,
     dedupMemory: {
@@ -114,6 +117,7 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
         nodeId,
         incarnation,
         clusterId: local.replica.engine.identity?.clusterId,
+        versions: local.versions.range,
         clock: parts.clock,
         scheduler: parts.scheduler,
         rng: parts.rng,

@@ -16,6 +16,7 @@ import { DiskWatch } from '../disk/disk-watch.ts';
 import { createEdge } from '../edge.ts';
 import { HTTP_LIMITS_DEFAULT, HttpServer } from '../http-server.ts';
 import { EdgeCounters } from '../metrics/edge-counters.ts';
+import { addClusterVersion } from '../metrics/cluster-version.ts';
 import { addDisk } from '../metrics/disk.ts';
 import { addForwarding } from '../metrics/forwarding.ts';
 import { createRegistry } from '../metrics/registry.ts';
@@ -151,6 +152,7 @@ async function serve(
   });
   const registry = createRegistry(edge);
   addDisk(registry, disk);
+  addClusterVersion(registry, member.admin);
   addForwarding(registry, member.forwards);
   if (!parts.isEmbedded) collectDefaultMetrics({ register: registry });
   let stopped: Promise<void> | undefined;

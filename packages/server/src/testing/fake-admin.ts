@@ -9,6 +9,7 @@ export function loneNodeView(): NodeView {
     version: '0.0.0',
     uptimeSeconds: 5,
     clusterId: '01936f5d-0a11-7f3e-b2c4-9e8d7c6b5a03',
+    clusterVersion: 2,
     quorumAgeMs: 0,
     nodeId: 1,
     role: 'leader',
@@ -34,6 +35,7 @@ export function loneNodeView(): NodeView {
         heardAgeMs: 0,
         isIdentityRefused: false,
         isReceivingSnapshot: false,
+        supportedVersion: 2,
       },
     ],
   };

@@ -159,6 +159,7 @@ function showMembership(view: NodeView, { config, admin }: Edge): object {
     source: view.role === 'leader' ? 'leader' : 'follower',
     leader: view.leaderId,
     term: view.term,
+    clusterVersion: view.clusterVersion,
     voters: idsOf('voter'),
     learners: idsOf('learner'),
     // One voter changes at a time: there is no joint membership (ADR 0002).
@@ -181,6 +182,7 @@ function showMembership(view: NodeView, { config, admin }: Edge): object {
       live: member.heardAgeMs !== null && member.heardAgeMs <= liveWithinMs,
       identityRefused: member.isIdentityRefused,
       receivesSnapshot: member.isReceivingSnapshot,
+      supportedVersion: member.supportedVersion,
     })),
   };
 }

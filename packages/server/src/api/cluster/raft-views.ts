@@ -19,6 +19,7 @@ export function status({ admin }: Edge): Response {
     replication: showReplication(view),
     engine: 'raft',
     clusterId: view.clusterId,
+    clusterVersion: view.clusterVersion,
     self: view.nodeId,
     voters: votersCount,
     singleNode: view.members.length === 1,
@@ -45,6 +46,7 @@ export async function members(edge: Edge): Promise<Response> {
   return json({
     engine: 'raft',
     clusterId: view.clusterId,
+    clusterVersion: view.clusterVersion,
     leaderId: view.leaderId,
     term: view.term,
     self: view.nodeId,
@@ -108,6 +110,7 @@ function showNode(view: NodeView, here: NodeView): object {
     quorumAgeMs: view.quorumAgeMs,
     identityRefused: view.isIdentityRefused,
     version: view.version,
+    supportedVersion: place?.supportedVersion ?? null,
     uptimeSeconds: view.uptimeSeconds,
     error: null,
   };
@@ -123,6 +126,7 @@ function showUnreachable(member: MemberView, error: Error): object {
     raftAddr: member.raft,
     httpAddr: member.http,
     hostname: null,
+    supportedVersion: member.supportedVersion,
     error: error.message,
   };
 }

@@ -48,6 +48,7 @@ const MEMBERSHIP = {
   viewAgeMs: 1,
   leader: 1,
   term: 3,
+  clusterVersion: 2,
   voters: [1],
   learners: [],
   joint: null,
@@ -70,6 +71,7 @@ const MEMBERSHIP = {
       live: true,
       identityRefused: false,
       receivesSnapshot: false,
+      supportedVersion: 2,
     },
   ],
 };
@@ -93,6 +95,7 @@ const NODE = {
   quorumAgeMs: 0,
   identityRefused: false,
   version: '0.1.0',
+  supportedVersion: 2,
   uptimeSeconds: 60,
   error: null,
 };
@@ -235,6 +238,7 @@ const ROUTES: readonly RouteRecord[] = [
           replication: [],
           engine: 'raft',
           clusterId: '01936f5d-0a11-7f3e-b2c4-9e8d7c6b5a03',
+          clusterVersion: 2,
           self: 1,
           voters: 1,
           singleNode: true,
@@ -258,6 +262,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: {
           engine: 'raft',
           clusterId: '01936f5d-0a11-7f3e-b2c4-9e8d7c6b5a03',
+          clusterVersion: 2,
           leaderId: 1,
           term: 3,
           self: 1,

@@ -11,6 +11,14 @@ const NodeNumber = z.int().min(1).max(NODE_ID_MAX);
 
 const Address = z.string().describe('`host:port`; empty when it is not known.');
 
+const ClusterVersion = z.int().min(1).describe('Features up to this version are available.');
+
+const SupportedVersion = z
+  .int()
+  .min(1)
+  .nullable()
+  .describe('The highest cluster version that the member reports; null while it is not connected.');
+
 /** `POST /system/raft/membership/learners`. */
 export const LearnerBody = z
   .object({
@@ -60,6 +68,7 @@ const Member = z.object({
     .boolean()
     .describe('The member’s data directory is not the one that joined the cluster.'),
   receivesSnapshot: z.boolean(),
+  supportedVersion: SupportedVersion,
 });
 
 /** Who the members are. */
@@ -69,6 +78,7 @@ const Membership = z.object({
   viewAgeMs: Count,
   leader: z.int().min(0).describe('0 when there is no leader.'),
   term: Count,
+  clusterVersion: ClusterVersion,
   voters: z.array(NodeNumber),
   learners: z.array(NodeNumber),
   joint: z.null(),
@@ -113,6 +123,7 @@ const Node = z.object({
   quorumAgeMs: Count.nullable().optional(),
   identityRefused: z.boolean().optional(),
   version: z.string().optional(),
+  supportedVersion: SupportedVersion,
   uptimeSeconds: Count.optional(),
   error: z.string().nullable(),
 });
@@ -128,6 +139,7 @@ export const RaftStatusAnswer = z.object({
   replication: Replication,
   engine: z.literal('raft'),
   clusterId: z.string(),
+  clusterVersion: ClusterVersion,
   self: NodeNumber,
   voters: Count,
   singleNode: z.boolean(),
@@ -137,6 +149,7 @@ export const RaftStatusAnswer = z.object({
 export const RaftMembersAnswer = z.object({
   engine: z.literal('raft'),
   clusterId: z.string(),
+  clusterVersion: ClusterVersion,
   leaderId: z.int().min(0),
   term: Count,
   self: NodeNumber,

@@ -1,0 +1,174 @@
+// The cluster version among members in virtual time. A held member looks to its peers like the first
+// release: it reports version 1 and speaks peer protocol 1.
+
+import { popCommand } from '@queen-ts/engine/testing';
+import { describe, expect, it, vi } from 'vitest';
+import { CALL } from '../transport/peer-calls.ts';
+import { TestMembers } from '../testing/test-members.ts';
+
+// Stands in for a feature of version 2: whatever is done to the queue "new".
+vi.mock('@queen-ts/protocol', async (original) => ({
+  ...(await original()),
+  clusterVersionOf: (command) => ((command.scope ?? command).queue === 'new' ? 2 : 1),
+}));
+
+const versionsOf = (cluster) =>
+  [...cluster.members.values()].map(({ admin }) => admin.view().clusterVersion);
+const dataVersionsOf = (cluster) =>
+  [...cluster.disks.values()].map((disk) => disk.dataVersion.current);
+const idOf = (member) => member.local.raftStatus.id;
+const inSeconds = (cluster, seconds) => cluster.time.monotonicUs() + seconds * 1_000_000;
+
+function useFeature(cluster, member) {
+  const command = { kind: 'deleteQueue', queue: 'new' };
+  return cluster.finish(member.broker.submit(command, { deadlineUs: inSeconds(cluster, 30) }));
+}
+
+async function lead(cluster, id) {
+  if (idOf(cluster.leader) !== id)
+    await cluster.finish(cluster.leader.admin.transfer(id, inSeconds(cluster, 5)));
+  expect(idOf(cluster.leader)).toBe(id);
+}
+
+async function addLearner(cluster, hold) {
+  const { start } = await cluster.add(4, [1, 2, 3, 4], { isJoining: true, hold });
+  start.catch(() => {});
+  const change = { kind: 'addLearner', id: 4, address: '' };
+  return cluster.finish(cluster.leader.admin.change(change, inSeconds(cluster, 5)));
+}
+
+describe('a new cluster', () => {
+  it('is at the newest version from its first entry', async () => {
+    const cluster = await TestMembers.start();
+    const { log } = cluster.disks.get(1);
+    const entries = log.entries({ from: 1, toExclusive: log.lastIndex + 1, maxBytes: Infinity });
+    expect(entries.filter(({ type }) => type === 'command')).toHaveLength(1);
+    expect([versionsOf(cluster), dataVersionsOf(cluster)]).toEqual([
+      [2, 2, 2],
+      [2, 2, 2],
+    ]);
+    for (const member of cluster.members.values()) {
+      await expect(useFeature(cluster, member)).resolves.toMatchObject({ kind: 'deleteQueue' });
+    }
+  });
+
+  it('does not add a node that supports only version 1', async () => {
+    const cluster = await TestMembers.start();
+    expect(await addLearner(cluster, 1)).toMatchObject({ ok: false, refusal: 'unreachable' });
+  });
+
+  it('keeps its version when a member is restarted with a hold', async () => {
+    const cluster = await TestMembers.start();
+    await cluster.restart(2, 1);
+    expect(versionsOf(cluster)).toEqual([2, 2, 2]);
+    await expect(useFeature(cluster, cluster.member(2))).resolves.toBeDefined();
+  });
+});
+
+describe('a cluster with a member at version 1', () => {
+  it.each([1, 3])('serves old commands through every member while node %i leads', async (id) => {
+    const cluster = await TestMembers.start({ 3: 1 });
+    await lead(cluster, id);
+    for (const member of cluster.members.values()) {
+      await cluster.finish(cluster.push(member, `through-${idOf(member)}`));
+      expect(await cluster.finish(cluster.pop(member, { autoAck: true }))).toMatchObject({
+        messageCount: 1,
+      });
+    }
+    expect([versionsOf(cluster), dataVersionsOf(cluster)]).toEqual([
+      [1, 1, 1],
+      [1, 1, 1],
+    ]);
+  });
+
+  it.each([1, 3])('refuses a new command on every member while node %i leads', async (id) => {
+    const cluster = await TestMembers.start({ 3: 1 });
+    await lead(cluster, id);
+    const { lastIndex } = cluster.leader.local.raftStatus;
+    for (const member of cluster.members.values()) {
+      await expect(useFeature(cluster, member)).rejects.toMatchObject({
+        code: 'cluster_version',
+        message: expect.stringMatching(
+          /version 2, .* version 1 \(node 3 supports only version 1\).*QUEEN_RAFT_MAX_CLUSTER_VERSION/,
+        ),
+      });
+    }
+    expect(cluster.leader.local.raftStatus.lastIndex).toBe(lastIndex);
+  });
+
+  it('never forwards a new command or pop to an old leader', async () => {
+    const cluster = await TestMembers.start({ 3: 1 });
+    await lead(cluster, 3);
+    const follower = cluster.member(1);
+    const request = vi.spyOn(follower.transport, 'request');
+    await expect(useFeature(cluster, follower)).rejects.toMatchObject({ code: 'cluster_version' });
+    const pop = follower.broker.pop(popCommand({ queue: 'new' }, [1, 2, 3, 4]), {
+      deadlineUs: inSeconds(cluster, 5),
+      wait: false,
+      signal: new AbortController().signal,
+    });
+    await expect(cluster.finish(pop)).rejects.toMatchObject({ code: 'cluster_version' });
+    const kinds = request.mock.calls.map(([, { kind }]) => kind);
+    expect(kinds.filter((kind) => kind === CALL.SUBMIT || kind === CALL.POP)).toEqual([]);
+  });
+
+  it('is raised once that member is upgraded, with no request', async () => {
+    const cluster = await TestMembers.start({ 3: 1 });
+    const supported = () =>
+      cluster
+        .member(1)
+        .admin.view()
+        .members.map((it) => it.supportedVersion);
+    expect(supported()).toEqual([2, 2, 1]);
+    await cluster.restart(3);
+    expect([versionsOf(cluster), dataVersionsOf(cluster), supported()]).toEqual([
+      [2, 2, 2],
+      [2, 2, 2],
+      [2, 2, 2],
+    ]);
+    expect(cluster.failures).toEqual([]);
+  });
+
+  it('is held by a member that is unreachable, whatever it reported before', async () => {
+    const cluster = await TestMembers.start({ 3: 1 });
+    await lead(cluster, 1);
+    cluster.isolate(cluster.member(2));
+    await cluster.restart(3);
+    await expect(useFeature(cluster, cluster.member(1))).rejects.toThrow(
+      '(node 2 is not connected)',
+    );
+    cluster.heal(cluster.member(2));
+    await cluster.time.pass(5_000_000);
+    expect(versionsOf(cluster)).toEqual([2, 2, 2]);
+  });
+
+  it('is held by a learner until that is removed', async () => {
+    const cluster = await TestMembers.start({ 3: 1 });
+    await lead(cluster, 1);
+    expect(await addLearner(cluster, 1)).toMatchObject({ ok: true });
+    await cluster.restart(3);
+    expect(versionsOf(cluster)).toEqual([1, 1, 1, 1]);
+    await cluster.finish(
+      cluster.leader.admin.change({ kind: 'remove', id: 4 }, inSeconds(cluster, 5)),
+    );
+    expect([versionsOf(cluster), dataVersionsOf(cluster)]).toEqual([
+      [2, 2, 2, 1],
+      [2, 2, 2, 1],
+    ]);
+  });
+
+  it.each([1, 2])('node %i appends the raise only after its directory is marked', async (id) => {
+    const cluster = await TestMembers.start({ 3: 1 });
+    await lead(cluster, 1);
+    const { log, dataVersion } = cluster.disks.get(id);
+    const marked = Promise.withResolvers();
+    dataVersion.raise = vi.fn(() => marked.promise);
+    const { lastIndex } = log;
+    await cluster.restart(3);
+    expect(dataVersion.raise).toHaveBeenCalledWith(2);
+    expect(log.lastIndex).toBe(lastIndex);
+    marked.resolve();
+    await cluster.time.pass(5_000_000);
+    expect(versionsOf(cluster)).toEqual([2, 2, 2]);
+  });
+});
