@@ -9,8 +9,12 @@ import { reportOf, verdictOf } from './routes/report.ts';
 import { fuzzRoutes } from './routes/run.ts';
 
 /** Cases have one request or, pipelined, up to six. */
-const CASES = caseCount(16_500);
-const REQUESTS_MIN = caseCount(20_000);
+const FULL_CASES = 16_500;
+const CASES = caseCount(FULL_CASES);
+
+/** Only a full run is certain enough to reach every operation, and the average number of requests. */
+const IS_FULL = CASES === FULL_CASES;
+const REQUESTS_MIN = IS_FULL ? 20_000 : CASES;
 
 /** The full count takes half a minute on two idle cores. */
 const DEADLINE_MS = 300_000;
@@ -22,7 +26,7 @@ it(
     const broker = await BrokerProcess.launch(FUZZED_BROKER);
     try {
       const result = await fuzzRoutes({ url: broker.url, seed, caseCount: CASES, atOnce: 24 });
-      const reasons = verdictOf(result, broker.log);
+      const reasons = verdictOf(IS_FULL ? result : { ...result, unseen: [] }, broker.log);
       expect(reasons, reportOf(result, seed)).toEqual([]);
       expect(result.requestCount).toBeGreaterThanOrEqual(REQUESTS_MIN);
     } finally {
