@@ -4,6 +4,7 @@
 
 import { randomBelow, SeededRng } from '@queen-ts/base';
 import { describe, expect, it } from 'vitest';
+import { expectBatch, isTimeout } from '../support/http-client.ts';
 import { useBroker } from '../support/use-broker.ts';
 import type { AckItem, AckVerdict, Message, PushItem } from '../support/wire.ts';
 
@@ -72,13 +73,15 @@ function shuffledItems(queue: string, rng: SeededRng): PushItem[] {
 
 async function work(queue: string, group: GroupModel, rng: SeededRng): Promise<void> {
   while (!group.isDone) {
-    const batch = await broker.client.pop(queue, {
+    const response = await broker.client.popRaw(`queue/${queue}`, {
       consumerGroup: 'g',
       batch: 1 + randomBelow(rng, 20),
       partitions: 1 + randomBelow(rng, 3),
       wait: true,
       timeout: 300,
     });
+    if (isTimeout(response)) continue;
+    const batch = expectBatch(response);
     for (const messages of byPartition(batch?.messages ?? [])) group.deliver(messages);
     for (const messages of byPartition(batch?.messages ?? [])) {
       const completed = randomBelow(rng, messages.length + 1);

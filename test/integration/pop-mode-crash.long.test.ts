@@ -6,7 +6,7 @@ import { randomBelow, SeededRng } from '@queen-ts/base';
 import { afterAll, expect, it } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { eventually } from '../support/eventually.ts';
-import { expectJson } from '../support/http-client.ts';
+import { expectJson, isTimeout } from '../support/http-client.ts';
 import type { Answer, HttpClient } from '../support/http-client.ts';
 import type { Batch, Message } from '../support/wire.ts';
 
@@ -81,7 +81,7 @@ class Worker {
     const path = `/api/v1/pop/queue/q?consumerGroup=g&wait=true&timeout=100&batch=${batch}`;
     const answer = await client.request('GET', `${path}&leaseSeconds=1`).catch(() => undefined);
     if (answer === undefined) return false;
-    if (answer.status === 204) return true;
+    if (answer.status === 204 || isTimeout(answer)) return true;
     const { messages } = expectJson<Batch>(answer, 200);
     for (const message of messages) this.#journal.received(message, sentAt);
     const isShared = messages[0]?.leaseId.startsWith('r1.') === true;

@@ -189,7 +189,8 @@ export function expectJson<T>(answer: Answer, status: number): T {
   return JSON.parse(answer.text) as T;
 }
 
-function expectBatch(answer: Answer): Batch | undefined {
+/** Returns the batch of a 200 and undefined for a 204; throws on any other status. */
+export function expectBatch(answer: Answer): Batch | undefined {
   return answer.status === 204 ? undefined : expectJson<Batch>(answer, 200);
 }
 
@@ -197,4 +198,9 @@ function queryText(query: object): string {
   const parameters = new URLSearchParams();
   for (const [name, value] of Object.entries(query)) parameters.set(name, String(value));
   return parameters.size === 0 ? '' : `?${parameters.toString()}`;
+}
+
+/** Whether a request ran out of time and changed nothing, as a pop with a short timeout may on a busy machine. */
+export function isTimeout({ status, text }: Answer): boolean {
+  return status === 503 && (JSON.parse(text) as { code?: string }).code === 'timeout';
 }

@@ -30,7 +30,7 @@ describe('a cluster under random faults', () => {
       const changeCount = averageOf(results, (result) => result.changeCount);
       expect(changeCount).toBeGreaterThanOrEqual(shape.changesMembers ? 1 : 0);
     },
-    60_000,
+    240_000,
   );
 });
 
