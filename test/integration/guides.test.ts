@@ -1,7 +1,7 @@
 // Runs the examples of the guides against a real broker, and compares the responses that they show.
 
 import { beforeEach, expect, it } from 'vitest';
-import { codeBlocks, pagesIn, runCurlExamples } from '../support/samples.ts';
+import { codeBlocks, pagesIn, runCurlExamples, runSdkExamples } from '../support/samples.ts';
 import { useBroker } from '../support/use-broker.ts';
 
 const PAGES = ['README.md', ...pagesIn('docs/guides'), 'docs/reference/queue-options.md'];
@@ -23,3 +23,12 @@ it.each(PAGES)('%s: the curl examples print what the page shows', async (page) =
   for (const { commands, printed, expected } of results)
     expect(printed, commands).toMatch(expected);
 });
+
+it.each(PAGES.filter((page) => codeBlocks(page).some(({ language }) => language === 'ts')))(
+  '%s: the TypeScript examples print what the page shows',
+  async (page) => {
+    const { url } = broker.process;
+    const { printed, expected } = await runSdkExamples(codeBlocks(page), url, page === 'README.md');
+    expect(printed).toEqual(expected);
+  },
+);
