@@ -19,6 +19,8 @@ export const ERRORS = {
   encryption_key_missing: { status: 400, retryable: false, outcome: 'notApplied' },
   ephemeral_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
   ephemeral_quota_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
+  /** The caller may not use this route or this queue. */
+  forbidden: { status: 403, retryable: false, outcome: 'notApplied' },
   /** A route that members use among themselves. */
   internal_only: { status: 403, retryable: false, outcome: 'notApplied' },
   ephemeral_queue_not_found: { status: 404, retryable: false, outcome: 'notApplied' },

@@ -305,3 +305,4 @@ export {
   SEALING,
 } from './sealing.ts';
 export type { PayloadOpener, SealPlace, Sealing } from './sealing.ts';
+export { isUuidText, parseTenant, TENANT_BYTES_MAX } from './tenancy/tenant.ts';

@@ -31,6 +31,7 @@ export type EdgeConfig = Pick<
   | 'readyLagEntriesMax'
   | 'electionTimeoutMs'
 > &
+  Partial<Pick<Config, 'trustsTenantHeader'>> &
   EncryptionSettings;
 
 /** What an edge is built from. */

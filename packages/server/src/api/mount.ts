@@ -2,6 +2,8 @@
 // applies to all routes belongs in this file.
 
 import type { Hono } from 'hono';
+import { principalOf, setPrincipal } from '../auth/principal.ts';
+import { withHeaderTenant } from '../auth/tenant-header.ts';
 import type { Edge } from '../edge.ts';
 import type { EdgeEnv } from '../http/exchange.ts';
 import { pathSegment, rawSegment } from '../http/target.ts';
@@ -10,7 +12,14 @@ import { methodNotAllowed, mountPathOf } from './unknown.ts';
 
 /** Creates the handlers of `records` for one node. */
 export function bindRoutes(records: readonly RouteRecord[], edge: Edge, app: AppContext): Route[] {
-  return records.map((record) => routeOf(record, record.handler(edge, app)));
+  return records.map((record) => {
+    const handler = record.handler(edge, app);
+    if (edge.config.trustsTenantHeader !== true) return routeOf(record, handler);
+    return routeOf(record, (exchange) => {
+      setPrincipal(exchange, withHeaderTenant(exchange, principalOf(exchange)));
+      return handler(exchange);
+    });
+  });
 }
 
 /** The route that serves `record` with `handler`. */

@@ -216,7 +216,7 @@ describe('the key of encryption', () => {
 });
 
 describe('settings that this build does not have', () => {
-  test.each([{ JWT_ENABLED: '1' }, { QUEEN_TENANCY_HEADER: 'on' }])(
+  test.each([{ JWT_ENABLED: '1' }, { QUEEN_LINK_STANDBY: 'on' }])(
     '%j stops the start and shows no value',
     (environment) => {
       const [[name, value]] = Object.entries(environment) as [[string, string]];

@@ -25,6 +25,7 @@ import { readLogSettings } from './log-settings.ts';
 import type { LogSettings } from './log-settings.ts';
 import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
 import type { Environment } from './environment.ts';
+import { readTrustsTenantHeader } from './tenancy-settings.ts';
 import { refuseUnsupported } from './unsupported.ts';
 
 /** Levels of the log, least severe first; `silent` turns it off. */
@@ -77,6 +78,8 @@ export interface Config extends EncryptionSettings, LogSettings {
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
   readonly ephemeral: EphemeralLimits;
+  /** Whether `x-queen-tenant` names the tenant of a request. */
+  readonly trustsTenantHeader: boolean;
   readonly logLevel: LogLevel;
   readonly logJson: boolean;
 }
@@ -152,6 +155,7 @@ export function readConfig(environment: Environment): Config {
     ...readDiskMarks(environment),
     ...readRaftTimes(environment, cluster !== undefined),
     ephemeral: readEphemeral(environment),
+    trustsTenantHeader: readTrustsTenantHeader(environment),
     logLevel: readChoice(environment, 'LOG_LEVEL', LOG_LEVELS, 'info'),
     logJson: readBoolean(environment, 'QUEEN_LOG_JSON', false),
   };

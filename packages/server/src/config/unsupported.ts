@@ -17,8 +17,6 @@ const REFUSED_WHEN_SET: ReadonlyMap<string, string> = new Map([
 /** Refused when switched on. */
 const REFUSED_WHEN_ON: ReadonlyMap<string, string> = new Map([
   ['JWT_ENABLED', 'authentication'],
-  ['QUEEN_TENANCY_HEADER', 'tenancy'],
-  ['QUEEN_KV_TRUSTED_PROXY', 'tenancy'],
   ['QUEEN_EPHEMERAL_REQUIRE_GRANT', 'grants of tenants'],
   ['QUEEN_LINK_STANDBY', 'standby clusters'],
   ['QUEEN_KAFKA_EMBEDDED', 'the Kafka facade'],
@@ -70,6 +68,8 @@ const SUPPORTED: ReadonlySet<string> = new Set([
   'QUEEN_EPHEMERAL_RATE',
   'QUEEN_EPHEMERAL_BURST',
   'QUEEN_EPHEMERAL_MEMBER_TTL_MS',
+  'QUEEN_TENANCY_HEADER',
+  'QUEEN_KV_TRUSTED_PROXY',
   'LOG_LEVEL',
   'QUEEN_LOG_JSON',
 ]);

@@ -16,6 +16,8 @@ export interface EdgeBindings {
 /** Environment type of the Hono app. */
 export interface EdgeEnv {
   readonly Bindings: EdgeBindings;
+  /** Read and written only through `auth/principal.ts`. */
+  readonly Variables: { readonly principal?: unknown };
 }
 
 /** A request in the hands of a handler. */

@@ -1,0 +1,35 @@
+// Who sends a request, and which queues it may see. Authentication sets it; handlers only read it.
+
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import type { Exchange } from '../http/exchange.ts';
+
+/** The caller of a request. Immutable, so one instance may serve every request of a token. */
+export interface Principal {
+  /** The token's `sub`; null without one. */
+  readonly subject: string | null;
+  /** A result of `parseTenant`, or `DEFAULT_TENANT`. */
+  readonly tenant: string;
+  readonly isTenantFromToken: boolean;
+  /**
+   * The tenant's queues that the caller may use: exact names and `prefix*` patterns. Undefined means all
+   * of them, an empty list none.
+   */
+  readonly grants?: readonly string[] | undefined;
+}
+
+/** The caller of a request that nothing has identified. */
+export const ANONYMOUS: Principal = {
+  subject: null,
+  tenant: DEFAULT_TENANT,
+  isTenantFromToken: false,
+};
+
+/** The caller of a request; {@link ANONYMOUS} unless {@link setPrincipal} was called. */
+export function principalOf(exchange: Exchange): Principal {
+  return (exchange.get('principal') as Principal | undefined) ?? ANONYMOUS;
+}
+
+/** Sets the caller. Must be called before the route's handler runs. */
+export function setPrincipal(exchange: Exchange, principal: Principal): void {
+  exchange.set('principal', principal);
+}
