@@ -35,7 +35,7 @@ export interface RequestOptions {
 /** How fresh the state must be that a read sees. */
 export interface ReadOptions extends RequestOptions {
   /**
-   * `node`: what this node has applied; any node answers. `leader`: every write that was answered
+   * `node`: what this node has applied, its own clients' writes included. `leader`: every write that was answered
    * before the call; only a leader answers, once it has confirmed that it still is one. Either way
    * everything that the read has seen is committed when its promise resolves.
    */

@@ -108,3 +108,10 @@ export function payloadsMissing(cause: unknown): BrokerError {
   const message = 'the leader was lost before it sent what was claimed; the claim was given back';
   return new BrokerError('retry', message, { cause });
 }
+
+/** A read would miss a write that this follower has acknowledged. */
+export function behindOwnWrites(): BrokerError {
+  const message =
+    'this node has not yet applied a write that it acknowledged; retry, or use another node';
+  return new BrokerError('retry', message);
+}

@@ -34,6 +34,7 @@ import type { MessageAddress, MessageView } from './queries/messages.ts';
 import type { QueueFilter, QueueList } from './queries/queue-view.ts';
 import { completed, EngineView } from './queries/view.ts';
 import { forgetIds } from './memory.ts';
+import { DigestHistory } from './state/digest-history.ts';
 import { advanceTimers, nextTimerUs } from './state/readiness.ts';
 import { State } from './state/state.ts';
 import type { DedupMemory } from './tables/dedup-index.ts';
@@ -135,6 +136,8 @@ export class Engine {
   readonly #payloads: EntryPayloads;
   /** Requests of several steps of which one has had effects: the last one may have none. */
   readonly #begun = new WeakSet<RequestId>();
+  /** Digests after the entries before the newest one. */
+  readonly #digests = new DigestHistory();
   #isCycleOpen = false;
   #isFrozen = false;
 
@@ -473,6 +476,14 @@ export class Engine {
   }
 
   /**
+   * The digest as it was when the log up to `index` was applied, which it must be by now. Undefined when
+   * that was more than a few thousand entries ago, or before the checkpoint that this engine was loaded from.
+   */
+  digestAt(index: number): string | undefined {
+    return index >= this.#state.closedIndex ? this.digest() : this.#digests.at(index);
+  }
+
+  /**
    * Takes a picture of the state as of the newest entry, in well under 5 ms for a million partitions;
    * between cycles, and one at a time until it is released. Cycles and entries may go on.
    */
@@ -544,6 +555,7 @@ export class Engine {
   #endEntry(head: Uint8Array): void {
     const { digest, entryIndex, partitions, cursors, deadLetters, groups, queues } = this.#state;
     const { handouts } = this.#state;
+    this.#digests.add(this.#state.closedIndex, digest);
     this.#state.closedIndex = entryIndex;
     this.#state.closedUs = this.#state.nowUs;
     digest.number(entryIndex);

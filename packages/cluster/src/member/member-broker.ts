@@ -30,6 +30,7 @@ import type {
 import { Cancellation } from '../cancellation.ts';
 import type { NodeBroker } from '../node-broker.ts';
 import {
+  behindOwnWrites,
   clientLeft,
   inDoubtOf,
   nodeFailed,
@@ -44,7 +45,7 @@ import type { ForwardLimits } from './forward-budget.ts';
 import { forwardCallOf } from './forward-counters.ts';
 import type { ForwardCounters } from './forward-counters.ts';
 import type { LeaderWatch } from './leader-watch.ts';
-import { CALL, decodeAnswer, encodeCall, versionFor } from '../transport/peer-calls.ts';
+import { CALL, callPeer, decodeAnswer, encodeCall, versionFor } from '../transport/peer-calls.ts';
 import type {
   CallTransport,
   PeerAnswer,
@@ -95,6 +96,8 @@ export class MemberBroker implements Broker {
   /** Aborts the pops of this node's clients when it stops. */
   readonly #waiting = new Set<Cancellation>();
   readonly #ids: UuidMinter;
+  /** Every write that this node has acknowledged for another leader is at or before this index. */
+  #acknowledgedIndex = 0;
   #isStopping = false;
 
   constructor(parts: MemberBrokerParts) {
@@ -178,7 +181,13 @@ export class MemberBroker implements Broker {
   async read<T>(read: (view: EngineView) => Read<T>, options: ReadOptions): Promise<T> {
     const { local } = this.#parts;
     const { deadlineUs } = options;
-    if (options.from === 'node') return local.read(read, options);
+    if (options.from === 'node') {
+      const isBehind =
+        local.replica.isCurrent && local.replica.appliedIndex < this.#acknowledgedIndex;
+      if (isBehind && !(await local.applied(this.#acknowledgedIndex, deadlineUs)))
+        throw behindOwnWrites();
+      return local.read(read, options);
+    }
     return this.#attempt({
       deadlineUs,
       kind: 'read',
@@ -191,6 +200,19 @@ export class MemberBroker implements Broker {
         return local.read(read, { ...options, from: 'node' });
       },
     });
+  }
+
+  /**
+   * Makes reads wait for the writes that this node may have acknowledged before its restart. Never rejects:
+   * without a leader to ask, reads see what the node has.
+   */
+  async coverEarlierWrites(): Promise<void> {
+    const { local, transport, clock } = this.#parts;
+    if (local.isLeader || local.leaderId === 0) return;
+    // Every response carries the commit index of its sender.
+    const call = { kind: CALL.NODE_VIEW, body: {}, deadlineUs: clock.monotonicUs() + CATCH_UP_US };
+    const response = await callPeer(transport, local.leaderId, call).catch(() => undefined);
+    this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, response?.index ?? 0);
   }
 
   waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
@@ -299,9 +321,10 @@ export class MemberBroker implements Broker {
     this.#fetched.set(outcome, overlay);
   }
 
-  /** Waits a little for this node to have applied `index`, so that its clients read what they wrote. */
+  /** Waits a little for this node to have applied `index`. When that is not enough, reads wait instead. */
   #catchUp(index: number, deadlineUs: number): Promise<boolean> {
     const { local, clock } = this.#parts;
+    this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, index);
     return local.applied(index, Math.min(deadlineUs, clock.monotonicUs() + CATCH_UP_US));
   }
 

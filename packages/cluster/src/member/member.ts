@@ -16,6 +16,8 @@ import type { PeerAddress } from '../transport/addresses.ts';
 import { PeerRequestError } from '../transport/transport.ts';
 import type { Transport } from '../transport/transport.ts';
 import { ClusterAdmin } from './cluster-admin.ts';
+import { DigestCheck } from './digest-check.ts';
+import type { DigestCounters } from './digest-check.ts';
 import { DiskReports } from './disk-reports.ts';
 import type { ProcessFacts } from './membership-view.ts';
 import { FORWARD_LIMITS_DEFAULT } from './forward-budget.ts';
@@ -61,7 +63,10 @@ export class Member {
   readonly ephemeral: EphemeralMember;
   /** What was sent to leaders and answered for others. */
   readonly forwards = new ForwardCounters();
+  /** How the comparisons of this node's state with the voters' ended. */
+  readonly digests: DigestCounters = { match: 0, mismatch: 0 };
   readonly #options: MemberOptions;
+  readonly #digestCheck: DigestCheck | undefined;
   readonly #places: Places;
   readonly #watch: LeaderWatch;
   readonly #members: MemberBroker | undefined;
@@ -111,6 +116,8 @@ export class Member {
         ? undefined
         : new MemberBroker({ local, transport, watch, clock, scheduler, rng, limits, counters });
     this.broker = this.#members ?? local;
+    this.#digestCheck =
+      transport && new DigestCheck({ local, transport, clock, scheduler, counters: this.digests });
   }
 
   /** Opens log and state; rejects as `openBroker`. Neither votes nor serves before `start`. */
@@ -153,6 +160,8 @@ export class Member {
     const { clusterId } = await local.start();
     transport?.setClusterId(clusterId);
     this.ephemeral.start();
+    this.#digestCheck?.start();
+    await this.#members?.coverEarlierWrites();
   }
 
   /** Call regularly with the used part of this node's disk, in [0, 1]: the gate of the cluster goes by it. */
@@ -182,6 +191,7 @@ export class Member {
   /** Answers what is in hand, then closes the broker and the way to the others. Also while it starts. */
   async stop(): Promise<void> {
     this.ephemeral.stop();
+    this.#digestCheck?.stop();
     await this.broker.stop();
     this.#cancelLinger();
     await this.transport?.stop();

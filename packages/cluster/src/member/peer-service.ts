@@ -14,10 +14,12 @@ import { claimOf } from '../request.ts';
 import type { PeerRequest } from '../transport/transport.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 import { CALL, decodeCall, encodeAnswer, encodeError } from '../transport/peer-calls.ts';
+import { digestFor } from './digest-check.ts';
 import type { DiskReports } from './disk-reports.ts';
 import { forwardCallOf } from './forward-counters.ts';
 import type { ForwardCounters } from './forward-counters.ts';
 import type {
+  DigestCall,
   DiskCall,
   MembersCall,
   PayloadCall,
@@ -98,6 +100,8 @@ export class PeerService {
         return Promise.resolve(undefined);
       case CALL.EPHEMERAL:
         return this.#parts.ephemeral.answer(request);
+      case CALL.DIGEST:
+        return digestFor(local, decodeCall<DigestCall>(request), deadlineUs);
       case CALL.NODE_VIEW:
         return Promise.resolve(this.#parts.nodeView());
       default:

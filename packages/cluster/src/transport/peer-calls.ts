@@ -30,6 +30,8 @@ export const CALL = {
   DISK: 8,
   /** Anything about ephemeral queues: `EphemeralRequest`. */
   EPHEMERAL: 9,
+  /** The state digest at a log index: {@link DigestCall}. From peer protocol 2 on. */
+  DIGEST: 10,
 } as const;
 
 /** Room for the outcome of a push of 150 messages, or of an ack of 800. */
@@ -65,6 +67,11 @@ export interface MembersCall {
 /** 0 lets the leader choose the voter that is closest. */
 export interface TransferCall {
   readonly to: number;
+}
+
+/** Asks for the digest of the state that the log up to `index` leads to. */
+export interface DigestCall {
+  readonly index: number;
 }
 
 /** A report of a disk. */

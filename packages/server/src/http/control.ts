@@ -24,6 +24,13 @@ export function readState<T>(
   return edge.broker.read(read, { deadlineUs, from });
 }
 
+/** Waits until this node has applied the writes that it acknowledged, for a read outside of the engine. */
+export function awaitOwnWrites(edge: Edge): Promise<void> {
+  return readState(edge, function* () {
+    yield;
+  });
+}
+
 /** Commands with a single kind of outcome; a transaction may also be rolled back. */
 type ControlCommand = Exclude<WriteCommand, { kind: 'transaction' }>;
 

@@ -17,6 +17,7 @@ import { createEdge } from '../edge.ts';
 import { HTTP_LIMITS_DEFAULT, HttpServer } from '../http-server.ts';
 import { EdgeCounters } from '../metrics/edge-counters.ts';
 import { addClusterVersion } from '../metrics/cluster-version.ts';
+import { addDigests } from '../metrics/digests.ts';
 import { addDisk } from '../metrics/disk.ts';
 import { addForwarding } from '../metrics/forwarding.ts';
 import { createRegistry } from '../metrics/registry.ts';
@@ -154,6 +155,7 @@ async function serve(
   addDisk(registry, disk);
   addClusterVersion(registry, member.admin);
   addForwarding(registry, member.forwards);
+  addDigests(registry, member.digests);
   if (!parts.isEmbedded) collectDefaultMetrics({ register: registry });
   let stopped: Promise<void> | undefined;
   const giveUp = (): void => {

@@ -12,7 +12,7 @@ import type { Refused, RequestId } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/answers.ts';
-import { bodyHandler, queryOf, submitCommand } from '../../http/control.ts';
+import { awaitOwnWrites, bodyHandler, queryOf, submitCommand } from '../../http/control.ts';
 import { codeAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/json-body.ts';
@@ -106,15 +106,17 @@ export async function remove(edge: Edge, exchange: Exchange): Promise<Response> 
 }
 
 /** Lists the queues of this node. */
-export function list({ ephemeral }: Edge): Response {
-  const { queues, bytes } = ephemeral.list();
+export async function list(edge: Edge): Promise<Response> {
+  await awaitOwnWrites(edge);
+  const { queues, bytes } = edge.ephemeral.list();
   return json({ queues, count: queues.length, cellBytes: bytes });
 }
 
 /** Counts pending messages in this node's part of a queue. */
-export function depth(edge: Edge, exchange: Exchange): Response {
+export async function depth(edge: Edge, exchange: Exchange): Promise<Response> {
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
   const group = queryOf(exchange).text('group') ?? '';
+  await awaitOwnWrites(edge);
   const view = edge.ephemeral.depth(queue, group === '' ? undefined : group);
   if (view !== undefined) return json(view);
   const message = 'this node has no ephemeral queue of that name: a push or a pop creates it';
@@ -130,8 +132,9 @@ export function refuseInternal(): Response {
 }
 
 /** Whether ephemeral queues are enabled. */
-export function switchOf({ ephemeral }: Edge): { readonly ephemeralEnabled: boolean } {
-  return { ephemeralEnabled: ephemeral.isEnabled };
+export async function showSwitch(edge: Edge): Promise<Response> {
+  await awaitOwnWrites(edge);
+  return json({ ephemeralEnabled: edge.ephemeral.isEnabled });
 }
 
 /** Creates the handler that enables or disables ephemeral queues. */

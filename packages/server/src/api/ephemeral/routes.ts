@@ -1,9 +1,8 @@
 // Ephemeral queues: in memory, on the member that owns the partition.
 
-import { json } from '../../http/answers.ts';
 import { bodyHandler } from '../../http/control.ts';
 import { MaintenanceBody } from '../maintenance/schemas.ts';
-import { textFilter, WRITE_ERRORS } from '../operation.ts';
+import { READ_ERRORS, textFilter, WRITE_ERRORS } from '../operation.ts';
 import type { Feature, RouteRecord } from '../route.ts';
 import {
   ack,
@@ -15,8 +14,8 @@ import {
   refuseInternal,
   remove,
   reset,
+  showSwitch,
   switchHandler,
-  switchOf,
 } from './ephemeral.ts';
 import * as schemas from './schemas.ts';
 
@@ -270,7 +269,7 @@ const CONTROL: readonly RouteRecord[] = [
         example: { queues: [QUEUE], count: 1, cellBytes: 68_000 },
       },
     },
-    errors: ['internal'],
+    errors: READ_ERRORS,
     handler: (edge) => () => list(edge),
   },
   {
@@ -303,7 +302,7 @@ const CONTROL: readonly RouteRecord[] = [
         },
       },
     },
-    errors: ['bad_request', 'ephemeral_queue_not_found', 'internal'],
+    errors: [...READ_ERRORS, 'ephemeral_queue_not_found'],
     handler: (edge) => (exchange) => depth(edge, exchange),
   },
   {
@@ -321,8 +320,8 @@ const CONTROL: readonly RouteRecord[] = [
         example: { ephemeralEnabled: true },
       },
     },
-    errors: ['internal'],
-    handler: (edge) => () => json(switchOf(edge)),
+    errors: READ_ERRORS,
+    handler: (edge) => () => showSwitch(edge),
   },
   {
     method: 'POST',
