@@ -6,7 +6,7 @@ import type { Request } from './request.ts';
 
 /** The pop's client is gone; nobody reads this. */
 export function clientLeft(): BrokerError {
-  return new BrokerError('timeout', 'the client left before its pop was answered');
+  return new BrokerError('timeout', 'the client disconnected before the pop completed');
 }
 
 /** The node failed and is about to exit. */
@@ -16,7 +16,7 @@ export function nodeFailed(cause: Error): BrokerError {
 
 /** The state is being rebuilt after a lost leadership. */
 export function rebuilding(): BrokerError {
-  return new BrokerError('retry', 'this node rebuilds its state after a change of leader');
+  return new BrokerError('retry', 'this node is rebuilding its state after a leader change');
 }
 
 /** The node is going down by request. */
@@ -26,13 +26,13 @@ export function nodeStopping(): BrokerError {
 
 /** A lane of the command queue is full. */
 export function queueFull(): BrokerError {
-  const message = 'too many requests wait for this node; nothing was changed, try again later';
+  const message = 'the request queue of this node is full; nothing was changed, try again later';
   return new BrokerError('overloaded', message);
 }
 
 /** As many commands as allowed are between two of their steps. */
 export function tooManyLongCommands(max: number): BrokerError {
-  const message = `${max} seeks and deletions are under way; nothing was changed, try again later`;
+  const message = `${max} seeks and deletions are in progress; nothing was changed, try again later`;
   return new BrokerError('overloaded', message);
 }
 
@@ -58,17 +58,20 @@ export function inDoubt(request: Request): BrokerError {
 /** The same for a command of this kind, wherever it was planned. Clients know `outcome_unknown` of settlements only. */
 export function inDoubtOf(kind: Command['kind']): BrokerError {
   const code = kind === 'push' || kind === 'pop' ? 'timeout' : 'outcome_unknown';
-  return new BrokerError(code, 'the outcome is unknown: it was not durable before the deadline');
+  return new BrokerError(
+    code,
+    'the outcome is unknown: the write was not committed before the deadline',
+  );
 }
 
 /** As many reads as allowed run. */
 export function tooManyReads(): BrokerError {
-  return new BrokerError('overloaded', 'too many reads run on this node; try again later');
+  return new BrokerError('overloaded', 'too many concurrent reads on this node; try again later');
 }
 
 /** As many partitions as allowed are watched by waiting fetches. */
 export function tooManyWaits(): BrokerError {
-  return new BrokerError('overloaded', 'too many fetches wait on this node; try again later');
+  return new BrokerError('overloaded', 'too many waiting fetches on this node; try again later');
 }
 
 /** The deadline passed while a read ran or waited for its confirmation. */
@@ -83,7 +86,7 @@ export function readLost(): BrokerError {
 
 /** Only a leader can tell what every write has left. */
 export function notLeader(): BrokerError {
-  return new BrokerError('no_leader', 'this node does not lead: it cannot confirm what it reads');
+  return new BrokerError('no_leader', 'this node is not the leader, so it cannot confirm the read');
 }
 
 /** A voter's disk is nearly full. */
@@ -95,7 +98,7 @@ export function storageFull(): BrokerError {
 
 /** Another node leads, or none: whoever asked tries again where the leader is. */
 export function notLeading(): BrokerError {
-  return new BrokerError('no_leader', 'this node does not lead; nothing was changed');
+  return new BrokerError('no_leader', 'this node is not the leader; nothing was changed');
 }
 
 /** A change of the cluster itself that may or may not come to be. */
@@ -105,7 +108,7 @@ export function outcomeUnknown(why: string): BrokerError {
 
 /** What was claimed can be read neither here nor at the leader; the claim went back. */
 export function payloadsMissing(cause: unknown): BrokerError {
-  const message = 'the leader was lost before it sent what was claimed; the claim was given back';
+  const message = 'lost the leader while fetching payloads; the lease was released';
   return new BrokerError('retry', message, { cause });
 }
 

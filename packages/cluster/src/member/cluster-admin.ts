@@ -173,7 +173,7 @@ export class ClusterAdmin {
       if (!(error instanceof PeerRequestError)) throw error;
       const isInDoubt = error.outcome === 'unknown' && call.kind !== CALL.NODE_VIEW;
       const code = isInDoubt ? 'outcome_unknown' : 'no_leader';
-      const message = `the leader, node ${leaderId}, did not answer (${error.reason})`;
+      const message = `the leader, node ${leaderId}, did not respond (${error.reason})`;
       throw new BrokerError(code, message, { cause: error });
     }
   }

@@ -116,7 +116,7 @@ export class PeerService {
       local.release(command.leaseId);
       return Promise.resolve(undefined);
     }
-    if (command.kind === 'pop') throw new CodecError('a pop is no write');
+    if (command.kind === 'pop') throw new CodecError('a pop cannot be submitted as a write');
     return local.submit(command satisfies WriteCommand, { deadlineUs, requestId });
   }
 
@@ -151,7 +151,7 @@ export class PeerService {
     if (target === 0) return { ok: false, refusal: 'notVoter' };
     const result = await local.transferLeadership(target, deadlineUs);
     if (!result.ok) return result;
-    if (local.isLeader) throw outcomeUnknown('this node leads again');
+    if (local.isLeader) throw outcomeUnknown('this node became the leader again');
     return result;
   }
 }

@@ -214,7 +214,9 @@ export class OutboundLink {
       onEnd: ({ reason }) => this.#ended(socket, reason),
     });
     this.#socket = socket;
-    this.#cancelTimer = scheduler.after(limits.handshakeUs, () => socket.end('no answer in time'));
+    this.#cancelTimer = scheduler.after(limits.handshakeUs, () =>
+      socket.end('the handshake timed out'),
+    );
     // Node keeps what is written before the connection is there.
     socket.write(dialer.begin());
   }

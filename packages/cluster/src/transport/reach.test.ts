@@ -49,5 +49,5 @@ it('gives up when this node stops', async () => {
   await two.transport.stop();
   const answer = reach(one, 2, address, LONG_US);
   await one.transport.stop();
-  expect(await answer).toBe('this node stops');
+  expect(await answer).toBe('this node is shutting down');
 });

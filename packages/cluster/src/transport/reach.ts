@@ -19,7 +19,7 @@ export function reachNode(
   waitUs: number,
 ): Reach {
   const { promise, resolve } = Promise.withResolvers<string | undefined>();
-  let last = 'no answer in time';
+  let last = 'the handshake timed out';
   const target = { to: id, connectionClass: 'control', isAnswering: () => false } as const;
   const link = new OutboundLink(target, parts, {
     opened: () => finish(undefined),
@@ -38,5 +38,5 @@ export function reachNode(
     parts.scheduler.defer(() => link.close());
   };
   link.dial(address);
-  return { problem: promise, end: () => finish('this node stops') };
+  return { problem: promise, end: () => finish('this node is shutting down') };
 }

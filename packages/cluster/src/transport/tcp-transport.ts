@@ -199,7 +199,7 @@ export class TcpTransport implements Transport {
   }
 
   async reach(peer: PeerAddress, deadlineUs: number): Promise<string | undefined> {
-    if (this.#stopping !== undefined) return 'this node stops';
+    if (this.#stopping !== undefined) return 'this node is shutting down';
     const { token, clock } = this.#options;
     if (token === '' && !isLoopbackAddress(peer.address)) {
       return 'it is not on this machine: set QUEEN_RAFT_TOKEN';
