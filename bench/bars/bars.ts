@@ -1,4 +1,4 @@
-// The bars of docs/performance/bars.md. Whoever measures a figure takes its bar from here.
+// The bars of docs/performance/targets.md. Whoever measures a figure takes its bar from here.
 
 import type { Bar } from '../figure.ts';
 

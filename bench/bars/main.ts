@@ -1,4 +1,4 @@
-// `npm run bench:bars`: every bar of docs/performance/bars.md, P1 to P13. Each measurement is a program of its own that
+// `npm run bench:bars`: every bar of docs/performance/targets.md, P1 to P13. Each measurement is a program of its own that
 // can be run alone; this one runs them one after the other, prints one table and writes all figures to
 // bench/results/<date>.json. Exit code 1 when a bar is missed or could not be measured.
 //

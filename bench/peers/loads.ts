@@ -1,4 +1,4 @@
-// What every broker is loaded with, and what is wanted against each (docs/performance/bars.md).
+// What every broker is loaded with, and the target against each (docs/performance.md).
 
 import { PEER_BAR } from '../bars/bars.ts';
 import type { Figure } from '../figure.ts';

@@ -1,4 +1,4 @@
-// Bodies and answers of the routes of pop mode (docs/pop-mode.md).
+// Bodies and answers of the routes of pop mode (docs/guides/pop-mode.md).
 
 import {
   BACKOFF_VALUES_MAX,
