@@ -1,6 +1,7 @@
 // A live three-node cluster of each release is upgraded to the current build one member at a time,
 // under load. Old and new members lead in turn, and send each other snapshots.
 
+import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { logStatus, untilPurged } from '../cluster/harness/log-start.ts';
 import { MemberCluster } from '../cluster/harness/member-cluster.ts';
@@ -61,6 +62,17 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
     await eventually('a snapshot', async () => (await metric(cluster.member(id), installed)) > 0);
   }
 
+  /** Starts a member of the current build again with the cluster version held at `version`. */
+  async function restartHeld(id: number, version: number) {
+    expect(await cluster.terminate(id)).toBe(0);
+    cluster.member(id).checkout = CURRENT;
+    await cluster.member(id).start({ QUEEN_RAFT_MAX_CLUSTER_VERSION: String(version) });
+    await cluster.healthy();
+    await traffic.throughEveryMember();
+  }
+
+  const versionAt = (id: number) => metric(cluster.member(id), 'queen_cluster_version');
+
   async function lead(id: number) {
     await cluster.lead(id);
     await traffic.throughEveryMember();
@@ -78,19 +90,38 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
       // A new member installs the snapshot of an old leader, then leads the old members.
       await restartWithSnapshot(1, CURRENT, [2, 3]);
       await lead(1);
+      const releasedVersion = await versionAt(1);
+      expect(releasedVersion).toBeLessThan(CLUSTER_VERSION_MAX);
 
       // An old member installs the snapshot of a new leader, then leads the new members.
       await restart(2, CURRENT);
       await restartWithSnapshot(3, released, [1, 2]);
       await lead(3);
 
-      // A member is rolled back onto the checkpoints that the new build wrote, and upgraded again.
+      // The last old member is upgraded while it leads, and holds the cluster version back.
+      await restartHeld(3, releasedVersion);
+      await lead(2);
+      for (const id of cluster.members) expect(await versionAt(id)).toBe(releasedVersion);
+
+      // So a member can be rolled back onto the checkpoints that the new build wrote.
       await restart(1, released);
       await restart(1, CURRENT);
 
-      // The last old member is upgraded while it leads.
-      await lead(3);
+      // Without the hold the leader raises the version.
       await restart(3, CURRENT);
+      for (const id of cluster.members) {
+        await eventually('the raise', async () => (await versionAt(id)) === CLUSTER_VERSION_MAX);
+      }
+      await traffic.throughEveryMember();
+
+      // From now on the release refuses the directory, and leaves it usable.
+      await restart(1, CURRENT, async () => {
+        const member = cluster.member(1);
+        member.checkout = released;
+        await member.spawn();
+        expect((await member.exited()).code).toBe(1);
+        expect(member.log).toMatch(/directory format version \d+, this program knows/);
+      });
 
       await workload.drain();
       for (const id of cluster.members) await workload.verifyStored(cluster.member(id).client);

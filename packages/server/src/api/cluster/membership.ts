@@ -1,4 +1,4 @@
-// Changes of the cluster itself (control-plane reference §9.2), from any node. What is answered as done is
+// Changes of the cluster itself, from any node. What is answered as done is
 // committed; everything may be asked for again.
 
 import { BrokerError, shown } from '@queen-ts/protocol';

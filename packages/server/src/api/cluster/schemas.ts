@@ -1,4 +1,4 @@
-// Bodies and answers of the routes of the cluster itself (control-plane reference §9).
+// Bodies and answers of the routes of the cluster itself.
 
 import { z } from 'zod';
 import { Count } from '../fields.ts';
