@@ -1,10 +1,12 @@
 // Drains the queue as one consumer group: several workers, each popping whatever partition is ready,
-// acknowledging the batch, and popping again.
+// acknowledging the batch, and popping again. It pops by hand instead of calling `consume()`, to time
+// each pop and to verify the messages in the order in which the broker sent them.
 
+import type { Queen } from '@queen-ts/client';
+import { DemoError } from './demo-error.ts';
 import { Ledger } from './ledger.ts';
 import { Latencies } from './latencies.ts';
 import type { Flight } from './flights.ts';
-import type { BrokerClient } from './broker-client.ts';
 
 const WORKERS = 3;
 const BATCH_MESSAGES = 200;
@@ -14,7 +16,7 @@ const LONG_POLL_MS = 5_000;
 /** What a group works with. */
 export interface ConsumerGroupOptions {
   readonly name: string;
-  readonly client: BrokerClient;
+  readonly client: Queen;
   readonly queue: string;
   readonly generation: number;
   readonly flights: readonly Flight[];
@@ -56,14 +58,14 @@ export class ConsumerGroup {
   async #consumeBatch(stop: AbortSignal): Promise<void> {
     const { client, queue, onReceived } = this.#options;
     const startMs = performance.now();
-    const pop = client.pop({
-      queue,
-      group: this.name,
-      batch: BATCH_MESSAGES,
-      partitions: PARTITIONS_PER_POP,
-      timeoutMs: LONG_POLL_MS,
-      signal: stop,
-    });
+    const pop = client
+      .queue(queue)
+      .group(this.name)
+      .subscriptionMode('all')
+      .batch(BATCH_MESSAGES)
+      .partitions(PARTITIONS_PER_POP)
+      .timeoutMillis(LONG_POLL_MS)
+      .pop({ signal: stop });
     const messages = await pop.catch((error: unknown) => {
       // A worker that is still parked when the group is done hangs up.
       if (stop.aborted) return [];
@@ -73,6 +75,7 @@ export class ConsumerGroup {
     this.popLatencies.add(performance.now() - startMs);
     for (const message of messages) this.ledger.add(message);
     onReceived(messages.length);
-    await client.ack(this.name, messages);
+    const { success, error } = await client.ack(messages, 'completed', { group: this.name });
+    if (!success) throw new DemoError(`the broker refused an acknowledgement: ${error}`);
   }
 }

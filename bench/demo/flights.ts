@@ -21,6 +21,7 @@ export interface Flight {
   /** 0-based position in the data set: the order of sending inside a partition. */
   readonly position: number;
   readonly partition: string;
+  readonly record: FlightRecord;
   /** The payload exactly as it is sent, and has to come back. */
   readonly payloadText: string;
 }
@@ -32,6 +33,7 @@ export function loadFlights(): readonly Flight[] {
   return records.map((record, position) => ({
     position,
     partition: record.origin,
+    record,
     payloadText: JSON.stringify(record),
   }));
 }

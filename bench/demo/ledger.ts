@@ -1,9 +1,9 @@
 // What one consumer group received, checked message by message: the right payload, in push order
 // inside each partition, each once, none left out. Knows nothing of HTTP.
 
+import type { Message } from '@queen-ts/client';
 import { parseTransactionId } from './flights.ts';
 import type { Flight } from './flights.ts';
-import type { DeliveredMessage } from './broker-client.ts';
 
 /** What went wrong in a group; all zero in a run that verifies. */
 export interface Faults {
@@ -61,7 +61,7 @@ export class Ledger {
   }
 
   /** Accounts for a message, in the order of delivery. */
-  add(message: DeliveredMessage): void {
+  add(message: Message): void {
     const isRepeat = this.#addOffset(message.partition, message.offset);
     const identity = parseTransactionId(message.transactionId);
     const flight = identity && this.#flights[identity.position];

@@ -1,8 +1,11 @@
 // The demo: pushes 20,000 real flight records, one partition per airport, lets two consumer groups
 // drain them at the same time, and verifies every message. Exits 1 unless all of it holds.
 
-import { BrokerClient, DemoError } from './broker-client.ts';
+import { QueenError } from '@queen-ts/client';
+import type { Queen } from '@queen-ts/client';
+import { checkHealth, connect } from './connect.ts';
 import { ConsumerGroup } from './consumer-group.ts';
+import { DemoError } from './demo-error.ts';
 import { loadFlights } from './flights.ts';
 import { Latencies } from './latencies.ts';
 import { readOptions } from './options.ts';
@@ -26,23 +29,19 @@ async function main(): Promise<number> {
     if (faults.length === 0) console.log('\nevery message verified');
     return faults.length === 0 ? 0 : 1;
   } catch (error) {
-    if (!(error instanceof DemoError)) throw error;
+    if (!(error instanceof DemoError || error instanceof QueenError)) throw error;
     console.error(error.message);
     return 1;
   }
 }
 
 async function run(options: DemoOptions): Promise<RunResult> {
-  const client = new BrokerClient(options.url);
-  try {
-    await client.checkHealth();
-    return await runGeneration(client, options);
-  } finally {
-    client.close();
-  }
+  await using client = connect(options);
+  await checkHealth(client, options.url);
+  return await runGeneration(client, options);
 }
 
-async function runGeneration(client: BrokerClient, options: DemoOptions): Promise<RunResult> {
+async function runGeneration(client: Queen, options: DemoOptions): Promise<RunResult> {
   const { queue, stallMs } = options;
   const flights = loadFlights();
   const generation = await nextGeneration(client, queue);
@@ -59,7 +58,7 @@ async function runGeneration(client: BrokerClient, options: DemoOptions): Promis
   try {
     const drained = Promise.all(groups.map((group) => group.drain(stalled.signal)));
     const produced = produce({
-      client,
+      connect: () => connect(options),
       queue,
       generation,
       flights,
@@ -86,12 +85,9 @@ async function runGeneration(client: BrokerClient, options: DemoOptions): Promis
  * Every run appends one marker to a queue of its own: the offset that the broker answers numbers
  * the generations, without gaps and without two runs ever getting the same.
  */
-async function nextGeneration(client: BrokerClient, queue: string): Promise<number> {
-  const marker = {
-    queue: `${queue}-generations`,
-    payload: { startedAt: new Date().toISOString() },
-  };
-  const [verdict] = await client.push([JSON.stringify(marker)]);
+async function nextGeneration(client: Queen, queue: string): Promise<number> {
+  const marker = { data: { startedAt: new Date().toISOString() } };
+  const [verdict] = await client.queue(`${queue}-generations`).push(marker);
   if (verdict?.status !== 'queued' || verdict.offset === undefined) {
     throw new DemoError('the broker did not take the marker of this generation');
   }

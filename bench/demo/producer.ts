@@ -1,9 +1,10 @@
 // Pushes one generation of flights. Each partition belongs to one connection, which sends a batch
 // only after the last was answered: that is what makes a push order to verify.
 
+import { QueenError } from '@queen-ts/client';
+import type { PushResult as ItemResult, Queen } from '@queen-ts/client';
 import { transactionIdOf } from './flights.ts';
 import type { Flight } from './flights.ts';
-import type { BrokerClient } from './broker-client.ts';
 import type { Latencies } from './latencies.ts';
 
 const CONNECTIONS = 4;
@@ -26,7 +27,8 @@ export interface PushResult {
 
 /** What a producer works with. */
 export interface ProducerOptions {
-  readonly client: BrokerClient;
+  /** Each connection is a client of its own, because the calls of one client share requests. */
+  readonly connect: () => Queen;
   readonly queue: string;
   readonly generation: number;
   readonly flights: readonly Flight[];
@@ -43,10 +45,10 @@ export async function produce(options: ProducerOptions): Promise<PushResult> {
   const startMs = performance.now();
   await Promise.all(
     spreadOverConnections(flights).map(async (lane) => {
+      await using client = options.connect();
       for (let from = 0; from < lane.length; from += BATCH_MESSAGES) {
         const batch = lane.slice(from, from + BATCH_MESSAGES);
-        const items = batch.map((flight) => itemText(options, flight));
-        const verdicts = await options.latencies.measure(() => options.client.push(items));
+        const verdicts = await options.latencies.measure(() => push(client, batch, options));
         counts.requests += 1;
         batch.forEach((flight, i) => {
           const verdict = verdicts[i];
@@ -62,14 +64,23 @@ export async function produce(options: ProducerOptions): Promise<PushResult> {
   return { ...counts, ...checkOffsets(flights, offsets), offsets, elapsedMs };
 }
 
-function itemText(options: ProducerOptions, flight: Flight): string {
-  const head = JSON.stringify({
-    queue: options.queue,
-    partition: flight.partition,
-    transactionId: transactionIdOf(options.generation, flight.position),
-  });
-  // The payload text itself goes out, not a second serialisation of it.
-  return `${head.slice(0, -1)},"payload":${flight.payloadText}}`;
+/** Resolves with one result per flight, also when the broker refused some of them. */
+async function push(
+  client: Queen,
+  batch: readonly Flight[],
+  { queue, generation }: ProducerOptions,
+): Promise<readonly ItemResult[]> {
+  const items = batch.map(({ record, partition, position }) => ({
+    data: record,
+    partition,
+    transactionId: transactionIdOf(generation, position),
+  }));
+  try {
+    return await client.queue(queue).push(items);
+  } catch (error) {
+    if (error instanceof QueenError && error.results) return error.results as ItemResult[];
+    throw error;
+  }
 }
 
 /** Splits flights by partition; each lane keeps the order of the data set. */

@@ -1,0 +1,31 @@
+// Creates the demo's SDK clients, and checks that a broker is there.
+
+import { Queen, QueenError } from '@queen-ts/client';
+import { DemoError } from './demo-error.ts';
+import type { DemoOptions } from './options.ts';
+
+/** A client that makes one attempt per request, so that a failed request fails the run. */
+export function connect({ url }: DemoOptions): Queen {
+  const user = decodeURIComponent(`${url.username}:${url.password}`);
+  return new Queen({
+    url: url.origin,
+    headers: user === ':' ? {} : { authorization: `Basic ${Buffer.from(user).toString('base64')}` },
+    retryAttempts: 1,
+    handleSignals: false,
+  });
+}
+
+/** Throws DemoError unless the node responds and reports itself healthy. */
+export async function checkHealth(client: Queen, url: URL): Promise<void> {
+  try {
+    await client.admin.health();
+  } catch (error) {
+    if (!(error instanceof QueenError)) throw error;
+    const body = typeof error.body === 'string' ? error.body : JSON.stringify(error.body);
+    const message =
+      error.status === undefined
+        ? `no broker answers at ${url.origin}: start one with "npm start", or name another with QUEEN_URL`
+        : `the node at ${url.origin} is not healthy: ${body}`;
+    throw new DemoError(message, { cause: error });
+  }
+}
