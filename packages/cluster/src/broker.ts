@@ -120,7 +120,7 @@ export interface Broker {
    */
   waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean>;
   /** Whether a queue encrypts its messages, as far as this node has heard; false when there is none. */
-  encrypts(queue: string): boolean;
+  encrypts(queue: string, tenant?: string): boolean;
   /** Keys of receipts as far as this node has heard, newest first. */
   readonly receiptKeys: readonly ReceiptKey[];
   /** Payload bytes of what this pop delivered, for as long as it is rendered. */

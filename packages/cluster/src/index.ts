@@ -60,3 +60,5 @@ export type {
   TransportHandler,
   TransportStats,
 } from './transport/transport.ts';
+export { ScopedEphemeralQueues } from './ephemeral/scoped-queues.ts';
+export type { EphemeralAccess } from './ephemeral/scoped-queues.ts';

@@ -361,8 +361,8 @@ export class LocalBroker implements NodeBroker {
     return this.#appendWatch.wait(marks, options);
   }
 
-  encrypts(queue: string): boolean {
-    return this.#replica.engine.encrypts(queue);
+  encrypts(queue: string, tenant?: string): boolean {
+    return this.#replica.engine.encrypts(queue, tenant);
   }
 
   get receiptKeys(): readonly ReceiptKey[] {

@@ -3,7 +3,7 @@
 // owns no clock, no randomness and no I/O: time and ids come with the calls.
 
 import { assert, ByteWriter, CodecError, InvariantError } from '@queen-ts/base';
-import { EFFECT, EntryHeadReader, writeOutcome } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, EFFECT, EntryHeadReader, writeOutcome } from '@queen-ts/protocol';
 import type {
   Command,
   Outcome,
@@ -250,7 +250,7 @@ export class Engine {
    */
   holdUs(command: PopCommand): number {
     this.#assertOpen();
-    return holdUs(this.#context, command);
+    return this.#context.within(command, holdUs);
   }
 
   /**
@@ -365,7 +365,9 @@ export class Engine {
     this.#state.signals.drain((queue, groupNumber, partition) => {
       if (queue === 0 && groupNumber === 0) {
         if (visitor.everything !== undefined) return visitor.everything();
-        for (const { number } of this.#state.queuesByName.values()) visitor.appended(number, 0);
+        for (const { number, isDeleted } of this.#state.queues.values()) {
+          if (!isDeleted) visitor.appended(number, 0);
+        }
         return;
       }
       if (groupNumber === 0) {
@@ -384,6 +386,11 @@ export class Engine {
     return queue === undefined || queue.isDeleted ? undefined : queue.name;
   }
 
+  /** Tenant of a queue; undefined once it is removed. */
+  queueTenant(queueNumber: number): string | undefined {
+    return this.#state.queues.get(queueNumber)?.tenant;
+  }
+
   /** Labels of a queue; undefined once it is deleted. */
   queueLabels(queueNumber: number): QueueLabels | undefined {
     const queue = this.#state.queues.get(queueNumber);
@@ -391,8 +398,8 @@ export class Engine {
   }
 
   /** Whether a queue encrypts its messages; false when there is none. */
-  encrypts(queueName: string): boolean {
-    return this.#state.queuesByName.get(queueName)?.options.encryptionEnabled === true;
+  encrypts(queueName: string, tenant = DEFAULT_TENANT): boolean {
+    return this.#state.tenants.queuesOf(tenant).get(queueName)?.options.encryptionEnabled === true;
   }
 
   /** Name of a partition; undefined once it is removed. */
@@ -423,7 +430,7 @@ export class Engine {
 
   /** Number of queues that are not deleted. */
   queueCount(): number {
-    return this.#state.queuesByName.size;
+    return this.#state.tenants.queueCount;
   }
 
   /** Number of partitions of queues that are not deleted. */

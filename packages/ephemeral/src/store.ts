@@ -2,7 +2,7 @@
 // out of `serve`, which is called after everything that could have brought something.
 
 import { DeadlineHeap, encodeUtf8 } from '@queen-ts/base';
-import { EPHEMERAL_OUTCOMES, ephemeralOptionsOf } from '@queen-ts/protocol';
+import { EPHEMERAL_OUTCOMES, ephemeralOptionsOf, splitTenantKey } from '@queen-ts/protocol';
 import type {
   EphemeralAck,
   EphemeralCeilings,
@@ -46,7 +46,9 @@ export class EphemeralStore {
   readonly epoch: string;
   /** Of queues that are gone. */
   readonly #dropsBefore: Drops = { bounds: 0, ttl: 0, retry: 0 };
+  /** By `tenantKey`, which is a queue's name everywhere in this package. */
   readonly queues = new Map<string, EphemeralQueue>();
+  readonly #byTenant = new Map<string, Set<EphemeralQueue>>();
   readonly #limits: StoreLimits;
   readonly #node: NodeParts;
   readonly #ids = new MessageIdReader();
@@ -78,6 +80,11 @@ export class EphemeralStore {
   /** Memory in use, in bytes. */
   get bytes(): number {
     return this.#node.messages.heap.usedBytes + this.#node.overhead.bytes;
+  }
+
+  /** The queues of one tenant, oldest first. */
+  queuesOf(tenant: string): Iterable<EphemeralQueue> {
+    return this.#byTenant.get(tenant) ?? [];
   }
 
   /** Messages of all queues. */
@@ -318,6 +325,11 @@ export class EphemeralStore {
     const options = ephemeralOptionsOf(sent, this.#limits);
     const queue = new EphemeralQueue(this.#node, { name, sent, options, usedMs: nowMs });
     this.queues.set(name, queue);
+    const { tenant } = splitTenantKey(name);
+    this.#byTenant.set(
+      tenant,
+      (this.#byTenant.get(tenant) ?? new Set<EphemeralQueue>()).add(queue),
+    );
     return queue;
   }
 
@@ -325,6 +337,10 @@ export class EphemeralStore {
     addDrops(this.#dropsBefore, queue.contents.drops);
     queue.close();
     this.queues.delete(queue.name);
+    const { tenant } = splitTenantKey(queue.name);
+    const ofTenant = this.#byTenant.get(tenant)!;
+    ofTenant.delete(queue);
+    if (ofTenant.size === 0) this.#byTenant.delete(tenant);
     this.#touched.delete(queue);
     this.#schedule(queue, Infinity);
   }

@@ -1,8 +1,10 @@
 // What a node shows of its queues (wire contract §15.1).
 
-import type { EphemeralOptions } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, isGranted, splitTenantKey } from '@queen-ts/protocol';
+import type { Access, EphemeralOptions } from '@queen-ts/protocol';
 import type { Drops } from './contents.ts';
 import type { EphemeralQueue } from './queue.ts';
+import type { EphemeralStore } from './store.ts';
 
 /** One queue in a listing. */
 export interface QueueRow {
@@ -16,6 +18,13 @@ export interface QueueRow {
   readonly groups: number;
   readonly drops: Drops;
   readonly options: EphemeralOptions;
+}
+
+/** The queues that one caller may see. */
+export interface EphemeralListing {
+  readonly queues: readonly QueueRow[];
+  /** The node's memory in use if these are all its queues; otherwise the sum of their `bytes`. */
+  readonly bytes: number;
 }
 
 /** How much of a queue waits, for one group or at all. */
@@ -41,10 +50,19 @@ export interface DepthView {
 /** Partitions that are listed, at most. */
 const PARTITIONS_LISTED_MAX = 10_000;
 
+/** Lists the queues of a caller, without looking at those of other tenants. */
+export function listingOf(store: EphemeralStore, access: Access | undefined): EphemeralListing {
+  const queues = Array.from(store.queuesOf(access?.tenant ?? DEFAULT_TENANT), queueRowOf).filter(
+    ({ queue }) => isGranted(access?.grants, queue),
+  );
+  const isAll = access === undefined && queues.length === store.queues.size;
+  return { queues, bytes: isAll ? store.bytes : queues.reduce((sum, { bytes }) => sum + bytes, 0) };
+}
+
 /** Shows a queue in a listing. */
 export function queueRowOf({ name, sent, contents, options }: EphemeralQueue): QueueRow {
   return {
-    queue: name,
+    queue: splitTenantKey(name).name,
     tier: sent === undefined ? 'implicit' : 'declared',
     depth: contents.count,
     bytes: contents.bytes,
@@ -71,7 +89,7 @@ export function depthOf(
     partitions.push({ partition: partition.name, pending, bytes: partition.bytes });
   }
   return {
-    queue: name,
+    queue: splitTenantKey(name).name,
     group: groupName ?? null,
     tier: sent === undefined ? 'implicit' : 'declared',
     pending: group?.pendingCount ?? contents.count,

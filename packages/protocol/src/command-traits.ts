@@ -23,34 +23,45 @@ export type OutcomeFor<K extends Command['kind']> = OutcomeOf<
 const SETTLE = { lane: 'settle', growsDisk: false, clusterVersion: 1 } as const;
 const STORE = { lane: 'store', growsDisk: false, clusterVersion: 1 } as const;
 
+/** A command that names one queue, and one whose planner finds its queues in the caller's scope. */
+const ONE_QUEUE = { namedQueues: ({ queue }: { readonly queue: string }): string[] => [queue] };
+const IN_SCOPE = { namedQueues: (): string[] => [] };
+
+/** The cluster version from which commands carry a tenant or grants. */
+export const TENANCY_CLUSTER_VERSION = 2;
+
 const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K>> } = {
   push: {
     ...STORE,
     outcome: { kind: 'push' },
+    namedQueues: ({ queues }) => queues,
     growsDisk: true,
     payloadBytes: ({ body }) => body.length,
   },
   pop: {
     outcome: { kind: 'pop' },
+    namedQueues: ({ scope }) => (scope.kind === 'labels' ? [] : [scope.queue]),
     lane: 'pop',
     growsDisk: false,
     clusterVersion: 1,
     // The search was cut short before it found anything; the engine resumes it where it stopped.
     nextStep: (command, { isCut }) => (isCut ? command : undefined),
   },
-  ack: { ...SETTLE, outcome: { kind: 'ack' }, nextStep: resume },
+  ack: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'ack' }, nextStep: resume },
   transaction: {
     ...STORE,
     outcome: { kind: 'transaction' },
+    namedQueues: ({ push }) => push?.queues ?? [],
     growsDisk: ({ push }) => push !== undefined,
     payloadBytes: ({ push }) => push?.body.length ?? 0,
   },
-  extend: { ...SETTLE, outcome: { kind: 'extend' } },
+  extend: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'extend' } },
   release: { ...SETTLE, outcome: { kind: 'release' } },
-  configure: { ...STORE, outcome: { kind: 'configure' } },
-  deleteQueue: { ...SETTLE, outcome: { kind: 'deleteQueue' } },
+  configure: { ...STORE, ...ONE_QUEUE, outcome: { kind: 'configure' } },
+  deleteQueue: { ...SETTLE, ...ONE_QUEUE, outcome: { kind: 'deleteQueue' } },
   seek: {
     ...STORE,
+    ...ONE_QUEUE,
     outcome: { kind: 'seek' },
     mayBeLong: true,
     nextStep: (command, outcome) =>
@@ -61,31 +72,40 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
   },
   deleteGroup: {
     ...SETTLE,
+    ...ONE_QUEUE,
     outcome: { kind: 'deleteGroup' },
     mayBeLong: true,
     nextStep: (command, outcome) =>
       resume({ ...command, countedBefore: outcome.cursorsDeleted }, outcome),
   },
-  subscribe: { ...STORE, outcome: { kind: 'subscribe' } },
-  replayDeadLetter: { ...STORE, outcome: { kind: 'replayDeadLetter' }, growsDisk: true },
+  subscribe: { ...STORE, ...IN_SCOPE, outcome: { kind: 'subscribe' } },
+  replayDeadLetter: {
+    ...STORE,
+    outcome: { kind: 'replayDeadLetter' },
+    namedQueues: ({ queue }) => (queue === undefined ? [] : [queue]),
+    growsDisk: true,
+  },
   purgeDeadLetters: {
     ...SETTLE,
+    ...ONE_QUEUE,
     outcome: { kind: 'deletedDeadLetters' },
     mayBeLong: true,
     nextStep: (command, outcome) => resume({ ...command, countedBefore: outcome.deleted }, outcome),
   },
   deleteDeadLetters: {
     ...SETTLE,
+    ...IN_SCOPE,
     outcome: { kind: 'deletedDeadLetters' },
     mayBeLong: true,
     nextStep: (command, outcome) => resume({ ...command, countedBefore: outcome.deleted }, outcome),
   },
   maintenance: { ...SETTLE, outcome: { kind: 'maintenance' } },
-  declareEphemeral: { ...STORE, outcome: { kind: 'declareEphemeral' } },
-  settle: { ...SETTLE, outcome: { kind: 'settle' }, nextStep: resume },
-  renew: { ...SETTLE, outcome: { kind: 'renew' }, nextStep: resume },
+  declareEphemeral: { ...STORE, ...ONE_QUEUE, outcome: { kind: 'declareEphemeral' } },
+  settle: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'settle' }, nextStep: resume },
+  renew: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'renew' }, nextStep: resume },
   setMode: {
     ...STORE,
+    ...ONE_QUEUE,
     outcome: { kind: 'setMode' },
     mayBeLong: ({ inFlight }) => inFlight === 'force',
     nextStep: resume,
@@ -93,6 +113,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
   rotateReceiptKey: { ...STORE, outcome: { kind: 'rotateReceiptKey' } },
   reclaim: {
     ...SETTLE,
+    ...ONE_QUEUE,
     outcome: { kind: 'reclaim' },
     mayBeLong: true,
     nextStep: (command, outcome) =>
@@ -123,7 +144,13 @@ export function growsDisk(command: Command): boolean {
 
 /** The lowest cluster version at which a command may be planned. */
 export function clusterVersionOf(command: Command): number {
-  return valueOf(traitsOf(command.kind).clusterVersion, command);
+  const version = valueOf(traitsOf(command.kind).clusterVersion, command);
+  return command.access === undefined ? version : Math.max(version, TENANCY_CLUSTER_VERSION);
+}
+
+/** The queues that a command names; undefined when it is cluster-wide. */
+export function namedQueuesOf(command: Command): readonly string[] | undefined {
+  return traitsOf(command.kind).namedQueues?.(command);
 }
 
 /** Bytes of users' data that a command holds. */

@@ -5,6 +5,7 @@
 import type { Id128 } from './ids.ts';
 import type { QueueOptionsPatch } from './queue-options.ts';
 import type { SettleCommand } from './receipt-commands.ts';
+import type { Scoped } from './tenancy/access.ts';
 
 /** Words of one 128-bit value in the id columns below. */
 export const ID_WORDS = 4;
@@ -87,7 +88,7 @@ export type PopScope =
   | { readonly kind: 'labels'; readonly namespace: string; readonly task: string };
 
 /** One attempt to claim (wire contract §2). Parking and deadlines belong to the broker, not to the plan. */
-export interface PopCommand {
+export interface PopCommand extends Scoped {
   readonly kind: 'pop';
   readonly scope: PopScope;
   /** Group name; queue mode is `QUEUE_MODE_GROUP`. */

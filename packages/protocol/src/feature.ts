@@ -23,6 +23,11 @@ export interface CommandTraits<C extends Kinded, O extends Kinded> {
   readonly growsDisk: Trait<C, boolean>;
   /** The lowest cluster version at which every member can read the command and what it writes. */
   readonly clusterVersion: Trait<C, number>;
+  /**
+   * The queues that it names; each needs a grant. Absent for a cluster-wide command, which is refused to
+   * tenants and to tokens with grants.
+   */
+  readonly namedQueues?: (command: C) => readonly string[];
   /** Bytes of users' data that it holds while queued; they count against the lane's limit. Default 0. */
   readonly payloadBytes?: Trait<C, number>;
   /** Whether it counts against the limit of multi-step commands. Default false. */

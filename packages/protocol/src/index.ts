@@ -102,6 +102,8 @@ export {
   growsDisk,
   laneOf,
   mayBeLong,
+  namedQueuesOf,
+  TENANCY_CLUSTER_VERSION,
   nextStep,
   outcomeKindOf,
   payloadBytesOf,
@@ -305,4 +307,13 @@ export {
   SEALING,
 } from './sealing.ts';
 export type { PayloadOpener, SealPlace, Sealing } from './sealing.ts';
+export {
+  accessKey,
+  isGranted,
+  notGranted,
+  splitTenantKey,
+  tenantField,
+  tenantKey,
+} from './tenancy/access.ts';
+export type { Access } from './tenancy/access.ts';
 export { isUuidText, parseTenant, TENANT_BYTES_MAX } from './tenancy/tenant.ts';

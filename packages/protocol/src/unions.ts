@@ -31,20 +31,23 @@ import type {
 } from './outcomes.ts';
 import type { ReceiptCommand } from './receipt-commands.ts';
 import type { ReceiptOutcome } from './receipt-outcomes.ts';
+import type { Scoped } from './tenancy/access.ts';
 
 /** Every prepared command. */
-export type Command =
-  | PushCommand
-  | PopCommand
-  | AckCommand
-  | TransactionCommand
-  | ExtendCommand
-  | ReleaseCommand
-  | ConfigureCommand
-  | DeleteQueueCommand
-  | AdminCommand
-  | ReceiptCommand
-  | FeatureCommand;
+export type Command = Scoped &
+  (
+    | PushCommand
+    | PopCommand
+    | AckCommand
+    | TransactionCommand
+    | ExtendCommand
+    | ReleaseCommand
+    | ConfigureCommand
+    | DeleteQueueCommand
+    | AdminCommand
+    | ReceiptCommand
+    | FeatureCommand
+  );
 
 /** The command of a kind. */
 export type CommandOf<K extends Command['kind']> = Extract<Command, { kind: K }>;

@@ -2,12 +2,15 @@
 
 import { UuidMinter } from '@queen-ts/base';
 import type { Clock, Rng } from '@queen-ts/base';
-import type { Broker, ClusterAdmin, EphemeralQueues } from '@queen-ts/cluster';
+import type { Broker, ClusterAdmin, EphemeralAccess, EphemeralQueues } from '@queen-ts/cluster';
+import { AckItems, PushItems } from '@queen-ts/protocol';
+import type { Access } from '@queen-ts/protocol';
 import type { Logger } from 'pino';
 import type { Config } from './config/config.ts';
 import { Encryption } from './encryption/encryption.ts';
 import type { EncryptionSettings } from './encryption/encryption.ts';
 import { ByteBudget } from './http/byte-budget.ts';
+import { LongAnswers } from './http/long-answers.ts';
 import { EdgeCounters } from './metrics/edge-counters.ts';
 import { Receipts } from './receipts/receipts.ts';
 
@@ -50,15 +53,24 @@ export interface EdgeParts {
   readonly popsMax?: number;
 }
 
-/** The edge of one node. */
-export interface Edge extends EdgeParts {
+/** The edge of one node. `broker`, `ephemeral`, `encryption` and `receipts` are limited to `access`. */
+export interface Edge extends Omit<EdgeParts, 'ephemeral'> {
+  /** Undefined for the default tenant without grants. */
+  readonly access: Access | undefined;
+  readonly ephemeral: EphemeralAccess;
+  /** The ephemeral queues of all tenants: not for tenant-scoped routes. */
+  readonly allEphemeral: EdgeParts['ephemeral'];
   readonly ids: UuidMinter;
   readonly counters: EdgeCounters;
   readonly encryption: Encryption;
   readonly receipts: Receipts;
   readonly pushBudget: ByteBudget;
   readonly controlBudget: ByteBudget;
-  readonly popsMax: number;
+  /** Pops in progress, of durable and of ephemeral queues. */
+  readonly pops: LongAnswers;
+  readonly ephemeralPops: LongAnswers;
+  /** For the body parsers, which are synchronous. */
+  readonly scratch: { readonly push: PushItems; readonly ack: AckItems };
   readonly startedUs: number;
 }
 
@@ -67,13 +79,17 @@ export function createEdge(parts: EdgeParts): Edge {
   const { admitBytesMax, admitHoldMs } = parts.config;
   return {
     ...parts,
+    access: undefined,
+    allEphemeral: parts.ephemeral,
     ids: new UuidMinter(parts.clock, parts.rng),
     counters: new EdgeCounters(),
     encryption: new Encryption(parts, parts.config),
     receipts: new Receipts(parts.broker, parts.clock),
     pushBudget: new ByteBudget({ bytesMax: admitBytesMax, holdMs: admitHoldMs }),
     controlBudget: new ByteBudget({ bytesMax: CONTROL_BYTES_MAX, holdMs: admitHoldMs }),
-    popsMax: parts.popsMax ?? POPS_MAX,
+    pops: new LongAnswers(parts.popsMax ?? POPS_MAX),
+    ephemeralPops: new LongAnswers(parts.popsMax ?? POPS_MAX),
+    scratch: { push: new PushItems(), ack: new AckItems() },
     startedUs: parts.clock.monotonicUs(),
   };
 }

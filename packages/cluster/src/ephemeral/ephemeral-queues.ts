@@ -1,11 +1,11 @@
 // Ephemeral queues as the HTTP edge sees them: whichever member owns a partition, any node answers.
 
 import type { Clock, Rng } from '@queen-ts/base';
-import { depthOf, MessageIdReader, PushRate, queueRowOf } from '@queen-ts/ephemeral';
+import { depthOf, listingOf, MessageIdReader, PushRate } from '@queen-ts/ephemeral';
 import type {
   Batch,
   DepthView,
-  QueueRow,
+  EphemeralListing,
   RateLimit,
   StoreLimits,
   Watch,
@@ -15,8 +15,15 @@ import {
   DEFAULT_PARTITION,
   EPHEMERAL_ACK,
   EPHEMERAL_OUTCOMES,
+  TENANCY_CLUSTER_VERSION,
 } from '@queen-ts/protocol';
-import type { EphemeralAck, EphemeralPop, EphemeralPush, RequestId } from '@queen-ts/protocol';
+import type {
+  Access,
+  EphemeralAck,
+  EphemeralPop,
+  EphemeralPush,
+  RequestId,
+} from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 import type { CancelSignal } from '../broker.ts';
 import type { Settings } from '../replica.ts';
@@ -54,7 +61,7 @@ export interface EphemeralQueuesParts {
   readonly rng: Rng;
   readonly limits: EphemeralLimits;
   /** Where declarations and the switch are. */
-  readonly settings: () => Pick<Settings, 'ephemeral' | 'maintenance'>;
+  readonly settings: () => Pick<Settings, 'clusterVersion' | 'ephemeral' | 'maintenance'>;
   /** Undefined for a node that is alone. */
   readonly transport: CallTransport | undefined;
 }
@@ -221,11 +228,17 @@ export class EphemeralQueues {
     return wereThere.includes(true);
   }
 
-  /** What this node has of its queues, and the memory that all of them take. */
-  list(): { readonly queues: readonly QueueRow[]; readonly bytes: number } {
+  /** What this node has of the queues that a caller may see. */
+  list(access?: Access): EphemeralListing {
     this.local.refresh();
-    const { store } = this.local;
-    return { queues: [...store.queues.values()].map(queueRowOf), bytes: store.bytes };
+    return listingOf(this.local.store, access);
+  }
+
+  /** Throws `cluster_version` while some member may not know about tenants. */
+  requireTenancy(): void {
+    if (this.#parts.settings().clusterVersion >= TENANCY_CLUSTER_VERSION) return;
+    const message = `tenants need cluster version ${TENANCY_CLUSTER_VERSION}: upgrade every member`;
+    throw new BrokerError('cluster_version', message);
   }
 
   /** What waits in this node's part of a queue; undefined when it has none. */

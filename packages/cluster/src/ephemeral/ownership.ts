@@ -4,7 +4,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import { ownerOf } from '@queen-ts/ephemeral';
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { splitTenantKey } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
 
 /** The owners of one cluster at one time. Plain values: it travels between members. */
@@ -22,6 +22,7 @@ export interface OwnerView {
 
 /** Names one partition. */
 export interface PartitionPlace {
+  /** The queue's `tenantKey`. */
   readonly queue: string;
   readonly partition: string;
 }
@@ -65,7 +66,8 @@ export class Ownership {
   ownerOf({ queue, partition }: PartitionPlace): NodeId | undefined {
     const { members } = this;
     if (members.length <= 1) return members[0];
-    return ownerOf(members, { tenant: DEFAULT_TENANT, queue, partition });
+    const { tenant, name } = splitTenantKey(queue);
+    return ownerOf(members, { tenant, queue: name, partition });
   }
 
   /**

@@ -118,8 +118,8 @@ export class MemberBroker implements Broker {
     return this.#fetched.get(outcome) ?? this.#parts.local.payloads;
   }
 
-  encrypts(queue: string): boolean {
-    return this.#parts.local.encrypts(queue);
+  encrypts(queue: string, tenant?: string): boolean {
+    return this.#parts.local.encrypts(queue, tenant);
   }
 
   get receiptKeys(): readonly ReceiptKey[] {

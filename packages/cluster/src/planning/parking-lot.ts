@@ -3,7 +3,8 @@
 // again. Parking, leaving and timing out never look at another pop.
 
 import { assert, DeadlineHeap, Fifo } from '@queen-ts/base';
-import type { PopCommand } from '@queen-ts/protocol';
+import type { Access, PopCommand } from '@queen-ts/protocol';
+import { accessKey, isGranted, tenantKey } from '@queen-ts/protocol';
 import type { PopRequest } from '../request.ts';
 
 /** Labels of a queue, as a discovery pop matches them. */
@@ -14,6 +15,8 @@ export interface QueueLabels {
 
 /** What became claimable in one queue since the last look. */
 export interface Claimable {
+  /** Absent means the default tenant. */
+  readonly tenant?: string;
   readonly queue: string;
   readonly labels: QueueLabels;
   /** The groups that may claim; undefined means all (something was appended). */
@@ -37,6 +40,8 @@ interface Lane {
   readonly waiters: GroupWaiters;
   /** Undefined for pops that take any partition. */
   readonly partition: string | undefined;
+  /** Set for discovery pops with grants: what one of them cannot claim, none of them can. */
+  readonly access: Access | undefined;
   oldest: Slot | undefined;
   newest: Slot | undefined;
   isDue: boolean;
@@ -46,9 +51,11 @@ interface Lane {
 interface GroupWaiters {
   anyPartition: Lane | undefined;
   pinned: Map<string, Lane> | undefined;
+  /** Discovery pops with grants, by `accessKey`. */
+  granted: Map<string, Lane> | undefined;
 }
 
-/** Waiters by queue name or by {@link labelKey}, and then by group. */
+/** Waiters by the `tenantKey` of a queue name or of a {@link labelKey}, and then by group. */
 type WaiterIndex = Map<string, Map<string, GroupWaiters>>;
 
 /** Parked pops of this node, bounded by its owner. */
@@ -121,11 +128,12 @@ export class ParkingLot {
 
   /** Makes the lanes due that `claimable` may serve. */
   notify(claimable: Claimable): void {
-    this.#notifyGroups(this.#byQueue.get(claimable.queue), claimable);
+    const { tenant } = claimable;
+    this.#notifyGroups(this.#byQueue.get(tenantKey(tenant, claimable.queue)), claimable);
     if (this.#byLabels.size === 0) return;
     const { namespace, task } = claimable.labels;
     for (const key of [labelKey(namespace, task), labelKey(namespace, ''), labelKey('', task)]) {
-      this.#notifyGroups(this.#byLabels.get(key), claimable);
+      this.#notifyGroups(this.#byLabels.get(tenantKey(tenant, key)), claimable);
     }
   }
 
@@ -161,8 +169,17 @@ export class ParkingLot {
       const waiters = groups.get(group);
       // A pop that can only be served here goes before those that can be served elsewhere too.
       if (waiters?.pinned !== undefined) this.#notifyPinned(waiters.pinned, claimable.partitions());
-      this.#markDue(waiters?.anyPartition);
+      if (waiters?.granted === undefined) this.#markDue(waiters?.anyPartition);
+      else this.#notifyGranted(waiters.granted, waiters.anyPartition, claimable.queue);
     }
+  }
+
+  /** The lane with the oldest pop goes first, so that no set of grants starves another. */
+  #notifyGranted(granted: Map<string, Lane>, unlimited: Lane | undefined, queue: string): void {
+    const lanes = [...granted.values()].filter(({ access }) => isGranted(access?.grants, queue));
+    if (unlimited !== undefined) lanes.push(unlimited);
+    lanes.sort((a, b) => a.oldest!.pop.ticket - b.oldest!.pop.ticket);
+    for (const lane of lanes) this.#markDue(lane);
   }
 
   #notifyPinned(pinned: Map<string, Lane>, partitions: Iterable<string> | 'all'): void {
@@ -177,11 +194,23 @@ export class ParkingLot {
     this.#due.push(lane);
   }
 
-  #laneOf({ scope, group }: PopCommand): Lane {
-    const [index, key] = this.#placeOf(scope);
+  #laneOf(command: PopCommand): Lane {
+    const { scope, group, access } = command;
+    const [index, key] = this.#placeOf(command);
     const groups = index.get(key) ?? new Map<string, GroupWaiters>();
-    const waiters = groups.get(group) ?? { anyPartition: undefined, pinned: undefined };
+    const waiters = groups.get(group) ?? {
+      anyPartition: undefined,
+      pinned: undefined,
+      granted: undefined,
+    };
     index.set(key, groups.set(group, waiters));
+    if (scope.kind === 'labels' && access?.grants !== undefined) {
+      waiters.granted ??= new Map();
+      const grantsKey = accessKey(access);
+      const lane = waiters.granted.get(grantsKey) ?? newLane(waiters, undefined, access);
+      waiters.granted.set(grantsKey, lane);
+      return lane;
+    }
     if (scope.kind !== 'partition') return (waiters.anyPartition ??= newLane(waiters, undefined));
     waiters.pinned ??= new Map();
     const lane = waiters.pinned.get(scope.partition) ?? newLane(waiters, scope.partition);
@@ -189,25 +218,27 @@ export class ParkingLot {
     return lane;
   }
 
-  #closeLane({ waiters, partition }: Lane, { scope, group }: PopCommand): void {
-    if (partition === undefined) waiters.anyPartition = undefined;
+  #closeLane({ waiters, partition, access }: Lane, command: PopCommand): void {
+    if (access !== undefined) waiters.granted?.delete(accessKey(access));
+    else if (partition === undefined) waiters.anyPartition = undefined;
     else waiters.pinned?.delete(partition);
     if (waiters.pinned?.size === 0) waiters.pinned = undefined;
-    if (waiters.anyPartition !== undefined || waiters.pinned !== undefined) return;
-    const [index, key] = this.#placeOf(scope);
+    if (waiters.granted?.size === 0) waiters.granted = undefined;
+    if ((waiters.anyPartition ?? waiters.pinned ?? waiters.granted) !== undefined) return;
+    const [index, key] = this.#placeOf(command);
     const groups = index.get(key)!;
-    groups.delete(group);
+    groups.delete(command.group);
     if (groups.size === 0) index.delete(key);
   }
 
-  #placeOf(scope: PopCommand['scope']): readonly [WaiterIndex, string] {
-    if (scope.kind !== 'labels') return [this.#byQueue, scope.queue];
-    return [this.#byLabels, labelKey(scope.namespace, scope.task)];
+  #placeOf({ scope, access }: PopCommand): readonly [WaiterIndex, string] {
+    if (scope.kind !== 'labels') return [this.#byQueue, tenantKey(access?.tenant, scope.queue)];
+    return [this.#byLabels, tenantKey(access?.tenant, labelKey(scope.namespace, scope.task))];
   }
 }
 
-function newLane(waiters: GroupWaiters, partition: string | undefined): Lane {
-  return { waiters, partition, oldest: undefined, newest: undefined, isDue: false };
+function newLane(waiters: GroupWaiters, partition: string | undefined, access?: Access): Lane {
+  return { waiters, partition, access, oldest: undefined, newest: undefined, isDue: false };
 }
 
 function labelKey(namespace: string, task: string): string {

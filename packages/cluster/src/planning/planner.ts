@@ -232,11 +232,12 @@ export class Planner {
     const engine = this.#engine;
     const queue = engine.queueName(queueNumber);
     const labels = engine.queueLabels(queueNumber);
-    if (queue === undefined || labels === undefined) return;
+    const tenant = engine.queueTenant(queueNumber);
+    if (queue === undefined || labels === undefined || tenant === undefined) return;
     const isWhole = signal.partitions.has(0);
     const partitions = (): Iterable<string> | 'all' =>
       isWhole ? 'all' : this.#partitionNames(signal.partitions);
-    this.#parts.lot.notify({ queue, labels, groups: signal.groups, partitions });
+    this.#parts.lot.notify({ tenant, queue, labels, groups: signal.groups, partitions });
   }
 
   #takeSignals(): ReadonlyMap<number, QueueSignals> {

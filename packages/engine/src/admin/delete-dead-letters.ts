@@ -21,7 +21,7 @@ export function planPurgeDeadLetters(
 ): DeletedDeadLettersOutcome {
   const { state } = context;
   const { deadLetters, partitions } = state;
-  const queue = state.queuesByName.get(command.queue);
+  const queue = context.scope.queueNamed(command.queue);
   let deleted = command.countedBefore ?? 0;
   if (queue === undefined) return outcome(deleted, undefined);
   const { from, budget } = stepOf(context, command);
@@ -46,11 +46,10 @@ export function planDeleteDeadLetters(
 ): DeletedDeadLettersOutcome {
   const { state } = context;
   const { deadLetters } = state;
-  const partitionRow = state.partitions.numbers.get(command.partition);
+  const partitionRow = context.scope.partitionRow(command.partition);
   let deleted = command.countedBefore ?? 0;
   const { identity, openBlocks } = state;
-  const isKnown = partitionRow !== 0 && state.queueOf(partitionRow) !== undefined;
-  if (!isKnown || identity === undefined) return outcome(deleted, undefined);
+  if (partitionRow === 0 || identity === undefined) return outcome(deleted, undefined);
   const sought = soughtId(identity.hashKey, command.transactionId);
   const costBytesEnd = openBlocks.costBytes + STEP_BYTES_MAX;
   const { from, budget } = stepOf(context, command);

@@ -14,7 +14,7 @@ export function planDeleteGroup(
   command: DeleteGroupCommand,
 ): DeleteGroupOutcome {
   const { state } = context;
-  const group = state.queuesByName.get(command.queue)?.groupByName(command.group);
+  const group = context.scope.queueNamed(command.queue)?.groupByName(command.group);
   const countedBefore = command.countedBefore ?? 0;
   if (group === undefined) return outcome(countedBefore, false, undefined);
   const { partitions } = group.queue;

@@ -19,7 +19,7 @@ export function planReplayDeadLetter(
   const { state } = context;
   const row = deadLetterRow(state, command.id);
   const partitionRow = row === 0 ? 0 : state.deadLetters.partitionRow.get(row);
-  const source = row === 0 ? undefined : state.queueOf(partitionRow);
+  const source = context.scope.queueOf(partitionRow);
   if (source === undefined) return gone(command);
   const record = readDeadLetter(state, row);
   const queue = command.queue ?? source.name;

@@ -10,7 +10,7 @@ export function planSubscribe(context: PlanContext, command: SubscribeCommand): 
   const { state } = context;
   let queuesUpdated = 0;
   if (command.group === QUEUE_MODE_GROUP) return { kind: 'subscribe', queuesUpdated };
-  for (const queue of state.queuesByName.values()) {
+  for (const queue of context.scope.queues()) {
     const group = queue.groupByName(command.group);
     if (group?.isRegistered !== true) continue;
     context.emit({

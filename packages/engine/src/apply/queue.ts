@@ -33,17 +33,17 @@ export function applyQueuePut(state: State, effect: QueuePutEffect): void {
     return;
   }
   assert(effect.queue === state.nextQueue, () => `queue ${effect.queue}, not ${state.nextQueue}`);
-  assert(!state.queuesByName.has(effect.name), () => `the name of queue ${effect.queue} is taken`);
-  const { queue: number, name, id, createdUs, options } = effect;
-  const queue = new QueueState({ number, name, id, createdUs, options });
+  const queue = new QueueState({ ...effect, number: effect.queue });
+  const isTaken = state.tenants.queuesOf(queue.tenant).has(queue.name);
+  assert(!isTaken, () => `the name of queue ${effect.queue} is taken`);
   state.nextQueue += 1;
-  state.queues.set(number, queue);
+  state.queues.set(queue.number, queue);
   publishQueue(state, queue);
 }
 
 /** Makes a queue visible by its name and labels. */
 export function publishQueue(state: State, queue: QueueState): void {
-  state.queuesByName.set(queue.name, queue);
+  state.tenants.add(queue);
   state.labels.add(queue);
   state.idMemory.add(queue.rememberUs);
 }
@@ -53,7 +53,7 @@ export function applyQueueDelete(state: State, effect: QueueDeleteEffect): void 
   const queue = queueByNumber(state, effect.queue);
   assert(!queue.isDeleted, () => `queue ${effect.queue} is deleted already`);
   queue.isDeleted = true;
-  state.queuesByName.delete(queue.name);
+  state.tenants.remove(queue);
   state.labels.remove(queue);
   state.idMemory.remove(queue.rememberUs);
   unwatchQueue(queue);

@@ -2,6 +2,7 @@
 // pieces are encoded, and wherever the replay of the following entries begins.
 
 import { ByteReader, SeededRng, randomBelow } from '@queen-ts/base';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
 import { Engine } from '../engine.ts';
 import { EngineDriver, dump, pushCommand } from '../testing.ts';
@@ -431,7 +432,7 @@ describe('a restorer', () => {
 function claimable(engine: Engine, queue: string, group: string): string[] {
   const { state } = engine;
   const found: string[] = [];
-  const ids = state.queuesByName.get(queue);
+  const ids = state.tenants.queuesOf(DEFAULT_TENANT).get(queue);
   const known = ids?.groupByName(group);
   if (ids === undefined || known === undefined) return found;
   for (let ordinal = 0; ordinal < ids.partitions.end; ordinal += 1) {

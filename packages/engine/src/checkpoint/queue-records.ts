@@ -4,7 +4,7 @@
 
 import { assert, CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
-import { EFFECT, readEffect, writeEffect } from '@queen-ts/protocol';
+import { EFFECT, readEffect, tenantField, writeEffect } from '@queen-ts/protocol';
 import type { GroupPutEffect, QueuePutEffect } from '@queen-ts/protocol';
 import { publishQueue } from '../apply/queue.ts';
 import { GroupState, QueueState } from '../state/queue-state.ts';
@@ -45,6 +45,7 @@ export function freezeQueues(state: State): FrozenQueue[] {
     queue: {
       kind: EFFECT.QUEUE_PUT,
       queue: queue.number,
+      ...tenantField(queue.tenant),
       name: queue.name,
       id: queue.id,
       createdUs: queue.createdUs,
@@ -90,8 +91,7 @@ export class QueueReader {
     const state = this.#state;
     const effect = readEffect(reader, state.nowUs);
     if (effect.kind !== EFFECT.QUEUE_PUT) throw new CodecError(`queue of kind ${effect.kind}`);
-    const { queue: number, name, id, createdUs, options } = effect;
-    const queue = new QueueState({ number, name, id, createdUs, options });
+    const queue = new QueueState({ ...effect, number: effect.queue });
     const deletedPosition = reader.varint();
     this.#sums.set(queue, {
       retainedMessages: reader.varint(),
@@ -99,7 +99,7 @@ export class QueueReader {
       retainedBytes: reader.varint(),
       deadLetters: reader.varint(),
     });
-    state.queues.set(number, queue);
+    state.queues.set(queue.number, queue);
     queue.isDeleted = deletedPosition > 0;
     if (queue.isDeleted) this.#deleted[deletedPosition - 1] = queue;
     else publishQueue(state, queue);

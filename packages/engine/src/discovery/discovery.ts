@@ -3,6 +3,8 @@
 // the next pop looks at every queue of the scope once.
 
 import { Fifo } from '@queen-ts/base';
+import { accessKey } from '@queen-ts/protocol';
+import type { PopCommand } from '@queen-ts/protocol';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
 import type { LabelScope } from './label-index.ts';
 
@@ -95,9 +97,9 @@ export class Discoveries {
   /** Least recently used first, to within a minute. */
   readonly #byKey = new Map<string, Discovery>();
 
-  /** The discovery of a group in a scope, created if it is missing. */
-  use(scope: LabelScope, group: string, nowUs: number): Discovery {
-    const key = JSON.stringify([scope.namespace, scope.task, group]);
+  /** The discovery of a pop's group in a scope, created if it is missing. Other grants have their own. */
+  use(scope: LabelScope, { group, access }: PopCommand, nowUs: number): Discovery {
+    const key = JSON.stringify([scope.namespace, scope.task, group, access && accessKey(access)]);
     const known = this.#byKey.get(key);
     if (known !== undefined && nowUs - known.usedUs < 60_000_000) return known;
     this.#byKey.delete(key);

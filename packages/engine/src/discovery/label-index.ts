@@ -1,9 +1,11 @@
 // Finds queues by namespace or task without looking at any other queue. Derived on every replica.
 
+import { tenantKey } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
 
 /** The labels that a discovery pop asks for. An empty label does not filter. */
 export interface LabelScope {
+  readonly tenant: string;
   readonly namespace: string;
   readonly task: string;
 }
@@ -23,7 +25,7 @@ interface LabelList {
   endedCount: number;
 }
 
-/** The live queues by their labels. */
+/** The live queues by their tenant and labels. */
 export class LabelIndex {
   readonly #byNamespace = new Map<string, LabelList>();
   readonly #byTask = new Map<string, LabelList>();
@@ -35,8 +37,8 @@ export class LabelIndex {
     if (namespace === '' && task === '') return;
     this.#sequence += 1;
     queue.listing = { queue, sequence: this.#sequence };
-    append(this.#byNamespace, namespace, queue.listing);
-    append(this.#byTask, task, queue.listing);
+    append(this.#byNamespace, keyOf(queue.tenant, namespace), queue.listing);
+    append(this.#byTask, keyOf(queue.tenant, task), queue.listing);
   }
 
   /** Ends the listing of a queue. Call it before the labels change. */
@@ -44,8 +46,8 @@ export class LabelIndex {
     if (queue.listing === undefined) return;
     queue.listing.queue = undefined;
     queue.listing = undefined;
-    noteEnded(this.#byNamespace, queue.options.namespace);
-    noteEnded(this.#byTask, queue.options.task);
+    noteEnded(this.#byNamespace, keyOf(queue.tenant, queue.options.namespace));
+    noteEnded(this.#byTask, keyOf(queue.tenant, queue.options.task));
   }
 
   /**
@@ -64,9 +66,9 @@ export class LabelIndex {
     return listings.slice(low, low + countMax);
   }
 
-  #candidates({ namespace, task }: LabelScope): readonly Listing[] {
-    const ofNamespace = this.#byNamespace.get(namespace)?.listings ?? NONE;
-    const ofTask = this.#byTask.get(task)?.listings ?? NONE;
+  #candidates({ tenant, namespace, task }: LabelScope): readonly Listing[] {
+    const ofNamespace = this.#byNamespace.get(keyOf(tenant, namespace))?.listings ?? NONE;
+    const ofTask = this.#byTask.get(keyOf(tenant, task))?.listings ?? NONE;
     if (namespace === '') return ofTask;
     if (task === '') return ofNamespace;
     return ofNamespace.length <= ofTask.length ? ofNamespace : ofTask;
@@ -83,6 +85,11 @@ export function isInScope(queue: QueueState, scope: LabelScope): boolean {
     (scope.namespace === '' || scope.namespace === namespace) &&
     (scope.task === '' || scope.task === task)
   );
+}
+
+/** An empty label has no list, and its key stays empty. */
+function keyOf(tenant: string, label: string): string {
+  return label === '' ? '' : tenantKey(tenant, label);
 }
 
 function append(lists: Map<string, LabelList>, label: string, listing: Listing): void {

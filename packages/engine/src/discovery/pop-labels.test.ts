@@ -1,3 +1,4 @@
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { EngineDriver } from '../testing.ts';
 import { DISCOVERY_STEP_QUEUES } from './pop-labels.ts';
@@ -143,7 +144,7 @@ describe('a discovery pop over many queues', () => {
     const driver = drainedQueues();
     driver.wait(3600);
     driver.pop({ ...POP, group: 'other' });
-    const group = driver.engine.state.queuesByName.get('n.q7').groupByName('g');
+    const group = driver.engine.state.tenants.queuesOf(DEFAULT_TENANT).get('n.q7').groupByName('g');
     expect(group.watches).toEqual([]);
     driver.push({ queue: 'n.q7' });
     let popped = driver.pop(POP);

@@ -30,7 +30,7 @@ export function popLabels(context: PlanContext, claiming: Claiming, scope: Label
   const { state } = context;
   const { command } = claiming;
   if (state.labels.after(scope, 0, 1).length === 0) return;
-  const discovery = context.discoveries.use(scope, command.group, state.nowUs);
+  const discovery = context.discoveries.use(scope, command, state.nowUs);
   // No claim before the group is registered everywhere: once the pop has responded, a group that
   // subscribed to new messages must get all that follow, in any queue of the scope.
   if (register(context, claiming, discovery)) claimReady(context, claiming, discovery);
@@ -57,7 +57,7 @@ function register(context: PlanContext, claiming: Claiming, discovery: Discovery
   for (let i = Math.min(refused.size, REFUSED_RETRIES); i > 0; i -= 1)
     queues.push(refused.shift()!);
   for (const queue of queues.sort((a, b) => (a.name < b.name ? -1 : 1))) {
-    if (!isInScope(queue, scope)) continue;
+    if (!isInScope(queue, scope) || !context.scope.has(queue)) continue;
     const known = queue.groupByName(claiming.command.group);
     const group = known?.isRegistered === true ? known : admitGroup(context, claiming, queue);
     if (group === undefined) refused.push(queue);

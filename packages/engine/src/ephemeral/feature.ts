@@ -1,6 +1,6 @@
 // Declarations of ephemeral queues as an engine feature.
 
-import { EFFECT } from '@queen-ts/protocol';
+import { EFFECT, splitTenantKey, tenantField, tenantKey } from '@queen-ts/protocol';
 import type { EphemeralQueueEffect } from '@queen-ts/protocol';
 import type { EngineFeature } from '../feature.ts';
 import type { State } from '../state/state.ts';
@@ -15,19 +15,26 @@ export const EPHEMERAL: EngineFeature = {
   effects: { [EFFECT.EPHEMERAL_QUEUE]: { apply: applyDeclaration, livePayload: null } },
   checkpoint: declarations,
   dump: (state) =>
-    declarations(state).map(({ name, options }) => `ephemeral queue ${name} ${options}`),
+    declarations(state).map(
+      ({ tenant, name, options }) =>
+        `ephemeral queue ${name} ${options}${tenant === undefined ? '' : ` of ${tenant}`}`,
+    ),
 };
 
 /** Replaces or removes one declaration. */
-function applyDeclaration(state: State, { name, options }: EphemeralQueueEffect): void {
+function applyDeclaration(state: State, { tenant, name, options }: EphemeralQueueEffect): void {
+  const key = tenantKey(tenant, name);
   const declared = state.feature(EphemeralDeclarations);
-  if (options === '') declared.queues.delete(name);
-  else declared.queues.set(name, options);
+  if (options === '') declared.queues.delete(key);
+  else declared.queues.set(key, options);
   declared.changes += 1;
-  if (declared.recentNames.push(name) > RECENT_NAMES_MAX) declared.recentNames.shift();
+  if (declared.recentNames.push(key) > RECENT_NAMES_MAX) declared.recentNames.shift();
 }
 
 function declarations(state: State): EphemeralQueueEffect[] {
   const { queues } = state.feature(EphemeralDeclarations);
-  return Array.from(queues, ([name, options]) => ({ kind: EFFECT.EPHEMERAL_QUEUE, name, options }));
+  return Array.from(queues, ([key, options]) => {
+    const { tenant, name } = splitTenantKey(key);
+    return { kind: EFFECT.EPHEMERAL_QUEUE, ...tenantField(tenant), name, options };
+  });
 }

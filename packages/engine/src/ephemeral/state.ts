@@ -2,10 +2,10 @@
 
 /** Declared ephemeral queues. */
 export class EphemeralDeclarations {
-  /** Options as JSON text by name. */
+  /** Options as JSON text by `tenantKey`. */
   readonly queues = new Map<string, string>();
   /** Changes so far. */
   changes = 0;
-  /** Names of the newest changes, oldest first, so that a reader need not compare all queues. */
+  /** Keys of the newest changes, oldest first, so that a reader need not compare all queues. */
   readonly recentNames: string[] = [];
 }

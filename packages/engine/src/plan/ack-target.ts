@@ -75,7 +75,7 @@ export interface ExaminedTarget {
 export function settleTarget(context: PlanContext, work: AckWork): void {
   const { budget } = work;
   budget.beginTarget();
-  const found = findCursor(context.state, work);
+  const found = findCursor(context, work);
   if (typeof found === 'number') {
     refuseTarget(work, found);
     return;
@@ -100,7 +100,7 @@ export function examineTarget(context: PlanContext, work: AckWork): ExaminedTarg
     return undefined;
   }
   budget.beginTarget();
-  const found = findCursor(state, work);
+  const found = findCursor(context, work);
   if (typeof found === 'number') {
     refuseTarget(work, found);
     return undefined;
@@ -146,10 +146,13 @@ function refuseFrom({ items, offsets }: Marks, verdicts: AckVerdicts, offset: nu
 }
 
 /** The cursor that a target is about, or the error of one that has none. */
-function findCursor(state: State, { command, target }: AckWork): FoundCursor | number {
+function findCursor(
+  { state, scope }: PlanContext,
+  { command, target }: AckWork,
+): FoundCursor | number {
   const partitionRow = state.partitions.numbers.get(target.partition);
   // It may have been removed since the step before.
-  const queue = partitionRow === 0 ? undefined : state.queueOf(partitionRow);
+  const queue = scope.queueOf(partitionRow);
   if (queue === undefined) return ACK_ERROR.UNKNOWN_PARTITION;
   const group = queue.groupByName(command.group);
   if (group?.isShared === true) {

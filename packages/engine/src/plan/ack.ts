@@ -141,7 +141,7 @@ function errorOf(context: PlanContext, command: AckCommand, item: number): numbe
   if (command.statuses[item] === ACK_STATUS.UNKNOWN) return ACK_ERROR.UNKNOWN_STATUS;
   const partition = command.partitions[item]!;
   const row = partition === NO_PARTITION ? 0 : state.partitions.numbers.get(partition);
-  const queue = row === 0 ? undefined : state.queueOf(row);
+  const queue = context.scope.queueOf(row);
   if (queue === undefined) return ACK_ERROR.UNKNOWN_PARTITION;
   if (command.leaseKinds[item] !== ACK_LEASE.MALFORMED) return ACK_ERROR.NONE;
   const isShared = queue.groupByName(command.group)?.isShared === true;

@@ -1,7 +1,12 @@
 // Configure: creates a queue or changes its options (wire contract §6). Types were checked at the edge;
 // here values are merged and clamped.
 
-import { CONFIGURED_QUEUE_DEFAULTS, EFFECT, QUEUE_OPTION_NAMES } from '@queen-ts/protocol';
+import {
+  CONFIGURED_QUEUE_DEFAULTS,
+  EFFECT,
+  QUEUE_OPTION_NAMES,
+  tenantField,
+} from '@queen-ts/protocol';
 import type {
   ConfigureCommand,
   ConfigureOutcome,
@@ -22,7 +27,7 @@ export function planConfigure(
   const refusal = refuseNewQueue(context, command.queue);
   if (refusal !== undefined) return refusal;
   const { state } = context;
-  const known = state.queuesByName.get(command.queue);
+  const known = context.scope.queueNamed(command.queue);
   const base =
     command.mode === 'merge' && known !== undefined ? known.options : CONFIGURED_QUEUE_DEFAULTS;
   const options = clamp(merge(base, command.options));
@@ -31,6 +36,7 @@ export function planConfigure(
     context.emit({
       kind: EFFECT.QUEUE_PUT,
       queue: known?.number ?? state.nextQueue,
+      ...tenantField(context.scope.tenant),
       name: command.queue,
       id,
       createdUs: known?.createdUs ?? state.nowUs,

@@ -1,9 +1,9 @@
 // What planning works with: the state it reads, the entry it writes, and scratch memory. An effect is
 // written and applied in one step, so the state always is what the entry so far makes of it.
 
-import { ByteWriter, Slab } from '@queen-ts/base';
+import { assert, ByteWriter, Slab } from '@queen-ts/base';
 import { BLOCK_LINKS_SIZE_MAX, EntryWriter } from '@queen-ts/protocol';
-import type { Effect, EncodedLinks, LinkedBlock } from '@queen-ts/protocol';
+import type { Access, Effect, EncodedLinks, LinkedBlock } from '@queen-ts/protocol';
 import { applyEffect } from '../apply/apply.ts';
 import { Discoveries } from '../discovery/discovery.ts';
 import type { EngineLimits } from '../limits.ts';
@@ -12,6 +12,7 @@ import type { State } from '../state/state.ts';
 import { writeNextLinks } from './block-links.ts';
 import { IdMatcher } from './id-matcher.ts';
 import { PartitionSweep } from './partition-sweep.ts';
+import { Scope } from '../tenancy/scope.ts';
 
 const SCRATCH_ITEMS_MIN = 1024;
 
@@ -38,12 +39,34 @@ export class PlanContext {
   readonly retention = new PartitionSweep();
   readonly cleanup = new PartitionSweep();
   readonly #links = { bytes: new Uint8Array(BLOCK_LINKS_SIZE_MAX), size: 0 };
+  readonly #defaultScope: Scope;
+  #scope: Scope | undefined = undefined;
   #items = new Uint32Array(SCRATCH_ITEMS_MIN);
 
   constructor(state: State, limits: EngineLimits) {
     this.state = state;
     this.limits = limits;
     this.matcher = new IdMatcher(state.tableSeed);
+    this.#defaultScope = new Scope(state, undefined);
+  }
+
+  /** The queues that the caller may see. Throws InvariantError outside {@link within}. */
+  get scope(): Scope {
+    assert(this.#scope !== undefined, 'planning without a caller has no scope');
+    return this.#scope;
+  }
+
+  /** Runs `plan` on behalf of the caller of `command`. */
+  within<C extends { readonly access?: Access | undefined }, T>(
+    command: C,
+    plan: (context: PlanContext, command: C) => T,
+  ): T {
+    const { access } = command;
+    const outer = this.#scope;
+    this.#scope = access === undefined ? this.#defaultScope : new Scope(this.state, access);
+    const result = plan(this, command);
+    this.#scope = outer;
+    return result;
   }
 
   /** Writes an effect to the entry and applies it. */

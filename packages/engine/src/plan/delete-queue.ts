@@ -9,7 +9,7 @@ export function planDeleteQueue(
   context: PlanContext,
   command: DeleteQueueCommand,
 ): DeleteQueueOutcome {
-  const queue = context.state.queuesByName.get(command.queue);
+  const queue = context.scope.queueNamed(command.queue);
   if (queue !== undefined) context.emit({ kind: EFFECT.QUEUE_DELETE, queue: queue.number });
   return { kind: 'deleteQueue', queue: command.queue, existed: queue !== undefined };
 }

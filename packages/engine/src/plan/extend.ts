@@ -17,7 +17,9 @@ export function planExtend(context: PlanContext, command: ExtendCommand): Extend
   const seconds = Math.min(Math.max(1, command.seconds), SECONDS_MAX);
   const wantedUs = state.nowUs + seconds * US_PER_SECOND;
   let earliestUs = Infinity;
-  const rows = liveLeases(state, command.leaseId);
+  const rows = liveLeases(state, command.leaseId).filter(
+    (row) => context.scope.queueOf(state.cursors.index.partitionOf(row)) !== undefined,
+  );
   for (const row of rows) {
     const expiresUs = Math.max(state.cursors.deliveries.leaseExpiresUs.get(row), wantedUs);
     if (expiresUs > state.cursors.deliveries.leaseExpiresUs.get(row)) {

@@ -20,9 +20,14 @@ import { planRenew } from '../pop-mode/renew.ts';
 import { planRotateReceiptKey } from '../pop-mode/receipt-keys.ts';
 import { planSetMode } from '../pop-mode/set-mode.ts';
 import { planSettle } from '../pop-mode/settle.ts';
+import { refuseOutsideScope } from '../tenancy/refuse-outside.ts';
 
-/** Plans one command. */
+/** Plans one command in the scope of its caller. */
 export function planCommand(context: PlanContext, command: Command): Outcome {
+  return refuseOutsideScope(command) ?? context.within(command, dispatch);
+}
+
+function dispatch(context: PlanContext, command: Command): Outcome {
   switch (command.kind) {
     case 'push':
       return planPush(context, command);

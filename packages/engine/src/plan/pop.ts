@@ -76,7 +76,11 @@ function popScope(context: PlanContext, claiming: Claiming): void {
     case 'partition':
       return popPartition(context, claiming, scope);
     case 'labels':
-      return popLabels(context, claiming, scope);
+      return popLabels(context, claiming, {
+        tenant: context.scope.tenant,
+        namespace: scope.namespace,
+        task: scope.task,
+      });
     default:
       return unreachable(scope);
   }
@@ -96,7 +100,7 @@ function popPartition(
 ): void {
   const { state } = context;
   const { command } = claiming;
-  const queue = state.queuesByName.get(scope.queue);
+  const queue = context.scope.queueNamed(scope.queue);
   if (queue === undefined) {
     // Nothing exists that could disagree: the answer echoes what was asked for.
     claiming.isConflating = command.conflation === true;

@@ -122,7 +122,7 @@ function examineGroup(context: PlanContext, push: Push, group: number): Examined
   const sealing = sealingOf(push.command, queuePosition);
   const nameStart = groupColumns[group + PUSH_GROUP.NAME_START]!;
   const nameLength = groupColumns[group + PUSH_GROUP.NAME_LENGTH]!;
-  const known = state.queuesByName.get(queueName);
+  const known = context.scope.queueNamed(queueName);
   const row =
     known === undefined
       ? 0

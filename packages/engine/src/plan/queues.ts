@@ -1,6 +1,6 @@
 // Queues that come into being by being used.
 
-import { EFFECT, implicitQueueOptions } from '@queen-ts/protocol';
+import { EFFECT, implicitQueueOptions, tenantField } from '@queen-ts/protocol';
 import type { Id128, Refused } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
@@ -11,13 +11,12 @@ import type { PlanContext } from './context.ts';
  * @param pendingCount queues that the same request creates before this one.
  */
 export function refuseNewQueue(
-  { state, limits }: PlanContext,
+  { state, scope, limits }: PlanContext,
   name: string,
   pendingCount = 0,
 ): Refused | undefined {
-  const { queuesByName } = state;
-  if (queuesByName.size + pendingCount < limits.queuesMax || queuesByName.has(name))
-    return undefined;
+  const fits = state.tenants.queueCount + pendingCount < limits.queuesMax;
+  if (fits || scope.queueNamed(name) !== undefined) return undefined;
   const message =
     `the cluster has reached its limit of ${limits.queuesMax} queues: delete unused queues, ` +
     'use one partition per entity instead of one queue, or raise QUEEN_MAX_QUEUES';
@@ -26,18 +25,19 @@ export function refuseNewQueue(
 
 /** The queue of a name, created with implicit options if it is missing. */
 export function ensureQueue(context: PlanContext, name: string): QueueState {
-  const { state } = context;
-  const known = state.queuesByName.get(name);
+  const { state, scope } = context;
+  const known = scope.queueNamed(name);
   if (known !== undefined) return known;
   context.emit({
     kind: EFFECT.QUEUE_PUT,
     queue: state.nextQueue,
+    ...tenantField(scope.tenant),
     name,
     id: implicitQueueId(state),
     createdUs: state.nowUs,
     options: implicitQueueOptions(name),
   });
-  return state.queuesByName.get(name)!;
+  return scope.queueNamed(name)!;
 }
 
 /**

@@ -10,12 +10,12 @@ import type { PlanContext } from './context.ts';
  * Refuses a push as a whole when the receiving node can seal its payloads and did not: it had not
  * heard yet that the queue encrypts. It seals them then and sends the push again.
  */
-export function refuseUnsealed({ state }: PlanContext, command: PushCommand): Refused | undefined {
+export function refuseUnsealed({ scope }: PlanContext, command: PushCommand): Refused | undefined {
   const { queues } = command;
   for (let position = 0; position < queues.length; position += 1) {
     if (sealingOf(command, position) !== SEALING.NONE) continue;
     const name = queues[position]!;
-    if (state.queuesByName.get(name)?.options.encryptionEnabled !== true) continue;
+    if (scope.queueNamed(name)?.options.encryptionEnabled !== true) continue;
     return encryptionRequired(name);
   }
   return undefined;

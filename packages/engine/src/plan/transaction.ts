@@ -48,7 +48,7 @@ export function planTransaction(
     return { kind: 'rolledBack', transactionId, reason, message };
   };
   const budget = new AckBudget(context);
-  const required = new RequiredReceipts(context.state, command);
+  const required = new RequiredReceipts(context.scope, command);
   const examined = command.acks.map((ack) => examineAck(context, ack, { budget, required }));
   for (const { verdicts } of examined) {
     const error = verdicts.errors.find((it) => it !== ACK_ERROR.NONE);

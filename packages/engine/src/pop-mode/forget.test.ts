@@ -2,6 +2,7 @@
 
 import { parseUuid } from '@queen-ts/base';
 import type { ReclaimCommand, SeekCommand, SeekOutcome } from '@queen-ts/protocol';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import type { EngineDriver } from '../testing.ts';
 import { settle, settleOne, take, withShared } from '../testing/pop-mode.ts';
@@ -45,7 +46,11 @@ function seek(
 const offsets = (driver: EngineDriver): number[] =>
   take(driver, 10).messages.map(({ offset }) => offset);
 const skipped = (driver: EngineDriver): number | undefined =>
-  driver.engine.state.queuesByName.get('q')?.groupByName('g')?.counts.get('skipped');
+  driver.engine.state.tenants
+    .queuesOf(DEFAULT_TENANT)
+    .get('q')
+    ?.groupByName('g')
+    ?.counts.get('skipped');
 
 describe('many hand-outs', () => {
   test.each([undefined, 'Default'])(

@@ -20,7 +20,9 @@ export function recallAttempt(context: PlanContext, command: PopCommand): PopOut
   const { handouts } = state;
   const rows: number[] = [];
   for (let row = handouts.firstNamed(attemptId); row !== 0; row = handouts.nextNamed(row)) {
-    if (isLeased(state, row)) rows.push(row);
+    // Clients choose these names, so callers in other scopes may use the same one.
+    const queue = context.scope.queueOf(state.cursors.index.partitionOf(handouts.cursorOf(row)));
+    if (queue !== undefined && isLeased(state, row)) rows.push(row);
   }
   for (const row of rows) {
     context.emit({ ...readHandout(state, row), claimId: command.leaseId });

@@ -46,7 +46,7 @@ function renewItem(
   outcome: RenewOutcome,
 ): void {
   const { state } = context;
-  const named = verifyReceipt(state, command, item);
+  const named = verifyReceipt(context.scope, command, item);
   const { row, code } = named;
   outcome.codes[item] = code;
   if (!('group' in named) || row === 0) return;

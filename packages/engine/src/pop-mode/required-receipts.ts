@@ -14,6 +14,7 @@ import type { AckTarget } from '../plan/ack-target.ts';
 import { openBlock } from '../plan/blocks.ts';
 import type { State } from '../state/state.ts';
 import { verifyReceipt } from './verify.ts';
+import type { Scope } from '../tenancy/scope.ts';
 
 /** Items of one ack that are settled by required receipts. */
 export interface PairedItems {
@@ -25,15 +26,15 @@ export interface PairedItems {
 
 /** The required receipts of one transaction. */
 export class RequiredReceipts {
-  readonly #state: State;
+  readonly #scope: Scope;
   /**
    * By message and group, and by message alone where no ack names the group. A message may have several: of
    * other groups, of earlier deliveries, from before a renewal. They fence nothing where another one holds.
    */
   readonly #known = new Map<string, Float64Array>();
 
-  constructor(state: State, { acks, settles = [], requiredReceipts }: TransactionCommand) {
-    this.#state = state;
+  constructor(scope: Scope, { acks, settles = [], requiredReceipts }: TransactionCommand) {
+    this.#scope = scope;
     if (requiredReceipts === undefined || requiredReceipts.length === 0) return;
     const named = namedBy(acks);
     const sent = new Set(settles.flatMap(({ receipts }) => receiptsOf(receipts).map(addressOf)));
@@ -48,8 +49,7 @@ export class RequiredReceipts {
    */
   pair(command: AckCommand, { partition, items }: AckTarget): PairedItems | undefined {
     if (this.#known.size === 0) return undefined;
-    const { partitions } = this.#state;
-    const queue = this.#state.queueOf(partitions.numbers.get(partition));
+    const queue = this.#scope.queueOf(this.#scope.partitionRow(partition));
     const isUnnamed = command.group === QUEUE_MODE_GROUP;
     if (!isUnnamed && queue?.groupByName(command.group)?.isShared !== true) return undefined;
     const paired = items.flatMap((position) => {
@@ -66,13 +66,14 @@ export class RequiredReceipts {
 
   /** @param isClaimed whether another ack names the message and the group. */
   #add(receipt: Float64Array, isClaimed: (key: string) => boolean): void {
-    const state = this.#state;
+    const { state } = this.#scope;
     const partition = receipt[RECEIPT.PARTITION]!;
+    if (this.#scope.partitionRow(partition) === 0) return;
     const id = messageIdOf(state, partition, receipt[RECEIPT.OFFSET]!);
     if (id === undefined) return;
     const message = `${partition} ${id}`;
     const key = `${message} ${state.groups.get(receipt[RECEIPT.GROUP]!)?.name}`;
-    const isHeld = verifyReceipt(state, { receipts: receipt }, 0).code === RECEIPT_CODE.OK;
+    const isHeld = verifyReceipt(this.#scope, { receipts: receipt }, 0).code === RECEIPT_CODE.OK;
     for (const it of isClaimed(key) ? [key] : [key, message]) {
       if (isHeld || !this.#known.has(it)) this.#known.set(it, receipt);
     }

@@ -37,7 +37,7 @@ export function planSetMode(
   context: PlanContext,
   command: SetModeCommand,
 ): SetModeOutcome | Refused {
-  const queue = context.state.queuesByName.get(command.queue);
+  const queue = context.scope.queueNamed(command.queue);
   const known = queue?.groupByName(command.group);
   const before = known?.consumption ?? IN_ORDER;
   const isFirstStep = command.from === undefined;

@@ -71,7 +71,7 @@ function settleItem(context: PlanContext, it: Item, room: { letterBytesLeft: num
     outcome.codes[item] = RECEIPT_CODE.UNKNOWN_STATUS;
     return;
   }
-  const named = verifyReceipt(context.state, command, item);
+  const named = verifyReceipt(context.scope, command, item);
   if (!('group' in named)) {
     outcome.codes[item] = named.code;
     return;

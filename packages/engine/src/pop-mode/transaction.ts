@@ -29,7 +29,7 @@ export function examineSettles(
     for (let item = 0; item < settle.itemCount; item += 1) {
       if (budget.isSpent) return rejected(RECEIPT_CODE.TOO_MUCH);
       state.openBlocks.charge(ITEM_COST_BYTES);
-      const { code, row } = verifyReceipt(state, settle, item);
+      const { code, row } = verifyReceipt(context.scope, settle, item);
       const isUnknown = settle.statuses[item] === ACK_STATUS.UNKNOWN;
       if (isUnknown) return rejected(RECEIPT_CODE.UNKNOWN_STATUS);
       if (code !== RECEIPT_CODE.OK) return rejected(code);

@@ -6,6 +6,7 @@ import type { ReceiptCode } from '@queen-ts/protocol';
 import { openBlock } from '../plan/blocks.ts';
 import type { GroupState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
+import type { Scope } from '../tenancy/scope.ts';
 
 /** The delivery that a receipt names. */
 export interface NamedHandout {
@@ -36,25 +37,27 @@ export interface ReceiptItems {
 
 /** Checks the receipt of an item. */
 export function verifyReceipt(
-  state: State,
+  scope: Scope,
   items: ReceiptItems,
   item: number,
 ): NamedHandout | RefusedReceipt {
+  const { state } = scope;
   const field = (column: number): number => items.receipts[item * RECEIPT.WIDTH + column]!;
   const partition = field(RECEIPT.PARTITION);
   const offset = field(RECEIPT.OFFSET);
-  const group = state.groups.get(field(RECEIPT.GROUP));
+  const known = state.groups.get(field(RECEIPT.GROUP));
+  const group = known !== undefined && scope.has(known.queue) ? known : undefined;
   const refuse = (code: ReceiptCode): RefusedReceipt => ({ code, row: 0 });
   if (group !== undefined && items.group !== undefined && items.group !== group.name) {
     return refuse(RECEIPT_CODE.WRONG_GROUP);
   }
   const named = items.partitions?.[item] ?? 0;
   if (named !== 0 && named !== partition) return refuse(RECEIPT_CODE.MISMATCH);
-  const partitionRow = state.partitions.numbers.get(partition);
+  const partitionRow = scope.partitionRow(partition);
   if (partitionRow !== 0 && !namesMessage(state, items, item, { partitionRow, offset })) {
     return refuse(RECEIPT_CODE.MISMATCH);
   }
-  const queue = partitionRow === 0 ? undefined : state.queueOf(partitionRow);
+  const queue = scope.queueOf(partitionRow);
   if (queue === undefined) return refuse(RECEIPT_CODE.PARTITION_GONE);
   if ((items.queues?.[item] ?? queue.name) !== queue.name) return refuse(RECEIPT_CODE.MISMATCH);
   const cursorRow = group === undefined ? 0 : state.cursors.find(partitionRow, group.number);

@@ -40,7 +40,7 @@ export function* readChangedPartitions(
   view: EngineView,
   filter: ChangedFilter,
 ): Read<ChangedPage | undefined> {
-  const queue = view.state.queuesByName.get(filter.queue);
+  const queue = view.queueNamed(filter.queue);
   if (queue === undefined) return undefined;
   if (filter.limit === 0) return { partitions: [], next: filter.after };
   const { partitions } = view.state;

@@ -5,7 +5,7 @@ import { deadLetterId, deadLetterRow } from '../admin/dead-letter-id.ts';
 import { readDeadLetter } from '../admin/dead-letter-record.ts';
 import type { DeadLetterRecord } from '../admin/dead-letter-record.ts';
 import type { State } from '../state/state.ts';
-import { BLOCK_READ_UNITS, eachDeadLetter } from './view.ts';
+import { BLOCK_READ_UNITS, eachDeadLetter, visibleQueues } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
 /** Which dead letters to list; absent and empty names do not filter. */
@@ -41,7 +41,7 @@ export interface DeadLetterList {
 export function* readDeadLetters(view: EngineView, filter: DeadLetterFilter): Read<DeadLetterList> {
   const { state } = view;
   const { queue = '', group = '', limit, offset = 0, bytesMax = Infinity } = filter;
-  const total = totalOf(state, queue, group);
+  const total = yield* totalOf(view, queue, group);
   const deadLetters: DeadLetterView[] = [];
   let skip = offset;
   let bytes = 0;
@@ -49,7 +49,7 @@ export function* readDeadLetters(view: EngineView, filter: DeadLetterFilter): Re
   let number = total === 0 ? 0 : state.deadLetters.numbers.previous(state.nextDeadLetter);
   while (number !== 0 && deadLetters.length < limit && bytes < bytesMax) {
     const row = state.deadLetters.numbers.get(number);
-    const isMatch = matches(state, row, queue, group);
+    const isMatch = matches(view, row, queue, group);
     const isOnPage = isMatch && skip === 0;
     if (isMatch && skip > 0) skip -= 1;
     if (isOnPage) {
@@ -66,11 +66,11 @@ export function* readDeadLetters(view: EngineView, filter: DeadLetterFilter): Re
 /** Reads one dead letter by its id; undefined when there is none, or none any more. */
 // oxlint-disable-next-line require-yield -- one record is one slice
 export function* readDeadLetterById(
-  { state }: EngineView,
+  { state, scope }: EngineView,
   id: Id128,
 ): Read<DeadLetterView | undefined> {
   const row = deadLetterRow(state, id);
-  const isThere = row !== 0 && state.queueOf(state.deadLetters.partitionRow.get(row)) !== undefined;
+  const isThere = row !== 0 && scope.queueOf(state.deadLetters.partitionRow.get(row)) !== undefined;
   return isThere ? viewOf(state, row) : undefined;
 }
 
@@ -80,8 +80,7 @@ export function* readDeadLetterId(
   address: { readonly partition: number; readonly transactionId: string },
 ): Read<Id128 | undefined> {
   const { state } = view;
-  const row = state.partitions.numbers.get(address.partition);
-  if (row === 0 || state.queueOf(row) === undefined) return undefined;
+  if (view.scope.partitionRow(address.partition) === 0) return undefined;
   let id: Id128 | undefined;
   for (const letter of eachDeadLetter(view, address.partition)) {
     if (letter === undefined) {
@@ -95,20 +94,18 @@ export function* readDeadLetterId(
   return id;
 }
 
-function totalOf(state: State, queueName: string, groupName: string): number {
-  const queue = state.queuesByName.get(queueName);
-  const queues =
-    queueName === '' ? state.queuesByName.values() : queue === undefined ? [] : [queue];
+function* totalOf(view: EngineView, queueName: string, groupName: string): Read<number> {
   let total = 0;
-  for (const owner of queues) {
+  for (const owner of yield* visibleQueues(view, queueName)) {
     const counter = groupName === '' ? owner : owner.groupByName(groupName);
     total += counter?.deadLetters ?? 0;
+    if (view.spend(2)) yield;
   }
   return total;
 }
 
-function matches(state: State, row: number, queue: string, group: string): boolean {
-  const owner = state.queueOf(state.deadLetters.partitionRow.get(row));
+function matches({ state, scope }: EngineView, row: number, queue: string, group: string): boolean {
+  const owner = scope.queueOf(state.deadLetters.partitionRow.get(row));
   if (owner === undefined || (queue !== '' && owner.name !== queue)) return false;
   return group === '' || groupName(state, row) === group;
 }

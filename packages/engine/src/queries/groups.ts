@@ -7,7 +7,7 @@ import type { GroupState, QueueState } from '../state/queue-state.ts';
 import { lagSeconds } from './counts.ts';
 import { TopList } from './top-list.ts';
 import { countUnsettled } from './unsettled.ts';
-import { eachPartition } from './view.ts';
+import { eachPartition, visibleQueues } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
 /** What naming a request costs, in units of a read. */
@@ -44,7 +44,7 @@ export function* readGroups(view: EngineView): Read<readonly GroupView[]> {
     Infinity,
     (a, b) => compare(a.group, b.group) || compare(a.queue, b.queue),
   );
-  for (const queue of view.state.queuesByName.values()) {
+  for (const queue of yield* visibleQueues(view)) {
     const sums = new Map<GroupState, GroupSum>();
     yield* eachPartition(view, queue, (row) => {
       for (const group of queue.groups) {
@@ -156,7 +156,7 @@ export function* readGroupQueues(
   const queues = yield* queuesOfGroup(view, group);
   const names = new Set(queues.map((queue) => queue.name));
   if (requestIdOf === undefined) return [...names];
-  for (const name of view.state.queuesByName.keys()) {
+  for (const { name } of yield* visibleQueues(view)) {
     const request = requestIdOf(name);
     if (memoryOf(view.state, request).find(request.words) !== undefined) names.add(name);
     if (view.spend(HASH_UNITS)) yield;
@@ -181,7 +181,7 @@ export function* readLagging(
   );
   const oldestUs = view.nowUs - filter.minSeconds * 1_000_000;
   let order = 0;
-  for (const queue of view.state.queuesByName.values()) {
+  for (const queue of yield* visibleQueues(view)) {
     yield* eachPartition(view, queue, (row) => {
       for (const group of queue.groups) {
         const cursor = cursorOf(view, row, group);
@@ -246,7 +246,7 @@ function viewOf(
 /** The queues that know a group, by name. */
 export function* queuesOfGroup(view: EngineView, group: string): Read<readonly QueueState[]> {
   const queues = new TopList<QueueState>(Infinity, (a, b) => compare(a.name, b.name));
-  for (const queue of view.state.queuesByName.values()) {
+  for (const queue of yield* visibleQueues(view)) {
     if (queue.groupByName(group) !== undefined) queues.offer(queue);
     if (view.spend(8)) yield;
   }

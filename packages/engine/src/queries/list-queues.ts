@@ -3,7 +3,7 @@
 import type { QueueState } from '../state/queue-state.ts';
 import { CountsSum, countPartition } from './counts.ts';
 import type { QueueFilter, QueueLane, QueueList, QueueView } from './queue-view.ts';
-import { eachPartition } from './view.ts';
+import { eachPartition, visibleQueues } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
 /** Lists queues with their counts, newest first; looks at every partition of the listed queues. */
@@ -46,7 +46,7 @@ function* select(view: EngineView, filter: QueueFilter): Read<readonly QueueStat
   const toExclusive = filter.limit === undefined ? Infinity : from + filter.limit;
   const found: QueueState[] = [];
   // Numbers are given out in order of creation.
-  const newestFirst = [...view.state.queuesByName.values()].sort((a, b) => b.number - a.number);
+  const newestFirst = [...(yield* visibleQueues(view))].sort((a, b) => b.number - a.number);
   for (const queue of newestFirst) {
     if (found.length >= toExclusive) break;
     if (matches(queue, filter)) found.push(queue);

@@ -10,7 +10,7 @@ import { groupsAt, partitionStatus, statusAt } from './message-status.ts';
 import type { MessageStatus, PartitionStatus } from './message-status.ts';
 import type { PageFilter } from './queue-view.ts';
 import { TopList } from './top-list.ts';
-import { partitionRow } from './view.ts';
+import { partitionRow, visibleQueues, where } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
 /** Length of the newest window in microseconds, and how much longer each older one is. */
@@ -98,7 +98,7 @@ function* newestBlocks(
     window.limit,
     (a, b) => b.createdUs - a.createdUs || a.partition - b.partition || b.baseOffset - a.baseOffset,
   );
-  for (const queue of queuesOf(view, filter)) {
+  for (const queue of yield* queuesOf(view, filter)) {
     for (const partition of partitionsOf(view, queue, filter)) {
       if (partition === undefined) yield;
       else yield* offerBlocks(view, filter, { ...window, partition, top });
@@ -215,7 +215,7 @@ function* readReaders(
   filter: Pick<MessageFilter, 'queue' | 'partition'>,
 ): Read<Readers> {
   const names = new Set<string>();
-  for (const queue of queuesOf(view, { queue: filter.queue, namespace: '', task: '' })) {
+  for (const queue of yield* queuesOf(view, { queue: filter.queue, namespace: '', task: '' })) {
     const row = filter.partition === '' ? 0 : rowOf(view, queue, filter.partition);
     const isRead = (group: { readonly number: number; readonly cursors: number }): boolean =>
       group.cursors > 0 &&
@@ -232,17 +232,13 @@ function* readReaders(
 function* queuesOf(
   view: EngineView,
   filter: Pick<MessageFilter, 'queue' | 'namespace' | 'task'>,
-): Generator<QueueState, void, undefined> {
-  const { queuesByName } = view.state;
-  const named = queuesByName.get(filter.queue);
-  const queues = filter.queue === '' ? queuesByName.values() : named === undefined ? [] : [named];
-  for (const queue of queues) {
-    const { namespace, task } = queue.options;
-    const isWanted =
+): Read<Iterable<QueueState>> {
+  return where(
+    yield* visibleQueues(view, filter.queue),
+    ({ options: { namespace, task } }) =>
       (filter.namespace === '' || namespace === filter.namespace) &&
-      (filter.task === '' || task === filter.task);
-    if (isWanted) yield queue;
-  }
+      (filter.task === '' || task === filter.task),
+  );
 }
 
 /** Numbers of the partitions to look at; undefined asks to yield. */

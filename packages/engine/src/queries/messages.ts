@@ -56,7 +56,8 @@ export function* readMessage(
   address: MessageAddress,
 ): Read<MessageView | undefined> {
   const { state } = view;
-  if (state.identity === undefined) return undefined;
+  if (state.identity === undefined || view.scope.partitionRow(address.partition) === 0)
+    return undefined;
   const id = encodeUtf8(address.transactionId);
   const words = new Uint32Array(ID_WORDS);
   hash128(state.identity.hashKey, id, 0, id.length, words, 0);

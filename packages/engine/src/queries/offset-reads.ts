@@ -143,8 +143,8 @@ function boundsOf(
   view: EngineView,
   at: PartitionName,
 ): { readonly row: number; readonly bounds: LogBounds } | undefined {
-  const { queuesByName, partitions } = view.state;
-  const queue = queuesByName.get(at.queue);
+  const { partitions } = view.state;
+  const queue = view.queueNamed(at.queue);
   if (queue === undefined) return undefined;
   const row = at.partition.isWellFormed() ? partitionRow(view, queue, encodeUtf8(at.partition)) : 0;
   if (row === 0) return { row, bounds: NOWHERE };

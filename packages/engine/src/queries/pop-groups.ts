@@ -1,5 +1,6 @@
 // What metrics tell of groups in pop mode, and of those that were or were to be while this node led.
 
+import { tenantField } from '@queen-ts/protocol';
 import type { DistributionView } from '../distribution.ts';
 import type { GroupState } from '../state/queue-state.ts';
 import { isLost, isSpent, readyUs } from '../state/readiness.ts';
@@ -12,6 +13,8 @@ const HANDOUT_UNITS = 4;
 
 /** One such group. */
 export interface PopGroup {
+  /** Absent for the default tenant. */
+  readonly tenant?: string;
   readonly queue: string;
   readonly group: string;
   /** Messages that workers have. */
@@ -41,7 +44,7 @@ interface Tally {
 }
 
 /**
- * Reads these groups, the oldest first, and at most `limit` of them. Looks at every hand-out once and at no
+ * Reads these groups of all tenants, the oldest first, and at most `limit` of them. Looks at every hand-out once and at no
  * partition without any; what is handed out or settled between two slices may be missed or counted.
  */
 export function* readPopGroups(view: EngineView, limit: number): Read<readonly PopGroup[]> {
@@ -91,6 +94,7 @@ function popGroupOf({ nowUs }: EngineView, tally: Tally): PopGroup {
   // What an ordered group took over is with nobody.
   const leased = group.isShared ? group.leasedHandouts : 0;
   return {
+    ...tenantField(group.queue.tenant),
     queue: group.queue.name,
     group: group.name,
     leased,

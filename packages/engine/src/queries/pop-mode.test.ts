@@ -1,6 +1,6 @@
 // What is shown of queues, groups and messages whose group is in pop mode.
 
-import { CONSUMPTION } from '@queen-ts/protocol';
+import { CONSUMPTION, DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import type { EngineDriver } from '../testing.ts';
 import { GROUP } from '../testing/deliveries.ts';
@@ -20,7 +20,7 @@ function shown(driver: EngineDriver): object {
   const filter = { group: GROUP, limit: 10, offset: 0 };
   const { pending, processing, ready } = completed(readQueueDepth(view, 'q', filter))!;
   const status = completed(partitionStatus(view, PARTITION));
-  const counts = countPartition(view, state.queuesByName.get('q')!, 1);
+  const counts = countPartition(view, state.tenants.queuesOf(DEFAULT_TENANT).get('q')!, 1);
   const [own] = completed(readGroup(view, { group: GROUP, limit: 1 }));
   const { inFlight } = completed(readGroupMode(view, { queue: 'q', group: GROUP }))!;
   return {

@@ -38,7 +38,7 @@ export function* readGroupMode(
   view: EngineView,
   at: { readonly queue: string; readonly group: string },
 ): Read<GroupMode | undefined> {
-  const queue = view.state.queuesByName.get(at.queue);
+  const queue = view.queueNamed(at.queue);
   if (queue === undefined) return undefined;
   const group = queue.groupByName(at.group);
   const consumption = group?.consumption ?? IN_ORDER;
@@ -146,7 +146,7 @@ export function* readInFlight(
   filter: InFlightFilter,
 ): Read<InFlightList | undefined> {
   const { state } = view;
-  const queue = state.queuesByName.get(filter.queue);
+  const queue = view.queueNamed(filter.queue);
   if (queue === undefined) return undefined;
   const group = queue.groupByName(filter.group);
   const counts = yield* countInFlight(view, queue, group);

@@ -40,8 +40,8 @@ export function* readPositions(
 }
 
 function positionOf(view: EngineView, name: string, at: PartitionName): number | undefined {
-  const { queuesByName: queues, cursors } = view.state;
-  const queue = queues.get(at.queue);
+  const { cursors } = view.state;
+  const queue = view.queueNamed(at.queue);
   const group = queue?.groupByName(name);
   if (queue === undefined || group === undefined || !at.partition.isWellFormed()) return undefined;
   const row = partitionRow(view, queue, encodeUtf8(at.partition));

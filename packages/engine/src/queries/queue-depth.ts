@@ -39,8 +39,8 @@ export function* readQueueDepth(
   name: string,
   filter: PageFilter & { readonly group: string | undefined },
 ): Read<QueueDepth | undefined> {
-  const { queuesByName, partitions } = view.state;
-  const queue = queuesByName.get(name);
+  const { partitions } = view.state;
+  const queue = view.queueNamed(name);
   if (queue === undefined) return undefined;
   const sum = { pending: 0, processing: 0, ready: 0, partitionsPending: 0, partitionsReady: 0 };
   const names = new NamePage(view, filter);

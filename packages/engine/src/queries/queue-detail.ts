@@ -46,7 +46,7 @@ export function* readQueueDetail(
   name: string,
   page: PageFilter,
 ): Read<QueueDetail | undefined> {
-  const queue = view.state.queuesByName.get(name);
+  const queue = view.queueNamed(name);
   if (queue === undefined) return undefined;
   const sum = new CountsSum();
   const names = new NamePage(view, page);
@@ -87,8 +87,8 @@ export function* readQueueSizes(
   name: string,
   page: PageFilter,
 ): Read<readonly PartitionSize[] | undefined> {
-  const { queuesByName, partitions } = view.state;
-  const queue = queuesByName.get(name);
+  const { partitions } = view.state;
+  const queue = view.queueNamed(name);
   if (queue === undefined) return undefined;
   const names = new NamePage(view, page);
   yield* eachPartition(view, queue, (row) => names.offer(row));

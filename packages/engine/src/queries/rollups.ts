@@ -4,7 +4,7 @@ import type { QueueState } from '../state/queue-state.ts';
 import { CountsSum, countPartition, lagSeconds } from './counts.ts';
 import type { MessageCounts } from './queue-view.ts';
 import { TopList } from './top-list.ts';
-import { eachPartition } from './view.ts';
+import { eachPartition, visibleQueues } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
 /** Counts of the queues with one label. */
@@ -23,7 +23,7 @@ export function* readLabels(
   label: 'namespace' | 'task',
 ): Read<readonly LabelRollup[]> {
   const rollups = new Map<string, { queues: number; partitions: number; sum: CountsSum }>();
-  for (const queue of view.state.queuesByName.values()) {
+  for (const queue of yield* visibleQueues(view)) {
     const name = queue.options[label];
     if (name === '') continue;
     const rollup = rollups.get(name) ?? { queues: 0, partitions: 0, sum: new CountsSum() };
@@ -69,7 +69,7 @@ export function* readOverview(view: EngineView): Read<Overview> {
   let queues = 0;
   let partitions = 0;
   let deadLetters = 0;
-  for (const queue of view.state.queuesByName.values()) {
+  for (const queue of yield* visibleQueues(view)) {
     queues += 1;
     partitions += queue.partitions.count;
     deadLetters += queue.deadLetters;
@@ -134,9 +134,8 @@ export function* readBusiestPartitions(
   view: EngineView,
   filter: { readonly queue: string; readonly limit: number },
 ): Read<readonly BusyPartition[]> {
-  const { queuesByName, partitions } = view.state;
-  const named = queuesByName.get(filter.queue);
-  const queues = filter.queue === '' ? queuesByName.values() : named === undefined ? [] : [named];
+  const { partitions } = view.state;
+  const queues = yield* visibleQueues(view, filter.queue);
   const top = new TopList<{ readonly number: number; readonly pending: number }>(
     filter.limit,
     (a, b) => b.pending - a.pending || a.number - b.number,

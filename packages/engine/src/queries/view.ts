@@ -2,8 +2,11 @@
 // so that whoever drives it decides when the next slice runs and no read holds the core thread for
 // long. Rows, ordinals' contents and lists may change while it is suspended; numbers and names do not.
 
+import { BrokerError, isGranted, notGranted } from '@queen-ts/protocol';
+import type { Access } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
+import { Scope } from '../tenancy/scope.ts';
 
 /** Work of one slice, in units of about 50 ns: a look at a column costs one. */
 const SLICE_UNITS = 4096;
@@ -22,14 +25,29 @@ export class EngineView {
   readonly state: State;
   /** Leases count as live when they end after this; in microseconds. */
   readonly nowUs: number;
+  /** The queues that the caller may see. */
+  readonly scope: Scope;
   #unitsLeft = SLICE_UNITS;
   /** Block headers that were read when work was counted last. */
   #headersRead: number;
 
-  constructor(state: State, nowUs: number) {
+  constructor(state: State, nowUs: number, access?: Access) {
     this.state = state;
+    this.scope = new Scope(state, access);
     this.nowUs = nowUs;
     this.#headersRead = state.blocks.reads;
+  }
+
+  /** The same state as another caller sees it. */
+  as(access: Access): EngineView {
+    return new EngineView(this.state, this.nowUs, access);
+  }
+
+  /** The queue that a request names. Throws `forbidden` when the caller has no grant for that name. */
+  queueNamed(name: string): QueueState | undefined {
+    if (isGranted(this.scope.grants, name)) return this.scope.queueNamed(name);
+    const { code, message } = notGranted(name);
+    throw new BrokerError(code, message);
   }
 
   /** Counts work of a step that cannot stop in the middle: the next {@link spend} notices. */
@@ -57,6 +75,31 @@ export function completed<T>(read: Read<T>): T {
     const slice = read.next();
     if (slice.done === true) return slice.value;
   }
+}
+
+/**
+ * The queues of the caller, oldest first, or only the one that `name` names. Iterate the result once; it
+ * skips queues that are deleted meanwhile. Throws as {@link EngineView.queueNamed}.
+ */
+export function* visibleQueues(view: EngineView, name = ''): Read<Iterable<QueueState>> {
+  if (name !== '') return [view.queueNamed(name)].filter((queue) => queue !== undefined);
+  const { tenant, grants } = view.scope;
+  const queues = view.state.tenants.queuesOf(tenant).values();
+  if (grants === undefined) return queues;
+  const granted: QueueState[] = [];
+  for (const queue of queues) {
+    if (isGranted(grants, queue.name)) granted.push(queue);
+    if (view.spend(1 + grants.length)) yield;
+  }
+  return where(granted, (queue) => !queue.isDeleted);
+}
+
+/** The queues that pass `isWanted` at the time they are reached. */
+export function* where(
+  queues: Iterable<QueueState>,
+  isWanted: (queue: QueueState) => boolean,
+): Generator<QueueState> {
+  for (const queue of queues) if (isWanted(queue)) yield queue;
 }
 
 /** Visits the partitions of a queue by row, which is valid until `visit` returns. */

@@ -9,7 +9,7 @@ import type {
   Id128,
   QueueOptions,
 } from '@queen-ts/protocol';
-import { CONSUMPTION, GROUP_MODE, resolvePopOptions } from '@queen-ts/protocol';
+import { CONSUMPTION, DEFAULT_TENANT, GROUP_MODE, resolvePopOptions } from '@queen-ts/protocol';
 import type { ResolvedPopOptions } from '@queen-ts/protocol';
 import type { Watch } from '../discovery/discovery.ts';
 import type { Listing } from '../discovery/label-index.ts';
@@ -32,6 +32,7 @@ const NO_COUNTS: ReadonlyMap<string, number> = new Map();
 /** One queue. */
 export class QueueState {
   readonly number: number;
+  readonly tenant: string;
   readonly name: string;
   readonly id: Id128;
   readonly createdUs: number;
@@ -54,12 +55,14 @@ export class QueueState {
 
   constructor(queue: {
     readonly number: number;
+    readonly tenant?: string | undefined;
     readonly name: string;
     readonly id: Id128;
     readonly createdUs: number;
     readonly options: QueueOptions;
   }) {
     this.number = queue.number;
+    this.tenant = queue.tenant ?? DEFAULT_TENANT;
     this.name = queue.name;
     this.id = queue.id;
     this.createdUs = queue.createdUs;

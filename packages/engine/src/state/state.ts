@@ -23,6 +23,7 @@ import { MaxCounter } from '../tables/max-counter.ts';
 import { ReadyRing } from '../tables/ready-ring.ts';
 import { RecentRequests } from '../tables/recent-requests.ts';
 import { TimingWheel } from '../tables/timing-wheel.ts';
+import { Tenants } from '../tenancy/tenants.ts';
 
 /** Ids are forgotten at most this much later than they may be. */
 const DEDUP_SLICE_US = 60_000_000;
@@ -74,7 +75,7 @@ export class State {
   /** The entry's payload while it is planned or applied: apply reads appended keys from it. */
   readonly payload: EntryPayloads;
 
-  readonly queuesByName = new Map<string, QueueState>();
+  readonly tenants = new Tenants();
   readonly queues = new Map<number, QueueState>();
   readonly labels = new LabelIndex();
   readonly groups = new Map<number, GroupState>();
@@ -154,7 +155,7 @@ export class State {
     return instance;
   }
 
-  /** The live queue of a partition, or undefined when its queue is deleted. */
+  /** The live queue of a partition, in any tenant. For an id from a request use `Scope.queueOf`. */
   queueOf(partitionRow: number): QueueState | undefined {
     const queue = this.queues.get(this.partitions.queue.get(partitionRow));
     return queue === undefined || queue.isDeleted ? undefined : queue;

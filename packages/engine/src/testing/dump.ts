@@ -2,6 +2,7 @@
 // replicas can be compared and a difference can be read. Derived state (rings, timers) is left out.
 
 import { formatUuid } from '@queen-ts/base';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { Engine } from '../engine.ts';
 import { IN_ORDER } from '../state/queue-state.ts';
 import type { GroupState } from '../state/queue-state.ts';
@@ -26,6 +27,8 @@ function dumpQueues(state: State): string[] {
   const lines: string[] = [];
   for (const queue of [...state.queues.values()].sort((a, b) => a.number - b.number)) {
     const what = queue.isDeleted ? 'deleted queue' : 'queue';
+    if (queue.tenant !== DEFAULT_TENANT)
+      lines.push(`tenant ${queue.tenant} of queue ${queue.number}`);
     lines.push(
       `${what} ${queue.number} ${queue.name} ${formatUuid(queue.id)} created ${queue.createdUs} ` +
         `partitions ${queue.partitions.count} messages ${queue.retainedMessages} blocks ${queue.retainedBlocks} ` +

@@ -27,6 +27,7 @@ import type {
   AppendEffect,
   CoreEffect,
   DeadLetterPutEffect,
+  EphemeralQueueEffect,
   GroupMode,
   GroupPutEffect,
   LogStartEffect,
@@ -37,6 +38,9 @@ import type {
 import type { Effect } from '../unions.ts';
 import { readId, readTime, writeId, writeTime } from './fields.ts';
 import { readQueueOptions, writeQueueOptions } from './options-codec.ts';
+
+/** Precedes the tenant's name and an effect of that tenant. No `EFFECT` has this number. */
+const TENANT_TAG = 64;
 
 const MAINTENANCE_FLAG = { PUSH: 1, POP: 2, EPHEMERAL: 4 } as const;
 const GROUP_FLAG = { REGISTERED: 1, CONFLATION: 2 } as const;
@@ -53,6 +57,10 @@ function isCore(effect: Effect): effect is CoreEffect {
 }
 
 function writeCoreEffect(writer: ByteWriter, effect: CoreEffect, nowUs: number): void {
+  if (mayHaveTenant(effect) && effect.tenant !== undefined) {
+    writer.u8(TENANT_TAG);
+    writer.string(effect.tenant);
+  }
   writer.u8(effect.kind);
   switch (effect.kind) {
     case EFFECT.GENESIS:
@@ -147,11 +155,25 @@ export function readEffect(reader: ByteReader, nowUs: number): Effect {
       return readHandoutSettle(reader);
     case EFFECT.HANDOUT_RESET:
       return readHandoutReset(reader);
+    case TENANT_TAG:
+      return readTenantEffect(reader, nowUs);
     case FEATURE_TAG:
       return FEATURE_EFFECTS.read(reader);
     default:
       throw new CodecError(`unknown effect ${kind}`);
   }
+}
+
+function mayHaveTenant(effect: Effect): effect is QueuePutEffect | EphemeralQueueEffect {
+  return effect.kind === EFFECT.QUEUE_PUT || effect.kind === EFFECT.EPHEMERAL_QUEUE;
+}
+
+function readTenantEffect(reader: ByteReader, nowUs: number): Effect {
+  const tenant = reader.string();
+  const kind = reader.u8();
+  if (kind === EFFECT.QUEUE_PUT) return { ...readQueuePut(reader, nowUs), tenant };
+  if (kind !== EFFECT.EPHEMERAL_QUEUE) throw new CodecError(`effect ${kind} has no tenant`);
+  return { kind, name: reader.string(), options: reader.string(), tenant };
 }
 
 function writeQueuePut(writer: ByteWriter, effect: QueuePutEffect, nowUs: number): void {

@@ -44,6 +44,8 @@ export interface GenesisEffect {
 /** Creates a queue or replaces its options. */
 export interface QueuePutEffect {
   readonly kind: typeof EFFECT.QUEUE_PUT;
+  /** Absent for the default tenant. Needs cluster version 2. */
+  readonly tenant?: string;
   /** Dense, >= 1, never reused. */
   readonly queue: number;
   readonly name: string;
@@ -190,6 +192,8 @@ export interface MaintenanceEffect {
 /** Declares an ephemeral queue or forgets its declaration. */
 export interface EphemeralQueueEffect {
   readonly kind: typeof EFFECT.EPHEMERAL_QUEUE;
+  /** Absent for the default tenant. Needs cluster version 2. */
+  readonly tenant?: string;
   readonly name: string;
   /** JSON text; '' when it is not declared any more. */
   readonly options: string;

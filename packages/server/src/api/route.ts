@@ -41,7 +41,10 @@ export interface RouteRecord extends Operation {
   readonly scope: 'tenant' | 'cluster';
   /** Also served while the node waits for its cluster: it needs neither a leader nor current state. */
   readonly servesWithoutLeader?: true;
-  /** Creates the handler. Called once per app, so per-request work belongs in the function it returns. */
+  /**
+   * Creates the handler. For a tenant-scoped route it is called again for each caller with a tenant or
+   * grants, with an edge limited to that caller: keep it cheap, and keep limits and buffers in the edge.
+   */
   readonly handler: (edge: Edge, app: AppContext) => Handler;
   /** Serves the route while the node loads its state and has no {@link Edge} yet. */
   readonly handlerWhileLoading?: Handler;

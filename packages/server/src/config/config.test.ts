@@ -52,6 +52,7 @@ describe('readConfig', () => {
       heartbeatMs: 50,
       logLevel: 'info',
       logJson: false,
+      trustsTenantHeader: false,
     });
   });
 
@@ -144,6 +145,7 @@ describe('readConfig', () => {
       heartbeatMs: 100,
       logLevel: 'debug',
       logJson: true,
+      trustsTenantHeader: false,
     });
   });
 

@@ -17,6 +17,8 @@ import { encodeUtf8, formatUuid } from '@queen-ts/base';
 import { paced } from '../http/paced.ts';
 import { PayloadCipher, SEAL_SIZE } from './payload-cipher.ts';
 import { sealPush } from './seal-push.ts';
+import { tenantCipher } from './tenant-cipher.ts';
+import type { Cipher } from './tenant-cipher.ts';
 
 /** What a node encrypts with. */
 export interface EncryptionSettings {
@@ -41,21 +43,31 @@ export interface Replay {
 export class Encryption {
   /** Opens payloads for answers. */
   readonly opener: PayloadOpener;
-  readonly #cipher: PayloadCipher | undefined;
+  readonly #cipher: Cipher | undefined;
+  readonly #settings: EncryptionSettings;
   readonly #sealing: number;
   readonly #broker: Pick<Broker, 'encrypts' | 'submit'>;
   readonly #clock: Clock;
 
   constructor(
     parts: { readonly broker: Pick<Broker, 'encrypts' | 'submit'>; readonly clock: Clock },
-    { encryptionKey: key, storesPlaintextWithoutKey }: EncryptionSettings,
+    settings: EncryptionSettings,
+    cipher?: Cipher,
   ) {
+    const { encryptionKey: key, storesPlaintextWithoutKey } = settings;
+    this.#settings = settings;
     this.#broker = parts.broker;
     this.#clock = parts.clock;
-    this.#cipher = key === undefined ? undefined : new PayloadCipher(key);
+    this.#cipher = key === undefined ? undefined : (cipher ?? new PayloadCipher(key));
     this.opener = this.#cipher ?? NO_OPENER;
     const keyless = storesPlaintextWithoutKey ? SEALING.WAIVED : SEALING.KEYLESS;
     this.#sealing = key === undefined ? keyless : SEALING.SEALED;
+  }
+
+  /** The encryption of one tenant, which submits through that tenant's broker. */
+  scopedTo(broker: Pick<Broker, 'encrypts' | 'submit'>, tenant: string): Encryption {
+    const cipher = this.#cipher && tenantCipher(this.#cipher, tenant);
+    return new Encryption({ broker, clock: this.#clock }, this.#settings, cipher);
   }
 
   /** The id of the key, empty without one. */

@@ -5,7 +5,7 @@ import { assert, copyBytes, decodeUtf8 } from '@queen-ts/base';
 import { MINTED_TXN, PUSH_GROUP, PUSH_ITEM, SealBindings, SEALING } from '@queen-ts/protocol';
 import type { PushCommand } from '@queen-ts/protocol';
 import { SEAL_SIZE } from './payload-cipher.ts';
-import type { PayloadCipher } from './payload-cipher.ts';
+import type { Cipher } from './tenant-cipher.ts';
 
 /**
  * Returns the push with sealed payloads for the queues that `sealings` marks so. Yields after each item:
@@ -14,7 +14,7 @@ import type { PayloadCipher } from './payload-cipher.ts';
 export function* sealPush(
   command: PushCommand,
   sealings: Uint8Array,
-  cipher: PayloadCipher,
+  cipher: Cipher,
 ): Generator<undefined, PushCommand> {
   const itemColumns = command.itemColumns.slice();
   const body = new Uint8Array(sealedSize(command, sealings));

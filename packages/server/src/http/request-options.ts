@@ -4,7 +4,7 @@
 import { hash } from 'node:crypto';
 
 import type { RequestOptions } from '@queen-ts/cluster';
-import { BrokerError, clientRequestId, DEFAULT_TENANT } from '@queen-ts/protocol';
+import { accessKey, BrokerError, clientRequestId } from '@queen-ts/protocol';
 import type { RequestId } from '@queen-ts/protocol';
 import { deadlineIn } from '../edge.ts';
 import type { Edge } from '../edge.ts';
@@ -46,10 +46,12 @@ export function requestIds(
   const { method } = exchange.req;
   const target = `${exchange.req.path}?${rawQuery(exchange)}`;
   const request = [method, target, hash('sha256', body ?? '')].join(' ');
+  // With the grants: a repeat must not get an outcome that shows queues it may not see.
+  const tenant = accessKey(edge.access);
   return (part) => {
     const id = clientRequestId(key, {
       hashKey,
-      tenant: DEFAULT_TENANT,
+      tenant,
       request: `${request} ${part}`,
     });
     if ('kind' in id) throw new BrokerError(id.code, id.message);

@@ -16,7 +16,7 @@ const GROUPS_MAX = 1000;
 /** How long a scrape waits for the state; it then shows the other families without these. */
 const READ_TIMEOUT_MS = 2000;
 
-const OF_GROUP = ['queue', 'group'] as const;
+const OF_GROUP = ['tenant', 'queue', 'group'] as const;
 
 /** Counts of deliveries, and what each says of them. */
 const DELIVERIES = new Map([
@@ -149,7 +149,7 @@ export function addPopMode(registry: Registry, edge: Edge, groupsMax = GROUPS_MA
       async collect() {
         const groups = await read();
         this.reset();
-        for (const it of groups) this.set({ queue: it.queue, group: it.group }, it[of]);
+        for (const it of groups) this.set(groupLabels(it), it[of]);
       },
     });
   }
@@ -177,7 +177,7 @@ function distributionsOf(
   of: (typeof DISTRIBUTIONS)[number][0],
 ): (readonly [Labels, DistributionView])[] {
   return groups
-    .map((it) => [{ queue: it.queue, group: it.group }, it[of]] as const)
+    .map((it) => [groupLabels(it), it[of]] as const)
     .filter(([, { counts }]) => counts.some((count) => count > 0));
 }
 
@@ -197,12 +197,17 @@ function addReceiptErrors(registry: Registry, counters: EdgeCounters): void {
 }
 
 function* seriesOf(groups: readonly PopGroup[], { labelsOf }: CountFamily): Generator<Series> {
-  for (const { queue, group, counts } of groups) {
-    for (const [count, value] of counts) {
+  for (const it of groups) {
+    for (const [count, value] of it.counts) {
       const labels = labelsOf(count);
-      if (labels !== undefined) yield [{ queue, group, ...labels }, value];
+      if (labels !== undefined) yield [{ ...groupLabels(it), ...labels }, value];
     }
   }
+}
+
+/** Series of the default tenant have no `tenant` label. */
+function groupLabels({ tenant, queue, group }: PopGroup): Labels {
+  return tenant === undefined ? { queue, group } : { tenant, queue, group };
 }
 
 function exitLabels(count: string): Labels | undefined {

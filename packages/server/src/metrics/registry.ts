@@ -20,7 +20,7 @@ export function createRegistry(edge: Edge): Registry {
   addLogUpkeep(registry, edge.broker);
   addState(registry, edge);
   addPopMode(registry, edge);
-  addEphemeral(registry, edge.ephemeral);
+  addEphemeral(registry, edge.allEphemeral);
   return registry;
 }
 

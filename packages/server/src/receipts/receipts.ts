@@ -36,18 +36,30 @@ export function newReceiptSecret(): Uint8Array {
   return new Uint8Array(randomBytes(SECRET_SIZE));
 }
 
-/** Receipts of one node. */
+/** Receipts of one tenant on one node. Those of another tenant are not genuine. */
 export class Receipts implements ReceiptSigner {
   readonly #broker: Broker;
   readonly #clock: Clock;
   readonly #newestKeys: NewestKeys;
   /** Keys in the form that costs least to use. */
-  readonly #keys = new WeakMap<Uint8Array, KeyObject>();
+  readonly #keys: WeakMap<Uint8Array, KeyObject>;
+  readonly #tenant: string;
 
-  constructor(broker: Broker, clock: Clock) {
+  constructor(
+    broker: Broker,
+    clock: Clock,
+    scope?: { readonly tenant: string; readonly of: Receipts },
+  ) {
     this.#broker = broker;
     this.#clock = clock;
-    this.#newestKeys = new NewestKeys(broker, clock);
+    this.#tenant = scope?.tenant ?? DEFAULT_TENANT;
+    this.#newestKeys = scope === undefined ? new NewestKeys(broker, clock) : scope.of.#newestKeys;
+    this.#keys = scope === undefined ? new WeakMap() : scope.of.#keys;
+  }
+
+  /** The receipts of a tenant. */
+  scopedTo(tenant: string): Receipts {
+    return new Receipts(this.#broker, this.#clock, { tenant, of: this });
   }
 
   sign(key: ReceiptKey, fields: ArrayLike<number>): string {
@@ -100,7 +112,7 @@ export class Receipts implements ReceiptSigner {
       key = createSecretKey(secret);
       this.#keys.set(secret, key);
     }
-    const digest = createHmac('sha256', key).update(`${DEFAULT_TENANT}\n${text}`).digest();
+    const digest = createHmac('sha256', key).update(`${this.#tenant}\n${text}`).digest();
     return digest.subarray(0, TAG_SIZE).toString('base64url');
   }
 }

@@ -33,7 +33,7 @@ export function engineEdge(
   edge.broker.view = () => driver.engine.view(driver.nowUs);
   Object.defineProperty(edge.broker, 'receiptKeys', { get: () => driver.engine.receiptKeys });
   edge.broker.payloads = driver.payloads;
-  edge.broker.onEncrypts = (queue) => driver.engine.encrypts(queue);
+  edge.broker.onEncrypts = (queue, tenant) => driver.engine.encrypts(queue, tenant);
   edge.broker.onPop = (command, { requestId }) =>
     driver.cycle(() => driver.engine.plan(command, requestId));
   edge.broker.onSubmit = (command, { requestId }) =>

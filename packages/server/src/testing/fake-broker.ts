@@ -47,7 +47,7 @@ export class FakeBroker implements Broker {
     return this.payloads;
   }
 
-  onEncrypts: (queue: string) => boolean = () => false;
+  onEncrypts: (queue: string, tenant?: string) => boolean = () => false;
 
   onWait: (marks: readonly AppendMark[], options: WaitOptions) => boolean = () =>
     unexpected('waitForAppends');
@@ -73,8 +73,8 @@ export class FakeBroker implements Broker {
     return completed(read((this.view ?? (() => unexpected('read')))()));
   }
 
-  encrypts(queue: string): boolean {
-    return this.onEncrypts(queue);
+  encrypts(queue: string, tenant?: string): boolean {
+    return this.onEncrypts(queue, tenant);
   }
 
   async waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {

@@ -4,6 +4,7 @@ import { SeededRng } from '@queen-ts/base';
 import { EPHEMERAL_LIMITS_DEFAULT, EphemeralQueues } from '@queen-ts/cluster';
 import type { NodeId } from '@queen-ts/cluster';
 import type { Engine } from '@queen-ts/engine';
+import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import type { Hono } from 'hono';
 import { createApp } from '../app.ts';
 import { createEdge } from '../edge.ts';
@@ -80,7 +81,11 @@ export function testEdge(
       scheduler: { after: () => () => {}, defer: queueMicrotask },
       rng: new SeededRng(8),
       limits: EPHEMERAL_LIMITS_DEFAULT,
-      settings: () => settings,
+      settings: () => ({
+        clusterVersion: CLUSTER_VERSION_MAX,
+        ephemeral: settings.ephemeral,
+        maintenance: settings.maintenance,
+      }),
       transport: undefined,
     }),
     clock,

@@ -2,7 +2,6 @@
 
 import { assert } from '@queen-ts/base';
 import {
-  AckItems,
   DEFAULT_TENANT,
   EMPTY_ACK_ANSWER,
   lacksReceipt,
@@ -24,7 +23,7 @@ export function ackHandler(edge: Edge): Handler {
   const context: AckContext = {
     hashKey: edge.broker.hashKey,
     tenant: DEFAULT_TENANT,
-    scratch: new AckItems(),
+    scratch: edge.scratch.ack,
   };
   const admission = { budget: edge.controlBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = (exchange: Exchange, body: Uint8Array): Promise<Response> =>

@@ -16,7 +16,6 @@ import { awaitOwnWrites, bodyHandler, queryOf, submitCommand } from '../../http/
 import { codeAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/json-body.ts';
-import { LongAnswers } from '../../http/long-answers.ts';
 import { parseQuery } from '../../http/query.ts';
 import { requestIds } from '../../http/request-options.ts';
 import type { Write } from '../../http/request-options.ts';
@@ -54,7 +53,7 @@ async function push(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<R
 
 /** Creates the pop handler. */
 export function popHandler(edge: Edge): Handler {
-  const answers = new LongAnswers(edge.popsMax);
+  const answers = edge.ephemeralPops;
   return (exchange) => {
     // Hono answers HEAD by the GET route: that would take messages and drop them.
     if (exchange.req.method === 'HEAD') return methodNotAllowed(exchange, 'GET');

@@ -6,7 +6,6 @@ import type { Edge } from '../../edge.ts';
 import { jsonBytes, text } from '../../http/answers.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
-import { LongAnswers } from '../../http/long-answers.ts';
 import { parseQuery } from '../../http/query.ts';
 import { requestIds } from '../../http/request-options.ts';
 import { pathSegment, rawQuery } from '../../http/target.ts';
@@ -18,25 +17,16 @@ import { WaitingPop } from './waiting-pop.ts';
 const QUEUE_SEGMENT = 4;
 const PARTITION_SEGMENT = 6;
 
-/** The three routes share one limit on concurrent pops. */
-const handlers = new WeakMap<Edge, PopHandler>();
-
-function popsOf(edge: Edge): PopHandler {
-  const pops = handlers.get(edge) ?? new PopHandler(edge);
-  handlers.set(edge, pops);
-  return pops;
-}
-
 /** Creates the handler that pops from any partitions of a queue. */
 export function popQueueHandler(edge: Edge): Handler {
-  const pops = popsOf(edge);
+  const pops = new PopHandler(edge);
   return (exchange) =>
     pops.handle(exchange, { kind: 'queue', queue: pathSegment(exchange, QUEUE_SEGMENT) });
 }
 
 /** Creates the handler that pops from one partition. */
 export function popPartitionHandler(edge: Edge): Handler {
-  const pops = popsOf(edge);
+  const pops = new PopHandler(edge);
   return (exchange) =>
     pops.handle(exchange, {
       kind: 'partition',
@@ -47,19 +37,17 @@ export function popPartitionHandler(edge: Edge): Handler {
 
 /** Creates the handler that pops from all queues with a namespace or task. */
 export function popLabelsHandler(edge: Edge): Handler {
-  const pops = popsOf(edge);
+  const pops = new PopHandler(edge);
   return (exchange) => pops.handle(exchange, { kind: 'labels' });
 }
 
-/** Pops of one node, bounded in number. */
+/** Parses pops and hands them to the broker. */
 class PopHandler {
   readonly #edge: Edge;
   readonly #context: PopContext;
-  readonly #answers: LongAnswers;
 
   constructor(edge: Edge) {
     this.#edge = edge;
-    this.#answers = new LongAnswers(edge.popsMax);
     this.#context = {
       mintIds: (count) => edge.ids.mint(count),
       tenant: DEFAULT_TENANT,
@@ -87,7 +75,7 @@ class PopHandler {
     const requestId = isFinal ? requestIds(this.#edge, { exchange })?.('') : undefined;
     counters.popRequests += 1;
     const options = { ...request, requestId };
-    return this.#answers.answer(exchange, request.wait, () => {
+    return this.#edge.pops.answer(exchange, request.wait, () => {
       return new WaitingPop(this.#edge, path, options);
     });
   }

@@ -1,13 +1,7 @@
 // POST /api/v1/push (wire contract §1).
 
 import { assert } from '@queen-ts/base';
-import {
-  DEFAULT_TENANT,
-  EMPTY_PUSH_ANSWER,
-  parsePush,
-  PushItems,
-  renderPush,
-} from '@queen-ts/protocol';
+import { DEFAULT_TENANT, EMPTY_PUSH_ANSWER, parsePush, renderPush } from '@queen-ts/protocol';
 import type { PushContext } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
@@ -26,7 +20,7 @@ export function pushHandler(edge: Edge): Handler {
     mintIds: (count) => edge.ids.mint(count),
     producerSub: null,
     tenant: DEFAULT_TENANT,
-    scratch: new PushItems(),
+    scratch: edge.scratch.push,
   };
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = (exchange: Exchange, body: Uint8Array, grant: Grant): Promise<Response> =>

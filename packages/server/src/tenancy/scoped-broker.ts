@@ -1,0 +1,84 @@
+// The broker as one tenant, or one token with grants, sees it: every command carries the caller's access
+// to the leader, and every read gets a view that is limited to it.
+
+import type {
+  AppendMark,
+  Broker,
+  BrokerStatus,
+  PopOptions,
+  ReadOptions,
+  RequestOptions,
+  WaitOptions,
+  WriteCommand,
+} from '@queen-ts/cluster';
+import type { EngineView, Read } from '@queen-ts/engine';
+import type {
+  Access,
+  Id128,
+  Outcome,
+  PayloadReader,
+  PopCommand,
+  PopOutcome,
+  ReceiptKey,
+} from '@queen-ts/protocol';
+
+/** A {@link Broker} limited to one {@link Access}. */
+export class ScopedBroker implements Broker {
+  readonly #broker: Broker;
+  readonly #access: Access;
+
+  constructor(broker: Broker, access: Access) {
+    this.#broker = broker;
+    this.#access = access;
+  }
+
+  submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
+    return this.#broker.submit({ ...command, access: this.#access }, options);
+  }
+
+  pop(command: PopCommand, options: PopOptions): Promise<Outcome> {
+    return this.#broker.pop({ ...command, access: this.#access }, options);
+  }
+
+  read<T>(read: (view: EngineView) => Read<T>, options: ReadOptions): Promise<T> {
+    return this.#broker.read((view) => read(view.as(this.#access)), options);
+  }
+
+  encrypts(queue: string): boolean {
+    return this.#broker.encrypts(queue, this.#access.tenant);
+  }
+
+  // The arguments of the remaining members come from scoped outcomes and reads, never from a request.
+
+  release(leaseId: Id128): void {
+    this.#broker.release(leaseId);
+  }
+
+  waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
+    return this.#broker.waitForAppends(marks, options);
+  }
+
+  payloadsOf(outcome: PopOutcome): PayloadReader {
+    return this.#broker.payloadsOf(outcome);
+  }
+
+  get payloads(): PayloadReader {
+    return this.#broker.payloads;
+  }
+
+  get receiptKeys(): readonly ReceiptKey[] {
+    return this.#broker.receiptKeys;
+  }
+
+  get hashKey(): Uint32Array {
+    return this.#broker.hashKey;
+  }
+
+  status(): BrokerStatus {
+    return this.#broker.status();
+  }
+
+  stop(): Promise<void> {
+    return this.#broker.stop();
+  }
+}
