@@ -1,6 +1,7 @@
 // Workers against a real broker: order, isolation of partitions, acks, leases, shutdown, pop mode.
 
 import type { ConsumedMessage, Queen, QueenError } from '@queen-ts/client';
+import { createTestBroker } from '@queen-ts/server/test-broker';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import { COUNTED, ManualTimers, numbered, refusal, useSdk } from './fixture.ts';
@@ -370,5 +371,27 @@ describe('pop mode', () => {
       .consume(() => queen.admin.seekConsumerGroup('g', queue.queue, { toEnd: true }))
       .onAckError(({ data }, { code }) => failed.push([data, code]));
     expect(failed).toEqual([0, 1, 2].map((n) => [n, 'receipt_revoked']));
+  });
+});
+
+describe('on the test broker', () => {
+  test('a lease outlives its length while the clock advances, and ends when renewal is off', async () => {
+    await using broker = await createTestBroker();
+    const aborted: boolean[] = [];
+    for (const isRenewed of [true, false]) {
+      const queue = broker.client.queue(`q-${isRenewed}`);
+      await queue.push({ data: 1 });
+      const worker = queue
+        .renewLease(isRenewed)
+        .limit(1)
+        .consume(async (_, { signal }) => {
+          await broker.clock.sleep(200_000);
+          aborted.push(signal.aborted);
+        })
+        .onAckError(() => {});
+      await broker.clock.advance(200_000);
+      await worker;
+    }
+    expect(aborted).toEqual([false, true]);
   });
 });

@@ -111,7 +111,7 @@ export function readSettings(input: string | readonly string[] | QueenOptions): 
 }
 
 /** A copy of `options` that can be laid over defaults. */
-export function withoutUndefined<T extends object>(
+function withoutUndefined<T extends object>(
   options: T,
 ): { [Name in keyof T]?: Exclude<T[Name], undefined> } {
   const entries = Object.entries(options).filter(([, value]) => value !== undefined);
