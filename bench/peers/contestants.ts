@@ -12,6 +12,7 @@ import { startRabbitMq } from './rabbitmq.ts';
 import { findRabbitMq } from './rabbitmq-nodes.ts';
 import { findRedis } from './redis-server.ts';
 import { startRedisStreams } from './redis-streams.ts';
+import { connectSdk } from './sdk.ts';
 
 const PARTITIONS = 1000;
 const STREAMS = 8;
@@ -46,6 +47,12 @@ export function contestants(): readonly Contestant[] {
       name: 'Queen TS, one node',
       missing: undefined,
       use: (run) => withNode((node) => run(ours({ urls: [node.url], pids: [node.pid] }))),
+    },
+    {
+      key: 'sdk',
+      name: 'Queen TS, one node, SDK',
+      missing: undefined,
+      use: (run) => withNode((node) => usePeer(async () => connectSdk(node, PARTITIONS))(run)),
     },
     { key: 'queen-3', name: 'Queen TS, three nodes', missing: undefined, use: useCluster },
     {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { passes } from '../figure.ts';
-import { CALM, HUNDREDS, SINGLES, wantedFigures } from './loads.ts';
+import { CALM, HUNDREDS, sdkGoalText, SINGLES, wantedFigures } from './loads.ts';
 import type { PeerRates } from './peer.ts';
 
 function rates(ackedPerSecond: number, pushP50Ms = 1): PeerRates {
@@ -40,6 +40,17 @@ it('compares ours with those that were measured', () => {
     ['queen ÷ rabbitmq, batch 100', 2, true],
     ['queen, push p50 at 500 msg/s, one by one', 0.9, true],
   ]);
+});
+
+it('compares the SDK with one request a message, and with Redis only as a goal', () => {
+  const results = new Map([
+    ['queen', new Map([[SINGLES, rates(10_000)]])],
+    ['sdk', new Map([[SINGLES, rates(24_000)]])],
+    ['redis', new Map([[SINGLES, rates(30_000)]])],
+  ]);
+  const figures = wantedFigures(results).map((it) => [it.name, it.measured, passes(it)]);
+  expect(figures).toEqual([['sdk ÷ queen, batch 1', 2.4, false]]);
+  expect(sdkGoalText(results)).toBe('sdk ÷ redis, batch 1: 0.80 (goal: above 1)');
 });
 
 it('wants nothing of a broker that was not measured', () => {

@@ -6,6 +6,8 @@ import type { PeerLoad, PeerRates } from './peer.ts';
 
 /** A load and its name in the tables. */
 export interface NamedLoad {
+  /** For `--loads`. */
+  readonly key: string;
   readonly name: string;
   readonly load: Omit<PeerLoad, 'warmupSeconds' | 'seconds'>;
 }
@@ -14,16 +16,23 @@ const SHAPE = { consumers: 8, size: 256, rate: 0 };
 
 /** Messages a push, as fast as they are answered. */
 export const SINGLES: NamedLoad = {
+  key: '1',
   name: 'batch 1',
   load: { ...SHAPE, producers: 64, batch: 1 },
 };
-const TENS: NamedLoad = { name: 'batch 10', load: { ...SHAPE, producers: 32, batch: 10 } };
+const TENS: NamedLoad = {
+  key: '10',
+  name: 'batch 10',
+  load: { ...SHAPE, producers: 32, batch: 10 },
+};
 export const HUNDREDS: NamedLoad = {
+  key: '100',
   name: 'batch 100',
   load: { ...SHAPE, producers: 16, batch: 100 },
 };
 /** What a push takes while there is little else to do. */
 export const CALM: NamedLoad = {
+  key: 'calm',
   name: '500 msg/s, one by one',
   load: { ...SHAPE, producers: 8, batch: 1, rate: 500 },
 };
@@ -38,6 +47,7 @@ const CONFIRM_MS_MAX = 1;
 /** Ours ÷ theirs, by messages acknowledged a second. */
 const WANTED: readonly (readonly [ours: string, theirs: string, load: NamedLoad, ratio: number])[] =
   [
+    ['sdk', 'queen', SINGLES, 2.5],
     ['queen', 'redis', HUNDREDS, PEER_BAR.value],
     ['queen', 'rabbitmq', SINGLES, 1.2],
     ['queen', 'rabbitmq', TENS, 2],
@@ -75,6 +85,13 @@ export function wantedFigures(results: Results): readonly Figure[] {
     });
   }
   return figures;
+}
+
+/** The SDK against Redis Streams with single pushes. It is a goal, so a miss fails no run. */
+export function sdkGoalText(results: Results): string | undefined {
+  const [own, peer] = ['sdk', 'redis'].map((key) => results.get(key)?.get(SINGLES)?.ackedPerSecond);
+  if (own === undefined || peer === undefined) return undefined;
+  return `sdk ÷ redis, ${SINGLES.name}: ${(own / peer).toFixed(2)} (goal: above 1)`;
 }
 
 function whole(value: number): string {

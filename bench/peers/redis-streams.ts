@@ -1,5 +1,6 @@
 // The same work done by Redis Streams: pushes to one stream in a pipeline (XADD), reads by a group (XREADGROUP),
-// acks (XACK). The client is hand-written, as ours is.
+// acks (XACK). The client is hand-written, as our load generator's is: ioredis costs clearly more CPU per
+// pipelined message, which would lower Redis' figures on a machine that it shares with its clients.
 
 import type { Peer, PeerConsumer, PeerLoad, PeerProducer } from './peer.ts';
 import { startRedis } from './redis-server.ts';
