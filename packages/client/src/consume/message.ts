@@ -13,6 +13,7 @@ export interface Message<T = unknown> {
   /** The lease of the pop; in pop mode, the receipt. Empty with `commitOnDelivery`. */
   leaseId: string;
   consumerGroup: string;
+  /** From 1. Counts the pops of the partition that began at the same message; in pop mode, of this message. */
   deliveryAttempt: number;
   offset: number;
   /** This and the following fields exist only in pop mode. A renewal replaces the receipt in place. */
