@@ -18,6 +18,8 @@ export const ERRORS = {
   encryption_required: { status: 503, retryable: true, outcome: 'notApplied' },
   encryption_key_missing: { status: 400, retryable: false, outcome: 'notApplied' },
   ephemeral_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
+  /** The request asks for a feature that is not implemented, and ignoring it would give a wrong result. */
+  not_supported: { status: 400, retryable: false, outcome: 'notApplied' },
   ephemeral_quota_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
   /** The caller may not use this route or this queue. */
   forbidden: { status: 403, retryable: false, outcome: 'notApplied' },
@@ -29,6 +31,7 @@ export const ERRORS = {
   body_too_large: { status: 413, retryable: false, outcome: 'notApplied' },
   name_too_long: { status: 413, retryable: false, outcome: 'notApplied' },
   too_large: { status: 413, retryable: false, outcome: 'notApplied' },
+  unsupported_encoding: { status: 415, retryable: false, outcome: 'notApplied' },
   overloaded: { status: 429, retryable: true, outcome: 'notApplied' },
   queue_full: { status: 429, retryable: true, outcome: 'notApplied' },
   rate_limited: { status: 429, retryable: true, outcome: 'notApplied' },

@@ -175,7 +175,15 @@ export type {
 export { newSettleOutcome } from './entry/outcomes/receipt-outcome.ts';
 export { BrokerError, ERRORS } from './errors.ts';
 export type { ErrorCode, ErrorOutcome } from './errors.ts';
-export { RawNumber, readDocument } from './json/document.ts';
+export { nearestName } from './input/nearest-name.ts';
+export { NAME_FIELDS, nameWarning } from './input/odd-names.ts';
+export { KnownFields, reviewBody } from './input/review-body.ts';
+export type { BodyReviewer, BodyShape, SentField } from './input/review-body.ts';
+export { readInstant, TIME_WORDS } from './input/time.ts';
+export { readBoolean, readInteger, readName } from './input/values.ts';
+export { Findings, ignoredValue, quoted } from './input/warning.ts';
+export type { Warning, WarningKind } from './input/warning.ts';
+export { isJsonObject, RawNumber, readDocument } from './json/document.ts';
 export { DONE, FAILED, JsonScanner } from './json/scanner.ts';
 export { shown } from './json/shown.ts';
 export {

@@ -35,6 +35,7 @@ export type EdgeConfig = Pick<
   | 'electionTimeoutMs'
 > &
   Partial<Pick<Config, 'trustsTenantHeader'>> &
+  Partial<Pick<Config, 'isStrict'>> &
   EncryptionSettings;
 
 /** What an edge is built from. */

@@ -75,14 +75,9 @@ describe('what no route takes', () => {
     },
   );
 
-  test('a known path with a slash at its end is 404 and says so', async () => {
+  test('a known path with a slash at its end is that path', async () => {
     const answer = await app().app.request('/api/v1/things/', { method: 'POST' });
-    expect(answer.status).toBe(404);
-    expect(await answer.json()).toEqual({
-      code: 'no_such_route',
-      error: 'no route matches this path: remove the trailing slash',
-      path: '/api/v1/things/',
-    });
+    expect(answer.status).toBe(200);
   });
 
   test('a known path with another method is 405 and lists what it takes', async () => {

@@ -5,14 +5,14 @@ import { RegExpRouter } from 'hono/router/reg-exp-router';
 import { createErrorHandler } from './http/error-answer.ts';
 import type { ErrorAnswering } from './http/error-answer.ts';
 import type { EdgeEnv } from './http/exchange.ts';
-import { rawPath } from './http/target.ts';
+import { pathReader } from './http/target.ts';
 import { mountRoutes } from './api/mount.ts';
 import type { Route } from './api/route.ts';
 import { createUnknownHandler } from './api/unknown.ts';
 
 /** Builds an app of `routes`. */
 export function routedApp(routes: readonly Route[], errors: ErrorAnswering): Hono<EdgeEnv> {
-  const app = new Hono<EdgeEnv>({ router: new RegExpRouter(), getPath: rawPath });
+  const app = new Hono<EdgeEnv>({ router: new RegExpRouter(), getPath: pathReader(routes) });
   mountRoutes(app, routes);
   app.notFound(createUnknownHandler(routes));
   app.onError(createErrorHandler(errors));

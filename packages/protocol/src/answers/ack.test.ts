@@ -90,7 +90,7 @@ describe('renderAck', () => {
     expect(answer).toMatchObject([
       { index: 0, success: true, error: null, leaseReleased: false, dlq: true, noop: true },
       { index: 1, transactionId: '', success: false, leaseReleased: true, dlq: false },
-      { index: 2, transactionId: '', success: false },
+      { index: 2, transactionId: '7', success: false },
       { index: 3, success: false },
       { index: 4, success: false },
     ]);

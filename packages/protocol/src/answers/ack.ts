@@ -7,6 +7,7 @@ import {
   NO_TRANSACTION_ID_TEXT,
 } from '../ack-error-text.ts';
 import { NO_PARTITION } from '../commands.ts';
+import { QUOTE } from '../json/characters.ts';
 import { ACK_ERROR } from '../outcomes.ts';
 import type { AckOutcome } from '../outcomes.ts';
 import { RECEIPT_CODE, receiptCodeName } from '../receipt-codes.ts';
@@ -71,7 +72,11 @@ export function renderAck(outcome: AckOutcome, echo: AckEcho): Uint8Array {
 function isNextOfRun(outcome: AckOutcome, echo: AckEcho, position: number): boolean {
   if (position === 1 || position % 10 === 0) return false;
   const isSameSize = echo.spans[position * 2 + 1] === echo.spans[position * 2 - 1];
-  return isSameSize && isSameVerdict(outcome, echo, position);
+  // An id that was sent as a number is written with quotes that its span lacks.
+  const areStrings =
+    echo.body[echo.spans[position * 2]!] === QUOTE &&
+    echo.body[echo.spans[position * 2 - 2]!] === QUOTE;
+  return isSameSize && areStrings && isSameVerdict(outcome, echo, position);
 }
 
 /** Writes the element that follows the last one, which starts at `from`, in a run. */
@@ -114,7 +119,7 @@ export function writeIndex(writer: JsonWriter, echo: AckEcho, position: number):
   const start = echo.spans[position * 2]!;
   const size = echo.spans[position * 2 + 1]!;
   if (size === 0) writer.raw(NO_TRANSACTION_ID);
-  else writer.span(echo.body, start, start + size);
+  else writer.stringSpan(echo.body, start, start + size);
 }
 
 /** Where an item is in the outcome, and in the request. */

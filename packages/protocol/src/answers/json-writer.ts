@@ -97,6 +97,14 @@ export class JsonWriter {
     }
   }
 
+  /** Appends the JSON string at [from, toExclusive), or the number that is there as a string. */
+  stringSpan(json: Uint8Array, from: number, toExclusive: number): void {
+    const isNumber = json[from] !== 0x22;
+    if (isNumber) this.json('"');
+    this.span(json, from, toExclusive);
+    if (isNumber) this.json('"');
+  }
+
   /** Appends valid UTF-8 [from, toExclusive) as the inside of a JSON string. */
   text(utf8: Uint8Array, from: number, toExclusive: number): void {
     const start = this.#reserve((toExclusive - from) * ESCAPE_SIZE_MAX);

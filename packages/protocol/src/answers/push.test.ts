@@ -59,7 +59,7 @@ describe('renderPush', () => {
   it('keeps request order over several queues and renders duplicates and errors', () => {
     const command = commandOf([
       { queue: 'b"1', partition: 'p', payload: 1, transactionId: 'x' },
-      { queue: 'a', payload: 1, transactionId: '' },
+      { queue: 'a', payload: 1, transactionId: 'y' },
       { queue: 'b"1', partition: 'p', payload: 1, transactionId: 'x' },
     ]);
     const outcome = outcomeOf(3, {
@@ -80,7 +80,7 @@ describe('renderPush', () => {
       {
         index: 1,
         message_id: '0198f2c1-4d3a-7c10-9f2b-6a1e00000001',
-        transaction_id: '',
+        transaction_id: 'y',
         queueName: 'a',
         status: 'error',
         error: 'say "when"',

@@ -114,7 +114,7 @@ function writeAck(
   writer.raw(error === ACK_ERROR.NONE ? TRUE : FALSE);
   writer.raw(ACK_ID);
   if (size === 0) writer.raw(NO_ACK_ID);
-  else writer.span(body, start, start + size);
+  else writer.stringSpan(body, start, start + size);
   writer.raw(ERROR);
   writer.value(error === ACK_ERROR.NONE ? null : ackErrorText(error));
   writer.raw(DLQ);

@@ -2,7 +2,8 @@
 // negative number and a fraction are refused. What is stored is what was sent; what is in force is held
 // to the ceilings of the node that looks.
 
-import { RawNumber, readDocument } from '../json/document.ts';
+import { readInteger, readName } from '../input/values.ts';
+import { isJsonObject, readDocument } from '../json/document.ts';
 import { shown } from '../json/shown.ts';
 import type { Refused } from '../outcomes.ts';
 import { refuse } from '../requests/refusal.ts';
@@ -84,8 +85,11 @@ export function parseEphemeralConfigure(body: Uint8Array): EphemeralDeclaration 
   const request = readNamed(body, CONFIGURE_FORM);
   if ('kind' in request) return request;
   const { queue, members } = request;
-  const options = (Object.hasOwn(members, 'options') ? members['options'] : undefined) ?? {};
-  if (!isObject(options)) return bad(`"options" must be an object: ${CONFIGURE_FORM}`);
+  const sent = (Object.hasOwn(members, 'options') ? members['options'] : undefined) ?? {};
+  if (!isJsonObject(sent)) return bad(`"options" must be an object: ${CONFIGURE_FORM}`);
+  const options = withIntegers(sent);
+  if (isJsonObject(options['windowBuffer']))
+    options['windowBuffer'] = withIntegers(options['windowBuffer']);
   for (const [name, option] of Object.entries(options)) {
     const wrong = optionProblem(name, option);
     if (wrong !== undefined) return bad(wrong);
@@ -129,9 +133,9 @@ function readNamed(
   const document = readDocument(body);
   if (!document.ok) return bad(`the body is not valid JSON: ${document.problem}; ${form}`);
   const { value: members } = document;
-  if (!isObject(members)) return bad(`the body must be an object: ${form}`);
-  const queue = Object.hasOwn(members, 'queue') ? members['queue'] : undefined;
-  if (typeof queue !== 'string' || queue === '') return bad(`"queue" must be a name: ${form}`);
+  if (!isJsonObject(members)) return bad(`the body must be an object: ${form}`);
+  const queue = readName(members['queue']);
+  if (queue === undefined || queue === '') return bad(`"queue" must be a name: ${form}`);
   return nameProblem('queue', queue) ?? { queue, members };
 }
 
@@ -142,7 +146,7 @@ function optionProblem(name: string, value: unknown): string | undefined {
     return `"policy" must be "reject" or "dropOldest", not ${shown(value)}`;
   }
   if (name !== 'windowBuffer') return `unknown option ${shown(name)}: the options are ${NAMES}`;
-  const isWindow = isObject(value) && Object.keys(value).toSorted().join() === 'count,ms';
+  const isWindow = isJsonObject(value) && Object.keys(value).toSorted().join() === 'count,ms';
   if (!isWindow) return '"windowBuffer" must be {"ms":…,"count":…}';
   const { ms, count } = value;
   return numberProblem('windowBuffer.ms', ms) ?? numberProblem('windowBuffer.count', count);
@@ -153,9 +157,10 @@ function numberProblem(name: string, value: unknown): string | undefined {
   return `"${name}" must be a whole number that is not negative, not ${shown(value)}`;
 }
 
-function isObject(value: unknown): value is Members {
-  if (value instanceof RawNumber) return false;
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
+/** Declarations are stored as JSON and read by every member, so `"30"` must become `30` here. */
+function withIntegers(members: Members): Record<string, unknown> {
+  const entries = Object.entries(members);
+  return Object.fromEntries(entries.map(([name, value]) => [name, readInteger(value) ?? value]));
 }
 
 function bad(message: string): Refused {

@@ -2,6 +2,8 @@
 // the body: only where each one starts and ends is noted.
 
 import { utf8Size } from '@queen-ts/base';
+import { isOddName } from '../input/odd-names.ts';
+import type { Findings } from '../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT } from '../json/characters.ts';
 import { ABSENT, MemberSpans } from '../json/member-spans.ts';
 import { FAILED, JsonScanner } from '../json/scanner.ts';
@@ -9,6 +11,7 @@ import { shown } from '../json/shown.ts';
 import { NameSet, stringAt } from '../json/strings.ts';
 import { DEFAULT_PARTITION, PUSH_ITEMS_MAX, QUEUE_MODE_GROUP } from '../limits.ts';
 import type { Refused } from '../outcomes.ts';
+import { hintsAtFailure } from '../requests/ack-status.ts';
 import { QueryError, QueryReader } from '../requests/query.ts';
 import { refuse } from '../requests/refusal.ts';
 
@@ -83,16 +86,17 @@ const MESSAGE_NAMES = new NameSet(['payload']);
 const ACK = { QUEUE: 0, GROUP: 1, ACKS: 2 } as const;
 const ACK_NAMES = new NameSet(['queue', 'group', 'acks']);
 const ITEM = { ID: 0, STATUS: 1 } as const;
-const ITEM_NAMES = new NameSet(['id', 'status']);
+const ITEM_NAMES = new NameSet(['id', 'status', 'error']);
 
 /** Reads a push. Unknown members are ignored; of repeated ones the last counts. */
-export function parseEphemeralPush(body: Uint8Array): EphemeralPush | Refused {
+export function parseEphemeralPush(body: Uint8Array, findings?: Findings): EphemeralPush | Refused {
   const spans: number[] = [];
   const item = new MemberSpans(MESSAGE_NAMES);
   const read = readBody(body, {
     names: PUSH_NAMES,
     list: PUSH.MESSAGES,
     form: PUSH_FORM,
+    findings,
     begin: () => {
       spans.length = 0;
     },
@@ -120,14 +124,16 @@ export function parseEphemeralPush(body: Uint8Array): EphemeralPush | Refused {
 }
 
 /** Reads acks. */
-export function parseEphemeralAck(body: Uint8Array): EphemeralAck | Refused {
+export function parseEphemeralAck(body: Uint8Array, findings?: Findings): EphemeralAck | Refused {
   const spans: number[] = [];
   const statuses: number[] = [];
+  let hasDefaultStatus = false;
   const item = new MemberSpans(ITEM_NAMES);
   const read = readBody(body, {
     names: ACK_NAMES,
     list: ACK.ACKS,
     form: ACK_FORM,
+    findings,
     begin: () => {
       spans.length = 0;
       statuses.length = 0;
@@ -136,16 +142,27 @@ export function parseEphemeralAck(body: Uint8Array): EphemeralAck | Refused {
       const end = item.read(scanner, at);
       if (end === FAILED) return end;
       if (!item.isString(body, ITEM.ID)) return 'needs "id" (as the pop gave it)';
+      if (
+        item.isNone(body, ITEM.STATUS) &&
+        scanner.needsReview &&
+        hintsAtFailure(scanner, at, ITEM_NAMES)
+      ) {
+        return 'reports a failure, but not in "status" (completed, failed or retry)';
+      }
       const status = statusOf(body, item);
       if (typeof status === 'string') return status;
       spans.push(item.starts[ITEM.ID]! + 1, item.ends[ITEM.ID]! - 1);
       statuses.push(status);
+      hasDefaultStatus ||= item.isNone(body, ITEM.STATUS);
       return end;
     },
   });
   if ('kind' in read) return read;
   if (statuses.length > EPHEMERAL_BATCH_MAX) {
     return bad(`one request may have at most ${EPHEMERAL_BATCH_MAX} acks, not ${statuses.length}`);
+  }
+  if (read.hintsAtFailure() && hasDefaultStatus) {
+    return bad(`the body reports a failure beside "acks": send "status" in each ack`);
   }
   const queue = read.name(ACK.QUEUE, 'queue');
   if (typeof queue !== 'string') return queue ?? bad(`"queue" is missing: ${ACK_FORM}`);
@@ -215,14 +232,17 @@ interface BodyForm {
   /** Number of the member that is the list. */
   readonly list: number;
   readonly form: string;
+  readonly findings: Findings | undefined;
   /** Called at the start of a list: of a repeated one the last counts. */
   readonly begin: () => void;
   /** Reads an element that is an object: returns its end, FAILED, or what is wrong with it. */
   readonly element: (scanner: JsonScanner, at: number) => number | string;
 }
 
-/** The members of a body that are names. */
+/** The members of a body beside its list. */
 interface BodyNames {
+  /** Whether an unknown one says that processing failed. */
+  readonly hintsAtFailure: () => boolean;
   /** A name; undefined when it is absent, null or empty. */
   readonly name: (member: number, field: string) => string | Refused | undefined;
 }
@@ -256,12 +276,19 @@ function readBody(body: Uint8Array, form: BodyForm): BodyNames | Refused {
     }
     if (end < 0) return malformed(scanner);
     if (member >= 0) members.record(scanner, member, at, end);
+    else scanner.needsReview = true;
+    if (!isList && (scanner.hasEscape || isOddName(body, at + 1, Math.max(at + 1, end - 1))))
+      scanner.needsReview = true;
     at = scanner.nextMember(end);
   }
   if (at === FAILED || !scanner.expectEnd(scanner.position)) return malformed(scanner);
+  if (form.findings !== undefined) form.findings.needsReview = scanner.needsReview;
   if (!isListed) return bad(`the list is missing: ${form.form}`);
   if (problem !== undefined) return bad(`${problem}: ${form.form}`);
-  return { name: (member, field) => nameAt(body, members, { member, field }) };
+  return {
+    hintsAtFailure: () => scanner.needsReview && hintsAtFailure(scanner, start, form.names),
+    name: (member, field) => nameAt(body, members, { member, field }),
+  };
 }
 
 function readList(
@@ -289,8 +316,8 @@ function nameAt(
   { member, field }: { readonly member: number; readonly field: string },
 ): string | Refused | undefined {
   if (members.isNone(body, member) || members.isEmptyString(body, member)) return undefined;
-  if (!members.isString(body, member)) return bad(`"${field}" must be a string`);
-  const name = stringAt(body, members.starts[member]!, members.ends[member]!);
+  const name = members.name(body, member);
+  if (name === undefined) return bad(`"${field}" must be a string`);
   return nameProblem(field, name) ?? name;
 }
 
@@ -301,7 +328,8 @@ function statusOf(body: Uint8Array, item: MemberSpans): number | string {
     ? stringAt(body, item.starts[ITEM.STATUS]!, item.ends[ITEM.STATUS]!)
     : 'not a string';
   return (
-    STATUSES.get(text) ?? `has a status that is not completed, failed or retry: ${shown(text)}`
+    STATUSES.get(text.toLowerCase()) ??
+    `has a status that is not completed, failed or retry: ${shown(text)}`
   );
 }
 

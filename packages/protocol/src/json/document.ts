@@ -51,6 +51,12 @@ export function readDocument(body: Uint8Array): DocumentResult {
   return { ok: false, problem: scanner.problem };
 }
 
+/** Whether a value of {@link readDocument} is an object. */
+export function isJsonObject(value: unknown): value is Readonly<Members> {
+  if (value instanceof RawNumber) return false;
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
 /** One document. No value of JSON is undefined: that says that the scanner has failed. */
 class DocumentReader {
   readonly #scanner: JsonScanner;
@@ -84,7 +90,7 @@ class DocumentReader {
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) return this.#openContainer(at, first);
     const end = scanner.skipValue(at);
     if (end < 0) return FAILED;
-    this.#put(scalarAt(scanner.bytes, at, end));
+    this.#put(readScalar(scanner.bytes, at, end));
     return this.#next(end);
   }
 
@@ -131,8 +137,8 @@ function putMember(members: Members, name: string, value: unknown): void {
   }
 }
 
-/** The scanned scalar at [start, end). */
-function scalarAt(bytes: Uint8Array, start: number, end: number): unknown {
+/** The scanned scalar at [start, end), as {@link readDocument} gives it. */
+export function readScalar(bytes: Uint8Array, start: number, end: number): unknown {
   const first = bytes[start]!;
   if (first === QUOTE) return stringAt(bytes, start, end);
   if (first === MINUS || isDigit(first)) return numberAt(bytes, start, end);

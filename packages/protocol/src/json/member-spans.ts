@@ -1,13 +1,15 @@
 // The members of one kind of object by number: where each one's value lies. Of repeated members the
-// last counts, as in JSON.parse; unknown ones are only checked.
+// last counts, as in JSON.parse; unknown ones are only checked. Both set the scanner's `needsReview`.
 //
 // The objects of a list often differ in one value only. Where an object has the same bytes as the one
 // before it, up to the value of a member that the caller names (the pivot) and from there to its end, it
 // is not scanned again: equal bytes have equal members at equal distances.
 
-import { LETTER_N, QUOTE } from './characters.ts';
+import { decodeUtf8 } from '@queen-ts/base';
+import { isDigit, LETTER_N, MINUS, QUOTE } from './characters.ts';
 import { FAILED } from './scanner.ts';
 import type { JsonScanner } from './scanner.ts';
+import { stringAt } from './strings.ts';
 import type { NameSet } from './strings.ts';
 
 /** {@link MemberSpans.starts} of a member that did not occur. */
@@ -78,6 +80,7 @@ export class MemberSpans {
       const end = scanner.skipValue(at);
       if (end < 0) return FAILED;
       if (member >= 0) this.record(scanner, member, at, end);
+      else scanner.needsReview = true;
       at = scanner.nextMember(end);
     }
     if (at === FAILED) return FAILED;
@@ -88,7 +91,10 @@ export class MemberSpans {
 
   /** Notes a value that was just skipped. */
   record(scanner: JsonScanner, member: number, start: number, end: number): void {
-    if (this.starts[member] !== ABSENT) this.#hasRepeats = true;
+    if (this.starts[member] !== ABSENT) {
+      this.#hasRepeats = true;
+      scanner.needsReview = true;
+    }
     this.starts[member] = start;
     this.ends[member] = end;
     // For a string value, the string skipped last is the value itself.
@@ -105,6 +111,19 @@ export class MemberSpans {
   isString(bytes: Uint8Array, member: number): boolean {
     const start = this.starts[member]!;
     return start !== ABSENT && bytes[start] === QUOTE;
+  }
+
+  /** True when the member is a number. */
+  isNumber(bytes: Uint8Array, member: number): boolean {
+    const start = this.starts[member]!;
+    return start !== ABSENT && (bytes[start] === MINUS || isDigit(bytes[start]));
+  }
+
+  /** The member as a name: a string, or a number as it is written. Undefined for anything else. */
+  name(bytes: Uint8Array, member: number): string | undefined {
+    const start = this.starts[member]!;
+    if (this.isString(bytes, member)) return stringAt(bytes, start, this.ends[member]!);
+    return this.isNumber(bytes, member) ? decodeUtf8(bytes, start, this.ends[member]!) : undefined;
   }
 
   /** True when the member is `""`. */

@@ -57,6 +57,8 @@ export class JsonScanner {
   nameHasEscape = false;
   /** True when the last string skipped is spelled with an escape. */
   hasEscape = false;
+  /** Set by the readers of these bytes when they pass over an unknown or repeated member, or an odd name. */
+  needsReview = false;
 
   /** Closing byte of every container that is open inside {@link skipValue}. */
   readonly #closers = new Uint8Array(JSON_DEPTH_MAX);
@@ -68,6 +70,7 @@ export class JsonScanner {
       bytes === NO_BYTES ? NO_VIEW : new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.failedAt = 0;
     this.expected = '';
+    this.needsReview = false;
   }
 
   /** After FAILED: what is wrong, as a clause. */

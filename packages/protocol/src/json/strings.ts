@@ -67,7 +67,7 @@ export class NameSet {
   /** Names are ASCII. */
   constructor(names: readonly string[]) {
     this.#names = names.map((name) => Uint8Array.from(name, (char) => char.charCodeAt(0)));
-    this.#scratch = new Uint8Array(6 * Math.max(...names.map((name) => name.length)));
+    this.#scratch = new Uint8Array(6 * Math.max(0, ...names.map((name) => name.length)));
   }
 
   /** Number of names. */

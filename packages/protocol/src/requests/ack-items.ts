@@ -5,6 +5,7 @@ import { decodeUtf8, hash128, readUuidText, Slab, UUID_TEXT_SIZE } from '@queen-
 import type { HashKey } from '@queen-ts/base';
 import { ACK_LEASE, ACK_STATUS, ID_WORDS, NO_PARTITION } from '../commands.ts';
 import type { AckCommand, AckStatus } from '../commands.ts';
+import { readInteger } from '../input/values.ts';
 import { OPEN_OBJECT } from '../json/characters.ts';
 import { MemberSpans } from '../json/member-spans.ts';
 import { FAILED, JsonScanner } from '../json/scanner.ts';
@@ -14,6 +15,7 @@ import type { Refused } from '../outcomes.ts';
 import { readPartitionId } from '../partition-id.ts';
 import { POP_DURATION_MS_MAX } from '../pop-mode.ts';
 import { RECEIPT_LENGTH_MAX, RECEIPT_PREFIX } from '../receipt.ts';
+import { hintsAtFailure } from './ack-status.ts';
 import { refuse } from './refusal.ts';
 
 /** Members of an item, in the order of {@link ACK_FIELD_NAMES}. */
@@ -40,6 +42,8 @@ export const ACK_FIELD_NAMES = [
   'queue',
 ];
 const ITEM_NAMES = new NameSet(ACK_FIELD_NAMES);
+/** With those that stand beside an item in a single ack and in a transaction. */
+const NAMES_AROUND_ITEM = new NameSet([...ACK_FIELD_NAMES, 'consumerGroup', 'type']);
 
 /** Spellings of a status, and what each means. */
 const STATUS_NAMES = new NameSet(['completed', 'failed', 'retry', 'dlq', 'success', 'acked', 'ok']);
@@ -95,8 +99,13 @@ export class AckItems {
   count = 0;
   /** The first array element that is no item at all. */
   problem: Refused | undefined = undefined;
-  /** Start and size of each transaction id's JSON text; size 0 when it is no string. */
+  /** Start and size of each transaction id's JSON text; size 0 when it is neither string nor number. */
   echoSpans = new Uint32Array(ITEMS_INITIAL * 2);
+
+  /** The status of an item that has none; {@link clear} leaves it alone. */
+  absentStatus: AckStatus = ACK_STATUS.COMPLETED;
+  /** Whether an item has an `error` but no `status`. */
+  hasErrorWithoutStatus = false;
 
   readonly #slab = new Slab();
   readonly #spans = new MemberSpans(ITEM_NAMES, FIELD.TRANSACTION_ID);
@@ -119,6 +128,7 @@ export class AckItems {
   clear(): void {
     this.count = 0;
     this.problem = undefined;
+    this.hasErrorWithoutStatus = false;
     this.#spans.clear();
     this.#errors = new Map();
     this.#receipts = undefined;
@@ -148,8 +158,8 @@ export class AckItems {
     return at === FAILED ? FAILED : scanner.position;
   }
 
-  /** Adds the item whose members `spans` holds by the numbers of {@link ACK_FIELD_NAMES}. */
-  add(spans: MemberSpans, hashKey: HashKey): void {
+  /** Adds the item at `start`, whose members `spans` holds by the numbers of {@link ACK_FIELD_NAMES}. */
+  add(spans: MemberSpans, start: number, hashKey: HashKey): void {
     const position = this.count;
     if (position === this.#partitions.length) this.#resize(position * 2);
     this.count = position + 1;
@@ -168,7 +178,9 @@ export class AckItems {
     ) {
       this.#setReceipt(position, spans);
     }
-    this.#statuses[position] = this.#status(spans);
+    this.#statuses[position] = spans.isNone(this.scanner.bytes, FIELD.STATUS)
+      ? this.#statusWithoutField(spans, start)
+      : this.status(spans);
     const error = this.#errorText(spans);
     if (error !== undefined) this.#errors.set(position, error);
   }
@@ -176,7 +188,7 @@ export class AckItems {
   /** Adds the item that is the object at `start`; returns the position after it, or FAILED. */
   appendItem(start: number, hashKey: HashKey): number {
     const end = this.#spans.read(this.scanner, start);
-    if (end >= 0) this.add(this.#spans, hashKey);
+    if (end >= 0) this.add(this.#spans, start, hashKey);
     return end;
   }
 
@@ -226,14 +238,16 @@ export class AckItems {
     const at = position * ID_WORDS;
     this.echoSpans[position * 2] = 0;
     this.echoSpans[position * 2 + 1] = 0;
-    const isString = spans.isString(this.scanner.bytes, FIELD.TRANSACTION_ID);
-    if (isString) {
+    const { bytes } = this.scanner;
+    const isName =
+      spans.isString(bytes, FIELD.TRANSACTION_ID) || spans.isNumber(bytes, FIELD.TRANSACTION_ID);
+    if (isName) {
       const start = spans.starts[FIELD.TRANSACTION_ID]!;
       this.echoSpans[position * 2] = start;
       this.echoSpans[position * 2 + 1] = spans.ends[FIELD.TRANSACTION_ID]! - start;
     }
     // An id without UTF-8 was never pushed: zeros match nothing.
-    if (!isString || !this.#openString(spans, FIELD.TRANSACTION_ID)) {
+    if (!isName || !this.#openString(spans, FIELD.TRANSACTION_ID)) {
       this.#txnHashes.fill(0, at, at + ID_WORDS);
       this.#txnUuids.fill(0, at, at + ID_WORDS);
       return;
@@ -272,9 +286,7 @@ export class AckItems {
     const hasLease = this.#leaseKinds[position] !== ACK_LEASE.NONE;
     const hasPartition = !spans.isNone(bytes, FIELD.PARTITION_ID);
     const hasQueue = !spans.isNone(bytes, FIELD.QUEUE);
-    const queue = spans.isString(bytes, FIELD.QUEUE)
-      ? stringAt(bytes, spans.starts[FIELD.QUEUE]!, spans.ends[FIELD.QUEUE]!)
-      : null;
+    const queue = spans.name(bytes, FIELD.QUEUE) ?? null;
     const isMismatch =
       (isNamed && hasLease && lease !== token) ||
       (hasPartition && this.#partitions[position] === NO_PARTITION) ||
@@ -295,16 +307,26 @@ export class AckItems {
   #delay(position: number, spans: MemberSpans): number {
     const { bytes } = this.scanner;
     if (spans.isNone(bytes, FIELD.DELAY)) return -1;
-    const text = decodeUtf8(bytes, spans.starts[FIELD.DELAY]!, spans.ends[FIELD.DELAY]!) ?? '';
-    const delayMs = /^\d{1,9}$/.test(text) ? Number(text) : -1;
+    const delayMs = readInteger(spans.name(bytes, FIELD.DELAY)) ?? -1;
     if (delayMs >= 0 && delayMs <= POP_DURATION_MS_MAX) return delayMs;
     const what = `must be a whole number of milliseconds from 0 to ${POP_DURATION_MS_MAX}`;
     this.problem ??= refuse('bad_body', `delayMs of acknowledgment ${position} ${what}`);
     return -1;
   }
 
-  /** Absent and null are `completed`; a value of another type is as unknown as another word. */
-  #status(spans: MemberSpans): AckStatus {
+  #statusWithoutField(spans: MemberSpans, start: number): AckStatus {
+    const { scanner } = this;
+    if (scanner.needsReview && hintsAtFailure(scanner, start, NAMES_AROUND_ITEM)) {
+      return ACK_STATUS.UNKNOWN;
+    }
+    const { bytes } = scanner;
+    this.hasErrorWithoutStatus ||=
+      !spans.isNone(bytes, FIELD.ERROR) && !spans.isEmptyString(bytes, FIELD.ERROR);
+    return this.absentStatus;
+  }
+
+  /** The `status` of `spans`. Absent and null are `completed`; another type is as unknown as another word. */
+  status(spans: MemberSpans): AckStatus {
     if (spans.isNone(this.scanner.bytes, FIELD.STATUS)) return ACK_STATUS.COMPLETED;
     if (!this.#openString(spans, FIELD.STATUS)) return ACK_STATUS.UNKNOWN;
     const from = this.#openedStart;
@@ -326,12 +348,13 @@ export class AckItems {
     return `${text.slice(0, ACK_ERROR_TEXT_LENGTH_MAX - 1).toWellFormed()}…`;
   }
 
-  /** Points `#opened` at a string's UTF-8; false when it is no string or has none. */
+  /** Points `#opened` at a string's UTF-8 or a number's digits; false when there are none. */
   #openString(spans: MemberSpans, field: number): boolean {
     const { bytes } = this.scanner;
-    if (!spans.isString(bytes, field)) return false;
-    const from = spans.starts[field]! + 1;
-    const toExclusive = spans.ends[field]! - 1;
+    const quoteSize = spans.isString(bytes, field) ? 1 : 0;
+    if (quoteSize === 0 && !spans.isNumber(bytes, field)) return false;
+    const from = spans.starts[field]! + quoteSize;
+    const toExclusive = spans.ends[field]! - quoteSize;
     if (spans.hasEscape[field] === 0) {
       this.#opened = bytes;
       this.#openedStart = from;

@@ -129,7 +129,7 @@ describe('parseAck', () => {
     const { command, echo } = request({
       acknowledgments: [
         {},
-        { transactionId: 5, partitionId: 4, leaseId: 4 },
+        { transactionId: true, partitionId: -4, leaseId: 4 },
         { transactionId: 'x', partitionId: 'abc', leaseId: 'nope' },
         { transactionId: 'z'.repeat(36), partitionId: '', leaseId: `g${LEASE.slice(1)}` },
         { transactionId: '\ud800', partitionId: '0', leaseId: null },
@@ -189,7 +189,7 @@ describe('parseAck', () => {
   });
 
   it.each([
-    [7, QUEUE_MODE_GROUP],
+    [7, '7'],
     [['x'], QUEUE_MODE_GROUP],
     [null, QUEUE_MODE_GROUP],
     ['', ''],

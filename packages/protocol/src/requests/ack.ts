@@ -4,21 +4,27 @@
 
 import { utf8Size } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
+import { ACK_STATUS } from '../commands.ts';
 import type { AckCommand } from '../commands.ts';
+import { nameWarning } from '../input/odd-names.ts';
+import { ignoredValue } from '../input/warning.ts';
+import type { Findings } from '../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT } from '../json/characters.ts';
 import { MemberSpans } from '../json/member-spans.ts';
 import { FAILED } from '../json/scanner.ts';
-import { NameSet, stringAt } from '../json/strings.ts';
+import { NameSet } from '../json/strings.ts';
 import { QUEUE_MODE_GROUP } from '../limits.ts';
 import { nameBudgetError } from '../names.ts';
 import type { Refused } from '../outcomes.ts';
 import { ACK_FIELD_NAMES, AckItems } from './ack-items.ts';
 import type { SentReceipt } from './ack-items.ts';
+import { ERROR_WITHOUT_STATUS, hintsAtFailure } from './ack-status.ts';
 import { refuse, refuseMalformed } from './refusal.ts';
 
 const CONSUMER_GROUP = ACK_FIELD_NAMES.length;
 const ACKNOWLEDGMENTS = CONSUMER_GROUP + 1;
 const TOP_NAMES = new NameSet([...ACK_FIELD_NAMES, 'consumerGroup', 'acknowledgments']);
+const NO_GROUP_NAME = ignoredValue('consumerGroup is ignored: it must be a string');
 const FORM = 'send {"acknowledgments":[{"transactionId":"…","partitionId":"…"}]}';
 
 /** What parsing depends on besides the body. */
@@ -34,7 +40,7 @@ export interface AckContext {
 export interface AckEcho {
   /** The request body, lent until the answer is rendered. */
   readonly body: Uint8Array;
-  /** Start and size of each transaction id's JSON text, quotes included; size 0 when it was no string. */
+  /** Start and size of each transaction id's JSON text, quotes included; size 0 when it was neither string nor number. */
   readonly spans: Uint32Array;
   /** Partition of each item; `NO_PARTITION` where no partition has such an id, or none was sent. */
   readonly partitions: Uint32Array;
@@ -65,11 +71,15 @@ export interface NothingToAck {
 export function parseAck(
   body: Uint8Array,
   context: AckContext,
+  findings?: Findings,
 ): AckRequest | Refused | NothingToAck {
   const items = context.scratch ?? new AckItems();
   items.scanner.reset(body);
   items.clear();
-  const result = read(items, body, context);
+  items.absentStatus = ACK_STATUS.COMPLETED;
+  const result = read(items, context, findings);
+  if (findings !== undefined) findings.needsReview = items.scanner.needsReview;
+  if (items.hasErrorWithoutStatus) findings?.warn(ERROR_WITHOUT_STATUS);
   // Working memory must not keep a request's body alive.
   items.scanner.reset();
   items.clear();
@@ -78,9 +88,11 @@ export function parseAck(
 
 function read(
   items: AckItems,
-  body: Uint8Array,
   { hashKey, tenant }: AckContext,
+  findings: Findings | undefined,
 ): AckRequest | Refused | NothingToAck {
+  const { scanner } = items;
+  const body = scanner.bytes;
   const top = new MemberSpans(TOP_NAMES);
   const malformed = readTop(items, body, top, hashKey);
   if (malformed !== undefined) return malformed;
@@ -89,17 +101,21 @@ function read(
     return refuse('bad_body', `"acknowledgments" must be an array: ${FORM}`);
   }
   if (isBatch && items.problem !== undefined) return items.problem;
-  const group = readGroup(body, top);
-  if (group === undefined) {
+  const namedGroup = top.name(body, CONSUMER_GROUP);
+  const group = namedGroup ?? QUEUE_MODE_GROUP;
+  if (!group.isWellFormed()) {
     return refuse('bad_body', 'consumerGroup has an unpaired surrogate: send valid Unicode');
   }
   const tenantSize = utf8Size(tenant);
   const sizes = { tenant: tenantSize, queue: 0, partition: 0, group: utf8Size(group) };
   const error = nameBudgetError(sizes);
   if (error !== undefined) return refuse('name_too_long', error);
-  if (!isBatch) {
+  if (namedGroup === undefined && !top.isNone(body, CONSUMER_GROUP)) findings?.warn(NO_GROUP_NAME);
+  if (nameWarning('consumerGroup', group) !== undefined) scanner.needsReview = true;
+  if (isBatch) checkBesideBatch(items, { top, hashKey }, findings);
+  else {
     items.clear();
-    items.add(top, hashKey);
+    items.add(top, scanner.skipSpace(0), hashKey);
     if (items.problem !== undefined) return items.problem;
   }
   if (items.count === 0) return { kind: 'nothing' };
@@ -110,7 +126,7 @@ function read(
     command: { kind: 'ack', group, ...columns },
     echo: { body, spans, partitions: columns.partitions, isBatch },
     receipts: items.receipts,
-    namedGroup: top.isString(body, CONSUMER_GROUP) ? group : undefined,
+    namedGroup,
   };
 }
 
@@ -135,15 +151,31 @@ function readTop(
     const end = isBatch ? items.readBatch(at, hashKey) : scanner.skipValue(at);
     if (end < 0) return refuseMalformed(scanner);
     if (member >= 0) top.record(scanner, member, at, end);
+    else scanner.needsReview = true;
     at = scanner.nextMember(end);
   }
   if (at === FAILED || !scanner.expectEnd(scanner.position)) return refuseMalformed(scanner);
   return undefined;
 }
 
-/** The group's name; undefined when it has no UTF-8. Anything but a string means queue mode. */
-function readGroup(body: Uint8Array, top: MemberSpans): string | undefined {
-  if (!top.isString(body, CONSUMER_GROUP)) return QUEUE_MODE_GROUP;
-  const group = stringAt(body, top.starts[CONSUMER_GROUP]!, top.ends[CONSUMER_GROUP]!);
-  return group.isWellFormed() ? group : undefined;
+/** Fields of an item mean nothing beside a batch. If they report a failure, items without a status fail. */
+function checkBesideBatch(
+  items: AckItems,
+  { top, hashKey }: { readonly top: MemberSpans; readonly hashKey: HashKey },
+  findings: Findings | undefined,
+): void {
+  const { scanner } = items;
+  for (let field = 0; field < ACK_FIELD_NAMES.length; field++) {
+    if (top.isNone(scanner.bytes, field)) continue;
+    const fix = 'send it in each item';
+    findings?.warn(
+      ignoredValue(`${ACK_FIELD_NAMES[field]} is ignored beside "acknowledgments": ${fix}`),
+    );
+  }
+  const isFailure =
+    items.status(top) !== ACK_STATUS.COMPLETED ||
+    (scanner.needsReview && hintsAtFailure(scanner, scanner.skipSpace(0), TOP_NAMES));
+  if (!isFailure) return;
+  items.absentStatus = ACK_STATUS.UNKNOWN;
+  items.readBatch(top.starts[ACKNOWLEDGMENTS]!, hashKey);
 }

@@ -61,19 +61,9 @@ describe('parseConfigure', () => {
   });
 
   it.each(QUEUE_OPTION_NAMES.filter((name) => typeof CONFIGURED_QUEUE_DEFAULTS[name] === 'number'))(
-    'takes only a JSON integer for %s',
+    'takes only an integer for %s',
     (name) => {
-      for (const spelling of [
-        '100.0',
-        '1e2',
-        '1E2',
-        '100.5',
-        '1e400',
-        '"100"',
-        'true',
-        '[]',
-        '{}',
-      ]) {
+      for (const spelling of ['100.5', '1e400', '"100s"', 'true', '[]', '{}']) {
         const parsed = parse(`{"queue":"q","options":{"${name}":${spelling}}}`);
         expect(parsed, spelling).toMatchObject({ kind: 'refused', code: 'bad_request' });
         const text = `${name} must be an integer from -2147483648 to 2147483647`;
@@ -136,18 +126,17 @@ describe('parseConfigure', () => {
     [`{"queue":"${'q'.repeat(412)}"}`, 'name_too_long', /^queue is too long/],
     ['{"queue":"q","mode":"patch"}', 'bad_request', /"mode" must be "merge" or "replace"/],
     ['{"queue":"q","options":[]}', 'bad_request', /"options" must be an object/],
-    ['{"queue":"q","options":{"leaseTime":"5"}}', 'bad_request', /^leaseTime must be an integer/],
     ['{"queue":"q","options":{"leaseTime":1.5}}', 'bad_request', /^leaseTime must be an integer/],
     ['{"queue":"q","options":{"leaseTime":"5m"}}', 'bad_request', /7 \(seconds\), not "5m"$/],
     [
-      '{"queue":"q","options":{"minPopWaitTime":"5"}}',
+      '{"queue":"q","options":{"minPopWaitTime":"5s"}}',
       'bad_request',
-      /7 \(milliseconds\), not "5"$/,
+      /7 \(milliseconds\), not "5s"$/,
     ],
-    ['{"queue":"q","options":{"retryLimit":"5"}}', 'bad_request', /2147483647, not "5"$/],
+    ['{"queue":"q","options":{"retryLimit":"x"}}', 'bad_request', /2147483647, not "x"$/],
     ['{"queue":"q","ttl":2147483648}', 'bad_request', /^ttl must be an integer/],
     ['{"queue":"q","ttl":true}', 'bad_request', /^ttl must be an integer/],
-    ['{"queue":"q","deadLetterQueue":1}', 'bad_request', /^deadLetterQueue must be true or false/],
+    ['{"queue":"q","deadLetterQueue":2}', 'bad_request', /^deadLetterQueue must be true or false/],
     ['{"queue":"q","retentionSinkHold":"a b"}', 'bad_request', /^retentionSinkHold must be/],
     ['{"queue":"q","retentionSinkHold":7}', 'bad_request', /^retentionSinkHold must be/],
     ['{"queue":"q","retentionSinkHoldMaxSeconds":59}', 'bad_request', /from 60 to 31536000/],

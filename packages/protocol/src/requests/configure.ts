@@ -4,13 +4,16 @@
 import { utf8Size } from '@queen-ts/base';
 import type { ConfigureCommand } from '../commands.ts';
 import type { Id128 } from '../ids.ts';
-import { RawNumber, readDocument } from '../json/document.ts';
+import { readName } from '../input/values.ts';
+import type { Findings } from '../input/warning.ts';
+import { isJsonObject, readDocument } from '../json/document.ts';
 import { shown } from '../json/shown.ts';
 import { LABEL_BYTES_MAX } from '../limits.ts';
 import { nameBudgetError } from '../names.ts';
 import type { Refused } from '../outcomes.ts';
 import { QUEUE_OPTION_NAMES } from '../queue-options.ts';
 import type { QueueOptionName, QueueOptionsPatch } from '../queue-options.ts';
+import { warnOfOptions } from './configure-warnings.ts';
 import { readOption } from './queue-option.ts';
 import { refuse } from './refusal.ts';
 
@@ -32,14 +35,15 @@ type Members = Readonly<Record<string, unknown>>;
 export function parseConfigure(
   body: Uint8Array,
   context: ConfigureContext,
+  findings?: Findings,
 ): ConfigureCommand | Refused {
   const document = readDocument(body);
   if (!document.ok) {
     return refuse('bad_body', `the body is not valid JSON: ${document.problem}; ${FORM}`);
   }
   const request = document.value;
-  if (!isObject(request)) return refuse('bad_body', `the body must be a JSON object: ${FORM}`);
-  const queue = member(request, 'queue');
+  if (!isJsonObject(request)) return refuse('bad_body', `the body must be a JSON object: ${FORM}`);
+  const queue = readName(member(request, 'queue')) ?? member(request, 'queue');
   if (queue === undefined) return refuse('bad_request', `"queue" is missing: ${FORM}`);
   if (typeof queue !== 'string' || !queue.isWellFormed()) {
     return refuse('bad_request', `"queue" must be a string of valid Unicode: ${FORM}`);
@@ -62,6 +66,7 @@ export function parseConfigure(
     const message = `"${longLabel}" may have ${LABEL_BYTES_MAX} bytes of UTF-8 and is longer`;
     return refuse('name_too_long', message);
   }
+  if (findings !== undefined) warnOfOptions(request, findings);
   return {
     kind: 'configure',
     queue,
@@ -77,7 +82,7 @@ type OptionsResult =
 
 function readOptions(request: Members): OptionsResult {
   const nested = member(request, 'options') ?? undefined;
-  if (nested !== undefined && !isObject(nested)) {
+  if (nested !== undefined && !isJsonObject(nested)) {
     const message = `"options" must be an object, not ${shown(nested)}: ${FORM}`;
     return { ok: false, refusal: refuse('bad_request', message) };
   }
@@ -105,11 +110,6 @@ function rawOption(request: Members, nested: Members | undefined, name: QueueOpt
   const outer = member(request, name);
   if (name !== 'namespace' && name !== 'task') return nested === undefined ? outer : undefined;
   return typeof outer === 'string' && outer !== '' ? outer : undefined;
-}
-
-function isObject(value: unknown): value is Members {
-  if (value instanceof RawNumber) return false;
-  return typeof value === 'object' && value !== null && !Array.isArray(value);
 }
 
 /** An own member, so that names of Object.prototype mean nothing. */

@@ -1,10 +1,13 @@
 // The three pop routes (wire contract §2): path and query to a command. Query values are read
 // strictly; what is out of range but readable is bounded as the wire contract says.
 
-import { parseTimestampUs, utf8Size } from '@queen-ts/base';
+import { utf8Size } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
 import type { PopCommand, PopScope, Subscription } from '../commands.ts';
 import type { Id128 } from '../ids.ts';
+import { readInstant, TIME_WORDS } from '../input/time.ts';
+import { ignoredValue, quoted } from '../input/warning.ts';
+import type { Findings } from '../input/warning.ts';
 import {
   CONFLATED_PARTITIONS_MAX,
   POP_BATCH_DEFAULT,
@@ -71,9 +74,10 @@ export function parsePop(
   path: PopPath,
   get: (name: string) => string | undefined,
   context: PopContext,
+  findings?: Findings,
 ): PopRequest | BadQuery | PopRefused | Refused {
   try {
-    return readPop(path, new QueryReader(get), context);
+    return readPop(path, new QueryReader(get), context, findings);
   } catch (error) {
     if (error instanceof QueryError) return { kind: 'badQuery', message: error.message };
     throw error;
@@ -84,6 +88,7 @@ function readPop(
   path: PopPath,
   query: QueryReader,
   context: PopContext,
+  findings: Findings | undefined,
 ): PopRequest | PopRefused | Refused {
   const namespace = query.text('namespace') ?? '';
   const task = query.text('task') ?? '';
@@ -114,7 +119,7 @@ function readPop(
     partitions: partitionCap({ scope, partitions, conflation, batch }),
     autoAck,
     leaseSeconds,
-    subscription: readSubscription(group, query, context.defaultSubscriptionMode),
+    subscription: readSubscription(group, query, context.defaultSubscriptionMode, findings),
     conflation,
     ...(autoAck && context.keyId !== undefined && { keyId: context.keyId }),
     ...readSharedPop(query, { scope, group, hashKey: context.hashKey }),
@@ -148,13 +153,31 @@ function readSubscription(
   group: string,
   query: QueryReader,
   defaultMode: 'all' | 'new',
+  findings: Findings | undefined,
 ): Subscription {
-  const mode = query.text('subscriptionMode')?.trim().toLowerCase() ?? defaultMode;
+  const sentMode = query.text('subscriptionMode')?.trim().toLowerCase();
+  const mode = sentMode ?? defaultMode;
   const from = query.text('subscriptionFrom')?.trim() ?? '';
-  if (group === QUEUE_MODE_GROUP) return { mode: 'all' };
+  if (mode !== '' && mode !== 'all' && !NEW_MODES.has(mode) && from === '') {
+    findings?.warn(
+      ignoredValue(`unknown subscriptionMode ${quoted(mode)} counts as "all": send "new" or "all"`),
+    );
+  }
+  if (group === QUEUE_MODE_GROUP) {
+    if (from !== '' || NEW_MODES.has(sentMode ?? '')) {
+      const name = from === '' ? 'subscriptionMode' : 'subscriptionFrom';
+      findings?.warn(ignoredValue(`${name} has no effect without a consumerGroup`));
+    }
+    return { mode: 'all' };
+  }
   if (from.toLowerCase() === 'now') return { mode: 'new' };
-  const fromUs = parseTimestampUs(from);
-  if (fromUs !== undefined) return { mode: 'from', fromUs };
+  if (from !== '') {
+    const fromUs = readInstant(from);
+    if (fromUs !== undefined) return { mode: 'from', fromUs };
+    findings?.warn(
+      ignoredValue(`subscriptionFrom ${quoted(from)} is ignored: send "now" or ${TIME_WORDS}`),
+    );
+  }
   return NEW_MODES.has(mode) ? { mode: 'new' } : { mode: 'all' };
 }
 

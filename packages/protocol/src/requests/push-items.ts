@@ -13,7 +13,8 @@ import {
 } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from '../commands.ts';
-import { OPEN_OBJECT } from '../json/characters.ts';
+import { isOddName } from '../input/odd-names.ts';
+import { OPEN_OBJECT, QUOTE } from '../json/characters.ts';
 import { ABSENT, MemberSpans } from '../json/member-spans.ts';
 import { FAILED, JsonScanner } from '../json/scanner.ts';
 import { NameSet, UNPAIRED, unescape } from '../json/strings.ts';
@@ -145,8 +146,8 @@ export class PushItems {
     const payloadStart = this.#spans.starts[FIELD.PAYLOAD]!;
     this.columns[row + PUSH_ITEM.PAYLOAD_START] = payloadStart;
     this.columns[row + PUSH_ITEM.PAYLOAD_LENGTH] = this.#spans.ends[FIELD.PAYLOAD]! - payloadStart;
-    const isMinted = this.#spans.isNone(this.scanner.bytes, FIELD.TRANSACTION_ID);
-    if (isMinted) this.#setMinted(position);
+    // An empty id identifies nothing: taken as one, it would make duplicates of different messages.
+    if (this.#isEmpty(FIELD.TRANSACTION_ID)) this.#setMinted(position);
     else if (!this.#setTransactionId(position, group, context.hashKey)) return;
     if (context.keepsTraceIds === true) this.#keepTraceId(position);
     this.count = position + 1;
@@ -170,21 +171,20 @@ export class PushItems {
   /** False, with a problem, when a field is missing or of the wrong type. */
   #checkTypes(): boolean {
     const spans = this.#spans;
-    const { bytes } = this.scanner;
     if (spans.starts[FIELD.PAYLOAD] === ABSENT) {
       return this.#invalid('.payload', 'is missing: every item needs "payload" (any JSON value)');
     }
     if (spans.starts[FIELD.QUEUE] === ABSENT) {
       return this.#invalid('.queue', 'is missing: every item needs "queue" (a non-empty string)');
     }
-    if (!spans.isString(bytes, FIELD.QUEUE) || spans.isEmptyString(bytes, FIELD.QUEUE)) {
+    if (!this.#isNameOrNone(FIELD.QUEUE) || this.#isEmpty(FIELD.QUEUE)) {
       return this.#invalid('.queue', 'must be a non-empty string');
     }
-    if (!this.#isStringOrNone(FIELD.PARTITION)) {
+    if (!this.#isNameOrNone(FIELD.PARTITION)) {
       const or = `leave it out for "${DEFAULT_PARTITION}"`;
       return this.#invalid('.partition', `must be a string, or ${or}`);
     }
-    if (!this.#isStringOrNone(FIELD.TRANSACTION_ID)) {
+    if (!this.#isNameOrNone(FIELD.TRANSACTION_ID)) {
       const or = 'omit it to have one generated';
       return this.#invalid('.transactionId', `must be a string, or ${or}`);
     }
@@ -248,7 +248,9 @@ export class PushItems {
     const before = table.count;
     const hash = hash32(hashKey, text, start, start + length);
     const member = table.intern(scope, text, start, length, hash, 0);
-    if (table.count > before) this.textSize = start + length;
+    if (table.count === before) return member;
+    this.textSize = start + length;
+    if (isOddName(text, start, start + length)) this.scanner.needsReview = true;
     return member;
   }
 
@@ -291,12 +293,14 @@ export class PushItems {
     return true;
   }
 
-  /** Writes the decoded string after `textSize`; returns its size, or FAILED with a problem. */
+  /** Writes the decoded string, or a number as it is written, after `textSize`; returns its size, or FAILED with a problem. */
   #putText(field: number): number {
-    const from = this.#spans.starts[field]! + 1;
-    const toExclusive = this.#spans.ends[field]! - 1;
-    this.#ensureText(toExclusive - from);
     const { bytes } = this.scanner;
+    const start = this.#spans.starts[field]!;
+    const quoteSize = bytes[start] === QUOTE ? 1 : 0;
+    const from = start + quoteSize;
+    const toExclusive = this.#spans.ends[field]! - quoteSize;
+    this.#ensureText(toExclusive - from);
     if (this.#spans.hasEscape[field] === 0) {
       copyBytes(bytes, from, toExclusive, this.text, this.textSize);
       return toExclusive - from;
@@ -319,9 +323,12 @@ export class PushItems {
     return false;
   }
 
-  #isStringOrNone(field: number): boolean {
+  #isNameOrNone(field: number): boolean {
     const { bytes } = this.scanner;
-    return this.#spans.isString(bytes, field) || this.#spans.isNone(bytes, field);
+    const spans = this.#spans;
+    return (
+      spans.isString(bytes, field) || spans.isNone(bytes, field) || spans.isNumber(bytes, field)
+    );
   }
 
   #isEmpty(field: number): boolean {

@@ -144,9 +144,9 @@ describe('parsePush', () => {
       { queue: 'q', partition: 'p', transactionId: 't', payload: 1 },
       { queue: 'q', transactionId: 't', payload: 2 },
       { queue: 'q', transactionId: null, payload: 3 },
-      { queue: 'q', transactionId: '', payload: 4 },
+      { queue: 'q', transactionId: 'e', payload: 4 },
       { queue: 'q', payload: 5 },
-      { queue: 'q', transactionId: '', payload: 6 },
+      { queue: 'q', transactionId: 'e', payload: 6 },
       { queue: 'r', transactionId: 't', payload: 7 },
     ];
     const command = push(JSON.stringify({ items }));
@@ -156,9 +156,9 @@ describe('parsePush', () => {
       't',
       't',
       undefined,
-      '',
+      'e',
       undefined,
-      '',
+      'e',
       't',
     ]);
   });
@@ -280,7 +280,7 @@ function checkAgainstNaive(body: string): void {
     const group = groups.get(key) ?? { queue: item.queue, partition, items: [] };
     groups.set(key, group);
     group.items.push(position);
-    if (typeof item.transactionId !== 'string') return position;
+    if (!item.transactionId) return position;
     const txnKey = JSON.stringify([key, item.transactionId]);
     if (!firsts.has(txnKey)) firsts.set(txnKey, position);
     return firsts.get(txnKey)!;
@@ -289,7 +289,7 @@ function checkAgainstNaive(body: string): void {
   expect(groupsOf(command)).toEqual([...groups.values()]);
   expect(itemsOf(command).map((item) => item.first)).toEqual(first);
   expect(itemsOf(command).map((item) => item.txn)).toEqual(
-    items.map((item) => item.transactionId ?? undefined),
+    items.map((item) => item.transactionId || undefined),
   );
 }
 
@@ -325,7 +325,7 @@ describe('parsePush refuses', () => {
     ['{"payload":1,"queue":""}', '.queue must be a non-empty string'],
     ['{"payload":1,"queue":["q"]}', '.queue must be a non-empty string'],
     [
-      '{"payload":1,"queue":"q","partition":4}',
+      '{"payload":1,"queue":"q","partition":[4]}',
       '.partition must be a string, or leave it out for "Default"',
     ],
     [
@@ -333,7 +333,7 @@ describe('parsePush refuses', () => {
       '.partition must be a string, or leave it out for "Default"',
     ],
     [
-      '{"payload":1,"queue":"q","transactionId":4}',
+      '{"payload":1,"queue":"q","transactionId":[4]}',
       '.transactionId must be a string, or omit it to have one generated',
     ],
     ['{"payload":1,"queue":"\\ud800"}', '.queue has an unpaired surrogate: send valid Unicode'],

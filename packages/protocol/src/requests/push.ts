@@ -6,6 +6,7 @@ import type { HashKey } from '@queen-ts/base';
 import { ID_WORDS, PUSH_GROUP, PUSH_ITEM } from '../commands.ts';
 import type { PushCommand } from '../commands.ts';
 import type { Id128 } from '../ids.ts';
+import type { Findings } from '../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT } from '../json/characters.ts';
 import { FAILED } from '../json/scanner.ts';
 import { NameSet } from '../json/strings.ts';
@@ -38,16 +39,18 @@ export interface NothingToPush {
 
 /**
  * Reads a push. The command's `body` is the given buffer, lent until the outcome is released.
- * Unknown members are ignored; of repeated ones the last counts.
+ * Unknown members are ignored; of repeated ones the last counts. `findings` is told of both.
  */
 export function parsePush(
   body: Uint8Array,
   context: PushContext,
+  findings?: Findings,
 ): PushCommand | Refused | NothingToPush {
   const items = context.scratch ?? new PushItems();
   const refusal = readBody(items, body, context);
   const result =
     refusal ?? (items.count === 0 ? { kind: 'nothing' } : pushCommandOf(items, context));
+  if (findings !== undefined) findings.needsReview = items.scanner.needsReview;
   // Working memory must not keep a request's body alive.
   items.scanner.reset();
   items.clear();
@@ -71,6 +74,7 @@ function readBody(items: PushItems, body: Uint8Array, context: PushContext): Ref
   let at = scanner.firstMember(start);
   while (at >= 0) {
     const isItems = FIELD_NAMES.match(scanner) === 0;
+    if (!isItems || itemsStart >= 0) scanner.needsReview = true;
     if (isItems) itemsStart = at;
     const isArray = isItems && body[at] === OPEN_ARRAY;
     const end = isArray

@@ -1,6 +1,7 @@
-// Strict reading of query parameters (wire contract §0.1): booleans are the words `true` and
-// `false`, numbers are decimal digits in range. Unknown parameters are nobody's business.
+// Typed reading of query parameters (wire contract §0.1). A value that the readers of `input/` do not
+// accept, or that is out of range, is refused.
 
+import { readBoolean, readInteger, readNumber } from '../input/values.ts';
 import { shown } from '../json/shown.ts';
 
 const INT32_MIN = -(2 ** 31);
@@ -27,12 +28,12 @@ export class QueryReader {
     throw new QueryError(`query parameter ${name} is not valid Unicode`);
   }
 
-  /** `true` or `false`. */
+  /** A boolean. */
   boolean(name: string): boolean | undefined {
     const value = this.#get(name);
     if (value === undefined) return undefined;
-    if (value === 'true') return true;
-    if (value === 'false') return false;
+    const flag = readBoolean(value);
+    if (flag !== undefined) return flag;
     throw new QueryError(`query parameter ${name} must be true or false, not ${shown(value)}`);
   }
 
@@ -40,8 +41,8 @@ export class QueryReader {
   int32(name: string): number | undefined {
     const value = this.#get(name);
     if (value === undefined) return undefined;
-    const isInteger = /^[+-]?\d+$/.test(value);
-    const number = Number(value);
+    const number = readNumber(value) ?? Number.NaN;
+    const isInteger = Number.isInteger(number);
     if (isInteger && number >= INT32_MIN && number <= INT32_MAX) return number;
     // The bounds help only whoever is beyond them.
     const range = isInteger ? ` from ${INT32_MIN} to ${INT32_MAX}` : '';
@@ -52,6 +53,8 @@ export class QueryReader {
   unsigned(name: string): number | undefined {
     const value = this.#get(name);
     if (value === undefined) return undefined;
+    const small = readInteger(value) ?? -1;
+    if (small >= 0) return small;
     const digits = /^\+?0*(\d+)$/.exec(value)?.[1];
     // Digits of equal length compare as text; as numbers, the largest would round up.
     const isInRange =

@@ -1,6 +1,7 @@
 // The rules of one queue option's value (wire contract §6.1): its type is that of its default,
 // and some values are bounded or refused.
 
+import { readBoolean, readInteger } from '../input/values.ts';
 import { shown } from '../json/shown.ts';
 import { CONFIGURED_QUEUE_DEFAULTS } from '../queue-options.ts';
 import type { QueueOptionName } from '../queue-options.ts';
@@ -59,9 +60,10 @@ export function readOption(name: QueueOptionName, raw: unknown): OptionResult {
   if (name === 'namespace' || name === 'task') return { ok: true, value: label(raw) };
   if (raw === null) return { ok: true, value: null };
   const kind = typeof CONFIGURED_QUEUE_DEFAULTS[name];
-  if (kind === 'number') return readInteger(name, raw);
+  if (kind === 'number') return readInt32(name, readInteger(raw) ?? raw);
   if (kind === 'boolean') {
-    if (typeof raw === 'boolean') return { ok: true, value: raw };
+    const value = readBoolean(raw);
+    if (value !== undefined) return { ok: true, value };
     return refused(`${name} must be true or false`, raw);
   }
   if (typeof raw === 'string' && SINK_HOLD_FORM.test(raw)) return { ok: true, value: raw };
@@ -77,8 +79,7 @@ function refused(must: string, raw: unknown): OptionResult {
   return { ok: false, message: `${must}, not ${shown(raw)}` };
 }
 
-/** `1.0` and `1e3` arrive here as what they are: no integers (wire contract §6). */
-function readInteger(name: QueueOptionName, raw: unknown): OptionResult {
+function readInt32(name: QueueOptionName, raw: unknown): OptionResult {
   const isInt32 =
     typeof raw === 'number' && Number.isInteger(raw) && raw >= INT32_MIN && raw <= INT32_MAX;
   if (!isInt32) {

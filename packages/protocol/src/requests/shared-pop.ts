@@ -4,6 +4,7 @@
 import { encodeUtf8, hash128 } from '@queen-ts/base';
 import type { HashKey, Id128 } from '@queen-ts/base';
 import type { PopCommand, PopScope, SharedPop } from '../commands.ts';
+import { readInteger } from '../input/values.ts';
 import { INVISIBLE_MS_MIN, POP_DURATION_MS_MAX, WORKER_ID_BYTES_MAX } from '../pop-mode.ts';
 import type { QueryReader } from './query.ts';
 
@@ -25,7 +26,7 @@ export function readSharedPop(
   if (anyProblem !== undefined) return { shared: { problem: anyProblem } };
   const { hashKey, scope, group } = pop;
   const shared: SharedPop = {
-    ...(invisible !== undefined && { invisibleMs: Number(invisible) }),
+    ...(invisible !== undefined && { invisibleMs: readInteger(invisible)! }),
     ...(worker !== undefined && { worker: workerHash(hashKey, worker) }),
     // The same name means another pop with another group or route.
     ...(attempt !== undefined && {
@@ -43,7 +44,7 @@ export function workerHash(hashKey: HashKey, workerId: string): number {
 
 function invisibleProblem(text: string | undefined): string | undefined {
   if (text === undefined) return undefined;
-  const ms = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;
+  const ms = readInteger(text) ?? Number.NaN;
   if (ms >= INVISIBLE_MS_MIN && ms <= POP_DURATION_MS_MAX) return undefined;
   return `invisibleMs must be a whole number from ${INVISIBLE_MS_MIN} to ${POP_DURATION_MS_MAX}`;
 }

@@ -213,7 +213,7 @@ describe('a transaction that makes no sense', () => {
   const inline = { type: 'push', ...good };
   test.each([
     [[inline, { type: 'push', queue: 'q' }], /^operations\[1\]\.payload is missing/],
-    [[inline, { ...inline, queue: 7 }], /^operations\[1\]\.queue must be a non-empty string/],
+    [[inline, { ...inline, queue: true }], /^operations\[1\]\.queue must be a non-empty string/],
     [
       [{ type: 'push', items: [good, good] }, ack(), { type: 'push', items: [good, {}] }],
       /^operations\[2\]\.items\[1\]\.payload is missing/,

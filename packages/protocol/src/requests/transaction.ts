@@ -6,6 +6,7 @@ import type { HashKey } from '@queen-ts/base';
 import { ACK_LEASE, NO_PARTITION } from '../commands.ts';
 import type { AckCommand, TransactionCommand } from '../commands.ts';
 import type { Id128 } from '../ids.ts';
+import type { Findings } from '../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT, QUOTE } from '../json/characters.ts';
 import { MemberSpans } from '../json/member-spans.ts';
 import { shown } from '../json/shown.ts';
@@ -16,6 +17,7 @@ import type { Refused, RolledBack } from '../outcomes.ts';
 import { RECEIPT_PREFIX } from '../receipt.ts';
 import { AckItems, tooManyAcks } from './ack-items.ts';
 import type { SentReceipt } from './ack-items.ts';
+import { ERROR_WITHOUT_STATUS } from './ack-status.ts';
 import { PushItems } from './push-items.ts';
 import { pushCommandOf, refuseSub } from './push.ts';
 import type { PushContext } from './push.ts';
@@ -89,10 +91,14 @@ class Rejection extends Error {
 export function parseTransaction(
   body: Uint8Array,
   context: TransactionContext,
+  findings?: Findings,
 ): TransactionRequest | Refused | BadTransaction {
   const transactionId = context.mintIds(1);
   try {
-    return new TransactionParser(body, context).parse(transactionId);
+    const request = new TransactionParser(body, context, findings).parse(transactionId);
+    // Operations are read by parsers that each know only some of their fields.
+    if (findings !== undefined) findings.needsReview = true;
+    return request;
   } catch (error) {
     if (!(error instanceof Rejection)) throw error;
     const { result } = error;
@@ -115,13 +121,15 @@ interface AckGroup {
 class TransactionParser {
   readonly #body: Uint8Array;
   readonly #context: TransactionContext;
+  readonly #findings: Findings | undefined;
   readonly #push = new PushItems();
   readonly #ackGroups = new Map<string, AckGroup>();
   #ackCount = 0;
   readonly #sources: number[] = [];
   readonly #positions: number[] = [];
 
-  constructor(body: Uint8Array, context: TransactionContext) {
+  constructor(body: Uint8Array, context: TransactionContext, findings: Findings | undefined) {
+    this.#findings = findings;
     this.#body = body;
     this.#context = context;
   }
@@ -171,8 +179,9 @@ class TransactionParser {
     for (const field of UNKNOWN_RIDERS) {
       const at = top.starts[field]!;
       if (at < 0 || scanner.firstElement(at) < 0) continue;
-      const message = `"${FIELD_NAMES[field]}" is not available in this build: send only "operations"`;
-      throw new Rejection({ status: 400, reason: 'not_supported', message });
+      throw notSupported(
+        `"${FIELD_NAMES[field]}" is not available in this build: send only "operations"`,
+      );
     }
     return top;
   }
@@ -185,9 +194,11 @@ class TransactionParser {
       const place = `operations[${operation}]`;
       if (this.#body[at] !== OPEN_OBJECT) throw bad(`${place} must be an object`);
       const end = spans.read(scanner, at);
-      const type = this.#text(spans, OPERATION.TYPE);
+      const type = spans.name(this.#body, OPERATION.TYPE);
       if (type === 'push') this.#readPush(spans, at, place);
       else if (type === 'ack') this.#noteAck(spans, at, operation);
+      else if (type === 'link')
+        throw notSupported(`${place}.type "link" is not supported: push a copy of the message`);
       else if (type === undefined) throw bad(`${place}.type is missing: send "push" or "ack"`);
       else throw bad(`${place}.type must be "push" or "ack", not ${shown(type)}`);
       at = scanner.nextElement(end);
@@ -217,7 +228,7 @@ class TransactionParser {
   #noteAck(spans: MemberSpans, start: number, operation: number): void {
     this.#ackCount += 1;
     if (this.#ackCount > ACK_ITEMS_MAX) throw new Rejection(refuse('too_large', tooManyAcks()));
-    const named = this.#text(spans, OPERATION.GROUP) ?? '';
+    const named = spans.name(this.#body, OPERATION.GROUP) ?? '';
     const group = named === '' ? QUEUE_MODE_GROUP : named;
     let acks = this.#ackGroups.get(group);
     if (acks === undefined) {
@@ -261,6 +272,7 @@ class TransactionParser {
       if (items.problem !== undefined) throw new Rejection(items.problem);
       // A receipt takes no part in finding the one lease that the others may leave out.
       for (const item of items.receipts?.keys() ?? []) columns.leaseKinds[item] = ACK_LEASE.NONE;
+      if (items.hasErrorWithoutStatus) this.#findings?.warn(ERROR_WITHOUT_STATUS);
       receipts.push(items.receipts);
       acks.push({ kind: 'ack', group, ...columns });
       spans.push(items.echoSpans.slice(0, items.count * 2));
@@ -282,17 +294,15 @@ class TransactionParser {
     }
     return leases;
   }
-
-  /** A member that is a string; undefined when it is absent or anything else. */
-  #text(spans: MemberSpans, field: number): string | undefined {
-    if (!spans.isString(this.#body, field)) return undefined;
-    return stringAt(this.#body, spans.starts[field]!, spans.ends[field]!);
-  }
 }
 
 /** The request as such is wrong: 400. */
 function bad(message: string): Rejection {
   return new Rejection({ status: 400, reason: 'bad_request', message });
+}
+
+function notSupported(message: string): Rejection {
+  return new Rejection({ status: 400, reason: 'not_supported', message });
 }
 
 /** The request is well-formed, but what it asks for makes no sense: 200. */

@@ -66,7 +66,7 @@ describe('configuring', () => {
 
   test('with a wrong type is refused', async () => {
     const { app, broker } = testEdge();
-    const body = '{"queue":"a","options":{"leaseTime":"7"}}';
+    const body = '{"queue":"a","options":{"leaseTime":"7s"}}';
     const answer = await app.request('/api/v1/configure', { method: 'POST', body });
     expect(answer.status).toBe(400);
     expect(await answer.json()).toMatchObject({ code: 'bad_request' });

@@ -1,4 +1,5 @@
-// The schemas of hot bodies against the parsers that really read them: what one takes, the other takes.
+// The schemas of hot bodies against the parsers that really read them: what one takes, the other takes,
+// once values have the types that their spelling stands for.
 
 import fc from 'fast-check';
 import {
@@ -14,6 +15,8 @@ import {
 } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import type { z } from 'zod';
+import { shapeOf } from '../input/body-shape.ts';
+import { coerce } from '../input/coerce.ts';
 import { AckBody } from './ack/schemas.ts';
 import { ConfigureBody } from './configure/schemas.ts';
 import {
@@ -78,7 +81,7 @@ function check(
   const counts = { taken: 0, refused: 0 };
   const agree = fc.property(mostly(body), (value) => {
     const json = JSON.stringify(value);
-    const { success, error } = schema.safeParse(JSON.parse(json));
+    const { success, error } = schema.safeParse(coerce(JSON.parse(json), shapeOf(schema)));
     expect(isTaken(new TextEncoder().encode(json)), `${json}: ${error?.message}`).toBe(success);
     counts[success ? 'taken' : 'refused'] += 1;
   });

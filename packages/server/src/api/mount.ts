@@ -7,14 +7,15 @@ import { withHeaderTenant } from '../auth/tenant-header.ts';
 import type { Edge } from '../edge.ts';
 import type { EdgeEnv } from '../http/exchange.ts';
 import { pathSegment, rawSegment } from '../http/target.ts';
+import { checkedHandler } from '../input/checked-handler.ts';
 import { scopedHandler } from '../tenancy/scoped-handler.ts';
 import type { AppContext, Handler, Route, RouteRecord } from './route.ts';
 import { methodNotAllowed, mountPathOf } from './unknown.ts';
 
-/** Creates the handlers of `records` for one node. */
+/** Creates the handlers of `records` for one node, each behind the checks of its input. */
 export function bindRoutes(records: readonly RouteRecord[], edge: Edge, app: AppContext): Route[] {
   return records.map((record) => {
-    const handler = scopedHandler(record, edge, app);
+    const handler = checkedHandler(record, edge, scopedHandler(record, edge, app));
     if (edge.config.trustsTenantHeader !== true) return routeOf(record, handler);
     return routeOf(record, (exchange) => {
       setPrincipal(exchange, withHeaderTenant(exchange, principalOf(exchange)));

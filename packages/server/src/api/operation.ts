@@ -33,7 +33,7 @@ export interface RequestBody {
 }
 
 /** Response headers that the document describes. */
-export type ResponseHeader = 'Queen-Pop-Reason' | 'Retry-After' | 'Allow';
+export type ResponseHeader = 'Queen-Pop-Reason' | 'Queen-Warning' | 'Retry-After' | 'Allow';
 
 /** A response: JSON, text, or empty when it has neither `schema` nor `contentType`. */
 export interface ResponseShape {

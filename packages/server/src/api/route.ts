@@ -4,6 +4,7 @@ import type { Registry } from 'prom-client';
 import type { z } from 'zod';
 import type { Edge } from '../edge.ts';
 import type { Exchange } from '../http/exchange.ts';
+import type { InputRules } from '../input/rules.ts';
 import type { OpenApiDocument } from '../openapi/document-types.ts';
 import type { Operation } from './operation.ts';
 
@@ -39,6 +40,8 @@ export interface RouteRecord extends Operation {
   readonly role: Role;
   /** Whether the route concerns one tenant's data, or the cluster and its nodes. */
   readonly scope: 'tenant' | 'cluster';
+  /** How the route treats input that it does not know. */
+  readonly input?: InputRules;
   /** Also served while the node waits for its cluster: it needs neither a leader nor current state. */
   readonly servesWithoutLeader?: true;
   /**

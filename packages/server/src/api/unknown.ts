@@ -3,12 +3,11 @@
 import { codeAnswer } from '../http/error-answer.ts';
 import { json } from '../http/answers.ts';
 import type { Exchange } from '../http/exchange.ts';
+import { rawPath } from '../http/target.ts';
 import type { Route } from './route.ts';
 
 const NO_SUCH_ROUTE =
   'no route matches this path: see GET /docs or GET /api/v1/openapi.json for all routes';
-
-const SLASH_AT_END = 'no route matches this path: remove the trailing slash';
 
 /** The pattern under which the router knows `route`. */
 export function mountPathOf({ path, record }: Route): string {
@@ -31,9 +30,8 @@ export function createUnknownHandler(routes: readonly Route[]): (exchange: Excha
     const { path } = exchange.req;
     const match = find(path);
     if (match !== undefined) return methodNotAllowed(exchange, match.allow);
-    const isSlashed = path.endsWith('/') && find(path.slice(0, -1)) !== undefined;
-    const error = isSlashed ? SLASH_AT_END : NO_SUCH_ROUTE;
-    return json({ code: 'no_such_route', error, path }, 404);
+    const sent = rawPath(exchange.req.raw, { env: exchange.env });
+    return json({ code: 'no_such_route', error: NO_SUCH_ROUTE, path: sent }, 404);
   };
 }
 

@@ -51,6 +51,7 @@ describe('readConfig', () => {
       electionTimeoutMs: 150,
       heartbeatMs: 50,
       logLevel: 'info',
+      isStrict: false,
       logJson: false,
       trustsTenantHeader: false,
     });
@@ -100,6 +101,7 @@ describe('readConfig', () => {
       QUEEN_RAFT_ELECTION_MS: '1000',
       QUEEN_RAFT_HEARTBEAT_MS: '100',
       LOG_LEVEL: 'DEBUG',
+      QUEEN_STRICT: 'true',
       QUEEN_LOG_JSON: 'Yes',
     });
     expect(config).toEqual({
@@ -144,6 +146,7 @@ describe('readConfig', () => {
       electionTimeoutMs: 1000,
       heartbeatMs: 100,
       logLevel: 'debug',
+      isStrict: true,
       logJson: true,
       trustsTenantHeader: false,
     });

@@ -9,7 +9,6 @@ import {
 import type { EphemeralLimits } from '@queen-ts/cluster';
 import { hostname } from 'node:os';
 import { isIP } from 'node:net';
-import { resolve } from 'node:path';
 import type { EncryptionSettings } from '../encryption/encryption.ts';
 import {
   readCluster,
@@ -19,6 +18,7 @@ import {
 } from './cluster-settings.ts';
 import type { ClusterSettings } from './cluster-settings.ts';
 import { badValue } from './config-error.ts';
+import { readDataDirectory } from './data-directory.ts';
 import { readEphemeral } from './ephemeral-settings.ts';
 import { readEncryption } from './encryption-settings.ts';
 import { readLogSettings } from './log-settings.ts';
@@ -80,6 +80,8 @@ export interface Config extends EncryptionSettings, LogSettings {
   readonly ephemeral: EphemeralLimits;
   /** Whether `x-queen-tenant` names the tenant of a request. */
   readonly trustsTenantHeader: boolean;
+  /** Warnings about the input of a request are refusals. */
+  readonly isStrict: boolean;
   readonly logLevel: LogLevel;
   readonly logJson: boolean;
 }
@@ -128,7 +130,7 @@ export function readConfig(environment: Environment): Config {
   return {
     port: readInteger(environment, 'PORT', { min: 0, max: 65_535, fallback: PORT_DEFAULT }),
     bindAddress: readBindAddress(environment),
-    dataDirectory: resolve(readText(environment, 'QUEEN_RAFT_DIR') ?? 'data'),
+    dataDirectory: readDataDirectory(environment).used,
     nodeId,
     cluster,
     promoteLagEntriesMax: readPromoteLag(environment),
@@ -156,6 +158,7 @@ export function readConfig(environment: Environment): Config {
     ...readRaftTimes(environment, cluster !== undefined),
     ephemeral: readEphemeral(environment),
     trustsTenantHeader: readTrustsTenantHeader(environment),
+    isStrict: readBoolean(environment, 'QUEEN_STRICT', false),
     logLevel: readChoice(environment, 'LOG_LEVEL', LOG_LEVELS, 'info'),
     logJson: readBoolean(environment, 'QUEEN_LOG_JSON', false),
   };

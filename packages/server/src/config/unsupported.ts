@@ -3,7 +3,7 @@
 // is reported once, so that nobody believes it has an effect.
 
 import { ConfigError } from './config-error.ts';
-import { readBoolean, readText } from './environment.ts';
+import { readBoolean, readText, variableNames } from './environment.ts';
 import type { Environment } from './environment.ts';
 
 /** Refused when set to anything. The value is never shown: some are secrets. */
@@ -70,6 +70,7 @@ const SUPPORTED: ReadonlySet<string> = new Set([
   'QUEEN_EPHEMERAL_MEMBER_TTL_MS',
   'QUEEN_TENANCY_HEADER',
   'QUEEN_KV_TRUSTED_PROXY',
+  'QUEEN_STRICT',
   'LOG_LEVEL',
   'QUEEN_LOG_JSON',
 ]);
@@ -90,7 +91,7 @@ export function refuseUnsupported(environment: Environment): void {
 
 /** Returns the names, sorted, that look like settings of this product and have no effect. */
 export function settingsWithoutEffect(environment: Environment): readonly string[] {
-  const names = Object.keys(environment).filter(
+  const names = variableNames(environment).filter(
     (name) =>
       PRODUCT_NAME.test(name) &&
       !SERVICE_LINK.test(`${name}=${environment[name]}`) &&

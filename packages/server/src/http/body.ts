@@ -139,7 +139,8 @@ async function readWithoutSocket(
   return bytes;
 }
 
-function bodyTooLarge(bytesMax: number): BrokerError {
+/** The refusal of a body above the limit. */
+export function bodyTooLarge(bytesMax: number): BrokerError {
   const message = `the request body is larger than ${bytesMax} bytes: split it into smaller requests`;
   return new BrokerError('body_too_large', message);
 }

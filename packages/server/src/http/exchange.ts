@@ -36,7 +36,7 @@ export function socketSides(
 
 /** A request header by its lower-case name. Node's own headers cost nothing to look at; Hono's are built. */
 export function requestHeader(exchange: Exchange, name: string): string | undefined {
-  const headers = socketSides(exchange)?.incoming.headers;
+  const headers = exchange.env?.incoming?.headers;
   if (headers === undefined) return exchange.req.header(name);
   const value = headers[name];
   return typeof value === 'string' ? value : value?.join(', ');

@@ -1,12 +1,15 @@
-// Bodies of the control routes: JSON that a schema describes. What the schemas do not name is ignored.
+// Bodies of the control routes: JSON that a schema describes. What a schema does not name was
+// reported when the body was read.
 
 import { BrokerError, RawNumber, readDocument } from '@queen-ts/protocol';
 import type { z } from 'zod';
+import { shapeOf } from '../input/body-shape.ts';
+import { coerce } from '../input/coerce.ts';
 import { bodyProblem } from './body-problem.ts';
 
 /** Reads a body. Throws `bad_body` when it is no JSON and `bad_request` when it is not as described. */
 export function readJsonBody<T>(schema: z.ZodType<T>, body: Uint8Array): T {
-  const value = readJson(body);
+  const value = coerce(readJson(body), shapeOf(schema));
   // A number kept as it was sent is an object to the schema, which might ask nothing of it.
   const result = schema.safeParse(value instanceof RawNumber ? undefined : value);
   if (result.success) return result.data;

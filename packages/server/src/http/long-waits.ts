@@ -6,6 +6,7 @@ import { assert } from '@queen-ts/base';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import type { Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
+import { WARNING_HEADER } from '../input/warn.ts';
 import type { ClientPresence } from './delivery.ts';
 import { attach, detach } from './detach.ts';
 import type { DetachedRequest, Sides } from './detach.ts';
@@ -47,6 +48,8 @@ interface Wait {
   /** Ends the awake wait: with true when the answer is due, with false when it goes to sleep. */
   resume: ((isDue: boolean) => void) | undefined;
   request: DetachedRequest | undefined;
+  /** The warnings about the request, for the response that replaces its own. */
+  readonly warning: ReturnType<ServerResponse['getHeader']>;
 }
 
 /** The waiting exchanges of one server. */
@@ -111,6 +114,7 @@ export class LongWaits {
       sides,
       resume: undefined,
       request: undefined,
+      warning: sides.outgoing.getHeader(WARNING_HEADER),
     };
     void work.due.then(() => this.#due(wait));
     this.#awake.add(wait);
@@ -123,6 +127,7 @@ export class LongWaits {
   resume(outgoing: ServerResponse): Promise<Response> {
     const wait = this.#waking!;
     this.#waking = undefined;
+    if (wait.warning !== undefined) outgoing.setHeader(WARNING_HEADER, wait.warning);
     return this.#untilDue(wait, outgoing).catch((error: Error) => wait.work.refuse(error));
   }
 

@@ -1,19 +1,15 @@
 // Parameters that several routes of the control plane take.
 
-import { parseTimestampUs } from '@queen-ts/base';
-import { QueryError, shown } from '@queen-ts/protocol';
+import { QueryError, readInstant, shown, TIME_WORDS } from '@queen-ts/protocol';
 import type { QueryReader } from '@queen-ts/protocol';
-
-/** How error texts ask for an instant. */
-export const INSTANT_WORDS = 'an ISO 8601 time like 2027-01-02T03:04:05Z';
 
 /** An instant of the query in microseconds; undefined when absent or empty. Throws QueryError. */
 export function queryInstant(query: QueryReader, name: string): number | undefined {
   const text = query.text(name) ?? '';
   if (text === '') return undefined;
-  const us = parseTimestampUs(text);
+  const us = readInstant(text);
   if (us !== undefined) return us;
-  throw new QueryError(`query parameter ${name} must be ${INSTANT_WORDS}, not ${shown(text)}`);
+  throw new QueryError(`query parameter ${name} must be ${TIME_WORDS}, not ${shown(text)}`);
 }
 
 /** `limit` and `offset` of the query; `limit` is held to [1, `limitMax`]. Throws QueryError. */

@@ -2,6 +2,7 @@
 // guessed at.
 
 import { BrokerError } from '@queen-ts/protocol';
+import { unescape } from 'node:querystring';
 
 const PLUS = /\+/g;
 
@@ -19,6 +20,23 @@ export function parseQuery(text: string): ReadonlyMap<string, string> {
     parameters.set(name, equals < 0 ? '' : decode(pair.slice(equals + 1)));
   }
   return parameters;
+}
+
+/** Every parameter in order, repeated ones too. Refuses nothing: many routes never read their query. */
+export function queryPairs(text: string): (readonly [name: string, value: string])[] {
+  const pairs = text
+    .replace(PLUS, ' ')
+    .split('&')
+    .map((pair) => {
+      const [name = '', ...value] = pair.split('=');
+      return [decodeLeniently(name), decodeLeniently(value.join('='))] as const;
+    });
+  return pairs.filter(([name]) => name !== '');
+}
+
+/** Undoes percent-encoding where it is valid, and leaves the rest as it is. */
+export function decodeLeniently(text: string): string {
+  return text.includes('%') ? unescape(text) : text;
 }
 
 function decode(text: string): string {

@@ -6,7 +6,24 @@ import type { EdgeBindings, Exchange } from './exchange.ts';
 
 const SLASH = 0x2f;
 
-/** Hono's `getPath`: the undecoded path, which `exchange.req.path` then is. */
+type GetPath = (request: Request, options?: { readonly env?: EdgeBindings }) => string;
+
+/**
+ * Builds Hono's `getPath`: the undecoded path, which `exchange.req.path` then is. A trailing slash is
+ * dropped, unless one of `routes` has it.
+ */
+export function pathReader(
+  routes: readonly { readonly method: string; readonly path: string }[],
+): GetPath {
+  const known = new Set(routes.map(({ method, path }) => `${method} ${path}`));
+  return (request, options) => {
+    const path = rawPath(request, options);
+    const isSlashed = path.length > 1 && path.charCodeAt(path.length - 1) === SLASH;
+    return isSlashed && !known.has(`${request.method} ${path}`) ? path.slice(0, -1) : path;
+  };
+}
+
+/** The undecoded path as it was sent. */
 export function rawPath(request: Request, options?: { readonly env?: EdgeBindings }): string {
   const target = options?.env?.incoming?.url;
   // Proxies may send the absolute form; the URL of the request has it taken apart.

@@ -1,6 +1,8 @@
 // The way of every request with a body: read it, taking room from a budget as it arrives, handle it,
 // and give the room back once the answer is there.
 
+import { checkBody } from '../input/warn.ts';
+import { decodeBody, isPlainBody } from './body-encoding.ts';
 import { readBody, declaredSize } from './body.ts';
 import type { ByteBudget, Grant } from './byte-budget.ts';
 import type { Exchange } from './exchange.ts';
@@ -12,7 +14,7 @@ export interface BodyAdmission {
 }
 
 /**
- * Calls `handle` with the whole body, which it may keep until its answer is there, and with the room
+ * Calls `handle` with the whole body, decoded and checked, which it may keep until its answer is there, and with the room
  * that was taken for it.
  * Throws `body_too_large`, before anything was read where the size is declared, and `overloaded`.
  */
@@ -24,7 +26,12 @@ export async function withBody<T>(
   const size = declaredSize(exchange, bytesMax);
   const grant = budget.open();
   try {
-    return await handle(exchange, await readBody(exchange, { size, bytesMax, grant }), grant);
+    const sent = await readBody(exchange, { size, bytesMax, grant });
+    const body = isPlainBody(exchange, sent)
+      ? sent
+      : await decodeBody(exchange, sent, { bytesMax, grant });
+    checkBody(exchange, body);
+    return await handle(exchange, body, grant);
   } finally {
     grant.release();
   }

@@ -1,6 +1,6 @@
 // What the HTTP edge counts, as plain numbers: the hot routes add to them and the metrics read them.
 
-import type { ErrorCode } from '@queen-ts/protocol';
+import type { ErrorCode, WarningKind } from '@queen-ts/protocol';
 
 /** What a receipt was sent for. */
 export type ReceiptOperation = 'ack' | 'renew' | 'extend';
@@ -26,6 +26,12 @@ export class EdgeCounters {
     extend: new Map(),
   };
   readonly #errors = new Map<ErrorCode, number>();
+  readonly #warnings = new Map<WarningKind, number>();
+
+  /** Warnings about input by kind. */
+  get warnings(): ReadonlyMap<WarningKind, number> {
+    return this.#warnings;
+  }
 
   /** Refused requests by code. */
   get errors(): ReadonlyMap<ErrorCode, number> {
@@ -41,6 +47,11 @@ export class EdgeCounters {
   countReceiptError(operation: ReceiptOperation, code: string): void {
     const codes = this.#receiptErrors[operation];
     codes.set(code, (codes.get(code) ?? 0) + 1);
+  }
+
+  /** Counts one warning about input. */
+  countWarning(kind: WarningKind): void {
+    this.#warnings.set(kind, (this.#warnings.get(kind) ?? 0) + 1);
   }
 
   /** Counts one refused request. */

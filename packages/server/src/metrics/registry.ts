@@ -55,6 +55,11 @@ function addRequests(registry: Registry, { counters }: Edge): void {
     label: 'code',
     values: () => counters.errors,
   });
+  labelledCounter(registry, 'queen_http_input_warnings_total', {
+    help: 'Warnings about the input of requests, by kind.',
+    label: 'kind',
+    values: () => counters.warnings,
+  });
 }
 
 function addAdmission(registry: Registry, edge: Edge): void {

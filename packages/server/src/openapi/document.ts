@@ -4,9 +4,10 @@ import { ERRORS, IDEMPOTENCY_KEY_BYTES_MAX } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
 import type { z } from 'zod';
 import { ErrorEnvelope, NoSuchRoute } from '../api/error-schemas.ts';
+import { inputErrors, isChecked } from '../input/rules.ts';
 import { VERSION } from '../version.ts';
 import { componentSchemas, referTo } from './components.ts';
-import type { ResponseHeader, ResponseShape, Operation, QueryParameter } from '../api/operation.ts';
+import type { ResponseHeader, ResponseShape, QueryParameter } from '../api/operation.ts';
 import { FEATURES, ROUTES } from '../api/index.ts';
 import type { RouteRecord } from '../api/route.ts';
 import type {
@@ -21,8 +22,14 @@ import type {
 const JSON_TYPE = 'application/json';
 
 const DESCRIPTION = `
-Bodies are JSON in UTF-8. Unknown body fields and query parameters are ignored, and later versions may add
-fields to responses. Path segments are percent-encoded; an encoded slash stays inside its segment.
+Bodies are JSON in UTF-8 or UTF-16, plain or with \`Content-Encoding: gzip\`. Numbers and booleans may also be sent
+as strings, and names and ids as numbers. Later versions may add fields to responses.
+
+Unknown body fields and query parameters are ignored and named in the response header \`Queen-Warning\`. With the
+request header \`Queen-Strict: true\` they are a 400 instead, and nothing is changed. A route that deletes or skips
+data always refuses an unknown name that looks like a filter.
+
+Path segments are percent-encoded; an encoded slash stays inside its segment.
 
 An error response is \`{"error", "code"}\`: the code is stable and the text is for people. 429, 503 and 507
 include \`Retry-After\`. After \`timeout\`, \`retry\` or \`outcome_unknown\`, a write may have been applied: retry it
@@ -49,6 +56,11 @@ const HEADERS: Readonly<Record<ResponseHeader, HeaderObject>> = {
   'Queen-Pop-Reason': {
     description: 'Why nothing was delivered.',
     schema: { type: 'string', enum: POP_REASONS },
+  },
+  'Queen-Warning': {
+    description:
+      'Input that was ignored or looks like a mistake. Up to five clauses, separated by `; `.',
+    schema: { type: 'string' },
   },
   'Retry-After': {
     description: 'Seconds to wait before retrying.',
@@ -179,12 +191,21 @@ function queryParameter({
 }
 
 /** The route's own responses and the envelopes of its codes, by status. */
-function responsesOf({ responses: own, errors }: Operation): Record<string, ResponseObject> {
+function responsesOf(record: RouteRecord): Record<string, ResponseObject> {
+  const { responses: own } = record;
+  const errors = new Set([...record.errors, ...inputErrors(record)]);
   const codes = Map.groupBy(errors, (code): number => ERRORS[code].status);
   const statuses = new Set([...Object.keys(own).map(Number), ...codes.keys()]);
   const responses: Record<string, ResponseObject> = {};
   for (const status of [...statuses].toSorted((a, b) => a - b)) {
-    responses[status] = responseObject(status, own[status], codes.get(status) ?? []);
+    const shape = own[status];
+    const warns = status < 300 && shape !== undefined && isChecked(record);
+    const headers = [...(shape?.headers ?? []), 'Queen-Warning' as const];
+    responses[status] = responseObject(
+      status,
+      warns ? { ...shape, headers } : shape,
+      codes.get(status) ?? [],
+    );
   }
   return responses;
 }

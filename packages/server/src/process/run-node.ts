@@ -6,6 +6,7 @@ import { channel } from 'node:diagnostics_channel';
 import type { Logger } from 'pino';
 import { readConfig } from '../config/config.ts';
 import type { Config } from '../config/config.ts';
+import { readDataDirectory } from '../config/data-directory.ts';
 import { settingsWithoutEffect } from '../config/unsupported.ts';
 import { banner, isLoopback, localUrl } from './banner.ts';
 import { createLog } from './log.ts';
@@ -72,6 +73,12 @@ function announce(node: RunningNode, config: Config, log: Logger): void {
   if (!isLoopback(address.address)) {
     const message = 'open to everybody who reaches this address: there is no authentication';
     log.warn({ address: address.address }, message);
+  }
+  const { used, meant } = readDataDirectory(process.env);
+  if (used !== meant) {
+    const message =
+      'QUEEN_RAFT_DIR is taken literally, because that directory holds data: stop the node and move it';
+    log.warn({ used, meant }, message);
   }
   const names = settingsWithoutEffect(process.env);
   if (names.length > 0) log.warn({ names }, 'settings without effect in this build');

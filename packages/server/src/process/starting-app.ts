@@ -12,7 +12,7 @@ import type { Edge } from '../edge.ts';
 import { createErrorHandler } from '../http/error-answer.ts';
 import type { ErrorAnswering } from '../http/error-answer.ts';
 import type { EdgeEnv } from '../http/exchange.ts';
-import { rawPath } from '../http/target.ts';
+import { pathReader } from '../http/target.ts';
 import { buildDocument } from '../openapi/document.ts';
 
 /** The app of a node that loads its state. */
@@ -33,7 +33,7 @@ export function createWaitingApp(edge: Edge, registry: Registry): Hono<EdgeEnv> 
 }
 
 function startingApp(routes: readonly Route[], errors: ErrorAnswering): Hono<EdgeEnv> {
-  const app = new Hono<EdgeEnv>({ getPath: rawPath });
+  const app = new Hono<EdgeEnv>({ getPath: pathReader(routes) });
   mountRoutes(app, routes);
   app.all('*', () => {
     throw new BrokerError('no_leader', 'this node is starting; nothing was stored');

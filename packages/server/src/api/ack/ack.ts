@@ -4,6 +4,7 @@ import { assert } from '@queen-ts/base';
 import {
   DEFAULT_TENANT,
   EMPTY_ACK_ANSWER,
+  Findings,
   lacksReceipt,
   parseAck,
   renderAck,
@@ -15,8 +16,12 @@ import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { requestOptions } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
+import { reportFindings } from '../../input/warn.ts';
 import type { Handler } from '../route.ts';
 import { answerVerdicts, settle } from './settle.ts';
+
+/** Shared by all requests: it is filled and reported within one turn of the event loop. */
+const findings = new Findings();
 
 /** Creates the handler of an ack route. */
 export function ackHandler(edge: Edge): Handler {
@@ -39,7 +44,8 @@ async function ack(
 ): Promise<Response> {
   const { broker, config, counters } = edge;
   counters.ackRequests += 1;
-  const request = parseAck(body, context);
+  const request = parseAck(body, context, findings);
+  reportFindings(exchange, findings, body);
   if (request.kind === 'refused') return refusedAnswer(request, counters);
   if (request.kind === 'nothing') return jsonBytes(EMPTY_ACK_ANSWER);
   const { receipts } = request;

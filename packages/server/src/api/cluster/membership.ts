@@ -1,7 +1,7 @@
 // Changes of the cluster itself, from any node. What is answered as done is
 // committed; everything may be asked for again.
 
-import { BrokerError, shown } from '@queen-ts/protocol';
+import { BrokerError, readBoolean, shown } from '@queen-ts/protocol';
 import type { NodeId, NodeView } from '@queen-ts/cluster';
 import { parsePlace, placeText } from '@queen-ts/cluster';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -125,7 +125,7 @@ function timeoutMs(exchange: Exchange): number {
 }
 
 function isForced(exchange: Exchange, force: boolean | undefined): boolean {
-  return force ?? queryOf(exchange).text('force') === 'true';
+  return force ?? readBoolean(queryOf(exchange).text('force')) === true;
 }
 
 function memberId(exchange: Exchange): NodeId {

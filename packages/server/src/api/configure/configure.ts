@@ -1,7 +1,7 @@
 // POST /api/v1/configure (wire contract §6).
 
 import { assert } from '@queen-ts/base';
-import { DEFAULT_TENANT, parseConfigure, renderConfigure } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, Findings, parseConfigure, renderConfigure } from '@queen-ts/protocol';
 import type { ConfigureContext } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
@@ -9,6 +9,7 @@ import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { requestOptions } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
+import { reportFindings } from '../../input/warn.ts';
 import type { Handler } from '../route.ts';
 
 /** Creates the configure handler. */
@@ -29,7 +30,9 @@ async function configure(
   exchange: Exchange,
   body: Uint8Array,
 ): Promise<Response> {
-  const command = parseConfigure(body, context);
+  const findings = new Findings();
+  const command = parseConfigure(body, context, findings);
+  reportFindings(exchange, findings, body);
   if (command.kind === 'refused') return refusedAnswer(command, edge.counters);
   const outcome = await edge.broker.submit(
     command,

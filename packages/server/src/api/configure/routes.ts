@@ -13,6 +13,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'configure',
+    input: { createsNames: true, unsupported: ['from', 'where'] },
     section: 'Queues',
     summary: 'Creates a queue or changes its options.',
     takesIdempotencyKey: true,

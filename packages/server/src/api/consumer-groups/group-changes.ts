@@ -1,17 +1,16 @@
 // Consumer groups: seek, subscription, deletion (wire contract §9).
 
-import { parseTimestampUs } from '@queen-ts/base';
 import { readGroupQueues } from '@queen-ts/engine';
-import { BrokerError, shown } from '@queen-ts/protocol';
+import { BrokerError, ignoredValue, readInstant, shown, TIME_WORDS } from '@queen-ts/protocol';
 import type { SeekTarget } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
 import { queryOf, readState, refuseLongNames, submitCommand } from '../../http/control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody, readOptionalBody } from '../../http/json-body.ts';
-import { INSTANT_WORDS } from '../../http/query-parameters.ts';
 import { requestIds } from '../../http/request-options.ts';
 import { pathSegment } from '../../http/target.ts';
+import { warn } from '../../input/warn.ts';
 import { SeekBody, SubscriptionBody } from './schemas.ts';
 
 /** Positions in `/api/v1/consumer-groups/:group/queues/:queue/partitions/:partition/seek`. */
@@ -53,7 +52,9 @@ async function deleteGroup(
   },
 ): Promise<unknown> {
   const { group, queueName } = from;
-  const withRegistration = queryOf(exchange).text('deleteMetadata') !== 'false';
+  const query = queryOf(exchange);
+  const withRegistration =
+    query.text('deleteMetadata') === '' || query.boolean('deleteMetadata') !== false;
   const queues: string[] = [];
   let deletedPartitions = 0;
   let metadataDeleted = false;
@@ -93,9 +94,9 @@ export async function subscribe(
 ): Promise<Response> {
   const group = pathSegment(exchange, GROUP_SEGMENT);
   const { subscriptionTimestamp } = readJsonBody(SubscriptionBody, body);
-  const fromUs = parseTimestampUs(subscriptionTimestamp);
+  const fromUs = readInstant(subscriptionTimestamp);
   if (fromUs === undefined) {
-    const message = `subscriptionTimestamp must be ${INSTANT_WORDS}, not ${shown(subscriptionTimestamp)}`;
+    const message = `subscriptionTimestamp must be ${TIME_WORDS}, not ${shown(subscriptionTimestamp)}`;
     throw new BrokerError('bad_request', message);
   }
   const command = { kind: 'subscribe', group, fromUs } as const;
@@ -129,7 +130,7 @@ async function seek(
   const { exchange, body, partition } = request;
   const consumerGroup = pathSegment(exchange, GROUP_SEGMENT);
   const queueName = pathSegment(exchange, QUEUE_SEGMENT);
-  const target = readTarget(body);
+  const target = readTarget(exchange, body);
   if ('error' in target) {
     edge.counters.countError('bad_request');
     return json({ success: false, error: target.error }, 400);
@@ -171,15 +172,34 @@ interface Target {
   readonly timestamp: string | null;
 }
 
-/** The target, or what is wrong when the body names none. */
-function readTarget(body: Uint8Array): Target | { readonly error: string } {
-  const sent = readOptionalBody(SeekBody, body) ?? { toEnd: true };
-  if (sent.toEnd === true) return { to: { kind: 'end' }, timestamp: null };
-  const { timestamp } = sent;
+/** The target in the body or the query, or what is wrong with it. Only `toEnd` goes to the end silently. */
+function readTarget(exchange: Exchange, body: Uint8Array): Target | { readonly error: string } {
+  const query = queryOf(exchange);
+  const sent = readOptionalBody(SeekBody, body);
+  const queryTimestamp = query.text('timestamp');
+  const toEnd = sent?.toEnd ?? query.boolean('toEnd');
+  const timestamp = sent?.timestamp ?? queryTimestamp;
+  const end = { to: { kind: 'end' }, timestamp: null } as const;
+  if (sent === undefined && toEnd === undefined && timestamp === undefined) {
+    warn(
+      exchange,
+      ignoredValue(
+        'a seek without a target goes to the end: send {"toEnd":true} or {"timestamp":...}',
+      ),
+    );
+    return end;
+  }
+  if (queryTimestamp !== undefined && (toEnd === true || queryTimestamp !== timestamp)) {
+    return { error: 'the query parameter timestamp conflicts with another target: send only one' };
+  }
+  if (toEnd === true) {
+    if (timestamp) warn(exchange, ignoredValue('timestamp is ignored, because toEnd is true'));
+    return end;
+  }
   if (typeof timestamp !== 'string') {
     return { error: `the body has no seek target: send {"toEnd":true} or {"timestamp":"…"}` };
   }
-  const atUs = parseTimestampUs(timestamp);
+  const atUs = readInstant(timestamp);
   if (atUs !== undefined) return { to: { kind: 'instant', atUs }, timestamp };
-  return { error: `timestamp must be ${INSTANT_WORDS}, not ${shown(timestamp)}` };
+  return { error: `timestamp must be ${TIME_WORDS}, not ${shown(timestamp)}` };
 }

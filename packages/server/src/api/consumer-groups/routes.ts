@@ -35,6 +35,15 @@ import {
   SCHEMAS,
 } from './schemas.ts';
 
+const SEEK_QUERY: readonly QueryParameter[] = [
+  {
+    name: 'timestamp',
+    description: 'Instead of `timestamp` in the body.',
+    schema: { type: 'string' },
+  },
+  { name: 'toEnd', description: 'Instead of `toEnd` in the body.', schema: { type: 'boolean' } },
+];
+
 const GROUP = '/api/v1/consumer-groups/:group';
 
 const READ = { method: 'GET', section: 'Consumer groups', errors: READ_ERRORS } as const;
@@ -303,6 +312,7 @@ const CHANGES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'subscribe',
+    input: { isDestructive: true, unsupported: ['where'] },
     takesIdempotencyKey: true,
     section: 'Consumer groups',
     summary: 'Changes where a group starts in partitions it has not read.',
@@ -332,6 +342,8 @@ const CHANGES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'seekQueue',
+    input: { isDestructive: true },
+    query: SEEK_QUERY,
     summary: 'Seeks a group in all partitions of a queue.',
     handler: (edge) => bodyHandler(edge, (exchange, body) => seekQueue(edge, exchange, body)),
   },
@@ -341,6 +353,8 @@ const CHANGES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'seekPartition',
+    input: { isDestructive: true },
+    query: SEEK_QUERY,
     summary: 'Seeks a group in one partition.',
     handler: (edge) => bodyHandler(edge, (exchange, body) => seekPartition(edge, exchange, body)),
   },

@@ -125,7 +125,7 @@ describe('replaying', () => {
     expect(edge.driver.deadLetters()).toHaveLength(1);
   });
 
-  test.each(['{"queue":"  "}', '{"queue":"\\ud800"}', '{"partition":7}', '{', '[]', '1.0'])(
+  test.each(['{"queue":"  "}', '{"queue":"\\ud800"}', '{"partition":[]}', '{', '[]', '1.0'])(
     'refuses the body %s',
     async (sent) => {
       file('q', ['a']);

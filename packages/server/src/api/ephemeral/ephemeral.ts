@@ -3,9 +3,10 @@
 
 import {
   BrokerError,
-  renderEphemeralAck,
+  Findings,
   parseEphemeralAck,
   parseEphemeralConfigure,
+  renderEphemeralAck,
 } from '@queen-ts/protocol';
 import { parseEphemeralPop, parseEphemeralPush, parseEphemeralReset } from '@queen-ts/protocol';
 import type { Refused, RequestId } from '@queen-ts/protocol';
@@ -21,6 +22,7 @@ import { requestIds } from '../../http/request-options.ts';
 import type { Write } from '../../http/request-options.ts';
 import { pathSegment, rawQuery } from '../../http/target.ts';
 import { withBody } from '../../http/with-body.ts';
+import { reportFindings } from '../../input/warn.ts';
 import { MaintenanceBody } from '../maintenance/schemas.ts';
 import { WaitingEphemeralPop } from './ephemeral-pop.ts';
 import type { Handler } from '../route.ts';
@@ -28,6 +30,9 @@ import { methodNotAllowed } from '../unknown.ts';
 
 /** Position of the name in `/api/v1/ephemeral/queue/:queue`, and in `…/queues/:queue/depth`. */
 const QUEUE_SEGMENT = 4;
+
+/** Shared by all requests: it is filled and reported within one turn of the event loop. */
+const findings = new Findings();
 
 /** Creates the push handler. */
 export function pushHandler(edge: Edge): Handler {
@@ -45,7 +50,9 @@ export async function reset(edge: Edge, exchange: Exchange, body: Uint8Array): P
 }
 
 async function push(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
-  const request = accepted(parseEphemeralPush(body));
+  const parsed = parseEphemeralPush(body, findings);
+  reportFindings(exchange, findings, body);
+  const request = accepted(parsed);
   const deadlineUs = deadlineIn(edge, edge.config.pushTimeoutMs);
   await edge.ephemeral.push(request, deadlineUs, requestIdOf(edge, { exchange, body }));
   return json({ pushed: request.spans.length / 2 }, 201);
@@ -66,7 +73,9 @@ export function popHandler(edge: Edge): Handler {
 
 /** Acknowledges leased messages. */
 export async function ack(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
-  const request = accepted(parseEphemeralAck(body));
+  const parsed = parseEphemeralAck(body, findings);
+  reportFindings(exchange, findings, body);
+  const request = accepted(parsed);
   const deadlineUs = deadlineIn(edge, edge.config.statementTimeoutMs);
   const outcomes = await edge.ephemeral.ack(
     request,

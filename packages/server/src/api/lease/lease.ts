@@ -1,7 +1,7 @@
 // POST /api/v1/lease/:leaseId/extend (wire contract §4).
 
 import { assert } from '@queen-ts/base';
-import { parseExtend, RECEIPT_PREFIX, renderExtend } from '@queen-ts/protocol';
+import { Findings, parseExtend, RECEIPT_PREFIX, renderExtend } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
@@ -9,6 +9,7 @@ import type { Exchange } from '../../http/exchange.ts';
 import { pathSegment } from '../../http/target.ts';
 import { requestOptions } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
+import { reportFindings } from '../../input/warn.ts';
 import { extendReceipt } from '../pop-mode/renew.ts';
 import type { Handler } from '../route.ts';
 
@@ -25,9 +26,12 @@ export function extendHandler(edge: Edge): Handler {
 
 async function extend(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<Response> {
   const leaseId = pathSegment(exchange, LEASE_SEGMENT);
+  const findings = new Findings();
+  const command = parseExtend(leaseId, body, findings);
+  reportFindings(exchange, findings);
   if (leaseId.startsWith(RECEIPT_PREFIX)) return extendReceipt(edge, { exchange, body }, leaseId);
   const outcome = await edge.broker.submit(
-    parseExtend(leaseId, body),
+    command,
     requestOptions(edge, { exchange, body, timeoutMs: edge.config.statementTimeoutMs }),
   );
   if (outcome.kind === 'refused') return refusedAnswer(outcome, edge.counters);

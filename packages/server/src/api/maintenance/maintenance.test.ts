@@ -37,7 +37,7 @@ describe('maintenance', () => {
     expect(driver.pop({ queue: 'q' }).messages).toHaveLength(1);
   });
 
-  test.each(['', '{}', '{"enabled":"yes"}', '{"enabled":1}'])('refuses %s', async (body) => {
+  test.each(['', '{}', '{"enabled":"maybe"}', '{"enabled":2}'])('refuses %s', async (body) => {
     const { driver, send } = engineEdge();
     const { status } = await send('POST', PATH, body);
     expect(status).toBe(400);

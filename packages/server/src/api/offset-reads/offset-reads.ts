@@ -1,7 +1,7 @@
 // Reads by offset, without cursor and lease, from the state that this node has applied
 // (wire contract §11). A fetch may wait until there is something.
 
-import { formatTimestampUs, parseTimestampUs } from '@queen-ts/base';
+import { formatTimestampUs } from '@queen-ts/base';
 import {
   readChangedPartitions,
   readOffsetsAtTime,
@@ -17,14 +17,20 @@ import type {
   OffsetAtTime,
   Read,
 } from '@queen-ts/engine';
-import { BrokerError, partitionIdText, renderFetch, shown } from '@queen-ts/protocol';
+import {
+  BrokerError,
+  partitionIdText,
+  readInstant,
+  renderFetch,
+  shown,
+  TIME_WORDS,
+} from '@queen-ts/protocol';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { readState, takeBody } from '../../http/control.ts';
 import { clientSignal } from '../../http/delivery.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/json-body.ts';
-import { INSTANT_WORDS } from '../../http/query-parameters.ts';
 import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/paced-json.ts';
 import { ChangedBody, FetchBody, OffsetsBody } from './schemas.ts';
 import { readCursor, writeCursor } from './page-cursor.ts';
@@ -73,7 +79,10 @@ function isEnough(fetched: readonly FetchedEntry[], wantedBytes: number): boolea
 export async function findOffsets(edge: Edge, body: Uint8Array): Promise<Response> {
   const { entries } = readJsonBody(OffsetsBody, body);
   const asked = entries.map(({ queue, partition, timestamp }, position) => {
-    const fromUs = typeof timestamp === 'number' ? timestamp * 1000 : parseTimestampUs(timestamp);
+    // A number that is too small to be a Unix time of this era counts as milliseconds.
+    const fromUs =
+      readInstant(String(timestamp)) ??
+      (typeof timestamp === 'number' ? timestamp * 1000 : undefined);
     if (fromUs === undefined || !Number.isSafeInteger(fromUs)) {
       throw badTime(`entries[${position}].timestamp`, timestamp);
     }
@@ -128,7 +137,7 @@ function changedFilter(
 ): Omit<ChangedFilter, 'after'> & { readonly after: number | undefined } {
   const { queue, since, after, limit } = entry;
   const isGiven = typeof since === 'string' && since !== '';
-  const sinceUs = isGiven ? parseTimestampUs(since) : 0;
+  const sinceUs = isGiven ? readInstant(since) : 0;
   if (sinceUs === undefined) throw badTime(`entries[${position}].since`, since);
   const isFirst = after === null || after === undefined || after === '';
   return { queue, sinceUs, limit, after: isFirst ? 0 : readCursor(after) };
@@ -174,5 +183,5 @@ function partitionRow(partition: ChangedPartition): unknown {
 }
 
 function badTime(place: string, value: unknown): BrokerError {
-  return new BrokerError('bad_request', `${place} must be ${INSTANT_WORDS}, not ${shown(value)}`);
+  return new BrokerError('bad_request', `${place} must be ${TIME_WORDS}, not ${shown(value)}`);
 }

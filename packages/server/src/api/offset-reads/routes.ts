@@ -24,6 +24,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'fetch',
+    input: { tolerated: ['maxBytes'] },
     errors: [...BODY_READ_ERRORS, ...KEY_ERRORS],
     summary: 'Reads messages starting at an offset, without a cursor or lease.',
     description:

@@ -95,6 +95,7 @@ const MODES: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'tenant',
     id: 'setGroupMode',
+    input: { isDestructive: true },
     summary: 'Sets a group’s consumption mode: ordered, or pop mode with one receipt per message.',
     body: {
       schema: ModeBody,
@@ -241,6 +242,7 @@ const IN_FLIGHT: readonly RouteRecord[] = [
     role: 'admin',
     scope: 'tenant',
     id: 'releaseInFlight',
+    input: { isDestructive: true },
     summary:
       'Releases in-flight messages, such as those of a stuck worker, for immediate redelivery.',
     body: {

@@ -118,7 +118,7 @@ describe('a pop', () => {
 
   test('with a parameter that does not parse is refused in plain text', async () => {
     const { app } = testEdge();
-    const answer = await app.request(`${QUEUE}?wait=1`);
+    const answer = await app.request(`${QUEUE}?wait=2`);
     expect(answer.status).toBe(400);
     expect(answer.headers.get('content-type')).toContain('text/plain');
     expect(await answer.text()).toContain('wait');

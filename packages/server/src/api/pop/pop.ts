@@ -1,6 +1,6 @@
 // The three pop routes (wire contract §2): wildcard, pinned, discovery.
 
-import { DEFAULT_TENANT, parsePop, renderPopRefusal } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, Findings, parsePop, renderPopRefusal } from '@queen-ts/protocol';
 import type { PopContext, PopPath } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes, text } from '../../http/answers.ts';
@@ -9,6 +9,7 @@ import type { Exchange } from '../../http/exchange.ts';
 import { parseQuery } from '../../http/query.ts';
 import { requestIds } from '../../http/request-options.ts';
 import { pathSegment, rawQuery } from '../../http/target.ts';
+import { reportFindings } from '../../input/warn.ts';
 import type { Handler } from '../route.ts';
 import { methodNotAllowed } from '../unknown.ts';
 import { WaitingPop } from './waiting-pop.ts';
@@ -16,6 +17,9 @@ import { WaitingPop } from './waiting-pop.ts';
 /** Positions of the names in `/api/v1/pop/queue/:queue/partition/:partition`. */
 const QUEUE_SEGMENT = 4;
 const PARTITION_SEGMENT = 6;
+
+/** Shared by all requests: it is filled and reported within one turn of the event loop. */
+const findings = new Findings();
 
 /** Creates the handler that pops from any partitions of a queue. */
 export function popQueueHandler(edge: Edge): Handler {
@@ -63,7 +67,8 @@ class PopHandler {
     if (exchange.req.method === 'HEAD') return methodNotAllowed(exchange, 'GET');
     const { counters } = this.#edge;
     const query = parseQuery(rawQuery(exchange));
-    const request = parsePop(path, (name) => query.get(name), this.#context);
+    const request = parsePop(path, (name) => query.get(name), this.#context, findings);
+    reportFindings(exchange, findings);
     if (request.kind === 'refused') return refusedAnswer(request, counters);
     if (request.kind !== 'request') {
       counters.countError('bad_request');

@@ -177,6 +177,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'popQueue',
+    input: { createsNames: true, unsupported: ['where'], tolerated: ['frames'] },
     summary: 'Pops messages from any ready partitions of a queue.',
     description: 'Creates the queue when it does not exist, and registers a new group.',
     query: [PARTITIONS, ...QUERY, ...IGNORED_LABELS],
@@ -188,6 +189,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'popPartition',
+    input: { createsNames: true, unsupported: ['where'], tolerated: ['frames'] },
     summary: 'Pops messages from one partition.',
     description: 'Does not create the queue or the partition.',
     query: [ignoredParameter('partitions', 'integer'), ...QUERY, ...IGNORED_LABELS],
@@ -199,6 +201,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'popLabels',
+    input: { createsNames: true, unsupported: ['where'], tolerated: ['frames'] },
     summary: 'Pops messages from all queues that match a namespace or task.',
     description: 'At least one of `namespace` and `task` must be given.',
     query: [

@@ -1,7 +1,13 @@
 // POST /api/v1/push (wire contract §1).
 
 import { assert } from '@queen-ts/base';
-import { DEFAULT_TENANT, EMPTY_PUSH_ANSWER, parsePush, renderPush } from '@queen-ts/protocol';
+import {
+  DEFAULT_TENANT,
+  EMPTY_PUSH_ANSWER,
+  Findings,
+  parsePush,
+  renderPush,
+} from '@queen-ts/protocol';
 import type { PushContext } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
@@ -10,8 +16,12 @@ import type { Grant } from '../../http/byte-budget.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { takeItemRoom } from '../../http/item-room.ts';
 import { withBody } from '../../http/with-body.ts';
+import { reportFindings } from '../../input/warn.ts';
 import type { Handler } from '../route.ts';
 import { submitPush } from './submit-push.ts';
+
+/** Shared by all requests: it is filled and reported within one turn of the event loop. */
+const findings = new Findings();
 
 /** Creates the push handler. */
 export function pushHandler(edge: Edge): Handler {
@@ -36,7 +46,8 @@ async function push(
   const { exchange, body, grant } = request;
   const { counters } = edge;
   counters.pushRequests += 1;
-  const command = parsePush(body, context);
+  const command = parsePush(body, context, findings);
+  reportFindings(exchange, findings, body);
   if (command.kind === 'refused') return refusedAnswer(command, counters);
   if (command.kind === 'nothing') return jsonBytes(EMPTY_PUSH_ANSWER, 201);
   await takeItemRoom(grant, command.itemCount);

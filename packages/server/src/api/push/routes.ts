@@ -13,6 +13,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'write-only',
     scope: 'tenant',
     id: 'push',
+    input: { createsNames: true, unsupported: ['headers'], reviewsBodyOnDemand: true },
     section: 'Push',
     summary: 'Appends messages to their partitions.',
     description:

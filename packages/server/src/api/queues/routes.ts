@@ -213,6 +213,7 @@ const DELETE: RouteRecord = {
   role: 'admin',
   scope: 'tenant',
   id: 'deleteQueue',
+  input: { tolerated: ['force'] },
   section: 'Queues',
   summary: 'Deletes a queue and all its data.',
   description: 'The name can be reused immediately.',
@@ -234,6 +235,7 @@ const DELETE_UNNAMED: RouteRecord = {
   role: 'admin',
   scope: 'tenant',
   id: 'deleteUnnamedQueue',
+  input: { tolerated: ['force'] },
   summary: 'Deletes the queue whose name is empty.',
   description: 'Only a configure request can create this queue, and nothing can be pushed to it.',
   responses: {

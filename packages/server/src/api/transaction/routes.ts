@@ -13,6 +13,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'transaction',
+    input: { createsNames: true, unsupported: ['headers'], reviewsBodyOnDemand: true },
     section: 'Transaction',
     summary: 'Acknowledges and pushes messages atomically.',
     description:

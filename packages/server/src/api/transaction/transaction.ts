@@ -4,6 +4,7 @@ import { assert } from '@queen-ts/base';
 import {
   BrokerError,
   DEFAULT_TENANT,
+  Findings,
   parseTransaction,
   RECEIPTS_MAX,
   renderRolledBack,
@@ -26,6 +27,7 @@ import type { Exchange } from '../../http/exchange.ts';
 import { takeItemRoom } from '../../http/item-room.ts';
 import { requestOptions } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
+import { reportFindings } from '../../input/warn.ts';
 import type { Handler } from '../route.ts';
 
 /** Creates the handler. A transaction may store messages, so its body counts against the push budget. */
@@ -49,7 +51,9 @@ async function commit(
 ): Promise<Response> {
   const { exchange, body, grant } = from;
   const { config, counters, encryption } = edge;
-  const request = parseTransaction(body, context);
+  const findings = new Findings();
+  const request = parseTransaction(body, context, findings);
+  reportFindings(exchange, findings, body);
   if (request.kind === 'refused') return refusedAnswer(request, counters);
   if (request.kind === 'rolledBack') {
     counters.countError('bad_request');

@@ -1,0 +1,188 @@
+// Decides what the unknown and odd parts of one request mean: nothing, a warning, or a refusal.
+
+import {
+  BrokerError,
+  ignoredValue,
+  NAME_FIELDS,
+  nameWarning,
+  nearestName,
+  quoted,
+  readDocument,
+  readName,
+} from '@queen-ts/protocol';
+import type { BodyReviewer, SentField, Warning } from '@queen-ts/protocol';
+import type { InputRules } from './rules.ts';
+
+/** Most distinct findings that are looked into; it bounds the work for a body full of unknown names. */
+const FINDINGS_MAX = 32;
+
+/** Names with which a caller narrows or holds back a destructive request, whatever the route supports. */
+const FILTERS = (
+  'queue partition consumerGroup namespace task id ids transactionId messageId status ' +
+  'from to before after since until olderThan limit offset where filter dryRun'
+).split(' ');
+
+const VALUE_BYTES_MAX = 1024;
+const EMPTY_TEXT = /^(?:null|\[\s*\]|\{\s*\})?$/;
+
+/** The names that one route knows. */
+export interface RouteNames {
+  readonly rules: Omit<InputRules, 'isDestructive'> & { readonly isDestructive: boolean };
+  readonly parameters: readonly string[];
+  /** Top-level fields of the body. */
+  readonly fields: readonly string[];
+}
+
+/** A field or parameter that its route does not know. */
+interface Unknown {
+  readonly name: string;
+  readonly source: 'field' | 'query parameter';
+  readonly place: string;
+  /** The names that are known where it stands, and in the other part of the request. */
+  readonly here: readonly string[];
+  readonly elsewhere: readonly string[];
+  /** Its value as text. */
+  readonly text: () => string;
+}
+
+/** The review of one query or body. */
+export class Review implements BodyReviewer {
+  readonly #route: RouteNames;
+  readonly #pathNames: ReadonlyMap<string, string>;
+  readonly #seen = new Set<string>();
+  readonly #warnings: Warning[] = [];
+  #refusal: BrokerError | undefined;
+
+  /** @param pathNames the values in the request's path, by the field that would name them. */
+  constructor(route: RouteNames, pathNames: ReadonlyMap<string, string>) {
+    this.#route = route;
+    this.#pathNames = pathNames;
+  }
+
+  /** Returns the warnings, or throws the refusal. */
+  conclude(): readonly Warning[] {
+    if (this.#refusal !== undefined) throw this.#refusal;
+    return this.#warnings;
+  }
+
+  /** Reviews the parameters of a query, in their order. */
+  query(pairs: readonly (readonly [name: string, value: string])[]): void {
+    const { parameters: here, fields: elsewhere } = this.#route;
+    const first = new Map<string, string>();
+    for (const [name, value] of pairs) {
+      if (!here.includes(name)) {
+        this.#unknown({
+          name,
+          source: 'query parameter',
+          place: '',
+          here,
+          elsewhere,
+          text: () => value,
+        });
+      } else if (!first.has(name)) {
+        first.set(name, value);
+        if (NAME_FIELDS.has(name)) this.name(name, value);
+      } else if (first.get(name) !== value && this.#isNew(`repeated ${name}`)) {
+        this.#warnings.push(
+          ignoredValue(`query parameter ${name} is repeated: only the first counts`),
+        );
+      }
+    }
+  }
+
+  unknownField({ name, place, known, value }: SentField): void {
+    const elsewhere = place === '' ? this.#route.parameters : [];
+    this.#unknown({
+      name,
+      source: 'field',
+      place,
+      here: known,
+      elsewhere,
+      text: () => textOf(value),
+    });
+  }
+
+  repeatedField({ name, place }: SentField): void {
+    if (!this.#isNew(`repeated ${name}`)) return;
+    this.#warnings.push(
+      ignoredValue(`field ${name}${within(place)} is repeated: only the last counts`),
+    );
+  }
+
+  name(field: string, name: string): void {
+    const warning = nameWarning(field, name);
+    // What exists already must stay readable and removable, also in strict mode.
+    if (warning?.kind === 'dot_name' && this.#route.rules.createsNames !== true) return;
+    if (warning !== undefined && this.#isNew(`${warning.kind} ${field}`))
+      this.#warnings.push(warning);
+  }
+
+  #unknown(sent: Unknown): void {
+    const { rules } = this.#route;
+    const { name, source } = sent;
+    if (this.#refusal?.code === 'not_supported' || rules.tolerated?.includes(name) === true) return;
+    if (rules.unsupported?.includes(name) === true) {
+      if (EMPTY_TEXT.test(sent.text())) return;
+      const message = `${described(sent)} is not supported by this broker: send the request without it`;
+      this.#refusal = new BrokerError('not_supported', message);
+      return;
+    }
+    if (this.#refusal !== undefined) return;
+    if (this.#isNew(`unknown ${name}`)) {
+      const advice = adviceFor(sent);
+      if (rules.isDestructive) this.#refuseFilter(sent, advice);
+      const message = `unknown ${described(sent)}${advice === undefined ? '' : `: ${advice}`}`;
+      this.#warnings.push({
+        kind: source === 'field' ? 'unknown_field' : 'unknown_parameter',
+        message,
+      });
+    } else if (rules.isDestructive && this.#seen.size === FINDINGS_MAX) {
+      this.#refusal = new BrokerError(
+        'bad_request',
+        `too many unknown ${source}s: nothing was changed`,
+      );
+    }
+  }
+
+  /** Refuses a name without which the request would reach more than its sender meant. */
+  #refuseFilter(sent: Unknown, advice: string | undefined): void {
+    const { name, here, elsewhere } = sent;
+    const meant = nearestName(name, [...here, ...elsewhere]) ?? nearestName(name, FILTERS);
+    if (meant === undefined) return;
+    const text = sent.text();
+    if (EMPTY_TEXT.test(text) || this.#pathNames.get(meant) === text) return;
+    if (meant === 'dryRun' && text === 'false') return;
+    const why = advice ?? 'this route has no such filter';
+    const message = `nothing was changed because of the unknown ${described(sent)}: ${why}`;
+    this.#refusal = new BrokerError('bad_request', message);
+  }
+
+  #isNew(finding: string): boolean {
+    if (this.#seen.size === FINDINGS_MAX || this.#seen.has(finding)) return false;
+    this.#seen.add(finding);
+    return true;
+  }
+}
+
+function adviceFor({ name, source, here, elsewhere }: Unknown): string | undefined {
+  const meant = elsewhere.includes(name) ? name : nearestName(name, [...here, ...elsewhere]);
+  if (meant === undefined) return undefined;
+  if (here.includes(meant)) return `did you mean "${meant}"?`;
+  const part = source === 'field' ? 'the query, not the body' : 'the JSON body, not the query';
+  return `${meant} belongs in ${part}`;
+}
+
+function described({ source, name, place }: Unknown): string {
+  return `${source} ${quoted(name)}${within(place)}`;
+}
+
+function within(place: string): string {
+  return place === '' ? '' : ` in ${place}`;
+}
+
+/** A string as it is, any other value as its JSON text. Of a long value only the start matters. */
+function textOf(json: Uint8Array): string {
+  const document = readDocument(json.subarray(0, VALUE_BYTES_MAX));
+  const name = document.ok ? readName(document.value) : undefined;
+  return name ?? Buffer.from(json.subarray(0, VALUE_BYTES_MAX)).toString();
+}
