@@ -2,7 +2,12 @@
 // out of `serve`, which is called after everything that could have brought something.
 
 import { DeadlineHeap, encodeUtf8 } from '@queen-ts/base';
-import { EPHEMERAL_OUTCOMES, ephemeralOptionsOf, splitTenantKey } from '@queen-ts/protocol';
+import {
+  DEFAULT_TENANT,
+  EPHEMERAL_OUTCOMES,
+  ephemeralOptionsOf,
+  splitTenantKey,
+} from '@queen-ts/protocol';
 import type {
   EphemeralAck,
   EphemeralCeilings,
@@ -48,6 +53,8 @@ export class EphemeralStore {
   readonly #dropsBefore: Drops = { bounds: 0, ttl: 0, retry: 0 };
   /** By `tenantKey`, which is a queue's name everywhere in this package. */
   readonly queues = new Map<string, EphemeralQueue>();
+  /** Whether it ever held a queue of a tenant other than the default one. */
+  isMultiTenant = false;
   readonly #byTenant = new Map<string, Set<EphemeralQueue>>();
   readonly #limits: StoreLimits;
   readonly #node: NodeParts;
@@ -326,6 +333,7 @@ export class EphemeralStore {
     const queue = new EphemeralQueue(this.#node, { name, sent, options, usedMs: nowMs });
     this.queues.set(name, queue);
     const { tenant } = splitTenantKey(name);
+    this.isMultiTenant ||= tenant !== DEFAULT_TENANT;
     this.#byTenant.set(
       tenant,
       (this.#byTenant.get(tenant) ?? new Set<EphemeralQueue>()).add(queue),

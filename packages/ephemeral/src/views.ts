@@ -23,7 +23,7 @@ export interface QueueRow {
 /** The queues that one caller may see. */
 export interface EphemeralListing {
   readonly queues: readonly QueueRow[];
-  /** The node's memory in use if these are all its queues; otherwise the sum of their `bytes`. */
+  /** The sum of their `bytes`; for a caller who sees all that the node ever held, its memory in use. */
   readonly bytes: number;
 }
 
@@ -55,7 +55,7 @@ export function listingOf(store: EphemeralStore, access: Access | undefined): Ep
   const queues = Array.from(store.queuesOf(access?.tenant ?? DEFAULT_TENANT), queueRowOf).filter(
     ({ queue }) => isGranted(access?.grants, queue),
   );
-  const isAll = access === undefined && queues.length === store.queues.size;
+  const isAll = access === undefined && !store.isMultiTenant;
   return { queues, bytes: isAll ? store.bytes : queues.reduce((sum, { bytes }) => sum + bytes, 0) };
 }
 

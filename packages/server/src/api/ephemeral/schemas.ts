@@ -139,7 +139,9 @@ export const EphemeralQueueList = z.object({
     }),
   ),
   count: Count,
-  cellBytes: Count.describe('Memory used by the ephemeral queues of this node.'),
+  cellBytes: Count.describe(
+    'Memory used by the ephemeral queues of this node. With tenants or grants, the sum of `bytes` of the listed queues.',
+  ),
 });
 
 /** `GET /queues/:queue/depth`: this node's part. */

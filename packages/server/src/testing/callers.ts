@@ -1,0 +1,80 @@
+// Sends requests on behalf of tenants and of tokens with grants, to one engine or to a cluster member.
+
+import type { Member } from '@queen-ts/cluster';
+import type { TestMembers } from '@queen-ts/cluster/testing';
+import { SeededRng } from '@queen-ts/base';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { setImmediate } from 'node:timers/promises';
+import { ROUTES } from '../api/index.ts';
+import { bindRoutes } from '../api/mount.ts';
+import { setPrincipal } from '../auth/principal.ts';
+import { createEdge } from '../edge.ts';
+import type { Edge, EdgeConfig } from '../edge.ts';
+import type { Exchange } from '../http/exchange.ts';
+import { createRegistry } from '../metrics/registry.ts';
+import { buildDocument } from '../openapi/document.ts';
+import { routedApp } from '../routed-app.ts';
+import { testEdge } from './test-edge.ts';
+
+/** The claims of a caller; `{}` is the default tenant without grants. */
+export interface Caller {
+  readonly tenant?: string;
+  readonly queues?: readonly string[];
+}
+
+/** Method, path below `/api/v1`, JSON body and headers. */
+export type Call = readonly [string, string, (object | undefined)?, Record<string, string>?];
+
+/** Sends one request. */
+export type Send = (caller: Caller, call: Call) => Promise<{ status: number; text: string }>;
+
+/** A node with an encryption key. */
+export const CALLER_CONFIG: Partial<EdgeConfig> = { encryptionKey: new Uint8Array(32).fill(7) };
+
+/** Sends through the routes of `edge`. */
+export function senderOf(edge: Edge): Send {
+  const context = { registry: createRegistry(edge), isServing: true, buildDocument };
+  const routes = bindRoutes(ROUTES, edge, context).map((route) => ({
+    ...route,
+    handler: (exchange: Exchange) => {
+      const { tenant = DEFAULT_TENANT, queues } = JSON.parse(
+        exchange.req.header('caller')!,
+      ) as Caller;
+      setPrincipal(exchange, { subject: null, tenant, isTenantFromToken: true, grants: queues });
+      return route.handler(exchange);
+    },
+  }));
+  const app = routedApp(routes, edge);
+  return async (caller, [method, path, body, headers]) => {
+    const response = await app.request(`/api/v1${path}`, {
+      method,
+      headers: { ...headers, caller: JSON.stringify(caller) },
+      body: body === undefined ? null : JSON.stringify(body),
+    });
+    return { status: response.status, text: await response.text() };
+  };
+}
+
+/** Sends through a member. Virtual time passes while a request is pending. */
+export function memberSender(cluster: TestMembers, member: Member): Send {
+  const { config, log } = testEdge({ config: CALLER_CONFIG }).edge;
+  const send = senderOf(
+    createEdge({
+      broker: member.broker,
+      admin: member.admin,
+      ephemeral: member.ephemeral.queues,
+      clock: cluster.time,
+      rng: new SeededRng(member.broker.status().nodeId + cluster.time.monotonicUs()),
+      config,
+      log,
+      crash: (error) => cluster.failures.push(error as Error),
+    }),
+  );
+  return async (caller, call) => {
+    const response = send(caller, call);
+    while ((await Promise.race([response, setImmediate()])) === undefined) {
+      await cluster.time.pass(1000);
+    }
+    return response;
+  };
+}

@@ -1,0 +1,204 @@
+// One owner's data, and for every tenant-scoped route requests that read or change it.
+// `tenancy/isolation.test.ts` sends each of them as the owner and as an outsider.
+
+import type { Call } from './callers.ts';
+
+/** A message as a pop returns it. */
+interface Delivered {
+  readonly transactionId: string;
+  readonly partitionId: string;
+  readonly leaseId: string;
+  readonly receipt: string;
+}
+
+/** What only the owner has been told. */
+export interface OwnerIds {
+  /** Leased by group `g` from `orders`. */
+  readonly leased: Delivered;
+  /** Delivered to group `w`, which consumes `jobs` in pop mode. */
+  readonly job: Delivered;
+  readonly dead: Delivered & { readonly id: string };
+  /** Leased from the ephemeral queue `chat`. */
+  readonly chatId: string;
+}
+
+/** The owner's durable queues; its ephemeral queue is `chat`. */
+export const OWNED_QUEUES = ['orders', 'jobs'];
+
+/** Every payload of the owner contains it. */
+export const SECRET = 'classified';
+
+const G = '/consumer-groups/g';
+const W = '/consumer-groups/w/queues/jobs';
+const EPOCH = '2000-01-01T00:00:00Z';
+const NEW_ITEM = { queue: 'orders', partition: 'waiting', transactionId: 'new', payload: 1 };
+const ENTRY = { queue: 'orders', partition: 'waiting' };
+
+/** Creates the owner's data. `ask` sends as the owner and returns the parsed response. */
+export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Promise<OwnerIds> {
+  const options = { namespace: 'shop', task: 'sell', encryptionEnabled: true, leaseTime: 3600 };
+  for (const queue of OWNED_QUEUES) await ask('POST', '/configure', { queue, options });
+  await ask('PUT', `${W}/mode`, { mode: 'pop', options: { invisibleMs: 3_600_000 } });
+  const items = OWNED_QUEUES.flatMap((queue) =>
+    ['dead', 'leased', 'waiting'].map((partition) => {
+      return { queue, partition, transactionId: `${partition}-1`, payload: SECRET };
+    }),
+  );
+  await ask('POST', '/push', { items });
+  const pop = async <T = Delivered>(path: string): Promise<T> =>
+    (await ask<{ messages: T[] }>('GET', `${path}&batch=1&wait=false`)).messages[0]!;
+  const dead = await pop('/pop/queue/orders/partition/dead?consumerGroup=g');
+  await ask('POST', '/ack', ackOf(dead, 'g', 'dlq'));
+  await ask(
+    'GET',
+    '/pop/queue/orders?consumerGroup=g&wait=false&partitions=1&batch=1&autoAck=true',
+  );
+  await ask('POST', '/push', {
+    items: items.map((item) => ({ ...item, transactionId: 'second' })),
+  });
+  const leased = await pop('/pop/queue/orders/partition/leased?consumerGroup=g');
+  const job = await pop('/pop/queue/jobs?consumerGroup=w&attemptId=first');
+  const { messages } = await ask<{ messages: { id: string }[] }>('GET', '/dlq');
+  await ask('POST', '/ephemeral/configure', { queue: 'chat', options: { leaseSeconds: 3600 } });
+  // So many partitions that every member of a cluster owns one.
+  for (let i = 0; i < 8; i += 1) {
+    const push = { queue: 'chat', partition: `p${i}`, messages: [{ payload: SECRET }] };
+    await ask('POST', '/ephemeral/push', push);
+  }
+  const chat = await pop<{ id: string }>('/ephemeral/pop?queue=chat');
+  return { leased, job, dead: { ...dead, id: messages[0]!.id }, chatId: chat.id };
+}
+
+/** What the owner reads to notice a change. */
+export const OWNER_READS: readonly string[] = [
+  '/resources/queues',
+  '/consumer-groups',
+  '/dlq',
+  '/ephemeral/queues',
+  '/ephemeral/queues/chat/depth',
+];
+
+/** Routes that are tenant-scoped and touch no data. */
+export const WITHOUT_DATA: readonly string[] = ['deleteUnnamedQueue', 'refreshStats'];
+
+/** The requests for each route, by the route's id. */
+export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]>> = {
+  push: [() => ['POST', '/push', { items: [NEW_ITEM] }]],
+  popQueue: [get('/pop/queue/orders?consumerGroup=g&wait=false')],
+  popPartition: [get('/pop/queue/orders/partition/waiting?wait=false')],
+  popLabels: [
+    get('/pop?namespace=shop&consumerGroup=fresh&wait=false'),
+    get('/pop?task=sell&consumerGroup=w&attemptId=first&wait=false'),
+  ],
+  ack: [
+    ({ leased }) => ['POST', '/ack', ackOf(leased, 'g')],
+    ({ leased }) => ['POST', '/ack', { ...ackOf(leased, 'g'), leaseId: undefined }],
+    ({ job }) => ['POST', '/ack', { receipt: job.receipt, status: 'completed' }],
+  ],
+  ackBatch: [
+    ({ leased }) => ['POST', '/ack/batch', batchOf(leased, 'g')],
+    ({ job }) => ['POST', '/ack/batch', batchOf({ ...job, leaseId: job.receipt }, 'w')],
+  ],
+  extendLease: [
+    ({ leased }) => ['POST', `/lease/${leased.leaseId}/extend`, { seconds: 7200 }],
+    ({ job }) => ['POST', `/lease/${job.receipt}/extend`, { seconds: 7200 }],
+  ],
+  transaction: [
+    () => transaction({ type: 'push', items: [NEW_ITEM] }),
+    ({ leased }) => transaction({ type: 'ack', ...ackOf(leased, 'g') }),
+    ({ job }) => transaction({ type: 'ack', ...ackOf({ ...job, leaseId: job.receipt }, 'w') }),
+    ({ job }) => transaction({ type: 'ack', ...ackOf(job, 'w'), leaseId: undefined }, job.receipt),
+  ],
+  configure: [post('/configure', { queue: 'orders', options: { retryLimit: 9 } })],
+  listQueues: [get('/resources/queues'), get('/resources/queues?stats=lanes')],
+  showQueue: [get('/resources/queues/orders')],
+  showQueueDepth: [get('/resources/queues/orders/depth')],
+  showQueueSizes: [get('/resources/queues/orders/sizes')],
+  deleteQueue: [remove('/resources/queues/orders')],
+  listNamespaces: [get('/resources/namespaces')],
+  listTasks: [get('/resources/tasks')],
+  showOverview: [get('/resources/overview')],
+  listBusiestPartitions: [get('/resources/partitions'), get('/resources/partitions?queue=orders')],
+  listDeadLetters: [get('/dlq'), get('/dlq?queue=orders'), get('/dlq?consumerGroup=g')],
+  purgeDeadLetters: [remove('/dlq?queue=orders')],
+  replayDeadLetter: [
+    ({ dead }) => ['POST', `/dlq/${dead.id}/replay`],
+    ({ dead }) => ['POST', `/dlq/${dead.id}/replay`, { queue: 'other' }],
+  ],
+  retryMessage: [({ dead }) => ['POST', `${pathOf(dead)}/retry`]],
+  deleteMessage: [({ dead }) => ['DELETE', pathOf(dead)]],
+  listGroups: [get('/consumer-groups')],
+  showGroup: [get(G)],
+  listLagging: [get('/consumer-groups/lagging?minLagSeconds=0')],
+  listPositions: [
+    post('/consumer-groups/positions', { consumerGroup: 'g' }),
+    post('/consumer-groups/positions', {
+      consumerGroup: 'g',
+      entries: [{ queue: 'orders', partition: 'dead' }],
+    }),
+  ],
+  deleteGroup: [remove(G), () => ['DELETE', G, undefined, { 'idempotency-key': 'k' }]],
+  deleteGroupFromQueue: [remove(`${G}/queues/orders`)],
+  subscribe: [post(`${G}/subscription`, { subscriptionTimestamp: EPOCH })],
+  seekQueue: [post(`${G}/queues/orders/seek`, { toEnd: true })],
+  seekPartition: [post(`${G}/queues/orders/partitions/waiting/seek`, { toEnd: true })],
+  setGroupMode: [() => ['PUT', `${W}/mode`, { mode: 'ordered', inFlight: 'force' }]],
+  showGroupMode: [get(`${W}/mode`)],
+  deleteGroupMode: [remove(`${W}/mode?inFlight=force`)],
+  listInFlight: [get(`${W}/inflight`)],
+  releaseInFlight: [post(`${W}/inflight/release`, {})],
+  renewReceipts: [
+    ({ job }) => [
+      'POST',
+      '/receipt/renew',
+      { items: [{ receipt: job.receipt, invisibleMs: 9000 }] },
+    ],
+  ],
+  listMessages: [get('/messages'), get('/messages?queue=orders'), get('/messages?namespace=shop')],
+  showMessage: [({ leased }) => ['GET', pathOf(leased)]],
+  fetch: [post('/fetch', { entries: [{ ...ENTRY, offset: 0 }] })],
+  findOffsets: [post('/fetch/offsets', { entries: [{ ...ENTRY, timestamp: EPOCH }] })],
+  listChangedPartitions: [post('/partitions/changed', { entries: [{ queue: 'orders' }] })],
+  ephemeralPush: [
+    post('/ephemeral/push', { queue: 'chat', partition: 'p0', messages: [{ payload: 1 }] }),
+  ],
+  ephemeralPop: [get('/ephemeral/pop?queue=chat&wait=false')],
+  ephemeralAck: [
+    ({ chatId }) => ['POST', '/ephemeral/ack', { queue: 'chat', acks: [{ id: chatId }] }],
+  ],
+  ephemeralConfigure: [post('/ephemeral/configure', { queue: 'chat', options: { maxLength: 99 } })],
+  ephemeralReset: [post('/ephemeral/reset', { queue: 'chat' })],
+  ephemeralDelete: [remove('/ephemeral/queue/chat')],
+  ephemeralQueues: [get('/ephemeral/queues')],
+  ephemeralDepth: [get('/ephemeral/queues/chat/depth')],
+};
+
+function get(path: string): () => Call {
+  return () => ['GET', path];
+}
+
+function post(path: string, body: object): () => Call {
+  return () => ['POST', path, body];
+}
+
+function remove(path: string): () => Call {
+  return () => ['DELETE', path];
+}
+
+function ackOf(message: Delivered, consumerGroup: string, status = 'completed'): object {
+  const { transactionId, partitionId, leaseId } = message;
+  return { transactionId, partitionId, leaseId, consumerGroup, status };
+}
+
+function batchOf(message: Delivered, consumerGroup: string): object {
+  const acknowledgments = [{ ...ackOf(message, consumerGroup), consumerGroup: undefined }];
+  return { consumerGroup, acknowledgments };
+}
+
+function transaction(operation: object, ...requiredLeases: string[]): Call {
+  return ['POST', '/transaction', { operations: [operation], requiredLeases }];
+}
+
+function pathOf({ partitionId, transactionId }: Delivered): string {
+  return `/messages/${partitionId}/${transactionId}`;
+}
