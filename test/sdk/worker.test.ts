@@ -394,4 +394,48 @@ describe('on the test broker', () => {
     }
     expect(aborted).toEqual([false, true]);
   });
+
+  test('pop mode: at maxInvisibleMs the signal aborts, and not before', async () => {
+    await using broker = await createTestBroker();
+    const queue = broker.client.queue('q').group('g');
+    await queue.push({ data: 1 });
+    await queue.setMode('pop', { invisibleMs: 30_000, maxInvisibleMs: 100_000 });
+    let signal: AbortSignal | undefined;
+    const worker = queue
+      .each()
+      .limit(1)
+      .consume((_, context) => abortOf((signal = context.signal)))
+      .onAckError(() => {});
+    await broker.clock.advance(99_000);
+    expect(signal!.aborted).toBe(false);
+    await broker.clock.advance(1000);
+    expect(signal!.aborted).toBe(true);
+    await worker;
+  });
+
+  test('a renewal that is capped for one message does not cost another its lease', async () => {
+    await using broker = await createTestBroker();
+    const [short, long] = ['short', 'long'].map((name) =>
+      broker.client.queue(`jobs.${name}`).group('g'),
+    );
+    for (const queue of [short!, long!]) await queue.push({ data: queue.name });
+    await short!.setMode('pop', { invisibleMs: 30_000, maxInvisibleMs: 45_000 });
+    await long!.setMode('pop', { invisibleMs: 30_000 });
+    const aborted: Record<string, boolean> = {};
+    const worker = broker.client
+      .queue<string>()
+      .namespace('jobs')
+      .group('g')
+      .concurrency(2)
+      .limit(1)
+      .each()
+      .consume(async ({ data }, { signal }) => {
+        await broker.clock.sleep(100_000);
+        aborted[data] = signal.aborted;
+      })
+      .onAckError(() => {});
+    await broker.clock.advance(100_000);
+    await worker;
+    expect(aborted).toEqual({ 'jobs.short': true, 'jobs.long': false });
+  });
 });

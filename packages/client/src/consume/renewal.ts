@@ -81,7 +81,7 @@ export class Renewals {
     return this.#leaseTime.ms;
   }
 
-  async #extend(claims: readonly Claim[], leaseMs: number, timeoutMs: number): Promise<number> {
+  async #extend(claims: readonly Claim[], leaseMs: number, timeoutMs: number): Promise<number[]> {
     const { renewed } = await this.#connection.http.send<RenewResult>({
       method: 'POST',
       path: api`/lease/${claims[0]!.token}/extend`,
@@ -96,13 +96,17 @@ export class Renewals {
       for (const claim of expected) claim.lose(error);
       this.#leaseTime = undefined;
     }
-    return leaseMs;
+    return claims.map(() => leaseMs);
   }
 
-  async #renewReceipts(all: readonly Claim[], leaseMs: number, timeoutMs: number): Promise<number> {
+  async #renewReceipts(
+    all: readonly Claim[],
+    leaseMs: number,
+    timeoutMs: number,
+  ): Promise<number[]> {
     // A receipt that an ack is using must not be replaced under it.
     const claims = all.filter((claim) => claim.settling === undefined);
-    if (claims.length === 0) return leaseMs;
+    if (claims.length === 0) return all.map(() => leaseMs);
     const invisibleMs = Math.max(RECEIPT_WINDOW_MS_MIN, this.#pop.invisibleMs ?? leaseMs);
     const items = claims.map(({ token }) => ({ receipt: token, invisibleMs }));
     const renewal = this.#connection.http
@@ -113,9 +117,10 @@ export class Renewals {
         repeat: 'safe',
         timeoutMs,
       })
-      .then(({ results }) =>
-        Math.min(leaseMs, ...claims.map((it, i) => this.#follow(it, results[i]!))),
-      );
+      .then(({ results }) => {
+        const left = new Map(claims.map((it, i) => [it, this.#follow(it, results[i]!)]));
+        return all.map((claim) => Math.min(leaseMs, left.get(claim) ?? leaseMs));
+      });
     const clear = (): void => claims.forEach((claim) => (claim.renewing = undefined));
     const renewing = renewal.then(clear, clear);
     for (const claim of claims) claim.renewing = renewing;

@@ -21,12 +21,12 @@ export interface RenewalSettings {
   readonly intervalMs: number | undefined;
 }
 
-/** Renews claims, and resolves with the time that they have from now on, or 0 if they can be renewed no more. */
+/** Renews claims, and resolves with the time that each has from now on: 0 if it can be renewed no more. */
 export type Renew = (
   claims: readonly Claim[],
   leaseMs: number,
   timeoutMs: number,
-) => Promise<number>;
+) => Promise<readonly number[]>;
 
 /** The timers of claims that were delivered together and have the same lease length. */
 export class Watch {
@@ -35,6 +35,9 @@ export class Watch {
   readonly #settings: RenewalSettings;
   readonly #renew: Renew;
   readonly #deliveredAtMs: number;
+  /** When each claim ends, and those whose end no renewal can move. Empty until the lease length is known. */
+  readonly #endsAtMs = new Map<Claim, number>();
+  readonly #capped = new Set<Claim>();
   #openCount: number;
   #leaseMs = FALLBACK_LEASE_MS;
   #cancelRenewal: (() => void) | undefined;
@@ -63,7 +66,8 @@ export class Watch {
 
   start(leaseMs: number): void {
     this.#leaseMs = leaseMs;
-    this.#expireAt(this.#deliveredAtMs + leaseMs);
+    for (const claim of this.#claims) this.#endsAtMs.set(claim, this.#deliveredAtMs + leaseMs);
+    this.#armExpiry();
     this.#renewAt(this.#deliveredAtMs + this.#intervalMs);
   }
 
@@ -82,11 +86,18 @@ export class Watch {
     return Math.min(this.#settings.intervalMs ?? this.#leaseMs / 3, this.#leaseMs / 2);
   }
 
-  #expireAt(timeMs: number): void {
+  /** Sets the one timer to the earliest end of a claim that is still held. */
+  #armExpiry(): void {
     this.#cancelExpiry?.();
-    this.#cancelExpiry = this.#at(timeMs, () => {
+    let nextMs = Infinity;
+    for (const [claim, endMs] of this.#endsAtMs) if (claim.isHeld) nextMs = Math.min(nextMs, endMs);
+    if (nextMs === Infinity) return;
+    this.#cancelExpiry = this.#at(nextMs, () => {
       const error = leaseLost('the lease ran out before it could be renewed');
-      for (const claim of this.#claims) if (claim.isHeld) claim.lose(error);
+      for (const [claim, endMs] of this.#endsAtMs) {
+        if (claim.isHeld && endMs <= nextMs) claim.lose(error);
+      }
+      this.#armExpiry();
     });
   }
 
@@ -96,15 +107,18 @@ export class Watch {
   }
 
   async #renewNow(): Promise<void> {
-    const held = this.#claims.filter((claim) => claim.isHeld);
+    const held = this.#claims.filter((claim) => claim.isHeld && !this.#capped.has(claim));
     if (held.length === 0) return;
     const { timers } = this.#connection.settings;
     const sentAtMs = timers.now();
     try {
       const timeoutMs = Math.max(RETRY_MS, this.#intervalMs);
       const remainingMs = await this.#renew(held, this.#leaseMs, timeoutMs);
-      if (remainingMs === 0) return;
-      this.#expireAt(sentAtMs + remainingMs);
+      for (const [i, claim] of held.entries()) {
+        if (remainingMs[i] === 0) this.#capped.add(claim);
+        else this.#endsAtMs.set(claim, sentAtMs + remainingMs[i]!);
+      }
+      this.#armExpiry();
       this.#renewAt(sentAtMs + this.#intervalMs);
     } catch (error) {
       this.#connection.log('warn', `a lease was not renewed: ${messageOf(error)}`, {});

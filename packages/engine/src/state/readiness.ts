@@ -117,14 +117,14 @@ export function noteHandout(state: State, row: number, group: GroupState): void 
  * A window or a wait is over: the message may be delivered again, unless it has been often enough or waits
  * a little more because nobody answered.
  */
-export function endWindow(state: State, row: number, group: GroupState): void {
+export function endWindow(state: State, row: number, group: GroupState, nowUs = state.nowUs): void {
   const { handouts, handoutEnds } = state;
   const isOver = isSpent(state, row, group);
   const isFreed = handouts.isLeased(row);
   const atUs = readyUs(state, row, group);
   group.leasedHandouts += handouts.setLeased(row, false);
   if (isOver) state.spent.push(row);
-  else if (atUs > state.nowUs) {
+  else if (atUs > nowUs) {
     handoutEnds.schedule(row, atUs);
     if (!isFreed) return;
   } else handouts.noteReady(row);
@@ -186,7 +186,7 @@ export function isAtLimit({ handouts }: State, row: number, group: GroupState): 
 export function advanceTimers(state: State, nowUs: number, timersMax: number): boolean {
   const { leaseEnds, handoutEnds, deferralEnds } = state;
   const fired = leaseEnds.advance(nowUs, (row) => endLease(state, row), timersMax);
-  handoutEnds.advance(nowUs, (row) => fireHandout(state, row), timersMax);
+  handoutEnds.advance(nowUs, (row) => fireHandout(state, row, nowUs), timersMax);
   deferralEnds.advance(nowUs, (row) => endDeferral(state, row, nowUs), timersMax - fired);
   return nextTimerUs(state) <= nowUs;
 }
@@ -205,14 +205,14 @@ function endLease(state: State, delivery: number): void {
   arm(state, group, state.cursors.index.partitionOf(cursorRow));
 }
 
-function fireHandout(state: State, row: number): void {
+function fireHandout(state: State, row: number, nowUs: number): void {
   const group = state.groups.get(state.cursors.index.groupOf(state.handouts.cursorOf(row)));
   if (group === undefined) return;
   // Counted where it leads: the sum over the nodes is that of the cluster. What an ordered group took over is with
   // nobody.
   const isExpired = group.isShared && state.handouts.isLeased(row);
   if (state.isSignalling && isExpired) group.count('expired');
-  endWindow(state, row, group);
+  endWindow(state, row, group, nowUs);
 }
 
 function endDeferral(state: State, partitionRow: number, nowUs: number): void {
