@@ -41,13 +41,16 @@ export interface DeadLetterList {
 export function* readDeadLetters(view: EngineView, filter: DeadLetterFilter): Read<DeadLetterList> {
   const { state } = view;
   const { queue = '', group = '', limit, offset = 0, bytesMax = Infinity } = filter;
+  const end = state.nextDeadLetter;
   const total = yield* totalOf(view, queue, group);
   const deadLetters: DeadLetterView[] = [];
   let skip = offset;
   let bytes = 0;
   // Numbers grow with the time of the failure.
-  let number = total === 0 ? 0 : state.deadLetters.numbers.previous(state.nextDeadLetter);
-  while (number !== 0 && deadLetters.length < limit && bytes < bytesMax) {
+  let number = state.deadLetters.numbers.previous(end);
+  // Behind the last match come only the dead letters of others.
+  const countMax = Math.min(limit, total - offset);
+  while (number !== 0 && deadLetters.length < countMax && bytes < bytesMax) {
     const row = state.deadLetters.numbers.get(number);
     const isMatch = matches(view, row, queue, group);
     const isOnPage = isMatch && skip === 0;

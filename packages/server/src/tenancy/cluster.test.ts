@@ -74,6 +74,15 @@ test('discovery polls with different grants are served oldest first among those 
   expect(await publish({}, 'shop.x')).toEqual(['only x shop.x']);
 });
 
+test('a follower refuses a queue without a grant as the leader does', async () => {
+  const cluster = await TestMembers.start();
+  const send = memberSender(cluster, cluster.followers[0]);
+  for (const path of ['/pop/queue/q?wait=true', '/resources/queues/q/depth']) {
+    const { status, text } = await send({ queues: [] }, ['GET', path]);
+    expect([status, JSON.parse(text).code]).toEqual([403, 'forbidden']);
+  }
+});
+
 test('queues and declarations keep their tenant when every member restarts', async () => {
   const cluster = await TestMembers.start();
   const callers = [{}, A, B];

@@ -123,6 +123,15 @@ describe('grants', () => {
     expect(dump(driver.engine)).toEqual(rows);
   });
 
+  test('refuse a push that is stored in parts before its first part', async () => {
+    const { ask, driver } = start();
+    const items = Array.from({ length: 2000 }, (_, i) => {
+      return { queue: i < 1999 ? 'shop.mine' : 'shop.theirs', partition: `p${i}`, payload: 1 };
+    });
+    expect((await ask(limited, 'POST', '/push', { items })).status).toBe(403);
+    expect(driver.engine.queueCount()).toBe(0);
+  });
+
   test('refuse the replay of a dead letter into a queue outside them', async () => {
     const { ask } = start();
     await ask(limited, 'POST', '/push', pushOf('shop.mine'));

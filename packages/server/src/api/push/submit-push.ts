@@ -1,7 +1,15 @@
 // Submits pushes: a large one part by part, so that the leader has time for others in between. The parts are told
 // apart by number under one `Idempotency-Key`, so a repeat goes on where the first try ended.
 
-import { BrokerError, ERRORS, isCutPush, joinPushOutcomes, partsOfPush } from '@queen-ts/protocol';
+import {
+  BrokerError,
+  ERRORS,
+  isCutPush,
+  isGranted,
+  joinPushOutcomes,
+  notGranted,
+  partsOfPush,
+} from '@queen-ts/protocol';
 import type { Outcome, PushCommand } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
@@ -23,6 +31,9 @@ export async function submitPush(edge: Edge, push: PushCommand, write: Write): P
     return edge.encryption.submit(command, options);
   };
   if (!isCutPush(push)) return submit(push, '');
+  // The leader checks each part by itself, which would be too late for the parts before it.
+  const outside = push.queues.find((queue) => !isGranted(edge.access?.grants, queue));
+  if (outside !== undefined) return notGranted(outside);
   const done: Parts = [];
   for (const { command, positions } of partsOfPush(push)) {
     const submitted = submit(command, `part ${done.length}`);
