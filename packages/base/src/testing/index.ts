@@ -2,3 +2,5 @@
 
 export { caseCount } from './case-count.ts';
 export { reservePort } from './ports.ts';
+export { TestAuthority } from './certificates.ts';
+export type { TestCertificate } from './certificates.ts';

@@ -9,11 +9,14 @@ import type { HostPort } from './addresses.ts';
 import type { FrameKind } from './frame.ts';
 import { FramedSocket } from './framed-socket.ts';
 import type { SocketEnd } from './framed-socket.ts';
-import { AcceptorHandshake } from './handshake.ts';
+import { AcceptorHandshake, refusalFrame } from './handshake.ts';
 import type { HandshakeParts } from './handshake.ts';
 import type { Hello } from './handshake-codec.ts';
 import { HandshakeSink } from './handshake-sink.ts';
+import { certificateProblem, peerTerminator } from './peer-tls.ts';
+import type { PeerTls } from './peer-tls.ts';
 import type { RefusalReason } from './refusal.ts';
+import type { TlsTerminator } from './tls-terminator.ts';
 import { FORMAT_LIMITS } from './transport-limits.ts';
 import type { TransportLimits } from './transport-limits.ts';
 
@@ -23,6 +26,8 @@ export interface RefusedPeer {
   /** Who it said it was, proven or not; 0 if it did not get that far. */
   readonly claimedId: NodeId | 0;
   readonly remoteAddress: string;
+  /** What the TLS library reported. */
+  readonly detail?: string | undefined;
 }
 
 /** Parts of an {@link Acceptor}. */
@@ -30,6 +35,7 @@ export interface AcceptorParts {
   readonly handshake: HandshakeParts;
   readonly scheduler: Scheduler;
   readonly limits: TransportLimits;
+  readonly tls: PeerTls | undefined;
   /** Decides on a peer that proved itself. */
   readonly admit: (hello: Hello) => RefusalReason | undefined;
   /** Takes an authenticated connection; returns what to call when it is over. */
@@ -41,15 +47,23 @@ export interface AcceptorParts {
   readonly refused: (peer: RefusedPeer) => void;
 }
 
+interface Accepted {
+  readonly remoteAddress: string;
+  /** Ends the deadline and frees the handshake slot. Idempotent. */
+  readonly finishHandshake: () => void;
+}
+
 /** Listens on one address. */
 export class Acceptor {
   readonly #parts: AcceptorParts;
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  #handshakes = 0;
+  readonly #handshakes = new Set<Socket>();
+  readonly #terminator: TlsTerminator | undefined;
 
   constructor(parts: AcceptorParts) {
     this.#parts = parts;
+    this.#terminator = parts.tls === undefined ? undefined : peerTerminator(parts.tls);
     this.#server = createServer((socket) => this.#accept(socket));
   }
 
@@ -79,16 +93,55 @@ export class Acceptor {
   #accept(raw: Socket): void {
     const { limits, scheduler } = this.#parts;
     const remoteAddress = raw.remoteAddress ?? 'unknown';
-    if (this.#handshakes >= limits.handshakesMax) {
+    if (this.#handshakes.size >= limits.handshakesMax) {
       this.#parts.refused({ reason: 'overloaded', claimedId: 0, remoteAddress });
       raw.destroy();
       return;
     }
     this.#sockets.add(raw);
-    raw.once('close', () => this.#sockets.delete(raw));
-    this.#handshakes += 1;
+    this.#handshakes.add(raw);
+    // One deadline covers the TLS handshake and the peer handshake.
+    const cancelTimer = scheduler.after(limits.handshakeUs, () => raw.destroy());
+    const finishHandshake = (): void => {
+      cancelTimer();
+      this.#handshakes.delete(raw);
+    };
+    raw.once('close', () => {
+      this.#sockets.delete(raw);
+      finishHandshake();
+    });
+    const accepted = { remoteAddress, finishHandshake };
+    if (this.#terminator === undefined) return this.#handshake(raw, accepted);
+    this.#terminator.accept(raw, {
+      plaintext: () => {
+        if (this.#parts.tls?.mode === 'require') this.#turnAway(raw, 'plaintext', accepted);
+        else this.#handshake(raw, accepted);
+        raw.resume();
+      },
+      secure: (socket) => {
+        const detail = certificateProblem(socket);
+        if (detail === undefined) this.#handshake(socket, accepted);
+        else this.#turnAway(socket, 'certificate', { remoteAddress, detail });
+      },
+      failed: ({ code = 'closed' }) =>
+        this.#parts.refused({ reason: 'tls', claimedId: 0, remoteAddress, detail: code }),
+    });
+  }
+
+  /** Sends a refusal and discards what the peer sends, until it closes or the deadline passes. */
+  #turnAway(
+    socket: Socket,
+    reason: RefusalReason,
+    about: Pick<RefusedPeer, 'remoteAddress' | 'detail'>,
+  ): void {
+    const { remoteAddress, detail } = about;
+    this.#parts.refused({ reason, claimedId: 0, remoteAddress, detail });
+    socket.on('error', () => socket.destroy());
+    socket.resume().end(refusalFrame(reason));
+  }
+
+  #handshake(stream: Socket, { remoteAddress, finishHandshake }: Accepted): void {
     const handshake = new AcceptorHandshake(this.#parts.handshake, this.#parts.admit);
-    let finishHandshake = (): void => {};
     let onEnd = ({ isDamaged }: SocketEnd): void => {
       finishHandshake();
       if (isDamaged) this.#refused('malformed', handshake, remoteAddress);
@@ -104,17 +157,12 @@ export class Acceptor {
       if (result.frame !== undefined) socket.write(result.frame);
       onEnd = this.#parts.established(socket, handshake.hello!, result.version);
     };
-    const socket: FramedSocket = new FramedSocket(raw, {
+    const socket: FramedSocket = new FramedSocket(stream, {
       sink: new HandshakeSink(step),
       bodyBytesMax: FORMAT_LIMITS.handshakeBodyBytesMax,
-      bufferBytesMax: limits.socketBufferBytesMax,
+      bufferBytesMax: this.#parts.limits.socketBufferBytesMax,
       onEnd: (end) => onEnd(end),
     });
-    const cancelTimer = scheduler.after(limits.handshakeUs, () => socket.end('no handshake'));
-    finishHandshake = (): void => {
-      cancelTimer();
-      this.#handshakes -= 1;
-    };
   }
 
   #refused(reason: RefusalReason, handshake: AcceptorHandshake, remoteAddress: string): void {

@@ -33,6 +33,7 @@ export class FramedSocket {
 
   /**
    * @param options.sink takes the frames, at first those of a handshake.
+   * @param options.explain words an error of the socket; by default its code is the reason.
    * @param options.onEnd called once when the connection is over, whoever ended it.
    */
   constructor(
@@ -41,6 +42,7 @@ export class FramedSocket {
       readonly sink: FrameSink;
       readonly bodyBytesMax: number;
       readonly bufferBytesMax: number;
+      readonly explain?: ((error: NodeJS.ErrnoException) => string | undefined) | undefined;
       readonly onEnd: (end: SocketEnd) => void;
     },
   ) {
@@ -55,7 +57,9 @@ export class FramedSocket {
       this.#silentTicks = 0;
       this.pump();
     });
-    socket.on('error', (error: NodeJS.ErrnoException) => this.end(error.code ?? error.message));
+    socket.on('error', (error: NodeJS.ErrnoException) =>
+      this.end(options.explain?.(error) ?? error.code ?? error.message),
+    );
     socket.on('close', () => this.end('closed by the peer'));
   }
 

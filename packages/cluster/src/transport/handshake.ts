@@ -199,8 +199,12 @@ export class AcceptorHandshake {
 
 /** A refusal that the other side is told. */
 function refuse(reason: RefusalReason): HandshakeStep {
-  const frame = encodeFrame(FRAME_KIND.refused, Uint8Array.of(refusalCode(reason)));
-  return { kind: 'refused', reason, frame };
+  return { kind: 'refused', reason, frame: refusalFrame(reason) };
+}
+
+/** The last frame that an acceptor sends to a dialer that it refuses. */
+export function refusalFrame(reason: RefusalReason): Uint8Array {
+  return encodeFrame(FRAME_KIND.refused, Uint8Array.of(refusalCode(reason)));
 }
 
 function speaks({ versions }: LocalIdentity, version: number): boolean {

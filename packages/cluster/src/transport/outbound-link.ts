@@ -3,7 +3,6 @@
 
 import type { Clock, Rng } from '@queen-ts/base';
 import type { NodeId } from '@queen-ts/raft';
-import { connect } from 'node:net';
 import type { Scheduler } from '../scheduler.ts';
 import { parseAddress } from './addresses.ts';
 import { Backoff } from './backoff.ts';
@@ -15,6 +14,8 @@ import { DialerHandshake } from './handshake.ts';
 import type { HandshakeParts, HandshakeStep } from './handshake.ts';
 import { HandshakeSink } from './handshake-sink.ts';
 import { IncomingStream } from './incoming-stream.ts';
+import { dialPeer } from './peer-tls.ts';
+import type { PeerTls } from './peer-tls.ts';
 import type { ResponseFrame } from './request-codec.ts';
 import { describeRefusal } from './refusal.ts';
 import type { RefusalReason } from './refusal.ts';
@@ -39,6 +40,7 @@ export interface OutboundLinkParts {
   readonly scheduler: Scheduler;
   readonly rng: Rng;
   readonly limits: TransportLimits;
+  readonly tls: PeerTls | undefined;
 }
 
 /** Whom a link is for. */
@@ -207,7 +209,9 @@ export class OutboundLink {
       ...this.#target,
       isAnswering: this.#target.isAnswering(),
     });
-    const socket: FramedSocket = new FramedSocket(connect(target), {
+    const dialed = dialPeer(target, this.#parts.tls);
+    const socket: FramedSocket = new FramedSocket(dialed.socket, {
+      explain: dialed.explain,
       sink: new HandshakeSink((kind, body) => this.#stepHandshake(socket, dialer, kind, body)),
       bodyBytesMax: FORMAT_LIMITS.handshakeBodyBytesMax,
       bufferBytesMax: limits.socketBufferBytesMax,

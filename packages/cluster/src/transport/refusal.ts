@@ -5,10 +5,21 @@
  * cluster. `node`: the node that answers at the address is not the one that was meant.
  * `duplicate`: another live process speaks under the same node id. `stranger`: neither node has the
  * other among its peers. `overloaded`: too many peers or handshakes. `malformed`: not a handshake of
- * this protocol.
+ * this protocol. `plaintext`: TLS is required. `certificate`: the dialer's is missing or not trusted.
+ * `tls`: the TLS handshake failed, so this one is never sent.
  */
 export type RefusalReason =
-  'version' | 'token' | 'cluster' | 'node' | 'duplicate' | 'stranger' | 'overloaded' | 'malformed';
+  | 'version'
+  | 'token'
+  | 'cluster'
+  | 'node'
+  | 'duplicate'
+  | 'stranger'
+  | 'overloaded'
+  | 'malformed'
+  | 'plaintext'
+  | 'certificate'
+  | 'tls';
 
 const CODES: Readonly<Record<RefusalReason, number>> = {
   version: 1,
@@ -19,6 +30,9 @@ const CODES: Readonly<Record<RefusalReason, number>> = {
   stranger: 6,
   overloaded: 7,
   malformed: 8,
+  plaintext: 9,
+  certificate: 10,
+  tls: 11,
 };
 
 /** Every reason, in the order of the codes. */
@@ -34,6 +48,10 @@ const TEXTS: Readonly<Record<RefusalReason, string>> = {
   stranger: 'neither node has the other among its peers',
   overloaded: 'too many peers or handshakes',
   malformed: 'does not speak the peer protocol',
+  plaintext: 'TLS is required: the dialing node needs QUEEN_RAFT_TLS_MODE=dial or require',
+  certificate:
+    "the dialing node needs a valid client certificate signed by the other node's QUEEN_RAFT_TLS_CA",
+  tls: 'the TLS handshake failed: if the peer is a member, its log says why',
 };
 
 /** The byte that stands for a reason. */

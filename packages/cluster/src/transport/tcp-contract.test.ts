@@ -1,6 +1,8 @@
-// TCP keeps the contract of a transport.
+// TCP keeps the contract of a transport, with and without TLS.
 
+import { TestAuthority } from '@queen-ts/base/testing';
 import type { NodeId } from '@queen-ts/raft';
+import type { PeerTls } from './peer-tls.ts';
 import { eventually, TcpNodes } from './testing/tcp-nodes.ts';
 import {
   CONTRACT_INCOMING_REQUESTS_MAX,
@@ -8,8 +10,9 @@ import {
 } from './testing/transport-contract.ts';
 import type { TransportFixture } from './testing/transport-contract.ts';
 
-async function createFixture(nodeCount: number): Promise<TransportFixture> {
+async function createFixture(nodeCount: number, tls?: PeerTls): Promise<TransportFixture> {
   const all = await TcpNodes.start(nodeCount, {
+    tls,
     limits: { incomingRequestsMax: CONTRACT_INCOMING_REQUESTS_MAX },
   });
   const setCut = (isCut: boolean) => (a: NodeId, b: NodeId) => {
@@ -28,4 +31,8 @@ async function createFixture(nodeCount: number): Promise<TransportFixture> {
   };
 }
 
+const authority = new TestAuthority();
+const credentials = { current: { ...authority.issue(), ca: authority.cert } };
+
 describeTransportContract('TCP', createFixture);
+describeTransportContract('TLS', (count) => createFixture(count, { mode: 'require', credentials }));

@@ -18,6 +18,7 @@ import { InboundConnection } from './inbound-connection.ts';
 import { encodeMessage, splitAppend } from './message-codec.ts';
 import type { OutboundLinkParts } from './outbound-link.ts';
 import { Peer } from './peer.ts';
+import type { PeerTls } from './peer-tls.ts';
 import { reachNode } from './reach.ts';
 import type { Reach } from './reach.ts';
 import { describeRefusal } from './refusal.ts';
@@ -48,6 +49,8 @@ export interface TcpTransportOptions {
   readonly clusterId: Id128 | undefined;
   /** The shared secret; '' only if every address is a loopback one ({@link peerSecurityProblem}). */
   readonly token: string;
+  /** Absent: plaintext only. */
+  readonly tls?: PeerTls | undefined;
   /** Where to listen; port 0 takes a free one. */
   readonly listen: HostPort;
   /** Where peers reach this node; default: where it listens, unless that is no single address. */
@@ -98,6 +101,7 @@ export class TcpTransport implements Transport {
       handshake: this.#handshakeParts,
       scheduler,
       limits,
+      tls: options.tls,
       admit: (hello) => this.#admit(hello),
       established: (socket, hello, version) => this.#established(socket, hello, version),
       refused: (peer) => this.#refused(peer),
@@ -246,8 +250,8 @@ export class TcpTransport implements Transport {
   }
 
   get #linkParts(): OutboundLinkParts {
-    const { clock, scheduler, rng, limits } = this.#options;
-    return { handshake: this.#handshakeParts, clock, scheduler, rng, limits };
+    const { clock, scheduler, rng, limits, tls } = this.#options;
+    return { handshake: this.#handshakeParts, clock, scheduler, rng, limits, tls };
   }
 
   #armTick(): void {
@@ -346,9 +350,10 @@ export class TcpTransport implements Transport {
     };
   }
 
-  #refused({ reason, claimedId, remoteAddress }: RefusedPeer): void {
+  #refused({ reason, claimedId, remoteAddress, detail }: RefusedPeer): void {
     const who = claimedId === 0 ? '' : ` that calls itself node ${claimedId}`;
-    const text = `peer at ${remoteAddress}${who} refused: ${describeRefusal(reason)}`;
+    const cause = detail === undefined ? '' : ` (${detail})`;
+    const text = `peer at ${remoteAddress}${who} refused${cause}: ${describeRefusal(reason)}`;
     this.#counters.refused(reason, { claimedId, text });
   }
 

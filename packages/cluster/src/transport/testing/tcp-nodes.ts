@@ -6,6 +6,7 @@ import { toNodeId } from '@queen-ts/raft';
 import type { NodeId } from '@queen-ts/raft';
 import { vi } from 'vitest';
 import type { PeerAddress } from '../addresses.ts';
+import type { PeerTls } from '../peer-tls.ts';
 import { TcpTransport } from '../tcp-transport.ts';
 import { TRANSPORT_LIMITS_DEFAULT } from '../transport-limits.ts';
 import type { TransportLimits } from '../transport-limits.ts';
@@ -33,6 +34,8 @@ export interface TcpNodeOptions {
   readonly limits?: Partial<TransportLimits>;
   readonly port?: number;
   readonly versions?: VersionRange;
+  readonly tls?: PeerTls | undefined;
+  readonly advertise?: string;
 }
 
 /** A transport and everything around it in reach. */
@@ -53,6 +56,8 @@ export class TcpNode {
       token: options.token ?? 'secret',
       listen: { host: '127.0.0.1', port: options.port ?? 0 },
       peers: options.peers ?? [],
+      tls: options.tls,
+      ...(options.advertise !== undefined && { advertise: options.advertise }),
       versions: options.versions ?? ALL_VERSIONS,
       clock: this.time,
       scheduler: this.time,
