@@ -36,6 +36,8 @@ interface Options {
   headers: Readonly<Record<string, string>>;
   /** The `Host` to present. Browsers do not allow it. */
   hostHeader: string | null;
+  /** On Node: the PEM certificates to trust for `https` URLs, in place of the default ones. */
+  ca: string | Uint8Array | readonly (string | Uint8Array)[] | null;
   /** On Node: close on SIGINT and SIGTERM, then exit. */
   handleSignals: boolean;
   /** Without one, only failures that no caller can see go to the console. */
@@ -80,6 +82,7 @@ export const CLIENT_DEFAULTS = Object.freeze({
   bearerToken: null,
   headers: Object.freeze({}),
   hostHeader: null,
+  ca: null,
   handleSignals: true,
   logger: null,
   structuredLogs: false,

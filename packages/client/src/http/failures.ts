@@ -28,6 +28,9 @@ const NOT_CONNECTED = new Set([
   'UND_ERR_CONNECT_TIMEOUT',
 ]);
 
+/** The broker's certificate was refused, so no request was sent. */
+const UNTRUSTED = /^(ERR_TLS_CERT_|CERT_|UNABLE_TO_(GET_ISSUER|VERIFY_LEAF)_)|SELF_SIGNED_CERT/;
+
 const CODE_BY_STATUS: Readonly<Record<number, string>> = {
   400: 'bad_request',
   401: 'unauthorized',
@@ -61,9 +64,11 @@ export function networkError(baseUrl: string, cause: unknown): QueenError {
   const inner = cause instanceof Error && cause.cause instanceof Error ? cause.cause : cause;
   const systemCode = textOf((inner as { code?: unknown } | null)?.code) ?? '';
   const detail = inner instanceof AggregateError ? systemCode : messageOf(inner);
-  return new QueenError('network', `no response from ${baseUrl}: ${detail}`, {
+  const isUntrusted = UNTRUSTED.test(systemCode);
+  const remedy = isUntrusted ? " (check the broker's certificate, and the CA that is trusted)" : '';
+  return new QueenError('network', `no response from ${baseUrl}: ${detail}${remedy}`, {
     retryable: true,
-    outcomeKnown: NOT_CONNECTED.has(systemCode),
+    outcomeKnown: isUntrusted || NOT_CONNECTED.has(systemCode),
     cause,
   });
 }

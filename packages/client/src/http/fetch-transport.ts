@@ -24,8 +24,13 @@ interface FetchResponse {
 /** Creates the transport. */
 export function fetchTransport(
   fetch: Fetch,
-  { hostHeader }: { readonly hostHeader: string | null },
+  { hostHeader, ca }: { readonly hostHeader: string | null; readonly ca: unknown },
 ): Transport {
+  if (ca !== null) {
+    throw invalidArgument(
+      'ca needs the Node transport: fetch uses the certificates of its runtime',
+    );
+  }
   if (hostHeader !== null) {
     throw invalidArgument('hostHeader needs the Node transport: fetch cannot set the Host header');
   }

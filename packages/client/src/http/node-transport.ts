@@ -3,6 +3,7 @@
 import http from 'node:http';
 import https from 'node:https';
 import { urlToHttpOptions } from 'node:url';
+import { invalidArgument } from '../errors.ts';
 import type { Settings } from '../options.ts';
 import type { Transport, TransportResponse } from './transport.ts';
 
@@ -10,8 +11,9 @@ import type { Transport, TransportResponse } from './transport.ts';
 const IDLE_TIMEOUT_MS = 4000;
 
 /** Creates the transport, with one connection pool per node. */
-export function nodeTransport({ urls, hostHeader }: Settings): Transport {
-  const nodes = new Map(urls.map((url) => [url, connectionPool(new URL(url))]));
+export function nodeTransport({ urls, hostHeader, ca }: Settings): Transport {
+  const trust = ca === null ? {} : { ca: readAuthorities(ca) };
+  const nodes = new Map(urls.map((url) => [url, connectionPool(new URL(url), trust)]));
   return {
     send({ baseUrl, path, method, headers, body }) {
       const { module, agent, hostname, port, prefix } = nodes.get(baseUrl)!;
@@ -31,10 +33,21 @@ export function nodeTransport({ urls, hostHeader }: Settings): Transport {
   };
 }
 
-function connectionPool(url: URL) {
+/** Node would ignore what is not PEM, and then trust nothing. */
+function readAuthorities(ca: NonNullable<Settings['ca']>): string[] {
+  const texts = [ca]
+    .flat()
+    .map((it) => (it instanceof Uint8Array ? Buffer.from(it) : it).toString());
+  if (texts.length === 0 || !texts.every((text) => text.includes('CERTIFICATE-----'))) {
+    throw invalidArgument("ca must be PEM certificates, not a path: pass readFileSync('ca.crt')");
+  }
+  return texts;
+}
+
+function connectionPool(url: URL, trust: https.AgentOptions) {
   const module = url.protocol === 'https:' ? https : http;
   const { hostname, port } = urlToHttpOptions(url);
-  const agent = new module.Agent({ keepAlive: true, timeout: IDLE_TIMEOUT_MS });
+  const agent = new module.Agent({ ...trust, keepAlive: true, timeout: IDLE_TIMEOUT_MS });
   return { module, agent, hostname, port, prefix: url.pathname === '/' ? '' : url.pathname };
 }
 
