@@ -43,7 +43,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     namedQueues: ({ scope }) => (scope.kind === 'labels' ? [] : [scope.queue]),
     lane: 'pop',
     growsDisk: false,
-    clusterVersion: 1,
+    clusterVersion: ({ readKeyIds }) => (readKeyIds === undefined ? 1 : 2),
     // The search was cut short before it found anything; the engine resumes it where it stopped.
     nextStep: (command, { isCut }) => (isCut ? command : undefined),
   },

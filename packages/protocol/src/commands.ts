@@ -112,6 +112,8 @@ export interface PopCommand extends Scoped {
    * open stay where they are.
    */
   readonly keyId?: Uint8Array;
+  /** Only with `keyId`: ids of further keys that the node can open. Needs cluster version 2. */
+  readonly readKeyIds?: readonly Uint8Array[];
 }
 
 /** What a pop asks of a group in pop mode. */

@@ -10,12 +10,12 @@ import { openBlock } from './blocks.ts';
 const FLAGS_START = 1;
 
 /**
- * Whether a message of the spans is sealed with another key than that of the node that asks. A queue that
+ * Whether a message of the spans is sealed with a key that the node that asks does not have. A queue that
  * does not encrypt any more may still hold such messages; a block is of one push, and so of one key.
  */
 export function holdsForeignKey(
   state: State,
-  { autoAck, keyId }: PopCommand,
+  { autoAck, keyId, readKeyIds }: PopCommand,
   spans: readonly BlockSpan[],
 ): boolean {
   if (!autoAck || keyId === undefined) return false;
@@ -25,7 +25,8 @@ export function holdsForeignKey(
     const { bytes, spans: frame } = block.frames(span.first, 1);
     const start = frame[BLOCK_FRAME.PAYLOAD_START]!;
     const end = start + frame[BLOCK_FRAME.PAYLOAD_LENGTH]!;
-    return !isSealedWith(bytes.subarray(start, end), keyId);
+    const sealed = bytes.subarray(start, end);
+    return !isSealedWith(sealed, keyId) && !readKeyIds?.some((id) => isSealedWith(sealed, id));
   });
 }
 

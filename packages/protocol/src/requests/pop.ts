@@ -40,6 +40,8 @@ export interface PopContext {
   readonly defaultSubscriptionMode: 'all' | 'new';
   /** Id of this node's key, empty without one; absent where nothing is encrypted. */
   readonly keyId?: Uint8Array;
+  /** Ids of further keys that this node can open, if it has any. */
+  readonly readKeyIds?: () => readonly Uint8Array[] | undefined;
   /** Key of the cluster's hashes. */
   readonly hashKey: HashKey;
 }
@@ -121,7 +123,7 @@ function readPop(
     leaseSeconds,
     subscription: readSubscription(group, query, context.defaultSubscriptionMode, findings),
     conflation,
-    ...(autoAck && context.keyId !== undefined && { keyId: context.keyId }),
+    ...(autoAck && keyIdsOf(context)),
     ...readSharedPop(query, { scope, group, hashKey: context.hashKey }),
   };
   const boundedMs = Math.min(Math.max(1, timeoutMs), POP_TIMEOUT_MS_MAX);
@@ -192,4 +194,11 @@ function sizesOf(
     partition: scope.kind === 'partition' ? utf8Size(scope.partition) : 0,
     group: utf8Size(group),
   };
+}
+
+function keyIdsOf(context: PopContext): Pick<PopCommand, 'keyId' | 'readKeyIds'> {
+  const { keyId } = context;
+  if (keyId === undefined) return {};
+  const readKeyIds = context.readKeyIds?.();
+  return readKeyIds === undefined ? { keyId } : { keyId, readKeyIds };
 }

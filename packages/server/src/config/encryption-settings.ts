@@ -1,4 +1,4 @@
-// The key of encryption at rest. Its value never appears in a message.
+// The keys of encryption at rest. Their values never appear in a message.
 
 import type { EncryptionSettings } from '../encryption/encryption.ts';
 import { KEY_SIZE } from '../encryption/payload-cipher.ts';
@@ -7,21 +7,32 @@ import { readChoice, readText } from './environment.ts';
 import type { Environment } from './environment.ts';
 
 const HEX_KEY = /^[0-9a-fA-F]{64}$/;
+const READ_KEYS = 'QUEEN_ENCRYPTION_READ_KEYS';
+
+/** Each is tried for every message that is opened. */
+const READ_KEYS_MAX = 16;
 
 const WITHOUT_KEY: ReadonlyMap<string, boolean> = new Map([
   ['refuse', false],
   ['plaintext', true],
 ]);
 
-/** Reads `QUEEN_ENCRYPTION_KEY` and what happens without one. Throws ConfigError. */
+/** Reads the keys and what happens without one. Throws ConfigError. */
 export function readEncryption(environment: Environment): EncryptionSettings {
   const text = readText(environment, 'QUEEN_ENCRYPTION_KEY');
-  if (text !== undefined && !HEX_KEY.test(text)) {
-    const digits = KEY_SIZE * 2;
-    throw new ConfigError(`QUEEN_ENCRYPTION_KEY is not valid: use ${digits} hexadecimal digits`);
+  const others = readText(environment, READ_KEYS)?.match(/[^\s,]+/g) ?? [];
+  if (text === undefined && others.length > 0) {
+    throw new ConfigError(
+      `${READ_KEYS} is set without QUEEN_ENCRYPTION_KEY: set the key that encrypts`,
+    );
   }
+  if (others.length > READ_KEYS_MAX) {
+    throw new ConfigError(`${READ_KEYS} has more than ${READ_KEYS_MAX} keys: remove unused ones`);
+  }
+  const encryptionReadKeys = others.map((key, i) => parseKey(key, `key ${i + 1} of ${READ_KEYS}`));
   return {
-    encryptionKey: text === undefined ? undefined : Buffer.from(text, 'hex'),
+    encryptionKey: text === undefined ? undefined : parseKey(text, 'QUEEN_ENCRYPTION_KEY'),
+    ...(encryptionReadKeys.length > 0 && { encryptionReadKeys }),
     storesPlaintextWithoutKey: readChoice(
       environment,
       'QUEEN_ENCRYPTION_MISSING_KEY',
@@ -29,4 +40,9 @@ export function readEncryption(environment: Environment): EncryptionSettings {
       false,
     ),
   };
+}
+
+function parseKey(text: string, source: string): Uint8Array {
+  if (HEX_KEY.test(text)) return Buffer.from(text, 'hex');
+  throw new ConfigError(`${source} is not valid: use ${KEY_SIZE * 2} hexadecimal digits`);
 }

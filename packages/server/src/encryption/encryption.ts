@@ -1,9 +1,9 @@
-// Encryption at rest of one node: its key if it has one, and what happens to messages of queues that
+// Encryption at rest of one node: its keys if it has any, and what happens to messages of queues that
 // encrypt if it has none. The node that receives a push seals it, before the command leaves
 // for the leader; each node opens what it shows.
 
 import type { Clock } from '@queen-ts/base';
-import type { Broker, RequestOptions } from '@queen-ts/cluster';
+import type { Broker, ClusterAdmin, RequestOptions } from '@queen-ts/cluster';
 import { NO_OPENER, openDeadLetter, SealBindings, SEALING } from '@queen-ts/protocol';
 import type {
   DeadLetterRow,
@@ -15,7 +15,9 @@ import type {
 } from '@queen-ts/protocol';
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
 import { paced } from '../http/paced.ts';
-import { PayloadCipher, SEAL_SIZE } from './payload-cipher.ts';
+import { KeyRing } from './key-ring.ts';
+import { SEAL_SIZE } from './payload-cipher.ts';
+import type { PayloadCipher } from './payload-cipher.ts';
 import { sealPush } from './seal-push.ts';
 import { tenantCipher } from './tenant-cipher.ts';
 import type { Cipher } from './tenant-cipher.ts';
@@ -24,8 +26,23 @@ import type { Cipher } from './tenant-cipher.ts';
 export interface EncryptionSettings {
   /** 32 bytes, the same on every node; undefined: this node can neither seal nor open. */
   readonly encryptionKey: Uint8Array | undefined;
+  /** Keys that only open: earlier ones, and the next one while it is rolled out. */
+  readonly encryptionReadKeys?: readonly Uint8Array[];
   /** Whether a node without a key stores plaintext where encryption is asked for. */
   readonly storesPlaintextWithoutKey: boolean;
+}
+
+interface EncryptionParts {
+  readonly broker: Pick<Broker, 'encrypts' | 'submit'>;
+  readonly admin: Pick<ClusterAdmin, 'view'>;
+  readonly clock: Clock;
+}
+
+interface Keys {
+  /** Opens with every key. */
+  readonly cipher: Cipher | undefined;
+  /** The keys that only open. */
+  readonly readers: readonly PayloadCipher[];
 }
 
 const NO_KEY_ID = new Uint8Array(0);
@@ -48,18 +65,20 @@ export class Encryption {
   readonly #sealing: number;
   readonly #broker: Pick<Broker, 'encrypts' | 'submit'>;
   readonly #clock: Clock;
+  readonly #admin: Pick<ClusterAdmin, 'view'>;
+  readonly #readers: readonly PayloadCipher[];
+  #readKeyIdsForPop: readonly Uint8Array[] | undefined;
 
-  constructor(
-    parts: { readonly broker: Pick<Broker, 'encrypts' | 'submit'>; readonly clock: Clock },
-    settings: EncryptionSettings,
-    cipher?: Cipher,
-  ) {
+  constructor(parts: EncryptionParts, settings: EncryptionSettings, keys?: Keys) {
     const { encryptionKey: key, storesPlaintextWithoutKey } = settings;
+    const { cipher, readers } = keys ?? keysOf(settings);
     this.#settings = settings;
     this.#broker = parts.broker;
     this.#clock = parts.clock;
-    this.#cipher = key === undefined ? undefined : (cipher ?? new PayloadCipher(key));
-    this.opener = this.#cipher ?? NO_OPENER;
+    this.#admin = parts.admin;
+    this.#cipher = cipher;
+    this.#readers = readers;
+    this.opener = cipher ?? NO_OPENER;
     const keyless = storesPlaintextWithoutKey ? SEALING.WAIVED : SEALING.KEYLESS;
     this.#sealing = key === undefined ? keyless : SEALING.SEALED;
   }
@@ -67,7 +86,8 @@ export class Encryption {
   /** The encryption of one tenant, which submits through that tenant's broker. */
   scopedTo(broker: Pick<Broker, 'encrypts' | 'submit'>, tenant: string): Encryption {
     const cipher = this.#cipher && tenantCipher(this.#cipher, tenant);
-    return new Encryption({ broker, clock: this.#clock }, this.#settings, cipher);
+    const parts = { broker, admin: this.#admin, clock: this.#clock };
+    return new Encryption(parts, this.#settings, { cipher, readers: this.#readers });
   }
 
   /** The id of the key, empty without one. */
@@ -78,6 +98,24 @@ export class Encryption {
   /** The id of the key as text, undefined without one. */
   get keyId(): string | undefined {
     return this.#cipher?.keyId;
+  }
+
+  /** The ids of the keys that only open, as text. */
+  get readKeyIds(): readonly string[] {
+    return this.#readers.map(({ keyId }) => keyId);
+  }
+
+  /**
+   * The same for a pop with `autoAck`. Undefined without such keys, and below cluster version 2, where
+   * the leader may not know the field: it then withholds only the messages of those keys.
+   */
+  readKeyIdsForPop(): readonly Uint8Array[] | undefined {
+    if (this.#readers.length === 0) return undefined;
+    // The cluster version never falls.
+    if (this.#readKeyIdsForPop === undefined && this.#admin.view().clusterVersion >= 2) {
+      this.#readKeyIdsForPop = this.#readers.map(({ keyIdBytes }) => keyIdBytes);
+    }
+    return this.#readKeyIdsForPop;
   }
 
   /**
@@ -135,4 +173,9 @@ export class Encryption {
 /** Whether the leader wants the payloads sealed. */
 function isEncryptionRequired(outcome: Outcome): boolean {
   return outcome.kind === 'refused' && outcome.code === 'encryption_required';
+}
+
+function keysOf({ encryptionKey, encryptionReadKeys = [] }: EncryptionSettings): Keys {
+  const cipher = encryptionKey && new KeyRing(encryptionKey, encryptionReadKeys);
+  return { cipher, readers: cipher?.readers ?? [] };
 }

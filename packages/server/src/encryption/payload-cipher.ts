@@ -84,7 +84,9 @@ export class PayloadCipher implements PayloadOpener {
     }
     if (!this.holdsKeyOf(sealed)) {
       const other = hex(sealed.subarray(KEY_ID_START, NONCE_START));
-      throw mismatch(`the payload is encrypted with key ${other}, this node has ${this.keyId}`);
+      throw mismatch(
+        `the payload is encrypted with key ${other}, this node has ${this.keyId}: add the former to QUEEN_ENCRYPTION_READ_KEYS`,
+      );
     }
     const nonce = sealed.subarray(NONCE_START, TAG_START);
     const decipher = createDecipheriv(CIPHER, this.#key, nonce);

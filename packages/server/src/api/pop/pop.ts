@@ -58,6 +58,7 @@ class PopHandler {
       defaultTimeoutMs: edge.config.popTimeoutMs,
       defaultSubscriptionMode: edge.config.defaultSubscriptionMode,
       keyId: edge.encryption.keyIdBytes,
+      readKeyIds: () => edge.encryption.readKeyIdsForPop(),
       hashKey: edge.broker.hashKey,
     };
   }
