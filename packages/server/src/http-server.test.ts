@@ -1,7 +1,7 @@
 // The edge over real connections: bodies, limits, admission, broken requests, closing.
 
 import { createHash } from 'node:crypto';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { eventually } from './testing/eventually.ts';
 import { routedApp } from './routed-app.ts';
 import { jsonBytes } from './http/answers.ts';
@@ -13,11 +13,14 @@ import type { HttpLimits } from './http-server.ts';
 import { EdgeCounters } from './metrics/edge-counters.ts';
 import { createLog } from './process/log.ts';
 import type { Route } from './api/route.ts';
+import { PROTOCOLS } from './testing/protocols.ts';
+import type { Protocol } from './testing/protocols.ts';
 import { RawClient } from './testing/raw-client.ts';
 
 const BYTES_MAX = 1024 * 1024;
 /** What an error text ends with: what to do about it. */
 const SEND = /: .*\bsend /;
+let protocol: Protocol;
 const closers: (() => Promise<void>)[] = [];
 
 afterEach(async () => {
@@ -68,10 +71,10 @@ async function serve(
   const log = createLog({ logLevel: 'info', logJson: true, nodeId: 1 }, sink);
   const app = routedApp(routes, { log, counters: new EdgeCounters(), crash: () => {} });
   const server = new HttpServer(app.fetch, { ...HTTP_LIMITS_DEFAULT, ...options.limits });
-  const { port } = await server.listen({ port: 0, host: '127.0.0.1' });
+  const { port } = await server.listen({ port: 0, host: '127.0.0.1', tls: protocol.tls });
   closers.push(() => server.close(0));
   const connect = async (): Promise<RawClient> => {
-    const client = await RawClient.open(port);
+    const client = await RawClient.open(port, protocol.ca);
     closers.unshift(() => Promise.resolve(client.destroy()));
     return client;
   };
@@ -96,7 +99,9 @@ function bytes(size: number): Uint8Array {
   return body;
 }
 
-describe('bodies', () => {
+describe.each(PROTOCOLS)('bodies ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test('arrive byte for byte, in one piece or in many', async () => {
     const { connect } = await serve();
     const client = await connect();
@@ -143,7 +148,9 @@ describe('bodies', () => {
   });
 });
 
-describe('a body that is too large', () => {
+describe.each(PROTOCOLS)('a body that is too large ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test('is refused by its declared length, before it is sent', async () => {
     const { connect, budget } = await serve();
     const client = await connect();
@@ -189,7 +196,9 @@ describe('a body that is too large', () => {
   });
 });
 
-describe('a request that never becomes complete', () => {
+describe.each(PROTOCOLS)('a request that never becomes complete ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test('gives its room back when the client leaves', async () => {
     const { connect, budget, lines } = await serve();
     const client = await connect();
@@ -312,7 +321,9 @@ describe('a request that never becomes complete', () => {
   });
 });
 
-describe('admission', () => {
+describe.each(PROTOCOLS)('admission ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test('answers 429 with Retry-After when no room comes free in time', async () => {
     const budget = new ByteBudget({ bytesMax: 100, holdMs: 20 });
     const { connect } = await serve({ budget });
@@ -376,7 +387,9 @@ describe('admission', () => {
   });
 });
 
-describe('connections', () => {
+describe.each(PROTOCOLS)('connections ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test('serve one request after the other, also when they were sent at once', async () => {
     const { connect } = await serve();
     const client = await connect();
@@ -457,7 +470,9 @@ describe('connections', () => {
   });
 });
 
-describe('close', () => {
+describe.each(PROTOCOLS)('close ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test('ends idle connections, finishes requests in flight and takes no new connection', async () => {
     const gate = Promise.withResolvers<void>();
     const { server, port, connect } = await serve({ waitFor: gate.promise });

@@ -2,6 +2,7 @@
 // a close that lets requests in flight finish.
 
 import { getRequestListener } from '@hono/node-server';
+import type { CredentialSource } from '@queen-ts/cluster';
 import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
@@ -14,10 +15,11 @@ import {
 } from './http/broken-request.ts';
 import { LongWaits } from './http/long-waits.ts';
 import type { LongWaitLimits } from './http/long-waits.ts';
+import { TlsListener } from './tls/tls-listener.ts';
 
 /** Bounds of the server; durations in milliseconds. */
 export interface HttpLimits {
-  /** A request's head must arrive within this time. */
+  /** A request's head must arrive within this time, and so must a TLS handshake before it. */
   readonly headersTimeoutMs: number;
   /** A whole request, body included, must arrive within this time. */
   readonly requestTimeoutMs: number;
@@ -27,6 +29,8 @@ export interface HttpLimits {
   readonly checkIntervalMs: number;
   /** More connections are answered 503 and closed. */
   readonly connectionsMax: number;
+  /** With TLS that 503 costs a handshake: only this many further connections get one. */
+  readonly tlsOverflowMax: number;
   /** When exchanges that wait long go to sleep. */
   readonly longWaits: LongWaitLimits;
 }
@@ -38,6 +42,7 @@ export const HTTP_LIMITS_DEFAULT: HttpLimits = {
   keepAliveTimeoutMs: 75_000,
   checkIntervalMs: 5_000,
   connectionsMax: 60_000,
+  tlsOverflowMax: 1024,
   longWaits: { awakeMax: 64, sleepAfterMs: 50 },
 };
 
@@ -52,12 +57,20 @@ export type FetchCallback = Parameters<typeof getRequestListener>[0];
 
 type Bindings = Parameters<FetchCallback>[1];
 
+interface ListenOptions {
+  readonly port: number;
+  readonly host: string;
+  /** With it the port speaks only HTTPS. */
+  readonly tls?: CredentialSource | undefined;
+}
+
 /** An HTTP server that listens. */
 export class HttpServer {
   readonly #server: Server;
   readonly #limits: HttpLimits;
   readonly #waits: LongWaits;
   #fetch: FetchCallback;
+  #tls: TlsListener | undefined;
   #connectionCount = 0;
   #isClosing = false;
 
@@ -117,8 +130,15 @@ export class HttpServer {
   }
 
   /** Starts to listen; rejects when the address is not available. Returns where it listens. */
-  listen(options: { readonly port: number; readonly host: string }): Promise<AddressInfo> {
+  listen({ tls, ...options }: ListenOptions): Promise<AddressInfo> {
     const server = this.#server;
+    if (tls !== undefined) {
+      const { headersTimeoutMs, connectionsMax, tlsOverflowMax } = this.#limits;
+      this.#tls = new TlsListener(server, tls, {
+        handshakeTimeoutMs: headersTimeoutMs,
+        socketsMax: connectionsMax + tlsOverflowMax,
+      });
+    }
     return new Promise((resolve, reject) => {
       server.once('error', reject);
       server.listen({ ...options, backlog: BACKLOG }, () => {
@@ -138,6 +158,7 @@ export class HttpServer {
     const closed = new Promise<void>((resolve) => {
       server.close(() => resolve());
     });
+    this.#tls?.dropHandshakes();
     // A connection becomes idle when its answer is out; Node looks for those only once by itself.
     const poll = setInterval(() => server.closeIdleConnections(), CLOSE_POLL_MS);
     const force = setTimeout(() => {

@@ -25,14 +25,17 @@ import { readLogSettings } from './log-settings.ts';
 import type { LogSettings } from './log-settings.ts';
 import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
 import type { Environment } from './environment.ts';
+import { withSecretFiles } from './secret-files.ts';
 import { readTrustsTenantHeader } from './tenancy-settings.ts';
+import { readTls } from './tls-settings.ts';
+import type { TlsSettings } from './tls-settings.ts';
 import { refuseUnsupported } from './unsupported.ts';
 
 /** Levels of the log, least severe first; `silent` turns it off. */
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal' | 'silent';
 
 /** What a node is started with. Sizes are in bytes and durations in milliseconds. */
-export interface Config extends EncryptionSettings, LogSettings {
+export interface Config extends EncryptionSettings, TlsSettings, LogSettings {
   /** 0 lets the system choose a free port. */
   readonly port: number;
   readonly bindAddress: string;
@@ -117,7 +120,8 @@ const LOG_LEVELS: ReadonlyMap<string, LogLevel> = new Map(
 );
 
 /** Reads and checks every setting. Throws ConfigError for the first that is wrong. */
-export function readConfig(environment: Environment): Config {
+export function readConfig(variables: Environment): Config {
+  const environment = withSecretFiles(variables);
   refuseUnsupported(environment);
   const statementTimeoutMs = readInteger(environment, 'QUEEN_STMT_TIMEOUT_MS', {
     min: 1,
@@ -151,6 +155,7 @@ export function readConfig(environment: Environment): Config {
     ),
     ...readAdmission(environment),
     ...readEncryption(environment),
+    ...readTls(environment, cluster !== undefined),
     ...readUpkeep(environment),
     ...readLogSettings(environment),
     clusterVersionMax: readClusterVersionMax(environment),

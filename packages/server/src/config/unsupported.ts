@@ -5,6 +5,8 @@
 import { ConfigError } from './config-error.ts';
 import { readBoolean, readText, variableNames } from './environment.ts';
 import type { Environment } from './environment.ts';
+import { SECRET_FILE_VARIABLES } from './secret-files.ts';
+import { TLS_VARIABLES } from './tls-settings.ts';
 
 /** Refused when set to anything. The value is never shown: some are secrets. */
 const REFUSED_WHEN_SET: ReadonlyMap<string, string> = new Map([
@@ -47,6 +49,9 @@ const SUPPORTED: ReadonlySet<string> = new Set([
   'QUEEN_STMT_TIMEOUT_MS',
   'DEFAULT_SUBSCRIPTION_MODE',
   'QUEEN_ENCRYPTION_KEY',
+  'QUEEN_ENCRYPTION_READ_KEYS',
+  ...SECRET_FILE_VARIABLES,
+  ...TLS_VARIABLES,
   'QUEEN_ENCRYPTION_MISSING_KEY',
   'QUEEN_RAFT_ADMIT_MAX_MB',
   'QUEEN_RAFT_ADMIT_HOLD_MS',

@@ -9,6 +9,7 @@ import { isListenError, refusalText } from '../process/refusal.ts';
 import { startNode } from '../process/start-node.ts';
 import type { RunningNode } from '../process/start-node.ts';
 import { asError, checkCall, environmentOf, openHostLog } from './host-process.ts';
+import { ownFetch } from './own-fetch.ts';
 
 const OPTION_NAMES = ['dir', 'port', 'host', 'env', 'log', 'signal'];
 const DEFAULTS: Environment = { PORT: '0', QUEEN_BIND_ADDR: '127.0.0.1', LOG_LEVEL: 'warn' };
@@ -31,7 +32,7 @@ export interface EmbeddedBrokerOptions {
 
 /** A broker that serves requests. */
 export interface EmbeddedBroker extends AsyncDisposable {
-  /** For example `http://127.0.0.1:40123`. */
+  /** For example `http://127.0.0.1:40123`; `https` when `QUEEN_TLS_CERT` is set. */
   readonly url: string;
   /** A client of this broker. It is closed with the broker. */
   readonly client: Queen;
@@ -101,8 +102,9 @@ function startError(error: unknown): unknown {
 
 /** @param failed aborts with the cause when the node cannot go on. */
 function manage(node: RunningNode, failed: AbortSignal): EmbeddedBroker {
-  const url = localUrl(node.address);
-  const client = new Queen({ url, handleSignals: false });
+  const url = localUrl(node);
+  const fetch = node.certificate && ownFetch(node.certificate);
+  const client = new Queen({ url, fetch, handleSignals: false });
   const closing = Promise.withResolvers<void>();
   const failure = new Promise<never>((_resolve, reject) => {
     if (failed.aborted) reject(failed.reason);

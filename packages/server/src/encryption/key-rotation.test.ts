@@ -47,7 +47,7 @@ test('nodes on both sides of the switch read what either has sealed', async () =
     expect(await dataOf(node, `${POP}auto${i}&autoAck=true`)).toEqual(['first', 'second']);
     const [message] = await messagesOf(node, `${POP}leased${i}`);
     expect(message).toMatchObject({ data: 'first' });
-    expect((await dataOf(node, '/api/v1/messages?queue=q')).toSorted()).toEqual([
+    expect((await dataOf(node, '/api/v1/messages?queue=q')).map(String).toSorted()).toEqual([
       'first',
       'second',
     ]);

@@ -48,6 +48,12 @@ const TOO_MANY_CONNECTIONS: Verdict = {
   retryAfterSeconds: 1,
 };
 
+const PLAINTEXT: Verdict = {
+  status: '400 Bad Request',
+  code: 'bad_request',
+  text: 'plain HTTP was sent to an HTTPS port: use https:// in the URL',
+};
+
 const NO_HOST: Verdict = {
   status: '400 Bad Request',
   code: 'bad_request',
@@ -99,6 +105,11 @@ export function answerBrokenRequest(
 /** Refuses a connection; what comes on it must not be handled any more. */
 export function refuseConnection(socket: Socket): void {
   refuse(TOO_MANY_CONNECTIONS, socket);
+}
+
+/** Refuses a connection that does not start with a TLS handshake on a port that needs one. */
+export function refusePlaintext(socket: Socket): void {
+  refuse(PLAINTEXT, socket);
 }
 
 /** Refuses a request without a Host, as HTTP/1.1 demands. True when it was refused. */

@@ -2,11 +2,13 @@
 
 import { SeededRng } from '@queen-ts/base';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import { HTTP_LIMITS_DEFAULT, HttpServer } from '../http-server.ts';
 import { eventually } from '../testing/eventually.ts';
+import { PROTOCOLS } from '../testing/protocols.ts';
+import type { Protocol } from '../testing/protocols.ts';
 import { RawClient } from '../testing/raw-client.ts';
 import { jsonBytes } from './answers.ts';
 import { ClientPresence } from './delivery.ts';
@@ -61,6 +63,7 @@ interface Fixture {
   readonly connect: () => Promise<RawClient>;
 }
 
+let protocol: Protocol;
 const closers: (() => Promise<void>)[] = [];
 
 afterEach(async () => {
@@ -82,14 +85,14 @@ async function serve(longWaits: LongWaitLimits): Promise<Fixture> {
     },
     { ...HTTP_LIMITS_DEFAULT, longWaits },
   );
-  const { port } = await server.listen({ port: 0, host: '127.0.0.1' });
+  const { port } = await server.listen({ port: 0, host: '127.0.0.1', tls: protocol.tls });
   const clients: RawClient[] = [];
   closers.push(async () => {
     for (const client of clients) client.destroy();
     await server.close(0);
   });
   const connect = async (): Promise<RawClient> => {
-    const client = await RawClient.open(port);
+    const client = await RawClient.open(port, protocol.ca);
     clients.push(client);
     return client;
   };
@@ -112,7 +115,9 @@ async function sleeper(
   return { client, work: fixture.works[count]! };
 }
 
-describe('an exchange that slept', () => {
+describe.each(PROTOCOLS)('an exchange that slept ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test.each([
     ['HTTP/1.1', 'GET /wait HTTP/1.1\r\nHost: test\r\n', 'keep-alive'],
     ['Connection: close', 'GET /wait HTTP/1.1\r\nHost: test\r\nConnection: close\r\n', 'close'],
@@ -185,7 +190,9 @@ describe('an exchange that slept', () => {
   });
 });
 
-describe('a client of an exchange that sleeps', () => {
+describe.each(PROTOCOLS)('a client of an exchange that sleeps ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test.each(['resets', 'ends'] as const)('is gone when it %s its connection', async (how) => {
     const fixture = await serve(AT_ONCE);
     const { client, work } = await sleeper(fixture);
@@ -245,7 +252,9 @@ describe('a client of an exchange that sleeps', () => {
   });
 });
 
-describe('an exchange stays awake', () => {
+describe.each(PROTOCOLS)('an exchange stays awake ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test.each([
     ['a whole request', 'GET /second HTTP/1.1\r\nHost: test\r\n\r\n', ''],
     ['a piece of one', 'GET /sec', 'ond HTTP/1.1\r\nHost: test\r\n\r\n'],
@@ -308,7 +317,9 @@ describe('an exchange stays awake', () => {
   });
 });
 
-describe('a server that closes', () => {
+describe.each(PROTOCOLS)('a server that closes ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test('waits for exchanges that sleep, and ends their connections', async () => {
     const fixture = await serve(AT_ONCE);
     const { client, work } = await sleeper(fixture);
@@ -329,7 +340,9 @@ describe('a server that closes', () => {
   });
 });
 
-describe('many exchanges', () => {
+describe.each(PROTOCOLS)('many exchanges ($name)', (it) => {
+  beforeEach(() => void (protocol = it));
+
   test('that are due at once wake over several turns of the event loop', async () => {
     const fixture = await serve(AT_ONCE);
     const clients: RawClient[] = [];

@@ -4,21 +4,28 @@ import { isIPv6 } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { VERSION } from '../version.ts';
 
-/** What the banner tells. */
-export interface BannerFacts {
-  readonly nodeId: number;
+/** The client port of a node. */
+interface Listener {
   readonly address: AddressInfo;
+  /** Absent for plain HTTP. */
+  readonly certificate?: object | undefined;
+}
+
+/** What the banner tells. */
+export interface BannerFacts extends Listener {
+  readonly nodeId: number;
   readonly dataDirectory: string;
   readonly isNew: boolean;
 }
 
 /** Returns the banner, lines ended. */
-export function banner({ nodeId, address, dataDirectory, isNew }: BannerFacts): string {
+export function banner(facts: BannerFacts): string {
+  const { nodeId, address, dataDirectory, isNew } = facts;
   const body = `'{"items":[{"queue":"hello","payload":{"n":1}}]}'`;
-  const local = localUrl(address);
+  const local = localUrl(facts);
   return [
     `Queen TS ${VERSION}, node ${nodeId}`,
-    `  listening on  ${httpUrl(address.address, address.port)}`,
+    `  listening on  ${urlOf(facts, address.address)}`,
     `  data in       ${dataDirectory}${isNew ? ' (new)' : ''}`,
     `  try           curl -s -w '\\n' ${local}/api/v1/push -d ${body}`,
     '',
@@ -26,8 +33,9 @@ export function banner({ nodeId, address, dataDirectory, isNew }: BannerFacts): 
 }
 
 /** The URL under which programs on this machine reach a listener. */
-export function localUrl({ address, port }: AddressInfo): string {
-  return httpUrl(isWildcard(address) ? '127.0.0.1' : address, port);
+export function localUrl(listener: Listener): string {
+  const { address } = listener.address;
+  return urlOf(listener, isWildcard(address) ? '127.0.0.1' : address);
 }
 
 /** True when only programs on this machine can connect. */
@@ -39,6 +47,7 @@ function isWildcard(address: string): boolean {
   return address === '0.0.0.0' || address === '::';
 }
 
-function httpUrl(host: string, port: number): string {
-  return `http://${isIPv6(host) ? `[${host}]` : host}:${port}`;
+function urlOf({ address: { port }, certificate }: Listener, host: string): string {
+  const scheme = certificate === undefined ? 'http' : 'https';
+  return `${scheme}://${isIPv6(host) ? `[${host}]` : host}:${port}`;
 }

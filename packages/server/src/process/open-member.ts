@@ -24,6 +24,7 @@ import type { Logger } from 'pino';
 import type { ClusterSettings } from '../config/cluster-settings.ts';
 import type { Config } from '../config/config.ts';
 import type { DiskWatch } from '../disk/disk-watch.ts';
+import type { NodeTls } from '../tls/node-tls.ts';
 import { VERSION } from '../version.ts';
 import { BreakableLoading } from './breakable-loading.ts';
 import { dataVersionOf } from './data-version.ts';
@@ -59,6 +60,7 @@ type PeerOption = 'configured' | 'voters' | 'openTransport';
 export interface MemberParts extends MemberRuntime {
   readonly directory: DataDirectory;
   readonly disk: DiskWatch;
+  readonly tls: NodeTls;
   /** Breaks the loading of the state off; opening then rejects. */
   readonly signal: AbortSignal;
 }
@@ -114,6 +116,7 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
     openTransport: (local) =>
       new TcpTransport({
         ...transportOptions(cluster),
+        tls: parts.tls.peer,
         nodeId,
         incarnation,
         clusterId: local.replica.engine.identity?.clusterId,

@@ -36,7 +36,7 @@ export async function runNode(stop: StopSignals): Promise<void> {
   isRunning = true;
   announce(node, config, log);
   // The `queen-ts` launcher subscribes to this (scripts/launcher-link.mjs).
-  channel('queen-ts:ready').publish({ url: localUrl(node.address) });
+  channel('queen-ts:ready').publish({ url: localUrl(node) });
   await aborted(stop.signal);
   try {
     await node.stop();
@@ -68,8 +68,9 @@ function refuse(error: unknown): never {
 /** Says on standard output that the node serves, and what an operator should know. */
 function announce(node: RunningNode, config: Config, log: Logger): void {
   const { address, dataDirectory, isNew } = node;
-  if (config.logJson) log.info({ ...address, dataDirectory, isNew }, 'listening');
-  else process.stdout.write(banner({ nodeId: config.nodeId, address, dataDirectory, isNew }));
+  const tls = node.certificate !== undefined;
+  if (config.logJson) log.info({ ...address, tls, dataDirectory, isNew }, 'listening');
+  else process.stdout.write(banner({ ...node, nodeId: config.nodeId }));
   if (!isLoopback(address.address)) {
     const message = 'open to everybody who reaches this address: there is no authentication';
     log.warn({ address: address.address }, message);

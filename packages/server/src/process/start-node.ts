@@ -3,7 +3,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import { DiskGate } from '@queen-ts/cluster';
-import type { Member, Scheduler } from '@queen-ts/cluster';
+import type { CredentialSource, Member, Scheduler } from '@queen-ts/cluster';
 import { openDataDirectory } from '@queen-ts/storage';
 import type { DataDirectory } from '@queen-ts/storage';
 import type { AddressInfo } from 'node:net';
@@ -21,6 +21,8 @@ import { addDigests } from '../metrics/digests.ts';
 import { addDisk } from '../metrics/disk.ts';
 import { addForwarding } from '../metrics/forwarding.ts';
 import { createRegistry } from '../metrics/registry.ts';
+import { openTls } from '../tls/node-tls.ts';
+import type { NodeTls } from '../tls/node-tls.ts';
 import { nodeIdOf, openMember } from './open-member.ts';
 import { peerListenRefusal } from './refusal.ts';
 import { createLoadingApp, createWaitingApp } from './starting-app.ts';
@@ -51,6 +53,8 @@ export interface NodeOptions {
 /** A node that serves. */
 export interface RunningNode {
   readonly address: AddressInfo;
+  /** What the client port serves; undefined for plain HTTP. */
+  readonly certificate: CredentialSource | undefined;
   /** Absolute path. */
   readonly dataDirectory: string;
   /** Whether the data directory was created by this start. */
@@ -77,10 +81,13 @@ export async function startNode(
     HTTP_LIMITS_DEFAULT,
     !isEmbedded,
   );
+  const tls = await openTls(config, log);
   try {
-    const address = await server.listen({ port: config.port, host: config.bindAddress });
-    return await openNode(config, { ...options, signal, server, address });
+    const { port, bindAddress: host } = config;
+    const address = await server.listen({ port, host, tls: tls.client });
+    return await openNode(config, { ...options, signal, server, address, tls });
   } catch (error) {
+    tls.close();
     await server.close(signal.aborted ? CLOSE_GRACE_MS : 0);
     // What was broken off is no failure.
     if (isAbortOf(signal, error)) return undefined;
@@ -91,6 +98,7 @@ export async function startNode(
 interface OpenOptions extends NodeOptions {
   readonly signal: AbortSignal;
   readonly server: HttpServer;
+  readonly tls: NodeTls;
   readonly address: AddressInfo;
 }
 
@@ -153,6 +161,7 @@ async function serve(
   });
   const registry = createRegistry(edge);
   addDisk(registry, disk);
+  parts.tls.addMetrics(registry);
   addClusterVersion(registry, member.admin);
   addForwarding(registry, member.forwards);
   addDigests(registry, member.digests);
@@ -183,15 +192,18 @@ async function serve(
   } finally {
     signal.removeEventListener('abort', giveUp);
   }
-  const { keyId } = edge.encryption;
-  if (keyId !== undefined) log.info({ keyId }, 'encryption at rest: this is the id of the key');
+  const { keyId, readKeyIds } = edge.encryption;
+  if (keyId !== undefined)
+    log.info({ keyId, readKeyIds }, 'encryption at rest: this is the id of the key');
   server.serve(createApp(edge, registry).fetch);
   const halt = (cause: unknown): Promise<void> => haltNode(member, parts, cause);
-  return { address, dataDirectory: directory.path, isNew: directory.isNew, stop, halt };
+  const { path: dataDirectory, isNew } = directory;
+  return { address, certificate: parts.tls.client, dataDirectory, isNew, stop, halt };
 }
 
 async function stopNode(config: Config, member: Member, parts: NodeParts): Promise<void> {
   const { server, directory, disk } = parts;
+  parts.tls.close();
   // While this node still answers: its clients find their messages at the others.
   await member.handOverEphemeral();
   // New connections end first; then parked pops are answered, which lets their connections end.
@@ -211,6 +223,7 @@ async function stopNode(config: Config, member: Member, parts: NodeParts): Promi
 /** Never rejects: the stores of a failed node may fail again, and the first error is the one to report. */
 async function haltNode(member: Member, parts: NodeParts, cause: unknown): Promise<void> {
   const closed = parts.server.close(0);
+  parts.tls.close();
   member.local.fail(cause);
   await Promise.allSettled([closed, parts.disk.stop(), member.stop()]);
   await Promise.allSettled([parts.directory.close()]);

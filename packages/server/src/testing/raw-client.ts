@@ -2,6 +2,7 @@
 
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
+import { connect as connectTls } from 'node:tls';
 
 const HEAD_END = '\r\n\r\n';
 
@@ -39,11 +40,13 @@ export class RawClient {
     socket.on('close', ended);
   }
 
-  /** Connects. */
-  static async open(port: number): Promise<RawClient> {
-    const socket = connect({ port, host: '127.0.0.1', noDelay: true });
+  /** Connects; with TLS if `ca` is given. */
+  static async open(port: number, ca?: string): Promise<RawClient> {
+    const target = { port, host: '127.0.0.1' };
+    const socket = ca === undefined ? connect(target) : connectTls({ ...target, ca });
+    socket.setNoDelay(true);
     await new Promise<void>((resolve, reject) => {
-      socket.once('connect', () => resolve());
+      socket.once(ca === undefined ? 'connect' : 'secureConnect', () => resolve());
       socket.once('error', reject);
     });
     return new RawClient(socket);

@@ -1,0 +1,94 @@
+// Reads and checks the PEM files of one TLS identity. A message names the variable and never quotes a
+// file or a path: a key that was pasted in place of its path must not reach the log.
+
+import type { TlsCredentials } from '@queen-ts/cluster';
+import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { readFile, stat } from 'node:fs/promises';
+import { createSecureContext } from 'node:tls';
+import { ConfigError } from '../config/config-error.ts';
+
+const FILE_BYTES_MAX = 1024 * 1024;
+const CERTIFICATE_START = /(?=-----BEGIN CERTIFICATE-----)/;
+
+/** The files of one identity. */
+export interface CredentialPaths {
+  /** The variables are this prefix with `CERT`, `KEY` and `CA`. */
+  readonly prefix: string;
+  readonly cert: string;
+  readonly key: string;
+  readonly ca?: string;
+}
+
+/** When every certificate of a chain is valid, in milliseconds since the epoch. */
+export interface Validity {
+  readonly fromMs: number;
+  readonly toMs: number;
+}
+
+/** Reads the files. Rejects with ConfigError. */
+export async function readCredentials(paths: CredentialPaths): Promise<TlsCredentials> {
+  const { prefix } = paths;
+  return {
+    cert: await readPem(`${prefix}CERT`, paths.cert),
+    key: await readPem(`${prefix}KEY`, paths.key),
+    ...(paths.ca !== undefined && { ca: await readPem(`${prefix}CA`, paths.ca) }),
+  };
+}
+
+/** Checks that the files are complete and belong together. Throws ConfigError. */
+export function checkCredentials(prefix: string, credentials: TlsCredentials): Validity {
+  const chain = parseCertificates(`${prefix}CERT`, credentials.cert);
+  const key = orRefuse(
+    () => createPrivateKey(credentials.key),
+    `${prefix}KEY is not a complete PEM private key without a passphrase`,
+  );
+  if (!chain[0]!.checkPrivateKey(key)) {
+    throw new ConfigError(`${prefix}KEY is not the key of the first certificate in ${prefix}CERT`);
+  }
+  if (credentials.ca !== undefined) {
+    const authorities = parseCertificates(`${prefix}CA`, credentials.ca);
+    if (!chain.some((it) => authorities.some(({ publicKey }) => it.verify(publicKey)))) {
+      throw new ConfigError(
+        `${prefix}CERT is not signed by ${prefix}CA: add its authority there, or its intermediates after the certificate`,
+      );
+    }
+  }
+  orRefuse(() => createSecureContext(credentials), `${prefix}CERT cannot be used for TLS`);
+  return {
+    fromMs: Math.max(...chain.map(({ validFrom }) => Date.parse(validFrom))),
+    toMs: Math.min(...chain.map(({ validTo }) => Date.parse(validTo))),
+  };
+}
+
+async function readPem(variable: string, path: string): Promise<string> {
+  try {
+    // Reading a pipe or a device might never end.
+    const file = await stat(path);
+    if (file.isFile() && file.size <= FILE_BYTES_MAX) return await readFile(path, 'utf8');
+  } catch (error) {
+    throw new ConfigError(
+      `cannot read ${variable} (${codeOf(error)}): set it to the path of a PEM file that this user can read`,
+    );
+  }
+  throw new ConfigError(`${variable} must be the path of a PEM file of at most 1 MiB`);
+}
+
+/** At least one. */
+function parseCertificates(variable: string, text: string): X509Certificate[] {
+  const blocks = text.split(CERTIFICATE_START).filter((it) => CERTIFICATE_START.test(it));
+  if (blocks.length === 0) throw new ConfigError(`${variable} has no PEM certificate`);
+  const problem = `${variable} has an incomplete or damaged certificate`;
+  return blocks.map((block) => orRefuse(() => new X509Certificate(block), problem));
+}
+
+function orRefuse<T>(attempt: () => T, problem: string): T {
+  try {
+    return attempt();
+  } catch (error) {
+    throw new ConfigError(`${problem} (${codeOf(error)})`);
+  }
+}
+
+function codeOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException).code ?? 'unknown error';
+}
