@@ -3,15 +3,10 @@
 import { ACK_ERROR, ACK_STATUS } from '@queen-ts/protocol';
 import { formatUuid } from '@queen-ts/base';
 import type { PlainAck, PlainAckItem } from './plain-commands.ts';
+import { failuresOf, fileDeadLetter, judgeFailures, moveCursor } from './retries.ts';
+import type { Place } from './retries.ts';
 import { findPartition, tailOf } from './state.ts';
-import type {
-  ModelCursor,
-  ModelLease,
-  ModelMessage,
-  ModelPartition,
-  ModelQueue,
-  ModelQueues,
-} from './state.ts';
+import type { ModelCursor, ModelLease, ModelMessage, ModelQueues } from './state.ts';
 import { isLive } from './visibility.ts';
 
 /** What one ack item may be answered with; several values where the wire contract is open. */
@@ -33,15 +28,6 @@ type Named =
   | { readonly kind: 'committed'; readonly item: Item }
   | { readonly kind: 'forgotten'; readonly item: Item }
   | { readonly kind: 'unresolvable'; readonly item: Item };
-
-interface Target {
-  readonly queues: ModelQueues;
-  readonly queue: ModelQueue;
-  readonly partition: ModelPartition;
-  readonly group: string;
-  readonly cursor: ModelCursor;
-  readonly nowUs: number;
-}
 
 interface Settling {
   readonly isReleased: boolean;
@@ -90,7 +76,7 @@ function rejected(...errors: number[]): ModelAckVerdict {
   return { errors, leaseReleased: [false], deadLettered: [false], noops: [false] };
 }
 
-function ackTarget(target: Target | undefined, items: Item[], verdicts: ModelAckVerdict[]): void {
+function ackTarget(target: Place | undefined, items: Item[], verdicts: ModelAckVerdict[]): void {
   const { lease } = items[0]!;
   if (target === undefined) {
     const isNamed = lease !== null;
@@ -113,7 +99,7 @@ function ackTarget(target: Target | undefined, items: Item[], verdicts: ModelAck
 }
 
 /** Items of the batch that this very lease settled succeed again (wire contract §3.2, 2). */
-function repeatVerdict(target: Target, item: Item, leaseId: string): ModelAckVerdict {
+function repeatVerdict(target: Place, item: Item, leaseId: string): ModelAckVerdict {
   const { cursor, partition } = target;
   const settled = cursor.settled.find((it) => it?.id === leaseId);
   if (settled === undefined) return rejected(ACK_ERROR.INVALID_LEASE);
@@ -140,7 +126,7 @@ function isNamedBy(message: ModelMessage, item: Item): boolean {
  * Without dedup an id can occur several times in a batch. Which occurrence an item means is open; here
  * the items that name it take them in offset order, and what they name beyond that is the last one.
  */
-function resolve(target: Target, item: Item, before: readonly Item[]): Named {
+function resolve(target: Place, item: Item, before: readonly Item[]): Named {
   const { cursor, partition, nowUs } = target;
   const retained = partition.messages.slice(partition.logStart);
   const end = cursor.lease?.toExclusive ?? tailOf(partition);
@@ -191,7 +177,7 @@ function verdictOf(named: Named, settling: Settling): ModelAckVerdict {
 /** Strongest statement on one offset: dlq, then failed, then retry, then completed. */
 const STRENGTH = [ACK_STATUS.COMPLETED, ACK_STATUS.RETRY, ACK_STATUS.FAILED, ACK_STATUS.DLQ];
 
-function settle(target: Target, named: readonly Named[]): Settling {
+function settle(target: Place, named: readonly Named[]): Settling {
   const { cursor } = target;
   const { lease } = cursor;
   const statements = new Map<number, Item[]>();
@@ -210,22 +196,26 @@ function settle(target: Target, named: readonly Named[]): Settling {
   );
   const before = cursor.next;
   const below = completed.filter((offset) => head === undefined || offset < head);
-  cursor.next = Math.max(before, ...below.map((offset) => offset + 1));
+  moveCursor(cursor, Math.max(before, ...below.map((offset) => offset + 1)));
   if (lease === undefined) {
     moveWithoutLease(cursor, before);
     return { isReleased: false, hasFiled: false };
   }
   if (head === undefined) return settleCompleted(cursor, lease, before);
   const status = statusAt(head);
+  const failures = judgeFailures(
+    target,
+    offsets.filter((it) => statusAt(it) === ACK_STATUS.FAILED),
+  );
   const isRemoved = head < target.partition.logStart;
   if (
     isRemoved ||
     status === ACK_STATUS.DLQ ||
-    (status === ACK_STATUS.FAILED && isExhausted(target))
+    (status === ACK_STATUS.FAILED && failures.isLast(head))
   ) {
-    return settleHead(target, { lease, head, statements, completed, named });
+    return settleHead(target, { lease, head, statements, completed, named, failures });
   }
-  if (status === ACK_STATUS.FAILED) cursor.retries = cursor.retries.map((count) => count + 1);
+  if (status === ACK_STATUS.FAILED) failures.charge(head);
   if (cursor.next > before) {
     // «may show 1 again»: whether a completed prefix carries the count along is open.
     cursor.attempt = { from: cursor.next, counts: [0, ...attemptsAt(cursor, before)] };
@@ -238,10 +228,9 @@ function strength({ status }: Item): number {
   return STRENGTH.findIndex((it) => it === status);
 }
 
-/** The retry counter after a completed ack that no lease covered is open, and so is the attempt. */
+/** The attempt after a completed ack that no lease covered is open. */
 function moveWithoutLease(cursor: ModelCursor, before: number): void {
   if (cursor.next === before) return;
-  cursor.retries = [...new Set([0, ...cursor.retries])];
   cursor.attempt = { from: cursor.next, counts: [0, ...attemptsAt(cursor, before)] };
 }
 
@@ -268,13 +257,7 @@ function attemptsAt(cursor: ModelCursor, offset: number): readonly number[] {
 function release(cursor: ModelCursor, lease: ModelLease): void {
   cursor.lease = undefined;
   cursor.settled = [lease];
-  cursor.retries = [0];
   cursor.attempt = { from: 0, counts: [0] };
-}
-
-/** The retry counter is known here: it is only open until the next look at the engine's rows. */
-function isExhausted({ queue, cursor }: Target): boolean {
-  return cursor.retries[0]! >= Math.max(0, queue.options.retryLimit);
 }
 
 interface HeadSettling {
@@ -283,17 +266,17 @@ interface HeadSettling {
   readonly statements: ReadonlyMap<number, readonly Item[]>;
   readonly completed: readonly number[];
   readonly named: readonly Named[];
+  readonly failures: ReturnType<typeof judgeFailures>;
 }
 
 /** Files or drops the head and settles what follows it (wire contract §3.2, 8). What retention removed is dropped. */
-function settleHead(target: Target, at: HeadSettling): Settling {
+function settleHead(target: Place, at: HeadSettling): Settling {
   const { cursor, queue, partition } = target;
-  const { lease, head, statements, completed } = at;
+  const { lease, head, statements, completed, failures } = at;
   const hasDeadLetters = queue.options.deadLetterQueue || queue.options.dlqAfterMaxRetries;
-  const exhausted = isExhausted(target);
   const highestCompleted = Math.max(-1, ...completed);
   let hasFiled = false;
-  let keepsRetries = false;
+  let isAtFailure = false;
   let offset = head;
   for (; offset < lease.toExclusive; offset += 1) {
     if (offset < partition.logStart) continue;
@@ -301,43 +284,24 @@ function settleHead(target: Target, at: HeadSettling): Settling {
     const status = said?.[0]!.status;
     if (status === ACK_STATUS.RETRY) break;
     if (status === undefined && offset > highestCompleted) break;
-    if (status === ACK_STATUS.FAILED && !exhausted) {
-      keepsRetries = true;
+    if (status === ACK_STATUS.FAILED && !failures.isLast(offset)) {
+      isAtFailure = true;
       break;
     }
     if (status === ACK_STATUS.DLQ || (status === ACK_STATUS.FAILED && hasDeadLetters)) {
-      file(target, offset, at);
+      const retryCount =
+        status === ACK_STATUS.DLQ ? failuresOf(cursor, offset) : failures.before(offset);
+      fileDeadLetter(target, { offset, retryCount, errors: errorTexts(offset, at) });
       hasFiled = true;
     }
   }
-  cursor.next = offset;
+  moveCursor(cursor, offset);
   if (cursor.next === lease.toExclusive) release(cursor, lease);
   else cursor.settled = [{ ...lease, toExclusive: offset }, ...cursor.settled];
   cursor.lease = undefined;
-  if (!keepsRetries) cursor.retries = [0];
+  if (isAtFailure) failures.charge(offset);
   cursor.attempt = { from: 0, counts: [0] };
   return { isReleased: true, hasFiled };
-}
-
-function file(target: Target, offset: number, at: HeadSettling): void {
-  const { queues, queue, partition, group, cursor, nowUs } = target;
-  queue.deadLetters.push({
-    queue: queue.name,
-    partition: partition.name,
-    group,
-    offset,
-    message: partition.messages[offset]!,
-    number: nextNumber(queues),
-    retryCounts: cursor.retries,
-    failedUs: nowUs,
-    errors: errorTexts(offset, at),
-  });
-}
-
-/** Later than every dead letter that is there. */
-function nextNumber(queues: ModelQueues): number {
-  const all = [...queues.values()].flatMap(({ deadLetters }) => deadLetters);
-  return 1 + Math.max(0, ...all.map(({ number }) => number));
 }
 
 /** The item's own text, else one of another item of the target, else a default. */

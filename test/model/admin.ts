@@ -33,7 +33,7 @@ export function modelSeek(
     const settled = [...new Set([undefined, ...before])];
     const attempt = { from: 0, counts: [0] };
     const next = targetOf(partition, seek);
-    partition.cursors.set(seek.group, { next, retries: [0], lease: undefined, attempt, settled });
+    partition.cursors.set(seek.group, { next, lease: undefined, attempt, settled });
     partition.touchedUs = nowUs;
   }
   return partitions.length;

@@ -6,6 +6,7 @@ import { formatUuid, idsEqual } from '@queen-ts/base';
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, GroupPutEffect } from '@queen-ts/protocol';
 import type { DeadLetterRow, LogRows, PartitionRow } from './log-rows.ts';
+import { moveCursor } from './retries.ts';
 import type {
   ModelCursor,
   ModelDeadLetter,
@@ -113,9 +114,8 @@ function seal(cursor: ModelCursor, row: CursorPutEffect): void {
   const { sealTo } = cursor;
   delete cursor.sealTo;
   if (sealTo === undefined || row.next !== sealTo || cursor.next >= sealTo) return;
-  cursor.next = sealTo;
+  moveCursor(cursor, sealTo);
   cursor.lease = undefined;
-  cursor.retries = [...new Set([0, ...cursor.retries])];
 }
 
 function compareCursor(
@@ -145,12 +145,11 @@ function compareCursor(
   cursor.attempt = isPassed
     ? { from: next, counts: [0, row.attemptCount] }
     : { from: row.attemptFrom, counts: [row.attemptCount] };
-  const { retryCount } = row;
-  ok(
-    cursor.retries.includes(retryCount),
-    `${where} counts ${retryCount} retries, not ${cursor.retries.join('|')}`,
+  deepStrictEqual(
+    { failures: row.retryCount, backoffUntilUs: row.retries?.backoffUntilUs ?? 0 },
+    { failures: cursor.failed?.count ?? 0, backoffUntilUs: cursor.failed?.untilUs ?? 0 },
+    `retries of the ${where}`,
   );
-  cursor.retries = [retryCount];
   const settled = idsEqual(row.settledLeaseId, ZERO_ID)
     ? undefined
     : formatUuid(row.settledLeaseId);
@@ -181,7 +180,7 @@ function compareDeadLetters(queue: ModelQueue, queueNumber: number, rows: LogRow
 
 function compareDeadLetter(where: string, letter: ModelDeadLetter, row: DeadLetterRow): void {
   deepStrictEqual(row.failedUs, letter.failedUs, `time of dead letter ${where}`);
-  ok(letter.retryCounts.includes(row.retryCount), `retries of dead letter ${where}`);
+  deepStrictEqual(row.retryCount, letter.retryCount, `retries of dead letter ${where}`);
   const { id, txn, payload, offset } = letter.message;
   deepStrictEqual(row.message, { offset, id, txn, payload }, `message of dead letter ${where}`);
   const isOwn = letter.errors.includes(row.error);

@@ -284,6 +284,10 @@ const optionValues = {
   retentionSeconds: pick(0, 0, 5, 60, null),
   completedRetentionSeconds: pick(0, 2, 30, 2000, null),
   maxWaitTimeSeconds: pick(0, 0, 0, 10, 100, null),
+  maxDeliveries: pick(0, 1, 2, 3, null),
+  backoffMs: pick([], [500], [0, 2000], null),
+  windowBufferMaxSeconds: pick(0, 1, 3, null),
+  dlqRetentionSeconds: pick(0, 1, 60, null),
   minPopWaitTime: pick(0, 10),
   priority: pick(0, 7),
   namespace: pick('', 'orders', 'x', 'a', null),
@@ -297,6 +301,18 @@ const configure = fc.record({
   options: fc
     .record(optionValues, { requiredKeys: [] })
     .map((options) => options as QueueOptionsPatch),
+});
+
+/** Short leases and low limits in the busiest queue, so that messages reach their last delivery. */
+const limitDeliveries = fc.record({
+  op: fc.constant('configure' as const),
+  queue: fc.constant(0),
+  mode: fc.constant('merge' as const),
+  options: fc.record({
+    leaseTime: pick(1),
+    maxDeliveries: pick(1, 2, 3),
+    backoffMs: optionValues.backoffMs,
+  }),
 });
 
 const wait = fc.record({
@@ -376,6 +392,7 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
     arbitrary: fc.record({ op: fc.constant('release' as const), delivery: recent }),
   },
   { weight: 5, arbitrary: configure },
+  { weight: 2, arbitrary: limitDeliveries },
   { weight: 1, arbitrary: fc.record({ op: fc.constant('delete' as const), queue }) },
   { weight: 10, arbitrary: wait },
   {

@@ -157,11 +157,12 @@ function tryOnCopy(queue: ModelQueue, pop: PopCommand, nowUs: number): boolean {
 
 /** Moments after `nowUs` at which a delay or a window of the queue ends, in order. */
 function momentsAfter(queue: ModelQueue, nowUs: number): number[] {
-  const { delayedProcessing, windowBuffer } = queue.options;
+  const { delayedProcessing, windowBuffer, windowBufferMaxSeconds = 0 } = queue.options;
   const appends = [...queue.partitions.values()].flatMap((partition) => partition.appends);
   const ends = appends.flatMap(({ createdUs }) => [
     createdUs + delayedProcessing * SECOND_US,
     createdUs + windowBuffer * SECOND_US,
+    createdUs + windowBufferMaxSeconds * SECOND_US,
   ]);
   return ends.filter((endUs) => endUs > nowUs).sort((a, b) => a - b);
 }

@@ -4,6 +4,7 @@
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { EmptyReason, PopCommand, Subscription } from '@queen-ts/protocol';
 import { ensureQueue } from './push.ts';
+import { moveCursor, mustBeAlone } from './retries.ts';
 import { SECOND_US, tailOf } from './state.ts';
 import type {
   AttemptMarker,
@@ -26,6 +27,8 @@ export interface ModelClaim {
   /** Delivery attempts that the wire contract allows. */
   readonly attempts: readonly number[];
   readonly messages: readonly ModelMessage[];
+  /** Whether the pop may hold nothing else. */
+  readonly mustBeAlone: boolean;
 }
 
 /** What a pop must answer. */
@@ -70,13 +73,16 @@ export function modelPop(queues: ModelQueues, pop: PopCommand, choices: PopChoic
   for (const candidate of inEngineOrder(scope.candidates, pop, choices)) {
     const budget = budgetLeft(pop, claims, conflations.includes(true));
     if (budget === 0) break;
-    const claim = claimFrom(candidate, pop, { ...choices, budget });
-    if ('messages' in claim) claims.push(claim);
-    else {
+    const claim = claimFrom(candidate, pop, { ...choices, budget, isFirst: claims.length === 0 });
+    if ('messages' in claim) {
+      claims.push(claim);
+      if (claim.mustBeAlone) break;
+    } else {
       for (const reason of claim) reasons.add(reason);
       if (!claim.includes('empty')) isHeldBack = true;
     }
   }
+  noteSolo(queues, pop, claims);
   if (pop.scope.kind !== 'partition') {
     for (const queue of scope.queues) {
       for (const reason of holdsOf(queue, choices.nowUs - TICK_US)) reasons.add(reason);
@@ -86,6 +92,14 @@ export function modelPop(queues: ModelQueues, pop: PopCommand, choices: PopChoic
   if (isHeldBack) reasons.delete('empty');
   const emptyReasons: EmptyReason[] = reasons.size === 0 ? ['empty'] : [...reasons];
   return { claims, emptyReasons, conflations };
+}
+
+function noteSolo(queues: ModelQueues, pop: PopCommand, claims: readonly ModelClaim[]): void {
+  const [claim, other] = claims;
+  if (pop.autoAck || claim?.messages.length !== 1 || other !== undefined) return;
+  const { options, partitions } = queues.get(claim.queue)!;
+  const { lease: held } = partitions.get(claim.partition)!.cursors.get(pop.group)!;
+  held!.isSolo = options.maxDeliveries !== undefined;
 }
 
 /**
@@ -206,7 +220,7 @@ function inEngineOrder(
 function claimFrom(
   { queue, partition }: Candidate,
   pop: PopCommand,
-  choices: PopChoices & { readonly budget: number },
+  choices: PopChoices & { readonly budget: number; readonly isFirst: boolean },
 ): ModelClaim | readonly EmptyReason[] {
   const isNoticed = pop.scope.kind === 'partition' || visitOf(queue, partition, choices);
   const nowUs = isNoticed ? choices.nowUs : choices.nowUs - TICK_US;
@@ -220,8 +234,10 @@ function claimFrom(
   }
   const isConflating = conflates(queue, pop.group);
   const from = isConflating ? found.toExclusive - 1 : found.from;
+  const isAlone = !pop.autoAck && mustBeAlone(queue, cursor, from);
+  if (isAlone && !choices.isFirst) return ['empty'];
   const seen = visitOf(queue, partition, choices);
-  const limit = choices.mayStopEarly ? (seen?.count ?? 1) : Infinity;
+  const limit = isAlone ? 1 : choices.mayStopEarly ? (seen?.count ?? 1) : Infinity;
   const toExclusive = isConflating
     ? found.toExclusive
     : Math.min(found.toExclusive, found.from + choices.budget, found.from + limit);
@@ -236,7 +252,7 @@ function claimFrom(
         partition,
         pop,
       });
-  return { queue: queue.name, partition: partition.name, attempts, messages };
+  return { queue: queue.name, partition: partition.name, attempts, messages, mustBeAlone: isAlone };
 }
 
 /**
@@ -261,12 +277,11 @@ function contact(
 
 function newCursor(next: number): ModelCursor {
   const attempt: AttemptMarker = { from: 0, counts: [0] };
-  return { next, retries: [0], lease: undefined, attempt, settled: [undefined] };
+  return { next, lease: undefined, attempt, settled: [undefined] };
 }
 
 function commit(cursor: ModelCursor, toExclusive: number): readonly number[] {
-  cursor.next = toExclusive;
-  cursor.retries = [0];
+  moveCursor(cursor, toExclusive);
   cursor.lease = undefined;
   cursor.attempt = { from: 0, counts: [0] };
   return [1];
@@ -290,5 +305,6 @@ function lease(
   cursor.next = Math.max(cursor.next, at.partition.logStart);
   cursor.attempt = { from: span.from, counts: settledCounts.length > 0 ? settledCounts : counts };
   cursor.lease = { ...span, expiresUs };
+  if (cursor.failed !== undefined) cursor.failed = { ...cursor.failed, untilUs: 0 };
   return counts;
 }

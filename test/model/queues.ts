@@ -24,10 +24,13 @@ export function modelConfigure(
   for (const name of QUEUE_OPTION_NAMES) {
     const value = command.options[name];
     if (value !== undefined) options[name] = value ?? CONFIGURED_QUEUE_DEFAULTS[name];
+    const isOff = ['undefined', '0', ''].includes(String(options[name] as number | undefined));
+    if (isOff && !(name in CONFIGURED_QUEUE_DEFAULTS)) delete options[name];
   }
   const settled = options as unknown as QueueOptions;
   if (known !== undefined) {
     known.options = settled;
+    known.configuredUs = nowUs;
     return known;
   }
   const id = formatUuid(command.queueId);

@@ -16,7 +16,7 @@ export function modelRetention(queues: ModelQueues, nowUs: number): void {
 }
 
 function mayGo(
-  { options }: ModelQueue,
+  { options, groups }: ModelQueue,
   partition: ModelPartition,
   append: ModelAppend,
   nowUs: number,
@@ -29,7 +29,11 @@ function mayGo(
   const consumed = [...partition.cursors.values()].map(({ next }) => next);
   const lowest = consumed.length === 0 ? 0 : Math.min(...consumed);
   const isConsumed = append.baseOffset + append.count <= lowest;
-  return isConsumed && isOlderThan(options.completedRetentionSeconds);
+  const isAwaited = [...groups].some(
+    ([name, { registration }]) =>
+      !partition.cursors.has(name) && append.createdUs >= (registration?.fromUs ?? Infinity),
+  );
+  return isConsumed && !isAwaited && isOlderThan(options.completedRetentionSeconds);
 }
 
 /**

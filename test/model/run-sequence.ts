@@ -10,6 +10,7 @@ import { compareListing } from './compare-listing.ts';
 import { compareRows } from './compare-rows.ts';
 import { Deliveries } from './deliveries.ts';
 import { Fairness } from './fairness.ts';
+import { expireDeadLetters, followExpiries, sweep } from './follow-timers.ts';
 import { modelExtend, modelRelease } from './leases.ts';
 import { LogRows, readSpan } from './log-rows.ts';
 import { GROUPS, OVERSIZED } from './operations.ts';
@@ -181,6 +182,7 @@ export class SequenceRun {
     this.#open();
     const { leader } = this.#replicas;
     this.trace.push(`retire, ${budget} at a time`);
+    sweep(leader, this.#model, this.#nowUs);
     while (!leader.planRetention(budget));
     modelRetention(this.#model, this.#nowUs);
     this.#compareListing();
@@ -205,6 +207,7 @@ export class SequenceRun {
     this.#replicas.open(this.#nowUs);
     this.trace.push(`-- cycle at +${(this.#nowUs - START_US) / 1e6} s`);
     while (leader.advanceTo(this.#nowUs));
+    expireDeadLetters(leader, this.#model, this.#nowUs);
     const timerUs = leader.nextTimerUs();
     ok(timerUs > this.#nowUs, `the next timer is due ${this.#nowUs - timerUs} us ago`);
     noteForgettable(this.#model, this.#nowUs);
@@ -270,6 +273,9 @@ export class SequenceRun {
     this.trace.push(described);
     const { leader } = this.#replicas;
     const packed = packCommand(command, HASH_KEY);
+    // A partition that waited for a pop of its own goes first, and keeps its regular turn.
+    const isOutOfTurn = [...leader.state.groups.values()].some((it) => it.soloOrdinal >= 0);
+    if (isOutOfTurn && command.kind === 'pop') this.#fairness.restart();
     let outcome = leader.plan(packed);
     while (packed.kind === 'ack' && outcome.kind === 'ack' && outcome.next !== undefined) {
       outcome = leader.plan({ ...packed, from: outcome.next });
@@ -368,6 +374,7 @@ export class SequenceRun {
     const mayStopEarly = this.#sequence.isTight && (outcome.isCut || visited.length > 0);
     ok(this.#sequence.isTight || !outcome.isCut, 'a pop was cut short far from any limit');
     const choices = { nowUs: this.#nowUs, leaseId, visited, mayStopEarly };
+    followExpiries(this.#replicas.leader, this.#model, this.#nowUs);
     const expected = modelPop(this.#model, pop, choices);
     deepStrictEqual(
       outcome.claims.map((it) => ({

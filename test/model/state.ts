@@ -33,6 +33,8 @@ export interface ModelLease {
   expiresUs: number;
   readonly from: number;
   readonly toExclusive: number;
+  /** Whether its pop returned one message in all, in a queue with `maxDeliveries`. */
+  isSolo?: boolean;
 }
 
 /** How often the batch starting at `from` was delivered; several counts where the wire contract is open. */
@@ -45,8 +47,17 @@ export interface AttemptMarker {
 export interface ModelCursor {
   /** Committed + 1. */
   next: number;
-  /** Retry counter; several values where the wire contract is open. */
-  retries: readonly number[];
+  /** The messages that have failed together `count` times, and the end of their backoff. */
+  failed?: {
+    readonly offsets: readonly number[];
+    readonly toExclusive: number;
+    readonly count: number;
+    readonly untilUs: number;
+  };
+  /** The messages that were in each of `count` expired batches. */
+  batched?: { readonly offsets: readonly number[]; readonly count: number };
+  /** The message whose lease expired `count` times while it was alone. */
+  solo?: { readonly offset: number; readonly count: number };
   lease: ModelLease | undefined;
   attempt: AttemptMarker;
   /**
@@ -89,7 +100,7 @@ export interface ModelDeadLetter {
   readonly message: ModelMessage;
   /** Counts up over the sequence. */
   readonly number: number;
-  readonly retryCounts: readonly number[];
+  readonly retryCount: number;
   readonly failedUs: number;
   /** Texts the wire contract allows; undefined stands for a default text of the engine's choice. */
   readonly errors: readonly (string | undefined)[];
@@ -107,6 +118,8 @@ export interface ModelQueue {
   deadLetters: ModelDeadLetter[];
   /** Time of the newest append, 0 before the first. */
   newestAppendUs: number;
+  /** When its options were last changed; absent if never. */
+  configuredUs?: number;
 }
 
 /** All queues by name, oldest first. */

@@ -56,7 +56,14 @@ function visibleEnd(queue: ModelQueue, partition: ModelPartition, nowUs: number)
   return deferred?.baseOffset ?? tailOf(partition);
 }
 
-function isInWindow(queue: ModelQueue, partition: ModelPartition, nowUs: number): boolean {
+function isInWindow(
+  queue: ModelQueue,
+  partition: ModelPartition,
+  from: number,
+  nowUs: number,
+): boolean {
+  const maxUs = (queue.options.windowBufferMaxSeconds ?? Infinity) * SECOND_US;
+  if (nowUs - (partition.messages[from]?.createdUs ?? nowUs) >= maxUs) return false;
   const newest = partition.appends.at(-1);
   const windowUs = queue.options.windowBuffer * SECOND_US;
   return newest !== undefined && windowUs > 0 && nowUs - newest.createdUs < windowUs;
@@ -76,15 +83,16 @@ export function claimableOf(
   const end = visibleEnd(queue, partition, at.nowUs);
   const reasons: EmptyReason[] = [];
   if (isLive(at.cursor, at.nowUs)) reasons.push('leased');
+  if ((at.cursor?.failed?.untilUs ?? 0) > at.nowUs) reasons.push('delayed');
   if (from < tailOf(partition)) {
-    if (isInWindow(queue, partition, at.nowUs)) reasons.push('window');
+    if (isInWindow(queue, partition, from, at.nowUs)) reasons.push('window');
     if (from >= end) reasons.push('delayed');
   }
   if (reasons.length > 0) return { kind: 'none', reasons };
   if (from >= end) {
     // Nothing to deliver, and something that would hold it back: either reason is true.
     const open: EmptyReason[] = ['empty'];
-    if (isInWindow(queue, partition, at.nowUs)) open.push('window');
+    if (isInWindow(queue, partition, from, at.nowUs)) open.push('window');
     if (end < tailOf(partition)) open.push('delayed');
     return { kind: 'none', reasons: open };
   }
@@ -130,6 +138,10 @@ export function nextClaimableUs(pair: KnownPair, nowUs: number): number {
   if (newest === undefined) return Infinity;
   const moments = [
     cursor?.lease?.expiresUs ?? 0,
+    cursor?.failed?.untilUs ?? 0,
+    ...partition.appends.map(
+      (it) => it.createdUs + (queue.options.windowBufferMaxSeconds ?? 0) * SECOND_US,
+    ),
     newest.createdUs + queue.options.windowBuffer * SECOND_US,
     ...partition.appends.map((it) => it.createdUs + queue.options.delayedProcessing * SECOND_US),
   ];

@@ -86,6 +86,8 @@ export interface BrokerStatus {
   readonly partitions: number;
   readonly cursors: number;
   readonly deadLetters: number;
+  /** Dead letters that `dlqRetentionSeconds` removed while this node led. */
+  readonly expiredDeadLetters: number;
   /** Messages that groups in pop mode have taken and not settled. */
   readonly handouts: number;
   /** Client transaction ids remembered for dedup, and those of them that are outside of memory. */

@@ -391,6 +391,7 @@ export class LocalBroker implements NodeBroker {
       partitions,
       cursors,
       deadLetters,
+      expiredDeadLetters: counters.expiredDeadLetters,
       handouts,
       rememberedIds,
       spilledIds,

@@ -113,6 +113,8 @@ export interface EngineCounters {
   readonly cursors: number;
   readonly liveLeases: number;
   readonly deadLetters: number;
+  /** Dead letters that `dlqRetentionSeconds` removed while this engine led. */
+  readonly expiredDeadLetters: number;
   /** Messages that groups in pop mode have taken and not settled. */
   readonly handouts: number;
   /** Partitions of deleted queues that `planHousekeeping` still has to remove. */
@@ -287,7 +289,7 @@ export class Engine {
   }
 
   /**
-   * Does what groups in pop mode wait for although nobody pops: messages end that were delivered too often,
+   * Does what groups wait for although nobody pops: messages end that were delivered too often,
    * and modes change. Inside a cycle. Returns false when its work was enough for one cycle: more is to be done
    * at once.
    */
@@ -446,12 +448,13 @@ export class Engine {
   /** Sizes of the state. */
   counters(): EngineCounters {
     const { partitions, groups, cursors, leaseEnds, deadLetters, blocks, dedup } = this.#state;
-    const { mintedRequests, clientRequests, handouts } = this.#state;
+    const { mintedRequests, clientRequests, handouts, deadLetterExpiry } = this.#state;
     const tables = [
       partitions,
       cursors,
       handouts,
       deadLetters,
+      deadLetterExpiry,
       blocks,
       dedup,
       mintedRequests,
@@ -464,6 +467,7 @@ export class Engine {
       cursors: cursors.count,
       liveLeases: leaseEnds.size,
       deadLetters: deadLetters.count,
+      expiredDeadLetters: deadLetterExpiry.removedCount,
       handouts: handouts.count,
       partitionsToRemove: this.#partitionsToRemove(),
       blocks: blocks.blockCount,

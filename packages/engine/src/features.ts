@@ -4,6 +4,12 @@ import { CLUSTER_VERSION } from './cluster-version/feature.ts';
 import { EPHEMERAL } from './ephemeral/feature.ts';
 import type { EngineFeature } from './feature.ts';
 import { MAINTENANCE } from './maintenance/feature.ts';
+import { DEAD_LETTER_RETENTION } from './plan/dead-letter-retention.ts';
 
 /** Everything that the engine does beside queues, messages and consumer groups. */
-export const FEATURES: readonly EngineFeature[] = [MAINTENANCE, EPHEMERAL, CLUSTER_VERSION];
+export const FEATURES: readonly EngineFeature[] = [
+  MAINTENANCE,
+  EPHEMERAL,
+  CLUSTER_VERSION,
+  DEAD_LETTER_RETENTION,
+];

@@ -5,6 +5,7 @@ import { assert, InvariantError } from '@queen-ts/base';
 import type { CommandTraits, Lane, Trait } from './feature.ts';
 import { FEATURE_COMMANDS } from './feature-records.ts';
 import type { FeatureCommand, FeatureTraits } from './feature-records.ts';
+import { hasOptInOption } from './queue-options.ts';
 import type { Command, CommandOf, Outcome, OutcomeOf } from './unions.ts';
 
 type CoreKind = Exclude<Command['kind'], FeatureCommand['kind']>;
@@ -57,7 +58,12 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
   },
   extend: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'extend' } },
   release: { ...SETTLE, outcome: { kind: 'release' } },
-  configure: { ...STORE, ...ONE_QUEUE, outcome: { kind: 'configure' } },
+  configure: {
+    ...STORE,
+    ...ONE_QUEUE,
+    outcome: { kind: 'configure' },
+    clusterVersion: ({ options }) => (hasOptInOption(options) ? 2 : 1),
+  },
   deleteQueue: { ...SETTLE, ...ONE_QUEUE, outcome: { kind: 'deleteQueue' } },
   seek: {
     ...STORE,

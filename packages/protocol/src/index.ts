@@ -113,12 +113,21 @@ export type { Lane } from './feature.ts';
 export { FEATURE_KINDS } from './feature-records.ts';
 export type { FeatureCommand, FeatureEffect } from './feature-records.ts';
 export { readEffect, writeEffect } from './entry/codec.ts';
-export { EFFECT, EXIT, GROUP_MODE, HANDOUT_ERROR_BYTES_MAX, ZERO_ID } from './entry/effects.ts';
+export {
+  CURSOR_RETRIES_FIELDS,
+  cursorRetriesOf,
+  EFFECT,
+  EXIT,
+  GROUP_MODE,
+  HANDOUT_ERROR_BYTES_MAX,
+  ZERO_ID,
+} from './entry/effects.ts';
 export type {
   AppendEffect,
   Consumption,
   CursorDeleteEffect,
   CursorPutEffect,
+  CursorRetries,
   DeadLetterDeleteEffect,
   DeadLetterPutEffect,
   EphemeralQueueEffect,
@@ -275,6 +284,7 @@ export {
   CONFIGURED_QUEUE_DEFAULTS,
   implicitQueueOptions,
   IMPLICIT_LEASE_TIME_SECONDS,
+  patchQueueOptions,
   QUEUE_OPTION_NAMES,
 } from './queue-options.ts';
 export type { QueueOptionName, QueueOptions, QueueOptionsPatch } from './queue-options.ts';

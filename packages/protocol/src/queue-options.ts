@@ -24,6 +24,11 @@ export interface QueueOptions {
   readonly maxSize: number;
   readonly namespace: string;
   readonly task: string;
+  /** The rest are absent while they are off, and need cluster version 2. */
+  readonly maxDeliveries?: number;
+  readonly backoffMs?: readonly number[];
+  readonly windowBufferMaxSeconds?: number;
+  readonly dlqRetentionSeconds?: number;
 }
 
 /** Name of an option. */
@@ -59,10 +64,42 @@ export const CONFIGURED_QUEUE_DEFAULTS: QueueOptions = {
   task: '',
 };
 
+/** Options that a queue has only while they are on. */
+export const OPT_IN_OPTION_NAMES = [
+  'maxDeliveries',
+  'backoffMs',
+  'windowBufferMaxSeconds',
+  'dlqRetentionSeconds',
+] as const satisfies readonly QueueOptionName[];
+
 /** Option names in storage and digest order. New options are appended, never inserted. */
-export const QUEUE_OPTION_NAMES = Object.keys(
-  CONFIGURED_QUEUE_DEFAULTS,
-) as readonly QueueOptionName[];
+export const QUEUE_OPTION_NAMES: readonly QueueOptionName[] = [
+  ...(Object.keys(CONFIGURED_QUEUE_DEFAULTS) as QueueOptionName[]),
+  ...OPT_IN_OPTION_NAMES,
+];
+
+/** Whether the options, or a change of them, turn on any of {@link OPT_IN_OPTION_NAMES}. */
+export function hasOptInOption(options: QueueOptionsPatch): boolean {
+  return OPT_IN_OPTION_NAMES.some((name) => isOn(options[name]));
+}
+
+/**
+ * Applies a change. Absent keys keep the value of `base`; null is the default of `/configure`. An opt-in
+ * option that is null, 0 or an empty list is left out.
+ */
+export function patchQueueOptions(base: QueueOptions, patch: QueueOptionsPatch): QueueOptions {
+  const values: Partial<Record<QueueOptionName, unknown>> = {};
+  for (const name of QUEUE_OPTION_NAMES) {
+    const fallback = CONFIGURED_QUEUE_DEFAULTS[name];
+    const value = patch[name] === undefined ? base[name] : (patch[name] ?? fallback);
+    if (fallback !== undefined || isOn(value)) values[name] = value;
+  }
+  return { ...CONFIGURED_QUEUE_DEFAULTS, ...values } as QueueOptions;
+}
+
+function isOn(value: unknown): boolean {
+  return Array.isArray(value) ? value.length > 0 : typeof value === 'number' && value > 0;
+}
 
 /** Lease time of a queue created by a push or a pop, in seconds (wire contract §6.3). */
 export const IMPLICIT_LEASE_TIME_SECONDS = 60;

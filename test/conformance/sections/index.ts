@@ -9,6 +9,7 @@ import { CONVENTIONS } from './conventions.ts';
 import { DEAD_LETTERS } from './dead-letters.ts';
 import { DEDUP } from './dedup.ts';
 import { DELETE_QUEUE } from './delete-queue.ts';
+import { DELIVERY } from './delivery.ts';
 import { ENCRYPTION } from './encryption.ts';
 import { EPHEMERAL } from './ephemeral.ts';
 import { FETCH } from './fetch.ts';
@@ -29,6 +30,7 @@ export const SECTIONS: readonly Section[] = [
   ENCRYPTION,
   POP,
   ACK,
+  DELIVERY,
   LEASE,
   TRANSACTION,
   CONFIGURE,

@@ -72,6 +72,17 @@ export const RETENTION: Section = {
       await onePass(scene);
       expect(await log(scene)).toMatchObject({ logStartOffset: 0 });
     }),
+    rule(
+      '§13 completedRetentionSeconds waits for a registered group that has no cursor',
+      async (scene) => {
+        await scene.configure({ ...ENABLED, completedRetentionSeconds: 1 });
+        await scene.pop({ consumerGroup: scene.group });
+        await scene.fill(1);
+        await scene.claim({ autoAck: true });
+        await onePass(scene);
+        expect(await log(scene)).toMatchObject({ logStartOffset: 0 });
+      },
+    ),
     rule('§13 completedRetentionSeconds without a cursor keeps everything', async (scene) => {
       await scene.configure({ ...ENABLED, completedRetentionSeconds: 1 });
       await scene.fill(1);

@@ -95,13 +95,17 @@ export class NaiveGroup {
       if (this.#isSpent(it)) continue;
       if (this.#readyMs(it) <= this.nowMs) taken.push(it);
     }
-    taken.push(...fresh.slice(0, Math.min(freshRoom, budget - taken.length)));
+    const suspect = taken.findIndex((it) => this.#mustBeAlone(it));
+    if (suspect >= 0) taken.length = Math.max(1, suspect);
+    if (suspect !== 0) taken.push(...fresh.slice(0, Math.min(freshRoom, budget - taken.length)));
+    const limit = this.#options.maxDeliveries || Infinity;
     return taken.map((it) => {
       const isRepeat = it.isHandedOut;
       it.isHandedOut = true;
       it.claim = claim;
       it.attempt += 1;
-      it.charged += 1;
+      // Only a message that is alone reaches the limit.
+      it.charged = Math.min(it.charged + 1, taken.length === 1 ? limit : limit - 1);
       it.generation = 0;
       it.visibleMs = this.nowMs + windowMs;
       it.deliveredMs = this.nowMs;
@@ -123,7 +127,8 @@ export class NaiveGroup {
       this.#wait(it, delayMs ?? 0);
     } else {
       it.failures += 1;
-      if (it.failures > retryLimit || (maxDeliveries > 0 && it.charged >= maxDeliveries)) {
+      const own = it.attempt === it.charged ? it.charged : it.failures;
+      if (it.failures > retryLimit || (maxDeliveries > 0 && own >= maxDeliveries)) {
         this.#end(it);
       } else this.#wait(it, delayMs ?? waitOf(backoffMs, it.failures));
     }
@@ -229,6 +234,11 @@ export class NaiveGroup {
     const { maxDeliveries } = this.#options;
     const isOver = it.claim !== undefined && it.visibleMs <= this.nowMs;
     return isOver && maxDeliveries > 0 && it.charged >= maxDeliveries;
+  }
+
+  #mustBeAlone({ claim, charged, attempt }: Message): boolean {
+    const limit = this.#options.maxDeliveries || Infinity;
+    return claim !== undefined && charged >= limit - 1 && attempt > charged;
   }
 
   #readyMs({ claim, visibleMs, attempt }: Message): number {

@@ -4,7 +4,7 @@ import { assert } from '@queen-ts/base';
 import type { CursorDeleteEffect, CursorPutEffect } from '@queen-ts/protocol';
 import { groupByNumber, partitionRowByNumber } from '../state/invariants.ts';
 import type { GroupState } from '../state/queue-state.ts';
-import { arm, forgetLease, noteLease, noteNoLease } from '../state/readiness.ts';
+import { arm, forgetBackoff, forgetLease, noteLease, noteNoLease } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
 import { dropHandouts, passHandouts } from './handout.ts';
 
@@ -28,6 +28,7 @@ export function applyCursorPut(state: State, effect: CursorPutEffect): void {
   const isLeased = effect.leaseToExclusive > 0;
   // The timer hangs on the delivery, which may go.
   if (!isLeased) forgetLease(state, row, group);
+  forgetBackoff(state, row, group);
   const next = group.handouts === 0 ? effect.next : passHandouts(state, group, row, effect.next);
   cursors.put(row, effect);
   if (next !== effect.next) cursors.next.set(row, next);
@@ -50,6 +51,7 @@ export function applyCursorDelete(state: State, effect: CursorDeleteEffect): voi
 /** Removes a cursor row with its timer. */
 export function forgetCursor(state: State, group: GroupState, row: number): void {
   forgetLease(state, row, group);
+  forgetBackoff(state, row, group);
   if (group.handouts > 0) dropHandouts(state, group, row);
   if (state.handouts.turn(row) > 0) state.handouts.setTurn(row, 0);
   group.forgetExits(state.partitions.number.get(state.cursors.index.partitionOf(row)));

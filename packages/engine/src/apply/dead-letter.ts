@@ -1,5 +1,5 @@
-// Dead letters: filed with the cursor move that passes them, removed by replay, purge or with their
-// partition.
+// Dead letters: filed with the cursor move that passes them, removed by replay, purge, age or with
+// their partition.
 
 import { assert } from '@queen-ts/base';
 import type { DeadLetterDeleteEffect, DeadLetterPutEffect } from '@queen-ts/protocol';
@@ -8,15 +8,21 @@ import type { State } from '../state/state.ts';
 
 /** Files a dead letter. */
 export function applyDeadLetterPut(state: State, effect: DeadLetterPutEffect): void {
-  const row = partitionRowByNumber(state, effect.partition);
   assert(
     effect.deadLetter === state.nextDeadLetter,
     () => `dead letter ${effect.deadLetter}, not ${state.nextDeadLetter}`,
   );
   state.nextDeadLetter += 1;
+  addDeadLetter(state, state.entryIndex, effect);
+}
+
+/** Adds the row of a dead letter, newer than all others, whose record is in the given entry. */
+export function addDeadLetter(state: State, entryIndex: number, effect: DeadLetterPutEffect): void {
+  const partitionRow = partitionRowByNumber(state, effect.partition);
+  const queue = queueByNumber(state, state.partitions.queue.get(partitionRow));
   groupByNumber(state, effect.group).deadLetters += 1;
-  state.deadLetters.add(row, state.entryIndex, effect);
-  queueByNumber(state, state.partitions.queue.get(row)).deadLetters += 1;
+  queue.deadLetters += 1;
+  state.deadLetterExpiry.add(queue, state.deadLetters.add(partitionRow, entryIndex, effect));
 }
 
 /** Removes a dead letter. */
@@ -29,7 +35,9 @@ export function applyDeadLetterDelete(state: State, effect: DeadLetterDeleteEffe
 /** Removes a dead letter row. */
 export function forgetDeadLetter(state: State, row: number): void {
   const partitionRow = state.deadLetters.partitionRow.get(row);
-  queueByNumber(state, state.partitions.queue.get(partitionRow)).deadLetters -= 1;
+  const queue = queueByNumber(state, state.partitions.queue.get(partitionRow));
+  queue.deadLetters -= 1;
+  state.deadLetterExpiry.remove(queue, row);
   groupByNumber(state, state.deadLetters.group.get(row)).deadLetters -= 1;
   state.deadLetters.remove(row);
   state.releases += 1;

@@ -14,7 +14,7 @@ export function applyQueuePut(state: State, effect: QueuePutEffect): void {
   const known = state.queues.get(effect.queue);
   if (known !== undefined) {
     assert(!known.isDeleted && known.name === effect.name, () => `queue ${effect.queue}`);
-    const waited = [known.delayUs, known.windowUs].join();
+    const waited = waitsOf(known);
     const { namespace, task } = known.options;
     const isRelabelled = namespace !== effect.options.namespace || task !== effect.options.task;
     if (isRelabelled) {
@@ -25,7 +25,8 @@ export function applyQueuePut(state: State, effect: QueuePutEffect): void {
     known.options = effect.options;
     state.idMemory.add(known.rememberUs);
     if (isRelabelled) state.labels.add(known);
-    const waitsOtherwise = waited !== [known.delayUs, known.windowUs].join();
+    state.deadLetterExpiry.schedule(known);
+    const waitsOtherwise = waited !== waitsOf(known);
     if (waitsOtherwise) restartWalks(state, known);
     // Pops may have waited for what it holds: by other labels, or for a delay that has ended now.
     const isNews = isRelabelled || waitsOtherwise;
@@ -39,6 +40,10 @@ export function applyQueuePut(state: State, effect: QueuePutEffect): void {
   state.nextQueue += 1;
   state.queues.set(queue.number, queue);
   publishQueue(state, queue);
+}
+
+function waitsOf({ delayUs, windowUs, windowMaxUs }: QueueState): string {
+  return [delayUs, windowUs, windowMaxUs].join();
 }
 
 /** Makes a queue visible by its name and labels. */

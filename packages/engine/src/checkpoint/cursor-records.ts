@@ -6,7 +6,7 @@ import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { EFFECT, readEffect, writeEffect, ZERO_ID } from '@queen-ts/protocol';
 import type { Id128 } from '@queen-ts/protocol';
 import type { FrozenCursors } from '../state/cursors.ts';
-import { noteLease } from '../state/readiness.ts';
+import { noteBackoff, noteLease } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
 import type { FrozenColumn } from '../tables/chunked-columns.ts';
 import { RECORD } from './format.ts';
@@ -82,6 +82,7 @@ export function writeCursor(
     settledLeaseId: idOf(cursors.settledWords, row),
     settledFrom: cursors.settledFrom.get(row),
     settledToExclusive: cursors.settledToExclusive.get(row),
+    retries: cursors.retries(row),
   } as const;
   writeEffect(writer, effect, at.nowUs);
 }
@@ -121,6 +122,7 @@ export class CursorReader {
     cursors.put(row, effect);
     group.cursors += 1;
     if (effect.leaseToExclusive > 0) noteLease(state, row, group);
+    else if (effect.retries !== undefined) noteBackoff(state, row, group);
   }
 }
 

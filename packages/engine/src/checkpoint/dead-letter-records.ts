@@ -3,8 +3,8 @@
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { EFFECT, readEffect, writeEffect } from '@queen-ts/protocol';
+import { addDeadLetter } from '../apply/dead-letter.ts';
 import type { FrozenDeadLetters } from '../state/dead-letters.ts';
-import { groupByNumber, partitionRowByNumber, queueByNumber } from '../state/invariants.ts';
 import type { State } from '../state/state.ts';
 import { RECORD } from './format.ts';
 
@@ -39,13 +39,10 @@ export function readDeadLetter(reader: ByteReader, state: State): void {
   if (effect.kind !== EFFECT.DEAD_LETTER_PUT) {
     throw new CodecError(`dead letter of kind ${effect.kind}`);
   }
-  const { deadLetters, nextDeadLetter, partitions } = state;
+  const { deadLetters, nextDeadLetter } = state;
   const { deadLetter } = effect;
   if (deadLetter >= nextDeadLetter || deadLetters.numbers.get(deadLetter) !== 0) {
     throw new CodecError(`dead letter ${deadLetter}`);
   }
-  const partitionRow = partitionRowByNumber(state, effect.partition);
-  deadLetters.add(partitionRow, entryIndex, effect);
-  groupByNumber(state, effect.group).deadLetters += 1;
-  queueByNumber(state, partitions.queue.get(partitionRow)).deadLetters += 1;
+  addDeadLetter(state, entryIndex, effect);
 }

@@ -75,6 +75,8 @@ export class Discovery {
   readonly lost = new Fifo<QueueState>();
   /** Queues that refused the registration, for example because they have too many groups. */
   readonly refused = new Fifo<QueueState>();
+  /** A watch with a partition that waits for a pop of its own: the next pop starts there. */
+  solo: Watch | undefined = undefined;
   usedUs = 0;
 
   constructor(scope: LabelScope) {

@@ -67,7 +67,11 @@ function register(context: PlanContext, claiming: Claiming, discovery: Discovery
 }
 
 /** Gives each ready queue one turn at most. A queue that still has work goes to the back. */
-function claimReady(context: PlanContext, claiming: Claiming, { ready }: Discovery): void {
+function claimReady(context: PlanContext, claiming: Claiming, discovery: Discovery): void {
+  const { ready, solo } = discovery;
+  discovery.solo = undefined;
+  if (solo?.isEnded === false && !isUnfit(claiming, solo.group))
+    claimQueue(context, claiming, solo.group);
   let idleCount = 0;
   for (let turns = ready.size; turns > 0 && mayClaimMore(claiming); turns -= 1) {
     claiming.isCut ||= idleCount === DISCOVERY_STEP_QUEUES;
@@ -78,6 +82,7 @@ function claimReady(context: PlanContext, claiming: Claiming, { ready }: Discove
     // It stays marked meanwhile, so that its own claims do not queue it a second time.
     const isRefused = !watch.isEnded && isUnfit(claiming, group);
     if (!watch.isEnded && !isRefused) claimQueue(context, claiming, group);
+    if (group.soloOrdinal >= 0) discovery.solo ??= watch;
     watch.isReady = false;
     if (!watch.isEnded && (isRefused || group.mayHaveWork)) {
       watch.markReady();

@@ -93,11 +93,9 @@ describe('an ack of messages that retention removed under their lease', () => {
   test('charges a retry for what is left only', () => {
     const { driver, popped, pop } = withRemoved(1, { retryLimit: 1, deadLetterQueue: true });
     driver.ack([item(popped, 0, 'failed'), item(popped, 1, 'failed')], GROUP);
-    const again = pop();
-    driver.ack([item(again, 0, 'failed')], GROUP);
     expect(dead(driver)).toBe(0);
     driver.ack([item(pop(), 0, 'failed')], GROUP);
-    expect(dead(driver)).toBe(1);
+    expect(driver.deadLetters()).toMatchObject([{ offset: 1, retryCount: 1 }]);
   });
 
   test('is none when the lease began after the removal', () => {

@@ -6,16 +6,21 @@ import type { CursorPutEffect, EmptyReason, PopCommand } from '@queen-ts/protoco
 import { unsettledRun } from '../state/handouts.ts';
 import { claimShared } from '../pop-mode/claim.ts';
 import type { GroupState } from '../state/queue-state.ts';
-import { keepLeaseTimer } from '../state/readiness.ts';
+import { keepLeaseTimer, noteBackoff } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
 import { seedOfTarget, visibleEnd } from './claiming.ts';
 import type { Claiming, ClaimTarget } from './claiming.ts';
 import type { PlanContext } from './context.ts';
-import { newCursor, NO_ATTEMPT, NO_LEASE, readCursor } from './cursor-row.ts';
+import { movedTo, newCursor, NO_ATTEMPT, readCursor, released, withRetries } from './cursor-row.ts';
+import { countExpiry, mustBeAlone } from './expiries.ts';
 import { holdsForeignKey } from './foreign-key.ts';
+import { reserveSolo } from './solo.ts';
 import { takeSpans } from './spans.ts';
 
 const US_PER_SECOND = 1_000_000;
+
+/** Bytes of dead letters that count as much as a partition that was looked at in vain. */
+const COST_BYTES_PER_SCAN = 256;
 
 /** Claims what it can; returns undefined if it did, else what prevented it. */
 export function claimPartition(
@@ -28,11 +33,11 @@ export function claimPartition(
   if (group.isShared) return claimShared(context, claiming, target);
   const { partitions, cursors } = state;
   const cursorRow = cursors.find(row, group.number);
-  const isLeased = cursorRow !== 0 && cursors.isLeased(cursorRow, state.nowUs);
-  // The time may have been set back after its timer fired: then nothing else would offer it again.
-  if (isLeased) keepLeaseTimer(state, cursorRow, group);
-  if (group.consumption.drain !== undefined) return 'draining';
-  if (isLeased) return 'leased';
+  const blocked = blockedBy(state, group, cursorRow);
+  if (blocked !== undefined) return blocked;
+  const costBytes = state.openBlocks.costBytes;
+  countExpiry(context, group, cursorRow);
+  claiming.scansLeft -= Math.ceil((state.openBlocks.costBytes - costBytes) / COST_BYTES_PER_SCAN);
   const next = nextOffset(state, target, cursorRow);
   const retained = Math.max(next, partitions.logStart.get(row));
   // All there is, unless pop mode left settled messages behind.
@@ -43,7 +48,7 @@ export function claimPartition(
     if (cursorRow !== 0 && next < start) seal(context, cursorRow, start);
     return 'empty';
   }
-  const end = visibleEnd(state, target.queue, row);
+  const end = visibleEnd(state, target.queue, { row, from: start });
   if (end < 0) return 'window';
   if (start >= end) return 'delayed';
   const cursor =
@@ -51,6 +56,8 @@ export function claimPartition(
       ? newCursor(partitions.number.get(row), group.number, next)
       : readCursor(state, cursorRow);
   const from = group.conflation ? end - 1 : start;
+  const isSolo = !claiming.command.autoAck && mustBeAlone(group, cursor, from);
+  if (isSolo && !reserveSolo(state, claiming, target)) return 'empty';
   const { headersReadMax } = context.limits;
   const visible = rest === undefined ? end : Math.min(end, rest.toExclusive);
   const wantedEnd = Math.min(visible, from + claiming.messagesLeft);
@@ -77,6 +84,16 @@ export function claimPartition(
   return undefined;
 }
 
+/** What keeps an ordered group from a partition, whatever messages it holds. */
+function blockedBy(state: State, group: GroupState, cursorRow: number): EmptyReason | undefined {
+  const isLeased = cursorRow !== 0 && state.cursors.isLeased(cursorRow, state.nowUs);
+  // The time may have been set back after its timer fired: then nothing else would offer it again.
+  if (isLeased) keepLeaseTimer(state, cursorRow, group);
+  if (group.consumption.drain !== undefined) return 'draining';
+  if (isLeased) return 'leased';
+  return noteBackoff(state, cursorRow, group) ? 'delayed' : undefined;
+}
+
 /** Leaves a partition to those who can open its messages, and ends the call: others may be alike. */
 function leaveForeign(state: State, claiming: Claiming, { group, row }: ClaimTarget): EmptyReason {
   const ordinal = state.partitions.ordinal.get(row);
@@ -94,11 +111,12 @@ export function countVisible(state: State, target: ClaimTarget): number {
   const { group, queue, row } = target;
   const cursorRow = state.cursors.find(row, group.number);
   if (cursorRow !== 0 && state.cursors.isLeased(cursorRow, state.nowUs)) return 0;
+  if (!group.isShared && state.cursors.backoffUntilUs(cursorRow) > state.nowUs) return 0;
   if (state.handouts.readyFrom(cursorRow) !== 0) return Infinity;
   const fresh = state.handouts.fresh(cursorRow, nextOffset(state, target, cursorRow));
   const start = Math.max(fresh, state.partitions.logStart.get(row));
   if (start >= state.partitions.tail.get(row)) return 0;
-  return Math.max(0, visibleEnd(state, queue, row) - start);
+  return Math.max(0, visibleEnd(state, queue, { row, from: start }) - start);
 }
 
 /** Whether a group may find something in a partition: cheap, may say yes where a claim says no. */
@@ -116,17 +134,12 @@ function nextOffset(state: State, target: ClaimTarget, cursorRow: number): numbe
 
 /** Retention took what the cursor had not reached: nothing is left to wait for. */
 function seal(context: PlanContext, cursorRow: number, next: number): void {
-  context.emit({
-    ...readCursor(context.state, cursorRow),
-    next,
-    ...NO_LEASE,
-    ...NO_ATTEMPT,
-  });
+  context.emit({ ...released(movedTo(readCursor(context.state, cursorRow), next)), ...NO_ATTEMPT });
 }
 
 /** Commits on delivery: at most once, no lease, always the first attempt. */
 function commit(context: PlanContext, cursor: CursorPutEffect, toExclusive: number): number {
-  context.emit({ ...cursor, next: toExclusive, retryCount: 0, ...NO_LEASE, ...NO_ATTEMPT });
+  context.emit({ ...released(movedTo(cursor, toExclusive)), ...NO_ATTEMPT });
   return 1;
 }
 
@@ -147,8 +160,14 @@ function lease(
   const attemptFrom = target.group.conflation ? cursor.next : batch.from;
   const isRepeat = cursor.attemptCount > 0 && cursor.attemptFrom === attemptFrom;
   const attemptCount = isRepeat ? cursor.attemptCount + 1 : 1;
+  // A count that names no message is that of the message at the cursor, which retention may have removed.
+  const isUnnamed = (cursor.retries?.failedToExclusive ?? 0) === 0;
+  const isCountStale = isUnnamed && batch.from > cursor.next && !isRepeat;
   context.emit({
-    ...cursor,
+    ...(cursor.retries === undefined
+      ? cursor
+      : withRetries(cursor, { soloLease: 0, backoffUntilUs: 0 })),
+    retryCount: isCountStale ? 0 : cursor.retryCount,
     leaseId: command.leaseId,
     leaseExpiresUs: context.state.nowUs + Math.max(1, seconds) * US_PER_SECOND,
     leaseFrom: batch.from,
@@ -156,6 +175,12 @@ function lease(
     attemptFrom,
     attemptCount,
   });
+  if (target.queue.options.maxDeliveries !== undefined) {
+    claiming.limited = {
+      cursorRow: context.state.cursors.find(target.row, cursor.group),
+      handoutRow: 0,
+    };
+  }
   return attemptCount;
 }
 

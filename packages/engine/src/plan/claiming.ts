@@ -27,6 +27,8 @@ export interface Claiming {
   isCrowded: boolean;
   /** Partitions that have something, but not for this worker. */
   readonly passedOver: (readonly [group: GroupState, ordinal: number])[];
+  /** A delivery whose count depends on whether the pop returns anything else; no hand-out in an ordered group. */
+  limited: { readonly cursorRow: number; readonly handoutRow: number } | undefined;
   /** What a group in pop mode misses in the request. */
   problem: string | undefined;
   /** What kept the last partition that had messages from being claimed. */
@@ -47,16 +49,38 @@ export function seedOfTarget(state: State, { seed, group, row }: ClaimTarget): n
   return seed ?? seedOfGroup(state, group, row);
 }
 
+/** The messages of a partition that a group has yet to get. */
+interface Waiting {
+  readonly row: number;
+  readonly from: number;
+}
+
+/** When the queue's window lets waiting messages through, in microseconds; at most `nowUs` if it does now. */
+export function windowEndUs(
+  state: State,
+  queue: QueueState,
+  { row, from }: Waiting,
+  nowUs: number,
+): number {
+  const { partitions, blocks } = state;
+  const { windowUs, windowMaxUs } = queue;
+  if (windowUs === 0) return 0;
+  const quietUs = partitions.lastAppendUs.get(row) + windowUs;
+  if (quietUs <= nowUs || windowMaxUs === Infinity || from >= partitions.tail.get(row))
+    return quietUs;
+  const oldest = blocks.firstAtOrAfter(row, Math.max(from, partitions.logStart.get(row)));
+  return Math.min(quietUs, (oldest?.createdUs ?? Infinity) + windowMaxUs);
+}
+
 /** Offset where what is held back starts, -1 when the queue's window holds everything back. */
-export function visibleEnd(state: State, queue: QueueState, row: number): number {
+export function visibleEnd(state: State, queue: QueueState, waiting: Waiting): number {
   const { partitions, blocks, nowUs } = state;
-  const { windowUs, delayUs } = queue;
-  if (windowUs > 0) {
-    const quietUs = partitions.lastAppendUs.get(row) + windowUs;
-    if (quietUs > nowUs) {
-      deferUntil(state, row, quietUs);
-      return -1;
-    }
+  const { delayUs } = queue;
+  const { row } = waiting;
+  const endUs = windowEndUs(state, queue, waiting, nowUs);
+  if (endUs > nowUs) {
+    deferUntil(state, row, endUs);
+    return -1;
   }
   const tail = partitions.tail.get(row);
   if (delayUs === 0) return tail;

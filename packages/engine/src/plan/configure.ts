@@ -4,16 +4,11 @@
 import {
   CONFIGURED_QUEUE_DEFAULTS,
   EFFECT,
+  patchQueueOptions,
   QUEUE_OPTION_NAMES,
   tenantField,
 } from '@queen-ts/protocol';
-import type {
-  ConfigureCommand,
-  ConfigureOutcome,
-  QueueOptions,
-  QueueOptionsPatch,
-  Refused,
-} from '@queen-ts/protocol';
+import type { ConfigureCommand, ConfigureOutcome, QueueOptions, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from './context.ts';
 import { refuseNewQueue } from './queues.ts';
 
@@ -30,7 +25,7 @@ export function planConfigure(
   const known = context.scope.queueNamed(command.queue);
   const base =
     command.mode === 'merge' && known !== undefined ? known.options : CONFIGURED_QUEUE_DEFAULTS;
-  const options = clamp(merge(base, command.options));
+  const options = clamp(patchQueueOptions(base, command.options));
   const id = known?.id ?? command.queueId;
   if (known === undefined || !areEqual(known.options, options)) {
     context.emit({
@@ -46,17 +41,6 @@ export function planConfigure(
   return { kind: 'configure', queue: command.queue, queueId: id, options };
 }
 
-/** Absent keys keep the value of `base`; null is the default of `/configure`. */
-function merge(base: QueueOptions, patch: QueueOptionsPatch): QueueOptions {
-  const values: Record<string, number | boolean | string> = { ...base };
-  for (const name of QUEUE_OPTION_NAMES) {
-    const value = patch[name];
-    if (value === undefined) continue;
-    values[name] = value ?? CONFIGURED_QUEUE_DEFAULTS[name];
-  }
-  return values as unknown as QueueOptions;
-}
-
 function clamp(options: QueueOptions): QueueOptions {
   const { dedupWindowSeconds, minPopWaitTime } = options;
   return {
@@ -67,5 +51,5 @@ function clamp(options: QueueOptions): QueueOptions {
 }
 
 function areEqual(a: QueueOptions, b: QueueOptions): boolean {
-  return QUEUE_OPTION_NAMES.every((name) => a[name] === b[name]);
+  return QUEUE_OPTION_NAMES.every((name) => String(a[name]) === String(b[name]));
 }

@@ -1,7 +1,7 @@
 // Cursor rows as planning reads and rewrites them.
 
-import { EFFECT, ZERO_ID } from '@queen-ts/protocol';
-import type { CursorPutEffect } from '@queen-ts/protocol';
+import { CURSOR_RETRIES_FIELDS, cursorRetriesOf, EFFECT, ZERO_ID } from '@queen-ts/protocol';
+import type { CursorPutEffect, CursorRetries } from '@queen-ts/protocol';
 import type { State } from '../state/state.ts';
 
 /** The part of a row that describes no lease. */
@@ -14,6 +14,11 @@ export const NO_LEASE = {
 
 /** The part of a row that describes no delivery. */
 export const NO_ATTEMPT = { attemptFrom: 0, attemptCount: 0 } as const;
+
+/** The retry record of a cursor that has none. */
+export const NO_RETRIES = cursorRetriesOf(() => 0);
+
+const NO_FAILURE = { failedFrom: 0, failedToExclusive: 0, failedHash: 0, backoffUntilUs: 0 };
 
 /** A cursor row as it is, to be put again with changes. */
 export function readCursor(state: State, row: number): CursorPutEffect {
@@ -33,6 +38,7 @@ export function readCursor(state: State, row: number): CursorPutEffect {
     settledLeaseId: cursors.settledLeaseId(row),
     settledFrom: cursors.settledFrom.get(row),
     settledToExclusive: cursors.settledToExclusive.get(row),
+    retries: cursors.retries.get(row),
   };
 }
 
@@ -49,5 +55,38 @@ export function newCursor(partition: number, group: number, next: number): Curso
     settledLeaseId: ZERO_ID,
     settledFrom: 0,
     settledToExclusive: 0,
+    retries: undefined,
   };
+}
+
+/** The row with some fields of its retry record changed. A record of zeros is dropped. */
+export function withRetries(
+  cursor: CursorPutEffect,
+  changes: Partial<CursorRetries>,
+): CursorPutEffect {
+  const retries = { ...(cursor.retries ?? NO_RETRIES), ...changes };
+  const isEmpty = CURSOR_RETRIES_FIELDS.every((name) => retries[name] === 0);
+  return { ...cursor, retries: isEmpty ? undefined : retries };
+}
+
+/** The row without its lease. */
+export function released(cursor: CursorPutEffect): CursorPutEffect {
+  const free = { ...cursor, ...NO_LEASE };
+  return cursor.retries === undefined ? free : withRetries(free, { soloLease: 0 });
+}
+
+/** The row moved forward to `next`, without what it counted for the messages before that. */
+export function movedTo(cursor: CursorPutEffect, next: number): CursorPutEffect {
+  if (next === cursor.next) return cursor;
+  const { retries } = cursor;
+  if (retries === undefined) return { ...cursor, next, retryCount: 0 };
+  const isFailedAhead = retries.failedToExclusive > 0 && retries.failedFrom >= next;
+  return withRetries(
+    { ...cursor, next, retryCount: isFailedAhead ? cursor.retryCount : 0 },
+    {
+      ...(!isFailedAhead && NO_FAILURE),
+      ...(retries.batchToExclusive <= next && { batchExpiries: 0, batchToExclusive: 0 }),
+      ...(retries.soloOffset < next && { soloExpiries: 0, soloOffset: 0 }),
+    },
+  );
 }

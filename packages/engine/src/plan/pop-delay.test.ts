@@ -112,3 +112,31 @@ describe('windowBuffer', () => {
     expect(driver.signals()).toEqual([{ queue: 'q', group: undefined, partition: 'Default' }]);
   });
 });
+
+describe('windowBufferMaxSeconds', () => {
+  test('counts from the oldest message that each group waits for', () => {
+    const driver = new EngineDriver();
+    driver.configure('q', { windowBuffer: 2, windowBufferMaxSeconds: 3 });
+    const sizes = { early: [], late: [] };
+    for (let second = 0; second < 8; second += 1) {
+      driver.push({ queue: 'q', data: second });
+      for (const group of second < 5 ? ['early'] : ['early', 'late']) {
+        sizes[group].push(driver.pop({ queue: 'q', group, autoAck: true }).messages.length);
+      }
+      driver.wait(1);
+    }
+    expect(sizes).toEqual({ early: [0, 0, 0, 4, 0, 0, 0, 4], late: [6, 0, 0] });
+  });
+
+  test('frees a waiting partition when it is set', () => {
+    const driver = new EngineDriver();
+    driver.configure('q', { windowBuffer: 60 });
+    driver.push({ queue: 'q' });
+    driver.wait(5);
+    expect(driver.pop({ queue: 'q' }).reason).toBe('window');
+    driver.signals();
+    driver.configure('q', { windowBufferMaxSeconds: 5 });
+    expect(driver.signals()).not.toEqual([]);
+    expect(driver.pop({ queue: 'q' }).messages).toHaveLength(1);
+  });
+});

@@ -86,6 +86,11 @@ export function mayClaimMore(claiming: Claiming): boolean {
 function nextCandidate(context: PlanContext, claiming: Claiming, group: GroupState): number {
   const { state } = context;
   const { partitions } = group.queue;
+  if (group.soloOrdinal >= 0 && claiming.claims.length === 0) {
+    const row = group.soloOrdinal < partitions.end ? partitions.row(group.soloOrdinal) : 0;
+    group.soloOrdinal = -1;
+    if (row !== 0) return row;
+  }
   for (;;) {
     // Walk and ring take turns, so that neither starves the other.
     if (group.walkFrom < partitions.end) claiming.scansLeft -= walk(state, group);
@@ -141,6 +146,7 @@ export function countBlocked(group: GroupState, reason: EmptyReason): void {
  */
 export function standingReason({ state, capped }: PlanContext, group: GroupState): EmptyReason {
   if (group.leases > 0) return group.consumption.drain === undefined ? 'leased' : 'draining';
+  if (group.backoffs > 0 && !group.isShared) return 'delayed';
   if (group.handouts > 0 && group.isShared) return group.blockedBy;
   if (group.isShared && capped.has(group)) return 'node_cap';
   return group.queue.holdAt(state.nowUs) ?? 'empty';

@@ -15,6 +15,7 @@ import { ensureKnown, ensureRegistered, isCrowded, seedOfCall, tooManyGroups } f
 import { admitGroup, claimQueue, countBlocked, isUnfit, noteConflation } from './pop-queue.ts';
 import { recallAttempt, receiptsOf } from '../pop-mode/recall.ts';
 import { ensureQueue, refuseNewQueue } from './queues.ts';
+import { noteSolo } from './solo.ts';
 
 /** Plans a pop. */
 export function planPop(context: PlanContext, command: PopCommand): PopOutcome | Refused {
@@ -37,6 +38,7 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
     isForeign: false,
     isCrowded: false,
     passedOver: [],
+    limited: undefined,
     problem: undefined,
     reason: 'empty',
     isCut: false,
@@ -46,6 +48,7 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
     const repeated = recallAttempt(context, command);
     if (repeated !== undefined) return repeated;
     popScope(context, claiming);
+    noteSolo(context, claiming);
   }
   for (const [group, ordinal] of claiming.passedOver) group.offer(ordinal);
   if (claiming.problem !== undefined && claiming.claims.length === 0) {

@@ -3,7 +3,7 @@
 import type { ReleaseCommand, ReleaseOutcome } from '@queen-ts/protocol';
 import { releaseClaim } from '../pop-mode/reclaim.ts';
 import type { PlanContext } from './context.ts';
-import { NO_ATTEMPT, NO_LEASE, readCursor } from './cursor-row.ts';
+import { NO_ATTEMPT, readCursor, released } from './cursor-row.ts';
 import { liveLeases } from './leases.ts';
 
 /** Plans a release. The retry counter stays, the attempt is taken back. */
@@ -15,8 +15,7 @@ export function planRelease(context: PlanContext, command: ReleaseCommand): Rele
       cursor.attemptCount > 1
         ? { attemptFrom: cursor.attemptFrom, attemptCount: cursor.attemptCount - 1 }
         : NO_ATTEMPT;
-    context.emit({ ...cursor, ...NO_LEASE, ...attempt });
+    context.emit({ ...released(cursor), ...attempt });
   }
-  const released = rows.length + releaseClaim(context, command.leaseId);
-  return { kind: 'release', released };
+  return { kind: 'release', released: rows.length + releaseClaim(context, command.leaseId) };
 }

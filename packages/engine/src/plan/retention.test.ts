@@ -236,3 +236,56 @@ describe('cleanup', () => {
     expect(driver.pop({ queue: 'q', group: 'g' }).messages).toMatchObject([{ data: 'new' }]);
   });
 });
+
+describe('a subscribed group without a cursor', () => {
+  function withGroup(fields) {
+    const driver = new EngineDriver();
+    driver.configure('q', { retentionEnabled: true, completedRetentionSeconds: 1, namespace: 'n' });
+    const pushConsumed = (data) => {
+      driver.push({ queue: 'q', partition: 'p', data });
+      driver.pop({ queue: 'q', group: 'a', autoAck: true });
+      driver.wait(2);
+    };
+    pushConsumed('before');
+    const subscribe = () => driver.pop({ group: 'b', autoAck: true, ...fields });
+    const retained = () => {
+      driver.cycle(() => driver.engine.planRetention(100));
+      return driver.engine.state.queues.get(1).retainedMessages;
+    };
+    return { driver, pushConsumed, subscribe, retained };
+  }
+
+  test.each([{ queue: 'q' }, { namespace: 'n' }])(
+    'holds only what came after it asked for new messages: %o',
+    (scope) => {
+      const { pushConsumed, subscribe, retained } = withGroup({
+        ...scope,
+        subscription: { mode: 'new' },
+      });
+      subscribe();
+      pushConsumed('after');
+      expect(retained()).toBe(1);
+      expect(subscribe().messages).toMatchObject([{ data: 'after' }]);
+      expect(retained()).toBe(0);
+    },
+  );
+
+  test('holds a partition that was removed as idle and is used again', () => {
+    const { driver, pushConsumed, subscribe, retained } = withGroup({ queue: 'q' });
+    subscribe();
+    expect(retained()).toBe(0);
+    driver.cycle(() => driver.engine.planCleanup({ budget: 100, idleUs: 1 }));
+    expect(driver.engine.partitionCount()).toBe(0);
+    pushConsumed('again');
+    expect(retained()).toBe(1);
+    driver.cycle(() => driver.engine.planCleanup({ budget: 100, idleUs: 1 }));
+    expect(subscribe().messages).toMatchObject([{ data: 'again' }]);
+  });
+
+  test('is not a group that only pops another partition', () => {
+    const { driver, subscribe, retained } = withGroup({ queue: 'q', partition: 'other' });
+    driver.push({ queue: 'q', partition: 'other' });
+    subscribe();
+    expect(retained()).toBe(1);
+  });
+});

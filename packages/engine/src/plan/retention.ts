@@ -1,5 +1,5 @@
 // Retention (wire contract §13): the oldest whole appends of a partition go when a rule of the queue lets
-// them. Leases do not protect; dead letters and the memory of ids are not touched.
+// them. Leases do not protect; dead letters and the memory of ids are not touched here.
 
 import { EFFECT } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
@@ -26,7 +26,7 @@ const SINK_HOLD_SECONDS_DEFAULT = 604_800;
 interface Cutoffs {
   /** Consumed or not. */
   readonly anyUs: number;
-  /** Only below the lowest cursor. */
+  /** Only if no group has yet to complete them. */
   readonly completedUs: number;
 }
 
@@ -115,9 +115,12 @@ function removalOf(state: State, queue: QueueState, row: number): Removal {
   const oldestUs = blocks.tails.oldestUs(row);
   const logStart = partitions.logStart.get(row);
   if (oldestUs === 0 || oldestUs >= Math.max(cutoffs.anyUs, cutoffs.completedUs)) return NOTHING;
-  const completedTo = cutoffs.completedUs > 0 ? lowestNext(state, queue, row) : 0;
+  const { completedTo, subscribedUs } =
+    cutoffs.completedUs > 0 ? progressOf(state, queue, row) : NO_PROGRESS;
+  const completedUs = Math.min(cutoffs.completedUs, subscribedUs);
   // Without looking the oldest block up, which may have to be read.
-  if (oldestUs >= cutoffs.anyUs && completedTo <= logStart) return NOTHING;
+  if (oldestUs >= cutoffs.anyUs && (completedTo <= logStart || oldestUs >= completedUs))
+    return NOTHING;
   const costEnd = openBlocks.costBytes + COST_BYTES_PER_VISIT;
   let block = blocks.oldest(row);
   let count = 0;
@@ -125,7 +128,7 @@ function removalOf(state: State, queue: QueueState, row: number): Removal {
   let isAll = true;
   for (; block !== undefined; block = blocks.next(row, block)) {
     const { baseOffset, createdUs } = block;
-    const isCompleted = createdUs < cutoffs.completedUs && baseOffset + block.count <= completedTo;
+    const isCompleted = createdUs < completedUs && baseOffset + block.count <= completedTo;
     if (createdUs >= cutoffs.anyUs && !isCompleted) break;
     isAll = count < BLOCKS_PER_VISIT && openBlocks.costBytes < costEnd;
     if (!isAll) break;
@@ -142,14 +145,25 @@ function removalOf(state: State, queue: QueueState, row: number): Removal {
   return { left, leftBytes: partitions.retainedBytes.get(row) - bytes, isAll };
 }
 
-/** Lowest cursor of a partition over all groups, queue mode included; 0 without any. */
-function lowestNext(state: State, queue: QueueState, row: number): number {
+/** How far the groups of a queue, queue mode included, have come in a partition. */
+interface Progress {
+  /** The lowest cursor; 0 without any. */
+  readonly completedTo: number;
+  /** Appends from this time on are still due to a subscribed group that has no cursor there. */
+  readonly subscribedUs: number;
+}
+
+const NO_PROGRESS: Progress = { completedTo: 0, subscribedUs: 0 };
+
+function progressOf(state: State, queue: QueueState, row: number): Progress {
   let lowest = Infinity;
+  let subscribedUs = Infinity;
   for (const group of queue.groups) {
     const cursorRow = state.cursors.find(row, group.number);
     if (cursorRow !== 0) lowest = Math.min(lowest, state.cursors.next.get(cursorRow));
+    else if (group.isRegistered) subscribedUs = Math.min(subscribedUs, group.fromUs);
   }
-  return lowest === Infinity ? 0 : lowest;
+  return lowest === Infinity ? NO_PROGRESS : { completedTo: lowest, subscribedUs };
 }
 
 function hasLiveLease(state: State, queue: QueueState, row: number): boolean {

@@ -109,12 +109,14 @@ describe('failed', () => {
     }
   });
 
-  test('stays charged through a partial ack and a retry', () => {
+  test('starts anew behind a partial ack, and stays charged through a retry', () => {
     const { driver, pop } = withMessages(2, { retryLimit: 1 });
     driver.ack([item(pop(), 0, 'failed')], GROUP);
     const second = pop();
     driver.ack([item(second, 0)], GROUP);
     driver.ack([item(second, 1, 'retry')], GROUP);
+    driver.ack([item(pop(), 0, 'failed')], GROUP);
+    driver.ack([item(pop(), 0, 'retry')], GROUP);
     expect(dead(driver)).toBe(0);
     driver.ack([item(pop(), 0, 'failed')], GROUP);
     expect(driver.deadLetters()).toMatchObject([{ offset: 1, retryCount: 1 }]);
@@ -206,7 +208,7 @@ describe('dlq', () => {
     expect(dead(driver)).toBe(1);
   });
 
-  test('followed by a failed with budget left stops there and keeps the counter', () => {
+  test('followed by a failed with budget left stops there and counts that failure', () => {
     const { driver, pop } = withMessages(3, { retryLimit: 1 });
     driver.ack([item(pop(), 0, 'failed')], GROUP);
     const popped = pop();
@@ -215,7 +217,7 @@ describe('dlq', () => {
     // Every failed or dlq item of a target that filed something says so.
     expect(answers.map((answer) => answer.dlq)).toEqual([true, true]);
     expect(dead(driver)).toBe(1);
-    // One charge is left over: one more is allowed, the next files.
+    // It has failed once: one more is allowed, the next files.
     driver.ack([item(pop(), 0, 'failed')], GROUP);
     expect(dead(driver)).toBe(1);
     driver.ack([item(pop(), 0, 'failed')], GROUP);

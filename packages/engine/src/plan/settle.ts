@@ -6,8 +6,9 @@ import { ACK_STATUS } from '@queen-ts/protocol';
 import type { AckCommand, CursorPutEffect } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
-import { NO_ATTEMPT, NO_LEASE, readCursor } from './cursor-row.ts';
+import { movedTo, NO_ATTEMPT, readCursor, released } from './cursor-row.ts';
 import { deadLetterCostMax, fileDeadLetter } from './dead-letter.ts';
+import { Failures, failuresAt } from './failures.ts';
 
 /** Error text of a dead letter whose ack gave none. */
 const DEFAULT_ERROR = 'Retries exhausted';
@@ -57,39 +58,47 @@ export function settle(
 ): SettleResult {
   const { marks } = settling;
   const cursor = readCursor(context.state, settling.cursorRow);
-  const isLeased = cursor.leaseToExclusive > 0;
   const head = headOf(marks);
-  const next = nextBelow(marks, cursor.next, head);
-  if (head === Infinity || !isLeased) return complete(context, cursor, next);
+  if (head === Infinity || cursor.leaseToExclusive === 0) {
+    return complete(context, cursor, nextBelow(marks, cursor.next, head));
+  }
+  const { moved, failures } = examine(settling, cursor, head);
   const status = strongestAt(marks, head);
-  const isExhausted = hasNoRetryLeft(settling.queue, cursor.retryCount);
-  const isRetried = status === ACK_STATUS.RETRY || (status === ACK_STATUS.FAILED && !isExhausted);
+  const isFailed = status === ACK_STATUS.FAILED;
+  const isRetried = status === ACK_STATUS.RETRY || (isFailed && !failures.isLast(head));
   if (isRetried && head >= logStartOf(context, settling)) {
-    const charge = status === ACK_STATUS.FAILED ? 1 : 0;
-    context.emit({ ...cursor, next, retryCount: cursor.retryCount + charge, ...NO_LEASE });
+    context.emit(released(isFailed ? failures.charge(context.state, moved, head) : moved));
     return { isReleased: true, deadLettered: 0 };
   }
-  return passHead(context, settling, { cursor, head, isExhausted, room });
+  return passHead(context, settling, { cursor: moved, head, failures, room });
+}
+
+/** The cursor after the completed messages before the head, and the failures that the marks report. */
+function examine(
+  { marks, queue }: Settling,
+  cursor: CursorPutEffect,
+  head: number,
+): { readonly moved: CursorPutEffect; readonly failures: Failures } {
+  const moved = movedTo(cursor, nextBelow(marks, cursor.next, head));
+  const offsets: number[] = [];
+  for (const [offset, { status }] of strongestFrom(marks, head)) {
+    if (status === ACK_STATUS.FAILED) offsets.push(offset);
+  }
+  return { moved, failures: new Failures(moved, queue.options, offsets) };
 }
 
 /** No signal, or none that counts: the completed part moves the cursor. */
 function complete(context: PlanContext, cursor: CursorPutEffect, next: number): SettleResult {
   if (next === cursor.next) return { isReleased: false, deadLettered: 0 };
+  const moved = movedTo(cursor, next);
   if (cursor.leaseToExclusive > 0 && next >= cursor.leaseToExclusive) {
-    context.emit({
-      ...cursor,
-      next,
-      retryCount: 0,
-      ...NO_LEASE,
-      ...NO_ATTEMPT,
-      ...settledBy(cursor, next),
-    });
+    context.emit({ ...released(moved), ...NO_ATTEMPT, ...settledBy(cursor, next) });
     return { isReleased: true, deadLettered: 0 };
   }
   // The marker of a delivery moves along with its lease and keeps its count. Without a lease nobody
   // can tell what of it was delivered: the next delivery is a first one.
   const isDelivered = cursor.leaseToExclusive > 0 && cursor.attemptCount > 0;
-  context.emit({ ...cursor, next, ...(isDelivered ? { attemptFrom: next } : NO_ATTEMPT) });
+  context.emit({ ...moved, ...(isDelivered ? { attemptFrom: next } : NO_ATTEMPT) });
   return { isReleased: false, deadLettered: 0 };
 }
 
@@ -100,17 +109,18 @@ function passHead(
   at: {
     readonly cursor: CursorPutEffect;
     readonly head: number;
-    readonly isExhausted: boolean;
+    readonly failures: Failures;
     readonly room: DeadLetterRoom;
   },
 ): SettleResult {
   const { marks } = settling;
-  const { cursor, isExhausted, room } = at;
+  const { cursor, failures, room } = at;
+  const { partition, group } = cursor;
   const completedTo = nextBelow(marks, 0, Infinity);
   const logStart = logStartOf(context, settling);
   const textOf = errorTexts(settling);
   let deadLettered = 0;
-  let isKeptCounter = false;
+  let isAtFailure = false;
   let isStopped = false;
   let offset = at.head;
   for (const [marked, { status, item }] of strongestFrom(marks, at.head)) {
@@ -122,41 +132,44 @@ function passHead(
       continue;
     }
     if (status === ACK_STATUS.RETRY) break;
+    const isFailed = status === ACK_STATUS.FAILED;
     const isLetter = isFiled(settling.queue, status);
     isStopped = isLetter && room.letterBytesLeft <= 0;
-    if (status === ACK_STATUS.FAILED && (!isExhausted || isStopped)) isKeptCounter = true;
-    if (isKeptCounter || isStopped) break;
+    isAtFailure = isFailed && (isStopped || !failures.isLast(offset));
+    if (isAtFailure || isStopped) break;
     if (isLetter) {
       deadLettered += 1;
-      room.letterBytesLeft -= file(context, cursor, { offset, error: textOf(item) });
+      const retryCount = isFailed ? failures.before(offset) : failuresAt(cursor, offset);
+      const letter = { partition, group, offset, retryCount, error: textOf(item) };
+      room.letterBytesLeft -= fileDeadLetter(context, letter);
     }
     offset = marked + 1;
   }
-  context.emit({
-    ...cursor,
-    next: offset,
-    retryCount: isKeptCounter ? cursor.retryCount : 0,
-    ...NO_LEASE,
+  const moved = {
+    ...released(movedTo(cursor, offset)),
     ...NO_ATTEMPT,
     ...settledBy(cursor, offset),
-  });
+  };
+  context.emit(isAtFailure ? failures.charge(context.state, moved, offset) : moved);
   return { isReleased: true, deadLettered, ...(isStopped ? { stoppedAt: offset } : {}) };
 }
 
 /** Most that filing the dead letters of a target can count for, in bytes. */
 export function deadLettersCostMax(context: PlanContext, settling: Settling): number {
   const { queue, cursorRow, marks } = settling;
-  const { cursors, partitions } = context.state;
-  const isExhausted = hasNoRetryLeft(queue, cursors.deliveries.retryCount.get(cursorRow));
-  const partition = partitions.number.get(cursors.index.partitionOf(cursorRow));
+  const head = headOf(marks);
+  if (head === Infinity) return 0;
+  const cursor = readCursor(context.state, cursorRow);
+  const { failures } = examine(settling, cursor, head);
   const logStart = logStartOf(context, settling);
   const textOf = errorTexts(settling);
   let costBytes = 0;
   marks.items.forEach((item, i) => {
     const status = marks.statuses[item]!;
-    if (marks.offsets[i]! < logStart) return;
-    if (!isFiled(queue, status) || (status === ACK_STATUS.FAILED && !isExhausted)) return;
-    const letter = { partition, offset: marks.offsets[i]!, error: textOf(item) };
+    const offset = marks.offsets[i]!;
+    if (offset < logStart || !isFiled(queue, status)) return;
+    if (status === ACK_STATUS.FAILED && !failures.isLast(offset)) return;
+    const letter = { partition: cursor.partition, offset, error: textOf(item) };
     costBytes += deadLetterCostMax(context.state, letter);
   });
   return costBytes;
@@ -167,24 +180,8 @@ function logStartOf({ state }: PlanContext, { cursorRow }: Settling): number {
   return state.partitions.logStart.get(state.cursors.index.partitionOf(cursorRow));
 }
 
-function hasNoRetryLeft(queue: QueueState, retryCount: number): boolean {
-  return retryCount >= Math.max(0, queue.options.retryLimit);
-}
-
 function isFiled(queue: QueueState, status: number): boolean {
-  if (status === ACK_STATUS.DLQ) return true;
-  const { deadLetterQueue, dlqAfterMaxRetries } = queue.options;
-  return status === ACK_STATUS.FAILED && (deadLetterQueue || dlqAfterMaxRetries);
-}
-
-/** Files one message; returns what that counts for. */
-function file(
-  context: PlanContext,
-  cursor: CursorPutEffect,
-  letter: { readonly offset: number; readonly error: string },
-): number {
-  const { partition, group, retryCount } = cursor;
-  return fileDeadLetter(context, { partition, group, retryCount, ...letter });
+  return status === ACK_STATUS.DLQ || (status === ACK_STATUS.FAILED && queue.keepsDeadLetters);
 }
 
 /** The text of an item: its own error, else the first one of the target that did not complete. */

@@ -15,10 +15,12 @@ import type { Claiming, ClaimTarget } from '../plan/claiming.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { newCursor } from '../plan/cursor-row.ts';
 import { holdsForeignKey } from '../plan/foreign-key.ts';
+import { reserveSolo } from '../plan/solo.ts';
 import { takeSpans } from '../plan/spans.ts';
 import type { GroupState } from '../state/queue-state.ts';
 import { arm } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
+import { batchChargeMax, mustBeAlone } from './delivery-limit.ts';
 import { isLeased, readHandout } from './handout-row.ts';
 import { takeReady } from './ready.ts';
 
@@ -70,8 +72,9 @@ export function claimShared(
     claiming.scansLeft = 0;
     arm(state, group, row);
   }
+  if (!claiming.command.autoAck && !isolate(state, claiming, target, ready)) return 'empty';
   const freshFrom = state.handouts.fresh(cursorRow, state.cursors.next.get(cursorRow));
-  const freshCount = Math.min(room.fresh, budget - ready.length);
+  const freshCount = Math.min(room.fresh, Math.min(budget, claiming.messagesLeft) - ready.length);
   if (ready.length + freshCount === 0) return blocked(target, room.reason);
   const offsets = ready.map((it) => state.handouts.offset.get(it));
   for (let i = 0; i < freshCount; i += 1) offsets.push(freshFrom + i);
@@ -101,6 +104,19 @@ export function claimShared(
   // The next worker may find more here.
   if (claiming.messagesLeft === 0 || taken.isCut) arm(state, group, row);
   return undefined;
+}
+
+/**
+ * Cuts `ready` so that a message that must be alone is either all of it or not part of it. Returns false
+ * when the partition has to wait for the next pop.
+ */
+function isolate(state: State, claiming: Claiming, target: ClaimTarget, ready: number[]): boolean {
+  const position = ready.findIndex((row) => mustBeAlone(state, target.group, row));
+  if (position < 0) return true;
+  const keptCount = position > 0 ? position : Number(reserveSolo(state, claiming, target));
+  for (const row of ready.splice(keptCount)) state.handouts.noteReady(row);
+  if (position > 0) arm(state, target.group, target.row);
+  return keptCount > 0;
 }
 
 /** What is wrong with a pop of a group in pop mode, whether or not there is something to take. */
@@ -164,8 +180,8 @@ function roomFor(
   }
   const messages = command.autoAck ? Infinity : maxInFlight - leased;
   const none = (reason: EmptyReason): Room => ({ messages, fresh: 0, reason });
-  const end = visibleEnd(state, queue, row);
   const fresh = handouts.fresh(cursorRow, cursors.next.get(cursorRow));
+  const end = visibleEnd(state, queue, { row, from: fresh });
   const idle = open > leased ? 'delayed' : leased > 0 ? 'leased' : 'empty';
   if (fresh >= state.partitions.tail.get(row)) return none(idle);
   if (end < 0) return none('window');
@@ -233,7 +249,7 @@ function take(
 /** Leases the messages, or settles them at once; returns what their receipts say. */
 function handOut(
   context: PlanContext,
-  { command }: Claiming,
+  claiming: Claiming,
   taken: {
     readonly target: ClaimTarget;
     readonly cursorRow: number;
@@ -241,6 +257,7 @@ function handOut(
   },
 ): ClaimedHandouts | undefined {
   const { state } = context;
+  const { command } = claiming;
   const { target, cursorRow, offsets } = taken;
   const partition = state.partitions.number.get(target.row);
   const group = target.group.number;
@@ -266,6 +283,7 @@ function handOut(
     const before = handouts.find(cursorRow, offset - 1);
     return row === 0 || before === 0 ? row === before : areAlike(context, before, row);
   };
+  const chargeMax = batchChargeMax(target.group);
   for (const { from, count } of runsOf(offsets, isAlike)) {
     const row = handouts.find(cursorRow, from);
     target.group.count(row === 0 ? 'delivered' : 'redelivered', count);
@@ -285,7 +303,9 @@ function handOut(
             error: '',
           }
         : redelivery({ ...readHandout(state, row), count }, fields);
-    context.emit(effect);
+    const isLimited = effect.charged > chargeMax;
+    context.emit(isLimited ? { ...effect, charged: chargeMax } : effect);
+    if (isLimited) claiming.limited = { cursorRow, handoutRow: handouts.find(cursorRow, from) };
   }
   return showHandouts(state, cursorRow, offsets);
 }

@@ -80,8 +80,7 @@ export function endMessage(
 function filesLetter(group: GroupState, reason: number): boolean {
   const { deadLetter } = group.popOptions;
   if (deadLetter !== 'inherit') return deadLetter === 'on';
-  const { deadLetterQueue, dlqAfterMaxRetries } = group.queue.options;
-  return reason === END_REASON.REJECTED || deadLetterQueue || dlqAfterMaxRetries;
+  return reason === END_REASON.REJECTED || group.queue.keepsDeadLetters;
 }
 
 /** Takes a lost message out of circulation. */

@@ -19,7 +19,7 @@ import type {
   SetModeOutcome,
 } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
-import { NO_ATTEMPT, NO_LEASE, readCursor } from '../plan/cursor-row.ts';
+import { NO_ATTEMPT, readCursor, released } from '../plan/cursor-row.ts';
 import { ensureKnown, isCrowded, tooManyGroups } from '../plan/groups.ts';
 import { IN_ORDER } from '../state/queue-state.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
@@ -149,7 +149,7 @@ function endDeliveries(context: PlanContext, group: GroupState): boolean {
     const row = partitions.row(group.endedTo);
     const cursorRow = row === 0 ? 0 : state.cursors.find(row, group.number);
     if (cursorRow !== 0 && state.cursors.hasLease(cursorRow)) {
-      context.emit({ ...readCursor(state, cursorRow), ...NO_LEASE, ...NO_ATTEMPT });
+      context.emit({ ...released(readCursor(state, cursorRow)), ...NO_ATTEMPT });
     }
     if (cursorRow !== 0 && !freeHandouts(context, group, cursorRow, budget)) return false;
     budget.left -= 1;

@@ -201,7 +201,9 @@ describe('settling by receipts', () => {
     driver.checksRows = false;
     driver.configure('q', { deadLetterQueue: true });
     driver.push(Array.from({ length: count }, () => ({ queue: 'q', data: text })));
-    expect(take(driver, count).messages).toHaveLength(count);
+    driver.cycle(() => {
+      for (let i = 0; i < count; i += 1) take(driver, 1);
+    });
     driver.wait(60);
     const before = driver.entries.length;
     for (let cycles = 0; driver.engine.counters().handouts > 0 && cycles < 100; cycles += 1) {
@@ -453,7 +455,8 @@ describe('settling by receipts', () => {
     driver.wait(60);
     sweep(driver);
     expect(driver.deadLetters()).toEqual([]);
-    expect(take(driver, 2).messages.map(({ attempt }) => attempt)).toEqual([2, 2]);
+    const again = [take(driver, 1), take(driver, 1)].flatMap((it) => it.messages);
+    expect(again.map(({ attempt }) => attempt)).toEqual([2, 2]);
     driver.wait(61);
     sweep(driver);
     expect(driver.deadLetters()).toHaveLength(2);

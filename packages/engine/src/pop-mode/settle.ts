@@ -16,7 +16,8 @@ import {
 import type { SettleCommand, SettleOutcome } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
 import type { GroupState } from '../state/queue-state.ts';
-import { isAtLimit, waitOf } from '../state/readiness.ts';
+import { waitOf } from '../state/readiness.ts';
+import { batchChargeMax, isLastFailure } from './delivery-limit.ts';
 import { endMessage, letGo } from './end-message.ts';
 import { readHandout, waiting } from './handout-row.ts';
 import { verifyReceipt } from './verify.ts';
@@ -150,14 +151,14 @@ function fail(
   const { state } = context;
   const { command, item, outcome } = it;
   const { group, row } = at;
-  const { retryLimit, maxDeliveries, backoffMs } = group.popOptions;
+  const { retryLimit, backoffMs } = group.popOptions;
   const handout = readHandout(state, row);
   const failures = handout.failures + 1;
   // A failure that says nothing leaves what the one before it said.
   const error = shortened(command.errors?.[item] ?? '') || handout.error;
   outcome.failures[item] = failures;
   const isExhausted = failures > retryLimit;
-  if (isExhausted || (maxDeliveries > 0 && handout.charged >= maxDeliveries)) {
+  if (isExhausted || isLastFailure(group, handout, failures)) {
     if (at.room.letterBytesLeft <= 0) {
       outcome.codes[item] = RECEIPT_CODE.TOO_MUCH;
       return;
@@ -186,7 +187,8 @@ function giveBack(
   const { command, item, outcome } = it;
   const handout = readHandout(state, at.row);
   const charged = refunded(handout);
-  if (charged === handout.charged && isAtLimit(state, at.row, at.group)) {
+  const unrefunded = handout.attempt - REFUNDED_ATTEMPTS_MAX;
+  if (unrefunded > 0 && Math.max(charged, unrefunded) > batchChargeMax(at.group)) {
     end(context, it, { ...at, reason: END_REASON.MAX_DELIVERIES });
     return;
   }

@@ -1,10 +1,12 @@
-// What pop mode does unasked: messages that were delivered often enough end without a further pop, groups
-// change their mode when nothing is in flight any more, and old keys go.
+// What groups need although nobody pops: messages that were delivered often enough end, groups change
+// their mode when nothing is in flight any more, and old keys go.
 
 import { EFFECT, END_REASON } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
+import { sweepExpiries } from '../plan/expiries.ts';
 import { endWindow, isAtLimit, isLost, noteLost, startWalk } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
+import { spareBatched } from './delivery-limit.ts';
 import { endMessage, letGo } from './end-message.ts';
 import { keysInUse } from './receipt-keys.ts';
 import { settleDrain } from './set-mode.ts';
@@ -14,7 +16,9 @@ const LOOKED_AT_MAX = 1000;
 const COST_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Whether there is something to sweep, or may soon be. */
-export function needsSweep({ handouts, draining, receiptKeys }: State): boolean {
+export function needsSweep(state: State): boolean {
+  const { handouts, draining, receiptKeys, cursors, leaseEnds, expiredSolos } = state;
+  if (expiredSolos.size > 0 || (cursors.retries.count > 0 && leaseEnds.size > 0)) return true;
   return handouts.count > 0 || draining.size > 0 || receiptKeys.length > 1;
 }
 
@@ -22,6 +26,7 @@ export function needsSweep({ handouts, draining, receiptKeys }: State): boolean 
 export function planSweep(context: PlanContext): boolean {
   const { state, limits, capped } = context;
   let isComplete = endSpent(context);
+  isComplete = sweepExpiries(context) && isComplete;
   for (const group of state.draining) isComplete = settleDrain(context, group) && isComplete;
   if (capped.size > 0 && state.handouts.count < limits.handoutsMax) {
     for (const group of capped) startWalk(state, group);
@@ -63,6 +68,7 @@ function endRow(context: PlanContext, row: number): void {
   // The message may have been taken once more.
   if (state.handouts.visibleUs.get(row) > state.nowUs) return;
   if (state.handouts.isClaimed(row) && isAtLimit(state, row, group)) {
+    if (spareBatched(context, group, row)) return;
     endMessage(context, row, { group, reason: END_REASON.MAX_DELIVERIES });
   } else endWindow(state, row, group);
 }

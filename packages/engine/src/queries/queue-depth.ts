@@ -1,6 +1,7 @@
 // How much of a queue waits for a group, and how much of it could be claimed now (wire contract §7).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
+import { windowEndUs } from '../plan/claiming.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
 import { NamePage } from './name-page.ts';
 import type { PageFilter } from './queue-view.ts';
@@ -111,22 +112,24 @@ function depthFor(
   const { state } = view;
   const cursorRow = group === undefined ? 0 : state.cursors.find(row, group.number);
   const { next, from, pending, processing } = countUnsettled(view, { row, cursorRow, group });
-  const visible = visibleEnd(view, queue, row);
   if (group?.isShared === true) {
     const fresh = Math.max(from, state.handouts.fresh(cursorRow, next));
+    const visible = visibleEnd(view, queue, row, fresh);
     const ready = countReady(view, cursorRow, group) + Math.max(0, visible - fresh);
     return { pending, processing, ready };
   }
-  if (cursorRow !== 0 && state.cursors.isLeased(cursorRow, view.nowUs)) {
+  const isLeased = cursorRow !== 0 && state.cursors.isLeased(cursorRow, view.nowUs);
+  if (isLeased || state.cursors.backoffUntilUs(cursorRow) > view.nowUs) {
     return { pending, processing, ready: 0 };
   }
+  const visible = visibleEnd(view, queue, row, from);
   return { pending, processing, ready: Math.min(pending, Math.max(0, visible - from)) };
 }
 
 /** Offset where what is held back starts. */
-function visibleEnd(view: EngineView, queue: QueueState, row: number): number {
+function visibleEnd(view: EngineView, queue: QueueState, row: number, from: number): number {
   const { partitions, blocks } = view.state;
-  if (partitions.lastAppendUs.get(row) + queue.windowUs > view.nowUs) return 0;
+  if (windowEndUs(view.state, queue, { row, from }, view.nowUs) > view.nowUs) return 0;
   const tail = partitions.tail.get(row);
   if (queue.delayUs === 0) return tail;
   return blocks.firstSince(row, view.nowUs - queue.delayUs + 1)?.baseOffset ?? tail;

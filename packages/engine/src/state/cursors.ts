@@ -1,11 +1,14 @@
 // The table of cursors: what a group has acked and leased in a partition. A row exists from the first
 // delivery on. A lease stays in its row after it ran out, until the next claim or ack: running out is
-// a matter of time, not an effect. What only some rows have at a time is kept apart (`deliveries.ts`).
+// a matter of time, not an effect. What only some rows have at a time is kept apart (`deliveries.ts`,
+// `retries.ts`).
 
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, Id128 } from '@queen-ts/protocol';
 import { Deliveries } from './deliveries.ts';
 import type { FrozenDeliveries } from './deliveries.ts';
+import { Retries } from './retries.ts';
+import type { RetriesReader } from './retries.ts';
 import { U32Column, U48Column } from '../tables/chunked-columns.ts';
 import type { FrozenColumn } from '../tables/chunked-columns.ts';
 import { CursorIndex } from '../tables/cursor-index.ts';
@@ -17,6 +20,7 @@ export interface FrozenCursors {
   readonly count: number;
   readonly keys: FrozenCursorKeys;
   readonly deliveries: FrozenDeliveries;
+  readonly retries: RetriesReader;
   readonly next: FrozenColumn;
   readonly settledFrom: FrozenColumn;
   readonly settledToExclusive: FrozenColumn;
@@ -29,6 +33,7 @@ export class Cursors {
   readonly index: CursorIndex;
   /** Lease, attempts and retries. */
   readonly deliveries: Deliveries;
+  readonly retries = new Retries();
   /** First offset that is not acked. */
   readonly next = new U48Column();
   readonly settledFrom = new U48Column();
@@ -50,7 +55,7 @@ export class Cursors {
   /** Allocated size in bytes. */
   get bytes(): number {
     const words = this.#settledWords.reduce((sum, column) => sum + column.bytes, 0);
-    const columns = this.next.bytes * 3 + words;
+    const columns = this.next.bytes * 3 + words + this.retries.bytes;
     return columns + this.index.bytes + this.deliveries.bytes + this.#rows.bytes;
   }
 
@@ -82,11 +87,13 @@ export class Cursors {
       this.#settledWords[word]!.set(row, effect.settledLeaseId[word]!);
     }
     this.deliveries.put(row, effect);
+    this.retries.put(row, effect.retries);
   }
 
   /** Removes a row. */
   remove(row: number): void {
     this.deliveries.remove(row);
+    this.retries.put(row, undefined);
     this.index.remove(row);
     this.#rows.free(row);
   }
@@ -99,6 +106,11 @@ export class Cursors {
   /** Whether the row carries a lease that ends after `nowUs`. */
   isLeased(row: number, nowUs: number): boolean {
     return this.deliveries.leaseExpiresUs.get(row) > nowUs;
+  }
+
+  /** End of the row's backoff in microseconds, which may have passed; 0 without one, and for row 0. */
+  backoffUntilUs(row: number): number {
+    return this.retries.get(row)?.backoffUntilUs ?? 0;
   }
 
   /** Id of the row's lease, or {@link ZERO_ID}. */
@@ -120,6 +132,7 @@ export class Cursors {
       count: this.count,
       keys: this.index.freeze(),
       deliveries: this.deliveries.freeze(),
+      retries: this.retries.freeze(),
       next: this.next.freeze(),
       settledFrom: this.settledFrom.freeze(),
       settledToExclusive: this.settledToExclusive.freeze(),
@@ -133,6 +146,7 @@ export class Cursors {
     for (const column of [...offsets, ...this.#settledWords]) column.thaw();
     this.index.thaw();
     this.deliveries.thaw();
+    this.retries.thaw();
   }
 
   #allocate(): number {

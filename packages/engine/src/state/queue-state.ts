@@ -50,6 +50,8 @@ export class QueueState {
   retainedBlocks = 0;
   retainedBytes = 0;
   deadLetters = 0;
+  /** Row of its oldest dead letter, 0 without any. Derived. */
+  oldestDeadLetter = 0;
   /** Time of the newest append that its partitions saw, 0 before the first. Derived. */
   newestAppendUs = 0;
 
@@ -90,6 +92,11 @@ export class QueueState {
     this.#groupsByName?.delete(group.name);
   }
 
+  /** Whether messages that are given up become dead letters; otherwise they are dropped. */
+  get keepsDeadLetters(): boolean {
+    return this.options.deadLetterQueue || this.options.dlqAfterMaxRetries;
+  }
+
   /** Age at which an append becomes deliverable, in microseconds. */
   get delayUs(): number {
     return Math.max(0, this.options.delayedProcessing) * US_PER_SECOND;
@@ -98,6 +105,11 @@ export class QueueState {
   /** Quiet time before a partition delivers, in microseconds. */
   get windowUs(): number {
     return Math.max(0, this.options.windowBuffer) * US_PER_SECOND;
+  }
+
+  /** Longest time that the window holds a message back, in microseconds; Infinity without a limit. */
+  get windowMaxUs(): number {
+    return (this.options.windowBufferMaxSeconds ?? Infinity) * US_PER_SECOND;
   }
 
   /** What keeps the newest message of the queue from being delivered now, if anything does. */
@@ -168,6 +180,10 @@ export class GroupState {
   /** Cursors, and those among them with a lease whose end has not been noticed. */
   cursors = 0;
   leases = 0;
+  /** Cursors with a backoff whose end has not been noticed. Derived. */
+  backoffs = 0;
+  /** Ordinal of a partition that waits for a pop of its own, or -1: the next pop starts there. Derived. */
+  soloOrdinal = -1;
   /** Dead letters filed for the group: while there are any, its row keeps their group's name. */
   deadLetters = 0;
   #consumption = IN_ORDER;

@@ -20,7 +20,7 @@ export function arm(state: State, group: GroupState, partitionRow: number): void
 export function noteAppend(state: State, queue: QueueState, partitionRow: number): void {
   const lastAppendUs = state.partitions.lastAppendUs.get(partitionRow);
   queue.newestAppendUs = Math.max(queue.newestAppendUs, lastAppendUs);
-  const waitUs = Math.max(queue.delayUs, queue.windowUs);
+  const waitUs = Math.max(queue.delayUs, Math.min(queue.windowUs, queue.windowMaxUs));
   if (waitUs > 0) {
     // A window moves with every append: its timer finds out when it fires.
     deferUntil(state, partitionRow, lastAppendUs + waitUs);
@@ -85,8 +85,27 @@ export function keepLeaseTimer(state: State, cursorRow: number, group: GroupStat
   }
 }
 
+/** Whether a cursor row is in a backoff; if so, makes sure that its end will be noticed. */
+export function noteBackoff(state: State, cursorRow: number, group: GroupState): boolean {
+  const untilUs = state.cursors.backoffUntilUs(cursorRow);
+  if (untilUs <= state.nowUs) return false;
+  if (!state.backoffEnds.has(cursorRow)) group.backoffs += 1;
+  state.backoffEnds.schedule(cursorRow, untilUs);
+  return true;
+}
+
+/** Cancels the backoff timer of a cursor row that is replaced or removed. */
+export function forgetBackoff(state: State, cursorRow: number, group: GroupState): void {
+  if (group.backoffs > 0 && state.backoffEnds.cancel(cursorRow)) group.backoffs -= 1;
+}
+
 /** Notes that a cursor row has no lease, and arms it if there is something to claim. */
 export function noteNoLease(state: State, cursorRow: number, group: GroupState): void {
+  if (noteBackoff(state, cursorRow, group) && !group.isShared) {
+    // An empty discovery pop names the backoff as its reason.
+    group.notifyWatches();
+    return;
+  }
   const partitionRow = state.cursors.index.partitionOf(cursorRow);
   if (state.cursors.next.get(cursorRow) < state.partitions.tail.get(partitionRow)) {
     arm(state, group, partitionRow);
@@ -116,6 +135,7 @@ export function noteHandout(state: State, row: number, group: GroupState): void 
 /**
  * A window or a wait is over: the message may be delivered again, unless it has been often enough or waits
  * a little more because nobody answered.
+ * @param nowUs the time of the timers, which may be ahead of the newest entry.
  */
 export function endWindow(state: State, row: number, group: GroupState, nowUs = state.nowUs): void {
   const { handouts, handoutEnds } = state;
@@ -184,17 +204,25 @@ export function isAtLimit({ handouts }: State, row: number, group: GroupState): 
 
 /** Fires what is due at `nowUs`, at most about `timersMax` timers. Returns whether more is due. */
 export function advanceTimers(state: State, nowUs: number, timersMax: number): boolean {
-  const { leaseEnds, handoutEnds, deferralEnds } = state;
+  const { leaseEnds, handoutEnds, deferralEnds, backoffEnds } = state;
   const fired = leaseEnds.advance(nowUs, (row) => endLease(state, row), timersMax);
   handoutEnds.advance(nowUs, (row) => fireHandout(state, row, nowUs), timersMax);
+  backoffEnds.advance(nowUs, (row) => endBackoff(state, row), timersMax);
+  state.deadLetterExpiry.advance(nowUs, timersMax);
   deferralEnds.advance(nowUs, (row) => endDeferral(state, row, nowUs), timersMax - fired);
   return nextTimerUs(state) <= nowUs;
 }
 
 /** When a timer is due next, in microseconds, rounded up to 1 ms; Infinity when none is set. */
 export function nextTimerUs(state: State): number {
-  const { leaseEnds, handoutEnds, deferralEnds } = state;
-  return Math.min(leaseEnds.nextUs(), handoutEnds.nextUs(), deferralEnds.nextUs());
+  const { leaseEnds, handoutEnds, deferralEnds, backoffEnds, deadLetterExpiry } = state;
+  return Math.min(
+    leaseEnds.nextUs(),
+    handoutEnds.nextUs(),
+    deferralEnds.nextUs(),
+    backoffEnds.nextUs(),
+    deadLetterExpiry.nextTimerUs(),
+  );
 }
 
 function endLease(state: State, delivery: number): void {
@@ -202,6 +230,14 @@ function endLease(state: State, delivery: number): void {
   const group = state.groups.get(state.cursors.index.groupOf(cursorRow));
   if (group === undefined) return;
   group.leases -= 1;
+  if (state.cursors.retries.get(cursorRow)?.soloLease === 1) state.expiredSolos.push(cursorRow);
+  arm(state, group, state.cursors.index.partitionOf(cursorRow));
+}
+
+function endBackoff(state: State, cursorRow: number): void {
+  const group = state.groups.get(state.cursors.index.groupOf(cursorRow));
+  if (group === undefined) return;
+  group.backoffs -= 1;
   arm(state, group, state.cursors.index.partitionOf(cursorRow));
 }
 
@@ -219,7 +255,8 @@ function endDeferral(state: State, partitionRow: number, nowUs: number): void {
   const queue = state.queueOf(partitionRow);
   if (queue === undefined) return;
   const quietUs = state.partitions.lastAppendUs.get(partitionRow) + queue.windowUs;
-  if (queue.windowUs > 0 && quietUs > nowUs) {
+  // A limit on the window depends on where each group stands: their claims set the next timer.
+  if (queue.windowUs > 0 && quietUs > nowUs && queue.windowMaxUs === Infinity) {
     deferUntil(state, partitionRow, quietUs);
     return;
   }

@@ -4,6 +4,7 @@
 
 import type { Id128, ReceiptKey } from '@queen-ts/protocol';
 import { Cursors } from './cursors.ts';
+import { DeadLetterExpiry } from './dead-letter-expiry.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { LabelIndex } from '../discovery/label-index.ts';
 import { Digest } from './digest.ts';
@@ -86,6 +87,7 @@ export class State {
   readonly openBlocks: OpenBlocks;
   readonly dedup: DedupIndex;
   readonly deadLetters = new DeadLetters();
+  readonly deadLetterExpiry = new DeadLetterExpiry(this.deadLetters);
   /** Outcomes by request id: those that nodes minted, and the keys of clients. */
   readonly mintedRequests = new RecentRequests(MINTED_REQUESTS);
   readonly clientRequests = new RecentRequests(CLIENT_REQUESTS);
@@ -109,6 +111,10 @@ export class State {
   /** Ends of leases by row of deliveries, and of delays and windows by partition row. */
   readonly leaseEnds = new TimingWheel();
   readonly deferralEnds = new TimingWheel();
+  /** Ends of backoffs by cursor row. */
+  readonly backoffEnds = new TimingWheel();
+  /** Cursor rows whose lease on a single message has expired: the sweep may have to give it up. */
+  readonly expiredSolos = new ReadyRing();
   /** Ends of windows and waits by row of hand-outs. */
   readonly handoutEnds = new TimingWheel();
   /** Hand-outs whose last delivery is over or whose message is gone, and groups that wait to change their mode. */

@@ -1,5 +1,7 @@
 // What tests of pops and acks start from: messages in a queue, and ack items for what was popped.
 
+import { EngineRestorer } from '../checkpoint/restorer.ts';
+import type { Engine } from '../engine.ts';
 import type { AckItem } from './commands.ts';
 import { EngineDriver } from './driver.ts';
 import type { Popped } from './driver.ts';
@@ -57,4 +59,13 @@ export function data(popped: Popped): unknown[] {
 /** Number of dead letters. */
 export function dead(driver: EngineDriver): number {
   return driver.engine.counters().deadLetters;
+}
+
+/** A new engine, restored from a checkpoint of the leader. */
+export function restoredFrom({ engine, payloads, limits }: EngineDriver): Engine {
+  const frozen = engine.freeze();
+  const restorer = new EngineRestorer({ payloads, limits });
+  for (const piece of frozen.pieces()) restorer.accept(piece);
+  frozen.release();
+  return restorer.finish();
 }

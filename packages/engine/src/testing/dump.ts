@@ -95,6 +95,8 @@ function dumpCursors(state: State, row: number): string[] {
         `settled ${formatUuid(cursors.settledLeaseId(cursor))} [${cursors.settledFrom.get(cursor)}, ${cursors.settledToExclusive.get(cursor)})`,
       ...dumpHandouts(state, cursor),
     );
+    const retries = cursors.retries.get(cursor);
+    if (retries !== undefined) lines.push(`    retries ${JSON.stringify(retries)}`);
   }
   return lines;
 }

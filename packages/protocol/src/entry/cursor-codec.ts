@@ -1,4 +1,4 @@
-// The byte form of a cursor row: a flags byte says which of its three optional parts follow, and
+// The byte form of a cursor row: a flags byte says which of its optional parts follow, and
 // offsets end as sizes, so that an idle cursor takes a few bytes.
 //
 //   varint partition, varint group, u8 CURSOR_FLAG, varint next
@@ -6,25 +6,28 @@
 //   LEASED    lease id, time of expiry, varint from, varint size
 //   ATTEMPTED varint from, varint count
 //   SETTLED   lease id, varint from, varint size
+//   RETRIES   a varint for each of CURSOR_RETRIES_FIELDS (cluster version 2)
 
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
-import { EFFECT, ZERO_ID } from './effects.ts';
+import { CURSOR_RETRIES_FIELDS, cursorRetriesOf, EFFECT, ZERO_ID } from './effects.ts';
 import type { CursorPutEffect } from './effects.ts';
 import { readId, readTime, writeId, writeTime } from './fields.ts';
 
-const CURSOR_FLAG = { RETRIED: 1, LEASED: 2, ATTEMPTED: 4, SETTLED: 8 } as const;
-const CURSOR_FLAGS_ALL = 15;
+const CURSOR_FLAG = { RETRIED: 1, LEASED: 2, ATTEMPTED: 4, SETTLED: 8, RETRIES: 16 } as const;
+const CURSOR_FLAGS_ALL = 31;
 
 /** Writes the fields of a cursor row. Times are relative to `nowUs`. */
 export function writeCursorPut(writer: ByteWriter, effect: CursorPutEffect, nowUs: number): void {
   const isLeased = effect.leaseToExclusive !== 0;
   const isSettled = effect.settledToExclusive !== 0;
+  const { retries } = effect;
   const flags =
     (effect.retryCount > 0 ? CURSOR_FLAG.RETRIED : 0) |
     (isLeased ? CURSOR_FLAG.LEASED : 0) |
     (effect.attemptCount > 0 ? CURSOR_FLAG.ATTEMPTED : 0) |
-    (isSettled ? CURSOR_FLAG.SETTLED : 0);
+    (isSettled ? CURSOR_FLAG.SETTLED : 0) |
+    (retries === undefined ? 0 : CURSOR_FLAG.RETRIES);
   writer.varint(effect.partition);
   writer.varint(effect.group);
   writer.u8(flags);
@@ -45,6 +48,8 @@ export function writeCursorPut(writer: ByteWriter, effect: CursorPutEffect, nowU
     writer.varint(effect.settledFrom);
     writer.varint(effect.settledToExclusive - effect.settledFrom);
   }
+  if (retries === undefined) return;
+  for (const name of CURSOR_RETRIES_FIELDS) writer.varint(retries[name]);
 }
 
 /** Reads the fields of a cursor row. */
@@ -67,7 +72,7 @@ export function readCursorPut(reader: ByteReader, nowUs: number): CursorPutEffec
   const settledLeaseId = isSettled ? readId(reader) : ZERO_ID;
   const settledFrom = isSettled ? reader.varint() : 0;
   const settledToExclusive = isSettled ? settledFrom + reader.varint() : 0;
-  return {
+  const cursor = {
     kind: EFFECT.CURSOR_PUT,
     partition,
     group,
@@ -83,4 +88,6 @@ export function readCursorPut(reader: ByteReader, nowUs: number): CursorPutEffec
     settledFrom,
     settledToExclusive,
   };
+  if ((flags & CURSOR_FLAG.RETRIES) === 0) return cursor;
+  return { ...cursor, retries: cursorRetriesOf(() => reader.varint()) };
 }

@@ -134,7 +134,7 @@ export interface CursorPutEffect {
   readonly group: number;
   /** First offset that is not acked: committed + 1. */
   readonly next: number;
-  /** `failed` acks charged since the last reset. */
+  /** `failed` acks of the message that `retries` names; without that, of the one at `next`. */
   readonly retryCount: number;
   /** Lease id, {@link ZERO_ID} without a lease; the four fields after it are 0 then. */
   readonly leaseId: Id128;
@@ -149,6 +149,48 @@ export interface CursorPutEffect {
   readonly settledLeaseId: Id128;
   readonly settledFrom: number;
   readonly settledToExclusive: number;
+  /** Absent while all its fields are 0, and always at cluster version 1. */
+  readonly retries?: CursorRetries | undefined;
+}
+
+/** What an ordered group remembers of messages that failed or whose lease expired. */
+export interface CursorRetries {
+  /**
+   * The message that `retryCount` belongs to, and the end of those that failed with it each time. The
+   * hash tells which offsets of that range did. All 0 without a failure.
+   */
+  readonly failedFrom: number;
+  readonly failedToExclusive: number;
+  readonly failedHash: number;
+  /** End of the wait after the last failure, in microseconds; 0 without one. */
+  readonly backoffUntilUs: number;
+  /** Expired leases of batches, which held every message from the cursor to `batchToExclusive`. */
+  readonly batchExpiries: number;
+  readonly batchToExclusive: number;
+  /** Expired leases that held only the message at `soloOffset`. */
+  readonly soloExpiries: number;
+  readonly soloOffset: number;
+  /** 1 when the cursor's lease is of a pop that returned a single message, else 0. */
+  readonly soloLease: number;
+}
+
+/** The fields of {@link CursorRetries} in storage order. */
+export const CURSOR_RETRIES_FIELDS = [
+  'failedFrom',
+  'failedToExclusive',
+  'failedHash',
+  'backoffUntilUs',
+  'batchExpiries',
+  'batchToExclusive',
+  'soloExpiries',
+  'soloOffset',
+  'soloLease',
+] as const satisfies readonly (keyof CursorRetries)[];
+
+/** Builds the record from the value of each field, in storage order. */
+export function cursorRetriesOf(valueAt: (position: number) => number): CursorRetries {
+  const entries = CURSOR_RETRIES_FIELDS.map((name, position) => [name, valueAt(position)]);
+  return Object.fromEntries(entries) as CursorRetries;
 }
 
 /** Removes the cursor of a group in a partition. */

@@ -1,18 +1,31 @@
 // The byte form of queue options: a varint count, then the values in the order of
-// `QUEUE_OPTION_NAMES`: zigzag varints, booleans as 0 or 1, texts. A reader that knows more options
-// than the entry has gives the missing ones their defaults.
+// `QUEUE_OPTION_NAMES`: zigzag varints, booleans as 0 or 1, texts, lists as a count and varints. The
+// opt-in options are written only when one of them is on. A reader that knows more options than the
+// entry has gives the missing ones their defaults.
 
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
-import { CONFIGURED_QUEUE_DEFAULTS, QUEUE_OPTION_NAMES } from '../queue-options.ts';
+import { BACKOFF_VALUES_MAX } from '../pop-mode.ts';
+import {
+  CONFIGURED_QUEUE_DEFAULTS,
+  hasOptInOption,
+  OPT_IN_OPTION_NAMES,
+  patchQueueOptions,
+  QUEUE_OPTION_NAMES,
+} from '../queue-options.ts';
 import type { QueueOptionName, QueueOptions } from '../queue-options.ts';
+
+/** The options that cluster version 1 knows. */
+const BASE_NAMES = QUEUE_OPTION_NAMES.slice(0, -OPT_IN_OPTION_NAMES.length);
 
 /** Writes all options. */
 export function writeQueueOptions(writer: ByteWriter, options: QueueOptions): void {
-  writer.varint(QUEUE_OPTION_NAMES.length);
-  for (const name of QUEUE_OPTION_NAMES) {
-    const value = options[name];
-    if (typeof value === 'string') writer.string(value);
+  const names = hasOptInOption(options) ? QUEUE_OPTION_NAMES : BASE_NAMES;
+  writer.varint(names.length);
+  for (const name of names) {
+    const value = options[name] ?? 0;
+    if (typeof value === 'object') writeList(writer, value);
+    else if (typeof value === 'string') writer.string(value);
     else if (typeof value === 'boolean') writer.u8(value ? 1 : 0);
     else writer.varint(value < 0 ? -value * 2 - 1 : value * 2);
   }
@@ -23,14 +36,32 @@ export function readQueueOptions(reader: ByteReader): QueueOptions {
   const count = reader.varint();
   if (count > QUEUE_OPTION_NAMES.length) throw new CodecError(`${count} queue options`);
   // Values are set in a copy of the defaults, which keeps one shape: built key by key it takes four times as long.
-  const options: Record<QueueOptionName, number | boolean | string> = {
+  const options: Partial<Record<QueueOptionName, unknown>> = {
     ...CONFIGURED_QUEUE_DEFAULTS,
   };
   for (let i = 0; i < count; i += 1) {
     const name = QUEUE_OPTION_NAMES[i]!;
-    options[name] = readOption(reader, typeof CONFIGURED_QUEUE_DEFAULTS[name]);
+    options[name] =
+      name === 'backoffMs'
+        ? readList(reader)
+        : readOption(reader, typeof CONFIGURED_QUEUE_DEFAULTS[name]);
   }
-  return options as unknown as QueueOptions;
+  // Patching drops the opt-in options that are off.
+  return count > BASE_NAMES.length
+    ? patchQueueOptions(options as QueueOptions, {})
+    : (options as QueueOptions);
+}
+
+/** An absent list is written as the number 0, which is the same byte as an empty one. */
+function writeList(writer: ByteWriter, values: readonly number[]): void {
+  writer.varint(values.length);
+  for (const value of values) writer.varint(value);
+}
+
+function readList(reader: ByteReader): number[] {
+  const length = reader.varint();
+  if (length > BACKOFF_VALUES_MAX) throw new CodecError(`a list of ${length} values`);
+  return Array.from({ length }, () => reader.varint());
 }
 
 function readOption(reader: ByteReader, type: string): number | boolean | string {

@@ -3,6 +3,7 @@
 
 import { readBoolean, readInteger } from '../input/values.ts';
 import { shown } from '../json/shown.ts';
+import { BACKOFF_VALUES_MAX, POP_DURATION_MS_MAX } from '../pop-mode.ts';
 import { CONFIGURED_QUEUE_DEFAULTS } from '../queue-options.ts';
 import type { QueueOptionName } from '../queue-options.ts';
 
@@ -29,6 +30,9 @@ const CLAMPED: Partial<Record<QueueOptionName, Bounds>> = {
   completedRetentionSeconds: NOT_NEGATIVE,
   maxWaitTimeSeconds: NOT_NEGATIVE,
   minPopWaitTime: { min: 0, max: 60_000 },
+  maxDeliveries: NOT_NEGATIVE,
+  windowBufferMaxSeconds: NOT_NEGATIVE,
+  dlqRetentionSeconds: NOT_NEGATIVE,
 };
 
 /** Of integers that are times; a refusal names it, for a time may have been sent as text. */
@@ -42,16 +46,20 @@ const UNITS: Partial<Record<QueueOptionName, string>> = {
   maxWaitTimeSeconds: 'seconds',
   retentionSinkHoldMaxSeconds: 'seconds',
   minPopWaitTime: 'milliseconds',
+  backoffMs: 'milliseconds',
+  windowBufferMaxSeconds: 'seconds',
+  dlqRetentionSeconds: 'seconds',
 };
 
 /** Integers refused outside. */
 const REQUIRED: Partial<Record<QueueOptionName, Bounds>> = {
   retentionSinkHoldMaxSeconds: { min: 60, max: 31_536_000 },
+  backoffMs: { min: 0, max: POP_DURATION_MS_MAX },
 };
 
 /** A value as it is stored, null for the option's default, or why it is refused. */
 export type OptionResult =
-  | { readonly ok: true; readonly value: number | boolean | string | null }
+  | { readonly ok: true; readonly value: number | boolean | string | readonly number[] | null }
   | { readonly ok: false; readonly message: string };
 
 /** Reads the value sent for an option. */
@@ -59,7 +67,9 @@ export function readOption(name: QueueOptionName, raw: unknown): OptionResult {
   // A label that is no string is an empty one, never an error.
   if (name === 'namespace' || name === 'task') return { ok: true, value: label(raw) };
   if (raw === null) return { ok: true, value: null };
-  const kind = typeof CONFIGURED_QUEUE_DEFAULTS[name];
+  if (name === 'backoffMs') return readWaits(raw);
+  // The other options without a default are integers.
+  const kind = typeof (CONFIGURED_QUEUE_DEFAULTS[name] ?? 0);
   if (kind === 'number') return readInt32(name, readInteger(raw) ?? raw);
   if (kind === 'boolean') {
     const value = readBoolean(raw);
@@ -94,4 +104,19 @@ function readInt32(name: QueueOptionName, raw: unknown): OptionResult {
   const { min, max } = CLAMPED[name] ?? { min: INT32_MIN, max: INT32_MAX };
   // Adding zero turns -0 into 0: replicas must hold one spelling.
   return { ok: true, value: Math.min(Math.max(raw, min), max) + 0 };
+}
+
+/** A single number is a list of one; 0 turns the option off, as it does for the others. */
+function readWaits(raw: unknown): OptionResult {
+  const items: readonly unknown[] = Array.isArray(raw) ? raw : [raw];
+  if (items.length > BACKOFF_VALUES_MAX) {
+    return refused(`backoffMs must have at most ${BACKOFF_VALUES_MAX} values`, items.length);
+  }
+  const waits: number[] = [];
+  for (const item of items) {
+    const wait = readInt32('backoffMs', readInteger(item) ?? item);
+    if (!wait.ok) return wait;
+    waits.push(Number(wait.value));
+  }
+  return { ok: true, value: readInteger(raw) === 0 ? [] : waits };
 }

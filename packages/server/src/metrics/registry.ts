@@ -153,6 +153,12 @@ function addState(registry: Registry, { broker }: Edge): void {
   gauge(registry, 'queen_partitions', 'Partitions.', () => broker.status().partitions);
   gauge(registry, 'queen_cursors', 'Cursors.', () => broker.status().cursors);
   gauge(registry, 'queen_dlq_depth', 'Dead letters.', () => broker.status().deadLetters);
+  counter(
+    registry,
+    'queen_dlq_expired_total',
+    'Dead letters removed by dlqRetentionSeconds.',
+    () => broker.status().expiredDeadLetters,
+  );
   gauge(registry, 'queen_pop_entries', 'Messages in flight in pop mode.', () => {
     return broker.status().handouts;
   });

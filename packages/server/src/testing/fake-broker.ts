@@ -110,6 +110,7 @@ export class FakeBroker implements Broker {
       rememberedIds: 50,
       spilledIds: 20,
       deadLetters: 4,
+      expiredDeadLetters: 0,
       handouts: 0,
       checkpoints: {
         finishedTotal: 6,

@@ -45,7 +45,7 @@ const ROUTES: readonly RouteRecord[] = [
         },
       },
     },
-    errors: WRITE_ERRORS,
+    errors: [...WRITE_ERRORS, 'cluster_version'],
     handler: configureHandler,
   },
 ];

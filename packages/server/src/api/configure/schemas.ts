@@ -1,7 +1,11 @@
 // `POST /configure` (wire contract §6). The protocol package reads these bodies; a test holds the
 // two to each other.
 
-import { CONFIGURED_QUEUE_DEFAULTS as DEFAULTS } from '@queen-ts/protocol';
+import {
+  BACKOFF_VALUES_MAX,
+  CONFIGURED_QUEUE_DEFAULTS as DEFAULTS,
+  POP_DURATION_MS_MAX,
+} from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Uuid } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
@@ -15,6 +19,9 @@ const flag = (absent: boolean, meaning: string) =>
   z.boolean().nullish().describe(`${meaning} Default ${absent}.`);
 /** What is no string counts as empty, so that nothing is refused. */
 const label = z.unknown().optional().describe('A string. Null and other types count as "".');
+
+const waitMs = z.int().min(0).max(POP_DURATION_MS_MAX);
+const waitsMs = z.array(waitMs).max(BACKOFF_VALUES_MAX);
 
 const options = {
   leaseTime: integer(DEFAULTS.leaseTime, 'Lease duration in seconds, at least 1.'),
@@ -60,6 +67,21 @@ const options = {
   retryDelay: integer(DEFAULTS.retryDelay, 'Stored, but has no effect.'),
   ttl: integer(DEFAULTS.ttl, 'Stored, but has no effect.'),
   maxSize: integer(DEFAULTS.maxSize, 'Stored, but has no effect.'),
+  maxDeliveries: integer(
+    0,
+    'Ordered groups: deliveries after which an unsettled message is given up; 0: no limit.',
+  ),
+  backoffMs: z
+    .union([waitsMs, waitMs])
+    .nullish()
+    .describe(
+      'Ordered groups: milliseconds that a partition waits after each failure of a message; the last value repeats. Default none.',
+    ),
+  windowBufferMaxSeconds: integer(
+    0,
+    'Seconds that `windowBuffer` holds a message back at most; 0: no limit.',
+  ),
+  dlqRetentionSeconds: integer(0, 'Seconds after which a dead letter is removed; 0: keep forever.'),
   maxQueueSize: z.unknown().optional().describe('Ignored; accepted because responses include it.'),
   namespace: label,
   task: label,
@@ -106,6 +128,10 @@ export const QueueOptions = z.object({
   retryDelay: Int32,
   ttl: Int32,
   maxSize: Int32,
+  maxDeliveries: Int32.optional().describe('Only when set.'),
+  backoffMs: waitsMs.optional().describe('Only when set.'),
+  windowBufferMaxSeconds: Int32.optional().describe('Only when set.'),
+  dlqRetentionSeconds: Int32.optional().describe('Only when set.'),
   maxQueueSize: Int32.describe('Alias of `maxSize`.'),
 });
 
