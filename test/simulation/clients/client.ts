@@ -248,8 +248,17 @@ export class Client {
     const options = {
       retryLimit: this.#dice.below(4),
       leaseTime: this.#dice.between(1, 60),
-      // Whatever every group must get stays for ever.
-      ...(queue === SCRATCH && { retentionEnabled: true, retentionSeconds: 1 }),
+      maxDeliveries: this.#dice.below(4),
+      backoffMs: this.#dice.pick([[], [200], [0, 1000]]),
+      dlqRetentionSeconds: this.#dice.below(3),
+      // Whatever every group must get stays for ever, and is visible at once.
+      ...(queue === SCRATCH && {
+        retentionEnabled: true,
+        retentionSeconds: this.#dice.below(2),
+        completedRetentionSeconds: 1,
+        windowBuffer: this.#dice.pick([0, 0, 2]),
+        windowBufferMaxSeconds: this.#dice.below(2),
+      }),
     };
     this.#send(configureOperation(queue, options, this.#ids.mint(1)), () => {});
   }

@@ -3,7 +3,7 @@
 
 import { assert, decodeUtf8 } from '@queen-ts/base';
 import { BLOCK_FRAME, BlockReader, EFFECT, EntryHeadReader, payloadOf } from '@queen-ts/protocol';
-import type { AppendEffect, CursorPutEffect, Effect } from '@queen-ts/protocol';
+import type { AppendEffect, CursorPutEffect, Effect, QueueOptions } from '@queen-ts/protocol';
 import type { Entry } from '@queen-ts/raft';
 import { valueOf } from './message-value.ts';
 
@@ -18,6 +18,7 @@ export interface CursorFacts {
 export interface PartitionFacts {
   readonly number: number;
   readonly queue: string;
+  readonly queueNumber: number;
   readonly name: string;
   /** Its queue was deleted, and with it all that it holds. */
   isDeleted: boolean;
@@ -25,6 +26,8 @@ export interface PartitionFacts {
   logStart: number;
   /** The value of the message at each offset. */
   readonly values: number[];
+  /** Log time of the append of the message at each offset. */
+  readonly createdUs: number[];
   /** By group name. */
   readonly cursors: Map<string, CursorFacts>;
   /** Values of dead letters, by group name. */
@@ -45,6 +48,7 @@ export type EffectVisitor = (effect: Effect, at: { index: number; nowUs: number 
 /** Facts from the committed entries, in order. */
 export class Ledger {
   readonly #queues = new Map<number, string>();
+  readonly #options = new Map<number, QueueOptions>();
   readonly #groups = new Map<number, string>();
   readonly #partitions = new Map<number, PartitionFacts>();
   readonly #byQueue = new Map<string, PartitionFacts[]>();
@@ -58,6 +62,11 @@ export class Ledger {
 
   partition(number: number): PartitionFacts | undefined {
     return this.#partitions.get(number);
+  }
+
+  /** The current options of a partition's queue. */
+  optionsOf(partition: number): QueueOptions {
+    return this.#options.get(this.#known(partition).queueNumber)!;
   }
 
   /** Where a message with this value is stored. */
@@ -85,6 +94,7 @@ export class Ledger {
     switch (effect.kind) {
       case EFFECT.QUEUE_PUT:
         this.#queues.set(effect.queue, effect.name);
+        this.#options.set(effect.queue, effect.options);
         break;
       case EFFECT.QUEUE_DELETE: {
         const queue = this.#queues.get(effect.queue) ?? '';
@@ -125,10 +135,12 @@ export class Ledger {
     const partition: PartitionFacts = {
       number: this.#nextPartition,
       queue,
+      queueNumber,
       name: decodeUtf8(name, 0, name.length) ?? '',
       isDeleted: false,
       logStart: 0,
       values: [],
+      createdUs: [],
       cursors: new Map(),
       deadLetters: new Map(),
     };
@@ -142,6 +154,7 @@ export class Ledger {
     valuesOf(effect, entry).forEach((value, i) => {
       partition.values[effect.baseOffset + i] = value;
       const { createdUs } = effect;
+      partition.createdUs[effect.baseOffset + i] = createdUs;
       this.#places.set(value, { partition, offset: effect.baseOffset + i, createdUs });
     });
   }

@@ -4,6 +4,7 @@
 import { textOf } from '../world/escapes.ts';
 import type { World } from '../world/world.ts';
 import { ElectionSafety } from './election-safety.ts';
+import { GivingUp } from './giving-up.ts';
 import { NothingAcknowledgedIsLost } from './i1-nothing-acknowledged-is-lost.ts';
 import { StorageErrors } from './i11-storage-errors.ts';
 import { Answers } from './i14-answers.ts';
@@ -20,6 +21,7 @@ import { LogTimePace } from './log-time.ts';
 import { LogMatching } from './log-matching.ts';
 import { MemberChanges } from './member-changes.ts';
 import { PopMode } from './pop-mode.ts';
+import { QueueTiming } from './queue-timing.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
 import { TermConsent } from './term-consent.ts';
 
@@ -53,6 +55,8 @@ export class InvariantSuite {
       new Transactions(facts),
       new Cursors(facts),
       new PopMode(facts),
+      new GivingUp(facts),
+      new QueueTiming(facts),
       new Reads(facts),
       new Digests(facts),
       new StorageErrors(),
