@@ -330,6 +330,7 @@ describe('ordinary requests pass in strict mode without a warning', () => {
       'POST /configure',
       configure({ from: null, where: [], priority: 0, maxSize: 0, retryDelay: 1000 }),
     ],
+    ['POST /transaction', { operations: [{ type: 'PUSH', ...items({}) }] }],
     ['POST /ack/batch', { acknowledgments: [], consumerGroup: null }],
     ['POST /transaction', { ...transaction({}), requiredLeases: [], kv: [] }],
     ['POST /fetch', { entries: [{ queue: 'q', offset: '0' }], maxBytes: 8_388_608 }],
@@ -417,6 +418,7 @@ describe('variables as env files pass them', () => {
       { '\ufeffPORT': ' "7000"\r', 'QUEEN_STRICT ': ' True' },
       { port: 7000, isStrict: true },
     ],
+    [{ QUEEN_RAFT_DIR: '"store #2"  # moved' }, { dataDirectory: resolve('store #2') }],
     [{ PORT: '""' }, { port: 6632 }],
   ])('%j', (environment, config) => {
     expect(readConfig(environment)).toMatchObject(config);

@@ -194,7 +194,7 @@ class TransactionParser {
       const place = `operations[${operation}]`;
       if (this.#body[at] !== OPEN_OBJECT) throw bad(`${place} must be an object`);
       const end = spans.read(scanner, at);
-      const type = spans.name(this.#body, OPERATION.TYPE);
+      const type = spans.name(this.#body, OPERATION.TYPE)?.trim().toLowerCase();
       if (type === 'push') this.#readPush(spans, at, place);
       else if (type === 'ack') this.#noteAck(spans, at, operation);
       else if (type === 'link')

@@ -11,6 +11,7 @@ export type Environment = Readonly<Record<string, string | undefined>>;
 
 const WHOLE_NUMBER = /^\d{1,15}$/;
 const QUOTED = /^(?:"([^"]*)"|'([^']*)')$/;
+const COMMENTED = /^(.*?\S)\s+#\s.*$/;
 const HOME = /^(?:~|\$HOME|\$\{HOME\})(?=$|[/\\])/;
 
 /** Members compare this secret, and during an upgrade some of them run a release that keeps its quotes. */
@@ -32,12 +33,10 @@ export function readText(environment: Environment, name: string): string | undef
   return value === '' ? undefined : value;
 }
 
-/** Reads a path; a leading `~` or `$HOME` is the home directory. */
+/** Reads a path without a ` # comment` behind it; a leading `~` or `$HOME` is the home directory. */
 export function readPath(environment: Environment, name: string): string | undefined {
-  return readText(environment, name)?.replace(
-    HOME,
-    () => readText(environment, 'HOME') ?? homedir(),
-  );
+  const path = readText(environment, name)?.replace(COMMENTED, '$1').replace(QUOTED, '$1$2');
+  return path?.replace(HOME, () => readText(environment, 'HOME') ?? homedir());
 }
 
 /** Reads a whole number in [min, max]. Throws ConfigError on anything else. */
