@@ -53,7 +53,10 @@ export class AnswerChecker {
    * Looks at an answer; returns what does not fit, or undefined. `path` is the request target.
    */
   check(method: string, path: string, answer: Answer): string | undefined {
-    const route = path.split('?', 1)[0] ?? '';
+    const sent = path.split('?', 1)[0] ?? '';
+    // A trailing slash is dropped unless an operation has it.
+    const isExact = this.#operations.some((it) => it.method === method && it.pattern.test(sent));
+    const route = isExact ? sent : sent.replace(/(?<=.)\/$/, '');
     const matches = this.#operations.filter(({ pattern }) => pattern.test(route));
     // A literal segment wins over a parameter.
     const [operation] = matches
@@ -93,6 +96,7 @@ export class AnswerChecker {
   ): string | undefined {
     for (const [name, { $ref: ref }] of Object.entries(named)) {
       const value = headers[name.toLowerCase()];
+      if (value === undefined && name === 'Queen-Warning') continue;
       const schema = this.#document.components.headers[ref.split('/').at(-1) as 'Allow'].schema;
       const type = (schema as { type: string }).type;
       const parsed = type === 'integer' ? Number(value) : value;

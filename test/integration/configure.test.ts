@@ -125,11 +125,11 @@ describe('configuring', () => {
   });
 
   it.each([
-    ['a text for a number', { leaseTime: '30' }],
+    ['a text for a number', { leaseTime: '30s' }],
     ['a fraction', { leaseTime: 1.5 }],
     ['a number beyond 32 bits', { retryLimit: 4_294_967_296 }],
-    ['a number for a boolean', { deadLetterQueue: 1 }],
-    ['a text for a boolean', { encryptionEnabled: 'yes' }],
+    ['a number for a boolean', { deadLetterQueue: 2 }],
+    ['a text for a boolean', { encryptionEnabled: 'maybe' }],
     ['a list for a number', { ttl: [] }],
     ['a sink hold with a space', { retentionSinkHold: 'a b' }],
     ['a sink hold ceiling below its range', { retentionSinkHoldMaxSeconds: 1 }],

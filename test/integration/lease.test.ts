@@ -58,7 +58,7 @@ describe('extending a lease', () => {
     ['no body', undefined],
     ['an empty object', '{}'],
     ['a body that is no JSON', 'seconds=5'],
-    ['seconds of another type', '{"seconds":"5"}'],
+    ['seconds that are no number', '{"seconds":"5s"}'],
   ])('adds a minute with %s', async (_, body) => {
     const { leaseId } = await claimed(['a'], { leaseSeconds: 1 });
     const path = `/api/v1/lease/${leaseId}/extend`;

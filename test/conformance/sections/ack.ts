@@ -45,7 +45,7 @@ const requests: readonly Rule[] = [
     const [verdict] = await scene.post<AckVerdict[]>('/ack', { acknowledgments: [item] });
     expect(verdict?.success).toBe(false);
   }),
-  ...[null, 7, undefined].map((consumerGroup) =>
+  ...[null, false, undefined].map((consumerGroup) =>
     rule(
       `§3 consumerGroup ${consumerGroup ?? String(consumerGroup)} is queue mode`,
       async (scene) => {

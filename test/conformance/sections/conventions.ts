@@ -35,14 +35,7 @@ const KNOWN_PATHS: readonly (readonly [string, string])[] = [
   ['POST', '/dlq'],
 ];
 
-const BAD_QUERIES = [
-  'wait=1',
-  'wait=TRUE',
-  'autoAck=yes',
-  'batch=1.5',
-  'batch=x',
-  'batch=3000000000',
-];
+const BAD_QUERIES = ['wait=2', 'autoAck=maybe', 'batch=1.5', 'batch=x', 'batch=3000000000'];
 
 const tooLong =
   (method: string, path: (name: string) => string, body?: (name: string) => unknown): Check =>
@@ -132,8 +125,8 @@ const transport: readonly Rule[] = [
     const answer = await scene.client.request('GET', '/streams/nothing');
     expectError(answer, 404, 'no_such_route');
   }),
-  rule('§0.1 a trailing slash makes another route', async (scene) => {
-    expectError(await scene.send('POST', '/push/', { items: [] }), 404, 'no_such_route');
+  rule('§0.1 a trailing slash is the same route', async (scene) => {
+    expect((await scene.send('POST', '/push/', { items: [] })).status).toBe(201);
   }),
   ...KNOWN_PATHS.map(([method, path]) =>
     rule(

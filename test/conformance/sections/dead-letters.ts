@@ -166,7 +166,7 @@ const replaying: readonly Rule[] = [
     const moved = await scene.post(`/dlq/${await filedId(scene)}/replay`, { partition: ' p ' });
     expect(moved['partition']).toBe('p');
   }),
-  ...['{"queue":""}', '{"partition":" "}', '{"queue":7}', 'x', '[]'].map((body) =>
+  ...['{"queue":""}', '{"partition":" "}', '{"queue":[7]}', 'x', '[]'].map((body) =>
     rule(`§8.2 the body ${body} is a 400 of its own shape`, async (scene) => {
       const answer = await scene.text(`/dlq/${await filedId(scene)}/replay`, body);
       expectKeys(expectError(answer, 400), 'success error');

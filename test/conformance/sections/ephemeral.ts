@@ -249,7 +249,7 @@ export const EPHEMERAL: Section = {
       { other: 1 },
       { maxLength: -1 },
       { maxBytes: 1.5 },
-      { ttlSeconds: '5' },
+      { ttlSeconds: '5s' },
       { policy: 'drop' },
       { windowBuffer: { ms: 5 } },
       { windowBuffer: { ms: 5, count: -1 } },

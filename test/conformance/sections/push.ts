@@ -26,7 +26,6 @@ const BAD_BODIES: readonly (readonly [string, string])[] = [
     `{"items":[{"queue":"$q","payload":${'['.repeat(2e4 + 1)}${']'.repeat(2e4 + 1)}}]}`,
   ],
   ['with NaN', '{"items":[{"queue":"$q","payload":NaN}]}'],
-  ['with a byte order mark', `\ufeff{"items":[${GOOD}]}`],
   ['a list', `[${GOOD}]`],
   ['null', 'null'],
   ['without items', '{}'],
@@ -35,14 +34,14 @@ const BAD_BODIES: readonly (readonly [string, string])[] = [
   ['with an item that is a text', `{"items":[${GOOD},"q"]}`],
   ['with an item that is null', `{"items":[${GOOD},null]}`],
   ['with an item without a queue', `{"items":[${GOOD},{"payload":1}]}`],
-  ['with a queue that is a number', `{"items":[${GOOD},{"queue":7,"payload":1}]}`],
+  ['with a queue that is a list', `{"items":[${GOOD},{"queue":[7],"payload":1}]}`],
   ['with a queue that is null', `{"items":[${GOOD},{"queue":null,"payload":1}]}`],
   ['with an item without a payload', `{"items":[${GOOD},{"queue":"$q"}]}`],
   ['with data in place of payload', `{"items":[${GOOD},{"queue":"$q","data":1}]}`],
-  ['with a partition that is a number', '{"items":[{"queue":"$q","partition":1,"payload":1}]}'],
+  ['with a partition that is a list', '{"items":[{"queue":"$q","partition":[1],"payload":1}]}'],
   [
-    'with a transaction id that is a number',
-    '{"items":[{"queue":"$q","transactionId":1,"payload":1}]}',
+    'with a transaction id that is a list',
+    '{"items":[{"queue":"$q","transactionId":[1],"payload":1}]}',
   ],
 ];
 
@@ -81,11 +80,9 @@ const items: readonly Rule[] = [
       },
     ),
   ),
-  rule('§1 the transaction id "" is taken literally', async (scene) => {
+  rule('§1 the transaction id "" is absent', async (scene) => {
     await scene.fill(1, { transactionId: '' });
-    expect(await scene.fill(1, { transactionId: '' })).toMatchObject([
-      { transaction_id: '', status: 'duplicate' },
-    ]);
+    expect(await scene.fill(1, { transactionId: '' })).toMatchObject([{ status: 'queued' }]);
   }),
   rule('§1 a transaction id of 65,535 bytes is taken', async (scene) => {
     const transactionId = 'x'.repeat(65_535);

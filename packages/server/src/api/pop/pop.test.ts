@@ -309,6 +309,14 @@ describe('a pop that sleeps while it waits', () => {
     expect(node.broker.released).toEqual([]);
   });
 
+  test('keeps its warning, and the next request on its connection has none', async () => {
+    const { client, answer } = await sleeper('&group=g', '1');
+    answer('message');
+    expect((await client.answer()).headers.get('queen-warning')).toContain('"consumerGroup"');
+    await client.get(QUEUE);
+    expect((await client.answer()).headers.has('queen-warning')).toBe(false);
+  });
+
   test('says why it delivers nothing', async () => {
     const { client, answer } = await sleeper('', '1');
     answer('nothing');
