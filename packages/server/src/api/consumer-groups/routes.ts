@@ -254,7 +254,8 @@ const SEEK = {
       },
     },
     400: {
-      description: 'The body has no valid seek target.',
+      description: 'There is no valid seek target, or a query parameter is malformed (as text).',
+      contentType: 'text/plain; charset=utf-8',
       schema: Unsuccessful,
       example: { success: false, error: 'send {"toEnd":true} or {"timestamp":"<ISO 8601 time>"}' },
     },
@@ -282,6 +283,7 @@ const CHANGES: readonly RouteRecord[] = [
     id: 'deleteGroup',
     summary: 'Deletes a group from all queues.',
     responses: {
+      400: BAD_QUERY,
       200: {
         description: 'Deleted, or there was nothing to delete.',
         schema: DeletedGroup,
@@ -298,6 +300,7 @@ const CHANGES: readonly RouteRecord[] = [
     id: 'deleteGroupFromQueue',
     summary: 'Deletes a group from one queue.',
     responses: {
+      400: BAD_QUERY,
       200: {
         description: 'Deleted, or there was nothing to delete.',
         schema: DeletedGroup,
