@@ -44,12 +44,12 @@ export function tooManyKeys(): Refused {
   return { kind: 'refused', code: 'overloaded', message };
 }
 
-/** The pop without messages that retention removed since: nothing may read them any more. */
+/** The pop without messages that were deleted or that retention removed since: nothing may read them any more. */
 function withoutRemoved(state: State, outcome: PopOutcome): PopOutcome {
   const { numbers, logStart } = state.partitions;
   const claims = outcome.claims.flatMap((claim) => {
     const row = numbers.get(claim.partitionNumber);
-    if (row === 0) return [];
+    if (row === 0 || state.queueOf(row) === undefined) return [];
     const spans = claim.spans.flatMap((span) => retainedPart(span, logStart.get(row)));
     return spans.length === 0 ? [] : [{ ...claim, spans }];
   });
