@@ -1,7 +1,5 @@
 // Calls the hooks of the listed features. The core reaches features only through this class.
 
-/* oxlint-disable typescript/no-redundant-type-constituents -- the list of features may be empty */
-
 import { assert, InvariantError } from '@queen-ts/base';
 import { FEATURE_KINDS } from '@queen-ts/protocol';
 import type {

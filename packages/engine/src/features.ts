@@ -5,6 +5,7 @@ import { EPHEMERAL } from './ephemeral/feature.ts';
 import type { EngineFeature } from './feature.ts';
 import { MAINTENANCE } from './maintenance/feature.ts';
 import { DEAD_LETTER_RETENTION } from './plan/dead-letter-retention.ts';
+import { QUOTAS } from './quotas/feature.ts';
 
 /** Everything that the engine does beside queues, messages and consumer groups. */
 export const FEATURES: readonly EngineFeature[] = [
@@ -12,4 +13,5 @@ export const FEATURES: readonly EngineFeature[] = [
   EPHEMERAL,
   CLUSTER_VERSION,
   DEAD_LETTER_RETENTION,
+  QUOTAS,
 ];

@@ -34,6 +34,8 @@ export { readQueueLanes, readQueues } from './queries/list-queues.ts';
 export { liveRanges } from './queries/liveness.ts';
 export type { LiveRange } from './queries/liveness.ts';
 export { readMaintenance } from './maintenance/queries.ts';
+export { readQuotaRefusals, readTenant, readTenants } from './quotas/queries.ts';
+export type { TenantView } from './quotas/queries.ts';
 export { readMessages } from './queries/message-list.ts';
 export type { ListedMessage, MessageFilter, MessageList, Readers } from './queries/message-list.ts';
 export { MESSAGE_STATUSES } from './queries/message-status.ts';

@@ -73,6 +73,13 @@ export interface PushCommand {
   readonly traceIds?: Uint32Array;
   /** `SEALING` a queue, in the order of `queues`; absent means that nothing was done for any. */
   readonly sealings?: Uint8Array;
+  /**
+   * In the first part of a large push: the queues of the whole push, and a lower bound of the bytes that the
+   * other parts store. A quota must allow for them, so that it refuses before anything is stored.
+   */
+  readonly rest?: { readonly queues: readonly string[]; readonly bytes: number };
+  /** An earlier part of the same push stored messages: a rate quota counts this part, but admits it. */
+  readonly isContinuation?: boolean;
 }
 
 /** Where a cursor that does not exist yet starts (wire contract §2.4). */

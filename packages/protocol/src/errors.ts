@@ -25,6 +25,12 @@ export const ERRORS = {
   forbidden: { status: 403, retryable: false, outcome: 'notApplied' },
   /** A route that members use among themselves. */
   internal_only: { status: 403, retryable: false, outcome: 'notApplied' },
+  /** The tenant is suspended. */
+  feature_gated: { status: 403, retryable: false, outcome: 'notApplied' },
+  /** The tenant's quota of queues. */
+  quota_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
+  /** The tenant's quota of stored bytes. */
+  storage_quota_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
   ephemeral_queue_not_found: { status: 404, retryable: false, outcome: 'notApplied' },
   no_such_route: { status: 404, retryable: false, outcome: 'notApplied' },
   method_not_allowed: { status: 405, retryable: false, outcome: 'notApplied' },

@@ -2,6 +2,7 @@
 
 import { CLUSTER_VERSION } from './cluster-version/feature.ts';
 import type { ProtocolFeature } from './feature.ts';
+import { QUOTAS } from './quotas/feature.ts';
 
 /** Every feature whose records are MessagePack tuples. */
-export const FEATURES = [CLUSTER_VERSION] as const satisfies readonly ProtocolFeature[];
+export const FEATURES = [CLUSTER_VERSION, QUOTAS] as const satisfies readonly ProtocolFeature[];

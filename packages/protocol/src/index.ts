@@ -109,6 +109,7 @@ export {
   payloadBytesOf,
 } from './command-traits.ts';
 export type { OutcomeFor } from './command-traits.ts';
+export type { Quota } from './quotas/feature.ts';
 export type { Lane } from './feature.ts';
 export { FEATURE_KINDS } from './feature-records.ts';
 export type { FeatureCommand, FeatureEffect } from './feature-records.ts';

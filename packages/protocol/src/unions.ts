@@ -1,8 +1,6 @@
 // The unions of all commands, outcomes and effects. They have their own file so that any member may
 // contain another one without an import cycle.
 
-/* oxlint-disable typescript/no-redundant-type-constituents -- the list of features may be empty */
-
 import type { AdminCommand } from './admin-commands.ts';
 import type { AdminOutcome } from './admin-outcomes.ts';
 import type {

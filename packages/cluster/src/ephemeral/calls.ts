@@ -27,6 +27,12 @@ export type EphemeralCall =
       readonly handed: Float64Array;
     }
   | { readonly op: 'delete'; readonly queue: string; readonly requestId?: RequestId | undefined }
+  /** Removes a bounded number of a tenant's queues; the response is how many of them are left. */
+  | {
+      readonly op: 'deleteTenant';
+      readonly tenant: string;
+      readonly requestId?: RequestId | undefined;
+    }
   /** All owners have removed a queue: none of them knows its groups any more. */
   | { readonly op: 'forget'; readonly queue: string }
   /** Messages that the receiver owns now; answered with how many had no room. */

@@ -50,6 +50,8 @@ export class EphemeralPeers {
   onMisplaced: () => void = () => {};
   /** Called when a queue was removed, with its groups. */
   onDelete: (queue: string) => void = () => {};
+  /** Called when queues of a tenant were removed. */
+  onDeleteTenant: () => void = () => {};
   /** Settles when this node may take pushes; undefined when it may. */
   pushGate: () => Promise<void> | undefined = () => undefined;
   readonly #parts: EphemeralPeersParts;
@@ -146,6 +148,9 @@ export class EphemeralPeers {
       case 'delete':
         this.onDelete(call.queue);
         return repeats.once(call.requestId, () => Number(local.delete(call.queue))) === 1;
+      case 'deleteTenant':
+        this.onDeleteTenant();
+        return repeats.once(call.requestId, () => local.deleteSomeOf(call.tenant));
       case 'forget':
         return this.onDelete(call.queue);
       case 'adopt':

@@ -33,7 +33,7 @@ import { EphemeralCounters } from './counters.ts';
 import { EphemeralPeers } from './ephemeral-peers.ts';
 import { GroupHeritage } from './group-heritage.ts';
 import { KnownGroups } from './known-groups.ts';
-import { LocalQueues } from './local-queues.ts';
+import { DELETE_STEP_QUEUES, LocalQueues } from './local-queues.ts';
 import { News } from './news.ts';
 import { Ownership } from './ownership.ts';
 import type { OwnerView } from './ownership.ts';
@@ -128,6 +128,7 @@ export class EphemeralQueues {
     peers.pushGate = () => heritage.pending;
     this.#knownGroups = new KnownGroups(limits.idleMs);
     peers.onDelete = (queue) => this.#knownGroups.forgetQueue(queue);
+    peers.onDeleteTenant = () => this.#knownGroups.forgetAll();
     this.#news = new News({
       clock,
       scheduler,
@@ -226,6 +227,31 @@ export class EphemeralQueues {
     // A group that came meanwhile is gone where the queue was removed after that.
     await tell('forget');
     return wereThere.includes(true);
+  }
+
+  /**
+   * Removes the queues of a tenant from all members, in steps. Rejects with BrokerError.
+   * @param requestIdOf names each step, so that a repeated request removes nothing.
+   */
+  async deleteTenant(tenant: string, requestIdOf?: (step: string) => RequestId): Promise<void> {
+    const deleteAt = async (member: NodeId): Promise<void> => {
+      const step = (number: number): Promise<number> => {
+        const call = {
+          op: 'deleteTenant',
+          tenant,
+          requestId: requestIdOf?.(`step ${number}`),
+        } as const;
+        return this.peers.at(member, call, this.#hop());
+      };
+      // Counted once: queues that are created meanwhile must not prolong the deletion.
+      const stepsLeft = Math.ceil((await step(0)) / DELETE_STEP_QUEUES);
+      for (let number = 1; number <= stepsLeft; number += 1) {
+        // A step on this node resolves without a turn of the event loop.
+        await new Promise<void>((resolve) => this.#parts.scheduler.defer(resolve));
+        await step(number);
+      }
+    };
+    await Promise.all(this.ownership.members.map(deleteAt));
   }
 
   /** What this node has of the queues that a caller may see. */

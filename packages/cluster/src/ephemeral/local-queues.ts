@@ -31,6 +31,9 @@ const COLLECT_MS = 10_000;
 /** A page of groups ends with the queue that reaches this number. */
 const PAGE_GROUPS = 1000;
 
+/** Queues that one step of a tenant's deletion removes. */
+export const DELETE_STEP_QUEUES = 1000;
+
 const PROBLEMS: Readonly<Record<PushProblem | PopProblem, string>> = {
   queue_full: 'the queue is full: consume its messages, or configure higher limits',
   never_fits:
@@ -130,6 +133,15 @@ export class LocalQueues {
     const wasThere = this.store.delete(queue, this.nowMs);
     this.#changed();
     return wasThere;
+  }
+
+  /** Removes the oldest {@link DELETE_STEP_QUEUES} queues of a tenant; returns how many are left. */
+  deleteSomeOf(tenant: string): number {
+    this.refresh();
+    const queues = [...this.store.queuesOf(tenant)];
+    for (const { name } of queues.slice(0, DELETE_STEP_QUEUES)) this.store.delete(name, this.nowMs);
+    this.#changed();
+    return Math.max(0, queues.length - DELETE_STEP_QUEUES);
   }
 
   adopt(shipment: Shipment): number {

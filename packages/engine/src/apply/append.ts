@@ -36,7 +36,7 @@ export function applyAppend(state: State, effect: AppendEffect): void {
   });
   queue.retainedMessages += effect.count;
   queue.retainedBlocks += 1;
-  queue.retainedBytes += effect.blockSize;
+  queue.addRetainedBytes(effect.blockSize);
   rememberKeys(state, queue, effect);
   noteAppend(state, queue, row);
 }

@@ -22,6 +22,7 @@ export function addDeadLetter(state: State, entryIndex: number, effect: DeadLett
   const queue = queueByNumber(state, state.partitions.queue.get(partitionRow));
   groupByNumber(state, effect.group).deadLetters += 1;
   queue.deadLetters += 1;
+  queue.addDeadLetterBytes(effect.recordSize);
   state.deadLetterExpiry.add(queue, state.deadLetters.add(partitionRow, entryIndex, effect));
 }
 
@@ -37,6 +38,7 @@ export function forgetDeadLetter(state: State, row: number): void {
   const partitionRow = state.deadLetters.partitionRow.get(row);
   const queue = queueByNumber(state, state.partitions.queue.get(partitionRow));
   queue.deadLetters -= 1;
+  queue.addDeadLetterBytes(-state.deadLetters.recordSize.get(row));
   state.deadLetterExpiry.remove(queue, row);
   groupByNumber(state, state.deadLetters.group.get(row)).deadLetters -= 1;
   state.deadLetters.remove(row);

@@ -38,7 +38,7 @@ export function applyLogStart(state: State, effect: LogStartEffect): void {
   state.releases += 1;
   queue.retainedBlocks -= blocksBefore - retainedBlocks;
   queue.retainedMessages -= offset - before;
-  queue.retainedBytes -= bytesBefore - retainedBytes;
+  queue.addRetainedBytes(retainedBytes - bytesBefore);
   partitions.retainedBytes.set(row, retainedBytes);
   partitions.logStart.set(row, offset);
   if (offset === tail) noteEmptied(queue, partitions.ordinal.get(row));

@@ -55,7 +55,7 @@ function removeRows(state: State, queue: QueueState, row: number): void {
   while (deadLetters.newestOf(row) !== 0) forgetDeadLetter(state, deadLetters.newestOf(row));
   forgetDeferral(state, row);
   queue.retainedMessages -= partitions.tail.get(row) - partitions.logStart.get(row);
-  queue.retainedBytes -= partitions.retainedBytes.get(row);
+  queue.addRetainedBytes(-partitions.retainedBytes.get(row));
   queue.retainedBlocks -= state.blocks.tails.retained(row);
   state.blocks.clear(row);
 }

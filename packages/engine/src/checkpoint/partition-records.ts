@@ -169,7 +169,7 @@ export class PartitionReader {
     queue.partitions.restore(ordinal, row);
     queue.newestAppendUs = Math.max(queue.newestAppendUs, lastAppendUs);
     queue.retainedMessages += retained;
-    queue.retainedBytes += retainedBytes;
+    queue.addRetainedBytes(retainedBytes);
     this.#before.number = number;
     this.#before.createdUs = createdUs;
     this.#row = row;

@@ -47,6 +47,9 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
   else {
     const repeated = recallAttempt(context, command);
     if (repeated !== undefined) return repeated;
+    const { scope } = command;
+    const noQueue = scope.kind === 'queue' ? refuseNewQueue(context, scope.queue) : undefined;
+    if (noQueue !== undefined) return noQueue;
     popScope(context, claiming);
     noteSolo(context, claiming);
   }
@@ -90,8 +93,6 @@ function popScope(context: PlanContext, claiming: Claiming): void {
 }
 
 function popQueue(context: PlanContext, claiming: Claiming, name: string): void {
-  claiming.problem = refuseNewQueue(context, name)?.message;
-  if (claiming.problem !== undefined) return;
   const group = admitGroup(context, claiming, ensureQueue(context, name));
   if (group !== undefined) claimQueue(context, claiming, group);
 }

@@ -21,15 +21,18 @@ import type {
   BlockSource,
   ErrorCode,
   Id128,
+  LinkedBlock,
   PushCommand,
   PushOutcome,
   Refused,
 } from '@queen-ts/protocol';
 import { refusePaused } from '../maintenance/plan.ts';
+import { chargeMessages, refusePushOverQuota } from '../quotas/enforce.ts';
+import type { Demand } from '../quotas/enforce.ts';
 import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
 import { findOriginal } from './originals.ts';
-import { ensureQueue, refuseNewQueue } from './queues.ts';
+import { ensureQueue, refuseOverQueueLimit } from './queues.ts';
 import { missingKey, refuseUnsealed, sealingOf } from './sealing.ts';
 
 /** Why an item was not stored. */
@@ -52,11 +55,19 @@ interface Push {
 
 /** Plans a push. */
 export function planPush(context: PlanContext, command: PushCommand): PushOutcome | Refused {
-  const refusal = refusePaused(context) ?? refuseUnsealed(context, command);
-  if (refusal !== undefined) return refusal;
+  const refusal =
+    refusePaused(context) ??
+    refuseUnsealed(context, command) ??
+    refusePushOverQuota(context, command, demandOf);
+  return refusal ?? planAdmittedPush(context, command);
+}
+
+/** Plans a push that is not refused as a whole. */
+export function planAdmittedPush(context: PlanContext, command: PushCommand): PushOutcome {
   const push = newPush(context, command);
   const groupsEnd = command.groupColumns.length;
   for (let group = 0; group < groupsEnd; group += PUSH_GROUP.WIDTH) planGroup(context, push, group);
+  chargeMessages(context, push.stored);
   if (push.hasRepeats) answerRepeats(push);
   const { statuses, offsets, messageIds, errors } = push;
   return { kind: 'push', statuses, offsets, messageIds, errors };
@@ -79,13 +90,35 @@ export function checkPush(
     if (count === 0) continue;
     if (known === undefined) {
       newQueues.add(queueName);
-      refusal ??= refuseNewQueue(context, queueName, newQueues.size - 1);
+      refusal ??= refuseOverQueueLimit(context, queueName, newQueues.size - 1);
     }
     refusal ??= refusalOf(context, command, { queue: known, sealing, survivors, count });
   }
   const position = push.statuses.indexOf(PUSH_STATUS.DUPLICATE);
   if (position >= 0) return { reason: 'duplicate', message: duplicateText(push, position) };
   return refusal === undefined ? undefined : { reason: refusal.code, message: refusal.message };
+}
+
+/** What a push would store. Changes nothing. */
+export function demandOf(context: PlanContext, command: PushCommand): Demand {
+  const push = newPush(context, command);
+  const queues = new Set<string>();
+  let bytes = 0;
+  for (let group = 0; group < command.groupColumns.length; group += PUSH_GROUP.WIDTH) {
+    const { queueName, row, survivors, count } = examineGroup(context, push, group);
+    if (count === 0) continue;
+    queues.add(queueName);
+    bytes += blockSize(source(command, survivors, count));
+    if (row !== 0) bytes += context.linksOf(row, nextBlock(context, row)).size;
+  }
+  return { queues, bytes };
+}
+
+/** Where and when the next block of a partition is appended. */
+function nextBlock({ state }: PlanContext, row: number): LinkedBlock {
+  const { tail, lastAppendUs } = state.partitions;
+  const createdUs = Math.max(state.nowUs, lastAppendUs.get(row) + 1);
+  return { baseOffset: tail.get(row), createdUs, entryIndex: state.entryIndex };
 }
 
 function newPush({ slab }: PlanContext, command: PushCommand): Push {
@@ -139,7 +172,7 @@ function planGroup(context: PlanContext, push: Push, group: number): void {
   const { queueName, known, sealing, survivors, count } = examined;
   if (count === 0) return;
   const refusal =
-    refuseNewQueue(context, queueName) ??
+    refuseOverQueueLimit(context, queueName) ??
     refusalOf(context, push.command, { queue: known, sealing, survivors, count });
   if (refusal !== undefined) {
     refuse(push, refusal, survivors, count);
@@ -218,8 +251,8 @@ function append(
   const { state, payload } = context;
   const { command } = push;
   const partition = state.partitions.number.get(row);
-  const baseOffset = state.partitions.tail.get(row);
-  const createdUs = Math.max(state.nowUs, state.partitions.lastAppendUs.get(row) + 1);
+  const block = nextBlock(context, row);
+  const { baseOffset, createdUs } = block;
   const blockStart = payload.length;
   const size = writeBlock(payload, {
     command,
@@ -231,7 +264,7 @@ function append(
     createdUs,
     messageId: idPlus(command.idBase, push.stored),
     isSealed,
-    links: context.linksOf(row, { baseOffset, createdUs, entryIndex: state.entryIndex }),
+    links: context.linksOf(row, block),
   });
   context.emit({
     kind: EFFECT.APPEND,

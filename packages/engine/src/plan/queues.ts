@@ -2,15 +2,21 @@
 
 import { EFFECT, implicitQueueOptions, tenantField } from '@queen-ts/protocol';
 import type { Id128, Refused } from '@queen-ts/protocol';
+import { refuseQueueOverQuota } from '../quotas/enforce.ts';
 import type { QueueState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
 import type { PlanContext } from './context.ts';
 
+/** The refusal of a request that would create a queue beyond the tenant's quota or the cluster's limit. */
+export function refuseNewQueue(context: PlanContext, name: string): Refused | undefined {
+  return refuseQueueOverQuota(context, name) ?? refuseOverQueueLimit(context, name);
+}
+
 /**
- * The refusal of a request that would create a queue beyond the limit; undefined when the queue exists or fits.
+ * The refusal of a queue beyond the cluster's limit; undefined when the queue exists or fits.
  * @param pendingCount queues that the same request creates before this one.
  */
-export function refuseNewQueue(
+export function refuseOverQueueLimit(
   { state, scope, limits }: PlanContext,
   name: string,
   pendingCount = 0,

@@ -18,12 +18,13 @@ import { RequiredReceipts } from '../pop-mode/required-receipts.ts';
 import type { PairedItems } from '../pop-mode/required-receipts.ts';
 import { settleAtOnce } from '../pop-mode/settle.ts';
 import { examineSettles } from '../pop-mode/transaction.ts';
+import { refusePushOverQuota } from '../quotas/enforce.ts';
 import { AckBudget } from './ack-budget.ts';
 import { ackOutcome, newVerdicts, targetsOf } from './ack.ts';
 import { examineTarget, settleExamined } from './ack-target.ts';
 import type { AckTarget, AckVerdicts, ExaminedTarget } from './ack-target.ts';
 import type { PlanContext } from './context.ts';
-import { checkPush, planPush } from './push.ts';
+import { checkPush, demandOf, planAdmittedPush } from './push.ts';
 import { refuseUnsealed } from './sealing.ts';
 
 /** One ack of the bundle, decided. */
@@ -60,6 +61,8 @@ export function planTransaction(
   if (failure !== undefined) return rollback(failure.reason, failure.message);
   const problem = push === undefined ? undefined : checkPush(context, push);
   if (problem !== undefined) return rollback(problem.reason, problem.message);
+  const overQuota = push && refusePushOverQuota(context, push, demandOf);
+  if (overQuota !== undefined) return overQuota;
   const acks = examined.map((ack) => settleAck(context, ack));
   const settles = withReceipt.map((settle) => settleAtOnce(context, settle));
   return {
@@ -116,8 +119,8 @@ function storePush(
   context: PlanContext,
   push: NonNullable<TransactionCommand['push']>,
 ): PushOutcome {
-  const outcome = planPush(context, push);
-  const isStored = outcome.kind === 'push' && !outcome.statuses.includes(PUSH_STATUS.ERROR);
+  const outcome = planAdmittedPush(context, push);
+  const isStored = !outcome.statuses.includes(PUSH_STATUS.ERROR);
   assert(isStored, 'a push of a transaction failed after it was checked');
   return outcome;
 }

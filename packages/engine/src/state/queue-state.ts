@@ -52,6 +52,10 @@ export class QueueState {
   deadLetters = 0;
   /** Row of its oldest dead letter, 0 without any. Derived. */
   oldestDeadLetter = 0;
+  /** Size of the records of its dead letters. Derived. */
+  deadLetterBytes = 0;
+  /** The total of its tenant, which includes this queue until it is deleted. Derived. */
+  tenantUsage: { storedBytes: number } | undefined = undefined;
   /** Time of the newest append that its partitions saw, 0 before the first. Derived. */
   newestAppendUs = 0;
 
@@ -69,6 +73,18 @@ export class QueueState {
     this.id = queue.id;
     this.createdUs = queue.createdUs;
     this.options = queue.options;
+  }
+
+  /** Changes {@link retainedBytes}, and the tenant's total with it. */
+  addRetainedBytes(delta: number): void {
+    this.retainedBytes += delta;
+    if (this.tenantUsage !== undefined) this.tenantUsage.storedBytes += delta;
+  }
+
+  /** Changes {@link deadLetterBytes}, and the tenant's total with it. */
+  addDeadLetterBytes(delta: number): void {
+    this.deadLetterBytes += delta;
+    if (this.tenantUsage !== undefined) this.tenantUsage.storedBytes += delta;
   }
 
   /** The group of a name. */

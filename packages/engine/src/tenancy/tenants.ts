@@ -1,14 +1,23 @@
-// The live queues by tenant and name. A tenant exists here for as long as it has a queue.
+// The live queues by tenant and name, and the bytes that they store.
+// A tenant exists here for as long as it has a queue.
 
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
 
 const NO_QUEUES: ReadonlyMap<string, QueueState> = new Map();
 
+interface Tenant {
+  readonly queues: Map<string, QueueState>;
+  /** Kept up to date by its queues. */
+  storedBytes: number;
+}
+
 /** Derived from the queues on every replica. Requests reach it through a `Scope`. */
 export class Tenants {
   readonly #defaultQueues = new Map<string, QueueState>();
-  readonly #byTenant = new Map([[DEFAULT_TENANT, this.#defaultQueues]]);
+  readonly #byTenant = new Map<string, Tenant>([
+    [DEFAULT_TENANT, { queues: this.#defaultQueues, storedBytes: 0 }],
+  ]);
   #queueCount = 0;
 
   /** Live queues of all tenants. */
@@ -19,19 +28,37 @@ export class Tenants {
   /** The live queues of a tenant by name, oldest first. */
   queuesOf(tenant: string): ReadonlyMap<string, QueueState> {
     if (tenant === DEFAULT_TENANT) return this.#defaultQueues;
-    return this.#byTenant.get(tenant) ?? NO_QUEUES;
+    return this.#byTenant.get(tenant)?.queues ?? NO_QUEUES;
   }
 
-  /** Adds a queue whose name is free in its tenant. */
+  /** Stored size of the retained messages and dead letters of a tenant's live queues. */
+  storedBytesOf(tenant: string): number {
+    return this.#byTenant.get(tenant)?.storedBytes ?? 0;
+  }
+
+  /** The default tenant, and every other one that has a queue. */
+  names(): Iterable<string> {
+    return this.#byTenant.keys();
+  }
+
+  /** Adds an empty queue whose name is free in its tenant. */
   add(queue: QueueState): void {
-    const queues = this.#byTenant.get(queue.tenant) ?? new Map<string, QueueState>();
-    this.#byTenant.set(queue.tenant, queues.set(queue.name, queue));
+    const tenant: Tenant = this.#byTenant.get(queue.tenant) ?? {
+      queues: new Map(),
+      storedBytes: 0,
+    };
+    this.#byTenant.set(queue.tenant, tenant);
+    tenant.queues.set(queue.name, queue);
+    queue.tenantUsage = tenant;
     this.#queueCount += 1;
   }
 
   /** Removes a queue that was added. */
   remove(queue: QueueState): void {
-    const queues = this.#byTenant.get(queue.tenant)!;
+    const tenant = this.#byTenant.get(queue.tenant)!;
+    const { queues } = tenant;
+    tenant.storedBytes -= queue.retainedBytes + queue.deadLetterBytes;
+    queue.tenantUsage = undefined;
     queues.delete(queue.name);
     if (queues.size === 0 && queues !== this.#defaultQueues) this.#byTenant.delete(queue.tenant);
     this.#queueCount -= 1;

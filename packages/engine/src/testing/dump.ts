@@ -1,7 +1,7 @@
 // Every logical row of an engine as sorted lines of text, by names and wire numbers, so that two
 // replicas can be compared and a difference can be read. Derived state (rings, timers) is left out.
 
-import { formatUuid } from '@queen-ts/base';
+import { assert, formatUuid } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { Engine } from '../engine.ts';
 import { IN_ORDER } from '../state/queue-state.ts';
@@ -11,6 +11,7 @@ import type { State } from '../state/state.ts';
 /** Lists all rows: queues, groups, partitions, blocks, cursors, dead letters, counters. */
 export function dump(engine: Engine): string[] {
   const { state } = engine;
+  assertStoredBytes(state);
   return [
     `next queue ${state.nextQueue} group ${state.nextGroup} partition ${state.nextPartition} dead letter ${state.nextDeadLetter}`,
     `requests ${state.mintedRequests.count} and ${state.clientRequests.count}`,
@@ -21,6 +22,24 @@ export function dump(engine: Engine): string[] {
     ...dumpPartitions(state),
     ...dumpDeadLetters(state),
   ];
+}
+
+/** The running total of each tenant equals the sum of its rows. */
+function assertStoredBytes(state: State): void {
+  const { partitions, deadLetters, tenants } = state;
+  const sums = new Map<string | undefined, number>();
+  const add = (partitionRow: number, bytes: number): void => {
+    const tenant = state.queueOf(partitionRow)?.tenant;
+    sums.set(tenant, (sums.get(tenant) ?? 0) + bytes);
+  };
+  partitions.numbers.forEach((_, row) => add(row, partitions.retainedBytes.get(row)));
+  deadLetters.numbers.forEach((_, row) =>
+    add(deadLetters.partitionRow.get(row), deadLetters.recordSize.get(row)),
+  );
+  for (const tenant of tenants.names()) {
+    const [total, sum] = [tenants.storedBytesOf(tenant), sums.get(tenant) ?? 0];
+    assert(total === sum, () => `tenant ${tenant} counts ${total} bytes and stores ${sum}`);
+  }
 }
 
 function dumpQueues(state: State): string[] {

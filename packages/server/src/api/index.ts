@@ -15,6 +15,7 @@ import { POP_API } from './pop/routes.ts';
 import { POP_MODE_API } from './pop-mode/routes.ts';
 import { PUSH_API } from './push/routes.ts';
 import { QUEUES_API } from './queues/routes.ts';
+import { QUOTAS_API } from './quotas/routes.ts';
 import { TRANSACTION_API } from './transaction/routes.ts';
 import type { Feature, RouteRecord } from './route.ts';
 
@@ -34,6 +35,7 @@ export const FEATURES: readonly Feature[] = [
   OFFSET_READS_API,
   EPHEMERAL_API,
   MAINTENANCE_API,
+  QUOTAS_API,
   CLUSTER_API,
   NODE_API,
 ];

@@ -81,8 +81,17 @@ export const WRITE_ERRORS: readonly ErrorCode[] = [
   'shutting_down',
 ];
 
+/** Requests that may create a queue, which a tenant's quota may refuse. */
+export const NEW_QUEUE_ERRORS: readonly ErrorCode[] = ['feature_gated', 'quota_exceeded'];
+
 /** Writes that bring payloads to store; all others go on with a full disk. */
-export const STORE_ERRORS: readonly ErrorCode[] = [...WRITE_ERRORS, 'storage_full'];
+export const STORE_ERRORS: readonly ErrorCode[] = [
+  ...WRITE_ERRORS,
+  ...NEW_QUEUE_ERRORS,
+  'storage_quota_exceeded',
+  'rate_limited',
+  'storage_full',
+];
 
 /** Every read may end so. */
 export const READ_ERRORS: readonly ErrorCode[] = [

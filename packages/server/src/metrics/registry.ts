@@ -8,6 +8,7 @@ import { addEphemeral } from './ephemeral.ts';
 import { counter, gauge, labelledCounter, labelledGauge } from './families.ts';
 import { addLogUpkeep } from './log-upkeep.ts';
 import { addPopMode } from './pop-mode.ts';
+import { addQuotas } from './quotas.ts';
 
 /** Builds a registry of its own for `edge`: two nodes in one process do not mix. */
 export function createRegistry(edge: Edge): Registry {
@@ -20,6 +21,7 @@ export function createRegistry(edge: Edge): Registry {
   addLogUpkeep(registry, edge.broker);
   addState(registry, edge);
   addPopMode(registry, edge);
+  addQuotas(registry, edge);
   addEphemeral(registry, edge.allEphemeral);
   return registry;
 }

@@ -1,7 +1,7 @@
 // The route that creates or configures a queue.
 
 import { QUEUE_ID, QUEUE_OPTIONS } from '../examples.ts';
-import { WRITE_ERRORS } from '../operation.ts';
+import { NEW_QUEUE_ERRORS, WRITE_ERRORS } from '../operation.ts';
 import type { Feature, RouteRecord } from '../route.ts';
 import { configureHandler } from './configure.ts';
 import { ConfigureAnswer, ConfigureBody, SCHEMAS } from './schemas.ts';
@@ -45,7 +45,7 @@ const ROUTES: readonly RouteRecord[] = [
         },
       },
     },
-    errors: [...WRITE_ERRORS, 'cluster_version'],
+    errors: [...WRITE_ERRORS, ...NEW_QUEUE_ERRORS, 'cluster_version'],
     handler: configureHandler,
   },
 ];

@@ -7,7 +7,7 @@ import {
   POP_TIMEOUT_MS_MAX,
 } from '@queen-ts/protocol';
 import { LEASE_ID, MESSAGE_ID, MICROSECONDS, PARTITION_ID } from '../examples.ts';
-import { ignoredParameter } from '../operation.ts';
+import { ignoredParameter, NEW_QUEUE_ERRORS } from '../operation.ts';
 import type { ResponseShape, QueryParameter } from '../operation.ts';
 import type { Feature, RouteRecord } from '../route.ts';
 import { popLabelsHandler, popPartitionHandler, popQueueHandler } from './pop.ts';
@@ -181,6 +181,7 @@ const ROUTES: readonly RouteRecord[] = [
     summary: 'Pops messages from any ready partitions of a queue.',
     description: 'Creates the queue when it does not exist, and registers a new group.',
     query: [PARTITIONS, ...QUERY, ...IGNORED_LABELS],
+    errors: [...SHARED.errors, ...NEW_QUEUE_ERRORS],
     handler: popQueueHandler,
   },
   {

@@ -9,18 +9,20 @@ import {
   joinPushOutcomes,
   notGranted,
   partsOfPush,
+  PUSH_STATUS,
 } from '@queen-ts/protocol';
 import type { Outcome, PushCommand } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { requestIds } from '../../http/request-options.ts';
 import type { Write } from '../../http/request-options.ts';
+import { isQuotaRefusal, refusedPart, restAfter } from '../quotas/large-push.ts';
 
 type Parts = Parameters<typeof joinPushOutcomes>[1][number][];
 
 /**
  * Stores the items of a push. A refusal means that nothing was stored; once a part was, whatever ends the rest
- * is thrown as `outcome_unknown`, unless it says as much by itself.
+ * is thrown as `outcome_unknown`, unless it says as much by itself. A quota fails the items of a later part instead.
  */
 export async function submitPush(edge: Edge, push: PushCommand, write: Write): Promise<Outcome> {
   const deadlineUs = deadlineIn(edge, edge.config.pushTimeoutMs);
@@ -35,13 +37,21 @@ export async function submitPush(edge: Edge, push: PushCommand, write: Write): P
   const outside = push.queues.find((queue) => !isGranted(edge.access?.grants, queue));
   if (outside !== undefined) return notGranted(outside);
   const done: Parts = [];
+  let hasStored = false;
   for (const { command, positions } of partsOfPush(push)) {
-    const submitted = submit(command, `part ${done.length}`);
-    const outcome = await (done.length === 0 ? submitted : submitted.catch(rethrowInDoubt));
+    const part = `part ${done.length}`;
+    let outcome: Outcome = await (done.length === 0
+      ? submit({ ...command, rest: restAfter(push, positions) }, part)
+      : submit({ ...command, isContinuation: hasStored }, part).catch(rethrowInDoubt));
+    if (outcome.kind === 'refused' && isQuotaRefusal(outcome)) {
+      if (!hasStored) return outcome;
+      outcome = refusedPart(command, outcome);
+    }
     if (outcome.kind !== 'push') {
       if (done.length === 0 || outcome.kind !== 'refused') return outcome;
       throw inDoubt(outcome.message);
     }
+    hasStored ||= outcome.statuses.includes(PUSH_STATUS.QUEUED);
     done.push({ positions, outcome });
   }
   return joinPushOutcomes(push.itemCount, done);

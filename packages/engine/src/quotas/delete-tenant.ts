@@ -1,0 +1,57 @@
+// Tenant deletion in bounded steps: queues, then ephemeral declarations, then the quota. The quota goes
+// last, so that a suspended tenant stays suspended until its data is gone.
+
+import { DEFAULT_TENANT, EFFECT, splitTenantKey } from '@queen-ts/protocol';
+import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import { EphemeralDeclarations } from '../ephemeral/state.ts';
+import type { PlanContext } from '../plan/context.ts';
+import { planHousekeeping } from '../plan/housekeeping.ts';
+import { Quotas } from './state.ts';
+
+/**
+ * Plans one step. Queues that are created after the first step stay, so that a tenant that keeps writing
+ * cannot prolong the deletion. A tenant that has nothing is no error.
+ */
+export function planDeleteTenant(
+  context: PlanContext,
+  { tenant, previous }: CommandOf<'deleteTenant'>,
+): OutcomeFor<'deleteTenant'> | Refused {
+  if (tenant === DEFAULT_TENANT) {
+    const message = 'the default tenant cannot be deleted: delete its queues instead';
+    return { kind: 'refused', code: 'bad_request', message };
+  }
+  const { state, limits } = context;
+  const queueEnd = previous?.next ?? state.nextQueue;
+  const counts = {
+    queuesDeleted: previous?.queuesDeleted ?? 0,
+    partitionsDeleted: previous?.partitionsDeleted ?? 0,
+  };
+  const unfinished = (): OutcomeFor<'deleteTenant'> => {
+    return { kind: 'deleteTenant', ...counts, next: queueEnd };
+  };
+  // Backpressure: removing a queue from that list costs time in proportion to its length.
+  if (state.deletedQueues.length > limits.stepRowsMax) {
+    planHousekeeping(context, limits.stepRowsMax);
+    return unfinished();
+  }
+  let rowsLeft = limits.stepRowsMax;
+  for (const queue of state.tenants.queuesOf(tenant).values()) {
+    if (queue.number >= queueEnd) break;
+    if (rowsLeft <= 0) return unfinished();
+    rowsLeft -= 1 + queue.groups.length;
+    counts.queuesDeleted += 1;
+    counts.partitionsDeleted += queue.partitions.count;
+    context.emit({ kind: EFFECT.QUEUE_DELETE, queue: queue.number });
+  }
+  for (const key of state.feature(EphemeralDeclarations).queues.keys()) {
+    const { tenant: owner, name } = splitTenantKey(key);
+    if (owner !== tenant) continue;
+    if (rowsLeft <= 0) return unfinished();
+    rowsLeft -= 1;
+    context.emit({ kind: EFFECT.EPHEMERAL_QUEUE, tenant, name, options: '' });
+  }
+  if (state.feature(Quotas).byTenant.has(tenant)) {
+    context.emit({ kind: 'quotaSet', tenant, quota: undefined });
+  }
+  return { kind: 'deleteTenant', ...counts, next: undefined };
+}

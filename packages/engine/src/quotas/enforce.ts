@@ -1,0 +1,153 @@
+// Enforces the caller's quota where queues are created and messages are stored. It runs on the leader,
+// so the limits hold for the cluster as a whole. Nothing else is ever refused by a quota.
+
+import {
+  BLOCK_FRAME_SIZE,
+  BLOCK_HEADER_SIZE,
+  BLOCK_KEY_SIZE,
+  BLOCK_LINKS_SIZE_MAX,
+  BLOCK_TRACE_ID_SIZE,
+  PUSH_GROUP,
+} from '@queen-ts/protocol';
+import type { ErrorCode, PushCommand, Quota, Refused } from '@queen-ts/protocol';
+import type { PlanContext } from '../plan/context.ts';
+import { Quotas } from './state.ts';
+import type { QuotaLimit } from './state.ts';
+import { TokenBucket } from './token-bucket.ts';
+
+/** What a push would store, without its duplicates. */
+export interface Demand {
+  /** Distinct names of the queues that get a message. */
+  readonly queues: Iterable<string>;
+  /** Size of the blocks; 0 when every item is a duplicate. */
+  readonly bytes: number;
+}
+
+const CODES = {
+  suspended: 'feature_gated',
+  queues: 'quota_exceeded',
+  bytes: 'storage_quota_exceeded',
+  rate: 'rate_limited',
+} as const satisfies Record<QuotaLimit, ErrorCode>;
+
+/** The limit that a request would exceed. */
+interface Excess {
+  readonly limit: QuotaLimit;
+  readonly message: string;
+  readonly retryAfterSeconds?: number;
+}
+
+/** Refuses a request that would create the queue `name` beyond the caller's quota. */
+export function refuseQueueOverQuota(context: PlanContext, name: string): Refused | undefined {
+  const quota = quotaOf(context);
+  if (quota === undefined || context.scope.queueNamed(name) !== undefined) return undefined;
+  const excess = suspension(quota) ?? queueExcess(context, quota, [name]);
+  return excess && refuse(context, excess);
+}
+
+/**
+ * Refuses a push as a whole. One that stores nothing, because its items are duplicates, always passes.
+ * @param measure finds the exact demand. It is called only when an upper bound does not fit.
+ */
+export function refusePushOverQuota(
+  context: PlanContext,
+  push: PushCommand,
+  measure: (context: PlanContext, push: PushCommand) => Demand,
+): Refused | undefined {
+  const quota = quotaOf(context);
+  if (quota === undefined) return undefined;
+  const { rest, isContinuation = false } = push;
+  const excessOf = ({ queues, bytes }: Demand): Excess | undefined =>
+    suspension(quota) ??
+    queueExcess(context, quota, queues, rest?.queues) ??
+    byteExcess(context, quota, bytes + (rest?.bytes ?? 0)) ??
+    (isContinuation ? undefined : rateExcess(context, quota));
+  if (excessOf({ queues: push.queues, bytes: sizeBound(push) }) === undefined) return undefined;
+  const demand = measure(context, push);
+  const excess = demand.bytes === 0 ? undefined : excessOf(demand);
+  return excess && refuse(context, excess);
+}
+
+/** Counts stored messages against the caller's rate. */
+export function chargeMessages(context: PlanContext, count: number): void {
+  const perSecond = quotaOf(context)?.maxMessagesPerSecond;
+  if (perSecond !== undefined) bucketOf(context, perSecond).take(count, context.state.nowUs);
+}
+
+function quotaOf({ state, scope }: PlanContext): Quota | undefined {
+  return state.feature(Quotas).byTenant.get(scope.tenant);
+}
+
+function bucketOf({ state, scope }: PlanContext, perSecond: number): TokenBucket {
+  const { buckets } = state.feature(Quotas);
+  let bucket = buckets.get(scope.tenant);
+  if (bucket === undefined) {
+    bucket = new TokenBucket(perSecond);
+    buckets.set(scope.tenant, bucket);
+  }
+  return bucket;
+}
+
+/** No push stores more bytes than this. */
+function sizeBound({ itemCount, groupColumns, body, text, producerSub }: PushCommand): number {
+  const perMessage = BLOCK_FRAME_SIZE + BLOCK_KEY_SIZE + BLOCK_TRACE_ID_SIZE;
+  const perBlock = BLOCK_HEADER_SIZE + BLOCK_LINKS_SIZE_MAX + (producerSub?.length ?? 0) * 3;
+  const blockCount = groupColumns.length / PUSH_GROUP.WIDTH;
+  return blockCount * perBlock + itemCount * perMessage + body.length + text.length;
+}
+
+function suspension({ enabled }: Quota): Excess | undefined {
+  if (enabled) return undefined;
+  const message =
+    'the tenant is suspended and can neither create queues nor store messages: ask an operator to enable it';
+  return { limit: 'suspended', message };
+}
+
+function queueExcess(
+  { state, scope }: PlanContext,
+  { maxQueues }: Quota,
+  names: Iterable<string>,
+  moreNames: Iterable<string> = [],
+): Excess | undefined {
+  if (maxQueues === undefined) return undefined;
+  const existing = state.tenants.queuesOf(scope.tenant);
+  const created = new Set<string>();
+  for (const list of [names, moreNames]) {
+    for (const name of list) {
+      if (existing.has(name) || existing.size + created.add(name).size <= maxQueues) continue;
+      const message =
+        `creating queue ${JSON.stringify(name)} would exceed the tenant's quota of ${maxQueues} queues: ` +
+        'delete unused queues, or ask an operator to raise maxQueues';
+      return { limit: 'queues', message };
+    }
+  }
+  return undefined;
+}
+
+function byteExcess(
+  { state, scope }: PlanContext,
+  { maxBytes = Infinity }: Quota,
+  bytes: number,
+): Excess | undefined {
+  const stored = state.tenants.storedBytesOf(scope.tenant);
+  if (stored + bytes <= maxBytes) return undefined;
+  const message =
+    `the tenant stores ${stored} bytes, and ${bytes} more would exceed its quota of ${maxBytes}: ` +
+    'set a retention, delete queues or dead letters, or ask an operator to raise maxBytes';
+  return { limit: 'bytes', message };
+}
+
+function rateExcess(context: PlanContext, { maxMessagesPerSecond }: Quota): Excess | undefined {
+  if (maxMessagesPerSecond === undefined) return undefined;
+  const seconds = bucketOf(context, maxMessagesPerSecond).waitSeconds(context.state.nowUs);
+  if (seconds === 0) return undefined;
+  const message =
+    `the tenant has used up its quota of ${maxMessagesPerSecond} messages per second: ` +
+    `try again in ${seconds} s`;
+  return { limit: 'rate', message, retryAfterSeconds: seconds };
+}
+
+function refuse({ state }: PlanContext, { limit, ...details }: Excess): Refused {
+  state.feature(Quotas).refusals[limit] += 1;
+  return { kind: 'refused', code: CODES[limit], ...details };
+}

@@ -1,0 +1,63 @@
+// Reads of tenants with their quotas and usage. They ignore the view's scope: only cluster-wide routes call them.
+
+import { splitTenantKey } from '@queen-ts/protocol';
+import type { Quota } from '@queen-ts/protocol';
+import { EphemeralDeclarations } from '../ephemeral/state.ts';
+import type { PageFilter } from '../queries/queue-view.ts';
+import { TopList } from '../queries/top-list.ts';
+import type { EngineView, Read } from '../queries/view.ts';
+import type { State } from '../state/state.ts';
+import { Quotas } from './state.ts';
+import type { QuotaLimit } from './state.ts';
+
+/** What looking at one tenant's name costs, in units of work. */
+const NAME_UNITS = 8;
+
+/** A tenant's quota, if it has one, and what counts against it. */
+export interface TenantView {
+  readonly tenant: string;
+  readonly quota: Quota | undefined;
+  readonly usage: { readonly queues: number; readonly bytes: number };
+}
+
+/** Reads one tenant. An unknown one has no quota and uses nothing. */
+export function* readTenant(view: EngineView, tenant: string): Read<TenantView> {
+  if (view.spend(NAME_UNITS)) yield;
+  const { state } = view;
+  const quota = state.feature(Quotas).byTenant.get(tenant);
+  const queues = state.tenants.queuesOf(tenant).size;
+  return { tenant, quota, usage: { queues, bytes: state.tenants.storedBytesOf(tenant) } };
+}
+
+/** Reads a page, by name, of the default tenant and those that have a queue, a declaration or a quota. */
+export function* readTenants(
+  view: EngineView,
+  { limit, offset }: PageFilter,
+): Read<{ readonly tenants: readonly TenantView[]; readonly total: number }> {
+  const seen = new Set<string>();
+  const first = new TopList<string>(offset + limit, (a, b) => (a < b ? -1 : 1));
+  for (const name of tenantNames(view.state)) {
+    if (!seen.has(name)) first.offer(name);
+    seen.add(name);
+    if (view.spend(NAME_UNITS)) yield;
+  }
+  const names = yield* first.drain(view);
+  const tenants: TenantView[] = [];
+  for (const name of names.slice(offset)) tenants.push(yield* readTenant(view, name));
+  return { tenants, total: seen.size };
+}
+
+/** Reads how many commands each limit has refused while this node led. */
+export function* readQuotaRefusals(view: EngineView): Read<Record<QuotaLimit, number>> {
+  if (view.spend(1)) yield;
+  return { ...view.state.feature(Quotas).refusals };
+}
+
+/** May yield a name more than once. */
+function* tenantNames(state: State): Generator<string> {
+  yield* state.tenants.names();
+  yield* state.feature(Quotas).byTenant.keys();
+  for (const key of state.feature(EphemeralDeclarations).queues.keys()) {
+    yield splitTenantKey(key).tenant;
+  }
+}

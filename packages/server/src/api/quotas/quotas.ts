@@ -1,0 +1,63 @@
+// Handlers that set a quota, show tenants, and delete one (wire contract §18).
+
+import { readTenant, readTenants } from '@queen-ts/engine';
+import type { TenantView } from '@queen-ts/engine';
+import type { Quota } from '@queen-ts/protocol';
+import type { Edge } from '../../edge.ts';
+import { json } from '../../http/answers.ts';
+import { bodyHandler, queryOf, readState, submitCommand } from '../../http/control.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { queryPage } from '../../http/query-parameters.ts';
+import { requestIds } from '../../http/request-options.ts';
+import type { Handler } from '../route.ts';
+import { readQuotaBody, tenantNamed } from './quota-body.ts';
+import { DURABLE } from './schemas.ts';
+
+/** Tenants on a page. */
+export const TENANT_PAGE = { limitDefault: 100, limitMax: 1000 };
+
+/** Creates the handler that replaces a tenant's quota. */
+export function setQuotaHandler(edge: Edge): Handler {
+  return bodyHandler(edge, async (exchange, body) => {
+    const { tenant, quota } = readQuotaBody(body);
+    await submitCommand(edge, { exchange, body }, { kind: 'setQuota', tenant, quota });
+    return json({ success: true, ...renderQuota(tenant, quota) });
+  });
+}
+
+/** Responds with the quota and usage of the tenant in the query. */
+export async function showTenant(edge: Edge, exchange: Exchange): Promise<Response> {
+  const tenant = tenantNamed(queryOf(exchange).text('tenant'));
+  return json(renderTenant(await readState(edge, (view) => readTenant(view, tenant))));
+}
+
+/** Responds with a page of tenants. */
+export async function listTenants(edge: Edge, exchange: Exchange): Promise<Response> {
+  const page = queryPage(queryOf(exchange), TENANT_PAGE);
+  const { tenants, total } = await readState(edge, (view) => readTenants(view, page));
+  return json({ tenants: tenants.map(renderTenant), total, ...page });
+}
+
+/** Deletes the tenant in the query: first its replicated state, then its ephemeral queues on every member. */
+export async function deleteTenant(edge: Edge, exchange: Exchange): Promise<Response> {
+  const tenant = tenantNamed(queryOf(exchange).text('tenant'));
+  const command = { kind: 'deleteTenant', tenant } as const;
+  const { queuesDeleted, partitionsDeleted } = await submitCommand(edge, { exchange }, command);
+  await edge.allEphemeral.deleteTenant(tenant, requestIds(edge, { exchange }));
+  return json({ success: true, tenant, queuesDeleted, partitionsDeleted, done: true });
+}
+
+function renderTenant({ tenant, quota, usage }: TenantView): object {
+  return { ...renderQuota(tenant, quota), usage };
+}
+
+function renderQuota(tenant: string, quota: Quota | undefined): object {
+  return {
+    tenant,
+    kind: DURABLE,
+    enabled: quota?.enabled ?? true,
+    maxQueues: quota?.maxQueues ?? null,
+    maxBytes: quota?.maxBytes ?? null,
+    maxMessagesPerSecond: quota?.maxMessagesPerSecond ?? null,
+  };
+}
