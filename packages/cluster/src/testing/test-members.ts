@@ -80,6 +80,9 @@ export class TestMembers {
     }: AddOptions = {},
   ): Promise<{ readonly start: Promise<void> }> {
     const { hardState, log, checkpoints, dataVersion } = disk;
+    // A restarted member must not mint the request ids of its previous run.
+    const restartSeed =
+      this.disks.get(id)?.dataVersion === dataVersion ? this.time.monotonicUs() : 0;
     this.disks.set(id, disk);
     const peers = configured.map((other) => other as NodeId);
     const member = await Member.open({
@@ -95,7 +98,7 @@ export class TestMembers {
         return Promise.resolve(log);
       },
       clock: this.time,
-      rng: new SeededRng(id + incarnation),
+      rng: new SeededRng(id + incarnation + restartSeed),
       scheduler: this.time,
       engineLimits: ENGINE_LIMITS_DEFAULT,
       limits: BROKER_LIMITS_DEFAULT,
