@@ -30,14 +30,18 @@ export const SECRET = 'classified';
 
 const G = '/consumer-groups/g';
 const W = '/consumer-groups/w/queues/jobs';
+/** A pop from `jobs` whose repeat gets the same message. */
+const NAMED_POP = '/pop?task=do-j&consumerGroup=w&attemptId=first';
 const EPOCH = '2000-01-01T00:00:00Z';
 const NEW_ITEM = { queue: 'orders', partition: 'waiting', transactionId: 'new', payload: 1 };
 const ENTRY = { queue: 'orders', partition: 'waiting' };
 
 /** Creates the owner's data. `ask` sends as the owner and returns the parsed response. */
 export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Promise<OwnerIds> {
-  const options = { namespace: 'shop', task: 'sell', encryptionEnabled: true, leaseTime: 3600 };
-  for (const queue of OWNED_QUEUES) await ask('POST', '/configure', { queue, options });
+  const options = { namespace: 'shop', encryptionEnabled: true, leaseTime: 3600 };
+  for (const queue of OWNED_QUEUES) {
+    await ask('POST', '/configure', { queue, options: { ...options, task: `do-${queue[0]}` } });
+  }
   await ask('PUT', `${W}/mode`, { mode: 'pop', options: { invisibleMs: 3_600_000 } });
   const items = OWNED_QUEUES.flatMap((queue) =>
     ['dead', 'leased', 'waiting'].map((partition) => {
@@ -57,7 +61,7 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
     items: items.map((item) => ({ ...item, transactionId: 'second' })),
   });
   const leased = await pop('/pop/queue/orders/partition/leased?consumerGroup=g');
-  const job = await pop('/pop/queue/jobs?consumerGroup=w&attemptId=first');
+  const job = await pop(NAMED_POP);
   const { messages } = await ask<{ messages: { id: string }[] }>('GET', '/dlq');
   await ask('POST', '/ephemeral/configure', { queue: 'chat', options: { leaseSeconds: 3600 } });
   // So many partitions that every member of a cluster owns one.
@@ -88,7 +92,8 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   popPartition: [get('/pop/queue/orders/partition/waiting?wait=false')],
   popLabels: [
     get('/pop?namespace=shop&consumerGroup=fresh&wait=false'),
-    get('/pop?task=sell&consumerGroup=w&attemptId=first&wait=false'),
+    get(`${NAMED_POP}&batch=1&wait=false`),
+    get('/pop?task=do-o&consumerGroup=g&wait=false'),
   ],
   ack: [
     ({ leased }) => ['POST', '/ack', ackOf(leased, 'g')],
