@@ -30,7 +30,7 @@ export function readQuotaBody(bytes: Uint8Array): {
 export function tenantNamed(text: string | undefined): string {
   const tenant = parseTenant(text ?? '');
   if (tenant !== undefined) return tenant;
-  const message = `tenant is required: 1 to ${TENANT_BYTES_MAX} bytes without control characters`;
+  const message = `tenant is missing or invalid: send a name of 1 to ${TENANT_BYTES_MAX} bytes without control characters`;
   throw new BrokerError('bad_request', message);
 }
 
