@@ -5,7 +5,7 @@ import type { CursorPutEffect, CursorRetries } from '@queen-ts/protocol';
 import type { State } from '../state/state.ts';
 
 /** The part of a row that describes no lease. */
-export const NO_LEASE = {
+const NO_LEASE = {
   leaseId: ZERO_ID,
   leaseExpiresUs: 0,
   leaseFrom: 0,
