@@ -59,6 +59,7 @@ export class Client {
   #target = 1;
   #isRetryingOnly = false;
   #isWaiting = false;
+  #hasActed = false;
 
   /** @param role readers only pop, each time from any node. */
   constructor(
@@ -106,6 +107,11 @@ export class Client {
     }
     if (this.#isRetryingOnly) return this.#think();
     if (this.#isReader) return this.#pop();
+    if (!this.#hasActed) {
+      this.#hasActed = true;
+      // Most runs are too short for options that are set late to matter.
+      if (this.#dice.chance(0.5)) return this.#configure();
+    }
     const { pushWeight, popWeight, scratchRate } = this.#workload;
     const action = this.#dice.weighted([
       [(): void => this.#pushAnything(), pushWeight],
@@ -213,7 +219,7 @@ export class Client {
     const settled = messages.slice(0, count).map((message): Settled => {
       const status = this.#dice.weighted([
         ['completed', 12],
-        ['failed', 1],
+        ['failed', 3],
         ['retry', 1],
         ['dlq', 0.5],
       ] as const);
