@@ -384,11 +384,17 @@ const INTRODUCTION = `# Damage matrix
 
 Written by \`packages/storage/src/damage-matrix.long.test.ts\` (\`vitest -u\`); do not edit.
 
-Each cell damages one file of a data directory of ${ENTRY_COUNT} acknowledged entries and a saved vote, then opens
-it twice. «closed» was closed in order, «killed» is what a killed process leaves, «checkpoints» was closed
-with checkpoints at entries ${CHECKPOINTS.join(' and ')}, «archive» too, with a log that starts after entry ${ARCHIVED_TO}, records
-${PURGED.from} to ${PURGED.toExclusive - 1} purged and the tables rewritten since. \`opens, complete\`: every entry is there byte for byte and the
-vote is the saved one; \`warns\`: and a warning names the checkpoint that was passed over. A code: refused, in
-one line that names the file and the remedy, both times; \`when read\`: not at the start but before a record
-of a table that lies before the checkpoint is read; then nothing is written any more, and the next start is
-refused. Nothing else happens.`;
+Each cell damages one file of a data directory with ${ENTRY_COUNT} acknowledged entries and a saved vote, then opens the
+directory twice. The states of the directory are:
+
+- \`closed\`: shut down gracefully.
+- \`killed\`: left by a killed process.
+- \`checkpoints\`: closed, with checkpoints at entries ${CHECKPOINTS.join(' and ')}.
+- \`archive\`: the same, with the log compacted up to entry ${ARCHIVED_TO}, records ${PURGED.from} to ${PURGED.toExclusive - 1} purged, and the tables rewritten since.
+
+The results are:
+
+- \`opens, complete\`: every entry and the vote are intact. With \`warns\`, a warning names the skipped checkpoint.
+- An error code: both starts fail with one line that names the file and the remedy.
+- \`when read\`: the table is older than the checkpoint, so the error comes when one of its records is about to be read. The node
+  then writes nothing more, and the next start fails.`;
