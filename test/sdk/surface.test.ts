@@ -70,6 +70,17 @@ test('create() changes only the options that were named', async () => {
   expect(await failed).toMatchObject({ success: false });
 });
 
+test('create() stores options without effect, warns of them, and still refuses a typo', async () => {
+  const warnings = [];
+  const logger = { info() {}, error() {}, warn: (message) => warnings.push(message) };
+  const queue = () => connect({ logger }).queue(queueName());
+  const { options } = await queue().config({ leaseTime: 7, priority: 5, retryDelay: 9 }).create();
+  expect(options).toMatchObject({ leaseTime: 7, priority: 5, retryDelay: 9 });
+  expect(warnings).toEqual([expect.stringContaining('no effect: priority, retryDelay')]);
+  const typo = queue().config({ priority: 5, lease_time: 7 }).create();
+  await expect(typo).rejects.toMatchObject({ status: 400 });
+});
+
 test('a failed read is an error, not an empty result', async () => {
   const queue = tapped(() => refusal(401, 'unauthorized')).queen.queue('q');
   await expect(queue.pop()).rejects.toMatchObject({ status: 401 });

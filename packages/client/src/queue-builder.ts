@@ -22,6 +22,7 @@ import type { BufferOptions, BufferSettings } from './produce/buffers.ts';
 import { readItem } from './produce/items.ts';
 import type { Producer } from './produce/producer.ts';
 import type { BufferedResult, PushItem, PushPromise, PushResult } from './produce/push-types.ts';
+import { configureQueue } from './queue-options.ts';
 import type { QueueOptions } from './queue-options.ts';
 import { QueueSettings } from './queue-settings.ts';
 import type { BuilderSettings } from './queue-settings.ts';
@@ -72,7 +73,7 @@ export class QueueBuilder<
   create(): Operation<ConfiguredQueue> {
     const { namespace, task, config } = this.settings;
     const body = { queue: this.#queue, namespace, task, options: config ?? {} };
-    return this.#change(() => this.#parts.connection.http.write('POST', api`/configure`, body));
+    return this.#change(() => configureQueue(this.#parts.connection, body));
   }
 
   /** Deletes the queue with all that it holds. Nothing can block that, so `force` changes nothing. */

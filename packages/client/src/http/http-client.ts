@@ -28,6 +28,8 @@ export interface Request {
   readonly waitMs?: number;
   /** Replaces the client's timeout. */
   readonly timeoutMs?: number;
+  /** Lets the broker accept input that strict mode refuses. */
+  readonly isLenient?: boolean;
   readonly affinityKey?: string;
   readonly signal?: AbortSignal | undefined;
   /** Called for each attempt that failed and may have taken effect. */
@@ -124,6 +126,7 @@ export class HttpClient {
     const { method, path, body } = request;
     const headers = { ...this.#headers };
     if (body !== undefined) headers['content-type'] = 'application/json';
+    if (request.isLenient === true) delete headers['queen-strict'];
     if (key !== undefined) headers['idempotency-key'] = key;
     const { bearerToken } = this.#settings;
     const token = typeof bearerToken === 'function' ? await this.#token(bearerToken) : bearerToken;
