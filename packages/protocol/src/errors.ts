@@ -20,6 +20,8 @@ export const ERRORS = {
   ephemeral_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
   /** The request asks for a feature that is not implemented, and ignoring it would give a wrong result. */
   not_supported: { status: 400, retryable: false, outcome: 'notApplied' },
+  /** The token is missing or not valid. */
+  unauthorized: { status: 401, retryable: false, outcome: 'notApplied' },
   ephemeral_quota_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
   /** The caller may not use this route or this queue. */
   forbidden: { status: 403, retryable: false, outcome: 'notApplied' },
@@ -49,6 +51,8 @@ export const ERRORS = {
   maintenance: { status: 503, retryable: true, outcome: 'notApplied' },
   /** The request needs a newer cluster version than every member supports. */
   cluster_version: { status: 503, retryable: true, outcome: 'notApplied' },
+  /** The node has no keys to verify tokens with yet. */
+  jwks_unavailable: { status: 503, retryable: true, outcome: 'notApplied' },
   shutting_down: { status: 503, retryable: true, outcome: 'notApplied' },
   ephemeral_disabled: { status: 503, retryable: true, outcome: 'notApplied' },
   /** The memory that this node has for ephemeral queues is used up. */

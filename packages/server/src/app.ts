@@ -12,5 +12,6 @@ import { routedApp } from './routed-app.ts';
 
 /** Builds the app. `registry` is what `/metrics/prometheus` shows. */
 export function createApp(edge: Edge, registry: Registry): Hono<EdgeEnv> {
-  return routedApp(bindRoutes(ROUTES, edge, { registry, isServing: true, buildDocument }), edge);
+  const routes = bindRoutes(ROUTES, edge, { registry, isServing: true, buildDocument });
+  return routedApp(routes, edge, edge.accessControl);
 }

@@ -6,6 +6,8 @@ import type { Broker, ClusterAdmin, EphemeralAccess, EphemeralQueues } from '@qu
 import { AckItems, PushItems } from '@queen-ts/protocol';
 import type { Access } from '@queen-ts/protocol';
 import type { Logger } from 'pino';
+import { AccessControl } from './auth/access-control.ts';
+import type { AccessSettings } from './auth/access-control.ts';
 import type { Config } from './config/config.ts';
 import { Encryption } from './encryption/encryption.ts';
 import type { EncryptionSettings } from './encryption/encryption.ts';
@@ -36,6 +38,7 @@ export type EdgeConfig = Pick<
 > &
   Partial<Pick<Config, 'trustsTenantHeader'>> &
   Partial<Pick<Config, 'isStrict'>> &
+  AccessSettings &
   EncryptionSettings;
 
 /** What an edge is built from. */
@@ -50,6 +53,8 @@ export interface EdgeParts {
   readonly log: Logger;
   /** Ends the process: an invariant is broken. */
   readonly crash: (error: unknown) => void;
+  /** Default: a new one from `config`. */
+  readonly accessControl?: AccessControl;
   /** Default: {@link POPS_MAX}. */
   readonly popsMax?: number;
 }
@@ -62,6 +67,7 @@ export interface Edge extends Omit<EdgeParts, 'ephemeral'> {
   /** The ephemeral queues of all tenants: not for tenant-scoped routes. */
   readonly allEphemeral: EdgeParts['ephemeral'];
   readonly ids: UuidMinter;
+  readonly accessControl: AccessControl;
   readonly counters: EdgeCounters;
   readonly encryption: Encryption;
   readonly receipts: Receipts;
@@ -83,6 +89,7 @@ export function createEdge(parts: EdgeParts): Edge {
     access: undefined,
     allEphemeral: parts.ephemeral,
     ids: new UuidMinter(parts.clock, parts.rng),
+    accessControl: parts.accessControl ?? new AccessControl(parts.config, parts.clock, parts.log),
     counters: new EdgeCounters(),
     encryption: new Encryption(parts, parts.config),
     receipts: new Receipts(parts.broker, parts.clock),

@@ -10,6 +10,7 @@ const CODES = Object.keys(ERRORS) as ErrorCode[];
 export const ErrorEnvelope = z.object({
   error: z.string().min(1).describe('What was wrong, and what to send instead.'),
   code: z.enum(CODES).describe('Stable error code. Match on this, not on the text.'),
+  detail: z.string().optional().describe('With 401 and 403: what to send instead.'),
   leader: z.string().optional().describe('The leader’s address, when relevant.'),
 });
 

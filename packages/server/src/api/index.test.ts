@@ -8,6 +8,7 @@ const LEVELS = [
     'public',
     /^GET \/(health|health\/live|metrics|metrics\/prometheus|docs|api\/v1\/openapi\.json)$/,
   ],
+  ['public', /^GET \/auth\/me$/],
   ['admin', /^\w+ \/api\/v1\/(system\/|stats\/refresh$|resources\/(tenant|quota)$)/],
   ['admin', /^DELETE \/api\/v1\/(consumer-groups\/|resources\/queues\/|dlq$)/],
   ['admin', /^(PUT .*\/mode|POST .*\/inflight\/release)$/],

@@ -6,6 +6,7 @@ import { CONFIGURE_API } from './configure/routes.ts';
 import { CONSUMER_GROUPS_API } from './consumer-groups/routes.ts';
 import { DEAD_LETTERS_API } from './dead-letters/routes.ts';
 import { EPHEMERAL_API } from './ephemeral/routes.ts';
+import { IDENTITY_API } from './identity/routes.ts';
 import { LEASE_API } from './lease/routes.ts';
 import { MAINTENANCE_API } from './maintenance/routes.ts';
 import { MESSAGES_API } from './messages/routes.ts';
@@ -37,6 +38,7 @@ export const FEATURES: readonly Feature[] = [
   MAINTENANCE_API,
   QUOTAS_API,
   CLUSTER_API,
+  IDENTITY_API,
   NODE_API,
 ];
 

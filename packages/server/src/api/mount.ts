@@ -2,6 +2,7 @@
 // applies to all routes belongs in this file.
 
 import type { Hono } from 'hono';
+import type { AccessControl } from '../auth/access-control.ts';
 import { principalOf, setPrincipal } from '../auth/principal.ts';
 import { withHeaderTenant } from '../auth/tenant-header.ts';
 import type { Edge } from '../edge.ts';
@@ -29,9 +30,26 @@ export function routeOf(record: RouteRecord, handler: Handler): Route {
   return { method: record.method, path: record.path, handler, record };
 }
 
-/** Mounts `routes` with one handler per pattern and no middleware, so that Hono calls it directly. */
-export function mountRoutes(app: Hono<EdgeEnv>, routes: readonly Route[]): void {
-  const byPattern = Map.groupBy(routes, (route) => `${route.method} ${mountPathOf(route)}`);
+/** How an app mounts its routes. */
+export interface Mounting {
+  /** Responds to a request that matches no route. */
+  readonly unmatched: Handler;
+  /** Absent: every caller may use every route. */
+  readonly accessControl: AccessControl | undefined;
+}
+
+/**
+ * Mounts `routes` with one handler per pattern and no middleware, so that Hono calls it directly. Access
+ * control wraps the handlers and not the paths, so no spelling of a path can avoid it.
+ */
+export function mountRoutes(app: Hono<EdgeEnv>, routes: readonly Route[], how: Mounting): void {
+  const protect: Protect = (handler, record) =>
+    how.accessControl?.protect(handler, record) ?? handler;
+  const guarded = routes.map((route) => ({
+    ...route,
+    handler: protect(route.handler, route.record),
+  }));
+  const byPattern = Map.groupBy(guarded, (route) => `${route.method} ${mountPathOf(route)}`);
   for (const sharing of byPattern.values()) {
     const first = sharing[0]!;
     const pattern = mountPathOf(first);
@@ -39,13 +57,17 @@ export function mountRoutes(app: Hono<EdgeEnv>, routes: readonly Route[]): void 
     app.on(
       first.method,
       pattern,
-      hasLiterals ? dispatcher(pattern, sharing, routes) : first.handler,
+      hasLiterals ? dispatcher(sharing, routes, protect) : first.handler,
     );
   }
+  app.notFound(protect(how.unmatched));
 }
 
-/** Chooses by the last path segment among the routes of one method that are mounted under `pattern`. */
-function dispatcher(pattern: string, sharing: readonly Route[], all: readonly Route[]): Handler {
+type Protect = AccessControl['protect'];
+
+/** Chooses by the last path segment among the routes of one method that are mounted under one pattern. */
+function dispatcher(sharing: readonly Route[], all: readonly Route[], protect: Protect): Handler {
+  const pattern = mountPathOf(sharing[0]!);
   const position = pattern.split('/').length - 2;
   const literals = new Map(
     sharing
@@ -58,6 +80,14 @@ function dispatcher(pattern: string, sharing: readonly Route[], all: readonly Ro
     return (exchange) => (literals.get(rawSegment(exchange, position)) ?? general)(exchange);
   }
   const allow = all.flatMap(({ path, method }) => (path === pattern ? [method] : [])).join(', ');
-  return (exchange) =>
-    literals.get(pathSegment(exchange, position))?.(exchange) ?? methodNotAllowed(exchange, allow);
+  const wrongMethod = protect((exchange) => methodNotAllowed(exchange, allow));
+  return (exchange) => {
+    let segment: string;
+    try {
+      segment = pathSegment(exchange, position);
+    } catch (error) {
+      return protect(() => Promise.reject(error as Error))(exchange);
+    }
+    return (literals.get(segment) ?? wrongMethod)(exchange);
+  };
 }

@@ -9,7 +9,9 @@ import {
 import type { EphemeralLimits } from '@queen-ts/cluster';
 import { hostname } from 'node:os';
 import { isIP } from 'node:net';
+import type { AccessSettings } from '../auth/access-control.ts';
 import type { EncryptionSettings } from '../encryption/encryption.ts';
+import { readBrowserSettings } from './browser-settings.ts';
 import {
   readCluster,
   readClusterVersionMax,
@@ -21,6 +23,7 @@ import { badValue } from './config-error.ts';
 import { readDataDirectory } from './data-directory.ts';
 import { readEphemeral } from './ephemeral-settings.ts';
 import { readEncryption } from './encryption-settings.ts';
+import { readJwt } from './jwt-settings.ts';
 import { readLogSettings } from './log-settings.ts';
 import type { LogSettings } from './log-settings.ts';
 import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
@@ -35,7 +38,7 @@ import { refuseUnsupported } from './unsupported.ts';
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal' | 'silent';
 
 /** What a node is started with. Sizes are in bytes and durations in milliseconds. */
-export interface Config extends EncryptionSettings, TlsSettings, LogSettings {
+export interface Config extends AccessSettings, EncryptionSettings, TlsSettings, LogSettings {
   /** 0 lets the system choose a free port. */
   readonly port: number;
   readonly bindAddress: string;
@@ -154,6 +157,8 @@ export function readConfig(variables: Environment): Config {
       'all',
     ),
     ...readAdmission(environment),
+    jwt: readJwt(environment),
+    ...readBrowserSettings(environment),
     ...readEncryption(environment),
     ...readTls(environment, cluster !== undefined),
     ...readUpkeep(environment),

@@ -5,6 +5,7 @@
 import { ConfigError } from './config-error.ts';
 import { readBoolean, readText, variableNames } from './environment.ts';
 import type { Environment } from './environment.ts';
+import { jwtVariablesInUse } from './jwt-settings.ts';
 import { SECRET_FILE_VARIABLES } from './secret-files.ts';
 import { TLS_VARIABLES } from './tls-settings.ts';
 
@@ -18,7 +19,6 @@ const REFUSED_WHEN_SET: ReadonlyMap<string, string> = new Map([
 
 /** Refused when switched on. */
 const REFUSED_WHEN_ON: ReadonlyMap<string, string> = new Map([
-  ['JWT_ENABLED', 'authentication'],
   ['QUEEN_EPHEMERAL_REQUIRE_GRANT', 'grants of tenants'],
   ['QUEEN_LINK_STANDBY', 'standby clusters'],
   ['QUEEN_KAFKA_EMBEDDED', 'the Kafka facade'],
@@ -29,6 +29,9 @@ const REFUSED_WHEN_ON: ReadonlyMap<string, string> = new Map([
 const SUPPORTED: ReadonlySet<string> = new Set([
   'PORT',
   'QUEEN_BIND_ADDR',
+  'QUEEN_CORS_ORIGINS',
+  'QUEEN_ALLOWED_HOSTS',
+  'JWT_ENABLED',
   'QUEEN_RAFT_DIR',
   'QUEEN_RAFT_NODE_ID',
   'QUEEN_RAFT_REPLICATOR',
@@ -96,11 +99,13 @@ export function refuseUnsupported(environment: Environment): void {
 
 /** Returns the names, sorted, that look like settings of this product and have no effect. */
 export function settingsWithoutEffect(environment: Environment): readonly string[] {
+  const jwtVariables = jwtVariablesInUse(environment);
   const names = variableNames(environment).filter(
     (name) =>
       PRODUCT_NAME.test(name) &&
       !SERVICE_LINK.test(`${name}=${environment[name]}`) &&
       !SUPPORTED.has(name) &&
+      !jwtVariables.includes(name) &&
       !REFUSED_WHEN_ON.has(name) &&
       readText(environment, name) !== undefined,
   );

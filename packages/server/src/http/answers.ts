@@ -4,9 +4,13 @@
 /** Content type of every JSON answer. */
 export const JSON_TYPE = 'application/json';
 
-const JSON_HEADERS: Readonly<Record<string, string>> = { 'Content-Type': JSON_TYPE };
+/** On every response: a pop is a GET, and a cache would deliver its messages again. */
+export const NO_STORE = { 'Cache-Control': 'no-store' } as const;
+
+const JSON_HEADERS: Readonly<Record<string, string>> = { 'Content-Type': JSON_TYPE, ...NO_STORE };
 const TEXT_HEADERS: Readonly<Record<string, string>> = {
   'Content-Type': 'text/plain; charset=utf-8',
+  ...NO_STORE,
 };
 const encoder = new TextEncoder();
 
@@ -32,7 +36,7 @@ export function text(message: string, status: number): Response {
 
 /** Answers with a status and headers only. */
 export function empty(status: 204, headers: Readonly<Record<string, string>>): Response {
-  return new Response(null, { status, headers });
+  return new Response(null, { status, headers: { ...headers, ...NO_STORE } });
 }
 
 /** The DOM's types insist that a body is not backed by shared memory; ours never is. */

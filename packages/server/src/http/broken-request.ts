@@ -4,7 +4,7 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { JSON_TYPE } from './answers.ts';
+import { JSON_TYPE, NO_STORE } from './answers.ts';
 
 /** How long a broken connection stays open for its client to read the answer. */
 const LINGER_MS = 500;
@@ -129,6 +129,7 @@ function answerUnheard({ status, code, text }: Verdict, outgoing: ServerResponse
   const body = JSON.stringify({ error: text, code });
   outgoing.writeHead(Number.parseInt(status, 10), {
     'Content-Type': JSON_TYPE,
+    ...NO_STORE,
     'Content-Length': Buffer.byteLength(body),
     Connection: 'close',
   });
@@ -140,6 +141,7 @@ function refuse({ status, code, text, retryAfterSeconds }: Verdict, socket: Sock
   const head = [
     `HTTP/1.1 ${status}`,
     `Content-Type: ${JSON_TYPE}`,
+    `Cache-Control: ${NO_STORE['Cache-Control']}`,
     'Connection: close',
     `Content-Length: ${Buffer.byteLength(body)}`,
     ...(retryAfterSeconds === undefined ? [] : [`Retry-After: ${retryAfterSeconds}`]),

@@ -12,6 +12,7 @@ import { ClientGoneError } from './body.ts';
 import type { Sides } from './detach.ts';
 import { socketSides } from './exchange.ts';
 import type { Exchange } from './exchange.ts';
+import { addExtraHeaders } from './extra-headers.ts';
 import { hasLargeUnreadBody, refuseUnread } from './unread-body.ts';
 
 /** Statuses that tell the client to come back, and after how many seconds. */
@@ -21,6 +22,9 @@ const RETRY_AFTER_SECONDS: ReadonlyMap<number, string> = new Map([
   // Room comes back by what people and consumers do, and is looked for once a second.
   [507, '5'],
 ]);
+
+/** HTTP requires it with a 401. */
+const CHALLENGE = { 'WWW-Authenticate': 'Bearer' };
 
 /** What turning errors into answers needs. */
 export interface ErrorAnswering {
@@ -34,8 +38,10 @@ export interface ErrorAnswering {
 export function createErrorHandler(
   options: ErrorAnswering,
 ): (error: Error, exchange: Exchange) => Response {
-  return (error, exchange) =>
-    errorAnswer(options, error, { path: exchange.req.path, sides: socketSides(exchange) });
+  return (error, exchange) => {
+    const site = { path: exchange.req.path, sides: socketSides(exchange) };
+    return addExtraHeaders(exchange, errorAnswer(options, error, site));
+  };
 }
 
 /** Where an error ended a request. */
@@ -100,7 +106,7 @@ export function refusedAnswer(refused: Refused, counters: EdgeCounters): Respons
 function brokerErrorAnswer(error: BrokerError, sides: Sides | undefined): Response {
   const { status } = ERRORS[error.code];
   const body = renderError(error);
-  const headers = retryHeaders(status, error.retryAfterSeconds);
+  const headers = status === 401 ? CHALLENGE : retryHeaders(status, error.retryAfterSeconds);
   if (sides !== undefined && hasLargeUnreadBody(sides.incoming)) {
     return refuseUnread(sides, { status, headers, body });
   }

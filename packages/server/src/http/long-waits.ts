@@ -4,9 +4,8 @@
 
 import { assert } from '@queen-ts/base';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
-import type { Server, ServerResponse } from 'node:http';
+import type { OutgoingHttpHeaders, Server, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { WARNING_HEADER } from '../input/warn.ts';
 import type { ClientPresence } from './delivery.ts';
 import { attach, detach } from './detach.ts';
 import type { DetachedRequest, Sides } from './detach.ts';
@@ -48,8 +47,8 @@ interface Wait {
   /** Ends the awake wait: with true when the answer is due, with false when it goes to sleep. */
   resume: ((isDue: boolean) => void) | undefined;
   request: DetachedRequest | undefined;
-  /** The warnings about the request, for the response that replaces its own. */
-  readonly warning: ReturnType<ServerResponse['getHeader']>;
+  /** Headers that were set on its response before it slept, for the response that replaces it. */
+  headers: OutgoingHttpHeaders | undefined;
 }
 
 /** The waiting exchanges of one server. */
@@ -114,7 +113,7 @@ export class LongWaits {
       sides,
       resume: undefined,
       request: undefined,
-      warning: sides.outgoing.getHeader(WARNING_HEADER),
+      headers: undefined,
     };
     void work.due.then(() => this.#due(wait));
     this.#awake.add(wait);
@@ -127,7 +126,8 @@ export class LongWaits {
   resume(outgoing: ServerResponse): Promise<Response> {
     const wait = this.#waking!;
     this.#waking = undefined;
-    if (wait.warning !== undefined) outgoing.setHeader(WARNING_HEADER, wait.warning);
+    for (const [name, value] of Object.entries(wait.headers ?? {}))
+      outgoing.setHeader(name, value!);
     return this.#untilDue(wait, outgoing).catch((error: Error) => wait.work.refuse(error));
   }
 
@@ -200,6 +200,8 @@ export class LongWaits {
   }
 
   #sleep(wait: Wait): void {
+    const { outgoing } = wait.sides!;
+    if (outgoing.getHeaderNames().length > 0) wait.headers = outgoing.getHeaders();
     const request = detach(this.#server, wait.sides!);
     wait.sides = undefined;
     // It cannot sleep: it stays awake until its answer is due.

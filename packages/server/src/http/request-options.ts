@@ -6,6 +6,7 @@ import { hash } from 'node:crypto';
 import type { RequestOptions } from '@queen-ts/cluster';
 import { accessKey, BrokerError, clientRequestId } from '@queen-ts/protocol';
 import type { RequestId } from '@queen-ts/protocol';
+import { principalOf } from '../auth/principal.ts';
 import { deadlineIn } from '../edge.ts';
 import type { Edge } from '../edge.ts';
 import { requestHeader, socketSides } from './exchange.ts';
@@ -45,7 +46,10 @@ export function requestIds(
   const { hashKey } = edge.broker;
   const { method } = exchange.req;
   const target = `${exchange.req.path}?${rawQuery(exchange)}`;
-  const request = [method, target, hash('sha256', body ?? '')].join(' ');
+  const { subject } = principalOf(exchange);
+  // Without a subject the id is that of earlier releases, so a retry is recognized across an upgrade.
+  const caller = subject === null ? [] : [JSON.stringify(subject)];
+  const request = [...caller, method, target, hash('sha256', body ?? '')].join(' ');
   // With the grants: a repeat must not get an outcome that shows queues it may not see.
   const tenant = accessKey(edge.access);
   return (part) => {

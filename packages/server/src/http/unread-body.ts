@@ -4,7 +4,7 @@
 
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { JSON_TYPE } from './answers.ts';
+import { JSON_TYPE, NO_STORE } from './answers.ts';
 
 /** How long a refused body is still read. */
 const LINGER_MS_MAX = 5_000;
@@ -36,6 +36,7 @@ export function refuseUnread(
   const { incoming, outgoing } = sides;
   outgoing.writeHead(answer.status, {
     'Content-Type': JSON_TYPE,
+    ...NO_STORE,
     ...answer.headers,
     'Content-Length': answer.body.byteLength,
     Connection: 'close',

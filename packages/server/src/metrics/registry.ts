@@ -4,6 +4,7 @@
 import type { CheckpointStatus } from '@queen-ts/cluster';
 import { Registry } from 'prom-client';
 import type { Edge } from '../edge.ts';
+import { addAccess } from './access.ts';
 import { addEphemeral } from './ephemeral.ts';
 import { counter, gauge, labelledCounter, labelledGauge } from './families.ts';
 import { addLogUpkeep } from './log-upkeep.ts';
@@ -15,6 +16,7 @@ export function createRegistry(edge: Edge): Registry {
   const registry = new Registry();
   addProcess(registry, edge);
   addRequests(registry, edge);
+  addAccess(registry, edge.accessControl);
   addAdmission(registry, edge);
   addLog(registry, edge);
   addCheckpoints(registry, edge);

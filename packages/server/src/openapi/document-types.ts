@@ -37,6 +37,8 @@ export interface OperationObject {
   readonly operationId: string;
   /** The access level that the operation requires. */
   readonly 'x-role': string;
+  /** Absent for a public operation. */
+  readonly security?: readonly Readonly<Record<string, readonly string[]>>[];
   readonly summary: string;
   readonly description?: string;
   readonly parameters?: readonly ParameterObject[];
@@ -52,6 +54,7 @@ export interface OpenApiDocument {
   readonly paths: Readonly<Record<string, Readonly<Record<string, OperationObject>>>>;
   readonly components: {
     readonly schemas: Readonly<Record<string, JsonSchema>>;
+    readonly securitySchemes: Readonly<Record<string, Readonly<Record<string, string>>>>;
     readonly headers: Readonly<Record<ResponseHeader, HeaderObject>>;
     /** Responses to requests that match no operation. */
     readonly responses: Readonly<Record<string, ResponseObject>>;

@@ -35,9 +35,22 @@ An error response is \`{"error", "code"}\`: the code is stable and the text is f
 include \`Retry-After\`. After \`timeout\`, \`retry\` or \`outcome_unknown\`, a write may have been applied: retry it
 with the same \`Idempotency-Key\` or transaction id.
 
+With \`JWT_ENABLED\`, send \`Authorization: Bearer <JWT>\` with the role that an operation names in \`x-role\`.
+A request from a web page of another origin returns 403 unless \`QUEEN_CORS_ORIGINS\` allows it.
+
 An unknown path returns 404 \`no_such_route\`, and an unsupported method returns 405 with \`Allow\`.
 A request that is not valid HTTP returns 400, 408, 417 or 431 in the same error format.
 `.trim();
+
+const BEARER = {
+  type: 'http',
+  scheme: 'bearer',
+  bearerFormat: 'JWT',
+  description: 'Required when the node runs with `JWT_ENABLED`.',
+};
+
+/** What any operation that is not public can be refused with. */
+const ACCESS_ERRORS: readonly ErrorCode[] = ['unauthorized', 'forbidden', 'jwks_unavailable'];
 
 const POP_REASONS = [
   'empty',
@@ -98,7 +111,12 @@ export function buildDocument(): OpenApiDocument {
     },
     tags: sections().map((name) => ({ name })),
     paths,
-    components: { schemas: componentSchemas(), headers: HEADERS, responses: commonResponses() },
+    components: {
+      schemas: componentSchemas(),
+      securitySchemes: { bearer: BEARER },
+      headers: HEADERS,
+      responses: commonResponses(),
+    },
   };
 }
 
@@ -131,10 +149,13 @@ function commonResponses(): Record<string, ResponseObject> {
 function operationObject(operation: RouteRecord): OperationObject {
   const { section, id, role, summary, description, body } = operation;
   const parameters = parametersOf(operation);
+  const errors = [...new Set([...operation.errors, ...(role === 'public' ? [] : ACCESS_ERRORS)])];
   return {
     tags: [section],
     operationId: id,
     'x-role': role,
+    // The empty alternative is a node without authentication.
+    ...(errors.includes('unauthorized') ? { security: [{ bearer: [] }, {}] } : {}),
     summary,
     ...(description === undefined ? {} : { description }),
     ...(parameters.length === 0 ? {} : { parameters }),
@@ -148,7 +169,7 @@ function operationObject(operation: RouteRecord): OperationObject {
             },
           },
         }),
-    responses: responsesOf(operation),
+    responses: responsesOf({ ...operation, errors }),
   };
 }
 

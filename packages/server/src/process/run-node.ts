@@ -15,6 +15,9 @@ import { startNode } from './start-node.ts';
 import type { RunningNode } from './start-node.ts';
 import type { StopSignals } from './stop-signals.ts';
 
+/** The least that RFC 7518 allows for HS256. */
+const SECRET_BYTES_MIN = 32;
+
 /** Runs a node until a signal or a failure ends the process. */
 export async function runNode(stop: StopSignals): Promise<void> {
   let config: Config;
@@ -71,9 +74,14 @@ function announce(node: RunningNode, config: Config, log: Logger): void {
   const tls = node.certificate !== undefined;
   if (config.logJson) log.info({ ...address, tls, dataDirectory, isNew }, 'listening');
   else process.stdout.write(banner({ ...node, nodeId: config.nodeId }));
-  if (!isLoopback(address.address)) {
+  if (config.jwt === undefined && !isLoopback(address.address)) {
     const message = 'open to everybody who reaches this address: there is no authentication';
     log.warn({ address: address.address }, message);
+  }
+  if ((config.jwt?.secret?.length ?? Infinity) < SECRET_BYTES_MIN) {
+    log.warn(
+      `JWT_SECRET can be guessed from a token: use at least ${SECRET_BYTES_MIN} random bytes`,
+    );
   }
   const { used, meant } = readDataDirectory(process.env);
   if (used !== meant) {

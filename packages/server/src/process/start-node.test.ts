@@ -16,6 +16,7 @@ import { createRegistry } from '../metrics/registry.ts';
 import { engineEdge } from '../testing/engine-edge.ts';
 import { loneNodeView } from '../testing/fake-admin.ts';
 import { RawClient } from '../testing/raw-client.ts';
+import { testEdge } from '../testing/test-edge.ts';
 import { createLog } from './log.ts';
 import { startNode } from './start-node.ts';
 import type { RunningNode } from './start-node.ts';
@@ -244,7 +245,10 @@ describe('a start that is broken off', () => {
 });
 
 describe('while a node starts', () => {
-  const app = createLoadingApp({ log, counters: new EdgeCounters(), crash: () => {} });
+  const app = createLoadingApp(
+    { log, counters: new EdgeCounters(), crash: () => {} },
+    testEdge().edge.accessControl,
+  );
 
   test('it is alive, but not ready', async () => {
     const health = await app.request('/health');

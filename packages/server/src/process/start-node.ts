@@ -11,6 +11,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import { collectDefaultMetrics } from 'prom-client';
 import { createApp } from '../app.ts';
+import { AccessControl } from '../auth/access-control.ts';
 import type { Config } from '../config/config.ts';
 import { DiskWatch } from '../disk/disk-watch.ts';
 import { createEdge } from '../edge.ts';
@@ -76,8 +77,9 @@ export async function startNode(
   const { log, onFailure: crash, signal = new AbortController().signal } = options;
   const { isEmbedded = false } = options;
   refuseWrongClock(Date.now());
+  const accessControl = new AccessControl(config, SYSTEM_CLOCK, log);
   const server = new HttpServer(
-    createLoadingApp({ log, crash, counters: new EdgeCounters() }).fetch,
+    createLoadingApp({ log, crash, counters: new EdgeCounters() }, accessControl).fetch,
     HTTP_LIMITS_DEFAULT,
     !isEmbedded,
   );
@@ -85,7 +87,7 @@ export async function startNode(
   try {
     const { port, bindAddress: host } = config;
     const address = await server.listen({ port, host, tls: tls.client });
-    return await openNode(config, { ...options, signal, server, address, tls });
+    return await openNode(config, { ...options, signal, server, address, tls, accessControl });
   } catch (error) {
     tls.close();
     await server.close(signal.aborted ? CLOSE_GRACE_MS : 0);
@@ -99,6 +101,7 @@ interface OpenOptions extends NodeOptions {
   readonly signal: AbortSignal;
   readonly server: HttpServer;
   readonly tls: NodeTls;
+  readonly accessControl: AccessControl;
   readonly address: AddressInfo;
 }
 
@@ -158,6 +161,7 @@ async function serve(
     config,
     log,
     crash,
+    accessControl: parts.accessControl,
   });
   const registry = createRegistry(edge);
   addDisk(registry, disk);

@@ -8,6 +8,7 @@ import type { Registry } from 'prom-client';
 import { ROUTES } from '../api/index.ts';
 import { bindRoutes, mountRoutes, routeOf } from '../api/mount.ts';
 import type { Route } from '../api/route.ts';
+import type { AccessControl } from '../auth/access-control.ts';
 import type { Edge } from '../edge.ts';
 import { createErrorHandler } from '../http/error-answer.ts';
 import type { ErrorAnswering } from '../http/error-answer.ts';
@@ -16,11 +17,14 @@ import { pathReader } from '../http/target.ts';
 import { buildDocument } from '../openapi/document.ts';
 
 /** The app of a node that loads its state. */
-export function createLoadingApp(errors: ErrorAnswering): Hono<EdgeEnv> {
+export function createLoadingApp(
+  errors: ErrorAnswering,
+  accessControl: AccessControl,
+): Hono<EdgeEnv> {
   const routes = ROUTES.flatMap((record) =>
     record.handlerWhileLoading === undefined ? [] : [routeOf(record, record.handlerWhileLoading)],
   );
-  return startingApp(routes, errors);
+  return startingApp(routes, errors, accessControl);
 }
 
 /** The app of a member that waits for its cluster: the routes that need neither leader nor state. */
@@ -29,15 +33,24 @@ export function createWaitingApp(edge: Edge, registry: Registry): Hono<EdgeEnv> 
   return startingApp(
     bindRoutes(records, edge, { registry, isServing: false, buildDocument }),
     edge,
+    edge.accessControl,
   );
 }
 
-function startingApp(routes: readonly Route[], errors: ErrorAnswering): Hono<EdgeEnv> {
+function startingApp(
+  served: readonly Route[],
+  errors: ErrorAnswering,
+  accessControl: AccessControl,
+): Hono<EdgeEnv> {
+  // The other routes are mounted too, so that each keeps its role: a caller who may use one is told to retry.
+  const others = ROUTES.filter((record) => !served.some((route) => route.record === record));
+  const routes = [...served, ...others.map((record) => routeOf(record, refuseStarting))];
   const app = new Hono<EdgeEnv>({ getPath: pathReader(routes) });
-  mountRoutes(app, routes);
-  app.all('*', () => {
-    throw new BrokerError('no_leader', 'this node is starting; nothing was stored');
-  });
+  mountRoutes(app, routes, { unmatched: refuseStarting, accessControl });
   app.onError(createErrorHandler(errors));
   return app;
+}
+
+function refuseStarting(): never {
+  throw new BrokerError('no_leader', 'this node is starting; nothing was stored');
 }

@@ -1,7 +1,7 @@
 // GET /api/v1/openapi.json and GET /docs: the interface, for programs and for people. Both are made
 // once, when somebody asks.
 
-import { jsonBytes } from '../../http/answers.ts';
+import { jsonBytes, NO_STORE } from '../../http/answers.ts';
 import { renderPage } from '../../openapi/page.ts';
 import type { AppContext, Handler } from '../route.ts';
 
@@ -10,6 +10,7 @@ const PAGE_HEADERS: Readonly<Record<string, string>> = {
   'Content-Type': 'text/html; charset=utf-8',
   'Content-Security-Policy': "default-src 'none'; style-src 'unsafe-inline'",
   'X-Content-Type-Options': 'nosniff',
+  ...NO_STORE,
 };
 
 /** Creates the handler that serves the OpenAPI document. */

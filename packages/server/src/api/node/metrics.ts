@@ -2,7 +2,7 @@
 
 import type { Registry } from 'prom-client';
 import type { Edge } from '../../edge.ts';
-import { json } from '../../http/answers.ts';
+import { json, NO_STORE } from '../../http/answers.ts';
 import { raftView } from '../../metrics/raft-view.ts';
 
 /** The JSON summary of this node. */
@@ -25,5 +25,5 @@ export function summary({ admin, broker, clock, counters, startedUs }: Edge): Re
 /** The metrics in the Prometheus text format. */
 export async function prometheus(registry: Registry): Promise<Response> {
   const text = await registry.metrics();
-  return new Response(text, { headers: { 'Content-Type': registry.contentType } });
+  return new Response(text, { headers: { 'Content-Type': registry.contentType, ...NO_STORE } });
 }

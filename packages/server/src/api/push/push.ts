@@ -9,6 +9,7 @@ import {
   renderPush,
 } from '@queen-ts/protocol';
 import type { PushContext } from '@queen-ts/protocol';
+import { withProducer } from '../../auth/producer.ts';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
@@ -46,7 +47,7 @@ async function push(
   const { exchange, body, grant } = request;
   const { counters } = edge;
   counters.pushRequests += 1;
-  const command = parsePush(body, context, findings);
+  const command = parsePush(body, withProducer(context, exchange), findings);
   reportFindings(exchange, findings, body);
   if (command.kind === 'refused') return refusedAnswer(command, counters);
   if (command.kind === 'nothing') return jsonBytes(EMPTY_PUSH_ANSWER, 201);

@@ -19,6 +19,7 @@ import type {
   TransactionRequest,
 } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
+import { withProducer } from '../../auth/producer.ts';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
@@ -52,7 +53,7 @@ async function commit(
   const { exchange, body, grant } = from;
   const { config, counters, encryption } = edge;
   const findings = new Findings();
-  const request = parseTransaction(body, context, findings);
+  const request = parseTransaction(body, withProducer(context, exchange), findings);
   reportFindings(exchange, findings, body);
   if (request.kind === 'refused') return refusedAnswer(request, counters);
   if (request.kind === 'rolledBack') {

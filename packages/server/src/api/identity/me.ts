@@ -1,0 +1,38 @@
+// GET /auth/me: what the node reads from the caller's token. Any valid token may ask, also one without a role.
+
+import type { z } from 'zod';
+import { isConfined } from '../../auth/claims.ts';
+import type { Identity } from '../../auth/claims.ts';
+import { ANONYMOUS } from '../../auth/principal.ts';
+import { withHeaderTenant } from '../../auth/tenant-header.ts';
+import type { Edge } from '../../edge.ts';
+import { json } from '../../http/answers.ts';
+import type { Handler } from '../route.ts';
+import type { Caller } from './schemas.ts';
+
+const UNRESTRICTED: Identity = {
+  principal: ANONYMOUS,
+  roles: ['admin'],
+  expiresAtSeconds: Infinity,
+};
+
+/** Creates the handler. */
+export function meHandler({ accessControl, config }: Edge): Handler {
+  const authEnabled = accessControl.authenticator !== undefined;
+  return async (exchange) => {
+    const identity = authEnabled ? await accessControl.identify(exchange) : UNRESTRICTED;
+    const { principal, roles, expiresAtSeconds } = identity;
+    const { tenant } = config.trustsTenantHeader
+      ? withHeaderTenant(exchange, principal)
+      : principal;
+    return json({
+      authEnabled,
+      subject: principal.subject,
+      roles: [...roles],
+      tenant,
+      grants: principal.grants === undefined ? null : [...principal.grants],
+      clusterAccess: !isConfined(principal),
+      expiresAt: expiresAtSeconds === Infinity ? null : expiresAtSeconds,
+    } satisfies z.infer<typeof Caller>);
+  };
+}

@@ -1,0 +1,40 @@
+// The route that tells callers who they are.
+
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import type { Feature, RouteRecord } from '../route.ts';
+import { meHandler } from './me.ts';
+import { Caller, SCHEMAS } from './schemas.ts';
+
+const ROUTES: readonly RouteRecord[] = [
+  {
+    method: 'GET',
+    path: '/auth/me',
+    role: 'public',
+    scope: 'cluster',
+    servesWithoutLeader: true,
+    id: 'me',
+    section: 'Authentication',
+    summary: 'Shows the subject, roles, tenant and grants of the caller.',
+    description: 'With authentication on, it needs a valid token but no role.',
+    responses: {
+      200: {
+        description: 'The caller.',
+        schema: Caller,
+        example: {
+          authEnabled: true,
+          subject: 'billing',
+          roles: ['read-write'],
+          tenant: DEFAULT_TENANT,
+          grants: ['invoices.*'],
+          clusterAccess: false,
+          expiresAt: 1_800_000_000,
+        },
+      },
+    },
+    errors: ['unauthorized', 'jwks_unavailable'],
+    handler: meHandler,
+  },
+];
+
+/** The feature, as `api/index.ts` registers it. */
+export const IDENTITY_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

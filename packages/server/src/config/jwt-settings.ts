@@ -1,0 +1,198 @@
+// The `JWT_*` settings (docs/operating/security.md). Keys and the JWKS URL never appear in a message.
+
+import { createPublicKey } from 'node:crypto';
+import type { KeyObject } from 'node:crypto';
+import type { TokenRole } from '../auth/roles.ts';
+import { badValue, ConfigError } from './config-error.ts';
+import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
+import type { Environment } from './environment.ts';
+
+/** Where and how often to fetch a JSON Web Key Set. */
+export interface JwksSettings {
+  readonly url: string;
+  readonly refreshIntervalMs: number;
+  readonly timeoutMs: number;
+}
+
+/** How tokens are verified and read. */
+export interface JwtSettings {
+  /** The accepted values of `alg`. There is a key source for each of them. */
+  readonly algorithms: readonly string[];
+  /** Verifies the HMAC algorithms, and only those. */
+  readonly secret: Uint8Array | undefined;
+  /** Verifies the other algorithms. At most one of `publicKey` and `jwks` is set. */
+  readonly publicKey: KeyObject | undefined;
+  readonly jwks: JwksSettings | undefined;
+  readonly issuer: string | undefined;
+  readonly audience: string | undefined;
+  readonly clockSkewSeconds: number;
+  /** Exact paths, and prefixes that end with a slash, that need no token. */
+  readonly skipPaths: readonly string[];
+  /** The claims that hold role names. */
+  readonly roleClaims: readonly string[];
+  /** What the issuer calls each role. */
+  readonly roleNames: Readonly<Record<TokenRole, string>>;
+  readonly tenantClaim: string | undefined;
+}
+
+const HMAC = ['HS256', 'HS384', 'HS512'];
+const RSA = ['RS256', 'RS384', 'RS512'];
+const ALL = [...HMAC, ...RSA, 'ES256', 'EdDSA'];
+
+const ALGORITHMS: ReadonlyMap<string, readonly string[]> = new Map([
+  ...ALL.map((name) => [name.toLowerCase(), name === 'RS256' ? RSA : [name]] as const),
+  ['auto', ALL],
+]);
+
+const RSA_BITS_MIN = 2048;
+const SKIP_PATHS_DEFAULT = ['/health', '/metrics/prometheus', '/metrics', '/'];
+
+/** The variables that apply to every key source. */
+const GENERAL_VARIABLES = [
+  'JWT_ALGORITHM',
+  'JWT_ISSUER',
+  'JWT_AUDIENCE',
+  'JWT_CLOCK_SKEW',
+  'JWT_SKIP_PATHS',
+  'JWT_ROLES_CLAIM',
+  'JWT_ROLES_ARRAY_CLAIM',
+  'JWT_ROLE_ADMIN',
+  'JWT_ROLE_READ_WRITE',
+  'JWT_ROLE_READ_ONLY',
+  'JWT_ROLE_WRITE_ONLY',
+  'JWT_TENANT_CLAIM',
+];
+
+/** Whether `algorithm` is verified with the shared secret. */
+export function isHmac(algorithm: string): boolean {
+  return HMAC.includes(algorithm);
+}
+
+/** Returns undefined unless `JWT_ENABLED` is on. Throws ConfigError. */
+export function readJwt(environment: Environment): JwtSettings | undefined {
+  if (!readBoolean(environment, 'JWT_ENABLED', false)) return undefined;
+  const text = (name: string, fallback: string): string => readText(environment, name) ?? fallback;
+  const skew = { min: 0, max: 3600, fallback: 30 };
+  return {
+    ...readKeys(environment),
+    issuer: readText(environment, 'JWT_ISSUER'),
+    audience: readText(environment, 'JWT_AUDIENCE'),
+    clockSkewSeconds: readInteger(environment, 'JWT_CLOCK_SKEW', skew),
+    skipPaths: readSkipPaths(environment),
+    roleClaims: [text('JWT_ROLES_CLAIM', 'role'), text('JWT_ROLES_ARRAY_CLAIM', 'roles')],
+    roleNames: {
+      admin: text('JWT_ROLE_ADMIN', 'admin'),
+      'read-write': text('JWT_ROLE_READ_WRITE', 'read-write'),
+      'read-only': text('JWT_ROLE_READ_ONLY', 'read-only'),
+      'write-only': text('JWT_ROLE_WRITE_ONLY', 'write-only'),
+    },
+    tenantClaim: readText(environment, 'JWT_TENANT_CLAIM'),
+  };
+}
+
+/** The variables besides `JWT_ENABLED` that have an effect in an environment that {@link readJwt} accepts. */
+export function jwtVariablesInUse(environment: Environment): readonly string[] {
+  if (!readBoolean(environment, 'JWT_ENABLED', false)) return [];
+  const wanted = readAlgorithms(environment);
+  const pem =
+    readText(environment, 'JWT_PUBLIC_KEY') ?? readText(environment, 'JWT_PUBLIC_KEY_FILE');
+  const jwks = ['JWT_JWKS_URL', 'JWT_JWKS_REFRESH_INTERVAL', 'JWT_JWKS_TIMEOUT_MS'];
+  const ofPublicKeys = pem === undefined ? jwks : ['JWT_PUBLIC_KEY'];
+  return [
+    ...GENERAL_VARIABLES,
+    ...(wanted.some(isHmac) ? ['JWT_SECRET'] : []),
+    ...(wanted.every(isHmac) ? [] : ofPublicKeys),
+  ];
+}
+
+function readAlgorithms(environment: Environment): readonly string[] {
+  return readChoice(environment, 'JWT_ALGORITHM', ALGORITHMS, ['HS256']);
+}
+
+function readKeys(
+  environment: Environment,
+): Pick<JwtSettings, 'algorithms' | 'secret' | 'publicKey' | 'jwks'> {
+  const wanted = readAlgorithms(environment);
+  const wantsSecret = wanted.some(isHmac);
+  const wantsPublicKey = !wanted.every(isHmac);
+  const secret = wantsSecret ? readSecret(environment) : undefined;
+  const publicKey = wantsPublicKey ? readPublicKey(environment) : undefined;
+  const jwks = wantsPublicKey && publicKey === undefined ? readJwks(environment) : undefined;
+  const ofPublicKey = publicKey === undefined ? [] : algorithmsOf(publicKey);
+  if (publicKey !== undefined && !wanted.some((name) => ofPublicKey.includes(name))) {
+    throw new ConfigError(
+      'JWT_PUBLIC_KEY does not fit JWT_ALGORITHM: RS256, RS384 and RS512 need an RSA key of at ' +
+        `least ${RSA_BITS_MIN} bits, ES256 a P-256 key, and EdDSA an Ed25519 key`,
+    );
+  }
+  const algorithms = wanted.filter((name) =>
+    isHmac(name) ? secret !== undefined : jwks !== undefined || ofPublicKey.includes(name),
+  );
+  if (algorithms.length === 0) {
+    throw new ConfigError(
+      'JWT_ENABLED is on, but there is no key for JWT_ALGORITHM: HS256 (the default), HS384 and ' +
+        'HS512 need JWT_SECRET; RS256, RS384, RS512, ES256 and EdDSA need JWT_PUBLIC_KEY or JWT_JWKS_URL',
+    );
+  }
+  return { algorithms, secret, publicKey, jwks };
+}
+
+function readSecret(environment: Environment): Uint8Array | undefined {
+  const text = readText(environment, 'JWT_SECRET');
+  // Anyone who knows the public key could sign tokens.
+  if (text?.includes('-----BEGIN ') === true) {
+    throw new ConfigError('JWT_SECRET holds a PEM key: put a public key into JWT_PUBLIC_KEY');
+  }
+  return text === undefined ? undefined : new TextEncoder().encode(text);
+}
+
+function readPublicKey(environment: Environment): KeyObject | undefined {
+  // An env file has one line per variable, so line breaks often arrive as `\n`.
+  const pem = readText(environment, 'JWT_PUBLIC_KEY')?.replaceAll(/(\\r)?\\n/g, '\n');
+  if (pem === undefined) return undefined;
+  if (pem.includes('PRIVATE KEY-----')) {
+    throw new ConfigError('JWT_PUBLIC_KEY holds a private key: use `openssl pkey -pubout` on it');
+  }
+  try {
+    return createPublicKey(pem);
+  } catch {
+    throw new ConfigError(
+      'JWT_PUBLIC_KEY is not valid: use the text of a public key or certificate in PEM format',
+    );
+  }
+}
+
+function algorithmsOf({ asymmetricKeyType: type, asymmetricKeyDetails }: KeyObject): string[] {
+  const { modulusLength = 0, namedCurve } = asymmetricKeyDetails ?? {};
+  if (type === 'rsa' && modulusLength >= RSA_BITS_MIN) return RSA;
+  if (type === 'ec' && namedCurve === 'prime256v1') return ['ES256'];
+  return type === 'ed25519' ? ['EdDSA'] : [];
+}
+
+function readJwks(environment: Environment): JwksSettings | undefined {
+  const text = readText(environment, 'JWT_JWKS_URL');
+  if (text === undefined) return undefined;
+  const url = URL.parse(text);
+  if (url === null || !/^https?:$/.test(url.protocol) || url.username + url.password !== '') {
+    throw new ConfigError('JWT_JWKS_URL is not valid: use an http(s) URL without credentials');
+  }
+  const interval = { min: 1, max: 7 * 86_400, fallback: 3600 };
+  const timeout = { min: 1, max: 60_000, fallback: 5000 };
+  return {
+    url: url.href,
+    refreshIntervalMs: readInteger(environment, 'JWT_JWKS_REFRESH_INTERVAL', interval) * 1000,
+    timeoutMs: readInteger(environment, 'JWT_JWKS_TIMEOUT_MS', timeout),
+  };
+}
+
+function readSkipPaths(environment: Environment): readonly string[] {
+  const name = 'JWT_SKIP_PATHS';
+  const text = readText(environment, name);
+  if (text === undefined) return environment[name] === undefined ? SKIP_PATHS_DEFAULT : [];
+  const paths = text.split(/[\s,]+/).filter((path) => path !== '');
+  const bad = paths.find((path) => !/^\/[^*?#]*$/.test(path));
+  if (bad !== undefined) {
+    throw badValue(name, bad, 'paths such as /api/v1/push, or prefixes that end with a slash');
+  }
+  return paths;
+}
