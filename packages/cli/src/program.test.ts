@@ -43,8 +43,17 @@ test('options override variables', async () => {
 test('dev is strict and on loopback whatever the environment says', async () => {
   const env = { QUEEN_BIND_ADDR: '0.0.0.0', QUEEN_STRICT: 'false' };
   const { launches, out } = await run(['dev'], { env });
-  expect(launches).toEqual([{ QUEEN_BIND_ADDR: '127.0.0.1', QUEEN_STRICT: 'true' }]);
+  expect(launches).toMatchObject([{ QUEEN_BIND_ADDR: '127.0.0.1', QUEEN_STRICT: 'true' }]);
   expect(out).toContain("new Queen('http://127.0.0.1:1234')");
+});
+
+test.each([
+  [undefined, 'localhost,*.localhost'],
+  ['', 'localhost,*.localhost'],
+  ['queen.test', 'queen.test'],
+])('dev checks Host: QUEEN_ALLOWED_HOSTS=%j becomes %j', async (given, expected) => {
+  const { launches } = await run(['dev'], { env: { QUEEN_ALLOWED_HOSTS: given } });
+  expect(launches).toMatchObject([{ QUEEN_ALLOWED_HOSTS: expected }]);
 });
 
 test('dev prints no next steps when the broker does not start', async () => {

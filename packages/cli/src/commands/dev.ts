@@ -8,12 +8,18 @@ import type { CliContext } from '../host.ts';
 
 const DEV_VARIABLES = { QUEEN_BIND_ADDR: '127.0.0.1', QUEEN_STRICT: 'true' };
 
+/** Stops DNS rebinding: a web page whose host name resolves to 127.0.0.1. */
+const DEV_HOSTS = 'localhost,*.localhost';
+
 /** Adds the command. */
 export function addDev(program: Command, context: CliContext): void {
   withBrokerOptions(program.command('dev'))
     .description('run a broker for development: on loopback, in strict mode')
     .action(async (options: BrokerOptions) => {
-      const env = { ...context.env, ...brokerVariables(options), ...DEV_VARIABLES };
+      const hosts = {
+        QUEEN_ALLOWED_HOSTS: context.env['QUEEN_ALLOWED_HOSTS']?.trim() || DEV_HOSTS,
+      };
+      const env = { ...context.env, ...brokerVariables(options), ...DEV_VARIABLES, ...hosts };
       const onReady = (url: string): void => context.writeOut(nextSteps(url));
       context.setExitCode(await context.runBroker({ env, onReady }));
     });

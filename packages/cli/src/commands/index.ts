@@ -4,9 +4,11 @@ import type { Command } from 'commander';
 import type { CliContext } from '../host.ts';
 import { addDev } from './dev.ts';
 import { addServe } from './serve.ts';
+import { addToken } from './token.ts';
 
 /** Each entry adds one command to the program. */
 export const COMMANDS: readonly ((program: Command, context: CliContext) => void)[] = [
   addDev,
   addServe,
+  addToken,
 ];
