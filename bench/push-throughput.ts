@@ -8,6 +8,7 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
+import { authorizationLine } from './token.ts';
 import { readToolOptions, wholeNumber } from './tool-options.ts';
 
 const HEAD_END = Buffer.from('\r\n\r\n');
@@ -85,7 +86,7 @@ function requestBytes(options: Options, partition: number): Buffer {
   });
   const body = `{"items":[${Array.from({ length: options.batch }, () => item).join(',')}]}`;
   return Buffer.from(
-    `POST ${options.path} HTTP/1.1\r\nHost: ${options.url.host}\r\n` +
+    `POST ${options.path} HTTP/1.1\r\nHost: ${options.url.host}\r\n${authorizationLine()}` +
       `Content-Type: application/json\r\nContent-Length: ${body.length}\r\n\r\n${body}`,
   );
 }

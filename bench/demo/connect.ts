@@ -1,6 +1,7 @@
 // Creates the demo's SDK clients, and checks that a broker is there.
 
 import { Queen, QueenError } from '@queen-ts/client';
+import { bearerToken } from '../token.ts';
 import { DemoError } from './demo-error.ts';
 import type { DemoOptions } from './options.ts';
 
@@ -8,6 +9,7 @@ import type { DemoOptions } from './options.ts';
 export function connect({ url }: DemoOptions): Queen {
   const user = decodeURIComponent(`${url.username}:${url.password}`);
   return new Queen({
+    bearerToken: bearerToken(),
     url: url.origin,
     headers: user === ':' ? {} : { authorization: `Basic ${Buffer.from(user).toString('base64')}` },
     retryAttempts: 1,

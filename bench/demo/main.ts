@@ -3,6 +3,7 @@
 
 import { QueenError } from '@queen-ts/client';
 import type { Queen } from '@queen-ts/client';
+import { tokenHint } from '../token.ts';
 import { checkHealth, connect } from './connect.ts';
 import { ConsumerGroup } from './consumer-group.ts';
 import { DemoError } from './demo-error.ts';
@@ -30,7 +31,7 @@ async function main(): Promise<number> {
     return faults.length === 0 ? 0 : 1;
   } catch (error) {
     if (!(error instanceof DemoError || error instanceof QueenError)) throw error;
-    console.error(error.message);
+    console.error(error.message + (error instanceof QueenError ? tokenHint(error.status) : ''));
     return 1;
   }
 }

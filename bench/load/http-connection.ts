@@ -3,6 +3,7 @@
 
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
+import { authorizationLine } from '../token.ts';
 import { AnswerReader } from './answer-reader.ts';
 import type { RawAnswer } from './answer-reader.ts';
 
@@ -14,6 +15,7 @@ const NO_ANSWER: RawAnswer = { status: 0, body: Buffer.alloc(0) };
 export class HttpConnection {
   readonly #members: readonly { readonly host: string; readonly port: number }[];
   readonly #timeoutMs: number;
+  readonly #authorization = authorizationLine();
   /** Position of the member in use. */
   #member = 0;
   #socket: Socket | undefined;
@@ -36,7 +38,7 @@ export class HttpConnection {
   /** Head of a request, for {@link send}. */
   head(method: string, path: string): string {
     const { host, port } = this.#members[0]!;
-    return `${method} ${path} HTTP/1.1\r\nHost: ${host}:${port}\r\n`;
+    return `${method} ${path} HTTP/1.1\r\nHost: ${host}:${port}\r\n${this.#authorization}`;
   }
 
   /**

@@ -1,5 +1,6 @@
 // Requests around a load, which must succeed: they prepare its queues, and remove them.
 
+import { tokenHint } from '../token.ts';
 import type { RawAnswer } from './answer-reader.ts';
 import { HttpConnection } from './http-connection.ts';
 
@@ -44,6 +45,7 @@ export async function request(
 
 function problem(urls: readonly string[], what: string, { status, body }: RawAnswer): string {
   const place = urls.join(' and ');
-  if (status !== 0) return `${place} refuses ${what}: ${status} ${body.toString()}`;
+  if (status !== 0)
+    return `${place} refuses ${what}: ${status} ${body.toString()}${tokenHint(status)}`;
   return `no broker answers at ${place}: start one with "npm start", or name another with --url`;
 }
