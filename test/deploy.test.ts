@@ -123,7 +123,8 @@ describe('kubernetes', () => {
       resources: string[];
     };
     const files = readdirSync(join(DEPLOY, 'kubernetes'));
-    expect(files.filter((name) => name !== 'kustomization.yaml')).toEqual(resources.toSorted());
+    const others = ['kustomization.yaml', 'components'];
+    expect(files.filter((name) => !others.includes(name))).toEqual(resources.toSorted());
   });
 });
 
@@ -163,7 +164,10 @@ describe('the chart', () => {
   });
 
   it('probes, secures and mounts like the kustomize base', () => {
-    const template = chart.find(({ name }) => name === 'statefulset.yaml')?.text ?? '';
+    const full = read('helm/queen-ts/templates/statefulset.yaml');
+    const https = / +\{\{- if \$certificates\.tls \}\}\n +scheme: HTTPS\n +\{\{- end \}\}\n/g;
+    expect(full.match(https)).toHaveLength(full.match(/httpGet:/g)!.length);
+    const template = full.replace(https, '');
     const base = read('kubernetes', 'statefulset.yaml');
     const from = (text: string, start: string, end: string): string => {
       return text.slice(text.indexOf(start), text.indexOf(end));

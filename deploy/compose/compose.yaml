@@ -1,7 +1,7 @@
 # Three nodes on one machine. Needs QUEEN_RAFT_TOKEN in `.env` beside this file (see env.example):
 #   docker compose -f deploy/compose/compose.yaml up --build -d
-# Any node answers any request: http://localhost:6632, :6633, :6634. There is no authentication, so only this machine
-# reaches them.
+# Any node answers any request: http://localhost:6632, :6633, :6634. Only this machine reaches them.
+# jwt.yaml, tls.yaml and peer-tls.yaml add authentication and TLS.
 
 name: queen-ts
 

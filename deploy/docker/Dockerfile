@@ -18,8 +18,9 @@ RUN mkdir /data && chown node:node /data
 USER node
 VOLUME /data
 EXPOSE 6632 7400
+# The check asks its own container, for whose loopback address no certificate is issued.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=60s \
-  CMD ["node", "-e", "fetch(`http://127.0.0.1:${process.env.PORT ?? 6632}/health`).then((r) => process.exit(r.ok ? 0 : 1), () => process.exit(1))"]
+  CMD ["node", "-e", "require(process.env.QUEEN_TLS_CERT ? 'https' : 'http').get({ host: '127.0.0.1', port: process.env.PORT || 6632, path: '/health', rejectUnauthorized: false }, (r) => process.exit(r.statusCode === 200 ? 0 : 1)).on('error', () => process.exit(1))"]
 # No shell in between: SIGTERM reaches the node.
 # The flags are explained in scripts/node-flags.mjs.
 ENTRYPOINT ["node", "--max-semi-space-size=8", "--external-memory-accounted-in-global-limit", "--heap-growing-percent=50", "--no-allocation-site-pretenuring", "/app/packages/server/dist/main.js"]

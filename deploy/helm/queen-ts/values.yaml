@@ -13,6 +13,33 @@ raft:
   existingSecret: ''
   port: 7400
 
+# HTTPS on the client port.
+tls:
+  # Secret with the keys `tls.crt` and `tls.key`. Empty: plain HTTP.
+  existingSecret: ''
+
+# Mutual TLS between members.
+peerTls:
+  # Secret with the keys `tls.crt`, `tls.key` and `ca.crt`, shared by all members. Empty: plaintext.
+  existingSecret: ''
+  # In a running cluster go through accept, dial and require, with one finished rollout for each.
+  mode: require
+  # The name that the certificate is issued for.
+  serverName: queen-ts-members
+
+# Authentication of clients. The other JWT variables go into `env`.
+jwt:
+  enabled: false
+  algorithm: HS256
+  # Secret with the key `secret` (HMAC) or `public-key` (PEM). Not needed with `jwksUrl`.
+  existingSecret: ''
+  jwksUrl: ''
+
+# Encryption at rest.
+encryption:
+  # Secret with the key `key` and, during and after a rotation, `read-keys`.
+  existingSecret: ''
+
 service:
   type: ClusterIP
   port: 6632
@@ -42,6 +69,8 @@ networkPolicy:
 serviceMonitor:
   enabled: false
   interval: 15s
+  # With TLS. Empty: trust `ca.crt` of the TLS secret, and expect the name <service>.<namespace>.svc.
+  tlsConfig: {}
 
 podAnnotations: {}
 nodeSelector: {}

@@ -47,4 +47,18 @@ spec:
     - port: http
       path: /metrics/prometheus
       interval: {{ .Values.serviceMonitor.interval }}
+      {{- if (.Values.tls).existingSecret }}
+      scheme: https
+      {{- with .Values.serviceMonitor.tlsConfig }}
+      tlsConfig: {{- toYaml . | nindent 8 }}
+      {{- else }}
+      tlsConfig:
+        # Prometheus dials the address of a pod, which no certificate names.
+        serverName: {{ include "queen-ts.name" . }}.{{ .Release.Namespace }}.svc
+        ca:
+          secret:
+            name: {{ quote .Values.tls.existingSecret }}
+            key: ca.crt
+      {{- end }}
+      {{- end }}
 {{- end }}

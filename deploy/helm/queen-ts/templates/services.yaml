@@ -13,6 +13,9 @@ spec:
     - name: http
       port: {{ .Values.service.port }}
       targetPort: http
+      {{- if (.Values.tls).existingSecret }}
+      appProtocol: https
+      {{- end }}
 ---
 # A name for each member, also while it is not ready, or a cluster could never be founded.
 apiVersion: v1
@@ -29,6 +32,9 @@ spec:
     - name: http
       port: 6632
       targetPort: http
+      {{- if (.Values.tls).existingSecret }}
+      appProtocol: https
+      {{- end }}
     - name: raft
       port: {{ .Values.raft.port }}
       targetPort: raft

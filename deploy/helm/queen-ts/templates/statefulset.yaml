@@ -1,3 +1,4 @@
+{{- $certificates := include "queen-ts.certificates" . | fromYaml -}}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -76,6 +77,9 @@ spec:
                 secretKeyRef:
                   name: {{ include "queen-ts.secret" . }}
                   key: raft-token
+            {{- with include "queen-ts.securityEnv" . | trim }}
+            {{- . | nindent 12 }}
+            {{- end }}
             {{- range $name, $value := .Values.env }}
             - name: {{ $name }}
               {{- /* Quoted as it is, 268435456 of a values file would be "2.68435456e+08". */}}
@@ -89,12 +93,18 @@ spec:
             httpGet:
               path: /health/live
               port: http
+              {{- if $certificates.tls }}
+              scheme: HTTPS
+              {{- end }}
             periodSeconds: 2
             failureThreshold: 300
           livenessProbe:
             httpGet:
               path: /health/live
               port: http
+              {{- if $certificates.tls }}
+              scheme: HTTPS
+              {{- end }}
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
@@ -102,6 +112,9 @@ spec:
             httpGet:
               path: /health
               port: http
+              {{- if $certificates.tls }}
+              scheme: HTTPS
+              {{- end }}
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
@@ -121,6 +134,19 @@ spec:
           volumeMounts:
             - name: data
               mountPath: /data
+            {{- range $name, $_ := $certificates }}
+            - name: {{ $name }}
+              mountPath: /etc/queen-ts/{{ $name }}
+              readOnly: true
+            {{- end }}
+      {{- with $certificates }}
+      volumes:
+        {{- range $name, $secret := . }}
+        - name: {{ $name }}
+          secret:
+            secretName: {{ quote $secret }}
+        {{- end }}
+      {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
