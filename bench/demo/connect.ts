@@ -6,7 +6,7 @@ import { DemoError } from './demo-error.ts';
 import type { DemoOptions } from './options.ts';
 
 /** A client that makes one attempt per request, so that a failed request fails the run. */
-export function connect({ url }: DemoOptions): Queen {
+export function connect({ url, ca }: DemoOptions): Queen {
   const user = decodeURIComponent(`${url.username}:${url.password}`);
   return new Queen({
     bearerToken: bearerToken(),
@@ -14,6 +14,7 @@ export function connect({ url }: DemoOptions): Queen {
     headers: user === ':' ? {} : { authorization: `Basic ${Buffer.from(user).toString('base64')}` },
     retryAttempts: 1,
     handleSignals: false,
+    ca,
   });
 }
 
@@ -23,6 +24,9 @@ export async function checkHealth(client: Queen, url: URL): Promise<void> {
     await client.admin.health();
   } catch (error) {
     if (!(error instanceof QueenError)) throw error;
+    if (error.code === 'network' && /CERT|SIGNATURE/.test(systemCodeOf(error))) {
+      throw new DemoError(`${error.message}: name a private CA with --ca`, { cause: error });
+    }
     const body = typeof error.body === 'string' ? error.body : JSON.stringify(error.body);
     const message =
       error.status === undefined
@@ -30,4 +34,8 @@ export async function checkHealth(client: Queen, url: URL): Promise<void> {
         : `the node at ${url.origin} is not healthy: ${body}`;
     throw new DemoError(message, { cause: error });
   }
+}
+
+function systemCodeOf({ cause }: QueenError): string {
+  return (cause as NodeJS.ErrnoException | undefined)?.code ?? '';
 }

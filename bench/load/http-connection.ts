@@ -4,6 +4,8 @@
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { authorizationLine } from '../token.ts';
+import { TLSSocket } from 'node:tls';
+import { connectTrusted } from '../trust.ts';
 import { AnswerReader } from './answer-reader.ts';
 import type { RawAnswer } from './answer-reader.ts';
 
@@ -13,7 +15,9 @@ const NO_ANSWER: RawAnswer = { status: 0, body: Buffer.alloc(0) };
 
 /** One keep-alive connection to one of the members of a cluster; dials again after it broke. */
 export class HttpConnection {
-  readonly #members: readonly { readonly host: string; readonly port: number }[];
+  /** Why the last member that failed the certificate check was not trusted. */
+  certificateProblem: string | undefined;
+  readonly #members: readonly { host: string; port: number; isTls: boolean }[];
   readonly #timeoutMs: number;
   readonly #authorization = authorizationLine();
   /** Position of the member in use. */
@@ -29,8 +33,9 @@ export class HttpConnection {
   constructor(urls: readonly string[], timeoutMs: number) {
     if (urls.length === 0) throw new Error('a connection needs a member');
     this.#members = urls.map((url) => {
-      const { hostname, port } = new URL(url);
-      return { host: hostname, port: Number(port === '' ? 80 : port) };
+      const { protocol, hostname, port } = new URL(url);
+      const isTls = protocol === 'https:';
+      return { host: hostname, port: Number(port || (isTls ? 443 : 80)), isTls };
     });
     this.#timeoutMs = timeoutMs;
   }
@@ -74,12 +79,17 @@ export class HttpConnection {
   }
 
   #dial(): Socket {
-    const socket = connect({ ...this.#members[this.#member]!, noDelay: true });
+    const { isTls, ...target } = this.#members[this.#member]!;
+    const socket: Socket = isTls ? connectTrusted(target) : connect({ ...target, noDelay: true });
     this.#socket = socket;
     this.#reader.reset();
     socket.setTimeout(this.#timeoutMs, () => socket.destroy());
     // What an error means is what its close means: no answer.
-    socket.on('error', () => socket.destroy());
+    socket.on('error', ({ message }) => {
+      if (socket instanceof TLSSocket && socket.authorizationError)
+        this.certificateProblem = message;
+      socket.destroy();
+    });
     socket.on('close', () => {
       // One that was left has nothing in flight; its close must not end a request of the next.
       if (this.#socket !== socket) return;

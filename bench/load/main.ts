@@ -5,6 +5,7 @@ import { accessSync, constants, existsSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { processUse } from '../process-use.ts';
 import { readToolOptions } from '../tool-options.ts';
+import { trustAuthority } from '../trust.ts';
 import { LOAD_OPTIONS, loadOptions } from './options.ts';
 import { htmlReport } from './report-html.ts';
 import { formatResult, liveLine } from './report-text.ts';
@@ -24,6 +25,7 @@ process.exitCode = await main().catch((error: unknown) => {
 async function main(): Promise<number> {
   const options = readToolOptions('npm run bench -- [options]', LOAD_OPTIONS, (values) => {
     const load = loadOptions(values);
+    if (values.ca !== '') trustAuthority(values.ca);
     // A process or a folder that is not there is told before the load, not after.
     processUse(load.pids);
     for (const file of [load.jsonFile, load.htmlFile]) {

@@ -17,7 +17,7 @@ it.each([
   ['--mode=ephemeral --queues=2', '--mode=ephemeral wants one queue'],
   ['--mode=ephemeral --dedup=on', '--mode=ephemeral has no --dedup'],
   ['--mode=ephemeral --pop-partitions=5', '--mode=ephemeral has no --pop-partitions'],
-  ['--url=https://127.0.0.1', '--url wants members like http://127.0.0.1:6632, not https://'],
+  ['--url=ftp://127.0.0.1', '--url wants members like http://127.0.0.1:6632, not ftp://'],
   ['--url=localhost:6632', '--url wants members like http://127.0.0.1:6632, not localhost'],
   ['--url=', '--url wants members like http://127.0.0.1:6632, not nothing'],
   ['--size=49', '--size wants a whole number from 50'],

@@ -63,6 +63,7 @@ export const LOAD_OPTIONS = {
     default: 'http://127.0.0.1:6632',
     what: 'members of the cluster, separated by commas',
   },
+  ca: { type: 'string', default: '', what: 'PEM file of the CA to trust for https members' },
   mode: { type: 'string', default: 'durable', what: 'kind of queue: durable or ephemeral' },
   queue: {
     type: 'string',
@@ -176,7 +177,7 @@ export function loadOptions(values: ToolValues<typeof LOAD_OPTIONS>): LoadOption
 
 function memberUrls(texts: readonly string[]): readonly string[] {
   const urls = texts.map((text) => (URL.canParse(text) ? new URL(text) : undefined));
-  const wrong = urls.findIndex((url) => url?.protocol !== 'http:');
+  const wrong = urls.findIndex((url) => !/^https?:$/.test(url?.protocol ?? ''));
   if (urls.length > 0 && wrong < 0) return urls.map((url) => url!.origin);
   throw new Error(
     `--url wants members like http://127.0.0.1:6632, not ${texts[wrong] ?? 'nothing'}`,

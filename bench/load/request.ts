@@ -36,6 +36,10 @@ export async function request(
         answer = await connection.send(head, body);
       }
       if (answer.status >= 200 && answer.status < 300) continue;
+      if (answer.status === 0 && connection.certificateProblem !== undefined) {
+        const cause = `${urls.join(' and ')}: ${connection.certificateProblem}`;
+        throw new LoadError(`${cause}; check the certificate, or name its CA with --ca`);
+      }
       throw new LoadError(problem(urls, `${method} ${path}`, answer));
     }
   } finally {
