@@ -87,7 +87,11 @@ it.each([
     QUEEN_RAFT_PEERS: `1=${raft}/127.0.0.1:6632`,
     QUEEN_RAFT_LISTEN: raft,
   };
-  await using broker = await startBroker({ dir: join(root, 'data'), env: { ...env, ...member } });
+  await using broker = await startBroker({
+    dir: join(root, 'data'),
+    env: { ...env, ...member },
+    log: () => {},
+  });
   await using client = new Queen({ url: broker.url, ca: authority.cert, handleSignals: false });
   await expect(client.queue('q').push({ data: 1 })).rejects.toMatchObject({ status: 401 });
   const peer = connect({ host: '127.0.0.1', port, ca: authority.cert });

@@ -3,8 +3,8 @@
 
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
-import { authorizationLine } from '../token.ts';
 import { TLSSocket } from 'node:tls';
+import { authorizationLine } from '../token.ts';
 import { connectTrusted } from '../trust.ts';
 import { AnswerReader } from './answer-reader.ts';
 import type { RawAnswer } from './answer-reader.ts';

@@ -35,9 +35,7 @@ export async function openTls({ clientTls, peerTls }: TlsSettings, log: Logger):
   return {
     client,
     peer,
-    addMetrics: (registry) => {
-      if (ports.size > 0) addMetrics(registry, [...ports]);
-    },
+    addMetrics: (registry) => addMetrics(registry, [...ports]),
     close: () => ports.forEach((files) => files.close()),
   };
 }
