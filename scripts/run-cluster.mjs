@@ -169,7 +169,7 @@ function announce(leaderId) {
   const body = `'{"items":[{"queue":"hello","payload":{"n":1}}]}'`;
   process.stdout.write(
     [
-      'Queen TS: three nodes, one cluster. Any of them answers any request.',
+      'Queen TS: three nodes, one cluster. Any of them serves any request.',
       ...lines,
       `  data in  ${folder}${values.data === undefined ? ' (removed at the end)' : ''}`,
       `  push     curl -s -w '\\n' ${urlOf(1)}/api/v1/push -d ${body}`,

@@ -52,7 +52,7 @@ describe('SIGTERM while a member starts', () => {
     // So a supervisor whose signals are ignored otherwise (process 1 of a container) can stop it.
     expect(await readdir(member.dataDirectory)).toEqual([]);
     await endsInOrder(member);
-    expect(member.log).not.toContain('cannot go on');
+    expect(member.log).not.toContain('this node is exiting');
   });
 
   test.each([50, 150, 300, 500, 800])('ends it in order %i ms later, too', async (delayMs) => {
@@ -139,7 +139,7 @@ describe('what a member says of itself before there is a leader', () => {
       { nodeId: 3, state: 'unreachable' },
     ]);
     await eventually('the log to name them', () =>
-      member.log.includes('waiting for a leader; nodes 2 and 3 have not answered yet'),
+      member.log.includes('waiting for a leader; nodes 2 and 3 have not responded yet'),
     );
     const body = JSON.stringify({ items: [{ queue: 'q', payload: 1 }] });
     const push = await member.client.request('POST', '/api/v1/push', { body });

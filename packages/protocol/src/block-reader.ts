@@ -109,7 +109,7 @@ export class BlockReader {
     check(
       Number.isSafeInteger(this.baseOffset) && Number.isSafeInteger(this.createdUs),
       address,
-      'has an offset or a time that is no integer',
+      'has an offset or a time that is not an integer',
     );
     this.#messageId = readIdBytes(head, 32);
     const keysSize = this.flags & BLOCK_FLAG.ALL_MINTED ? 0 : this.count * BLOCK_KEY_SIZE;

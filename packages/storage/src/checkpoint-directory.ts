@@ -161,7 +161,7 @@ export class CheckpointDirectory implements CheckpointStore {
     } catch (error) {
       if (!isDamage(error)) throw error;
       this.#damaged.add(candidate.index);
-      this.#warn(`${error.summary}; passed over: an older checkpoint or the log stands in`);
+      this.#warn(`${error.summary}; skipped: using an older checkpoint or the log instead`);
       return undefined;
     }
   }

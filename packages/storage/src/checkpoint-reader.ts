@@ -106,7 +106,7 @@ class CheckpointReader {
     }
     const isWhole =
       count === header.pieceCount + 1 && this.#piecesChecksum === header.piecesChecksum;
-    if (!isWhole) throw this.#damage('other pieces than were written');
+    if (!isWhole) throw this.#damage('the pieces do not match the header');
   }
 
   #note(pieceHeader: Uint8Array): void {

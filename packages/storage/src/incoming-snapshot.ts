@@ -220,7 +220,7 @@ export class LevelIncomingSnapshot implements IncomingSnapshot {
       throw isOperating ? this.#options.latch.trip(`reading ${path}`, error) : this.#invalid(error);
     });
     const isSame = loaded.position.term === term && loaded.position.checksum === checksum;
-    if (!isSame) throw this.#invalid('the checkpoint stands at another record');
+    if (!isSame) throw this.#invalid('the checkpoint does not match the last log record');
     return loaded.meta.membership;
   }
 

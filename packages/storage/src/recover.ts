@@ -125,7 +125,7 @@ function walkStart(
   const where = `${path} record ${from.index}`;
   if (from.index === start.index) {
     if (from.term === start.term && from.checksum === start.checksum) return start;
-    throw corruption(where, 'not the record that a checkpoint was taken at: another history');
+    throw corruption(where, 'does not match the checkpoint, which is from another history');
   }
   if (from.index < start.index) {
     throw corruption(path, `begins after record ${start.index}, and the state before it is lost`);
@@ -133,7 +133,7 @@ function walkStart(
   const found = reader.find(from.index);
   if (found === undefined) throw corruption(where, 'missing, but a checkpoint was taken there');
   if (found.term !== from.term || found.checksum !== from.checksum) {
-    throw corruption(where, 'not the record that a checkpoint was taken at: another history');
+    throw corruption(where, 'does not match the checkpoint, which is from another history');
   }
   // A bound after that record is checked by the walk.
   if (written.index > start.index && written.index <= from.index) {

@@ -97,7 +97,7 @@ export class SnapshotVerifier {
     const { header, seen, holes } = open;
     for (let chunk = 1; chunk <= header.payloadChecksums.length; chunk++) {
       if (seen.has(chunk) !== holes.has(chunk)) continue;
-      return `record ${header.index} chunk ${chunk}: missing, or not purged as it says`;
+      return `record ${header.index} chunk ${chunk}: missing, or present although marked as purged`;
     }
     return undefined;
   }

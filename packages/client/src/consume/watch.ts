@@ -93,7 +93,7 @@ export class Watch {
     for (const [claim, endMs] of this.#endsAtMs) if (claim.isHeld) nextMs = Math.min(nextMs, endMs);
     if (nextMs === Infinity) return;
     this.#cancelExpiry = this.#at(nextMs, () => {
-      const error = leaseLost('the lease ran out before it could be renewed');
+      const error = leaseLost('the lease expired before it could be renewed');
       for (const [claim, endMs] of this.#endsAtMs) {
         if (claim.isHeld && endMs <= nextMs) claim.lose(error);
       }

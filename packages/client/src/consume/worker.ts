@@ -220,7 +220,7 @@ export class Worker implements JobHost {
     const { queue } = this.settings;
     // One line per outage: nobody else would learn that the worker gets nothing.
     const level = this.#failureCount === 1 ? 'error' : 'warn';
-    this.connection.log(level, `polling failed and goes on: ${messageOf(error)}`, { queue });
+    this.connection.log(level, `polling failed, retrying: ${messageOf(error)}`, { queue });
     const { retryAfterSeconds: seconds } = error;
     const backoff = backoffMs(this.#failureCount, POLL_BACKOFF);
     return seconds === null || seconds === 0 ? backoff : retryAfterMs(seconds);

@@ -190,7 +190,7 @@ export class BlockIndex {
   readPage(row: number, page: BlockRecord): PageLinks {
     this.#reads += 1;
     const links = readPageLinks(this.#payloads, this.#partitions.number.get(row), page);
-    if (links === undefined) throw unexpected(row, page, 'is no page');
+    if (links === undefined) throw unexpected(row, page, 'is not a page');
     return links;
   }
 
@@ -262,7 +262,7 @@ export class BlockIndex {
       // Nothing before the page can be wanted.
       if (page.baseOffset <= target.offset) return page;
       const { page: links } = this.#linksOf(row, page);
-      if (links === undefined) throw unexpected(row, page, 'is no page');
+      if (links === undefined) throw unexpected(row, page, 'is not a page');
       const { jump, older } = links;
       const isJump = jump !== undefined && this.#mayFollow(row, jump, target);
       const next = isJump ? jump : older;

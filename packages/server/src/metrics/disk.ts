@@ -10,19 +10,19 @@ export function addDisk(registry: Registry, disk: Pick<DiskWatch, 'gate' | 'room
   gauge(
     registry,
     'queen_raft_storage_full',
-    'Whether messages are refused for want of room.',
+    '1 while pushes are rejected because a disk is nearly full.',
     () => (gate.isClosed ? 1 : 0),
   );
   gauge(registry, 'queen_disk_used_bytes', 'Used bytes of the disk that holds the data.', () => {
     return disk.room.usedBytes;
   });
-  gauge(registry, 'queen_disk_free_bytes', 'Free bytes of that disk.', () => disk.room.freeBytes);
   gauge(
     registry,
-    'queen_disk_worst_used_ratio',
-    'Used part of the fullest disk of a voter.',
-    () => {
-      return gate.worstVoterDisk?.used ?? 0;
-    },
+    'queen_disk_free_bytes',
+    'Free bytes of the disk that holds the data.',
+    () => disk.room.freeBytes,
   );
+  gauge(registry, 'queen_disk_worst_used_ratio', 'Used fraction of the fullest voter disk.', () => {
+    return gate.worstVoterDisk?.used ?? 0;
+  });
 }

@@ -12,16 +12,26 @@ export function addEphemeral(
   const { counters, local, ownership } = ephemeral;
   const { store } = local;
   const name = (part: string): string => `queen_ephemeral_${part}`;
-  gauge(registry, name('bytes'), 'Memory that ephemeral queues take.', () => store.bytes);
+  gauge(
+    registry,
+    name('bytes'),
+    'Memory used by ephemeral queues on this node.',
+    () => store.bytes,
+  );
   gauge(registry, name('messages'), 'Ephemeral messages held.', () => store.messageCount);
   gauge(registry, name('queues'), 'Ephemeral queues.', () => store.queues.size);
   gauge(registry, name('parked_pops'), 'Ephemeral pops that wait.', () => ephemeral.waitingPops);
   gauge(registry, name('owners'), 'Members that own ephemeral partitions now.', () => {
     return ownership.members.length;
   });
-  gauge(registry, name('holders'), 'Those that hold messages, as this node has heard.', () => {
-    return ownership.view.holdings.filter((holding) => holding !== '').length;
-  });
+  gauge(
+    registry,
+    name('holders'),
+    'Members that hold ephemeral messages, as far as this node knows.',
+    () => {
+      return ownership.view.holdings.filter((holding) => holding !== '').length;
+    },
+  );
   labelledCounter(registry, name('dropped_total'), {
     help: 'Ephemeral messages dropped, by cause.',
     label: 'cause',
@@ -30,7 +40,7 @@ export function addEphemeral(
   counter(registry, name('pushed_total'), 'Ephemeral messages pushed.', () => {
     return counters.pushedTotal;
   });
-  counter(registry, name('popped_total'), 'Ephemeral messages handed out.', () => {
+  counter(registry, name('popped_total'), 'Ephemeral messages delivered.', () => {
     return counters.poppedTotal;
   });
   counter(registry, name('acked_total'), 'Ephemeral messages acknowledged as completed.', () => {
@@ -45,7 +55,7 @@ export function addEphemeral(
   counter(
     registry,
     name('wipes_total'),
-    'Losses of all that a member held, known when it is back or removed, and of what no member took.',
+    'Times that a member lost all its ephemeral messages, or found no member to take them.',
     () => counters.wipesTotal,
   );
 }

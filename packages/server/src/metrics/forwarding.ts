@@ -12,7 +12,7 @@ const BUCKETS = [0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1, 2.5
 /** Adds them, and has `forwards` tell how long answers take. */
 export function addForwarding(registry: Registry, forwards: ForwardCounters): void {
   labelledCounter(registry, 'queen_raft_forward_total', {
-    help: 'Requests sent to a leader, and answered for other members.',
+    help: 'Requests forwarded to a leader, and requests served for other members.',
     label: 'kind',
     values: () => [
       ['sent', forwards.sentTotal],
@@ -20,19 +20,24 @@ export function addForwarding(registry: Registry, forwards: ForwardCounters): vo
     ],
   });
   labelledCounter(registry, 'queen_raft_forward_failures_total', {
-    help: 'Sent requests without an answer, by what was in the way.',
+    help: 'Forwarded requests that got no response, by reason.',
     label: 'reason',
     values: () => forwards.failures,
   });
-  gauge(registry, 'queen_raft_forward_in_flight', 'Sent requests that wait for the leader.', () => {
+  gauge(registry, 'queen_raft_forward_in_flight', 'Forwarded requests awaiting a response.', () => {
     return forwards.inFlight;
   });
-  gauge(registry, 'queen_raft_forward_in_flight_bytes', 'Size of these requests.', () => {
-    return forwards.inFlightBytes;
-  });
+  gauge(
+    registry,
+    'queen_raft_forward_in_flight_bytes',
+    'Bytes of forwarded requests awaiting a response.',
+    () => {
+      return forwards.inFlightBytes;
+    },
+  );
   const seconds = new Histogram({
     name: 'queen_raft_forward_seconds',
-    help: 'Time until the answer of the leader came; that of pops includes their waiting.',
+    help: 'Round-trip time of forwarded requests, including the long-poll time of pops.',
     labelNames: ['call'],
     buckets: BUCKETS,
     registers: [registry],

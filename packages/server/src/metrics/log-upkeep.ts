@@ -10,17 +10,32 @@ export function addLogUpkeep(registry: Registry, broker: Broker): void {
   gauge(registry, 'queen_raft_log_first_index', 'First entry that is not archived.', () => {
     return log().logFirstIndex;
   });
-  counter(registry, 'queen_raft_archive_purged_records_total', 'Old records deleted.', () => {
-    return log().purgedRecordsTotal;
-  });
-  counter(registry, 'queen_raft_archive_purged_bytes_total', 'What was deleted of them.', () => {
-    return log().purgedBytesTotal;
-  });
-  counter(registry, 'queen_raft_archive_reclaims_total', 'Times space was given back.', () => {
-    return log().reclaimsTotal;
-  });
+  counter(
+    registry,
+    'queen_raft_archive_purged_records_total',
+    'Archived log records deleted.',
+    () => {
+      return log().purgedRecordsTotal;
+    },
+  );
+  counter(
+    registry,
+    'queen_raft_archive_purged_bytes_total',
+    'Bytes deleted from the log archive.',
+    () => {
+      return log().purgedBytesTotal;
+    },
+  );
+  counter(
+    registry,
+    'queen_raft_archive_reclaims_total',
+    'Compactions that returned space to the file system.',
+    () => {
+      return log().reclaimsTotal;
+    },
+  );
   labelledCounter(registry, 'queen_raft_snapshots_total', {
-    help: 'Snapshots for other members and from them, by what became of them.',
+    help: 'Snapshots sent, failed and installed.',
     label: 'outcome',
     values: () => {
       const { snapshotsSentTotal, snapshotsFailedTotal, snapshotsInstalledTotal } = log();
@@ -31,10 +46,10 @@ export function addLogUpkeep(registry: Registry, broker: Broker): void {
       ];
     },
   });
-  gauge(registry, 'queen_raft_snapshots_sending', 'Snapshots on their way out.', () => {
+  gauge(registry, 'queen_raft_snapshots_sending', 'Snapshots being sent.', () => {
     return log().snapshotsSending;
   });
-  gauge(registry, 'queen_raft_snapshot_receiving', 'Whether one is on its way in.', () => {
+  gauge(registry, 'queen_raft_snapshot_receiving', '1 while a snapshot is being received.', () => {
     return log().isReceivingSnapshot ? 1 : 0;
   });
 }

@@ -32,16 +32,12 @@ const EXITS = new Set(['acked', 'dead_lettered', 'dropped', 'skipped', 'retentio
 /** Gauges: what a group has now. */
 const GAUGES = [
   ['leased', 'queen_pop_inflight', 'Messages that workers of a group in pop mode have.'],
-  [
-    'waiting',
-    'queen_pop_waiting',
-    'Messages that come again: given back, or not answered in time.',
-  ],
+  ['waiting', 'queen_pop_waiting', 'Pop mode messages awaiting redelivery.'],
   ['ready', 'queen_pop_ready', 'Those of them that a pop may get now.'],
   [
     'settledRuns',
     'queen_pop_settled_intervals',
-    'Runs of settled messages that have one before them which is not.',
+    'Runs of settled messages behind an unsettled one.',
   ],
   [
     'oldestSeconds',
@@ -55,12 +51,12 @@ const DISTRIBUTIONS = [
   [
     'attempts',
     'queen_pop_delivery_count',
-    'Deliveries of a message in pop mode when it was acked or ended.',
+    'Deliveries that a pop mode message had when it was acked or given up.',
   ],
   [
     'windowUsed',
     'queen_pop_window_used_ratio',
-    'Part of its window that had passed when a message was acked.',
+    'Fraction of the visibility timeout used when a message was acked.',
   ],
 ] as const;
 
@@ -88,7 +84,7 @@ interface CountFamily {
 const FAMILIES: readonly CountFamily[] = [
   {
     name: 'queen_pop_deliveries_total',
-    help: 'Messages delivered in pop mode, by whether they had been before.',
+    help: 'Messages delivered in pop mode, as first deliveries or redeliveries.',
     labels: ['redelivery'],
     labelsOf: (count) => {
       const redelivery = DELIVERIES.get(count);
@@ -97,37 +93,37 @@ const FAMILIES: readonly CountFamily[] = [
   },
   {
     name: 'queen_pop_expired_total',
-    help: 'Windows that ran out in pop mode.',
+    help: 'Pop mode deliveries whose visibility timeout expired.',
     labels: [],
     labelsOf: (count) => (count === EXPIRED ? {} : undefined),
   },
   {
     name: 'queen_pop_dlq_blocked_total',
-    help: 'Dead letters put off in pop mode because a disk was full.',
+    help: 'Pop mode dead letters postponed because a disk was full.',
     labels: [],
     labelsOf: (count) => (count === PUT_OFF ? {} : undefined),
   },
   {
     name: 'queen_pop_settled_total',
-    help: 'Messages that left a group in pop mode, by how and why.',
+    help: 'Messages settled in pop mode, by exit and reason.',
     labels: ['exit', 'reason'],
     labelsOf: exitLabels,
   },
   {
     name: 'queen_pop_renewals_total',
-    help: 'Windows that were renewed or extended, and repeats of a renewal.',
+    help: 'Renewals and extensions of visibility timeouts, and retried renewals.',
     labels: ['kind'],
     labelsOf: (count) => labelAfter('renewed', 'kind', count),
   },
   {
     name: 'queen_pop_blocked_total',
-    help: 'Tries to pop that a limit or a change of mode left without messages.',
+    help: 'Pop attempts left empty by a limit or a mode change.',
     labels: ['reason'],
     labelsOf: (count) => labelAfter('blocked', 'reason', count),
   },
   {
     name: 'queen_pop_mode_changes_total',
-    help: 'Changes of mode by the rule for messages in flight; how="timeout": a drain ran out.',
+    help: 'Mode changes, by the requested inFlight rule; how="timeout" when a drain timed out.',
     labels: ['from', 'to', 'how'],
     labelsOf: changeLabels,
   },
@@ -184,7 +180,7 @@ function distributionsOf(
 function addReceiptErrors(registry: Registry, counters: EdgeCounters): void {
   new Counter({
     name: 'queen_pop_receipt_errors_total',
-    help: 'Receipts that settled or renewed nothing, and acks without one.',
+    help: 'Rejected or missing receipts.',
     labelNames: ['code', 'op'],
     registers: [registry],
     collect() {

@@ -42,7 +42,7 @@ function addRequests(registry: Registry, { counters }: Edge): void {
   counter(registry, name('push_requests'), 'Push requests.', () => counters.pushRequests);
   counter(registry, name('push_messages'), 'Items of pushes.', () => counters.pushMessages);
   counter(registry, name('pop_requests'), 'Pop requests.', () => counters.popRequests);
-  counter(registry, name('pop_messages'), 'Messages handed out.', () => counters.popMessages);
+  counter(registry, name('pop_messages'), 'Messages delivered.', () => counters.popMessages);
   counter(registry, name('ack_requests'), 'Ack requests.', () => counters.ackRequests);
   counter(registry, name('ack_messages'), 'Items of acks.', () => counters.ackMessages);
   counter(registry, 'queen_pop_empty_total', 'Pops that delivered nothing.', () => {
@@ -51,7 +51,7 @@ function addRequests(registry: Registry, { counters }: Edge): void {
   counter(
     registry,
     'queen_pop_undelivered_total',
-    'Pops whose messages went back because the client was gone.',
+    'Pops whose messages were released because the client had disconnected.',
     () => counters.popUndelivered,
   );
   labelledCounter(registry, 'queen_http_refused_total', {
@@ -69,7 +69,7 @@ function addRequests(registry: Registry, { counters }: Edge): void {
 function addAdmission(registry: Registry, edge: Edge): void {
   const { pushBudget } = edge;
   labelledCounter(registry, 'queen_raft_admit_total', {
-    help: 'Pushes by what admission said.',
+    help: 'Pushes that the memory budget admitted, delayed or refused.',
     label: 'outcome',
     values: () => Object.entries(pushBudget.counts),
   });
@@ -101,7 +101,7 @@ function addLog(registry: Registry, { broker }: Edge): void {
   counter(registry, 'queen_raft_proposals_total', 'Entries proposed.', () => {
     return broker.status().entriesTotal;
   });
-  counter(registry, 'queen_raft_entry_bytes_total', 'Size of these entries.', () => {
+  counter(registry, 'queen_raft_entry_bytes_total', 'Bytes of proposed entries.', () => {
     return broker.status().entryBytesTotal;
   });
   counter(registry, 'queen_raft_log_syncs_total', 'Synced log writes.', () => {
@@ -117,7 +117,7 @@ function addCheckpoints(registry: Registry, { broker }: Edge): void {
   const name = (part: string): string => `queen_checkpoint_${part}`;
   const status = (): CheckpointStatus => broker.status().checkpoints;
   labelledCounter(registry, 'queen_checkpoints_total', {
-    help: 'Checkpoints by what became of them.',
+    help: 'Checkpoints finished, dropped and failed.',
     label: 'outcome',
     values: () => {
       const { finishedTotal, droppedTotal, failedTotal } = status();
@@ -129,13 +129,18 @@ function addCheckpoints(registry: Registry, { broker }: Edge): void {
     },
   });
   gauge(registry, name('bytes'), 'Size of the newest checkpoint.', () => status().sizeBytes);
-  gauge(registry, name('duration_seconds'), 'Time that the last one took.', () => {
+  gauge(registry, name('duration_seconds'), 'Duration of the last checkpoint.', () => {
     return status().durationUs / 1e6;
   });
-  gauge(registry, name('age_seconds'), 'Time since the last one; NaN before the first.', () => {
-    return (status().ageUs ?? Number.NaN) / 1e6;
-  });
-  gauge(registry, name('uncovered_log_bytes'), 'Log that a start would replay.', () => {
+  gauge(
+    registry,
+    name('age_seconds'),
+    'Time since the last checkpoint; NaN before the first.',
+    () => {
+      return (status().ageUs ?? Number.NaN) / 1e6;
+    },
+  );
+  gauge(registry, name('uncovered_log_bytes'), 'Log bytes that a restart would replay.', () => {
     return status().uncoveredBytes;
   });
 }
@@ -150,9 +155,14 @@ function addState(registry: Registry, { broker }: Edge): void {
   gauge(registry, 'queen_raft_queued_commands', 'Commands waiting for the next entry.', () => {
     return broker.status().queuedCommands;
   });
-  gauge(registry, 'queen_raft_queued_bytes', 'Size of these commands.', () => {
-    return broker.status().queuedBytes;
-  });
+  gauge(
+    registry,
+    'queen_raft_queued_bytes',
+    'Bytes of commands waiting for the next entry.',
+    () => {
+      return broker.status().queuedBytes;
+    },
+  );
   gauge(registry, 'queen_queues', 'Queues.', () => broker.status().queues);
   gauge(registry, 'queen_partitions', 'Partitions.', () => broker.status().partitions);
   gauge(registry, 'queen_cursors', 'Cursors.', () => broker.status().cursors);
@@ -169,7 +179,12 @@ function addState(registry: Registry, { broker }: Edge): void {
   gauge(registry, 'queen_dedup_ids', 'Transaction ids remembered for dedup.', () => {
     return broker.status().rememberedIds;
   });
-  gauge(registry, 'queen_dedup_spilled_ids', 'Those of them that are outside of memory.', () => {
-    return broker.status().spilledIds;
-  });
+  gauge(
+    registry,
+    'queen_dedup_spilled_ids',
+    'Remembered transaction ids that are spilled to disk.',
+    () => {
+      return broker.status().spilledIds;
+    },
+  );
 }

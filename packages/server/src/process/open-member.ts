@@ -36,13 +36,13 @@ const DAY_US = 86_400_000_000;
 
 /** A wiped voter must not vote: it has forgotten what it promised (ADR 0002). */
 const IDENTITY_REFUSED =
-  'this disk is not the one that the cluster admitted under this id: remove the member, add it as a learner and promote it';
+  'this data directory is not the one that joined the cluster under this node id: remove the member, add it as a learner and promote it';
 
 const EPHEMERAL_LOST =
-  'ephemeral messages are lost: the node that held them was stopped, started again, removed or away for too long, and no other one took them';
+  'ephemeral messages are lost: the node that held them was stopped, restarted, removed or unreachable for too long, and could not hand them over';
 
 const CLUSTER_OF_ITS_OWN =
-  'this data directory is a cluster with this node as its only voter, and that is what it serves; QUEEN_RAFT_PEERS names nodes that are no members of it: add them («Grow» in docs/operating/cluster.md), or start this node with an empty directory to found or join another cluster with them';
+  'this data directory holds a cluster with this node as its only voter, so the node runs alone; the other nodes in QUEEN_RAFT_PEERS are not members: add them (docs/operating/cluster.md#grow-the-cluster), or start this node with an empty directory to bootstrap or join a cluster with them';
 
 /** What every member needs, with or without a disk. */
 export interface MemberRuntime {

@@ -95,7 +95,7 @@ function announce(node: RunningNode, config: Config, log: Logger): void {
 
 /** Ends the process: nothing may be acknowledged any more. */
 function fail(log: Logger, error: unknown): never {
-  const message = 'this node cannot go on';
+  const message = 'fatal error: this node is exiting';
   if (error instanceof StorageError)
     log.fatal({ code: error.code, reason: error.message }, message);
   else log.fatal({ err: error }, message);

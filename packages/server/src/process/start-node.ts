@@ -197,8 +197,7 @@ async function serve(
     signal.removeEventListener('abort', giveUp);
   }
   const { keyId, readKeyIds } = edge.encryption;
-  if (keyId !== undefined)
-    log.info({ keyId, readKeyIds }, 'encryption at rest: this is the id of the key');
+  if (keyId !== undefined) log.info({ keyId, readKeyIds }, 'encryption at rest is enabled');
   server.serve(createApp(edge, registry).fetch);
   const halt = (cause: unknown): Promise<void> => haltNode(member, parts, cause);
   const { path: dataDirectory, isNew } = directory;

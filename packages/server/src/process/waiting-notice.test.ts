@@ -42,16 +42,20 @@ test('it names who has not answered, once until that changes', () => {
   states.set(1, 'open');
   look();
   expect(lines).toEqual([
-    'waiting for a leader; nodes 1, 3 and 4 have not answered yet',
-    'waiting for a leader; nodes 1 and 4 have not answered yet',
-    'waiting for a leader; node 1 has not answered yet',
-    expect.stringMatching(/^waiting for a leader; all others answer: /) as string,
+    'waiting for a leader; nodes 1, 3 and 4 have not responded yet',
+    'waiting for a leader; nodes 1 and 4 have not responded yet',
+    'waiting for a leader; node 1 has not responded yet',
+    expect.stringMatching(/^waiting for a leader; all peers respond: /) as string,
   ]);
 });
 
 test.each<[string, Partial<NodeView>, readonly unknown[]]>([
   ['is no member', { nodeId: 5 }, [expect.stringMatching(/^waiting to be added to the cluster/)]],
-  ['gets a snapshot', { leaderId: 3 }, ['node 3 leads; waiting for the state of the cluster']],
+  [
+    'gets a snapshot',
+    { leaderId: 3 },
+    ['node 3 is the leader; waiting to receive the cluster state'],
+  ],
   ['is refused, which was said,', { isIdentityRefused: true }, []],
 ])('a node that %s waits for something else', (_name, change, expected) => {
   const { lines, look } = scene(change);

@@ -41,15 +41,15 @@ export function tellWaiting(
 function waitingText({ admin, transport }: WaitingMember): string {
   const { nodeId, members, leaderId, isIdentityRefused } = admin.view();
   if (isIdentityRefused) return '';
-  if (leaderId !== 0) return `node ${leaderId} leads; waiting for the state of the cluster`;
+  if (leaderId !== 0) return `node ${leaderId} is the leader; waiting to receive the cluster state`;
   if (!members.some((member) => member.nodeId === nodeId)) {
-    return 'waiting to be added to the cluster: see «Grow» in docs/operating/cluster.md';
+    return 'waiting to be added to the cluster: see docs/operating/cluster.md#grow-the-cluster';
   }
   const peers = transport?.peers() ?? [];
   if (peers.length === 0) return 'waiting to lead';
   const silent = peers.filter(({ control }) => control.state !== 'open').map(({ id }) => id);
-  if (silent.length > 0) return `waiting for a leader; ${nodes(silent)} not answered yet`;
-  return 'waiting for a leader; all others answer: one that has a cluster of its own says so in its log';
+  if (silent.length > 0) return `waiting for a leader; ${nodes(silent)} not responded yet`;
+  return 'waiting for a leader; all peers respond: check their logs for one whose data belongs to another cluster';
 }
 
 /** `node 3 has`, `nodes 1 and 3 have`. */

@@ -16,5 +16,5 @@ export function boundedWallMs(nowMs: number): number {
 export function refuseWrongClock(nowMs: number): void {
   if (boundedWallMs(nowMs) === nowMs) return;
   const shown = new Date(nowMs).toISOString();
-  throw new StartRefusal(`the clock of this machine says ${shown}: set it to the time it is`);
+  throw new StartRefusal(`the system clock shows ${shown}: set it to the current time`);
 }
