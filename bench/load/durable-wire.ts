@@ -7,7 +7,7 @@ import type { Wire } from './wire.ts';
 
 const NO_CONTENT = 204;
 
-/** See the head of the file. */
+/** Builds the requests for durable queues. */
 export const DURABLE: Wire = {
   pushPath: '/api/v1/push',
   pushBody: (load, queue, messages) =>

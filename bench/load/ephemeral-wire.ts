@@ -8,7 +8,7 @@ import type { Wire } from './wire.ts';
 const OK = 200;
 const EMPTY_END = Buffer.from('"messages":[]}');
 
-/** See the head of the file. */
+/** Builds the requests for ephemeral queues. */
 export const EPHEMERAL: Wire = {
   pushPath: '/api/v1/ephemeral/push',
   pushBody: (_load, queue, messages) => {

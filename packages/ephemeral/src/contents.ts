@@ -34,7 +34,7 @@ export interface Drops {
   retry: number;
 }
 
-/** See the head of the file. */
+/** One queue's messages on this node, and each group's progress through them. */
 export class Contents implements MessageList {
   first = NO_ADDRESS;
   last = NO_ADDRESS;

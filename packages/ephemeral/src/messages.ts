@@ -47,7 +47,7 @@ export const LINKS = {
 
 type Links = readonly [next: number, previous: number];
 
-/** See the head of the file. */
+/** Stores the messages of all ephemeral queues of a node, by address. */
 export class Messages {
   readonly heap = new PageHeap();
   /** Messages that are stored. */

@@ -42,7 +42,7 @@ interface Page {
   roomyAt: number;
 }
 
-/** See the head of the file. */
+/** A bounded allocator of slots in 64 KiB pages. */
 export class PageHeap {
   /** By number; 0 is nobody's. */
   readonly #pages: (Page | undefined)[] = [undefined];

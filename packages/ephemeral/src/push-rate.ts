@@ -7,7 +7,7 @@ export interface RateLimit {
   readonly burst: number;
 }
 
-/** See the head of the file. */
+/** A token bucket that limits ephemeral pushes through one node. */
 export class PushRate {
   readonly #limit: RateLimit;
   #tokens: number;

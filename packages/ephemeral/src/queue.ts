@@ -26,7 +26,7 @@ interface Look<Pop = EphemeralPop> {
   readonly isPatient: boolean;
 }
 
-/** See the head of the file. */
+/** One ephemeral queue on one node: options, messages and waiting pops. */
 export class EphemeralQueue {
   readonly name: string;
   /** As declared; undefined for an implicit queue. */

@@ -46,7 +46,7 @@ const GROUPS_MAX = 1000;
 /** Why a pop was refused; nothing was changed. */
 export type PopProblem = 'ephemeral_unavailable' | 'ephemeral_quota_exceeded';
 
-/** See the head of the file. */
+/** All ephemeral queues of one node, within one memory budget. */
 export class EphemeralStore {
   readonly epoch: string;
   /** Of queues that are gone. */

@@ -47,7 +47,7 @@ export interface EphemeralMemberParts {
   readonly onLoss: (loss: EphemeralLoss) => void;
 }
 
-/** See the head of the file. */
+/** Runs one member's ephemeral queues: ownership, moves and handover at shutdown. */
 export class EphemeralMember {
   readonly queues: EphemeralQueues;
   readonly #parts: EphemeralMemberParts;

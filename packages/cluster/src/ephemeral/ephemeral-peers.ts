@@ -38,7 +38,7 @@ const NEVER: CancelSignal = {
   removeEventListener: () => {},
 };
 
-/** See the head of the file. */
+/** Forwards ephemeral requests to their owner, and serves those of other members. */
 export class EphemeralPeers {
   /** This node is about to stop; the leader is told. */
   isLeaving = false;

@@ -19,7 +19,7 @@ export interface GroupHeritageParts {
   readonly memberTtlUs: number;
 }
 
-/** See the head of the file. */
+/** Fetches the groups of all queues from the other owners before a new owner accepts pushes. */
 export class GroupHeritage {
   readonly #parts: GroupHeritageParts;
   #pending: Promise<void> | undefined;

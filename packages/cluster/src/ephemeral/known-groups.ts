@@ -11,7 +11,7 @@ const TELL_AGAIN_MS = 60_000;
 /** Groups that are kept in mind; beyond it all are told again. */
 const GROUPS_MAX = 100_000;
 
-/** See the head of the file. */
+/** Tracks which consumer groups have been announced to the owners. */
 export class KnownGroups {
   readonly #tellAgainMs: number;
   /** When each group was told, in milliseconds, by queue. */

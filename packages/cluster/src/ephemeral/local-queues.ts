@@ -54,7 +54,7 @@ export interface LocalQueuesParts {
   readonly declared: () => Readonly<EphemeralDeclarations>;
 }
 
-/** See the head of the file. */
+/** This node's ephemeral queues, with the clock that drives expiry and wakes watches. */
 export class LocalQueues {
   readonly store: EphemeralStore;
   readonly #parts: LocalQueuesParts;

@@ -37,7 +37,7 @@ export interface MoverParts {
   readonly onDropped: (messageCount: number) => void;
 }
 
-/** See the head of the file. */
+/** Moves messages to their partition's new owner, and drops them if retries fail. */
 export class Mover {
   readonly #parts: MoverParts;
   #run: Promise<void> | undefined;

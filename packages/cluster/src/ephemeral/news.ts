@@ -38,7 +38,7 @@ interface Wanted {
   turn: Promise<void>;
 }
 
-/** See the head of the file. */
+/** Ephemeral long polls. Identical pops share one watch at each owner. */
 export class News {
   readonly #parts: NewsParts;
   readonly #wanted = new Map<string, Wanted>();

@@ -37,7 +37,7 @@ export interface OwnershipParts {
 /** A view holds for this part of the time after which a silent member is taken out of it. */
 const HOLD_PART = 0.75;
 
-/** See the head of the file. */
+/** This node's view of who owns each ephemeral partition, and until when. */
 export class Ownership {
   /** Called with the owners so far when there are others, also when nobody was known to be one. */
   readonly onChange: ((before: readonly NodeId[]) => void)[] = [];

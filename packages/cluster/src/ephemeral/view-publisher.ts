@@ -39,7 +39,7 @@ interface Heard {
   readonly heardUs: number;
 }
 
-/** See the head of the file. */
+/** Publishes the list of partition owners while this node is the leader. */
 export class ViewPublisher {
   readonly #parts: ViewPublisherParts;
   readonly #asked = new Set<NodeId>();

@@ -51,7 +51,7 @@ export type ChangeResult =
       readonly problem: string;
     };
 
-/** See the head of the file. */
+/** Membership changes and cluster status on any member, forwarded to the leader if needed. */
 export class ClusterAdmin {
   readonly #parts: ClusterAdminParts;
   readonly #startedUs: number;

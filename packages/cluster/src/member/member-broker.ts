@@ -88,7 +88,7 @@ interface Attempts<T> {
   again?(): Promise<void>;
 }
 
-/** See the head of the file. */
+/** A broker that plans locally on the leader, and forwards to the leader otherwise. */
 export class MemberBroker implements Broker {
   readonly #parts: MemberBrokerParts;
   readonly #budget: ForwardBudget;

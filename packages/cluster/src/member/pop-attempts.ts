@@ -4,7 +4,7 @@
 
 import type { Id128, PopCommand } from '@queen-ts/protocol';
 
-/** See the head of the file. */
+/** The attempts of one forwarded pop, each with its own lease id. */
 export class PopAttempts {
   readonly #mint: () => Id128;
   /** Leases of attempts that may have claimed something. */

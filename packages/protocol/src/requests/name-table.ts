@@ -11,7 +11,7 @@ const SLOTS_MIN = 16;
 /** Tables that grew beyond this many slots are dropped by `clear`, not kept. */
 const SLOTS_KEPT_MAX = 2 ** 16;
 
-/** See the head of the file. */
+/** Numbers (scope, name) pairs from 0 in first-seen order. */
 export class NameTable {
   /** `NAME_ROW.WIDTH` words a member. */
   rows = new Uint32Array((SLOTS_MIN / 2) * NAME_ROW.WIDTH);

@@ -11,7 +11,7 @@ export interface AnyLongWork extends LongWork {
   answer(outgoing: ServerResponse | undefined): Promise<Response>;
 }
 
-/** See the head of the file. */
+/** Limits the number of long-running responses, and lets idle ones sleep. */
 export class LongAnswers {
   readonly #max: number;
   /** Those that have no answer yet. */
