@@ -21,6 +21,6 @@ test.each([
   } catch (error) {
     text = refusalText(error);
   }
-  expect(text).toContain(`says ${shown}`);
+  expect(text).toContain(`shows ${shown}`);
   expect(text).not.toContain('\n');
 });
