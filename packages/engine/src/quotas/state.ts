@@ -8,7 +8,7 @@ export type QuotaLimit = 'suspended' | 'queues' | 'bytes' | 'rate';
 
 /** Quotas by tenant. */
 export class Quotas {
-  readonly byTenant = new Map<string, Quota>();
+  readonly byTenant: Map<string, Quota> = new Map();
   /** Rate limiters by tenant. Not replicated: a new leader starts with full buckets. */
   readonly buckets = new Map<string, TokenBucket>();
   /** Commands that this engine refused while it led. Not replicated. */
