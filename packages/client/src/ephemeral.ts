@@ -8,10 +8,10 @@ import type { QueenError } from './errors.ts';
 import { aborted } from './http/http-client.ts';
 import type { Request } from './http/http-client.ts';
 import { api, queryString } from './http/paths.ts';
+import { sendPersistently } from './http/send-persistently.ts';
 import { readBufferOptions } from './produce/buffers.ts';
 import type { BufferOptions, BufferSettings, Dropped } from './produce/buffers.ts';
 import { encodePayload } from './produce/items.ts';
-import { sendPersistently } from './produce/producer.ts';
 import type { Producer } from './produce/producer.ts';
 import type { BufferedResult } from './produce/push-types.ts';
 

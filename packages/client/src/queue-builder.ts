@@ -171,7 +171,7 @@ export class QueueBuilder<
   }
 
   /**
-   * Sets the mode of the builder's group on this queue.
+   * Sets the mode of the builder's group on this queue, which must exist.
    *
    * @example
    * await queen.queue('thumbnails').group('resizers').setMode('pop', { invisibleMs: 30_000 });

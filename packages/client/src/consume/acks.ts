@@ -4,7 +4,10 @@ import type { Connection } from '../connection.ts';
 import { invalidArgument, messageOf } from '../errors.ts';
 import { Batcher } from '../http/batcher.ts';
 import type { BatchEntry } from '../http/batcher.ts';
+import type { Request } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
+import { sendPersistently } from '../http/send-persistently.ts';
+import { mintId } from '../ids.ts';
 import type { AckResult, AckStatus, AckTarget } from './message.ts';
 
 const ACK_PATH = api`/ack/batch`;
@@ -15,6 +18,9 @@ const QUEUE_MODE = '__QUEUE_MODE__';
 
 /** The broker keeps no more of an error text. */
 const ERROR_LENGTH_MAX = 4096;
+
+/** Pause before acks are sent again after the retries of their request are used up. */
+const RETRY_MS = 1000;
 
 /** One ack as the broker reads it. */
 export interface AckItem {
@@ -31,6 +37,8 @@ export interface AckItem {
 export interface AckEntry extends BatchEntry<AckResult> {
   /** Whether every item is `completed`. */
   readonly isCompletion: boolean;
+  /** Whether to go on after the retries of a request are used up. Default: no. */
+  readonly shouldRetry?: () => boolean;
 }
 
 /** Sends the acks of one client. */
@@ -71,14 +79,18 @@ export class Acks {
     const head = group === undefined ? '' : `"consumerGroup":${JSON.stringify(group)},`;
     const batcher = new Batcher<AckResult, AckEntry>(
       platform,
-      (entries, text) =>
-        http.send({
+      (entries, text) => {
+        // Any other status ends the lease, so its plain repeat would be reported as rejected.
+        const isSafe = entries.every((entry) => entry.isCompletion);
+        const request: Request = {
           method: 'POST',
           path: ACK_PATH,
           body: `{${head}"acknowledgments":[${text}]}`,
-          // Any other status ends the lease, so its plain repeat would be reported as rejected.
-          repeat: entries.every((entry) => entry.isCompletion) ? 'safe' : 'keyed',
-        }),
+          ...(isSafe ? { repeat: 'safe' } : { repeat: 'keyed', key: mintId() }),
+        };
+        const shouldRetry = (): boolean => entries.some((entry) => entry.shouldRetry?.());
+        return sendPersistently(http, request, RETRY_MS, shouldRetry);
+      },
       () => this.#batchers.delete(group),
     );
     this.#batchers.set(group, batcher);

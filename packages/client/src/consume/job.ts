@@ -15,6 +15,12 @@ import { leaseLost } from './watch.ts';
 /** Handlers that never wait for I/O may keep the event loop this long before acks and renewals get it. */
 const TIME_SLICE_MS = 50;
 
+/**
+ * How long automatic acks are retried. Leases survive a restart of the broker, so an ack that is given
+ * up stalls its partition until the lease ends, and then its message runs again.
+ */
+const ACK_RETRY_MS = 60_000;
+
 /** Thrown by a handler to give its message back without counting a failure. */
 export const GIVE_BACK = new QueenError('aborted', 'the message was not handled');
 
@@ -183,12 +189,15 @@ export class Job {
     const messages = claim.messages.slice(Math.max(from, claim.completedCount), to);
     claim.markSettled(to - 1, status);
     this.#openCount += 1;
+    const { timers } = this.#host.connection.settings;
+    const deadlineMs = timers.now() + ACK_RETRY_MS;
     const send = (): void => {
       const items = messages.map((message) => ackItem(message, status, { error }));
       this.#host.acks.add(this.#host.settings.group, {
         text: JSON.stringify(items).slice(1, -1),
         count: items.length,
         isCompletion: status === 'completed',
+        shouldRetry: () => !this.#host.isStopping && timers.now() < deadlineMs,
         resolve: (results, first) => {
           for (let i = 0; i < messages.length; i += 1) {
             const result = results[first + i]!;

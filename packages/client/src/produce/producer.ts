@@ -1,11 +1,12 @@
 // The push side of a client: validates and encodes calls, bounds their memory, and hands them to
 // the shared batcher or to a buffer, in the order of the calls.
 
-import { messageOf, QueenError, toQueenError, withUnknownOutcome } from '../errors.ts';
+import { messageOf, QueenError, toQueenError } from '../errors.ts';
 import { Batcher } from '../http/batcher.ts';
 import { clientClosed } from '../http/http-client.ts';
-import type { HttpClient, Request } from '../http/http-client.ts';
+import type { Request } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
+import { sendPersistently } from '../http/send-persistently.ts';
 import { mintId } from '../ids.ts';
 import type { Connection } from '../connection.ts';
 import type { StandardSchema } from '../schema.ts';
@@ -211,26 +212,6 @@ export class Producer {
       counts.set(queue, (counts.get(queue) ?? 0) + count);
     }
     return [...counts].filter(([queue, count]) => this.keys.needsKey(queue, count)).length > 0;
-  }
-}
-
-/** Sends a request again and again for as long as its failure is temporary and a repeat is safe. */
-export async function sendPersistently(
-  http: HttpClient,
-  request: Request,
-  retryMs: number,
-): Promise<unknown> {
-  let isInDoubt = false;
-  for (let isFirst = true; ; isFirst = false) {
-    try {
-      if (!isFirst) await http.pause(retryMs);
-      return await http.send(request);
-    } catch (caught) {
-      const error = caught as QueenError;
-      isInDoubt ||= !error.outcomeKnown;
-      if (error.retryable && !(isInDoubt && request.repeat === 'unsafe')) continue;
-      throw isInDoubt ? withUnknownOutcome(error) : error;
-    }
   }
 }
 
