@@ -77,7 +77,10 @@ it('refuses a port or a directory that is in use, and holds nothing afterwards',
     message: expect.stringContaining('or set port'),
   });
   const port = await reservePort();
-  await expect(startBroker({ dir: join(dir, 'first'), port })).rejects.toThrow('this process');
+  await expect(startBroker({ dir: join(dir, 'first'), port })).rejects.toMatchObject({
+    code: 'DIRECTORY_LOCKED',
+    message: expect.stringMatching(/this process.*or set dir to/),
+  });
   await using second = await startBroker({ dir: other, port });
   expect(portOf(second)).toBe(port);
 });

@@ -2,6 +2,7 @@
 // reads no environment, listens for no signal and never exits: a failure goes to the caller.
 
 import { Queen } from '@queen-ts/client';
+import { StorageError } from '@queen-ts/storage';
 import { readConfig } from '../config/config.ts';
 import type { Environment } from '../config/environment.ts';
 import { localUrl } from '../process/banner.ts';
@@ -95,6 +96,10 @@ function environmentFor({ dir, port, host, env }: EmbeddedBrokerOptions): Enviro
 
 /** The remedies of the program name variables; a caller has options. */
 function startError(error: unknown): unknown {
+  if (error instanceof StorageError && error.code === 'DIRECTORY_LOCKED') {
+    const message = `${error.summary}; remedy: stop the broker that uses it, or set dir to another directory`;
+    return Object.assign(new Error(message, { cause: error }), { code: error.code });
+  }
   if (!isListenError(error)) return error;
   const message = refusalText(error, { port: 'port', dir: 'dir', host: 'host' });
   return Object.assign(new Error(message, { cause: error }), { code: error.code });

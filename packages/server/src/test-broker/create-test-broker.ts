@@ -11,6 +11,9 @@ import type { MemoryNode } from './memory-node.ts';
 
 const OPTION_NAMES = ['now', 'env', 'log'];
 
+/** The client options that tie a client to its test broker. */
+const WIRING_OPTIONS = ['url', 'urls', 'fetch', 'timers'] as const;
+
 /** Never contacted: requests are function calls. */
 const BASE_URL = 'http://test-broker.invalid';
 
@@ -47,7 +50,7 @@ export interface TestBroker extends AsyncDisposable {
   readonly client: Queen;
   readonly clock: TestClock;
   /** Creates another client, for example to stand for a second service. It is closed with the broker. */
-  readonly connect: (options?: Omit<QueenOptions, 'url' | 'urls' | 'fetch' | 'timers'>) => Queen;
+  readonly connect: (options?: Omit<QueenOptions, (typeof WIRING_OPTIONS)[number]>) => Queen;
   /** The HTTP API without a socket. Takes a path such as `/api/v1/push`, or a URL of any host. */
   readonly fetch: (input: string | URL | Request, init?: RequestInit) => Promise<Response>;
   /** Drains the workers of all clients and stops the broker. Calling it again returns the same result. */
@@ -89,6 +92,11 @@ function assemble(node: MemoryNode): TestBroker {
     node.respond(new Request(typeof input === 'string' ? new URL(input, BASE_URL) : input, init));
   const clients: Queen[] = [];
   const connect: TestBroker['connect'] = (options) => {
+    const name = WIRING_OPTIONS.find(
+      (it) => (options as QueenOptions | undefined)?.[it] !== undefined,
+    );
+    if (name !== undefined)
+      throw new TypeError(`connect() sets ${name} itself: remove that option`);
     const client = new Queen({ handleSignals: false, ...options, url: BASE_URL, fetch, timers });
     clients.push(client);
     return client;

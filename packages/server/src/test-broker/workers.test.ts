@@ -95,3 +95,8 @@ it('close wakes a sleeping handler and waits for it', async () => {
   await worker;
   expect(finished).toHaveBeenCalledTimes(1);
 });
+
+it.each(['url', 'urls', 'fetch', 'timers'])('connect() refuses the option %s', async (name) => {
+  await using broker = await createTestBroker();
+  expect(() => broker.connect({ [name]: 'x' })).toThrow(`connect() sets ${name} itself`);
+});
