@@ -27,6 +27,8 @@ export type EphemeralCall =
       readonly handed: Float64Array;
     }
   | { readonly op: 'delete'; readonly queue: string; readonly requestId?: RequestId | undefined }
+  /** The sender has reset its part of a queue: a repeat of that request must not reset the receiver's. */
+  | { readonly op: 'wasReset'; readonly requestId: RequestId; readonly count: number }
   /** Removes a bounded number of a tenant's queues; the response is how many of them are left. */
   | {
       readonly op: 'deleteTenant';

@@ -40,6 +40,21 @@ describe('members', () => {
     expect(await cluster.drain(cluster.all[0])).toHaveLength(1);
   });
 
+  test('reset once when the reset is repeated through each of them', async () => {
+    const cluster = await Cluster.start();
+    const requestId = { words: [1, 2, 3, 4], isClientKey: true } as const;
+    const reset = async ({ ephemeral }) => ephemeral.queues.reset('q', requestId);
+    await cluster.pushAll(cluster.all[0]);
+    const dropped = await cluster.members.finish(reset(cluster.all[0]), 10_000);
+    expect(dropped).toBeGreaterThan(0);
+    await cluster.drain(cluster.all[0]);
+    await cluster.pushAll(cluster.all[0]);
+    for (const member of cluster.all) {
+      expect(await cluster.members.finish(reset(member), 10_000)).toBe(dropped);
+    }
+    expect(partitionsOf(await cluster.drain(cluster.all[0]))).toEqual(ALL);
+  });
+
   test('wake a pop that waits at another one', async () => {
     const cluster = await Cluster.start();
     const [first, second] = cluster.all as [Member, Member];

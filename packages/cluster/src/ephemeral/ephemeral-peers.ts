@@ -148,6 +148,8 @@ export class EphemeralPeers {
       case 'delete':
         this.onDelete(call.queue);
         return repeats.once(call.requestId, () => Number(local.delete(call.queue))) === 1;
+      case 'wasReset':
+        return repeats.once(call.requestId, () => call.count);
       case 'deleteTenant':
         this.onDeleteTenant();
         return repeats.once(call.requestId, () => local.deleteSomeOf(call.tenant));

@@ -211,9 +211,19 @@ export class EphemeralQueues {
     return outcomes;
   }
 
-  /** Drops the messages that this node has of a queue; returns how many there were. */
-  reset(queue: string, requestId?: RequestId): number {
-    return this.#repeats.once(requestId, () => this.local.store.reset(queue));
+  /**
+   * Drops the messages that this node has of a queue; returns how many there were. Every member
+   * learns the result for `requestId`, because a retry may arrive at any of them.
+   */
+  async reset(queue: string, requestId?: RequestId): Promise<number> {
+    const count = this.#repeats.once(requestId, () => this.local.store.reset(queue));
+    if (requestId === undefined) return count;
+    const call = { op: 'wasReset', requestId, count } as const;
+    // The reset has happened, so an unreachable member does not fail it.
+    await Promise.allSettled(
+      this.ownership.members.map((member) => this.peers.at(member, call, this.#hop())),
+    );
+    return count;
   }
 
   /** Removes a queue from all members; returns whether any had it. Rejects with BrokerError. */

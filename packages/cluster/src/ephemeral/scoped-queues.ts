@@ -55,7 +55,7 @@ export class ScopedEphemeralQueues implements EphemeralAccess {
     return this.#all.ack({ ...ack, queue: this.#sentKey(ack.queue) }, deadlineUs, requestId);
   }
 
-  reset(queue: string, requestId?: RequestId): number {
+  async reset(queue: string, requestId?: RequestId): Promise<number> {
     return this.#all.reset(this.#key(queue), requestId);
   }
 

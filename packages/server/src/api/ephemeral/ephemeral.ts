@@ -45,7 +45,7 @@ export async function reset(edge: Edge, exchange: Exchange, body: Uint8Array): P
   const { queue } = accepted(parseEphemeralReset(body));
   return json({
     queue,
-    dropped: edge.ephemeral.reset(queue, requestIdOf(edge, { exchange, body })),
+    dropped: await edge.ephemeral.reset(queue, requestIdOf(edge, { exchange, body })),
   });
 }
 
