@@ -119,6 +119,13 @@ describe('a destructive route refuses a near miss of a filter', () => {
     expect((await send('GET /dlq')).json.total).toBe(0);
   });
 
+  test('a purge with an empty consumerGroup says that it covers every group', async () => {
+    const request = 'DELETE /dlq?queue=q&consumerGroup=';
+    expect((await send(request, undefined, STRICT)).status).toBe(400);
+    const { json, warning } = await send(request);
+    expect([json.deleted, warning]).toEqual([1, expect.stringContaining('every group')]);
+  });
+
   test('a seek without a target says that it goes to the end', async () => {
     const { json, warning } = await send(`POST ${GROUP}/seek`);
     expect([json.seekToEnd, warning]).toEqual([true, expect.stringContaining('goes to the end')]);

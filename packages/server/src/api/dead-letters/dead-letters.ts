@@ -4,6 +4,7 @@ import { parseUuid } from '@queen-ts/base';
 import { readDeadLetterById, readDeadLetterId, readDeadLetters } from '@queen-ts/engine';
 import {
   BrokerError,
+  ignoredValue,
   NO_PARTITION,
   parsePartitionId,
   renderDeadLetters,
@@ -22,6 +23,7 @@ import { pacedJson } from '../../http/paced-json.ts';
 import { requestIds } from '../../http/request-options.ts';
 import type { Write } from '../../http/request-options.ts';
 import { pathSegment } from '../../http/target.ts';
+import { warn } from '../../input/warn.ts';
 import { ReplayBody } from './schemas.ts';
 
 /** Position of the id in `/api/v1/dlq/:id/replay`. */
@@ -67,6 +69,10 @@ export async function purgeDeadLetters(edge: Edge, exchange: Exchange): Promise<
     const message =
       'set the query parameter queue to the queue whose dead letters you want to delete';
     return json({ success: false, error: 'queue is required', message }, 400);
+  }
+  if (query.text('consumerGroup') === '') {
+    const text = 'an empty consumerGroup selects every group: name one, or omit the parameter';
+    warn(exchange, ignoredValue(text));
   }
   const { deleted } = await submitCommand(
     edge,
