@@ -15,7 +15,7 @@ async function laggingFollower() {
     broker.read(
       function* (view) {
         yield;
-        return view.state.queuesByName.size;
+        return view.state.queues.size;
       },
       { from: 'node', deadlineUs: cluster.time.monotonicUs() + waitUs },
     );
