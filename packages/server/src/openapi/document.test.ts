@@ -45,6 +45,22 @@ describe('the document', () => {
   });
 });
 
+test('only tenant routes list the tenant header, and they list the errors that a tenant can get', () => {
+  const operations = Object.values(buildDocument().paths).flatMap(Object.values);
+  const listing = operations.filter(({ parameters = [] }) =>
+    parameters.some(({ name }) => name === 'x-queen-tenant'),
+  );
+  const scoped = ROUTES.filter(({ scope }) => scope === 'tenant');
+  expect(new Set(listing.map(({ operationId }) => operationId))).toEqual(
+    new Set(scoped.map(({ id }) => id)),
+  );
+  for (const { responses } of listing) {
+    expect(responses[400].description).toContain('`bad_request`');
+    expect(responses[403].description).toContain('`forbidden`');
+    expect(responses[503].description).toContain('`cluster_version`');
+  }
+});
+
 test('a full disk refuses what brings payloads, and nothing else', () => {
   const refused = ROUTES.filter(({ errors }) => errors.includes('storage_full'));
   expect(refused.map(({ id }) => id).toSorted()).toEqual([

@@ -36,6 +36,7 @@ include \`Retry-After\`. After \`timeout\`, \`retry\` or \`outcome_unknown\`, a 
 with the same \`Idempotency-Key\` or transaction id.
 
 With \`JWT_ENABLED\`, send \`Authorization: Bearer <JWT>\` with the role that an operation names in \`x-role\`.
+The token's claims may also name a tenant and limit it to some queues.
 A request from a web page of another origin returns 403 unless \`QUEEN_CORS_ORIGINS\` allows it.
 
 An unknown path returns 404 \`no_such_route\`, and an unsupported method returns 405 with \`Allow\`.
@@ -51,6 +52,19 @@ const BEARER = {
 
 /** What any operation that is not public can be refused with. */
 const ACCESS_ERRORS: readonly ErrorCode[] = ['unauthorized', 'forbidden', 'jwks_unavailable'];
+
+/** A malformed tenant header, and a cluster whose version has no tenants yet. */
+const TENANT_ERRORS: readonly ErrorCode[] = ['bad_request', 'cluster_version'];
+
+const TENANT_HEADER: ParameterObject = {
+  name: 'x-queen-tenant',
+  in: 'header',
+  required: false,
+  description:
+    'The tenant, set by a trusted proxy. Ignored without `QUEEN_TENANCY_HEADER`. If the token names ' +
+    'a tenant, the two must agree.',
+  schema: { type: 'string', format: 'uuid' },
+};
 
 const POP_REASONS = [
   'empty',
@@ -147,9 +161,15 @@ function commonResponses(): Record<string, ResponseObject> {
 }
 
 function operationObject(operation: RouteRecord): OperationObject {
-  const { section, id, role, summary, description, body } = operation;
+  const { section, id, role, scope, summary, description, body } = operation;
   const parameters = parametersOf(operation);
-  const errors = [...new Set([...operation.errors, ...(role === 'public' ? [] : ACCESS_ERRORS)])];
+  const errors = [
+    ...new Set([
+      ...operation.errors,
+      ...(role === 'public' ? [] : ACCESS_ERRORS),
+      ...(scope === 'tenant' ? TENANT_ERRORS : []),
+    ]),
+  ];
   return {
     tags: [section],
     operationId: id,
@@ -178,7 +198,7 @@ function examplesOf(examples: Readonly<Record<string, unknown>>): Pick<MediaObje
   return { examples: Object.fromEntries(entries) };
 }
 
-function parametersOf({ path, query, takesIdempotencyKey }: RouteRecord): ParameterObject[] {
+function parametersOf({ path, query, scope, takesIdempotencyKey }: RouteRecord): ParameterObject[] {
   const segments = [...path.matchAll(/:(\w+)/g)].map(([, name = '']): ParameterObject => ({
     name,
     in: 'path',
@@ -199,6 +219,7 @@ function parametersOf({ path, query, takesIdempotencyKey }: RouteRecord): Parame
     ...segments,
     ...(query ?? []).map(queryParameter),
     ...(takesIdempotencyKey === true ? [key] : []),
+    ...(scope === 'tenant' ? [TENANT_HEADER] : []),
   ];
 }
 
