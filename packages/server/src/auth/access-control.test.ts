@@ -143,6 +143,15 @@ test('every admin route logs its caller and its result, also a refusal', async (
   expect(JSON.parse(lines.at(-1)!)).toMatchObject({ path: '/api/v1/dlq', query: { queue: 'q' } });
 });
 
+test('the log of a quota change names the tenant that it applies to', async () => {
+  const { call, lines } = await start();
+  await call(ANA, 'POST resources/quota', { tenant: 'acme', enabled: false });
+  const logged = lines.filter((line) => line.includes('admin action'));
+  expect(logged.map((line) => JSON.parse(line))).toMatchObject([
+    { subject: 'ana', change: { tenant: 'acme', enabled: false } },
+  ]);
+});
+
 test('refusals are counted, and no token or key is in a log, a response or a metric', async () => {
   const { call, lines } = await start();
   const expired = await bearer({ exp: 1 });

@@ -11,6 +11,13 @@ import { principalOf } from './principal.ts';
 /** Calls a handler and passes its result on. */
 export type AuditedCall = (exchange: Exchange, handler: Handler) => ReturnType<Handler>;
 
+const CHANGES = new WeakMap<Exchange, object>();
+
+/** Adds `change` to the request's audit line, for a route whose target is in the body. Pass only validated values. */
+export function auditChange(exchange: Exchange, change: object): void {
+  CHANGES.set(exchange, change);
+}
+
 /** Returns a function that calls a handler of `record` and logs the result. */
 export function auditor(log: Logger, record: RouteRecord): AuditedCall {
   const declared = new Set(record.query?.map(({ name }) => name));
@@ -20,8 +27,9 @@ export function auditor(log: Logger, record: RouteRecord): AuditedCall {
     // Any other parameter has no effect, and could be a misplaced token.
     const given = [...new URLSearchParams(rawQuery(exchange))].filter(([it]) => declared.has(it));
     const query = given.length === 0 ? undefined : Object.fromEntries(given);
+    const change = CHANGES.get(exchange);
     log.info(
-      { action: record.id, ...result, method, path, query, tenant, subject },
+      { action: record.id, ...result, method, path, query, change, tenant, subject },
       'admin action',
     );
   };

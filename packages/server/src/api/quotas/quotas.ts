@@ -3,6 +3,7 @@
 import { readTenant, readTenants } from '@queen-ts/engine';
 import type { TenantView } from '@queen-ts/engine';
 import type { Quota } from '@queen-ts/protocol';
+import { auditChange } from '../../auth/audit.ts';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
 import { bodyHandler, queryOf, readState, submitCommand } from '../../http/control.ts';
@@ -20,8 +21,10 @@ export const TENANT_PAGE = { limitDefault: 100, limitMax: 1000 };
 export function setQuotaHandler(edge: Edge): Handler {
   return bodyHandler(edge, async (exchange, body) => {
     const { tenant, quota } = readQuotaBody(body);
+    const rendered = renderQuota(tenant, quota);
+    auditChange(exchange, rendered);
     await submitCommand(edge, { exchange, body }, { kind: 'setQuota', tenant, quota });
-    return json({ success: true, ...renderQuota(tenant, quota) });
+    return json({ success: true, ...rendered });
   });
 }
 
