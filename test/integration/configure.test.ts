@@ -145,7 +145,7 @@ describe('configuring', () => {
 
   it.each([
     ['no queue', { options: {} }],
-    ['a queue that is no text', { queue: 5, options: {} }],
+    ['a queue that is neither text nor a number', { queue: true, options: {} }],
     ['an unknown mode', { queue: 'never', options: {}, mode: 'patch' }],
     ['options that are no object', { queue: 'never', options: [] }],
     ['a body that is no object', []],

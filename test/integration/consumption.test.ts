@@ -140,6 +140,8 @@ class GroupModel {
   ): Pick<AckVerdict, 'success' | 'leaseReleased'> {
     const cursor = this.#cursor(messages[0]?.partition ?? '');
     cursor.isHeld = false;
+    // Failures are counted per message.
+    if (completed > 0) cursor.failures = 0;
     const hasRetryLeft = verdict === 'failed' && cursor.failures < RETRY_LIMIT;
     const isFiled = verdict === 'dlq' || (verdict === 'failed' && !hasRetryLeft);
     cursor.next += completed + (isFiled ? 1 : 0);

@@ -1,17 +1,22 @@
-// `npm run record:release -- <commit>`: builds a release, and records its public surface and data
+// `npm run record:release -- --commit <commit>`: builds a release, and records its public surface and data
 // directories written by it. Existing recordings stand for data in the field and are never replaced.
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { readToolOptions } from '@queen-ts/bench/tool-options';
 import { SIZES } from './frozen/deployment.ts';
 import { freeze } from './frozen/freeze.ts';
 import { buildRelease, recordingsOf, RELEASES } from './releases.ts';
 import { readSurface } from './surface/surface.ts';
 
-const [commit = ''] = process.argv.slice(2);
-if (!RELEASES.includes(commit)) {
-  throw new Error(`name a commit listed in test/upgrade/releases.ts: ${RELEASES.join(', ')}`);
-}
+const commit = readToolOptions(
+  'npm run record:release -- --commit <commit>',
+  { commit: { type: 'string', what: `a released commit: ${RELEASES.join(', ')}` } },
+  ({ commit: named = '' }) => {
+    if (RELEASES.includes(named)) return named;
+    throw new Error(`--commit must be listed in test/upgrade/releases.ts: ${RELEASES.join(', ')}`);
+  },
+);
 const checkout = await buildRelease(commit);
 const folder = recordingsOf(commit);
 mkdirSync(folder, { recursive: true });

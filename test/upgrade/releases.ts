@@ -7,7 +7,7 @@ import { tmpdir, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
 
-/** Released commits, oldest first. After adding one, run `npm run record:release -- <commit>`. */
+/** Released commits, oldest first. After adding one, run `npm run record:release -- --commit <commit>`. */
 export const RELEASES: readonly string[] = ['9fd54b0'];
 
 /** Root of the current checkout. */

@@ -20,6 +20,7 @@ import { POP } from './pop.ts';
 import { POP_MODE } from './pop-mode.ts';
 import { PUSH } from './push.ts';
 import { QUEUE_RESOURCES } from './queue-resources.ts';
+import { QUOTAS } from './quotas.ts';
 import { RETENTION } from './retention.ts';
 import { TRANSACTION } from './transaction.ts';
 
@@ -46,4 +47,5 @@ export const SECTIONS: readonly Section[] = [
   EPHEMERAL,
   POP_MODE,
   ADDITIONS,
+  QUOTAS,
 ];

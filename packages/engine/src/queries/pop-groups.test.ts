@@ -79,7 +79,8 @@ test('messages in flight tell what is ready, what is settled between and behind 
   expect(shown()).toEqual([2, 2, 2, 3, 13]);
   // The first one was delivered often enough, which a retry does not count: it does not come again, also
   // before it is swept.
-  expect(take(driver, 2, { partition: 'Default' }).messages).toHaveLength(2);
+  const takeOne = () => take(driver, 1, { partition: 'Default' }).messages;
+  expect([...takeOne(), ...takeOne()]).toHaveLength(2);
   driver.wait(70);
   driver.cycle(() => driver.engine.advanceTo(driver.nowUs));
   expect(shown()).toEqual([0, 4, 3, 3, 83]);

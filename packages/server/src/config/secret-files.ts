@@ -17,7 +17,7 @@ export const SECRET_FILE_VARIABLES: readonly string[] = [
 
 /** Returns the environment with each secret that is given as a file filled in. Throws ConfigError. */
 export function withSecretFiles(environment: Environment): Environment {
-  const filled = { ...environment };
+  const secrets: Record<string, string> = {};
   for (const variable of SECRET_FILE_VARIABLES) {
     const name = variable.slice(0, -'_FILE'.length);
     const path = readPath(environment, variable);
@@ -25,9 +25,9 @@ export function withSecretFiles(environment: Environment): Environment {
     if (readText(environment, name) !== undefined) {
       throw new ConfigError(`${name} and ${variable} are both set: unset one of them`);
     }
-    filled[name] = readSecret(variable, path);
+    secrets[name] = readSecret(variable, path);
   }
-  return filled;
+  return Object.keys(secrets).length === 0 ? environment : { ...environment, ...secrets };
 }
 
 function readSecret(variable: string, path: string): string {

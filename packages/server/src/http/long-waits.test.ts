@@ -364,9 +364,11 @@ describe.each(PROTOCOLS)('many exchanges ($name)', (it) => {
     const pick = (count: number): number => rng.u32() % count;
     const fixture = await serve({ awakeMax: 2, sleepAfterMs: 0 });
     const clients = await Promise.all(Array.from({ length: 6 }, fixture.connect));
-    const expected: string[][] = clients.map(() => []);
-    let sent = 0;
-    let slept = 0;
+    // Whether the random steps put an exchange to sleep depends on timing, so some sleep from the start.
+    for (const client of clients) await client.get('/wait');
+    await eventually(() => expect(fixture.asleepCount()).toBe(clients.length - 2));
+    const expected: string[][] = clients.map(() => ['there']);
+    let sent = clients.length;
     for (let step = 0; step < 400; step += 1) {
       const i = pick(clients.length);
       const path = pick(2) === 0 ? '/wait' : `/${step}`;
@@ -382,7 +384,6 @@ describe.each(PROTOCOLS)('many exchanges ($name)', (it) => {
         expected[i]!.push(path === '/wait' ? 'there' : path);
         sent += 1;
       }
-      slept = Math.max(slept, fixture.asleepCount());
       // Now and then all that was sent has come, so that some are at rest.
       if (step % 10 === 0) await eventually(() => expect(fixture.seen).toHaveLength(sent));
     }
@@ -393,7 +394,6 @@ describe.each(PROTOCOLS)('many exchanges ($name)', (it) => {
       while (answers.length < expected[i]!.length) answers.push((await client.answer()).json);
       expect(answers).toEqual(expected[i]);
     }
-    expect(slept).toBeGreaterThan(0);
     expect(fixture.asleepCount()).toBe(0);
     expect(fixture.server.connectionCount).toBe(clients.length);
     expect(fixture.works.some(({ isDiscarded, client }) => isDiscarded || client.aborted)).toBe(

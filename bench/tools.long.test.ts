@@ -1,0 +1,43 @@
+// Every command line tool among the npm scripts explains itself, and refuses an unknown option.
+
+import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { promisify } from 'node:util';
+import { describe, expect, test } from 'vitest';
+
+const ROOT = dirname(import.meta.dirname);
+
+describe('the tools of package.json', () => {
+  const run = promisify(execFile);
+  const { scripts } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8')) as {
+    readonly scripts: Readonly<Record<string, string>>;
+  };
+  const tools = Object.entries(scripts).flatMap(([name, command]) => {
+    const module = /^exec node --conditions=source (\S+)$/.exec(command)?.[1];
+    // It takes no options.
+    return module === undefined || name === 'openapi' ? [] : [[name, module] as const];
+  });
+
+  test('are found', () => {
+    expect(tools.map(([name]) => name)).toEqual(
+      expect.arrayContaining(['bench', 'bench:push', 'conformance', 'sim', 'chaos', 'fuzz:routes']),
+    );
+  });
+
+  test.each(tools)(
+    '%s has a help, and one line for an option that is not there',
+    async (name, module) => {
+      const call = (option: string) =>
+        run(process.execPath, ['--conditions=source', module, option], { cwd: ROOT }).then(
+          ({ stdout, stderr }) => ({ code: 0, stdout, stderr }),
+          (error: { code: number; stdout: string; stderr: string }) => error,
+        );
+      const [help, wrong] = await Promise.all([call('--help'), call('--no-such-option')]);
+      expect(help).toMatchObject({ code: 0, stderr: '' });
+      expect(help.stdout).toContain(`npm run ${name} -- `);
+      expect(wrong).toMatchObject({ code: 2, stdout: '' });
+      expect(wrong.stderr).toMatch(/^Unknown option '--no-such-option' .*\n$/);
+    },
+  );
+});
