@@ -46,7 +46,7 @@ export { ackSummary, codeWithoutReceipt, lacksReceipt, renderMixedAck } from './
 export type { MixedVerdicts, VerdictPlace } from './answers/settle.ts';
 export { renderPop, renderPopRefusal } from './answers/pop.ts';
 export type { PopSource } from './answers/pop.ts';
-export { EMPTY_PUSH_ANSWER, renderPush } from './answers/push.ts';
+export { EMPTY_PUSH_ANSWER, renderPush, renderPushInSteps } from './answers/push.ts';
 export { renderRolledBack, renderTransaction } from './answers/transaction.ts';
 export { renderReplay, REPLAY_GONE } from './answers/replay.ts';
 export type { ReplayAnswer } from './answers/replay.ts';
@@ -307,7 +307,7 @@ export type { SplitTransaction } from './requests/transaction-receipts.ts';
 export { messageWords } from './requests/message-words.ts';
 export { workerHash } from './requests/shared-pop.ts';
 export { isCutPush, joinPushOutcomes, partsOfPush } from './requests/push-parts.ts';
-export { parsePush } from './requests/push.ts';
+export { parsePush, parsePushInSteps } from './requests/push.ts';
 export type { NothingToPush, PushContext } from './requests/push.ts';
 export { parseTransaction } from './requests/transaction.ts';
 export type {

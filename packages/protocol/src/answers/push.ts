@@ -5,6 +5,7 @@ import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '../commands.ts';
 import type { PushCommand } from '../commands.ts';
 import { PUSH_STATUS } from '../outcomes.ts';
 import type { PushOutcome } from '../outcomes.ts';
+import { allSteps, ITEMS_PER_STEP } from '../steps.ts';
 import { digitCount, fragment, JsonWriter } from './json-writer.ts';
 
 const INDEX = fragment('{"index":');
@@ -29,24 +30,57 @@ export const EMPTY_PUSH_ANSWER = fragment('[]');
 
 /** Returns the body of the answer. `command` is the one that `outcome` belongs to. */
 export function renderPush(outcome: PushOutcome, command: PushCommand): Uint8Array {
-  const { itemCount, text } = command;
-  const queueNames = command.queues.map((queue) => fragment(JSON.stringify(queue)));
-  const queueOf = queueNames.length > 1 ? queueOfItems(command) : undefined;
+  return allSteps(renderPushInSteps(outcome, command));
+}
+
+/** As {@link renderPush}, but yields after every few thousand items. */
+export function* renderPushInSteps(
+  outcome: PushOutcome,
+  command: PushCommand,
+): Generator<void, Uint8Array> {
+  const { itemCount, text, queues } = command;
+  const queueOf = queues.length > 1 ? queueOfItems(command) : undefined;
   const writer = new JsonWriter(2 + itemCount * (ELEMENT_SIZE_HINT + 40) + text.length);
   writer.raw(OPEN_ARRAY);
+  for (let from = 0; from < itemCount; from += ITEMS_PER_STEP) {
+    if (from > 0) yield;
+    writeElements(writer, { outcome, command, queueOf, from });
+  }
+  writer.raw(CLOSE_ARRAY);
+  return writer.finish();
+}
+
+/** Writes the elements of one step, from position `from` on. */
+function writeElements(
+  writer: JsonWriter,
+  step: {
+    readonly outcome: PushOutcome;
+    readonly command: PushCommand;
+    readonly queueOf: Uint32Array | undefined;
+    readonly from: number;
+  },
+): void {
+  const { outcome, command, queueOf, from } = step;
+  const queueNames = new Map<number, Uint8Array>();
+  const toExclusive = Math.min(command.itemCount, from + ITEMS_PER_STEP);
   let start = writer.size;
-  for (let position = 0; position < itemCount; position++) {
+  for (let position = from; position < toExclusive; position++) {
     const end = writer.size;
     if (position > 0) writer.raw(COMMA);
     const queue = queueOf === undefined ? 0 : queueOf[position]!;
     const isSameQueue = queueOf === undefined || queue === queueOf[position - 1];
-    if (isSameQueue && isNextOfRun(outcome, command, position))
+    if (position > from && isSameQueue && isNextOfRun(outcome, command, position)) {
       writeNext(writer, start, end, position);
-    else writeElement(writer, { outcome, command, position, queueName: queueNames[queue]! });
+    } else {
+      let queueName = queueNames.get(queue);
+      if (queueName === undefined) {
+        queueName = fragment(JSON.stringify(command.queues[queue]));
+        queueNames.set(queue, queueName);
+      }
+      writeElement(writer, { outcome, command, position, queueName });
+    }
     start = end + (position > 0 ? COMMA.length : 0);
   }
-  writer.raw(CLOSE_ARRAY);
-  return writer.finish();
 }
 
 /**

@@ -21,6 +21,7 @@ import { NameSet, UNPAIRED, unescape } from '../json/strings.ts';
 import { DEFAULT_PARTITION, PUSH_ITEMS_MAX, TRANSACTION_ID_BYTES_MAX } from '../limits.ts';
 import { nameBudgetError } from '../names.ts';
 import type { Refused } from '../outcomes.ts';
+import { allSteps, ITEMS_PER_STEP } from '../steps.ts';
 import { NAME_ROW, NameTable } from './name-table.ts';
 import { refuse } from './refusal.ts';
 
@@ -107,16 +108,36 @@ export class PushItems {
     return this.append(start, context);
   }
 
+  /** As {@link read}, but yields after every {@link ITEMS_PER_STEP} items. */
+  readInSteps(start: number, context: PushItemsContext): Generator<void, number> {
+    this.clear();
+    return this.#appendInSteps(start, context);
+  }
+
   /** Reads the array that starts at `start` as {@link read} does, behind what was read before. */
   append(start: number, context: PushItemsContext): number {
+    return allSteps(this.#appendInSteps(start, context));
+  }
+
+  *#appendInSteps(start: number, context: PushItemsContext): Generator<void, number> {
     const { scanner } = this;
-    let at = scanner.firstElement(start);
+    let at = this.#appendSome(scanner.firstElement(start), context);
     while (at >= 0) {
-      const end = this.appendItem(at, context);
-      if (end < 0) return FAILED;
-      at = scanner.nextElement(end);
+      yield;
+      at = this.#appendSome(at, context);
     }
     return at === FAILED ? FAILED : scanner.position;
+  }
+
+  /** Reads the items of one step from `start` on. Returns what the scanner says of the next element. */
+  #appendSome(start: number, context: PushItemsContext): number {
+    let at = start;
+    for (let left = ITEMS_PER_STEP; left > 0 && at >= 0; left -= 1) {
+      const end = this.appendItem(at, context);
+      if (end < 0) return FAILED;
+      at = this.scanner.nextElement(end);
+    }
+    return at;
   }
 
   /** Reads the one item that starts at `start`; returns the position after it, or FAILED. */

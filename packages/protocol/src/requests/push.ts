@@ -12,6 +12,7 @@ import { FAILED } from '../json/scanner.ts';
 import { NameSet } from '../json/strings.ts';
 import { PRODUCER_SUB_BYTES_MAX } from '../limits.ts';
 import type { Refused } from '../outcomes.ts';
+import { allSteps } from '../steps.ts';
 import { NAME_ROW } from './name-table.ts';
 import { PushItems } from './push-items.ts';
 import { refuse, refuseMalformed } from './refusal.ts';
@@ -29,7 +30,7 @@ export interface PushContext {
   readonly producerSub: string | null;
   readonly tenant: string;
   /** Working memory to use again from one request to the next; made anew when absent. */
-  readonly scratch?: PushItems;
+  readonly scratch?: PushItems | undefined;
 }
 
 /** A push without items: the answer is 201 `[]`, and nobody needs to be asked. */
@@ -37,18 +38,26 @@ export interface NothingToPush {
   readonly kind: 'nothing';
 }
 
+/** What a push body turns out to be. */
+export type ParsedPush = PushCommand | Refused | NothingToPush;
+
 /**
  * Reads a push. The command's `body` is the given buffer, lent until the outcome is released.
  * Unknown members are ignored; of repeated ones the last counts. `findings` is told of both.
  */
-export function parsePush(
+export function parsePush(body: Uint8Array, context: PushContext, findings?: Findings): ParsedPush {
+  return allSteps(parsePushInSteps(body, context, findings));
+}
+
+/** As {@link parsePush}, but yields after every few thousand items. Nobody else may use the scratch meanwhile. */
+export function* parsePushInSteps(
   body: Uint8Array,
   context: PushContext,
   findings?: Findings,
-): PushCommand | Refused | NothingToPush {
+): Generator<void, ParsedPush> {
   const items = context.scratch ?? new PushItems();
-  const refusal = readBody(items, body, context);
-  const result =
+  const refusal = yield* readBody(items, body, context);
+  const result: ParsedPush =
     refusal ?? (items.count === 0 ? { kind: 'nothing' } : pushCommandOf(items, context));
   if (findings !== undefined) findings.needsReview = items.scanner.needsReview;
   // Working memory must not keep a request's body alive.
@@ -57,7 +66,11 @@ export function parsePush(
   return result;
 }
 
-function readBody(items: PushItems, body: Uint8Array, context: PushContext): Refused | undefined {
+function* readBody(
+  items: PushItems,
+  body: Uint8Array,
+  context: PushContext,
+): Generator<void, Refused | undefined> {
   const refusal = refuseSub(context.producerSub);
   if (refusal !== undefined) return refusal;
   const { scanner } = items;
@@ -78,7 +91,7 @@ function readBody(items: PushItems, body: Uint8Array, context: PushContext): Ref
     if (isItems) itemsStart = at;
     const isArray = isItems && body[at] === OPEN_ARRAY;
     const end = isArray
-      ? items.read(at, { hashKey: context.hashKey, tenantSize })
+      ? yield* items.readInSteps(at, { hashKey: context.hashKey, tenantSize })
       : scanner.skipValue(at);
     if (end < 0) return refuseMalformed(scanner);
     at = scanner.nextMember(end);

@@ -6,7 +6,9 @@ import {
   EMPTY_PUSH_ANSWER,
   Findings,
   parsePush,
+  parsePushInSteps,
   renderPush,
+  renderPushInSteps,
 } from '@queen-ts/protocol';
 import type { PushContext } from '@queen-ts/protocol';
 import { withProducer } from '../../auth/producer.ts';
@@ -16,13 +18,17 @@ import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Grant } from '../../http/byte-budget.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { takeItemRoom } from '../../http/item-room.ts';
+import { paced } from '../../http/paced.ts';
 import { withBody } from '../../http/with-body.ts';
 import { reportFindings } from '../../input/warn.ts';
 import type { Handler } from '../route.ts';
 import { submitPush } from './submit-push.ts';
 
-/** Shared by all requests: it is filled and reported within one turn of the event loop. */
-const findings = new Findings();
+/** A larger body is parsed, and its response rendered, in steps between which others are served. */
+const AT_ONCE_BYTES_MAX = 1024 * 1024;
+
+/** Shared by the requests that are parsed at once: it is filled and reported within one turn of the event loop. */
+const sharedFindings = new Findings();
 
 /** Creates the push handler. */
 export function pushHandler(edge: Edge): Handler {
@@ -47,7 +53,12 @@ async function push(
   const { exchange, body, grant } = request;
   const { counters } = edge;
   counters.pushRequests += 1;
-  const command = parsePush(body, withProducer(context, exchange), findings);
+  const isLarge = body.length > AT_ONCE_BYTES_MAX;
+  const findings = isLarge ? new Findings() : sharedFindings;
+  const own = withProducer(context, exchange);
+  const command = isLarge
+    ? await paced(edge.clock, parsePushInSteps(body, { ...own, scratch: undefined }, findings))
+    : parsePush(body, own, findings);
   reportFindings(exchange, findings, body);
   if (command.kind === 'refused') return refusedAnswer(command, counters);
   if (command.kind === 'nothing') return jsonBytes(EMPTY_PUSH_ANSWER, 201);
@@ -56,5 +67,6 @@ async function push(
   if (outcome.kind === 'refused') return refusedAnswer(outcome, counters);
   assert(outcome.kind === 'push', () => `a push came to ${outcome.kind}`);
   counters.pushMessages += command.itemCount;
-  return jsonBytes(renderPush(outcome, command), 201);
+  if (!isLarge) return jsonBytes(renderPush(outcome, command), 201);
+  return jsonBytes(await paced(edge.clock, renderPushInSteps(outcome, command)), 201);
 }
