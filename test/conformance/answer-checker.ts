@@ -83,6 +83,7 @@ export class AnswerChecker {
   /** Answers to what is no request of an operation. */
   #common(status: number, matches: readonly KnownOperation[]): Response | undefined {
     const { responses } = this.#document.components;
+    if (status === 403) return responses['CrossOrigin'];
     if (status === 405 && matches.length > 0) return responses['MethodNotAllowed'];
     // A path whose segments cannot be decoded may be one of several.
     if (status === 400 && matches.length > 0) return responses['BrokenRequest'];

@@ -62,7 +62,9 @@ export class AnswerParser {
     const { status, headers, start, method, hasEnded } = answer;
     const length = headers['content-length'];
     if (status === 204 && length !== undefined) throw new Error('a 204 has a Content-Length');
-    if (method === 'HEAD' || status === 204 || status === 304) return { bytes: '', end: start };
+    // The server does not know the method of a request whose head is too large.
+    const isHead = method === 'HEAD' && status !== 431;
+    if (isHead || status === 204 || status === 304) return { bytes: '', end: start };
     if (headers['transfer-encoding'] === 'chunked') return this.#chunks(start);
     if (length !== undefined) {
       const end = start + Number(length);

@@ -83,7 +83,9 @@ function describedProblem(
   { method, target }: CaseRequest,
   checker: AnswerChecker,
 ): string | undefined {
-  if (method === 'HEAD') return answer.text === '' ? undefined : 'HEAD was answered with a body';
+  // The server does not know the method of a request whose head is too large.
+  if (method === 'HEAD' && answer.status !== 431)
+    return answer.text === '' ? undefined : 'HEAD was answered with a body';
   const isBroken = BROKEN_STATUSES.has(answer.status) && answer.headers['connection'] === 'close';
   return isBroken ? undefined : checker.check(method, target, answer);
 }

@@ -151,6 +151,11 @@ function commonResponses(): Record<string, ResponseObject> {
       headers: { Allow: { $ref: '#/components/headers/Allow' } },
       content: { [JSON_TYPE]: { schema: referTo(ErrorEnvelope) } },
     },
+    CrossOrigin: {
+      description:
+        'The request comes from a web page whose origin is not allowed, whatever its path (403).',
+      content: { [JSON_TYPE]: { schema: referTo(ErrorEnvelope) } },
+    },
     BrokenRequest: {
       description:
         'The request is not valid HTTP or its path is not percent-encoded UTF-8 (400), it timed out ' +
@@ -166,7 +171,8 @@ function operationObject(operation: RouteRecord): OperationObject {
   const errors = [
     ...new Set([
       ...operation.errors,
-      ...(role === 'public' ? [] : ACCESS_ERRORS),
+      // A public route refuses web pages of other origins too.
+      ...(role === 'public' ? (['forbidden'] as const) : ACCESS_ERRORS),
       ...(scope === 'tenant' ? TENANT_ERRORS : []),
     ]),
   ];
