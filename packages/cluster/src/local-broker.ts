@@ -34,6 +34,8 @@ import type {
 import { CheckpointJob, sizeOfEntry } from './checkpoint-job.ts';
 import type { CheckpointJobStart, CheckpointSource } from './checkpoint-job.ts';
 import type { VersionGate } from './cluster-version/version-gate.ts';
+import { ClusterChanges } from './cluster-changes.ts';
+import type { ClusterChangeParts } from './cluster-changes.ts';
 import type { DiskGate } from './disk-gate.ts';
 import type { InFlight } from './planning/in-flight.ts';
 import { Leadership } from './leadership.ts';
@@ -50,7 +52,6 @@ import {
   inDoubt,
   nodeFailed,
   nodeStopping,
-  outcomeUnknown,
   queueFull,
   storageFull,
 } from './refusals.ts';
@@ -97,6 +98,7 @@ export class LocalBroker implements NodeBroker {
   readonly #leadership: Leadership;
   readonly #plans: PlanLoop;
   readonly #reads: StateReads;
+  readonly #changes: ClusterChanges;
   readonly #driver: RaftDriver;
   readonly #appendWatch: AppendWatch;
   readonly #checkpoints: CheckpointJob;
@@ -164,6 +166,7 @@ export class LocalBroker implements NodeBroker {
     const view = (): EngineView | undefined =>
       this.#reads.isReadable ? this.#leadership.view() : undefined;
     this.#appendWatch = new AppendWatch({ scheduler, limits, view });
+    this.#changes = new ClusterChanges(this.#changeParts());
     this.#driver = new RaftDriver(parts, {
       committed: (entry) => this.#committed(entry),
       readConfirmed: (read) => this.#readConfirmed(read),
@@ -285,44 +288,16 @@ export class LocalBroker implements NodeBroker {
     return promise;
   }
 
-  async commitMembers(change: MembershipChange, deadlineUs: number): Promise<MembershipResult> {
-    const result = this.changeMembers(change);
-    if (!result.ok) return result;
-    // A leader that removes itself does not lead any more by the time that this is committed.
-    for (;;) {
-      const fate = this.#fateOf(result);
-      if (fate === 'committed') return result;
-      if (fate === 'lost') return { ok: false, refusal: 'notLeader' };
-      if (fate === 'unknown' || this.#failure !== undefined || this.#isStopped) {
-        throw outcomeUnknown('the leader changed');
-      }
-      if (this.#parts.clock.monotonicUs() >= deadlineUs) {
-        throw outcomeUnknown('the change was not committed before the deadline');
-      }
-      await this.#nextChange();
-    }
+  commitMembers(change: MembershipChange, deadlineUs: number): Promise<MembershipResult> {
+    return this.#changes.commitMembers(change, deadlineUs);
   }
 
-  async transferLeadership(to: NodeId, deadlineUs: number): Promise<TransferResult> {
-    const result = this.#raft.transferLeadership(to);
-    if (!result.ok) return result;
-    this.#leadership.transferring();
-    this.#deferPump();
-    const { term } = this.#raft.status;
-    while (this.#isLeaderOf(term) && this.#raft.status.transferTarget !== 0) {
-      if (this.#isStopped || this.#parts.clock.monotonicUs() >= deadlineUs) break;
-      await this.#nextChange();
-    }
-    if (this.#isLeaderOf(term)) throw outcomeUnknown('the other node did not take over in time');
-    return result;
+  transferLeadership(to: NodeId, deadlineUs: number): Promise<TransferResult> {
+    return this.#changes.transferLeadership(to, deadlineUs);
   }
 
   changeMembers(change: MembershipChange): MembershipResult {
-    const isOver = this.#failure !== undefined || this.#isStopping;
-    if (isOver) return { ok: false, refusal: 'notLeader' };
-    const result = this.#raft.proposeMembership(change);
-    this.#deferPump();
-    return result;
+    return this.#changes.changeMembers(change);
   }
 
   submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
@@ -561,21 +536,16 @@ export class LocalBroker implements NodeBroker {
     this.#pump();
   }
 
-  /** What became of an entry: another term where it was proposed, committed, means that it is lost. */
-  #fateOf(proposed: {
-    readonly index: number;
-    readonly term: number;
-  }): 'open' | 'committed' | 'lost' | 'unknown' {
-    const { commitIndex, persistedIndex } = this.#raft.status;
-    if (Math.min(commitIndex, persistedIndex) < proposed.index) return 'open';
-    const term = this.#parts.log.term(proposed.index);
-    if (term === undefined) return 'unknown';
-    return term === proposed.term ? 'committed' : 'lost';
-  }
-
-  #isLeaderOf(term: number): boolean {
-    const { role, term: current } = this.#raft.status;
-    return this.#failure === undefined && role === 'leader' && current === term;
+  #changeParts(): ClusterChangeParts {
+    return {
+      ...this.#parts,
+      leadership: this.#leadership,
+      hasFailed: () => this.#failure !== undefined,
+      isStopping: () => this.#isStopping,
+      isStopped: () => this.#isStopped,
+      deferPump: () => this.#deferPump(),
+      nextChange: () => this.#nextChange(),
+    };
   }
 
   /** Resolves after the next pump; rejects once there will be none any more. */
