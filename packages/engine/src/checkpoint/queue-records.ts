@@ -21,12 +21,13 @@ export interface QueueSums {
   readonly deadLetters: number;
 }
 
-/** A queue as it was when the state was frozen. */
-export interface FrozenQueue {
-  readonly queue: QueuePutEffect;
+/** A queue as it was when the state was frozen. One small object: a million are made in one go. */
+export interface FrozenQueue extends QueueSums {
+  /** For what never changes. */
+  readonly queue: Pick<QueueState, 'number' | 'tenant' | 'name' | 'id' | 'createdUs'>;
+  readonly options: QueueState['options'];
   /** 1 for the queue that was deleted first, and so on; 0 for a live one. */
   readonly deletedPosition: number;
-  readonly sums: QueueSums;
   readonly groups: readonly FrozenGroup[];
 }
 
@@ -41,32 +42,47 @@ export interface FrozenGroup {
 export function freezeQueues(state: State): FrozenQueue[] {
   const deletedPositions = new Map(state.deletedQueues.map((queue, i) => [queue, i + 1]));
   // Queues and groups are created and restored in the order of their numbers.
-  return Array.from(state.queues.values(), (queue) => ({
-    queue: {
-      kind: EFFECT.QUEUE_PUT,
-      queue: queue.number,
-      ...tenantField(queue.tenant),
-      name: queue.name,
-      id: queue.id,
-      createdUs: queue.createdUs,
+  const frozen: FrozenQueue[] = [];
+  for (const queue of state.queues.values()) {
+    frozen.push({
+      queue,
       options: queue.options,
-    },
-    deletedPosition: queue.isDeleted ? deletedPositions.get(queue)! : 0,
-    sums: sumsOf(queue),
-    groups: queue.groups.map((group) => ({ effect: groupPut(group), mode: freezeMode(group) })),
-  }));
+      deletedPosition: queue.isDeleted ? deletedPositions.get(queue)! : 0,
+      retainedMessages: queue.retainedMessages,
+      retainedBlocks: queue.retainedBlocks,
+      retainedBytes: queue.retainedBytes,
+      deadLetters: queue.deadLetters,
+      groups: queue.groups.length === 0 ? NO_GROUPS : queue.groups.map(freezeGroup),
+    });
+  }
+  return frozen;
+}
+
+const NO_GROUPS: readonly FrozenGroup[] = [];
+
+function freezeGroup(group: GroupState): FrozenGroup {
+  return { effect: groupPut(group), mode: freezeMode(group) };
 }
 
 /** Writes one queue. */
 export function writeQueue(writer: ByteWriter, frozen: FrozenQueue, nowUs: number): void {
-  const { sums } = frozen;
+  const { number, tenant, name, id, createdUs } = frozen.queue;
+  const effect: QueuePutEffect = {
+    kind: EFFECT.QUEUE_PUT,
+    queue: number,
+    name,
+    id,
+    createdUs,
+    options: frozen.options,
+    ...tenantField(tenant),
+  };
   writer.u8(RECORD.QUEUE);
-  writeEffect(writer, frozen.queue, nowUs);
+  writeEffect(writer, effect, nowUs);
   writer.varint(frozen.deletedPosition);
-  writer.varint(sums.retainedMessages);
-  writer.varint(sums.retainedBlocks);
-  writer.varint(sums.retainedBytes);
-  writer.varint(sums.deadLetters);
+  writer.varint(frozen.retainedMessages);
+  writer.varint(frozen.retainedBlocks);
+  writer.varint(frozen.retainedBytes);
+  writer.varint(frozen.deadLetters);
 }
 
 /** Writes one group, after its queue. */
