@@ -43,7 +43,7 @@ describe('every source file', () => {
     const isPlaceholder = (file: string): boolean => read(file).trim() === 'export {};';
     // A test beside the file it tests is about that file; a head would only repeat its name.
     const isBesideItsSubject = (file: string): boolean =>
-      file.endsWith('.test.ts') && code.includes(file.replace(/\.test\.ts$/, '.ts'));
+      file.endsWith('.test.ts') && code.includes(file.replace(/(\.long)?\.test\.ts$/, '.ts'));
     const sources = code.filter(
       (file) => /\.(ts|mjs)$/.test(file) && !isPlaceholder(file) && !isBesideItsSubject(file),
     );
