@@ -26,8 +26,9 @@ async function main() {
     );
     return 1;
   }
-  const { runCli } = await import(cli.href);
+  const { processStreams, runCli } = await import(cli.href);
   return runCli(process.argv.slice(2), {
+    ...processStreams(process),
     version: JSON.parse(readFileSync(fromRoot('package.json'), 'utf8')).version,
     env: process.env,
     writeOut: (text) => process.stdout.write(text),

@@ -1,6 +1,8 @@
 // What commands get from the process around them. `scripts/queen-ts.mjs` supplies the real thing,
 // tests supply their own; no command touches `process`.
 
+import type { Fetch } from '@queen-ts/client';
+
 /** How a broker process is started. */
 export interface BrokerLaunch {
   /** The complete environment of the broker. */
@@ -9,8 +11,32 @@ export interface BrokerLaunch {
   readonly onReady?: (url: string) => void;
 }
 
+/** Which standard streams are terminals. */
+export interface Terminal {
+  readonly isInput: boolean;
+  readonly isOutput: boolean;
+  readonly isError: boolean;
+  /** Width of the terminal, in columns. */
+  readonly columns: number;
+}
+
+/** What a host may leave out: it then has no terminal, no input and no signals. */
+export interface HostStreams {
+  readonly terminal: Terminal;
+  readonly readInput: () => AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  /** Shows a prompt and reads one line from the terminal; undefined after Ctrl-C or Ctrl-D. */
+  readonly ask: (prompt: string) => Promise<string | undefined>;
+  /** Resolves when the output so far has been written; false if its reader has gone. */
+  readonly drainOut: () => Promise<boolean>;
+  /**
+   * From this call on, the first SIGINT or SIGTERM aborts the returned signal in place of ending the
+   * process. So does the reader of the output when it goes.
+   */
+  readonly interrupts: () => AbortSignal;
+}
+
 /** The process that runs a command. */
-export interface CliHost {
+export interface CliHost extends Partial<HostStreams> {
   /** The version of the installed package. */
   readonly version: string;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -18,10 +44,21 @@ export interface CliHost {
   readonly writeError: (text: string) => void;
   /** Runs a broker in the foreground, passing signals on to it. Resolves with its exit code. */
   readonly runBroker: (launch: BrokerLaunch) => Promise<number>;
+  /** Replaces the network. */
+  readonly fetch?: Fetch;
 }
 
 /** The host, and a way to report the result of a command. */
-export interface CliContext extends CliHost {
+export interface CliContext extends Omit<CliHost, keyof HostStreams>, HostStreams {
   /** The exit code is 0 unless this is called. */
   readonly setExitCode: (exitCode: number) => void;
 }
+
+/** The defaults of {@link HostStreams}. */
+export const NO_STREAMS: HostStreams = {
+  terminal: { isInput: false, isOutput: false, isError: false, columns: 80 },
+  readInput: () => [],
+  ask: () => Promise.resolve(undefined),
+  drainOut: () => Promise.resolve(true),
+  interrupts: () => new AbortController().signal,
+};

@@ -91,3 +91,4 @@ export { readBusiestPartitions, readLabels, readOverview } from './queries/rollu
 export type { BusyPartition, LabelRollup, LagRange, Overview } from './queries/rollups.ts';
 export { completed, EngineView } from './queries/view.ts';
 export type { Read } from './queries/view.ts';
+export { errorSignature } from './dead-letters/signature.ts';

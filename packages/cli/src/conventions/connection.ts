@@ -1,0 +1,150 @@
+// Which broker a command talks to. Options win over variables, and variables over the current
+// context. A context's token is only ever sent to that context's URL.
+
+import { readFileSync } from 'node:fs';
+import { Queen } from '@queen-ts/client';
+import { Option } from 'commander';
+import type { Command } from 'commander';
+import type { CliContext } from '../host.ts';
+import { contextNamed, contextsPath, readContexts } from './contexts.ts';
+import type { NamedContext } from './contexts.ts';
+import { CliError } from './exit.ts';
+import { Output, withOutput } from './output.ts';
+import type { OutputOptions } from './output.ts';
+import { parseDuration, parseName } from './values.ts';
+
+const DEFAULT_URL = 'http://127.0.0.1:6632';
+
+/** Rides out an election, and still reports a broker that is down within about two seconds. */
+const RETRIES = { retryAttempts: 4, retryDelayMillis: 250 };
+
+const SHARED_OPTION = /^(?:--(?:url|server|token|ca|context|config|timeout|output)|-o)(=|$)/;
+
+/** The parsed options of {@link brokerCommand}. */
+export interface ConnectionOptions extends OutputOptions {
+  readonly url?: string;
+  readonly server?: string;
+  readonly token?: string;
+  readonly ca?: string;
+  readonly context?: string;
+  readonly config?: string;
+  /** In milliseconds. */
+  readonly timeout?: number;
+}
+
+/** A broker or cluster, and the credentials for it. */
+export interface Target {
+  readonly urls: readonly string[];
+  readonly token: string | undefined;
+  /** PEM text. */
+  readonly ca: string | undefined;
+}
+
+/** What the action of a command works with. */
+export interface Session {
+  readonly queen: Queen;
+  readonly out: Output;
+  readonly target: Target;
+}
+
+/** Adds a command with the connection and output options. `usage` is its name and arguments. */
+export function brokerCommand(parent: Command, usage: string, description: string): Command {
+  const command = parent
+    .command(usage)
+    .description(description)
+    .optionsGroup('Connection and output:')
+    .option('--url <urls>', `broker, or members with commas (QUEEN_URL, ${DEFAULT_URL})`, parseName)
+    .addOption(new Option('--server <urls>').argParser(parseName).conflicts('url').hideHelp())
+    .option('--token <jwt>', 'bearer token (QUEEN_TOKEN)')
+    .option('--ca <file>', 'PEM certificates to trust for https (QUEEN_CA)', parseName)
+    .option('--context <name>', 'named context (QUEEN_CONTEXT)', parseName)
+    .option('--config <file>', 'file of the contexts (QUEEN_CONFIG)', parseName)
+    .option('--timeout <duration>', 'limit for one request (default: 30s)', parseDuration);
+  return withOutput(command).optionsGroup('Options:');
+}
+
+/** Lets shared options stand before the command, as in `queen-ts --context prod queue list`. */
+export function withLeadingOptionsLast(args: readonly string[]): readonly string[] {
+  let count = 0;
+  for (let match; (match = SHARED_OPTION.exec(args[count] ?? '')) !== null;) {
+    count += match[1] === '=' ? 1 : 2;
+  }
+  const rest = args.slice(count);
+  rest.splice(rest.includes('--') ? rest.indexOf('--') : rest.length, 0, ...args.slice(0, count));
+  return rest;
+}
+
+/** Runs `action` with a client, and closes the client afterwards. */
+export async function withBroker(
+  context: CliContext,
+  options: ConnectionOptions,
+  action: (session: Session) => Promise<void>,
+): Promise<void> {
+  const target = resolveTarget(context, options);
+  const queen = new Queen({
+    ...RETRIES,
+    urls: target.urls,
+    bearerToken: target.token,
+    ca: target.ca,
+    timeoutMillis: options.timeout,
+    fetch: context.fetch,
+    handleSignals: false,
+  });
+  try {
+    await action({ queen, out: new Output(context, options), target });
+  } finally {
+    await queen.close();
+  }
+}
+
+/** Combines options, variables and the context. */
+export function resolveTarget({ env }: CliContext, options: ConnectionOptions): Target {
+  // A context that is named on the command line is more specific than any variable.
+  const variable = (name: string): string | undefined =>
+    (options.context === undefined && env[name]?.trim()) || undefined;
+  const url = options.url ?? options.server ?? variable('QUEEN_URL') ?? variable('QUEEN_SERVER');
+  if (url !== undefined && options.context !== undefined) {
+    throw new CliError('--url and --context both name a broker: pass one of them');
+  }
+  const named = url === undefined ? selectContext(env, options) : undefined;
+  const token = (options.token ?? variable('QUEEN_TOKEN') ?? named?.token)?.trim() || undefined;
+  if (token !== undefined && !/^[!-~]+$/.test(token)) {
+    throw new CliError('the token has white space or other invalid characters: pass the JWT alone');
+  }
+  const caPath = options.ca ?? variable('QUEEN_CA') ?? named?.ca;
+  return {
+    urls: parseUrls(url ?? named?.url ?? DEFAULT_URL),
+    token,
+    ca: caPath === undefined ? undefined : readAuthorities(caPath),
+  };
+}
+
+/** Splits a list of URLs. `host:port` means plain HTTP. */
+export function parseUrls(list: string): string[] {
+  return list.split(',').map((item) => {
+    const text = item.includes('://') ? item.trim() : `http://${item.trim()}`;
+    const url = URL.canParse(text) ? new URL(text) : undefined;
+    if (url === undefined || !/^https?:$/.test(url.protocol)) {
+      throw new CliError('a broker URL must look like http://host:port or https://host:port');
+    }
+    if (url.username + url.password + url.search !== '') {
+      throw new CliError('a broker URL cannot hold credentials or a query: use --token');
+    }
+    return text.replace(/\/+$/, '');
+  });
+}
+
+function selectContext(
+  env: CliContext['env'],
+  options: ConnectionOptions,
+): NamedContext | undefined {
+  const file = readContexts(contextsPath(env, options.config));
+  const name = options.context ?? (env['QUEEN_CONTEXT'] || file.current);
+  return name === undefined ? undefined : contextNamed(file, name);
+}
+
+function readAuthorities(path: string): string {
+  const text = readFileSync(path, 'utf8');
+  if (text.includes('BEGIN CERTIFICATE')) return text;
+  throw new CliError(`${path} holds no certificate: --ca needs a PEM file`);
+}
