@@ -6,6 +6,7 @@ import type { EngineFeature } from './feature.ts';
 import { MAINTENANCE } from './maintenance/feature.ts';
 import { DEAD_LETTER_RETENTION } from './plan/dead-letter-retention.ts';
 import { QUOTAS } from './quotas/feature.ts';
+import { STATE_SWITCHES } from './state-tables/switches.ts';
 
 /** Everything that the engine does beside queues, messages and consumer groups. */
 export const FEATURES: readonly EngineFeature[] = [
@@ -14,4 +15,5 @@ export const FEATURES: readonly EngineFeature[] = [
   CLUSTER_VERSION,
   DEAD_LETTER_RETENTION,
   QUOTAS,
+  STATE_SWITCHES,
 ];

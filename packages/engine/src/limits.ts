@@ -46,6 +46,8 @@ export interface EngineLimits {
   readonly groupsMax: number;
   /** Queues of the cluster (`QUEEN_MAX_QUEUES`); the leader's value counts. */
   readonly queuesMax: number;
+  /** What KV rows, timers and other ordered tables may take (`QUEEN_STATE_MAX_BYTES`); the leader's value counts. */
+  readonly stateBytesMax: number;
 }
 
 /** Block headers that one walk over the appends of a partition reads, unless it is told otherwise. */
@@ -68,6 +70,7 @@ export const ENGINE_LIMITS_DEFAULT: EngineLimits = {
   clientRequestBytesMax: 64 * 1024 * 1024,
   groupsMax: 1000,
   queuesMax: 1_000_000,
+  stateBytesMax: 512 * 1024 * 1024,
 };
 
 /** Most partitions that one pop claims, also when it asked for no cap: the core thread has others to serve. */

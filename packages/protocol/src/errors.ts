@@ -63,6 +63,8 @@ export const ERRORS = {
   ephemeral_forward_failed: { status: 503, retryable: true, outcome: 'unknown' },
   encryption_key_mismatch: { status: 503, retryable: false, outcome: 'notApplied' },
   storage_full: { status: 507, retryable: true, outcome: 'notApplied' },
+  /** The memory budget of KV rows and timers is used up. Only a deletion or an operator helps. */
+  state_full: { status: 507, retryable: false, outcome: 'notApplied' },
 } as const satisfies Record<string, ErrorRow>;
 
 /** A stable error code. */

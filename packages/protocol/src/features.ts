@@ -3,6 +3,11 @@
 import { CLUSTER_VERSION } from './cluster-version/feature.ts';
 import type { ProtocolFeature } from './feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
+import { SWITCHES } from './switches/feature.ts';
 
 /** Every feature whose records are MessagePack tuples. */
-export const FEATURES = [CLUSTER_VERSION, QUOTAS] as const satisfies readonly ProtocolFeature[];
+export const FEATURES = [
+  CLUSTER_VERSION,
+  QUOTAS,
+  SWITCHES,
+] as const satisfies readonly ProtocolFeature[];

@@ -1,0 +1,34 @@
+// The keys of ordered tables: a tenant and further parts, joined by NUL bytes. They sort by tenant and
+// then part by part. The default tenant is spelled as the empty string.
+
+import { assert, decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
+
+/**
+ * Builds a key. Strings must be well-formed, and only the last part may contain NUL. With `''` as the last
+ * part it is the prefix of all keys that share the parts before it.
+ */
+export function tableKey(tenant: string, ...parts: readonly (string | Uint8Array)[]): Uint8Array {
+  const owner = tenant === DEFAULT_TENANT ? '' : tenant;
+  const encoded = [owner, ...parts].map((it) => (typeof it === 'string' ? encodeUtf8(it) : it));
+  const key = new Uint8Array(encoded.reduce((sum, { length }) => sum + length, parts.length));
+  let at = 0;
+  for (const part of encoded) {
+    key.set(part, at);
+    at += part.length + 1;
+  }
+  return key;
+}
+
+/** The tenant and the `partCount` parts of a key whose parts are text. */
+export function splitTableKey(key: Uint8Array, partCount: number): [string, ...string[]] {
+  const texts: string[] = [];
+  for (let from = 0; texts.length <= partCount;) {
+    const end = texts.length === partCount ? key.length : key.indexOf(0, from);
+    const text = end < 0 ? undefined : decodeUtf8(key, from, end);
+    assert(text !== undefined, () => `a table key without ${partCount} parts of text`);
+    texts.push(text);
+    from = end + 1;
+  }
+  return [texts[0] || DEFAULT_TENANT, ...texts.slice(1)];
+}
