@@ -308,8 +308,7 @@ describe('what is ignored is reported', () => {
 describe('a feature that is not implemented is refused', () => {
   const headers = { trace: 'x' };
   test.each([
-    ['POST /push', items({ headers }), {}],
-    ['POST /transaction', transaction({ headers }), {}],
+    ['POST /push', { ...items({}), headers }, {}],
     ['POST /transaction', { operations: [{ type: 'link', queue: 'q', from: {} }] }, STRICT],
     ['POST /ephemeral/push', ephemeral({ headers }), {}],
     ['GET /pop/queue/q?consumerGroup=g&where=data.n%3E1', undefined, {}],

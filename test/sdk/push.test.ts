@@ -106,7 +106,7 @@ describe('items', () => {
       { partition: 'ignored', transactionId: 7 },
     ]);
     expect(() => queue.push(5 as never)).toThrow(QueenError);
-    expect(() => queue.push({ data: 1, headers: { a: 'b' } })).toThrow(/headers/);
+    expect(() => queue.push({ data: 1, headers: { A: 'b' } })).toThrow(/headers/);
   });
 
   test('reach the callbacks by their result', async () => {

@@ -19,6 +19,8 @@ export interface DeadLetter<T = unknown> {
   messageId: string;
   transactionId: string;
   data: T;
+  /** Absent when the message has none. */
+  headers?: Record<string, string>;
   errorMessage: string;
   retryCount: number;
   createdAt: string;

@@ -16,7 +16,13 @@ export interface FetchOptions {
 /** Records of one partition. */
 export interface FetchedPartition<T = unknown> {
   readonly partition: string;
-  readonly records: { offset: number; transactionId: string; payload: T; ts: string }[];
+  readonly records: {
+    offset: number;
+    transactionId: string;
+    payload: T;
+    headers?: Record<string, string>;
+    ts: string;
+  }[];
   readonly highWatermark: number;
   readonly logStartOffset: number;
   /** Where the next fetch goes on. */

@@ -18,6 +18,8 @@
 //   ..     16*n  trace ids, only with HAS_TRACE_IDS (all zero = none)
 //   ..     s     producerSub, UTF-8
 //   ..           frames: transaction id bytes, payload bytes, ordinal after ordinal
+//
+// A block does not look into payload bytes. They may start with headers (`message-headers.ts`).
 
 /** Version this build writes, and the only one it reads. */
 export const BLOCK_FORMAT_VERSION = 2;

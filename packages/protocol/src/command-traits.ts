@@ -5,6 +5,7 @@ import { assert, InvariantError } from '@queen-ts/base';
 import type { CommandTraits, Lane, Trait } from './feature.ts';
 import { FEATURE_COMMANDS } from './feature-records.ts';
 import type { FeatureCommand, FeatureTraits } from './feature-records.ts';
+import { HEADERS_CLUSTER_VERSION } from './message-headers.ts';
 import { hasOptInOption } from './queue-options.ts';
 import type { Command, CommandOf, Outcome, OutcomeOf } from './unions.ts';
 
@@ -38,6 +39,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     namedQueues: ({ queues }) => queues,
     growsDisk: true,
     payloadBytes: ({ body }) => body.length,
+    clusterVersion: ({ hasHeaders }) => (hasHeaders ? HEADERS_CLUSTER_VERSION : 1),
   },
   pop: {
     outcome: { kind: 'pop' },
@@ -55,6 +57,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     namedQueues: ({ push }) => push?.queues ?? [],
     growsDisk: ({ push }) => push !== undefined,
     payloadBytes: ({ push }) => push?.body.length ?? 0,
+    clusterVersion: ({ push }) => (push?.hasHeaders ? HEADERS_CLUSTER_VERSION : 1),
   },
   extend: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'extend' } },
   release: { ...SETTLE, outcome: { kind: 'release' } },

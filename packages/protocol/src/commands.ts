@@ -16,7 +16,7 @@ export const PUSH_ITEM = {
   TXN_START: 0,
   /** Its length in bytes, or {@link MINTED_TXN} when the client sent none. */
   TXN_LENGTH: 1,
-  /** Start of the raw payload JSON in `body`, in bytes. */
+  /** Start of the raw payload JSON in `body`, or of the headers in front of it, in bytes. */
   PAYLOAD_START: 2,
   /** Its length in bytes, >= 1. */
   PAYLOAD_LENGTH: 3,
@@ -71,6 +71,8 @@ export interface PushCommand {
   readonly producerSub: string | null;
   /** `ID_WORDS` words an item, zeros for none; absent when no item has a trace id to keep. */
   readonly traceIds?: Uint32Array;
+  /** Some payload spans start with stored headers (`message-headers.ts`). */
+  readonly hasHeaders?: true;
   /** `SEALING` a queue, in the order of `queues`; absent means that nothing was done for any. */
   readonly sealings?: Uint8Array;
   /**

@@ -72,6 +72,13 @@ export type { BlockLinks, BlockRecord, LinkedBlock, PageLinks } from './block-li
 export { BLOCK_FRAME, BlockReader, payloadOf } from './block-reader.ts';
 export type { BlockAddress, BlockFrames } from './block-reader.ts';
 export { blockSize, writeBlock } from './block-writer.ts';
+export {
+  HEADER_LIMITS_DEFAULT,
+  headersSizeAt,
+  joinContent,
+  splitContent,
+} from './message-headers.ts';
+export type { HeaderLimits } from './message-headers.ts';
 export type { BlockSource, EncodedLinks } from './block-writer.ts';
 export {
   ACK_LEASE,

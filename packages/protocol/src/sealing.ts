@@ -8,6 +8,7 @@ import type { BlockFrames, BlockReader } from './block-reader.ts';
 import { MINTED_TXN } from './commands.ts';
 import type { Id128 } from './ids.ts';
 import { BrokerError } from './errors.ts';
+import { headersSizeAt } from './message-headers.ts';
 
 /** What the receiving node has done for a queue that encrypts; the numbers are the wire of commands. */
 export const SEALING = {
@@ -148,9 +149,10 @@ export function* openFrames(
       txnSize === MINTED_TXN
         ? bindings.minted(block.messageId(first + row / BLOCK_FRAME.WIDTH))
         : bindings.given(bytes.subarray(txnStart, txnStart + txnSize));
-    const payload = opener.open(bytes.subarray(start, start + size), binding);
-    opened.set(payload, start);
-    openedSpans[row + BLOCK_FRAME.PAYLOAD_LENGTH] = payload.length;
+    const headersSize = headersSizeAt(bytes, start, size);
+    const payload = opener.open(bytes.subarray(start + headersSize, start + size), binding);
+    opened.set(payload, start + headersSize);
+    openedSpans[row + BLOCK_FRAME.PAYLOAD_LENGTH] = headersSize + payload.length;
     yield;
   }
   return { bytes: opened, spans: openedSpans };

@@ -26,6 +26,7 @@ const POPS_MAX = 50_000;
 export type EdgeConfig = Pick<
   Config,
   | 'bodyBytesMax'
+  | 'headerLimits'
   | 'popTimeoutMs'
   | 'pushTimeoutMs'
   | 'statementTimeoutMs'

@@ -6,6 +6,8 @@ export interface Message<T = unknown> {
   transactionId: string;
   traceId: string | null;
   data: T;
+  /** Absent when the message has none. */
+  headers?: Record<string, string>;
   producerSub: string | null;
   createdAt: string;
   partitionId: string;

@@ -3,6 +3,8 @@
 
 import { identifier } from '../arguments.ts';
 import { invalidArgument, messageOf, QueenError } from '../errors.ts';
+import { readHeaders } from '../headers.ts';
+import type { MessageHeaders } from '../headers.ts';
 import { mintId } from '../ids.ts';
 import { invalidPayload } from '../schema.ts';
 import type { SchemaResult, StandardSchema } from '../schema.ts';
@@ -15,6 +17,7 @@ export interface Item {
   readonly transactionId: string;
   readonly isIdMinted: boolean;
   readonly traceId: string | undefined;
+  readonly headers: MessageHeaders | undefined;
 }
 
 /** Where the items of a call go unless they say otherwise. */
@@ -23,17 +26,13 @@ export interface Destination {
   readonly partition: string | undefined;
 }
 
-/** Reads one item of a call. Throws `invalid_argument` or `not_supported`. */
+/** Reads one item of a call. Throws `invalid_argument`. */
 export function readItem(input: unknown, destination: Destination): Item {
   if (typeof input !== 'object' || input === null || Array.isArray(input)) {
     throw invalidArgument('a push item must be an object: wrap other values as { data: value }');
   }
   const fields = input as Record<string, unknown>;
   const isEnvelope = 'data' in fields || 'payload' in fields;
-  if (isEnvelope && Object.keys(fields['headers'] ?? {}).length > 0) {
-    const message = 'the broker does not store message headers: put them into the payload';
-    throw new QueenError('not_supported', message);
-  }
   const partition = isEnvelope ? (fields['partition'] ?? undefined) : undefined;
   const id = fields['transactionId'] ?? '';
   const { traceId } = fields;
@@ -47,6 +46,7 @@ export function readItem(input: unknown, destination: Destination): Item {
     transactionId: id === '' ? mintId() : identifier('transactionId', id),
     isIdMinted: id === '',
     traceId: typeof traceId === 'string' ? traceId : undefined,
+    headers: isEnvelope ? readHeaders(fields['headers']) : undefined,
   };
 }
 
@@ -69,7 +69,8 @@ export function encodeItem(item: Item, payloadText: string, extra = ''): string 
   const queue = JSON.stringify(item.queue);
   const partition = JSON.stringify(item.partition);
   const id = item.isIdMinted ? `"${item.transactionId}"` : JSON.stringify(item.transactionId);
-  return `{"queue":${queue},"partition":${partition},"transactionId":${id},"payload":${payloadText}${extra}}`;
+  const headers = item.headers === undefined ? '' : `,"headers":${JSON.stringify(item.headers)}`;
+  return `{"queue":${queue},"partition":${partition},"transactionId":${id},"payload":${payloadText}${headers}${extra}}`;
 }
 
 /**

@@ -10,6 +10,8 @@ export interface PushEnvelope {
   readonly transactionId?: string | number | undefined;
   /** A UUID. The broker stores it only with messages that a transaction pushes. */
   readonly traceId?: string | undefined;
+  /** Delivered with the message, and never encrypted. Names are 1 to 64 of `a-z0-9._-`. */
+  readonly headers?: Readonly<Record<string, string | undefined>> | null | undefined;
 }
 
 type BarePayload<T> = unknown extends T

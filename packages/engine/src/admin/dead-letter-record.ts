@@ -11,7 +11,14 @@ import {
   idsEqual,
   parseUuid,
 } from '@queen-ts/base';
-import { BLOCK_FLAG, BLOCK_FRAME, BlockReader, ID_WORDS, MINTED_TXN } from '@queen-ts/protocol';
+import {
+  BLOCK_FLAG,
+  BLOCK_FRAME,
+  BlockReader,
+  ID_WORDS,
+  MINTED_TXN,
+  splitContent,
+} from '@queen-ts/protocol';
 import type { Id128 } from '@queen-ts/protocol';
 import { DETAILS_MARK } from '../plan/dead-letter.ts';
 import type { State } from '../state/state.ts';
@@ -24,6 +31,8 @@ export interface DeadLetterRecord {
   readonly messageId: Id128;
   readonly transactionId: string;
   readonly payload: Uint8Array;
+  /** In their stored form; lent. Empty without any. */
+  readonly headers: Uint8Array;
   readonly isEncrypted: boolean;
   /** True when the client gave no transaction id: it is the message id. */
   readonly isMinted: boolean;
@@ -60,7 +69,9 @@ export function readDeadLetter(state: State, row: number): DeadLetterRecord {
   return {
     messageId,
     transactionId: transactionIdOf(bytes, spans, messageId),
-    payload: bytes.subarray(payloadStart, payloadStart + spans[BLOCK_FRAME.PAYLOAD_LENGTH]!),
+    ...splitContent(
+      bytes.subarray(payloadStart, payloadStart + spans[BLOCK_FRAME.PAYLOAD_LENGTH]!),
+    ),
     isEncrypted: (block.flags & BLOCK_FLAG.ENCRYPTED) !== 0,
     isMinted: spans[BLOCK_FRAME.TXN_LENGTH] === MINTED_TXN,
     ...readTail(tail),

@@ -2,7 +2,7 @@
 // in one entry. The copy's transaction id is `dlq:<id>`, so a repeated replay is a duplicate.
 
 import { assert, encodeUtf8, formatUuid, hash128 } from '@queen-ts/base';
-import { EFFECT, ID_WORDS, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
+import { EFFECT, ID_WORDS, joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { PushCommand } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
 import { planPush } from '../plan/push.ts';
@@ -28,7 +28,7 @@ export function planReplayDeadLetter(
   const group = state.groups.get(state.deadLetters.group.get(row))?.name ?? '';
   // What a dead letter holds sealed is bound to where it came from: its copy must be sealed anew.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
-  const payload = command.payload ?? record.payload;
+  const payload = joinContent({ ...record, payload: command.payload ?? record.payload });
   const push = planPush(context, copyOf(context, command, { queue, partition, payload }));
   if (push.kind === 'refused') return push;
   const isMoved = push.statuses[0] === PUSH_STATUS.QUEUED;

@@ -1,7 +1,7 @@
 // Pops that commit on delivery and cannot open what they would deliver: nobody could give it back, so
 // it is not claimed in the first place. Other pops find out when they are rendered, and give it back.
 
-import { BLOCK_FLAG, BLOCK_FRAME, isSealedWith } from '@queen-ts/protocol';
+import { BLOCK_FLAG, BLOCK_FRAME, isSealedWith, splitContent } from '@queen-ts/protocol';
 import type { BlockSpan, PopCommand, Refused } from '@queen-ts/protocol';
 import type { State } from '../state/state.ts';
 import { openBlock } from './blocks.ts';
@@ -25,7 +25,7 @@ export function holdsForeignKey(
     const { bytes, spans: frame } = block.frames(span.first, 1);
     const start = frame[BLOCK_FRAME.PAYLOAD_START]!;
     const end = start + frame[BLOCK_FRAME.PAYLOAD_LENGTH]!;
-    const sealed = bytes.subarray(start, end);
+    const sealed = splitContent(bytes.subarray(start, end)).payload;
     return !isSealedWith(sealed, keyId) && !readKeyIds?.some((id) => isSealedWith(sealed, id));
   });
 }

@@ -5,6 +5,7 @@ import type { Id128 } from '../ids.ts';
 import { partitionIdText } from '../partition-id.ts';
 import { endReasonName, workerText } from '../receipt-outcomes.ts';
 import type { PayloadOpener } from '../sealing.ts';
+import { headersMember } from './content.ts';
 import { commaSeparated } from './piece.ts';
 import type { Piece } from './piece.ts';
 import { openPayload, payloadJson } from './stored-message.ts';
@@ -20,6 +21,8 @@ export interface DeadLetterRow {
   readonly messageId: Id128;
   readonly transactionId: string;
   readonly payload: Uint8Array;
+  /** In their stored form; lent. */
+  readonly headers?: Uint8Array;
   readonly isEncrypted: boolean;
   /** True when the client gave no transaction id: it is the message id. */
   readonly isMinted: boolean;
@@ -98,5 +101,6 @@ function* renderRow(row: DeadLetterRow, opener: PayloadOpener): Generator<Piece>
   yield payload;
   yield ',"payload":';
   yield payload;
+  yield* headersMember(row.headers);
   yield `,${JSON.stringify(tail).slice(1)}`;
 }

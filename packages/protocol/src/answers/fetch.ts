@@ -8,6 +8,7 @@ import { MINTED_TXN } from '../commands.ts';
 import type { BlockSpan } from '../outcomes.ts';
 import { isSealed, openFrames } from '../sealing.ts';
 import type { PayloadOpener } from '../sealing.ts';
+import { writeContent } from './content.ts';
 import { fragment, JsonWriter } from './json-writer.ts';
 import { commaSeparated } from './piece.ts';
 import type { Piece } from './piece.ts';
@@ -16,7 +17,6 @@ const OFFSET = fragment('{"offset":');
 const NEXT_OFFSET = fragment(',{"offset":');
 const TRANSACTION_ID = fragment(',"transactionId":"');
 const PAYLOAD = fragment('","payload":');
-const NULL = fragment('null');
 
 /** Size of one record's fixed parts. */
 const RECORD_SIZE_HINT = 140;
@@ -76,7 +76,7 @@ function renderSpan(
   span: BlockSpan,
   {
     block,
-    frames: { bytes, spans },
+    frames,
     isFirstSpan,
   }: {
     readonly block: BlockReader;
@@ -84,6 +84,7 @@ function renderSpan(
     readonly isFirstSpan: boolean;
   },
 ): Uint8Array {
+  const { bytes, spans } = frames;
   const writer = new JsonWriter(bytes.length + span.count * RECORD_SIZE_HINT);
   const tail = fragment(`,"ts":"${formatTimestampUs(block.createdUs)}"}`);
   const id = new Uint32Array(4);
@@ -91,8 +92,6 @@ function renderSpan(
     const row = i * BLOCK_FRAME.WIDTH;
     const txnStart = spans[row + BLOCK_FRAME.TXN_START]!;
     const txnSize = spans[row + BLOCK_FRAME.TXN_LENGTH]!;
-    const payloadStart = spans[row + BLOCK_FRAME.PAYLOAD_START]!;
-    const payloadSize = spans[row + BLOCK_FRAME.PAYLOAD_LENGTH]!;
     writer.raw(isFirstSpan && i === 0 ? OFFSET : NEXT_OFFSET);
     writer.integer(span.baseOffset + span.first + i);
     writer.raw(TRANSACTION_ID);
@@ -100,8 +99,7 @@ function renderSpan(
     if (txnSize === MINTED_TXN) writer.uuid(id, 0);
     else writer.text(bytes, txnStart, txnStart + txnSize);
     writer.raw(PAYLOAD);
-    if (payloadSize === 0) writer.raw(NULL);
-    else writer.span(bytes, payloadStart, payloadStart + payloadSize);
+    writeContent(writer, frames, i);
     writer.raw(tail);
   }
   return writer.finish();

@@ -6,6 +6,7 @@ import type { BlockSpan } from '../outcomes.ts';
 import { partitionIdText } from '../partition-id.ts';
 import type { QueueOptions } from '../queue-options.ts';
 import { showQueueOptions } from './configure.ts';
+import { headersMember } from './content.ts';
 import { commaSeparated } from './piece.ts';
 import type { Piece } from './piece.ts';
 import type { PayloadSource } from './fetch.ts';
@@ -105,7 +106,8 @@ function* renderMessageRow(
     segment: { seq: row.span.entryIndex, frameIdx: row.span.first },
     isEncrypted,
   };
-  yield* withPayload(head, payload === undefined ? 'null' : payloadJson(payload), tail);
+  const json = payload === undefined ? 'null' : payloadJson(payload);
+  yield* withPayload(head, { payload: json, headers: message.headers }, tail);
 }
 
 /** One message with what became of it. */
@@ -135,37 +137,46 @@ export function* renderMessage(
   const payload = payloadJson(openPayload(message, detail, opener));
   const { id, transactionId, traceId, producerSub, isEncrypted } = message;
   const { options, failure } = detail;
-  yield* withPayload({ id, transactionId }, payload, {
-    traceId,
-    producerSub,
-    createdAt: formatTimestampUs(message.createdUs),
-    partitionId: partitionIdText(detail.partitionNumber),
-    partition: detail.partition,
-    queue: detail.queue,
-    queuePath: queuePath(detail),
-    namespace: options.namespace,
-    task: options.task,
-    status: detail.status,
-    errorMessage: failure?.error ?? null,
-    retryCount: failure?.retryCount ?? 0,
-    isEncrypted,
-    queueConfig: showQueueOptions(options),
-    mode: modeOf(readers),
-    consumerGroups: detail.groups.map(({ name, committed, isConsumed, leaseExpiresUs }) => ({
-      name,
-      committed,
-      consumed: isConsumed,
-      leaseExpiresAt: instantMs(leaseExpiresUs),
-    })),
-  });
+  yield* withPayload(
+    { id, transactionId },
+    { payload, headers: message.headers },
+    {
+      traceId,
+      producerSub,
+      createdAt: formatTimestampUs(message.createdUs),
+      partitionId: partitionIdText(detail.partitionNumber),
+      partition: detail.partition,
+      queue: detail.queue,
+      queuePath: queuePath(detail),
+      namespace: options.namespace,
+      task: options.task,
+      status: detail.status,
+      errorMessage: failure?.error ?? null,
+      retryCount: failure?.retryCount ?? 0,
+      isEncrypted,
+      queueConfig: showQueueOptions(options),
+      mode: modeOf(readers),
+      consumerGroups: detail.groups.map(({ name, committed, isConsumed, leaseExpiresUs }) => ({
+        name,
+        committed,
+        consumed: isConsumed,
+        leaseExpiresAt: instantMs(leaseExpiresUs),
+      })),
+    },
+  );
 }
 
 /** An object whose `data` and `payload`, between head and tail, are the payload as it was pushed. */
-function* withPayload(head: object, payload: Piece, tail: object): Generator<Piece> {
+function* withPayload(
+  head: object,
+  { payload, headers }: { readonly payload: Piece; readonly headers: Uint8Array },
+  tail: object,
+): Generator<Piece> {
   yield `${JSON.stringify(head).slice(0, -1)},"data":`;
   yield payload;
   yield ',"payload":';
   yield payload;
+  yield* headersMember(headers);
   yield `,${JSON.stringify(tail).slice(1)}`;
 }
 

@@ -11,6 +11,7 @@ import { partitionIdText } from '../partition-id.ts';
 import type { ReceiptSigner } from '../receipt.ts';
 import { isSealed, openFrames } from '../sealing.ts';
 import type { PayloadOpener } from '../sealing.ts';
+import { writeContent } from './content.ts';
 import { fragment, JsonWriter } from './json-writer.ts';
 import { popModeOf, PopReceipts } from './pop-receipts.ts';
 
@@ -170,7 +171,7 @@ function writeSpan(writer: JsonWriter, span: OpenSpan, tail: string): void {
     else writeHead(writer, span, i, id);
     headStart = start;
     headEnd = writer.size;
-    writePayload(writer, frames, i);
+    writeContent(writer, frames, i);
     const payloadEnd = writer.size;
     // From the payload to the offset, all messages of a block say the same.
     if (i > 0) writer.again(tailStart, tailEnd);
@@ -220,7 +221,7 @@ function writeHandedOut(
     if (i > 0) writer.raw(COMMA);
     block.writeMessageId(first + i, id, 0);
     writeHead(writer, span, i, id);
-    writePayload(writer, span.frames, i);
+    writeContent(writer, span.frames, i);
     writeAppend(writer, block, producer);
     const lease = receipts.tokenOf(claim, before + i) ?? '';
     const deliveryAttempt = claim.handouts!.attempts[before + i]!;
@@ -253,14 +254,6 @@ function writeHead(
   writer.raw(TRACE_ID);
   writer.uuid(traceId, 0);
   writer.raw(DATA);
-}
-
-function writePayload(writer: JsonWriter, { bytes, spans }: BlockFrames, i: number): void {
-  const row = i * BLOCK_FRAME.WIDTH;
-  const start = spans[row + BLOCK_FRAME.PAYLOAD_START]!;
-  const size = spans[row + BLOCK_FRAME.PAYLOAD_LENGTH]!;
-  if (size === 0) writer.raw(NULL);
-  else writer.span(bytes, start, start + size);
 }
 
 /** Writes who pushed a block, and when. */

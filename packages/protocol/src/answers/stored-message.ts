@@ -4,6 +4,7 @@ import { assert, CodecError, decodeUtf8, encodeUtf8, formatUuid, parseUuid } fro
 import type { PayloadReader } from '../block.ts';
 import { BLOCK_FRAME, BlockReader } from '../block-reader.ts';
 import { MINTED_TXN } from '../commands.ts';
+import { splitContent } from '../message-headers.ts';
 import type { BlockSpan } from '../outcomes.ts';
 import { isSealed, SealBindings } from '../sealing.ts';
 import type { PayloadOpener, SealPlace } from '../sealing.ts';
@@ -20,6 +21,8 @@ export interface StoredMessage {
   readonly createdUs: number;
   /** The payload as it is stored; lent. Sealed when `isEncrypted`. */
   readonly payload: Uint8Array;
+  /** In their stored form; lent. Empty without any. */
+  readonly headers: Uint8Array;
   readonly isEncrypted: boolean;
   /** True when the client gave no transaction id: it is the message id. */
   readonly isMinted: boolean;
@@ -50,7 +53,9 @@ export class StoredMessages {
       traceId: traceId === undefined ? null : formatUuid(traceId),
       producerSub: block.producerSub,
       createdUs: block.createdUs,
-      payload: bytes.subarray(payloadStart, payloadStart + spans[BLOCK_FRAME.PAYLOAD_LENGTH]!),
+      ...splitContent(
+        bytes.subarray(payloadStart, payloadStart + spans[BLOCK_FRAME.PAYLOAD_LENGTH]!),
+      ),
       isEncrypted: isSealed(block),
       isMinted: txnLength === MINTED_TXN,
     };

@@ -19,15 +19,25 @@ import { ABSENT, MemberSpans } from '../json/member-spans.ts';
 import { FAILED, JsonScanner } from '../json/scanner.ts';
 import { NameSet, UNPAIRED, unescape } from '../json/strings.ts';
 import { DEFAULT_PARTITION, PUSH_ITEMS_MAX, TRANSACTION_ID_BYTES_MAX } from '../limits.ts';
+import { HEADER_LIMITS_DEFAULT } from '../message-headers.ts';
+import type { HeaderLimits } from '../message-headers.ts';
 import { nameBudgetError } from '../names.ts';
 import type { Refused } from '../outcomes.ts';
 import { allSteps, ITEMS_PER_STEP } from '../steps.ts';
+import { ItemHeaders } from './item-headers.ts';
 import { NAME_ROW, NameTable } from './name-table.ts';
 import { refuse } from './refusal.ts';
 
 /** Members of an item that mean something; the numbers index the span columns below. */
-const FIELD = { QUEUE: 0, PARTITION: 1, PAYLOAD: 2, TRANSACTION_ID: 3, TRACE_ID: 4 } as const;
-const FIELD_NAMES = ['queue', 'partition', 'payload', 'transactionId', 'traceId'];
+const FIELD = {
+  QUEUE: 0,
+  PARTITION: 1,
+  PAYLOAD: 2,
+  TRANSACTION_ID: 3,
+  TRACE_ID: 4,
+  HEADERS: 5,
+} as const;
+const FIELD_NAMES = ['queue', 'partition', 'payload', 'transactionId', 'traceId', 'headers'];
 const FIELD_SET = new NameSet(FIELD_NAMES);
 
 const DEFAULT_PARTITION_BYTES = Uint8Array.from(DEFAULT_PARTITION, (char) => char.charCodeAt(0));
@@ -45,6 +55,7 @@ export interface PushItemsContext {
   readonly tenantSize: number;
   /** Whether a `traceId` that is a UUID is kept; else it is not looked at. */
   readonly keepsTraceIds?: boolean;
+  readonly headerLimits?: HeaderLimits | undefined;
 }
 
 /** The columns of one request; their meaning is that of `PushCommand`. */
@@ -68,6 +79,8 @@ export class PushItems {
   textSize = 0;
   /** `ID_WORDS` an item, zeros for none; undefined while no item had a trace id to keep. */
   traceIds: Uint32Array<ArrayBuffer> | undefined = undefined;
+  /** Undefined while no item had the member. */
+  headers: ItemHeaders | undefined = undefined;
   /** The first item that is well-formed JSON but no valid item. */
   problem: Refused | undefined = undefined;
   /** How error texts call the item at a position of the columns. */
@@ -89,6 +102,7 @@ export class PushItems {
     this.queues = [];
     this.problem = undefined;
     this.traceIds = undefined;
+    this.headers = undefined;
     this.#spans.clear();
     this.groups.clear();
     this.#queueTable.clear();
@@ -171,7 +185,16 @@ export class PushItems {
     if (this.#isEmpty(FIELD.TRANSACTION_ID)) this.#setMinted(position);
     else if (!this.#setTransactionId(position, group, context.hashKey)) return;
     if (context.keepsTraceIds === true) this.#keepTraceId(position);
+    if (this.#spans.starts[FIELD.HEADERS] !== ABSENT && !this.#keepHeaders(context)) return;
     this.count = position + 1;
+  }
+
+  /** False, with a problem, when the headers are invalid. */
+  #keepHeaders({ headerLimits = HEADER_LIMITS_DEFAULT }: PushItemsContext): boolean {
+    const { starts, ends } = this.#spans;
+    const span = { position: this.count, start: starts[FIELD.HEADERS]!, end: ends[FIELD.HEADERS]! };
+    const problem = (this.headers ??= new ItemHeaders()).add(this.scanner, span, headerLimits);
+    return problem === undefined || this.#invalid('.headers', problem);
   }
 
   /** A trace id that is no UUID is ignored (wire contract §5.1). */

@@ -136,6 +136,7 @@ function partOf(
     order: Uint32Array.from(positions, (_, i) => i),
     idBase: idPlus(push.idBase, firstPlace),
     producerSub: push.producerSub,
+    ...(push.hasHeaders && { hasHeaders: true }),
   };
   return { command, positions };
 }

@@ -11,6 +11,7 @@ import { OPEN_ARRAY, OPEN_OBJECT } from '../json/characters.ts';
 import { FAILED } from '../json/scanner.ts';
 import { NameSet } from '../json/strings.ts';
 import { PRODUCER_SUB_BYTES_MAX } from '../limits.ts';
+import type { HeaderLimits } from '../message-headers.ts';
 import type { Refused } from '../outcomes.ts';
 import { allSteps } from '../steps.ts';
 import { NAME_ROW } from './name-table.ts';
@@ -29,6 +30,7 @@ export interface PushContext {
   /** The `sub` of the validated token, else null. */
   readonly producerSub: string | null;
   readonly tenant: string;
+  readonly headerLimits?: HeaderLimits | undefined;
   /** Working memory to use again from one request to the next; made anew when absent. */
   readonly scratch?: PushItems | undefined;
 }
@@ -82,6 +84,7 @@ function* readBody(
     if (end < 0 || !scanner.expectEnd(end)) return refuseMalformed(scanner);
     return refuse('bad_body', `the body must be an object: ${FORM}`);
   }
+  const { hashKey, headerLimits } = context;
   const tenantSize = utf8Size(context.tenant);
   let itemsStart = -1;
   let at = scanner.firstMember(start);
@@ -91,7 +94,7 @@ function* readBody(
     if (isItems) itemsStart = at;
     const isArray = isItems && body[at] === OPEN_ARRAY;
     const end = isArray
-      ? yield* items.readInSteps(at, { hashKey: context.hashKey, tenantSize })
+      ? yield* items.readInSteps(at, { hashKey, tenantSize, headerLimits })
       : scanner.skipValue(at);
     if (end < 0) return refuseMalformed(scanner);
     at = scanner.nextMember(end);
@@ -114,9 +117,9 @@ export function pushCommandOf(
   items: PushItems,
   { mintIds, producerSub }: Pick<PushContext, 'mintIds' | 'producerSub'>,
 ): PushCommand {
-  const { count, queues, scanner, slab, traceIds } = items;
+  const { count, headers, queues, scanner, slab, traceIds } = items;
   const { groupColumns, order } = orderByGroup(items);
-  return {
+  const command: PushCommand = {
     kind: 'push',
     itemCount: count,
     queues,
@@ -130,6 +133,8 @@ export function pushCommandOf(
     producerSub,
     ...(traceIds !== undefined && { traceIds: traceIds.slice(0, count * ID_WORDS) }),
   };
+  if (headers === undefined || headers.isEmpty) return command;
+  return { ...command, body: headers.join(command.body, command.itemColumns), hasHeaders: true };
 }
 
 /** Counting sort of the item positions by group; stable, so request order holds inside a group. */

@@ -32,8 +32,8 @@ const FIELD_SET = new NameSet(FIELD_NAMES);
 /** Riders that this build does not know: one that asks for something is refused, never ignored. */
 const UNKNOWN_RIDERS = [FIELD.KV, FIELD.TIMERS, FIELD.POSITIONS];
 
-const OPERATION = { TYPE: 0, ITEMS: 1, GROUP: 2 } as const;
-const OPERATION_SET = new NameSet(['type', 'items', 'consumerGroup']);
+const OPERATION = { TYPE: 0, ITEMS: 1, GROUP: 2, HEADERS: 3 } as const;
+const OPERATION_SET = new NameSet(['type', 'items', 'consumerGroup', 'headers']);
 
 const FORM = 'send {"operations":[{"type":"push",…},{"type":"ack",…}]}';
 
@@ -46,6 +46,7 @@ export interface TransactionContext {
   /** The `sub` of the validated token, else null. */
   readonly producerSub: string | null;
   readonly tenant: string;
+  readonly headerLimits?: PushContext['headerLimits'];
 }
 
 /** Where the results of a transaction come from: one number for each part, in request order. */
@@ -207,13 +208,16 @@ class TransactionParser {
 
   #readPush(spans: MemberSpans, start: number, place: string): void {
     const push = this.#push;
-    const { hashKey, tenant } = this.#context;
-    const items = { hashKey, tenantSize: utf8Size(tenant), keepsTraceIds: true };
+    const { hashKey, headerLimits, tenant } = this.#context;
+    const items = { hashKey, tenantSize: utf8Size(tenant), keepsTraceIds: true, headerLimits };
     const before = push.count;
     if (spans.isNone(this.#body, OPERATION.ITEMS)) {
       push.placeOf = () => place;
       push.appendItem(start, items);
     } else if (this.#body[spans.starts[OPERATION.ITEMS]!] === OPEN_ARRAY) {
+      if (!spans.isNone(this.#body, OPERATION.HEADERS)) {
+        throw bad(`${place}.headers applies to no message: put it into each of the items`);
+      }
       // The columns go on from operation to operation; the client counts in each of them.
       push.placeOf = (position) => `${place}.items[${position - before}]`;
       push.append(spans.starts[OPERATION.ITEMS]!, items);

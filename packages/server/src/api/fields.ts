@@ -34,3 +34,15 @@ export const Payload = z.unknown().describe('Any JSON value, byte for byte as pu
 
 /** Seconds, rounded. */
 export const Seconds = z.int().min(0);
+
+/** The headers of a stored message. */
+export const Headers = z
+  .record(z.string(), z.string())
+  .optional()
+  .describe('Absent when the message has none.');
+
+/** The headers of a message to be stored. */
+export const SentHeaders = z
+  .record(z.string().regex(/^(?!queen-)[a-z0-9._-]{1,64}$/), z.string())
+  .nullish()
+  .describe('Delivered with the message and never encrypted. By default at most 64 and 8 KiB.');

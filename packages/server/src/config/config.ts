@@ -6,6 +6,7 @@ import {
   ENTRY_BYTES_MAX_DEFAULT,
   POP_TIMEOUT_MS_MAX,
 } from '@queen-ts/protocol';
+import type { HeaderLimits } from '@queen-ts/protocol';
 import type { EphemeralLimits } from '@queen-ts/cluster';
 import { hostname } from 'node:os';
 import { isIP } from 'node:net';
@@ -23,6 +24,7 @@ import { badValue } from './config-error.ts';
 import { readDataDirectory } from './data-directory.ts';
 import { readEphemeral } from './ephemeral-settings.ts';
 import { readEncryption } from './encryption-settings.ts';
+import { readHeaderLimits } from './header-settings.ts';
 import { readJwt } from './jwt-settings.ts';
 import { readLogSettings } from './log-settings.ts';
 import type { LogSettings } from './log-settings.ts';
@@ -48,6 +50,8 @@ export interface Config extends AccessSettings, EncryptionSettings, TlsSettings,
   /** Holds the cluster version at or below this; absent: it rises as far as all members allow. */
   readonly clusterVersionMax?: number | undefined;
   readonly bodyBytesMax: number;
+  /** Absent: the defaults. */
+  readonly headerLimits?: HeaderLimits;
   /** Largest planned command. */
   readonly entryBytesMax: number;
   /** What transaction ids may take in memory before they are spilled to disk. */
@@ -143,6 +147,7 @@ export function readConfig(variables: Environment): Config {
     promoteLagEntriesMax: readPromoteLag(environment),
     readyLagEntriesMax: readReadyLag(environment),
     bodyBytesMax: readSize(environment, 'QUEEN_MAX_BODY_BYTES', BODY_BYTES_MAX_DEFAULT),
+    headerLimits: readHeaderLimits(environment),
     entryBytesMax: readSize(environment, 'QUEEN_RAFT_ENTRY_MAX_BYTES', ENTRY_BYTES_MAX_DEFAULT),
     dedupMemoryBytes: readInteger(environment, 'QUEEN_DEDUP_MEMORY_BYTES', DEDUP_MEMORY),
     popEntriesMax: readInteger(environment, 'POP_MAX_ENTRIES', POP_ENTRIES),

@@ -1,8 +1,15 @@
 // Seals the payloads of a push: those of queues that encrypt are replaced by their sealed form, the others
-// are copied, so that all lie in one body again.
+// are copied, so that all lie in one body again. Headers stay readable.
 
 import { assert, copyBytes, decodeUtf8 } from '@queen-ts/base';
-import { MINTED_TXN, PUSH_GROUP, PUSH_ITEM, SealBindings, SEALING } from '@queen-ts/protocol';
+import {
+  headersSizeAt,
+  MINTED_TXN,
+  PUSH_GROUP,
+  PUSH_ITEM,
+  SealBindings,
+  SEALING,
+} from '@queen-ts/protocol';
 import type { PushCommand } from '@queen-ts/protocol';
 import { SEAL_SIZE } from './payload-cipher.ts';
 import type { Cipher } from './tenant-cipher.ts';
@@ -35,8 +42,10 @@ export function* sealPush(
         at += size;
         continue;
       }
-      const payload = command.body.subarray(start, start + size);
-      cipher.seal(payload, bindingOf(command, item, bindings), body, at);
+      const payloadStart = start + headersSizeAt(command.body, start, size);
+      copyBytes(command.body, start, payloadStart, body, at);
+      const payload = command.body.subarray(payloadStart, start + size);
+      cipher.seal(payload, bindingOf(command, item, bindings), body, at + payloadStart - start);
       itemColumns[item + PUSH_ITEM.PAYLOAD_LENGTH] = size + SEAL_SIZE;
       at += size + SEAL_SIZE;
       yield;

@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import {
   Count,
+  Headers,
   Microseconds,
   Milliseconds,
   Offset,
@@ -36,6 +37,7 @@ const DeadLetter = z.object({
   transactionId: z.string(),
   data: Payload,
   payload: Payload,
+  headers: Headers,
   errorMessage: z.string(),
   retryCount: Count,
   failedAt: Microseconds,

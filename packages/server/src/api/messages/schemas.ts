@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { QueueOptions } from '../configure/schemas.ts';
 import {
   Count,
+  Headers,
   Microseconds,
   Milliseconds,
   Offset,
@@ -28,6 +29,7 @@ const MessageRow = z.object({
   txnHash: z.string().regex(/^[0-9a-f]{32}$/),
   data: Payload,
   payload: Payload,
+  headers: Headers,
   traceId: Uuid.nullable(),
   producerSub: z.string().nullable(),
   createdAt: Microseconds,
@@ -64,6 +66,7 @@ export const MessageDetail = z.object({
   transactionId: z.string(),
   data: Payload,
   payload: Payload,
+  headers: Headers,
   traceId: Uuid.nullable(),
   producerSub: z.string().nullable(),
   createdAt: Microseconds,

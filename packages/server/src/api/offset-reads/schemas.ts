@@ -1,7 +1,7 @@
 // Bodies and answers of the reads by offset (wire contract §11).
 
 import { z } from 'zod';
-import { Count, Microseconds, Offset, PartitionId, Payload } from '../fields.ts';
+import { Count, Headers, Microseconds, Offset, PartitionId, Payload } from '../fields.ts';
 import { PartitionName } from '../partition-name.ts';
 import type { NamedSchemas } from '../route.ts';
 
@@ -86,6 +86,7 @@ export const FetchAnswer = z.object({
           offset: Offset,
           transactionId: z.string(),
           payload: Payload,
+          headers: Headers,
           ts: Microseconds,
         }),
       ),

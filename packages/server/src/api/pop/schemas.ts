@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import {
   Count,
+  Headers,
   Microseconds,
   Milliseconds,
   Offset,
@@ -23,6 +24,7 @@ const PoppedMessage = z.object({
   transactionId: z.string(),
   traceId: Uuid.nullable(),
   data: Payload,
+  headers: Headers,
   producerSub: z.string().nullable(),
   createdAt: Microseconds.describe(
     'When the leader accepted the message; the same for all messages of one request.',

@@ -37,6 +37,7 @@ export function pushHandler(edge: Edge): Handler {
     mintIds: (count) => edge.ids.mint(count),
     producerSub: null,
     tenant: DEFAULT_TENANT,
+    headerLimits: edge.config.headerLimits,
     scratch: edge.scratch.push,
   };
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };

@@ -4,7 +4,7 @@
 import { ERRORS } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
 import { z } from 'zod';
-import { Offset, Uuid } from '../fields.ts';
+import { Offset, SentHeaders, Uuid } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
 
 /** A value that may be anything but must be there. */
@@ -24,6 +24,7 @@ export const PushItem = z.object({
     .describe(
       'Identifies the message in its partition; a duplicate is not stored again. Generated if omitted.',
     ),
+  headers: SentHeaders,
   traceId: z.unknown().optional().describe('Ignored here; only a transaction stores it.'),
 });
 

@@ -38,6 +38,7 @@ export function transactionHandler(edge: Edge): Handler {
     mintIds: (count) => edge.ids.mint(count),
     producerSub: null,
     tenant: DEFAULT_TENANT,
+    headerLimits: edge.config.headerLimits,
   };
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = (exchange: Exchange, body: Uint8Array, grant: Grant): Promise<Response> =>

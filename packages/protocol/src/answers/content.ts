@@ -1,0 +1,29 @@
+// Writes a stored message's payload, and its headers as the next member, into a response.
+
+import { BLOCK_FRAME } from '../block-reader.ts';
+import type { BlockFrames } from '../block-reader.ts';
+import { headersJson, headersSizeAt } from '../message-headers.ts';
+import { fragment } from './json-writer.ts';
+import type { JsonWriter } from './json-writer.ts';
+import type { Piece } from './piece.ts';
+
+const NULL = fragment('null');
+const HEADERS = fragment(',"headers":');
+
+/** Writes the payload of frame `i` as a JSON value, then the member `headers` if it has any. */
+export function writeContent(writer: JsonWriter, { bytes, spans }: BlockFrames, i: number): void {
+  const row = i * BLOCK_FRAME.WIDTH;
+  const start = spans[row + BLOCK_FRAME.PAYLOAD_START]!;
+  const size = spans[row + BLOCK_FRAME.PAYLOAD_LENGTH]!;
+  const headersSize = headersSizeAt(bytes, start, size);
+  if (size === headersSize) writer.raw(NULL);
+  else writer.span(bytes, start + headersSize, start + size);
+  if (headersSize === 0) return;
+  writer.raw(HEADERS);
+  writer.raw(headersJson(bytes.subarray(start, start + headersSize)));
+}
+
+/** The member `headers` with a comma in front; nothing when the stored headers are empty. */
+export function headersMember(headers: Uint8Array | undefined): Piece[] {
+  return headers === undefined || headers.length === 0 ? [] : [HEADERS, headersJson(headers)];
+}

@@ -1,0 +1,111 @@
+// Message headers: their rules, and how they are stored in front of a payload (docs/format/entry.md).
+// Blocks, parts of a push and dead letters carry the two together, as one opaque span.
+//
+//   offset size  field
+//   0      1     255, with which neither JSON nor a sealed payload starts
+//   1      3     size n of the headers in bytes, little-endian
+//   4      n     the headers: a JSON object of strings, never encrypted
+//   4+n          the payload
+
+import { CodecError, encodeUtf8, utf8Size } from '@queen-ts/base';
+import { shown } from './json/shown.ts';
+
+/** Limits on the headers of one message. */
+export interface HeaderLimits {
+  readonly countMax: number;
+  /** UTF-8 of all names and values. */
+  readonly bytesMax: number;
+}
+
+/** Defaults of `QUEEN_MAX_HEADERS` and `QUEEN_MAX_HEADER_BYTES`. */
+export const HEADER_LIMITS_DEFAULT: HeaderLimits = { countMax: 64, bytesMax: 8192 };
+
+/** The cluster version from which messages may have headers. */
+export const HEADERS_CLUSTER_VERSION = 2;
+
+const MARK = 0xff;
+const PREFIX_SIZE = 4;
+const NAME = /^[a-z0-9._-]{1,64}$/;
+const RESERVED_PREFIX = 'queen-';
+const NONE = new Uint8Array(0);
+
+/**
+ * Validates the parsed `headers` of a request and returns their stored form, which is empty for null
+ * and `{}`. A string says what is wrong, as the rest of a sentence that starts with the field's name.
+ */
+export function encodeHeaders(value: unknown, limits: HeaderLimits): Uint8Array | string {
+  if (value === null || value === undefined) return NONE;
+  if (typeof value !== 'object' || Array.isArray(value)) {
+    return 'must be an object of strings, such as {"tenant":"acme"}';
+  }
+  const pairs = Object.entries(value);
+  if (pairs.length === 0) return NONE;
+  if (pairs.length > limits.countMax) {
+    return `has ${pairs.length} names: at most ${limits.countMax} are allowed`;
+  }
+  let bytes = 0;
+  for (const [name, text] of pairs) {
+    const problem = problemOf(name, text);
+    if (problem !== undefined) return problem;
+    bytes += name.length + utf8Size(text as string);
+  }
+  if (bytes > limits.bytesMax) {
+    return `has ${bytes} bytes of names and values: at most ${limits.bytesMax} are allowed`;
+  }
+  const stored = encodeUtf8(' '.repeat(PREFIX_SIZE) + JSON.stringify(value));
+  const size = stored.length - PREFIX_SIZE;
+  stored.set([MARK, size & 0xff, (size >> 8) & 0xff, size >> 16]);
+  return stored;
+}
+
+/**
+ * Size of the stored headers with which the `size` bytes at `start` begin; 0 without any. Throws
+ * CodecError when they reach beyond those bytes.
+ */
+export function headersSizeAt(bytes: Uint8Array, start: number, size: number): number {
+  if (size === 0 || bytes[start] !== MARK) return 0;
+  const total =
+    PREFIX_SIZE + (bytes[start + 1]! | (bytes[start + 2]! << 8) | (bytes[start + 3]! << 16));
+  if (total > size) throw new CodecError(`headers of ${total} bytes in a message of ${size}`);
+  return total;
+}
+
+/** A message's headers and payload. Both are views of the stored bytes. */
+export interface MessageContent {
+  /** In their stored form; empty without any. */
+  readonly headers: Uint8Array;
+  readonly payload: Uint8Array;
+}
+
+/** Splits what is stored of a message. Throws as {@link headersSizeAt} does. */
+export function splitContent(content: Uint8Array): MessageContent {
+  const size = headersSizeAt(content, 0, content.length);
+  if (size === 0) return { headers: NONE, payload: content };
+  return { headers: content.subarray(0, size), payload: content.subarray(size) };
+}
+
+/** The inverse of {@link splitContent}. Without headers it returns the payload itself. */
+export function joinContent({ headers, payload }: MessageContent): Uint8Array {
+  if (headers.length === 0) return payload;
+  const content = new Uint8Array(headers.length + payload.length);
+  content.set(headers);
+  content.set(payload, headers.length);
+  return content;
+}
+
+/** The JSON text of stored headers that are not empty. */
+export function headersJson(headers: Uint8Array): Uint8Array {
+  return headers.subarray(PREFIX_SIZE);
+}
+
+function problemOf(name: string, value: unknown): string | undefined {
+  if (!NAME.test(name)) {
+    return `has the name ${shown(name)}: use 1 to 64 of the characters a-z, 0-9, ".", "_" and "-"`;
+  }
+  if (name.startsWith(RESERVED_PREFIX)) {
+    return `has the name ${shown(name)}: names that start with "${RESERVED_PREFIX}" are reserved`;
+  }
+  if (typeof value !== 'string') return `has a value for ${shown(name)} that must be a string`;
+  if (value.isWellFormed()) return undefined;
+  return `has an unpaired surrogate in ${shown(name)}: send valid Unicode`;
+}
