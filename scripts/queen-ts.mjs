@@ -32,6 +32,7 @@ async function main() {
     version: JSON.parse(readFileSync(fromRoot('package.json'), 'utf8')).version,
     env: process.env,
     writeOut: (text) => process.stdout.write(text),
+    writeBytes: (bytes) => process.stdout.write(bytes),
     writeError: (text) => process.stderr.write(text),
     runBroker: (launch) => runBroker(fileURLToPath(broker), launch),
   });

@@ -13,17 +13,20 @@ const MANIFEST = new URL('../package.json', import.meta.url);
 
 /**
  * @param {string} main path of the broker's program
- * @param {{ env: Record<string, string | undefined>, onReady?: (url: string) => void }} launch
+ * @param {{ env: Record<string, string | undefined>, args?: string[], onReady?: (url: string) => void,
+ *   onOutput?: (text: string) => void }} launch
  * @returns {Promise<number>} the broker's exit code, or 128 + n if signal n ended it
  */
-export async function runBroker(main, { env, onReady }) {
+export async function runBroker(main, { env, args = [], onReady, onOutput }) {
   const node = pinnedNode() ?? ownNode();
   if (node === undefined) return 1;
-  const { exitCode } = await runChild(node.path, [...node.flags, '--import', LINK, main], {
+  const nodeArgs = [...node.flags, '--import', LINK, main, ...args];
+  const { exitCode, output } = await runChild(node.path, nodeArgs, {
     env,
-    stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+    stdio: ['inherit', onOutput === undefined ? 'inherit' : 'pipe', 'inherit', 'ipc'],
     onMessage: ({ url }) => onReady?.(url),
   });
+  onOutput?.(output);
   return exitCode;
 }
 

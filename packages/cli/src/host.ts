@@ -9,6 +9,10 @@ export interface BrokerLaunch {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Called once, when the broker serves requests at `url`. */
   readonly onReady?: (url: string) => void;
+  /** Arguments of the broker's program, for an offline operation. */
+  readonly args?: readonly string[];
+  /** Receives the standard output when the process has ended. Absent: it goes to ours. */
+  readonly onOutput?: (text: string) => void;
 }
 
 /** Which standard streams are terminals. */
@@ -41,6 +45,8 @@ export interface CliHost extends Partial<HostStreams> {
   readonly version: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly writeOut: (text: string) => void;
+  /** Writes to standard output. Absent: it takes only text. */
+  readonly writeBytes?: (bytes: Uint8Array) => void;
   readonly writeError: (text: string) => void;
   /** Runs a broker in the foreground, passing signals on to it. Resolves with its exit code. */
   readonly runBroker: (launch: BrokerLaunch) => Promise<number>;

@@ -11,6 +11,16 @@ export type AdminBody = Record<string, unknown>;
 /** How much a group has left to do in a queue. */
 export type QueueDepth = AdminBody & { pending: number; processing: number; ready: number };
 
+/** Options of a backup. */
+export interface BackupOptions {
+  /** Upper limit for the rate of the stream; at least 65,536. Default: 64 MiB. */
+  readonly bytesPerSecond?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+}
+
+/** The broker writes a checkpoint before it responds. */
+const BACKUP_WAIT_MS = 300_000;
+
 /** Where a seek goes. */
 export type SeekTarget = { readonly toEnd: true } | { readonly timestamp: string | Date };
 
@@ -140,6 +150,18 @@ export class Admin {
 
   async getWorkerMetrics(params?: Query): Promise<AdminBody> {
     return this.#http.get(api`/analytics/worker-metrics` + queryString(params));
+  }
+
+  /**
+   * Streams a backup of the whole cluster; the request starts with the iteration. Throws if the stream
+   * is cut off, and what was read until then is no backup.
+   *
+   * @example
+   * await pipeline(queen.admin.backup(), createWriteStream('queen.backup'));
+   */
+  backup({ bytesPerSecond, signal }: BackupOptions = {}): AsyncIterable<Uint8Array> {
+    const path = api`/system/backup` + queryString({ bytesPerSecond });
+    return this.#http.download({ path, signal, waitMs: BACKUP_WAIT_MS });
   }
 
   async health(): Promise<AdminBody> {

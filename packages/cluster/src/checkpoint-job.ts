@@ -98,6 +98,8 @@ export class CheckpointJob {
   /** Time that encoding the last run took, and until when none is begun after it (monotonic). */
   #encodeUs = 0;
   #restUntilUs = 0;
+  /** A checkpoint that covers this index is due at once. */
+  #requestedIndex = 0;
   #isStopping = false;
   #isSuspended = false;
   #finishedTotal = 0;
@@ -146,7 +148,15 @@ export class CheckpointJob {
    */
   poll(): void {
     if (this.#run !== undefined || this.#isStopping || this.#isSuspended) return;
-    if (this.#parts.clock.monotonicUs() >= this.#restUntilUs && this.#isWanted()) this.#begin();
+    const { clock, store } = this.#parts;
+    const isRequested = this.#requestedIndex > (store.newest?.index ?? 0);
+    if (isRequested || (clock.monotonicUs() >= this.#restUntilUs && this.#isWanted()))
+      this.#begin();
+  }
+
+  /** Makes checkpoints due, however little the log has grown, until one covers the committed `index`. */
+  request(index: number): void {
+    this.#requestedIndex = Math.max(this.#requestedIndex, index);
   }
 
   /** The leadership ended: what was frozen beyond `committedIndex` may never commit. */

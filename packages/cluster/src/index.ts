@@ -1,5 +1,9 @@
 // The public door of @queen-ts/cluster.
 
+export type { BackupSource, OpenBackup } from './backup/backup-source.ts';
+export { contentsOf, loadOffline } from './recovery/offline-state.ts';
+export { loadStoppedMember, refound } from './recovery/refound.ts';
+export type { StoppedMember, StoppedMemberParts } from './recovery/refound.ts';
 export { DiskGate } from './disk-gate.ts';
 export { BROKER_LIMITS_DEFAULT } from './limits.ts';
 export { EphemeralCounters } from './ephemeral/counters.ts';
@@ -10,7 +14,7 @@ export { EPHEMERAL_LIMITS_DEFAULT } from './ephemeral/limits.ts';
 export { FORWARD_CALLS, ForwardCounters } from './member/forward-counters.ts';
 export { Member } from './member/member.ts';
 export { parsePlace, placeText } from './member/places.ts';
-export { MEMBER_COUNT_MAX } from '@queen-ts/raft';
+export { HistoryConflictError, MEMBER_COUNT_MAX } from '@queen-ts/raft';
 export { LOG_LIMITS_DEFAULT } from './log-upkeep/limits.ts';
 export { SNAPSHOT_REQUEST_KIND } from './log-upkeep/snapshot-calls.ts';
 export { openBroker, startBroker } from './start-broker.ts';

@@ -22,7 +22,7 @@ export interface StoredState extends EngineState {
 
 /** Parts of loading. */
 export interface LoadParts {
-  readonly checkpoints: CheckpointStore;
+  readonly checkpoints: Pick<CheckpointStore, 'load'>;
   readonly engineOptions: EngineOptions;
   readonly clock: Clock;
   readonly scheduler: Scheduler;

@@ -10,6 +10,7 @@ import type { Id128, Outcome, PayloadReader, PopCommand, ReceiptKey } from '@que
 import type {
   CheckpointStore,
   Entry,
+  LogStore,
   MembershipChange,
   MembershipResult,
   Message,
@@ -222,6 +223,19 @@ export class LocalBroker implements NodeBroker {
 
   get raftStatus(): RaftStatus {
     return this.#raft.status;
+  }
+
+  get log(): LogStore {
+    return this.#parts.log;
+  }
+
+  async saveCommitIndex(): Promise<void> {
+    if (this.#failure === undefined && !this.#isStopped) await this.#driver.saveCommitIndex();
+  }
+
+  requestCheckpoint(index: number): void {
+    this.#checkpoints.request(index);
+    this.#deferPump();
   }
 
   quorumAgeUs(): number | undefined {

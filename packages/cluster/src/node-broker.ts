@@ -3,6 +3,7 @@
 
 import type { ClusterIdentity } from '@queen-ts/engine';
 import type {
+  LogStore,
   MembershipChange,
   MembershipResult,
   Message,
@@ -44,6 +45,12 @@ export interface NodeBroker extends Broker {
   /** Stops the node for good after a failure outside it: a later `stop` writes no checkpoint. */
   fail(cause: unknown): void;
   readonly raftStatus: RaftStatus;
+  /** This node's log, for reading only. */
+  readonly log: LogStore;
+  /** Saves the commit index. Rejects when that fails, which has failed the node. */
+  saveCommitIndex(): Promise<void>;
+  /** Has a checkpoint written soon that covers the applied `index`, unless there is one. */
+  requestCheckpoint(index: number): void;
   /**
    * How long ago a quorum is known to have stood behind the leader, in microseconds; undefined while
    * there is no leader.

@@ -206,6 +206,12 @@ export class Engine {
     this.#context.emit({ kind: EFFECT.GENESIS, clusterId: identity.clusterId, hashKey });
   }
 
+  /** Makes this the state of another cluster. Not replicated: only for a checkpoint that replaces the log. */
+  replaceClusterId(clusterId: ClusterIdentity['clusterId']): void {
+    assert(this.#state.identity !== undefined, 'a state without a cluster id');
+    this.#state.identity = { ...this.#state.identity, clusterId };
+  }
+
   /** Raises the cluster version. Inside a cycle, before any effect but the genesis. */
   planClusterVersion(version: number): void {
     this.#assertOpen();

@@ -1,8 +1,8 @@
 // Following a leader: accepting its entries, heartbeats and snapshots, and noticing its silence.
 
-import { assert } from '@queen-ts/base';
 import { campaign, campaignForTransfer } from './candidate.ts';
 import type { Core } from './core.ts';
+import { HistoryConflictError } from './history-conflict.ts';
 import { withholdsVotes } from './identity.ts';
 import type {
   AppendMessage,
@@ -57,17 +57,15 @@ export function stepVoteRequest(core: Core, message: VoteRequest): void {
 /** Appends what the leader sent where the logs meet; truncates only on a real conflict (3.5). */
 export function stepFollowerAppend(core: Core, message: AppendMessage): void {
   const { log } = core;
-  // Committed entries are the same in every log (leader completeness), so they are not compared.
+  checkCommitted(core, message, { index: message.prevIndex, term: message.prevTerm });
+  for (const entry of message.entries) checkCommitted(core, message, entry);
   const skipCount = Math.max(0, log.commitIndex - message.prevIndex);
   const entries = message.entries.slice(skipCount);
   if (skipCount > message.entries.length) return acknowledge(core, message, log.commitIndex);
 
   const prevIndex = message.prevIndex + skipCount;
   const prevTerm = message.entries[skipCount - 1]?.term ?? message.prevTerm;
-  if (!log.matches(prevIndex, prevTerm)) {
-    assert(skipCount === 0, () => `committed entry ${prevIndex} has term ${prevTerm} elsewhere`);
-    return refuse(core, message);
-  }
+  if (!log.matches(prevIndex, prevTerm)) return refuse(core, message);
   const conflictAt = entries.findIndex(({ index, term }) => !log.matches(index, term));
   if (conflictAt >= 0) core.append(entries.slice(conflictAt));
   const lastNewIndex = prevIndex + entries.length;
@@ -87,6 +85,7 @@ export function stepFollowerHeartbeat(core: Core, message: Heartbeat): void {
 export function stepFollowerSnapshot(core: Core, message: SnapshotMessage): void {
   const { log } = core;
   const { snapshot } = message;
+  checkCommitted(core, message, snapshot);
   if (snapshot.index <= log.commitIndex) return acknowledge(core, message, log.commitIndex);
   if (log.matches(snapshot.index, snapshot.term)) core.commitTo(snapshot.index);
   else core.restore(snapshot);
@@ -96,6 +95,18 @@ export function stepFollowerSnapshot(core: Core, message: SnapshotMessage): void
 /** The leader chose this node to take over. */
 export function stepFollowerTimeoutNow(core: Core): void {
   campaignForTransfer(core);
+}
+
+/** A leader has every committed entry (leader completeness), unless disks were rolled back. */
+function checkCommitted(
+  { log }: Core,
+  { from }: Message,
+  { index, term }: { readonly index: number; readonly term: number },
+): void {
+  const own = index <= log.commitIndex ? log.term(index) : undefined;
+  if (own === undefined || own === term) return;
+  const evidence = `entry ${index} was committed here in term ${own}, but it has one of term ${term}`;
+  throw new HistoryConflictError(from, evidence);
 }
 
 function acknowledge(core: Core, message: Message, index: number): void {

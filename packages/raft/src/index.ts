@@ -10,6 +10,7 @@ export type {
   LogPosition,
 } from './checkpoints.ts';
 export { describeMembership, describeMessage, describeReady, describeStatus } from './describe.ts';
+export { HistoryConflictError } from './history-conflict.ts';
 export { decodeMembership, encodeMembership } from './membership-codec.ts';
 export { memberOf, MEMBER_COUNT_MAX, membershipOf, votersOf } from './membership.ts';
 export type { ChangeRefusal, Member, MemberRole, Membership } from './membership.ts';

@@ -151,7 +151,7 @@ describe('what a node refuses', () => {
     node.step(appendTo(A, { prevIndex: 0, prevTerm: 0, entries, commitIndex: 2 }));
     const conflicting = [entryOf(1, 1), entryOf(2, 2)];
     expect(() => node.step(appendTo(A, { prevIndex: 0, entries: conflicting }))).toThrow(
-      'committed entry 2 has term 2 elsewhere',
+      'entry 2 was committed here in term 1, but it has one of term 2',
     );
   });
 });

@@ -13,6 +13,7 @@ import {
   stepVoteRequest,
   tickFollower,
 } from './follower.ts';
+import { HistoryConflictError } from './history-conflict.ts';
 import { stepIdentityConflict } from './identity.ts';
 import { advanceCommit, proposeCommand, tickLeader } from './leader.ts';
 import type { MembershipChange } from './membership.ts';
@@ -65,7 +66,10 @@ export class RaftNode {
     this.#softState = softStateOf(this.#core);
   }
 
-  /** Takes one message from a peer. Messages for another node are a bug; unknown senders are not. */
+  /**
+   * Takes one message from a peer. Messages for another node are a bug; unknown senders are not.
+   * Throws {@link HistoryConflictError} for one that contradicts what is committed; the node must stop.
+   */
   step(message: Message): void {
     const core = this.#core;
     assert(message.to === core.id, () => `message to ${message.to} arrived at ${core.id}`);
@@ -277,10 +281,10 @@ function isFromLeader(message: Message): message is LeaderMessage {
 /** A message of the current term's leader: whoever does not follow it yet does so now. */
 function followSender(core: Core, message: LeaderMessage): void {
   const isSameTerm = message.term === core.term;
-  assert(
-    !isSameTerm || (core.role !== 'leader' && [0, message.from].includes(core.leaderId)),
-    () => `two leaders in term ${core.term}: ${core.leaderId} and ${message.from}`,
-  );
+  if (isSameTerm && core.leaderId !== 0 && core.leaderId !== message.from) {
+    const evidence = `two leaders in term ${core.term}: ${core.leaderId} and ${message.from}`;
+    throw new HistoryConflictError(message.from, evidence);
+  }
   if (isSameTerm && core.leaderId === message.from) core.electionElapsed = 0;
   else core.becomeFollower(message.term, message.from);
 }

@@ -2,8 +2,8 @@
 // 10.2). Appends are made when a batch is collected, so that what was proposed together travels
 // together.
 
-import { assert } from '@queen-ts/base';
 import type { Core } from './core.ts';
+import { HistoryConflictError } from './history-conflict.ts';
 import { isForeignDisk, refuseIdentity } from './identity.ts';
 import {
   advanceCommit,
@@ -33,7 +33,10 @@ export function stepLeaderAppendReply(core: Core, message: AppendReply): void {
     peer.rejected(message.index, log.lastIndexUpToTerm(message.hintIndex, message.hintTerm));
     return;
   }
-  assert(message.index <= log.lastIndex, () => `${message.from} acked ${message.index}`);
+  if (message.index > log.lastIndex) {
+    const evidence = `it has committed entry ${message.index}, but this leader's log ends at ${log.lastIndex}`;
+    throw new HistoryConflictError(message.from, evidence);
+  }
   const isNews = peer.accepted(message.index);
   const meets = isNews || message.index === peer.matchIndex;
   // After a snapshot the log must reach back to where the peer is now.

@@ -45,8 +45,11 @@ export interface IncomingSnapshot {
 
 /** Snapshots of one node. A failed write or sync poisons the store like that of a log (I11). */
 export interface SnapshotStore {
-  /** Opens the newest checkpoint with all that the log holds up to it; `undefined`: there is none. */
-  open(): Promise<OutgoingSnapshot | undefined>;
+  /**
+   * Opens the newest checkpoint with all that the log holds up to it; `undefined`: there is none.
+   * @param pieceBytes preferred size of a piece, at most {@link SNAPSHOT_PIECE_BYTES_MAX}.
+   */
+  open(pieceBytes?: number): Promise<OutgoingSnapshot | undefined>;
   /** Begins to receive one; the one before must have been abandoned or installed. */
   receive(): Promise<IncomingSnapshot>;
 }

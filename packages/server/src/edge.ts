@@ -2,7 +2,13 @@
 
 import { UuidMinter } from '@queen-ts/base';
 import type { Clock, Rng } from '@queen-ts/base';
-import type { Broker, ClusterAdmin, EphemeralAccess, EphemeralQueues } from '@queen-ts/cluster';
+import type {
+  BackupSource,
+  Broker,
+  ClusterAdmin,
+  EphemeralAccess,
+  EphemeralQueues,
+} from '@queen-ts/cluster';
 import { AckItems, PushItems } from '@queen-ts/protocol';
 import type { Access } from '@queen-ts/protocol';
 import type { Logger } from 'pino';
@@ -48,6 +54,8 @@ export interface EdgeParts {
   /** Changes and views of the cluster. */
   readonly admin: Pick<ClusterAdmin, keyof ClusterAdmin>;
   readonly ephemeral: Pick<EphemeralQueues, keyof EphemeralQueues>;
+  /** Undefined for a node without a disk. */
+  readonly backups?: Pick<BackupSource, 'open'> | undefined;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly config: EdgeConfig;

@@ -6,10 +6,17 @@ import { StopSignals } from './process/stop-signals.ts';
 const USAGE =
   'no arguments, but environment variables: PORT, QUEEN_BIND_ADDR, QUEEN_RAFT_DIR, … (docs/reference/configuration.md)';
 
-const [argument] = process.argv.slice(2);
+const [argument, request = ''] = process.argv.slice(2);
+// How the CLI runs `backup verify`, `backup restore` and `recover`.
+const isOffline = argument === '--offline';
 const problem =
-  argument === undefined ? nodeVersionProblem(process.versions.node) : `a node takes ${USAGE}`;
-if (problem === undefined) {
+  argument === undefined || isOffline
+    ? nodeVersionProblem(process.versions.node)
+    : `a node takes ${USAGE}`;
+if (problem === undefined && isOffline) {
+  const { runOffline } = await import('./offline/run-offline.ts');
+  process.exitCode = await runOffline(request);
+} else if (problem === undefined) {
   // Nobody reads it any more: the broker goes on.
   process.stdout.on('error', () => {});
   const stop = new StopSignals();

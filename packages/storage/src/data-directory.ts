@@ -11,6 +11,7 @@
 //   damaged         what a running node found damaged (damage-note.ts)
 //   spill           swap space, without a name but for a moment (spill-file.ts)
 //   creating        only while the directory is being created
+//   restoring/, recovering   only during a restore or a recovery (recovery/unfinished.ts)
 
 import { readdir, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
@@ -46,6 +47,7 @@ import { createLogDatabase, LOG_DIRECTORY, WRITE_BUFFER_BYTES } from './log-data
 import { INCOMING_DIRECTORY, settleIncoming } from './installation.ts';
 import { LevelLogStore, type RecoveredLog } from './log-store.ts';
 import { recoverLog, type OnEntry } from './recover.ts';
+import { checkFinished, RECOVERING_FILE } from './recovery/unfinished.ts';
 import { SnapshotDirectory } from './snapshot-directory.ts';
 import { SpillFile } from './spill-file.ts';
 
@@ -55,7 +57,14 @@ export const ENTRY_CACHE_BYTES = 67_108_864;
 const CREATING_FILE = 'creating';
 const SPILL_FILE = 'spill';
 const LOG_START: LogStart = { index: 0, term: 0, checksum: 0 };
-const DATA_NAMES = [VOTE_FILE, BOUND_FILE, LOG_DIRECTORY, CHECKPOINT_DIRECTORY, INCOMING_DIRECTORY];
+/** What holds the data of a directory, beside its identity. */
+export const DATA_NAMES = [
+  VOTE_FILE,
+  BOUND_FILE,
+  LOG_DIRECTORY,
+  CHECKPOINT_DIRECTORY,
+  INCOMING_DIRECTORY,
+];
 /** Entries of a directory that count as nothing: ours without data, and a new file system's own. */
 const IGNORED_NAMES = new Set([LOCK_DIRECTORY, SPILL_FILE, 'lost+found']);
 
@@ -71,6 +80,8 @@ export interface DataDirectoryOptions {
   readonly schedule: Schedule;
   /** Told once of the first storage error, also of one that nobody waits for. The process must end. */
   readonly onFailure?: (error: StorageError) => void;
+  /** Also opens a directory whose recovery was interrupted. */
+  readonly isRecovering?: true;
 }
 
 /** How to open the log. */
@@ -96,8 +107,8 @@ export interface OpenLogOptions {
  * Opens the data directory at `path`, or creates one if there is nothing there.
  *
  * Throws a {@link StorageError} whose one-line message names the file and the remedy:
- * DIRECTORY_FOREIGN, FORMAT_UNSUPPORTED, NODE_MISMATCH, DIRECTORY_LOCKED, CORRUPTION, or
- * STORAGE_FAILED for an error of the file system. Nothing is changed when it refuses.
+ * DIRECTORY_FOREIGN, DIRECTORY_UNFINISHED, FORMAT_UNSUPPORTED, NODE_MISMATCH, DIRECTORY_LOCKED,
+ * CORRUPTION, or STORAGE_FAILED for an error of the file system. Nothing is changed when it refuses.
  */
 export async function openDataDirectory(options: DataDirectoryOptions): Promise<DataDirectory> {
   const path = resolve(options.path);
@@ -265,11 +276,11 @@ async function openOrCreate(options: DataDirectoryOptions): Promise<DataDirector
   const { path, nodeId } = options;
   await makeDirectory(path);
   // Before the lock: a directory that is not ours must not even get a lock file.
-  await inspect(path, nodeId);
+  await inspect(options);
   const lock = await DirectoryLock.acquire(path);
   try {
     // Again under the lock: another process may have created the directory in between.
-    const found = await inspect(path, nodeId);
+    const found = await inspect(options);
     const { identity, version } = found ?? (await create(path, newIdentity(nodeId, options.rng)));
     if (found !== undefined) {
       await rm(join(path, CREATING_FILE), { force: true });
@@ -290,8 +301,10 @@ async function openOrCreate(options: DataDirectoryOptions): Promise<DataDirector
 }
 
 /** Returns the identity of an existing directory, `undefined` for one to create; else throws. */
-async function inspect(path: string, nodeId: NodeId): Promise<IdentityFile | undefined> {
-  const file = await readIdentity(path);
+async function inspect(options: DataDirectoryOptions): Promise<IdentityFile | undefined> {
+  const { path, nodeId, isRecovering } = options;
+  const file =
+    (await readIdentity(path)) ?? (isRecovering && (await readIdentity(path, RECOVERING_FILE)));
   const identityPath = join(path, IDENTITY_FILE);
   if (file !== undefined) {
     const { identity } = file;
@@ -303,6 +316,7 @@ async function inspect(path: string, nodeId: NodeId): Promise<IdentityFile | und
     throw new StorageError({ code: 'NODE_MISMATCH', message, details: { path } });
   }
   const names = (await readdir(path)).filter((name) => !IGNORED_NAMES.has(name));
+  checkFinished(path, names);
   if (names.every((name) => name.startsWith(CREATING_FILE)) || names.includes(CREATING_FILE)) {
     return undefined;
   }

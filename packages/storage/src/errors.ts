@@ -11,12 +11,18 @@ export type StorageErrorCode =
   | 'LOG_COMPACTED'
   /** What another member sent as a snapshot is damaged or incomplete; nothing here is affected. */
   | 'SNAPSHOT_INVALID'
+  /** A backup file is damaged, truncated, or no backup. */
+  | 'BACKUP_INVALID'
   /** The store was closed. */
   | 'STORE_CLOSED'
   /** Another opener holds the directory. */
   | 'DIRECTORY_LOCKED'
   /** The directory holds files, and they are not a data directory. */
   | 'DIRECTORY_FOREIGN'
+  /** A restore or a recovery of the directory was interrupted. */
+  | 'DIRECTORY_UNFINISHED'
+  /** There is no data directory where one must exist. */
+  | 'DIRECTORY_MISSING'
   /** The directory was written by a version of the format this program does not know. */
   | 'FORMAT_UNSUPPORTED'
   /** The directory, or a file in it, belongs to another node. */
@@ -38,9 +44,12 @@ const REMEDIES: Readonly<Record<StorageErrorCode, string>> = {
   STORAGE_FAILED: 'check the disk (space, health, permissions) and restart the process',
   LOG_COMPACTED: 'read from firstIndex on, or transfer a snapshot',
   SNAPSHOT_INVALID: 'abandon it and receive another one',
+  BACKUP_INVALID: 'use another copy of the backup, or take a new one',
   STORE_CLOSED: 'open the data directory again',
   DIRECTORY_LOCKED: 'stop the process that uses it, or set QUEEN_RAFT_DIR to another directory',
   DIRECTORY_FOREIGN: 'choose an empty directory; nothing in this one was changed',
+  DIRECTORY_UNFINISHED: 'run the same command again',
+  DIRECTORY_MISSING: 'name the QUEEN_RAFT_DIR of a stopped member',
   FORMAT_UNSUPPORTED: 'start the release that wrote it, or a newer one',
   NODE_MISMATCH: 'give this node its own directory and no files of another one',
 };

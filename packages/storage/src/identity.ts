@@ -51,8 +51,11 @@ export async function writeIdentity(directory: string, file: IdentityFile): Prom
  * Reads and verifies the file; `undefined` when there is none.
  * Throws CORRUPTION or FORMAT_UNSUPPORTED.
  */
-export async function readIdentity(directory: string): Promise<IdentityFile | undefined> {
-  const path = join(directory, IDENTITY_FILE);
+export async function readIdentity(
+  directory: string,
+  name: string = IDENTITY_FILE,
+): Promise<IdentityFile | undefined> {
+  const path = join(directory, name);
   let text: string;
   try {
     text = await readFile(path, 'utf8');

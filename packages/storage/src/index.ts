@@ -1,5 +1,11 @@
 // The public door of @queen-ts/storage.
 
+export { CheckedBackup } from './backup/backup-check.ts';
+export { BackupEncoder } from './backup/backup-file.ts';
+export type { BackupManifest } from './backup/backup-file.ts';
+export { BackupReader } from './backup/backup-reader.ts';
+export { installBackup } from './backup/install-backup.ts';
+export { RestoreTarget } from './backup/restore-target.ts';
 export { DataDirectory, ENTRY_CACHE_BYTES, openDataDirectory } from './data-directory.ts';
 export type { DataDirectoryOptions, OpenLogOptions } from './data-directory.ts';
 export type { DirectoryVersion } from './directory-version.ts';
@@ -9,4 +15,5 @@ export type { StorageErrorCode, StorageErrorOptions } from './errors.ts';
 export type { NodeIdentity } from './identity.ts';
 export { WRITE_BUFFER_BYTES } from './log-database.ts';
 export type { OnEntry } from './recover.ts';
+export { beginRecovery, finishRecovery, openForRecovery } from './recovery/recovery.ts';
 export { ENTRY_BYTES_MAX } from './record.ts';

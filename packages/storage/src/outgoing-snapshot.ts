@@ -13,8 +13,6 @@ import { PurgeMap } from './purge-map.ts';
 import { PIECE_HEAD_BYTES, PieceChain } from './snapshot-piece.ts';
 import { frameValue } from './value-stream.ts';
 
-const BODY_BYTES = SNAPSHOT_PIECE_BYTES_MAX - PIECE_HEAD_BYTES;
-
 /** {@link OutgoingSnapshot} on an open log and an open checkpoint, both of which it closes. */
 export class LevelOutgoingSnapshot implements OutgoingSnapshot {
   readonly position: LogPosition;
@@ -22,6 +20,7 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
   readonly #view: LogView;
   readonly #checkpoint: OpenCheckpoint;
   readonly #pieces: Generator<Uint8Array>;
+  readonly #bodyBytes: number;
   #valueCount = 0;
   #stateAt = 0;
   /** What {@link next} is at. */
@@ -29,7 +28,8 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
   readonly #chain = new PieceChain();
   #isClosed = false;
 
-  constructor(view: LogView, checkpoint: OpenCheckpoint) {
+  constructor(view: LogView, checkpoint: OpenCheckpoint, pieceBytes = SNAPSHOT_PIECE_BYTES_MAX) {
+    this.#bodyBytes = pieceBytes - PIECE_HEAD_BYTES;
     this.#view = view;
     this.#checkpoint = checkpoint;
     this.position = checkpoint.loaded.position;
@@ -56,7 +56,7 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
 
   async #statePiece(): Promise<Uint8Array> {
     const { handle, loaded, path } = this.#checkpoint;
-    const length = Math.min(BODY_BYTES, loaded.sizeBytes - this.#stateAt);
+    const length = Math.min(this.#bodyBytes, loaded.sizeBytes - this.#stateAt);
     if (length === 0) {
       this.#stage = 'done';
       const stateBytes = this.#stateAt;
@@ -80,11 +80,11 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
     for (const value of this.#values()) {
       this.#valueCount++;
       for (let rest = value; rest.byteLength > 0;) {
-        const part = rest.subarray(0, BODY_BYTES - pendingBytes);
+        const part = rest.subarray(0, this.#bodyBytes - pendingBytes);
         pending.push(part);
         pendingBytes += part.byteLength;
         rest = rest.subarray(part.byteLength);
-        if (pendingBytes < BODY_BYTES) continue;
+        if (pendingBytes < this.#bodyBytes) continue;
         yield this.#chain.encode({ kind: 'values', bytes: Buffer.concat(pending) });
         pending = [];
         pendingBytes = 0;

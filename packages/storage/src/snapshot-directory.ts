@@ -51,13 +51,13 @@ export class SnapshotDirectory implements SnapshotStore, LogInstaller {
     this.#log = log;
   }
 
-  async open(): Promise<OutgoingSnapshot | undefined> {
+  async open(pieceBytes?: number): Promise<OutgoingSnapshot | undefined> {
     const { checkpoints } = this.#options;
     // The checkpoint first: what it needs cannot be purged before a newer one supersedes two.
     const checkpoint = await checkpoints.openNewest();
     if (checkpoint === undefined) return undefined;
     try {
-      return new LevelOutgoingSnapshot(this.#opened.view(), checkpoint);
+      return new LevelOutgoingSnapshot(this.#opened.view(), checkpoint, pieceBytes);
     } catch (error) {
       await checkpoint.handle.close();
       throw error;

@@ -96,6 +96,11 @@ export const ADDITIONS: Section = {
         expect(await scene.get('/consumer-groups/%6Cagging')).toHaveProperty([scene.queue]);
       },
     ),
+    rule('§17 a backup at a rate below the minimum is refused', async (scene) => {
+      const response = await scene.client.request('GET', '/api/v1/system/backup?bytesPerSecond=1');
+      expect(response).toMatchObject({ status: 400, text: expect.stringContaining('at least') });
+    }),
+    uncheckedRule('§17 a backup holds everything', 'copies all of a shared broker; cluster'),
     uncheckedRule('§17 an Idempotency-Key is remembered for 10 minutes', 'takes minutes'),
     uncheckedRule('§17 push and pop maintenance', 'would stop a shared broker; integration'),
   ],

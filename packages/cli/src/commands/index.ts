@@ -2,6 +2,8 @@
 
 import type { Command } from 'commander';
 import type { CliContext } from '../host.ts';
+import { addBackup } from './backup/backup.ts';
+import { addRecover } from './backup/recover.ts';
 import { addDev } from './dev.ts';
 import { addServe } from './serve.ts';
 import { addToken } from './token.ts';
@@ -10,5 +12,7 @@ import { addToken } from './token.ts';
 export const COMMANDS: readonly ((program: Command, context: CliContext) => void)[] = [
   addDev,
   addServe,
+  addBackup,
+  addRecover,
   addToken,
 ];

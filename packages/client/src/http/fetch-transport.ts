@@ -19,6 +19,8 @@ interface FetchResponse {
   readonly status: number;
   readonly headers: { get(name: string): string | null };
   text(): Promise<string>;
+  /** Needed only for backups. */
+  readonly body?: { getReader(): { read(): Promise<{ value?: Uint8Array | undefined }> } } | null;
 }
 
 /** Creates the transport. */
@@ -35,15 +37,21 @@ export function fetchTransport(
     throw invalidArgument('hostHeader needs the Node transport: fetch cannot set the Host header');
   }
   return {
-    send({ baseUrl, path, method, headers, body }) {
+    send({ baseUrl, path, method, headers, body, isStreamed }) {
       const controller = new AbortController();
+      const cancel = (): void => controller.abort();
       const init = { method, headers, signal: controller.signal, redirect: 'manual' as const };
       const exchange = async (): Promise<TransportResponse> => {
         const response = await fetch(baseUrl + path, body === undefined ? init : { ...init, body });
         const retryAfter = response.headers.get('retry-after') ?? undefined;
+        const reader = isStreamed && response.status === 200 && response.body?.getReader();
+        if (reader) {
+          const stream = { next: async () => (await reader.read()).value, cancel };
+          return { status: 200, retryAfter, text: '', stream };
+        }
         return { status: response.status, retryAfter, text: await response.text() };
       };
-      return { response: exchange(), cancel: () => controller.abort() };
+      return { response: exchange(), cancel };
     },
     close() {},
   };

@@ -6,10 +6,10 @@ import { mintId } from '../ids.ts';
 import type { Log } from '../log.ts';
 import type { Settings } from '../options.ts';
 import { SYSTEM_TIMERS } from '../timers.ts';
-import { networkError, parseOrText, responseError } from './failures.ts';
+import { networkError, parseOrText, responseError, unexpectedResponse } from './failures.ts';
 import { Nodes } from './nodes.ts';
 import { Retries } from './retries.ts';
-import type { Transport, TransportRequest, TransportResponse } from './transport.ts';
+import type { BodyStream, Transport, TransportRequest, TransportResponse } from './transport.ts';
 
 /** One call to the broker. */
 export interface Request {
@@ -30,6 +30,8 @@ export interface Request {
   readonly timeoutMs?: number;
   /** Lets the broker accept input that strict mode refuses. */
   readonly isLenient?: boolean;
+  /** Resolves with a stream of the body: see `download`. */
+  readonly isStreamed?: boolean;
   readonly affinityKey?: string;
   readonly signal?: AbortSignal | undefined;
   /** Called for each attempt that failed and may have taken effect. */
@@ -80,6 +82,34 @@ export class HttpClient {
     return response.then();
   }
 
+  /**
+   * A GET whose body is yielded as it arrives. It is retried only until the body begins. The client's
+   * timeout applies to each chunk.
+   */
+  async *download(
+    request: Pick<Request, 'path' | 'waitMs' | 'signal'>,
+  ): AsyncGenerator<Uint8Array> {
+    const call = { ...request, method: 'GET', repeat: 'safe', isStreamed: true } as const;
+    const stream = await this.send<BodyStream>(call);
+    const read = (): Promise<Uint8Array | undefined> =>
+      this.#interruptible(request.signal, true, (resolve, reject) => {
+        const fail = (code: 'network' | 'timeout', cause: unknown): void => {
+          const message = `the download was cut off: ${messageOf(cause)}`;
+          reject(new QueenError(code, message, { retryable: true, cause }));
+        };
+        stream.next().then(resolve, (cause: unknown) => fail('network', cause));
+        const { timeoutMillis } = this.#settings;
+        return SYSTEM_TIMERS.schedule(timeoutMillis, () =>
+          fail('timeout', `no data for ${timeoutMillis} ms`),
+        );
+      });
+    try {
+      for (let chunk = await read(); chunk !== undefined; chunk = await read()) yield chunk;
+    } finally {
+      stream.cancel();
+    }
+  }
+
   /** Resolves when the writes that are in progress now have ended. */
   async drainWrites(): Promise<void> {
     await Promise.all(this.#writes);
@@ -123,7 +153,7 @@ export class HttpClient {
   }
 
   async #attempt(request: Request, baseUrl: string, key: string | undefined): Promise<unknown> {
-    const { method, path, body } = request;
+    const { method, path, body, isStreamed } = request;
     const headers = { ...this.#headers };
     if (body !== undefined) headers['content-type'] = 'application/json';
     if (request.isLenient === true) delete headers['queen-strict'];
@@ -131,9 +161,18 @@ export class HttpClient {
     const { bearerToken } = this.#settings;
     const token = typeof bearerToken === 'function' ? await this.#token(bearerToken) : bearerToken;
     if (token) headers['authorization'] = `Bearer ${token}`;
-    const response = await this.#exchange(request, { baseUrl, path, method, headers, body });
+    const response = await this.#exchange(request, {
+      baseUrl,
+      path,
+      method,
+      headers,
+      body,
+      isStreamed,
+    });
     if (response.status < 200 || response.status > 299) throw responseError(response);
     this.#nodes.markHealthy(baseUrl);
+    if (response.stream !== undefined) return response.stream;
+    if (isStreamed === true) throw unexpectedResponse('a stream', response.text);
     return response.text === '' ? undefined : parseOrText(response.text);
   }
 

@@ -15,14 +15,18 @@ export function nodeTransport({ urls, hostHeader, ca }: Settings): Transport {
   const trust = ca === null ? {} : { ca: readAuthorities(ca) };
   const nodes = new Map(urls.map((url) => [url, connectionPool(new URL(url), trust)]));
   return {
-    send({ baseUrl, path, method, headers, body }) {
+    send({ baseUrl, path, method, headers, body, isStreamed }) {
       const { module, agent, hostname, port, prefix } = nodes.get(baseUrl)!;
       if (hostHeader !== null) headers['host'] = hostHeader;
       const options = { agent, hostname, port, path: prefix + path, method, headers };
       const request = module.request(options);
       const response = new Promise<TransportResponse>((resolve, reject) => {
         request.on('error', reject);
-        request.on('response', (incoming) => readResponse(incoming, resolve, reject));
+        request.on('response', (incoming) => {
+          if (isStreamed === true && incoming.statusCode === 200)
+            resolve(streamedResponse(incoming));
+          else readResponse(incoming, resolve, reject);
+        });
       });
       request.end(body);
       return { response, cancel: () => void request.destroy() };
@@ -49,6 +53,15 @@ function connectionPool(url: URL, trust: https.AgentOptions) {
   const { hostname, port } = urlToHttpOptions(url);
   const agent = new module.Agent({ ...trust, keepAlive: true, timeout: IDLE_TIMEOUT_MS });
   return { module, agent, hostname, port, prefix: url.pathname === '/' ? '' : url.pathname };
+}
+
+function streamedResponse(incoming: http.IncomingMessage): TransportResponse {
+  const chunks: AsyncIterator<Uint8Array, undefined> = incoming[Symbol.asyncIterator]();
+  const stream = {
+    next: async () => (await chunks.next()).value,
+    cancel: () => void incoming.destroy(),
+  };
+  return { status: 200, retryAfter: undefined, text: '', stream };
 }
 
 function readResponse(

@@ -9,13 +9,24 @@ export interface TransportRequest {
   readonly method: string;
   readonly headers: Record<string, string>;
   readonly body: string | undefined;
+  /** The body of a 200 response is returned as `stream`. */
+  readonly isStreamed?: boolean | undefined;
 }
 
-/** A complete response. */
+/** A body that is read as it arrives. */
+export interface BodyStream {
+  /** The next bytes; undefined at the end. Rejects with the runtime's error if the body is cut off. */
+  next(): Promise<Uint8Array | undefined>;
+  /** Closes the connection, unless the body has ended. */
+  cancel(): void;
+}
+
+/** A complete response, or the head of a streamed one. */
 export interface TransportResponse {
   readonly status: number;
   readonly retryAfter: string | undefined;
   readonly text: string;
+  readonly stream?: BodyStream;
 }
 
 /** A request in flight. */

@@ -3,6 +3,7 @@
 
 import type { Clock, Rng } from '@queen-ts/base';
 import type { NodeId } from '@queen-ts/raft';
+import { BackupSource } from '../backup/backup-source.ts';
 import type { Broker } from '../broker.ts';
 import { EphemeralMember } from '../ephemeral/ephemeral-member.ts';
 import type { EphemeralLoss } from '../ephemeral/ephemeral-member.ts';
@@ -14,7 +15,7 @@ import { openBroker } from '../start-broker.ts';
 import type { BrokerOptions } from '../start-broker.ts';
 import type { PeerAddress } from '../transport/addresses.ts';
 import { PeerRequestError } from '../transport/transport.ts';
-import type { Transport } from '../transport/transport.ts';
+import type { PeerRequest, Transport } from '../transport/transport.ts';
 import { ClusterAdmin } from './cluster-admin.ts';
 import { DigestCheck } from './digest-check.ts';
 import type { DigestCounters } from './digest-check.ts';
@@ -22,6 +23,7 @@ import { DiskReports } from './disk-reports.ts';
 import type { ProcessFacts } from './membership-view.ts';
 import { FORWARD_LIMITS_DEFAULT } from './forward-budget.ts';
 import { ForwardCounters } from './forward-counters.ts';
+import { HistoryCheck } from './history-check.ts';
 import { LeaderWatch } from './leader-watch.ts';
 import { MemberBroker } from './member-broker.ts';
 import { PeerService } from './peer-service.ts';
@@ -61,12 +63,15 @@ export class Member {
   readonly admin: ClusterAdmin;
   readonly transport: Transport | undefined;
   readonly ephemeral: EphemeralMember;
+  /** Undefined without a store of snapshots. */
+  readonly backups: BackupSource | undefined;
   /** What was sent to leaders and answered for others. */
   readonly forwards = new ForwardCounters();
   /** How the comparisons of this node's state with the voters' ended. */
   readonly digests: DigestCounters = { match: 0, mismatch: 0 };
   readonly #options: MemberOptions;
   readonly #digestCheck: DigestCheck | undefined;
+  readonly #history: HistoryCheck | undefined;
   readonly #places: Places;
   readonly #watch: LeaderWatch;
   readonly #members: MemberBroker | undefined;
@@ -118,6 +123,12 @@ export class Member {
     this.broker = this.#members ?? local;
     this.#digestCheck =
       transport && new DigestCheck({ local, transport, clock, scheduler, counters: this.digests });
+    const { entriesInFlightMax } = options.limits;
+    this.#history =
+      transport && new HistoryCheck({ ...options, local, transport, entriesInFlightMax });
+    const { snapshots } = options;
+    this.backups =
+      snapshots && new BackupSource({ ...options, snapshots, local, broker: this.broker });
   }
 
   /** Opens log and state; rejects as `openBroker`. Neither votes nor serves before `start`. */
@@ -152,15 +163,19 @@ export class Member {
   async start(): Promise<void> {
     const { local, transport } = this;
     await transport?.start({
-      receive: (message) => local.receive(message),
+      receive: (message) => this.#history?.receive(message),
       unreachable: (to) => local.unreachable(to),
-      request: (request) => this.#service.answer(request),
+      request: (request) =>
+        request.kind === SNAPSHOT_REQUEST_KIND
+          ? this.#takeSnapshot(request)
+          : this.#service.answer(request),
     });
     this.#dial();
     const { clusterId } = await local.start();
     transport?.setClusterId(clusterId);
     this.ephemeral.start();
     this.#digestCheck?.start();
+    this.#history?.start();
     await this.#members?.coverEarlierWrites();
   }
 
@@ -192,13 +207,23 @@ export class Member {
   async stop(): Promise<void> {
     this.ephemeral.stop();
     this.#digestCheck?.stop();
+    this.#history?.stop();
+    this.backups?.stop();
     await this.broker.stop();
     this.#cancelLinger();
     await this.transport?.stop();
   }
 
+  async #takeSnapshot(request: PeerRequest): Promise<Uint8Array> {
+    // The sender tries again.
+    if (!(await this.#history?.admitsSnapshot(request.from)))
+      throw new Error('the logs were not compared');
+    return this.#service.answer(request);
+  }
+
   /** Role, leader or members changed. */
   #changed(): void {
+    if (this.local.leaderId === 0) this.#history?.forget();
     this.#dial();
     if (!this.#isIdentityRefused && this.local.raftStatus.isIdentityRefused) {
       this.#isIdentityRefused = true;

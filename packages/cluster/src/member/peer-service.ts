@@ -15,12 +15,14 @@ import type { PeerRequest } from '../transport/transport.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 import { CALL, decodeCall, encodeAnswer, encodeError } from '../transport/peer-calls.ts';
 import { digestFor } from './digest-check.ts';
+import { historyFor } from './history-check.ts';
 import type { DiskReports } from './disk-reports.ts';
 import { forwardCallOf } from './forward-counters.ts';
 import type { ForwardCounters } from './forward-counters.ts';
 import type {
   DigestCall,
   DiskCall,
+  HistoryCall,
   MembersCall,
   PayloadCall,
   PopCall,
@@ -102,6 +104,8 @@ export class PeerService {
         return this.#parts.ephemeral.answer(request);
       case CALL.DIGEST:
         return digestFor(local, decodeCall<DigestCall>(request), deadlineUs);
+      case CALL.HISTORY:
+        return Promise.resolve(historyFor(local, decodeCall<HistoryCall>(request)));
       case CALL.NODE_VIEW:
         return Promise.resolve(this.#parts.nodeView());
       default:

@@ -32,6 +32,8 @@ export const CALL = {
   EPHEMERAL: 9,
   /** The state digest at a log index: {@link DigestCall}. From peer protocol 2 on. */
   DIGEST: 10,
+  /** Entries of the log by content: {@link HistoryCall}. From peer protocol 2 on. */
+  HISTORY: 15,
 } as const;
 
 /** Room for the outcome of a push of 150 messages, or of an ack of 800. */
@@ -72,6 +74,11 @@ export interface TransferCall {
 /** Asks for the digest of the state that the log up to `index` leads to. */
 export interface DigestCall {
   readonly index: number;
+}
+
+/** Asks how far a peer's log reaches, and which entries it has at these indexes. */
+export interface HistoryCall {
+  readonly indexes: readonly number[];
 }
 
 /** A report of a disk. */

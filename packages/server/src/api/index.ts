@@ -1,6 +1,7 @@
 // The one route list. The router and the OpenAPI document are both built from it.
 
 import { ACK_API } from './ack/routes.ts';
+import { BACKUP_API } from './backup/routes.ts';
 import { CLUSTER_API } from './cluster/routes.ts';
 import { CONFIGURE_API } from './configure/routes.ts';
 import { CONSUMER_GROUPS_API } from './consumer-groups/routes.ts';
@@ -38,6 +39,7 @@ export const FEATURES: readonly Feature[] = [
   MAINTENANCE_API,
   QUOTAS_API,
   CLUSTER_API,
+  BACKUP_API,
   IDENTITY_API,
   NODE_API,
 ];

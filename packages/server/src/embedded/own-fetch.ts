@@ -5,6 +5,7 @@ import type { QueenOptions } from '@queen-ts/client';
 import type { CredentialSource } from '@queen-ts/cluster';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
+import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 
 /** Well below the time after which the broker closes an idle connection. */
@@ -27,6 +28,9 @@ export function ownFetch(credentials: CredentialSource): NonNullable<QueenOption
       status: response.statusCode ?? 0,
       headers: { get: (name) => response.headers[name]?.toString() ?? null },
       text: () => text(response),
+      get body() {
+        return Readable.toWeb(response);
+      },
     };
   };
 }

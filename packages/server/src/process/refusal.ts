@@ -1,5 +1,6 @@
 // Why a node did not start, as one line for the operator. An error that nobody foresaw keeps its stack.
 
+import { HistoryConflictError } from '@queen-ts/cluster';
 import { StorageError } from '@queen-ts/storage';
 import { ConfigError } from '../config/config-error.ts';
 
@@ -11,6 +12,11 @@ interface SettingNames {
 }
 
 const VARIABLES: SettingNames = { port: 'PORT', dir: 'QUEEN_RAFT_DIR', host: 'QUEEN_BIND_ADDR' };
+
+const HISTORY_REMEDY =
+  'Members were probably started from older copies of their data, and acknowledged messages may exist on one side only. ' +
+  'This node has stopped with its log unchanged. To keep its history: stop all other members, run `queen-ts recover --dir <its data directory>`, and add the others again with empty directories. ' +
+  'To keep the other history: move this data directory away and replace this member (docs/operating/backup.md#two-histories)';
 
 /** Something about the machine keeps the node from starting. The message is one line for the operator. */
 export class StartRefusal extends Error {
@@ -39,6 +45,7 @@ interface ListenError extends Error {
 export function refusalText(error: unknown, names: SettingNames = VARIABLES): string {
   if (error instanceof ConfigError || error instanceof StorageError) return error.message;
   if (error instanceof StartRefusal) return error.message;
+  if (error instanceof HistoryConflictError) return `${error.message}. ${HISTORY_REMEDY}`;
   if (isListenError(error)) {
     const host = error.address ?? error.hostname ?? '';
     const where = error.port === undefined ? host : `${host}:${error.port}`;

@@ -1,6 +1,7 @@
 // The life of the process: reads the configuration, starts a node, stops it in order when asked to, and
 // turns failures into an exit code. 0 after a signal, 1 after a refusal to start or a failure.
 
+import { HistoryConflictError } from '@queen-ts/cluster';
 import { StorageError } from '@queen-ts/storage';
 import { channel } from 'node:diagnostics_channel';
 import type { Logger } from 'pino';
@@ -98,6 +99,8 @@ function fail(log: Logger, error: unknown): never {
   const message = 'fatal error: this node is exiting';
   if (error instanceof StorageError)
     log.fatal({ code: error.code, reason: error.message }, message);
+  else if (error instanceof HistoryConflictError)
+    log.fatal({ reason: refusalText(error) }, message);
   else log.fatal({ err: error }, message);
   process.exit(1);
 }

@@ -156,6 +156,7 @@ async function serve(
     broker,
     admin,
     ephemeral,
+    backups: member.backups,
     clock: SYSTEM_CLOCK,
     rng,
     config,

@@ -1,0 +1,135 @@
+// `queen-ts backup create|verify|restore`.
+
+import { InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
+import { brokerCommand, withBroker } from '../../conventions/connection.ts';
+import type { ConnectionOptions } from '../../conventions/connection.ts';
+import { withExamples } from '../../conventions/help.ts';
+import { Output, withOutput } from '../../conventions/output.ts';
+import type { OutputOptions } from '../../conventions/output.ts';
+import { Progress } from '../../conventions/progress.ts';
+import { formatBytes } from '../../conventions/text.ts';
+import { parseName } from '../../conventions/values.ts';
+import type { CliContext } from '../../host.ts';
+import { copyBackup, openDestination } from './download.ts';
+import type { SavedBackup } from './download.ts';
+import { printAdvice, printReport, runOffline, serveCommand } from './offline.ts';
+import type { Contents } from './offline.ts';
+
+const MEBIBYTE = 1_048_576;
+const RATE_MIN = 0.1;
+const RATE_MAX = 1_000_000;
+const NODE_ID_MAX = 2 ** 31 - 1;
+
+interface BackupReport {
+  readonly backup: {
+    readonly startedAt: string;
+    readonly nodeId: number;
+    readonly release: string;
+    readonly sizeBytes: number;
+    readonly index: number;
+  };
+  readonly contents: Contents;
+}
+
+interface RestoreReport extends BackupReport {
+  readonly dir: string;
+  readonly nodeId: number;
+  readonly newClusterId: string;
+}
+
+/** Adds the commands. */
+export function addBackup(program: Command, context: CliContext): void {
+  const backup = program.command('backup').description('take, check and restore backups');
+  addCreate(backup, context);
+  addVerify(backup, context);
+  addRestore(backup, context);
+}
+
+function addCreate(parent: Command, context: CliContext): void {
+  const command = brokerCommand(parent, 'create', 'take a backup from any running member')
+    .argument('<file>', 'where to write it; - for standard output', parseName)
+    .option('--rate <MiB/s>', 'upper limit for the transfer (default: 64)', parseRate);
+  withExamples(command, [
+    'queen-ts backup create queen.backup --url http://queen-1:6632',
+    'queen-ts backup create - | gzip > queen.backup.gz',
+  ]).action((file: string, options: ConnectionOptions & { readonly rate?: number }) =>
+    withBroker(context, options, async ({ queen, out }) => {
+      const destination = await openDestination(context, file);
+      const progress = new Progress(context);
+      const chunks = queen.admin.backup({
+        bytesPerSecond: options.rate && Math.round(options.rate * MEBIBYTE),
+        signal: context.interrupts(),
+      });
+      let saved: SavedBackup;
+      try {
+        saved = await copyBackup(chunks, destination, (size) => progress.update(formatBytes(size)));
+      } finally {
+        progress.clear();
+        await destination.close();
+      }
+      const size = formatBytes(saved.sizeBytes);
+      if (file === '-') out.note(`Wrote a backup of ${size}.`);
+      else out.result({ file, ...saved }, `Wrote a backup of ${size} to ${file}.`);
+    }),
+  );
+}
+
+function addVerify(parent: Command, context: CliContext): void {
+  const command = withOutput(parent.command('verify'))
+    .description('check a backup without a broker, and show what it holds')
+    .argument('<file>', 'the backup; - for standard input', parseName);
+  withExamples(command, [
+    'queen-ts backup verify queen.backup',
+    'gunzip < queen.backup.gz | queen-ts backup verify -',
+  ]).action(async (file: string, options: OutputOptions) => {
+    const report = await runOffline<BackupReport>(context, { operation: 'verify', file });
+    if (report === undefined) return;
+    printReport(new Output(context, options), report, [['Backup', 'intact'], ...fieldsOf(report)]);
+  });
+}
+
+function addRestore(parent: Command, context: CliContext): void {
+  const command = withOutput(parent.command('restore'))
+    .description('write a new single-node cluster from a backup')
+    .argument('<file>', 'the backup; - for standard input', parseName)
+    .requiredOption('-d, --dir <path>', 'new or empty data directory', parseName)
+    .option('--node-id <id>', 'id of the node (default: QUEEN_RAFT_NODE_ID or 1)', parseNodeId);
+  withExamples(command, ['queen-ts backup restore queen.backup --dir data']).action(
+    async (
+      file: string,
+      options: OutputOptions & { readonly dir: string; readonly nodeId?: string },
+    ) => {
+      const { dir, nodeId } = options;
+      const variables = nodeId === undefined ? {} : { QUEEN_RAFT_NODE_ID: nodeId };
+      const request = { operation: 'restore', file, dir } as const;
+      const report = await runOffline<RestoreReport>(context, request, variables);
+      if (report === undefined) return;
+      const out = new Output(context, options);
+      printReport(out, report, fieldsOf(report));
+      printAdvice(context, out, [
+        `Restored as the new cluster ${report.newClusterId}. Start it with:`,
+        serveCommand(report),
+      ]);
+    },
+  );
+}
+
+function fieldsOf({ backup }: BackupReport): (readonly [string, unknown])[] {
+  return [
+    ['Taken', `${backup.startedAt} from node ${backup.nodeId}, release ${backup.release}`],
+    ['Size', formatBytes(backup.sizeBytes)],
+    ['Log index', backup.index],
+  ];
+}
+
+function parseRate(text: string): number {
+  const rate = Number(text);
+  if (rate >= RATE_MIN && rate <= RATE_MAX) return rate;
+  throw new InvalidArgumentError(`Use a number of MiB per second from ${RATE_MIN} to ${RATE_MAX}.`);
+}
+
+function parseNodeId(text: string): string {
+  if (/^[1-9]\d*$/.test(text) && Number(text) <= NODE_ID_MAX) return text;
+  throw new InvalidArgumentError(`Use a whole number from 1 to ${NODE_ID_MAX}.`);
+}

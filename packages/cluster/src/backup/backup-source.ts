@@ -1,0 +1,114 @@
+// Opens a backup on any member: a snapshot whose checkpoint contains every write acknowledged before
+// the call. One at a time per node, since an open snapshot keeps purged data on disk.
+
+import type { Clock } from '@queen-ts/base';
+import { readMaintenance } from '@queen-ts/engine';
+import { BrokerError } from '@queen-ts/protocol';
+import type { CheckpointStore, OutgoingSnapshot, SnapshotStore } from '@queen-ts/raft';
+import type { Broker } from '../broker.ts';
+import type { NodeBroker } from '../node-broker.ts';
+import { nodeFailed, nodeStopping, rebuilding } from '../refusals.ts';
+import type { Scheduler } from '../scheduler.ts';
+
+/** A piece is read without yielding, so its size bounds how long a request waits behind a backup. */
+const PIECE_BYTES = 131_072;
+
+/** How long writing the checkpoint may take. */
+const CHECKPOINT_US = 240_000_000;
+
+const POLL_US = 10_000;
+
+/** Parts of a {@link BackupSource}. */
+export interface BackupSourceParts {
+  readonly broker: Pick<Broker, 'read'>;
+  readonly local: Pick<NodeBroker, 'replica' | 'versions' | 'failure' | 'requestCheckpoint'>;
+  readonly checkpoints: Pick<CheckpointStore, 'newest'>;
+  readonly snapshots: Pick<SnapshotStore, 'open'>;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+}
+
+/** A backup that is being read. The next one can be opened once it is closed. */
+export interface OpenBackup extends Pick<OutgoingSnapshot, 'position' | 'next' | 'close'> {
+  /** The highest cluster version whose formats it may contain. */
+  readonly dataVersion: number;
+}
+
+/** The backups of one node. */
+export class BackupSource {
+  readonly #parts: BackupSourceParts;
+  #isBusy = false;
+  #isStopped = false;
+
+  constructor(parts: BackupSourceParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Rejects with `overloaded` while another backup is open, with `timeout`, and as a linearizable read does.
+   * @param deadlineUs until when to wait for a leader (monotonic).
+   */
+  async open(deadlineUs: number): Promise<OpenBackup> {
+    if (this.#isBusy) {
+      const message = 'this node is already sending a backup: wait for it, or ask another member';
+      throw new BrokerError('overloaded', message);
+    }
+    this.#isBusy = true;
+    try {
+      const { broker, local } = this.#parts;
+      // Any linearizable read leaves this node's state with everything acknowledged before it.
+      await broker.read(readMaintenance, { deadlineUs, from: 'leader' });
+      const { isCurrent, appliedIndex } = local.replica;
+      if (!isCurrent) throw rebuilding();
+      return this.#backupOf(await this.#snapshotFrom(appliedIndex));
+    } catch (error) {
+      this.#isBusy = false;
+      throw error;
+    }
+  }
+
+  /** Rejects a backup that waits for its checkpoint. Open ones end with the log. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  /** A snapshot that covers `index`. */
+  async #snapshotFrom(index: number): Promise<OutgoingSnapshot> {
+    const { local, checkpoints, snapshots, clock, scheduler } = this.#parts;
+    const giveUpUs = clock.monotonicUs() + CHECKPOINT_US;
+    local.requestCheckpoint(index);
+    for (;;) {
+      if (local.failure !== undefined) throw nodeFailed(local.failure);
+      if (this.#isStopped) throw nodeStopping();
+      if ((checkpoints.newest?.index ?? 0) >= index) break;
+      if (clock.monotonicUs() >= giveUpUs) {
+        throw new BrokerError('timeout', 'the checkpoint for the backup was not written in time');
+      }
+      await new Promise<void>((resolve) => void scheduler.after(POLL_US, resolve));
+    }
+    const unreadable = (cause?: unknown): BrokerError => {
+      const message = 'the checkpoint of this node cannot be read now: ask another member';
+      return new BrokerError('retry', message, { cause });
+    };
+    const snapshot = await snapshots.open(PIECE_BYTES).catch((cause: unknown) => {
+      throw unreadable(cause);
+    });
+    if (snapshot !== undefined && snapshot.position.index >= index) return snapshot;
+    // The store fell back to an older checkpoint.
+    await snapshot?.close();
+    throw unreadable();
+  }
+
+  #backupOf(snapshot: OutgoingSnapshot): OpenBackup {
+    let closing: Promise<void> | undefined;
+    return {
+      position: snapshot.position,
+      dataVersion: this.#parts.local.versions.range.min,
+      next: () => snapshot.next(),
+      close: () => {
+        if (closing === undefined) this.#isBusy = false;
+        return (closing ??= snapshot.close());
+      },
+    };
+  }
+}

@@ -1,0 +1,71 @@
+// Turns the data of one stopped member into a new cluster of one (ADR 0033). The result looks like a
+// member that has just installed a snapshot: one checkpoint, and a log that starts after it. The
+// checkpoint has a new cluster id, and the entries with the old one are only archive from then on.
+
+import { assert } from '@queen-ts/base';
+import type { Id128 } from '@queen-ts/base';
+import type { Engine } from '@queen-ts/engine';
+import { decodeMembership, encodeMembership, membershipOf } from '@queen-ts/raft';
+import type { CheckpointStore, LogStore, Membership } from '@queen-ts/raft';
+import { clusterIdOf } from '../load-state.ts';
+import type { BrokerOptions } from '../start-broker.ts';
+import { loadOffline } from './offline-state.ts';
+import type { OfflineParts } from './offline-state.ts';
+
+/** The stores of a member that is not running. */
+export interface StoppedMemberParts
+  extends OfflineParts, Pick<BrokerOptions, 'nodeId' | 'incarnation' | 'hardState' | 'openLog'> {
+  readonly checkpoints: CheckpointStore;
+}
+
+/** A member's data with its whole log applied. The caller closes engine and log. */
+export interface StoppedMember {
+  readonly engine: Engine;
+  readonly log: LogStore;
+  /** Up to here its disk says that the log is committed. */
+  readonly commitIndex: number;
+  /** Undefined if the log is empty. */
+  readonly membership: Membership | undefined;
+}
+
+/**
+ * Applies every entry, committed or not: the saved commit index lags, so any of them may have been
+ * acknowledged. Writes nothing.
+ */
+export async function loadStoppedMember(parts: StoppedMemberParts): Promise<StoppedMember> {
+  const stored = await loadOffline(parts);
+  const { engine, position } = stored;
+  let { membership } = stored;
+  const log = await parts.openLog((entry) => {
+    if (entry.type === 'command') engine.apply(entry);
+    if (entry.type === 'membership') membership = entry.head;
+  }, position);
+  const commitIndex = Math.max(parts.hardState.current.commitIndex, position.index);
+  return { engine, log, commitIndex, membership: membership && decodeMembership(membership) };
+}
+
+/**
+ * Makes the member the only voter of the cluster `clusterId`. Not atomic: the caller keeps nodes from
+ * starting on the data until this has resolved. After a crash, load the data and call it again.
+ */
+export async function refound(
+  { engine, log }: StoppedMember,
+  { nodeId: id, incarnation, hardState, checkpoints }: StoppedMemberParts,
+  clusterId: Id128,
+): Promise<void> {
+  assert(log.compact !== undefined, 'a log whose start cannot move');
+  const term = hardState.current.term + 1;
+  const index = log.lastIndex + 1;
+  const head = encodeMembership(membershipOf([{ id, role: 'voter', incarnation, address: '' }]));
+  await hardState.save({ term, votedFor: id, commitIndex: index - 1 });
+  await log.append([{ term, index, type: 'membership', head, payload: new Uint8Array(0) }]);
+  engine.replaceClusterId(clusterId);
+  const writer = await checkpoints.begin();
+  const frozen = engine.freeze();
+  for (const piece of frozen.pieces()) if (piece.length > 0) await writer.write(piece);
+  frozen.release();
+  const { digest } = frozen;
+  await writer.finish({ index, clusterId: clusterIdOf(engine), digest, membership: head });
+  // A node that joins must get the checkpoint as a snapshot: replaying the log would give it the old id.
+  await log.compact(index);
+}

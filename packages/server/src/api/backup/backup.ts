@@ -1,0 +1,54 @@
+// Handles a request for a backup: opens it, and responds with its stream.
+
+import { BrokerError, DEFAULT_TENANT, QueryError } from '@queen-ts/protocol';
+import { principalOf } from '../../auth/principal.ts';
+import { deadlineIn } from '../../edge.ts';
+import type { Edge } from '../../edge.ts';
+import { NO_STORE } from '../../http/answers.ts';
+import { queryOf } from '../../http/control.ts';
+import { socketSides } from '../../http/exchange.ts';
+import { VERSION } from '../../version.ts';
+import type { Handler } from '../route.ts';
+import { BackupStream } from './backup-stream.ts';
+
+/** Content type of a backup. */
+export const BACKUP_TYPE = 'application/octet-stream';
+
+/** Bounds of the rate. At the minimum a piece still leaves every two seconds. */
+export const BYTES_PER_SECOND = { min: 65_536, fallback: 67_108_864 } as const;
+
+/** Creates the handler. */
+export function backupHandler(edge: Edge): Handler {
+  return async (exchange) => {
+    // Access control refuses a tenant's token, but not a tenant that a proxy names in a header.
+    if (principalOf(exchange).tenant !== DEFAULT_TENANT) {
+      throw new BrokerError('forbidden', 'a backup holds all tenants: request it without a tenant');
+    }
+    const { min, fallback } = BYTES_PER_SECOND;
+    const bytesPerSecond = queryOf(exchange).unsigned('bytesPerSecond') ?? fallback;
+    if (bytesPerSecond < min) {
+      throw new QueryError(`query parameter bytesPerSecond must be at least ${min}`);
+    }
+    const { backups, clock, log } = edge;
+    if (backups === undefined) {
+      throw new BrokerError('not_supported', 'this broker keeps its data in memory: no backups');
+    }
+    const typed = { ...NO_STORE, 'Content-Type': BACKUP_TYPE };
+    if (exchange.req.method === 'HEAD') return new Response(null, { headers: typed });
+    const startedAt = new Date(clock.wallUs() / 1000).toISOString();
+    const backup = await backups.open(deadlineIn(edge, edge.config.statementTimeoutMs));
+    const { nodeId } = edge.admin.view();
+    const manifest = { startedAt, nodeId, release: VERSION, dataVersion: backup.dataVersion };
+    const outgoing = socketSides(exchange)?.outgoing;
+    const disconnect = outgoing && ((): void => void outgoing.destroy());
+    const stream = new BackupStream({ backup, manifest, bytesPerSecond, clock, log, disconnect });
+    // The client may have left while the checkpoint was written; nobody would read or cancel the body.
+    if (outgoing?.destroyed === true) stream.cancel();
+    outgoing?.once('close', () => stream.cancel());
+    const headers = {
+      ...typed,
+      'Content-Disposition': `attachment; filename="queen-${startedAt.replaceAll(/[-:]|\.\d+/g, '')}.backup"`,
+    };
+    return new Response(new ReadableStream(stream, { highWaterMark: 0 }), { headers });
+  };
+}

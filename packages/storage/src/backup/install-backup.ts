@@ -1,0 +1,31 @@
+// Puts the snapshot of a backup into a new data directory, the way a member installs one from its leader.
+
+import type { DataDirectory } from '../data-directory.ts';
+import { StorageError } from '../errors.ts';
+import type { BackupManifest } from './backup-file.ts';
+import type { BackupReader } from './backup-reader.ts';
+
+/**
+ * Reads the rest of a backup into `directory`, which must be new and whose log must not be open.
+ * Throws BACKUP_INVALID or STORAGE_FAILED.
+ */
+export async function installBackup(
+  directory: DataDirectory,
+  reader: BackupReader,
+  manifest: BackupManifest,
+): Promise<void> {
+  await directory.version.raise(manifest.dataVersion);
+  const log = await directory.openLog();
+  const incoming = await directory.snapshots.receive();
+  try {
+    for await (const piece of reader.pieces()) await incoming.accept(piece);
+    const { position } = await incoming.finish();
+    await directory.hardState.save({ term: position.term, votedFor: 0, commitIndex: 0 });
+    await log.install?.(position);
+  } catch (error) {
+    await incoming.abandon();
+    if (!(error instanceof StorageError) || error.code !== 'SNAPSHOT_INVALID') throw error;
+    // The summary starts with the path of `incoming/`, which means nothing to the operator.
+    throw reader.damaged(error.summary.replace(/^.*?incoming: /, ''));
+  }
+}
