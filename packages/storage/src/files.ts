@@ -5,8 +5,12 @@ import { dirname } from 'node:path';
 
 import { hasSystemCode } from './errors.ts';
 
-/** Makes the entries of `directory` durable: creations, renames and removals in it. */
+/**
+ * Makes the entries of `directory` durable: creations, renames and removals in it. Does nothing on
+ * Windows, which refuses to sync a directory (EPERM).
+ */
 export async function syncDirectory(directory: string): Promise<void> {
+  if (process.platform === 'win32') return;
   const handle = await open(directory, 'r');
   try {
     await handle.sync();
