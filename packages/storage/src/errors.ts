@@ -5,7 +5,7 @@
 export type StorageErrorCode =
   /** Files disagree with their checksums, their format or each other. The node must stop (I10). */
   | 'CORRUPTION'
-  /** A write, sync or close failed; the store accepts nothing any more (I11). See `cause`. */
+  /** A read, write, sync or close failed; the store accepts nothing any more (I11). See `cause`. */
   | 'STORAGE_FAILED'
   /** The wanted entries lie before `firstIndex`, or the wanted bytes were purged. */
   | 'LOG_COMPACTED'
@@ -54,6 +54,9 @@ const REMEDIES: Readonly<Record<StorageErrorCode, string>> = {
   NODE_MISMATCH: 'give this node its own directory and no files of another one',
 };
 
+const FILE_LIMIT_REMEDY =
+  'raise the open-file limit (ulimit -n) and restart the process; the data is not damaged';
+
 /** An operating or corruption error of the storage package. */
 export class StorageError extends Error {
   override readonly name = 'StorageError';
@@ -63,7 +66,7 @@ export class StorageError extends Error {
   readonly summary: string;
 
   constructor({ code, message, details, cause }: StorageErrorOptions) {
-    const remedy = REMEDIES[isDamage(cause) ? 'CORRUPTION' : code];
+    const remedy = remedyOf(code, cause);
     super(oneLine(`${message}; remedy: ${remedy}`), cause === undefined ? {} : { cause });
     this.code = code;
     this.details = details ?? {};
@@ -98,6 +101,14 @@ export function describeError(error: unknown): string {
 /** Whether `error` is a Node.js system error with this code, such as ENOENT. */
 export function hasSystemCode(error: unknown, code: string): boolean {
   return error instanceof Error && 'code' in error && error.code === code;
+}
+
+function remedyOf(code: StorageErrorCode, cause: unknown): string {
+  if (isDamage(cause)) return REMEDIES.CORRUPTION;
+  // LevelDB reports EMFILE and ENFILE only as text.
+  const isFileLimit =
+    code === 'STORAGE_FAILED' && /too many open files/i.test(describeError(cause));
+  return isFileLimit ? FILE_LIMIT_REMEDY : REMEDIES[code];
 }
 
 function oneLine(text: string): string {

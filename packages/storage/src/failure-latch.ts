@@ -27,12 +27,13 @@ export class FailureLatch {
     return this.#failure;
   }
 
-  /** Runs a read of `what`; damage found on the way is thrown as it is and ends all writing, too (I10). */
+  /** Runs a read of `what`; damage or an I/O error is thrown as it is and ends all writing, too (I10, I11). */
   verified<T>(what: string, read: () => T): T {
     try {
       return read();
     } catch (error) {
-      if (isDamage(error)) this.trip(`reading ${what}`, error);
+      const isIoError = error instanceof StorageError && error.code === 'STORAGE_FAILED';
+      if (isDamage(error) || isIoError) this.trip(`reading ${what}`, error);
       throw error;
     }
   }

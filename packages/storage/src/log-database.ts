@@ -29,6 +29,13 @@ const LOG_FORMAT_VERSION = 1;
  */
 export const WRITE_BUFFER_BYTES = 33_554_432;
 
+/**
+ * The I/O errors that mean damage: a table is gone, or a block lies beyond its mapped end. LevelDB gives
+ * the cause only as text, and `getSync` gives no code either.
+ */
+const DAMAGE_IO_ERROR =
+  /^IO error: .*(No such file or directory|Invalid argument|cannot find the file specified\.?)\s*$/;
+
 const ORIGIN_BYTES = 24;
 const LEVEL_OPTIONS = {
   keyEncoding: 'view',
@@ -108,9 +115,14 @@ export async function openLogDatabase(
   return level;
 }
 
-/** Whether LevelDB itself reports damage: a bad block, a missing or short file. */
+/**
+ * Whether LevelDB itself reports damage: a bad block, a missing or short file. Other I/O errors, such as
+ * a lack of file descriptors or memory, say nothing about the data.
+ */
 export function isLevelDamage(error: unknown): boolean {
-  return ['LEVEL_CORRUPTION', 'LEVEL_IO_ERROR', 'LEVEL_NOT_FOUND'].includes(levelCode(error));
+  if (['LEVEL_CORRUPTION', 'LEVEL_NOT_FOUND'].includes(levelCode(error))) return true;
+  const cause = error instanceof Error ? (error.cause ?? error) : undefined;
+  return cause instanceof Error && DAMAGE_IO_ERROR.test(cause.message);
 }
 
 /** LevelDB's error code of `error`, or of what caused it; empty if there is none. */

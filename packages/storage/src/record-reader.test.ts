@@ -1,4 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { isDamage } from './errors.ts';
+import { FailureLatch } from './failure-latch.ts';
 import { logKey, PAYLOAD_CHUNK_BYTES } from './keys.ts';
 import { RecordReader } from './record-reader.ts';
 import { encodeRecord } from './record.ts';
@@ -41,5 +43,37 @@ describe('kept headers', () => {
     for (let index = 2; index <= count; index++) reader.record(index);
     reader.header(1);
     expect(reads()).toBe(count);
+  });
+});
+
+describe('a failed read', () => {
+  function failureOf(error: Error, source: 'database' | 'guard' = 'database') {
+    const fail = (): never => {
+      throw error;
+    };
+    const guard = { check: source === 'guard' ? fail : () => {} };
+    const latch = new FailureLatch(() => {});
+    const read = () => new RecordReader({ getSync: fail }, 'log', guard).record(1);
+    expect(() => latch.verified('log', read)).toThrow(error.message);
+    return latch.failure!;
+  }
+
+  it.each([
+    ['database', 'IO error: log/000005.ldb: Too many open files', 'ulimit -n'],
+    ['guard', "EMFILE: too many open files, open 'log/000005.ldb'", 'ulimit -n'],
+    ['database', 'IO error: log/000005.ldb: Cannot allocate memory', 'check the disk'],
+    ['database', 'IO error: log/000005.ldb: Input/output error', 'check the disk'],
+  ] as const)('stops the store without a claim of damage: %s, %s', (source, text, remedy) => {
+    const failure = failureOf(new Error(text), source);
+    expect(isDamage(failure.cause)).toBe(false);
+    expect(failure.message).toContain(remedy);
+  });
+
+  it.each([
+    Object.assign(new Error('Corruption: bad block type'), { code: 'LEVEL_CORRUPTION' }),
+    new Error('IO error: log/000005.ldb: No such file or directory'),
+    new Error('IO error: log/000005.ldb: Invalid argument'),
+  ])('is damage for %s', (error) => {
+    expect(isDamage(failureOf(error).cause)).toBe(true);
   });
 });

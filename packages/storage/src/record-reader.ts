@@ -9,6 +9,7 @@ import { ChunkCache } from './chunk-cache.ts';
 import { corruption, describeError, StorageError } from './errors.ts';
 import { decodeHoles } from './holes.ts';
 import { HOLES_CHUNK, logKey, ORIGIN_INDEX, PAYLOAD_CHUNK_BYTES } from './keys.ts';
+import { isLevelDamage } from './log-database.ts';
 import { PurgeMap } from './purge-map.ts';
 import {
   checkPayloadChunk,
@@ -35,7 +36,7 @@ export interface ReadableDatabase {
   getSync(key: Uint8Array): Uint8Array | undefined;
 }
 
-/** Reads and verifies records; keeps recently used headers. */
+/** Reads and verifies records; keeps recently used headers. An I/O error is thrown as STORAGE_FAILED. */
 export class RecordReader {
   /** Which records were purged. */
   readonly purges: PurgeMap;
@@ -161,11 +162,15 @@ export class RecordReader {
   }
 
   #getValue(key: Uint8Array, index: number, chunk: number): Uint8Array | undefined {
-    this.#guard.check(index, chunk);
     try {
+      this.#guard.check(index, chunk);
       return this.#db.getSync(key);
     } catch (error) {
-      throw this.#damage(index, chunk, `LevelDB: ${describeError(error)}`, error);
+      if (error instanceof StorageError) throw error;
+      const what = describeError(error);
+      if (isLevelDamage(error)) throw this.#damage(index, chunk, `LevelDB: ${what}`, error);
+      const message = `${this.#path} record ${index} chunk ${chunk}: ${what}`;
+      throw new StorageError({ code: 'STORAGE_FAILED', message, cause: error });
     }
   }
 
