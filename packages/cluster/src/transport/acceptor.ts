@@ -72,7 +72,8 @@ export class Acceptor {
     const { promise, resolve, reject } = Promise.withResolvers<void>();
     this.#server.once('error', reject);
     this.#server.once('close', reject);
-    this.#server.listen({ host, port }, resolve);
+    // Without a host Node takes `::` too, but falls back to 0.0.0.0 on a system without IPv6.
+    this.#server.listen({ host: host === '::' ? undefined : host, port }, resolve);
     await promise;
     this.#server.off('error', reject);
     this.#server.off('close', reject);

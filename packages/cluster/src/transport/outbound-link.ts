@@ -14,6 +14,7 @@ import { DialerHandshake } from './handshake.ts';
 import type { HandshakeParts, HandshakeStep } from './handshake.ts';
 import { HandshakeSink } from './handshake-sink.ts';
 import { IncomingStream } from './incoming-stream.ts';
+import type { NameResolver } from './name-resolver.ts';
 import { dialPeer } from './peer-tls.ts';
 import type { PeerTls } from './peer-tls.ts';
 import type { ResponseFrame } from './request-codec.ts';
@@ -41,6 +42,7 @@ export interface OutboundLinkParts {
   readonly rng: Rng;
   readonly limits: TransportLimits;
   readonly tls: PeerTls | undefined;
+  readonly resolver: NameResolver;
 }
 
 /** Whom a link is for. */
@@ -204,12 +206,12 @@ export class OutboundLink {
       return;
     }
     this.#state = 'connecting';
-    const { handshake, limits, scheduler } = this.#parts;
+    const { handshake, limits, scheduler, resolver } = this.#parts;
     const dialer = new DialerHandshake(handshake, {
       ...this.#target,
       isAnswering: this.#target.isAnswering(),
     });
-    const dialed = dialPeer(target, this.#parts.tls);
+    const dialed = dialPeer({ ...target, lookup: resolver.lookup }, this.#parts.tls);
     const socket: FramedSocket = new FramedSocket(dialed.socket, {
       explain: dialed.explain,
       sink: new HandshakeSink((kind, body) => this.#stepHandshake(socket, dialer, kind, body)),

@@ -2,7 +2,7 @@
 // handshake, with its token, runs inside it unchanged (docs/format/peer-protocol.md).
 
 import { connect, isIP } from 'node:net';
-import type { Socket } from 'node:net';
+import type { LookupFunction, Socket } from 'node:net';
 import { checkServerIdentity, connect as connectTls } from 'node:tls';
 import type { TLSSocket } from 'node:tls';
 import type { HostPort } from './addresses.ts';
@@ -35,7 +35,10 @@ export interface Dialed {
 }
 
 /** Connects to a peer, with TLS if the mode says so. */
-export function dialPeer(target: HostPort, tls: PeerTls | undefined): Dialed {
+export function dialPeer(
+  target: HostPort & { readonly lookup: LookupFunction },
+  tls: PeerTls | undefined,
+): Dialed {
   if (tls === undefined || tls.mode === 'accept') return { socket: connect(target) };
   const name = tls.serverName ?? target.host;
   const socket = connectTls({

@@ -16,6 +16,8 @@ import type { LocalIdentity } from './handshake.ts';
 import type { Hello } from './handshake-codec.ts';
 import { InboundConnection } from './inbound-connection.ts';
 import { encodeMessage, splitAppend } from './message-codec.ts';
+import { NameResolver } from './name-resolver.ts';
+import type { HostLookup } from './name-resolver.ts';
 import type { OutboundLinkParts } from './outbound-link.ts';
 import { Peer } from './peer.ts';
 import type { PeerTls } from './peer-tls.ts';
@@ -64,6 +66,8 @@ export interface TcpTransportOptions {
   readonly rng: Rng;
   /** Unpredictable bytes, for nonces. */
   readonly randomBytes: (size: number) => Uint8Array;
+  /** Default: the system's resolver. */
+  readonly lookup?: HostLookup | undefined;
   readonly limits: TransportLimits;
   readonly onEvent: (event: TransportEvent) => void;
 }
@@ -73,6 +77,7 @@ export class TcpTransport implements Transport {
   readonly #options: TcpTransportOptions;
   readonly #self: LocalIdentity;
   readonly #acceptor: Acceptor;
+  readonly #resolver: NameResolver;
   readonly #peers = new Map<NodeId, Peer>();
   readonly #reaches = new Set<Reach>();
   readonly #counters: TransportCounters;
@@ -97,6 +102,7 @@ export class TcpTransport implements Transport {
     };
     this.#counters = new TransportCounters({ clock, limits, onEvent });
     this.#unreachable = new DeferredReports(scheduler, (id) => this.#handler?.unreachable(id));
+    this.#resolver = new NameResolver(options);
     this.#acceptor = new Acceptor({
       handshake: this.#handshakeParts,
       scheduler,
@@ -238,6 +244,7 @@ export class TcpTransport implements Transport {
     }
     this.#peers.clear();
     for (const reach of this.#reaches) reach.end();
+    this.#resolver.close();
     await this.#acceptor.close();
   }
 
@@ -251,7 +258,8 @@ export class TcpTransport implements Transport {
 
   get #linkParts(): OutboundLinkParts {
     const { clock, scheduler, rng, limits, tls } = this.#options;
-    return { handshake: this.#handshakeParts, clock, scheduler, rng, limits, tls };
+    const resolver = this.#resolver;
+    return { handshake: this.#handshakeParts, clock, scheduler, rng, limits, tls, resolver };
   }
 
   #armTick(): void {

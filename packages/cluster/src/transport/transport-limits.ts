@@ -32,6 +32,10 @@ export interface TransportLimits {
   readonly handshakesMax: number;
   /** Time for connecting and the handshake. */
   readonly handshakeUs: number;
+  /** The part of it that resolving a host name may take. */
+  readonly lookupUs: number;
+  /** A name whose lookup takes longer is dialed at its last known addresses. */
+  readonly staleAddressUs: number;
   /** How often a connection is probed and checked. */
   readonly pingUs: number;
   /** A control connection is dead after that many probes without a byte from the peer. */
@@ -58,6 +62,8 @@ export const TRANSPORT_LIMITS_DEFAULT: TransportLimits = {
   peersMax: 64,
   handshakesMax: 64,
   handshakeUs: 3_000_000,
+  lookupUs: 2_000_000,
+  staleAddressUs: 250_000,
   pingUs: 500_000,
   controlSilentPingsMax: 6,
   bulkSilentPingsMax: 30,

@@ -6,6 +6,7 @@ import { toNodeId } from '@queen-ts/raft';
 import type { NodeId } from '@queen-ts/raft';
 import { vi } from 'vitest';
 import type { PeerAddress } from '../addresses.ts';
+import type { HostLookup } from '../name-resolver.ts';
 import type { PeerTls } from '../peer-tls.ts';
 import { TcpTransport } from '../tcp-transport.ts';
 import { TRANSPORT_LIMITS_DEFAULT } from '../transport-limits.ts';
@@ -36,6 +37,7 @@ export interface TcpNodeOptions {
   readonly versions?: VersionRange;
   readonly tls?: PeerTls | undefined;
   readonly advertise?: string;
+  readonly lookup?: HostLookup;
 }
 
 /** A transport and everything around it in reach. */
@@ -57,6 +59,7 @@ export class TcpNode {
       listen: { host: '127.0.0.1', port: options.port ?? 0 },
       peers: options.peers ?? [],
       tls: options.tls,
+      lookup: options.lookup,
       ...(options.advertise !== undefined && { advertise: options.advertise }),
       versions: options.versions ?? ALL_VERSIONS,
       clock: this.time,
