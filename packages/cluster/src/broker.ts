@@ -67,6 +67,11 @@ export interface BrokerStatus {
   readonly lastIndex: number;
   readonly commitIndex: number;
   readonly appliedIndex: number;
+  /**
+   * What this node must have applied to have caught up after its start or an absence; undefined while no
+   * leader has told it.
+   */
+  readonly catchUpIndex: number | undefined;
   /** Set once the node stopped for good; the process is about to exit. */
   readonly failure: string | undefined;
   readonly parkedPops: number;

@@ -8,6 +8,9 @@ import type { Message, NodeId, RaftNode, SoftState } from '@queen-ts/raft';
 import { LeaderClock, LogTime } from './leader-clock.ts';
 import type { Replica } from './replica.ts';
 
+/** A member that has not heard a leader for this long no longer knows how far behind it is. */
+const CONTACT_GAP_US_MAX = 3_000_000;
+
 /** Parts of a {@link Leadership}; all owned by the broker. */
 export interface LeadershipParts {
   readonly raft: RaftNode;
@@ -23,6 +26,9 @@ export class Leadership {
   /** When the leader was last heard, in monotonic time. */
   #heardUs = 0;
   #heardCommitIndex = 0;
+  /** When any leader was last heard, or this node last led, in monotonic time. */
+  #contactUs = 0;
+  #catchUpIndex: number | undefined;
   /** A transfer was started in this leadership: the core may refuse proposals. */
   #mayTransfer = false;
   /** Set while this node leads and contains its whole log: it may plan. */
@@ -77,6 +83,22 @@ export class Leadership {
     return Math.max(this.#heardCommitIndex, this.#parts.raft.status.commitIndex);
   }
 
+  /**
+   * What this node must have applied to have caught up: the first commit index that it heard after its
+   * start or an absence, or the end of a snapshot that it needs. Undefined while it has heard only
+   * heartbeats, which carry no index; a member that waits for a snapshot gets nothing else.
+   */
+  get catchUpIndex(): number | undefined {
+    return this.isLeader ? 0 : this.#catchUpIndex;
+  }
+
+  /** A leader offers a snapshot up to `index`, which this node needs. */
+  snapshotOffered(index: number): void {
+    this.#noteContact();
+    this.#heardCommit(index);
+    this.#catchUpIndex = Math.max(this.#catchUpIndex ?? 0, index);
+  }
+
   /** A leader serves once it may plan; another member as soon as there is a leader. */
   get isServing(): boolean {
     return this.#soft.role === 'leader' ? this.isReadyToPlan() : this.#soft.leaderId !== 0;
@@ -91,10 +113,18 @@ export class Leadership {
   /** A message arrived: it may tell of the log's time. */
   arrived(message: Message): void {
     if (message.from === this.#soft.leaderId) this.#heardUs = this.#parts.clock.monotonicUs();
+    if (message.kind === 'append' || message.kind === 'heartbeat') this.#noteContact();
+    if (message.kind === 'append') this.#catchUpIndex ??= message.commitIndex;
     // What any leader says to be committed is, whoever leads now.
     if (message.kind === 'append') this.#heardCommit(message.commitIndex);
     if (message.kind === 'snapshot') this.#heardCommit(message.snapshot.index);
     this.#logTime.arrived(message);
+  }
+
+  #noteContact(): void {
+    const nowUs = this.#parts.clock.monotonicUs();
+    if (nowUs - this.#contactUs > CONTACT_GAP_US_MAX) this.#catchUpIndex = undefined;
+    this.#contactUs = nowUs;
   }
 
   #heardCommit(index: number): void {
@@ -132,6 +162,7 @@ export class Leadership {
     const { term } = this.#soft;
     const leadsOn = state.role === 'leader' && state.term === term;
     if (state.leaderId !== this.#soft.leaderId) this.#heardUs = this.#parts.clock.monotonicUs();
+    if (this.isLeader) this.#contactUs = this.#parts.clock.monotonicUs();
     this.#soft = state;
     if (leadsOn || this.#clock === undefined) return false;
     this.#logTime.know(this.#clock.runningUs(), term);

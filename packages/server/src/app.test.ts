@@ -52,6 +52,8 @@ describe('GET /health', () => {
     ['leader_unreachable', { isLeaderReachable: false }, {}],
     ['apply_lag', {}, { commitIndex: 1011 }],
     ['apply_lag', { knownCommitIndex: 1011 }, {}],
+    ['catching_up', {}, { catchUpIndex: 11 }],
+    ['catching_up', {}, { catchUpIndex: undefined }],
   ] as const)('is 503 with the reason %s', async (reason, view, status) => {
     const { app, admin, broker } = testEdge();
     admin.view = () => ({ ...loneNodeView(), ...view });
@@ -59,6 +61,14 @@ describe('GET /health', () => {
     const answer = await app.request('/health');
     expect(answer.status).toBe(503);
     expect(await answer.json()).toMatchObject({ reason });
+  });
+
+  test('asks the leader for the commit index if it has not heard one', async () => {
+    const { app, admin, broker } = testEdge();
+    broker.statusFields = { catchUpIndex: undefined, appliedIndex: 11 };
+    expect((await app.request('/health')).status).toBe(200);
+    admin.leaderView = () => Promise.reject(new Error('no leader'));
+    expect((await app.request('/health')).status).toBe(503);
   });
 
   test('is 200 at the edge of both bounds', async () => {

@@ -45,6 +45,8 @@ export interface LogUpkeepParts {
   readonly isDiskFull: () => boolean;
   /** The state now, outside of any cycle; undefined while there is none. */
   readonly state: () => JudgedState | undefined;
+  /** A leader offers a snapshot up to this index, and this node needs it. */
+  readonly snapshotOffered: (index: number) => void;
   /** A complete snapshot is about to be handed to the core. */
   readonly snapshotArrived: (message: SnapshotMessage) => void;
   /** Makes the driver look at what the core wants done. */

@@ -27,6 +27,8 @@ export interface SnapshotReceiverParts {
   readonly limits: LogLimits;
   /** Whether a snapshot up to this index would tell this node anything new. */
   readonly isWanted: (index: number) => boolean;
+  /** Called with the index of each offer that is wanted. */
+  readonly snapshotOffered?: (index: number) => void;
   /** Hands it to the core; returns whether the core takes it, which installs it. */
   readonly take: (message: SnapshotMessage) => boolean;
   /** Called when writing failed: the node must stop (I11). */
@@ -123,6 +125,7 @@ export class SnapshotReceiver {
     const known = this.#transfer;
     if (known?.isTaken === true) return { status: 'busy', next: 0 };
     if (!isWanted(offer.position.index)) return { status: 'done', next: 0 };
+    this.#parts.snapshotOffered?.(offer.position.index);
     if (known?.from === from && known.offer.transfer === offer.transfer) {
       return { status: 'go', next: known.next };
     }

@@ -100,6 +100,30 @@ describe('a member that was away while the log was cut', () => {
     expect(log.firstIndex).toBeGreaterThan(1);
   });
 
+  it('has not caught up at any moment before the snapshot is installed', async () => {
+    const cluster = await TestCluster.start(EAGER, { ...SHORT, sendBytesPerSecond: 20_000 });
+    const away = await leaveBehind(cluster);
+    await cluster.time.pass(4_000_000);
+    const broker = cluster.brokers.get(away)!;
+    const { commitIndex } = broker.status();
+    const hasCaughtUp = (): boolean => {
+      const { leaderId, appliedIndex, catchUpIndex = Infinity } = broker.status();
+      return leaderId !== 0 && appliedIndex >= catchUpIndex;
+    };
+    cluster.isolated.delete(away);
+    let receiving = 0;
+    for (let step = 0; step < 2000 && !hasCaughtUp(); step += 1) {
+      if (broker.status().log.isReceivingSnapshot) {
+        receiving += 1;
+        expect(broker.knownCommitIndex).toBeGreaterThan(commitIndex + 1);
+      }
+      await cluster.time.pass(10_000);
+    }
+    expect(receiving).toBeGreaterThan(10);
+    expect(hasCaughtUp()).toBe(true);
+    expect(broker.status().log.snapshotsInstalledTotal).toBe(1);
+  });
+
   it('goes on where it was after the connection broke', async () => {
     const cluster = await TestCluster.start(EAGER, SHORT);
     const away = await leaveBehind(cluster);

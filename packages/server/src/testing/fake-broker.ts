@@ -91,6 +91,7 @@ export class FakeBroker implements Broker {
       lastIndex: 12,
       commitIndex: 11,
       appliedIndex: 10,
+      catchUpIndex: 0,
       failure: undefined,
       parkedPops: 5,
       waitingReads: 6,

@@ -9,6 +9,9 @@ import { VERSION } from '../../version.ts';
 /** A node whose leader had no quorum for longer than this, as far as it knows, is not ready. */
 const QUORUM_AGE_MS_MAX = 5000;
 
+/** How long a probe waits for the leader's commit index; less than probes usually wait themselves. */
+const LEADER_WAIT_US = 800_000;
+
 /** Why a node is not ready. */
 type Unready =
   | 'starting'
@@ -30,13 +33,16 @@ export function healthWhileLoading(): Response {
 }
 
 /** 200 when this node can serve, 503 with the reason otherwise. */
-export function health({ broker, admin, config }: Edge, { isServing }: Serving): Response {
+export async function health(edge: Edge, { isServing }: Serving): Promise<Response> {
+  const { broker, admin, config } = edge;
+  const catchUpIndex = isServing ? await catchUpIndexOf(edge) : 0;
   const status = broker.status();
   const view = admin.view();
   const raft = raftView(status, view);
   // What it waits for says more than that it waits.
   const unready = unreadiness(status, view, raft.lagEntries > config.readyLagEntriesMax);
-  const reason = unready ?? (isServing ? undefined : 'starting');
+  const behind = status.appliedIndex < catchUpIndex ? 'catching_up' : undefined;
+  const reason = unready ?? (isServing ? behind : 'starting');
   const body = {
     status: reason === undefined ? 'healthy' : 'settling',
     ...(reason === undefined ? {} : { reason }),
@@ -45,6 +51,16 @@ export function health({ broker, admin, config }: Edge, { isServing }: Serving):
     raft,
   };
   return json(body, reason === undefined ? 200 : 503);
+}
+
+/** Asks the leader if it has not said so by itself: an idle leader sends only heartbeats. */
+async function catchUpIndexOf({ broker, admin, clock }: Edge): Promise<number> {
+  const { catchUpIndex } = broker.status();
+  if (catchUpIndex !== undefined) return catchUpIndex;
+  const leader = await admin
+    .leaderView(clock.monotonicUs() + LEADER_WAIT_US)
+    .catch(() => undefined);
+  return leader?.commitIndex ?? Infinity;
 }
 
 function unreadiness(status: BrokerStatus, view: NodeView, isBehind: boolean): Unready | undefined {

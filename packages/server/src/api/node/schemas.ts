@@ -28,6 +28,7 @@ export const Health = z.object({
       'leader_unreachable',
       'quorum_lost',
       'apply_lag',
+      'catching_up',
     ])
     .optional()
     .describe('Why the node is not ready.'),
