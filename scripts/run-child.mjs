@@ -8,6 +8,9 @@ const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'];
 /** A signal to our process group reaches this process once more through npm; the child needs one. */
 const SAME_SIGNAL_MS = 500;
 const PARENT_POLL_MS = 500;
+/** LevelDB maps its tables into memory, and a process cannot handle this signal itself. */
+const BUS_ERROR =
+  'queen-ts: the process died of SIGBUS: a memory-mapped file could not be read. Check the disk, and that nothing else changes the data directory; the next start checks the files.';
 const FIRST_ANCESTRY = npmAncestry();
 
 /**
@@ -36,6 +39,8 @@ export async function runChild(command, args, { onSpawn, onMessage, ...options }
     if (signal === 'SIGINT' && process.stdin.isTTY) return;
     if (Date.now() - (lastAt.get(signal) ?? 0) < SAME_SIGNAL_MS) return;
     lastAt.set(signal, Date.now());
+    // Windows cannot send signals: `kill` terminates at once. Its console has told the child already.
+    if (process.platform === 'win32' && signal !== 'SIGTERM') return;
     child.kill(signal);
   };
   for (const signal of SIGNALS) process.on(signal, forward);
@@ -51,7 +56,9 @@ export async function runChild(command, args, { onSpawn, onMessage, ...options }
       child.once('close', (code, signal) => resolve(code ?? 128 + constants.signals[signal]));
     });
     if (child.pid !== undefined) onSpawn?.(child.pid);
-    return { exitCode: await ended, output: Buffer.concat(output).toString() };
+    const exitCode = await ended;
+    if (child.signalCode === 'SIGBUS') console.error(BUS_ERROR);
+    return { exitCode, output: Buffer.concat(output).toString() };
   } finally {
     clearInterval(parentPoll);
     for (const signal of SIGNALS) process.off(signal, forward);

@@ -500,3 +500,22 @@ describe.each(PROTOCOLS)('close ($name)', (it) => {
     await client.ended();
   });
 });
+
+describe('the Host header', () => {
+  beforeEach(() => void (protocol = PROTOCOLS[0]!));
+
+  test.each([
+    ['[fd00:0:0::1]:6632', 200],
+    ['[FD00:0000::0001]', 200],
+    ['[::ffff:127.0.0.1]:6632', 200],
+    ['127.1:80', 200],
+    ['Queen-0:', 200],
+    ['[fd00::1::2]:6632', 400],
+    ['user@queen-0', 400],
+    ['queen-0/path', 400],
+  ])('%s gets %i', async (host, status) => {
+    const client = await (await serve()).connect();
+    await client.send(`GET /wait HTTP/1.1\r\nHost: ${host}\r\n\r\n`);
+    expect((await client.answer()).status).toBe(status);
+  });
+});

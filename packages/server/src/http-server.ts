@@ -13,6 +13,7 @@ import {
   refuseExpectation,
   refuseWithoutHost,
 } from './http/broken-request.ts';
+import { normalizeHostHeader } from './http/host-header.ts';
 import { LongWaits } from './http/long-waits.ts';
 import type { LongWaitLimits } from './http/long-waits.ts';
 import { TlsListener } from './tls/tls-listener.ts';
@@ -29,8 +30,8 @@ export interface HttpLimits {
   readonly checkIntervalMs: number;
   /** More connections are answered 503 and closed. */
   readonly connectionsMax: number;
-  /** With TLS that 503 costs a handshake: only this many further connections get one. */
-  readonly tlsOverflowMax: number;
+  /** That 503 holds a descriptor for a moment: only this many further connections get one. */
+  readonly overflowMax: number;
   /** When exchanges that wait long go to sleep. */
   readonly longWaits: LongWaitLimits;
 }
@@ -42,7 +43,7 @@ export const HTTP_LIMITS_DEFAULT: HttpLimits = {
   keepAliveTimeoutMs: 75_000,
   checkIntervalMs: 5_000,
   connectionsMax: 60_000,
-  tlsOverflowMax: 1024,
+  overflowMax: 1024,
   longWaits: { awakeMax: 64, sleepAfterMs: 50 },
 };
 
@@ -62,6 +63,8 @@ interface ListenOptions {
   readonly host: string;
   /** With it the port speaks only HTTPS. */
   readonly tls?: CredentialSource | undefined;
+  /** Called for each connection beyond the limit. */
+  readonly onRefused?: () => void;
 }
 
 /** An HTTP server that listens. */
@@ -71,6 +74,7 @@ export class HttpServer {
   readonly #waits: LongWaits;
   #fetch: FetchCallback;
   #tls: TlsListener | undefined;
+  #onRefused: (() => void) | undefined;
   #connectionCount = 0;
   #isClosing = false;
 
@@ -92,7 +96,10 @@ export class HttpServer {
       if (this.#waits.isWaking) void resume(incoming, outgoing);
       // A refused connection: nobody would hear what became of it.
       else if (!incoming.socket.writable) return;
-      else if (!refuseWithoutHost(incoming, outgoing)) void listener(incoming, outgoing);
+      else if (!refuseWithoutHost(incoming, outgoing)) {
+        normalizeHostHeader(incoming.headers);
+        void listener(incoming, outgoing);
+      }
     };
     this.#server = createServer(
       {
@@ -106,6 +113,8 @@ export class HttpServer {
       },
       answer,
     );
+    this.#server.maxConnections = limits.connectionsMax + limits.overflowMax;
+    this.#server.on('drop', () => this.#onRefused?.());
     this.#waits = new LongWaits(this.#server, limits.longWaits);
     // Whoever reads the body says «100 Continue» first: a refused body is never sent at all.
     this.#server.on('checkContinue', answer);
@@ -130,18 +139,18 @@ export class HttpServer {
   }
 
   /** Starts to listen; rejects when the address is not available. Returns where it listens. */
-  listen({ tls, ...options }: ListenOptions): Promise<AddressInfo> {
+  listen({ tls, host, port, onRefused }: ListenOptions): Promise<AddressInfo> {
     const server = this.#server;
+    this.#onRefused = onRefused;
     if (tls !== undefined) {
-      const { headersTimeoutMs, connectionsMax, tlsOverflowMax } = this.#limits;
       this.#tls = new TlsListener(server, tls, {
-        handshakeTimeoutMs: headersTimeoutMs,
-        socketsMax: connectionsMax + tlsOverflowMax,
+        handshakeTimeoutMs: this.#limits.headersTimeoutMs,
       });
     }
     return new Promise((resolve, reject) => {
       server.once('error', reject);
-      server.listen({ ...options, backlog: BACKLOG }, () => {
+      // Without a host Node takes `::` too, but falls back to 0.0.0.0 on a system without IPv6.
+      server.listen({ host: host === '::' ? undefined : host, port, backlog: BACKLOG }, () => {
         server.off('error', reject);
         resolve(server.address() as AddressInfo);
       });
@@ -175,6 +184,7 @@ export class HttpServer {
     if (this.#waits.isWaking) return;
     if (this.#connectionCount >= this.#limits.connectionsMax) {
       refuseConnection(socket);
+      this.#onRefused?.();
       return;
     }
     this.#connectionCount += 1;
@@ -190,7 +200,7 @@ function createListener(
 ): (incoming: IncomingMessage, outgoing: ServerResponse) => Promise<void> {
   return getRequestListener(fetch, {
     overrideGlobalObjects,
-    // HTTP/1.0 clients send no Host; nothing here depends on it.
+    // HTTP/1.0 clients send no Host.
     hostname: 'localhost',
     // What is left of a body is handled where it is refused.
     autoCleanupIncoming: false,

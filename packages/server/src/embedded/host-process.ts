@@ -5,6 +5,7 @@ import type { Logger } from 'pino';
 import type { Config } from '../config/config.ts';
 import type { Environment } from '../config/environment.ts';
 import { settingsWithoutEffect } from '../config/unsupported.ts';
+import { LogSink } from '../process/log-sink.ts';
 import { createLog } from '../process/log.ts';
 import { nodeVersionProblem } from '../process/node-version.ts';
 
@@ -38,9 +39,9 @@ export function environmentOf(
 export function openHostLog(
   config: Config,
   environment: Environment,
-  write: (line: string) => void = (line) => void process.stderr.write(line),
+  write?: (line: string) => void,
 ): Logger {
-  const log = createLog(config, { write });
+  const log = createLog(config, write === undefined ? new LogSink(process.stderr) : { write });
   const names = settingsWithoutEffect(environment);
   if (names.length > 0) log.warn({ names }, 'settings without effect in this build');
   return log;

@@ -1,9 +1,10 @@
-// The log: pino, as JSON or as one readable line a record. Written synchronously, because the last
-// lines before an exit are the ones that matter; nothing on a hot path logs.
+// The log: pino, as JSON or as one readable line a record. Each line goes to the sink at once,
+// because the last lines before an exit are the ones that matter; nothing on a hot path logs.
 
 import { pino } from 'pino';
 import type { Logger } from 'pino';
 import type { Config } from '../config/config.ts';
+import { LogSink } from './log-sink.ts';
 
 /** Receives finished lines. */
 export interface LineSink {
@@ -25,7 +26,7 @@ const FIXED_FIELDS: ReadonlySet<string> = new Set(['level', 'time', 'msg', 'node
 /** Opens the log of a node. `sink` defaults to standard output. */
 export function createLog(
   config: Pick<Config, 'logLevel' | 'logJson' | 'nodeId'>,
-  sink: LineSink = standardOutput(),
+  sink: LineSink = new LogSink(process.stdout),
 ): Logger {
   const { logLevel, logJson, nodeId } = config;
   const options = {
@@ -33,15 +34,12 @@ export function createLog(
     base: { nodeId },
     timestamp: pino.stdTimeFunctions.isoTime,
   };
-  return pino(options, logJson ? sink : { write: (line) => sink.write(readableLine(line)) });
-}
-
-function standardOutput(): LineSink {
-  const destination = pino.destination({ dest: 1, sync: true });
-  destination.on('error', () => {
-    // Nobody reads the log any more, and there is no other place to say so: the broker goes on.
-  });
-  return destination;
+  const log = pino(options, { write: (line) => sink.write(logJson ? line : readableLine(line)) });
+  if (sink instanceof LogSink) {
+    sink.onDropped = (droppedCount) =>
+      log.warn({ droppedCount }, 'log lines were dropped: their reader did not keep up');
+  }
+  return log;
 }
 
 /** Turns a JSON record into `time LEVEL message field=value …`, and a stack below if it has one. */

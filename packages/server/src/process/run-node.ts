@@ -10,6 +10,8 @@ import type { Config } from '../config/config.ts';
 import { readDataDirectory } from '../config/data-directory.ts';
 import { settingsWithoutEffect } from '../config/unsupported.ts';
 import { banner, isLoopback, localUrl } from './banner.ts';
+import { standardOutputSink } from './log-sink.ts';
+import type { LogSink } from './log-sink.ts';
 import { createLog } from './log.ts';
 import { refusalText } from './refusal.ts';
 import { startNode } from './start-node.ts';
@@ -19,24 +21,28 @@ import type { StopSignals } from './stop-signals.ts';
 /** The least that RFC 7518 allows for HS256. */
 const SECRET_BYTES_MIN = 32;
 
+/** How long a graceful exit waits for a slow reader of the log. */
+const FLUSH_MS_MAX = 1000;
+
 /** Runs a node until a signal or a failure ends the process. */
 export async function runNode(stop: StopSignals): Promise<void> {
+  const sink = standardOutputSink();
   let config: Config;
   let log: Logger;
   let node: RunningNode | undefined;
   let isRunning = false;
-  const onFailure = (error: unknown): void => (isRunning ? fail(log, error) : refuse(error));
+  const onFailure = (error: unknown): void => (isRunning ? fail(log, sink, error) : refuse(error));
   process.on('uncaughtException', onFailure);
   process.on('unhandledRejection', onFailure);
   try {
     config = readConfig(process.env);
-    log = createLog(config);
+    log = createLog(config, sink);
     stop.logTo(log);
     node = await startNode(config, { log, onFailure, signal: stop.signal });
   } catch (error) {
     refuse(error);
   }
-  if (node === undefined) return ended(log);
+  if (node === undefined) return ended(log, sink);
   isRunning = true;
   announce(node, config, log);
   // The `queen-ts` launcher subscribes to this (scripts/launcher-link.mjs).
@@ -45,9 +51,9 @@ export async function runNode(stop: StopSignals): Promise<void> {
   try {
     await node.stop();
   } catch (error) {
-    fail(log, error);
+    fail(log, sink, error);
   }
-  ended(log);
+  await ended(log, sink);
 }
 
 function aborted(signal: AbortSignal): Promise<void> {
@@ -58,8 +64,9 @@ function aborted(signal: AbortSignal): Promise<void> {
 }
 
 /** Ends a process that has stopped in order. */
-function ended(log: Logger): never {
+async function ended(log: Logger, sink: LogSink): Promise<never> {
   log.info('stopped');
+  await sink.flushed(FLUSH_MS_MAX);
   process.exit(0);
 }
 
@@ -95,12 +102,13 @@ function announce(node: RunningNode, config: Config, log: Logger): void {
 }
 
 /** Ends the process: nothing may be acknowledged any more. */
-function fail(log: Logger, error: unknown): never {
+function fail(log: Logger, sink: LogSink, error: unknown): never {
   const message = 'fatal error: this node is exiting';
   if (error instanceof StorageError)
     log.fatal({ code: error.code, reason: error.message }, message);
   else if (error instanceof HistoryConflictError)
     log.fatal({ reason: refusalText(error) }, message);
   else log.fatal({ err: error }, message);
+  if (sink.isBehind) process.stderr.write(`queen-ts: ${message}: ${refusalText(error)}\n`);
   process.exit(1);
 }

@@ -24,6 +24,7 @@ import { addForwarding } from '../metrics/forwarding.ts';
 import { createRegistry } from '../metrics/registry.ts';
 import { openTls } from '../tls/node-tls.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
+import { fitToFileLimit, readFileLimit } from './file-limit.ts';
 import { nodeIdOf, openMember } from './open-member.ts';
 import { peerListenRefusal } from './refusal.ts';
 import { createLoadingApp, createWaitingApp } from './starting-app.ts';
@@ -36,6 +37,9 @@ const CLOSE_GRACE_MS = 8_500;
 
 /** How long a member that stops waits for requests that other members answer. */
 const DRAIN_MS = 4_000;
+
+/** Least time between two warnings about refused connections. */
+const REFUSED_WARNING_MS = 60_000;
 
 /** What a node tells its owner. */
 export interface NodeOptions {
@@ -78,15 +82,18 @@ export async function startNode(
   const { isEmbedded = false } = options;
   refuseWrongClock(Date.now());
   const accessControl = new AccessControl(config, SYSTEM_CLOCK, log);
+  const fileLimit = readFileLimit();
+  const limits = fitToFileLimit(HTTP_LIMITS_DEFAULT, fileLimit);
   const server = new HttpServer(
     createLoadingApp({ log, crash, counters: new EdgeCounters() }, accessControl).fetch,
-    HTTP_LIMITS_DEFAULT,
+    limits,
     !isEmbedded,
   );
   const tls = await openTls(config, log);
   try {
     const { port, bindAddress: host } = config;
-    const address = await server.listen({ port, host, tls: tls.client });
+    const onRefused = refusedWarning(log, { connectionsMax: limits.connectionsMax, fileLimit });
+    const address = await server.listen({ port, host, tls: tls.client, onRefused });
     return await openNode(config, { ...options, signal, server, address, tls, accessControl });
   } catch (error) {
     tls.close();
@@ -243,6 +250,23 @@ async function startMember(member: Member, log: Logger): Promise<void> {
   } finally {
     endNotice();
   }
+}
+
+/** Returns a function that warns of refused connections, at most once a minute. */
+function refusedWarning(
+  log: Logger,
+  limits: { readonly connectionsMax: number; readonly fileLimit: number },
+): () => void {
+  const isLowered = limits.connectionsMax < HTTP_LIMITS_DEFAULT.connectionsMax;
+  const remedy = isLowered
+    ? 'raise the open-file limit (ulimit -n)'
+    : 'spread them over more nodes';
+  let warnedMs = -Infinity;
+  return () => {
+    if (performance.now() - warnedMs < REFUSED_WARNING_MS) return;
+    warnedMs = performance.now();
+    log.warn(limits, `refusing connections beyond the limit: ${remedy}`);
+  };
 }
 
 /** Whether a start was broken off; storage wraps what its callers throw. */

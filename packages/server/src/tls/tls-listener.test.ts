@@ -73,7 +73,7 @@ test('unfinished handshakes do not delay a graceful shutdown', async () => {
 });
 
 test('unfinished handshakes are limited in number, and free their place', async () => {
-  const { port } = await serve({ connectionsMax: 1, tlsOverflowMax: 1 });
+  const { port } = await serve({ connectionsMax: 1, overflowMax: 1 });
   const [first] = [await stall(port, []), await stall(port, [0x16, 0x03])];
   await expect(RawClient.open(port, HTTPS.ca)).rejects.toMatchObject({ code: 'ECONNRESET' });
   first.destroy();

@@ -1,5 +1,5 @@
 // TLS on the client port: takes over the connections that an HTTP server accepts, and gives each back
-// after its handshake. Until then a connection is bounded in time, and all of them in number.
+// after its handshake. Until then a connection is bounded in time.
 
 import { TlsTerminator } from '@queen-ts/cluster';
 import type { CredentialSource } from '@queen-ts/cluster';
@@ -12,8 +12,6 @@ import { refusePlaintext } from '../http/broken-request.ts';
 export interface TlsListenerLimits {
   /** From accepting a connection to the end of its handshake, in milliseconds. */
   readonly handshakeTimeoutMs: number;
-  /** Open connections, with or without a finished handshake; more are closed without a response. */
-  readonly socketsMax: number;
 }
 
 /** Makes an HTTP server speak HTTPS. */
@@ -31,7 +29,6 @@ export class TlsListener {
       minVersion: 'TLSv1.2',
       ALPNProtocols: ['http/1.1', 'http/1.0'],
     });
-    server.maxConnections = limits.socketsMax;
     const listeners = server.listeners('connection');
     server.removeAllListeners('connection');
     server.on('connection', (socket: Socket) => {
