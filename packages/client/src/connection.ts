@@ -6,6 +6,7 @@ import { createLog } from './log.ts';
 import type { Log } from './log.ts';
 import type { Settings } from './options.ts';
 import type { Platform } from './platform.ts';
+import { Telemetry } from './telemetry.ts';
 
 /** A client's settings and its way to the broker. */
 export interface Connection {
@@ -13,14 +14,18 @@ export interface Connection {
   readonly platform: Platform;
   readonly http: HttpClient;
   readonly log: Log;
+  /** Undefined without the option `openTelemetry`. */
+  readonly telemetry: Telemetry | undefined;
 }
 
 /** Opens no socket yet: the first request does. */
 export function createConnection(settings: Settings, platform: Platform): Connection {
   const log = createLog(settings.logger, settings.structuredLogs);
+  const telemetry =
+    settings.openTelemetry === null ? undefined : new Telemetry(settings.openTelemetry);
   const transport =
     settings.fetch === undefined
       ? platform.createTransport(settings)
       : fetchTransport(settings.fetch, settings);
-  return { settings, platform, log, http: new HttpClient(settings, transport, log) };
+  return { settings, platform, log, telemetry, http: new HttpClient(settings, transport, log) };
 }

@@ -9,6 +9,11 @@ export type MessageHeaders = Readonly<Record<string, string>>;
 const NAME = /^(?!queen-)[a-z0-9._-]{1,64}$/;
 const UNPAIRED_SURROGATE = /\p{Surrogate}/u;
 
+/** Whether the broker accepts a header of this name. */
+export function isHeaderName(name: string): boolean {
+  return NAME.test(name);
+}
+
 /** A copy of the headers without undefined values; undefined when there are none. Throws `invalid_argument`. */
 export function readHeaders(input: unknown): MessageHeaders | undefined {
   if (input === undefined || input === null) return undefined;
@@ -18,7 +23,7 @@ export function readHeaders(input: unknown): MessageHeaders | undefined {
   const pairs = Object.entries(input).filter(([, value]) => value !== undefined);
   for (const [name, value] of pairs) {
     const shown = JSON.stringify(name);
-    if (!NAME.test(name)) {
+    if (!isHeaderName(name)) {
       const rule = 'use 1 to 64 of a-z, 0-9, ".", "_" and "-", and do not start with "queen-"';
       throw invalidArgument(`headers has the name ${shown}: ${rule}`);
     }

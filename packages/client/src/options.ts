@@ -6,6 +6,7 @@ import type { QueenError } from './errors.ts';
 import type { Fetch } from './http/fetch-transport.ts';
 import type { Logger } from './log.ts';
 import type { PushedItem } from './produce/push-types.ts';
+import type { OpenTelemetryApi } from './telemetry.ts';
 import { SYSTEM_TIMERS } from './timers.ts';
 import type { Timers } from './timers.ts';
 
@@ -50,6 +51,8 @@ interface Options {
   maxPendingBytes: number;
   /** Gets buffered messages that could not be stored. */
   onBufferError: ((items: PushedItem[], error: QueenError) => unknown) | null;
+  /** The module `@opentelemetry/api`. With it, pushes and handlers get spans, joined through message headers. */
+  openTelemetry: OpenTelemetryApi | null;
   /** Replaces the HTTP transport. */
   fetch: Fetch;
   /** Replaces the clock. Request timeouts and the deadline of `close()` stay on real time. */
@@ -89,6 +92,7 @@ export const CLIENT_DEFAULTS = Object.freeze({
   bufferMaxMessages: 100_000,
   maxPendingBytes: 256 * 1024 * 1024,
   onBufferError: null,
+  openTelemetry: null,
 });
 
 const KNOWN = ['url', 'urls', 'fetch', 'timers', ...Object.keys(CLIENT_DEFAULTS)];

@@ -129,8 +129,7 @@ export class Job {
 
   /** Runs the handler once. Resolves with whether later messages of the partition may follow. */
   async #handle(spans: readonly Span[]): Promise<boolean> {
-    const { handler, settings } = this.#host;
-    const { each, autoAck = true, onSuccess, onError } = settings;
+    const { each, autoAck = true, onSuccess, onError } = this.#host.settings;
     const { claim: first, from } = spans[0]!;
     const input = each
       ? first.messages[from]!
@@ -138,7 +137,7 @@ export class Job {
     this.startedCount += Array.isArray(input) ? input.length : 1;
     let failure: { readonly error: unknown } | undefined;
     try {
-      const result = await handler(input as never, this.#context);
+      const result = await this.#callHandler(input);
       if (onSuccess !== undefined) await onSuccess(input as never, result);
     } catch (error) {
       failure = { error };
@@ -156,6 +155,13 @@ export class Job {
       }
     }
     return failure === undefined || first.completedCount >= spans[0]!.to;
+  }
+
+  #callHandler(input: Message | Message[]): unknown {
+    const { handler, settings, connection } = this.#host;
+    if (connection.telemetry === undefined) return handler(input as never, this.#context);
+    const delivery = { queue: settings.queue, messages: [input].flat() };
+    return connection.telemetry.process(delivery, () => handler(input as never, this.#context));
   }
 
   async #reportFailure(input: Message | Message[], error: unknown): Promise<void> {

@@ -10,6 +10,7 @@ import { sendPersistently } from '../http/send-persistently.ts';
 import { mintId } from '../ids.ts';
 import type { Connection } from '../connection.ts';
 import type { StandardSchema } from '../schema.ts';
+import { withTraceContext } from '../telemetry.ts';
 import { Buffers } from './buffers.ts';
 import type { BufferedCall, BufferSettings, Dropped } from './buffers.ts';
 import { encodeItem, encodePayload, validatePayloads } from './items.ts';
@@ -52,10 +53,13 @@ export class Producer {
 
   /** Starts a push. Every failure goes to the promise of the call. */
   push(items: readonly Item[], settings: PushSettings): PushCall {
-    const call = new PushCall(items);
+    const span = this.#connection.telemetry?.startSend(settings.queue, items.length);
+    const call = new PushCall(items, span);
     try {
       const payloads = items.map((item) => encodePayload(item.payload));
-      call.text = items.map((item, i) => encodeItem(item, payloads[i]!)).join(',');
+      call.text = items
+        .map((item, i) => encodeItem(withTraceContext(item, span?.headers), payloads[i]!))
+        .join(',');
       this.checkOpen();
       const validation = settings.schema && validatePayloads(settings.schema, payloads);
       const earlier = this.#validating.size > 0 ? this.#validating.get(settings.queue) : undefined;

@@ -2,6 +2,7 @@
 
 import { QueenError } from '../errors.ts';
 import type { BatchEntry } from '../http/batcher.ts';
+import type { SendSpan } from '../telemetry.ts';
 import type { Item } from './items.ts';
 import type { PushedItem, PushPromise, PushResult } from './push-types.ts';
 
@@ -22,10 +23,12 @@ export class PushCall implements PushEntry {
   readonly promise: PushPromise<unknown, unknown>;
   text = '';
   callbacks: Callbacks | undefined;
+  readonly #span: SendSpan | undefined;
   #resolve!: (value: unknown) => void;
   #reject!: (error: unknown) => void;
 
-  constructor(items: readonly Item[]) {
+  constructor(items: readonly Item[], span?: SendSpan) {
+    this.#span = span;
     this.items = items;
     this.count = items.length;
     // A native promise with shared methods: a subclass or closures would cost on every message.
@@ -44,12 +47,14 @@ export class PushCall implements PushEntry {
     const results = all.slice(from, from + this.count);
     for (let i = 0; i < results.length; i += 1) results[i]!.index = i;
     const error = refusalOf(results);
+    this.#span?.end(error);
     if (this.callbacks !== undefined) this.#resolve(this.#report(results, error));
     else if (error === undefined) this.#resolve(results);
     else this.#reject(error);
   }
 
   reject(error: QueenError): void {
+    this.#span?.end(error);
     this.#later(async () => {
       if (this.callbacks?.onError === undefined) throw error;
       await this.callbacks.onError(pushedItems(this.items), error);
@@ -59,6 +64,7 @@ export class PushCall implements PushEntry {
 
   /** Settles a call whose items have entered a buffer. */
   resolveBuffered(): void {
+    this.#span?.end();
     this.#later(async () => {
       await (this.callbacks?.onSuccess as SuccessCallback)?.(pushedItems(this.items));
       return { buffered: true, count: this.count };
