@@ -25,6 +25,8 @@ export interface TransactionQueue<T> {
   push(items: PushItem<T> | readonly PushItem<T>[]): Transaction;
 }
 
+type RiderName = 'kv' | 'timers' | 'positions';
+
 interface RolledBack {
   readonly success: false;
   readonly reason: string;
@@ -38,6 +40,7 @@ export class Transaction {
   readonly #acks: AckItem[] = [];
   /** Each gives its JSON at the commit, when receipts are final. */
   readonly #operations: (() => string)[] = [];
+  readonly #riders = new Map<RiderName, string[]>();
   readonly #validations: (() => Promise<void> | undefined)[] = [];
 
   constructor(parts: ClientParts) {
@@ -89,12 +92,21 @@ export class Transaction {
     return step;
   }
 
+  /** Adds one element of `kv`, `timers` or `positions`, in the form that the HTTP API takes. */
+  addRider(rider: RiderName, operation: object): this {
+    const texts = this.#riders.get(rider) ?? [];
+    texts.push(JSON.stringify(operation));
+    this.#riders.set(rider, texts);
+    return this;
+  }
+
   /**
    * Sends the transaction. A rollback rejects, with the broker's reason as `code`. After an error
    * whose outcome is not known it is safe to call `commit()` again.
    */
   async commit(): Promise<TransactionResult> {
-    if (this.#operations.length === 0) throw invalidArgument('the transaction has no steps');
+    if (this.#operations.length + this.#riders.size === 0)
+      throw invalidArgument('the transaction has no steps');
     const send = (): Promise<TransactionResult> => this.#send();
     return this.#parts.consumers.claims.settle(this.#acks, send, () => true);
   }
@@ -107,10 +119,11 @@ export class Transaction {
     }
     const operations = this.#operations.map((encode) => encode()).join(',');
     const leases = [...new Set(this.#acks.flatMap((item) => item.leaseId ?? []))];
+    const riders = Array.from(this.#riders, ([name, texts]) => `,"${name}":[${texts.join(',')}]`);
     const body = await this.#parts.connection.http.send<TransactionResult | RolledBack>({
       method: 'POST',
       path: api`/transaction`,
-      body: `{"operations":[${operations}],"requiredLeases":${JSON.stringify(leases)}}`,
+      body: `{"operations":[${operations}],"requiredLeases":${JSON.stringify(leases)}${riders.join('')}}`,
       repeat: 'keyed',
       key: this.#key,
     });

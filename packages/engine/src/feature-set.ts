@@ -12,7 +12,13 @@ import type {
   FeatureEffect,
   Outcome,
 } from '@queen-ts/protocol';
-import type { EffectHandler, EngineFeature, FeatureDeadlines, FrozenEffects } from './feature.ts';
+import type {
+  EffectHandler,
+  EngineFeature,
+  FeatureDeadlines,
+  FrozenEffects,
+  RiderDecision,
+} from './feature.ts';
 import type { PlanContext } from './plan/context.ts';
 import type { LiveRange } from './queries/liveness.ts';
 import type { State } from './state/state.ts';
@@ -27,12 +33,14 @@ type ListedEffect = EffectOf<
 >;
 
 type Planner = (context: PlanContext, command: Command) => Outcome;
+type RiderPlanner = (context: PlanContext, command: { readonly kind: string }) => RiderDecision;
 
 /** The features of one engine. */
 export class FeatureSet {
   readonly #state: State;
   readonly #features: readonly EngineFeature[];
   readonly #planners: ReadonlyMap<string, Planner>;
+  readonly #riders: ReadonlyMap<string, RiderPlanner>;
   readonly #handlers: ReadonlyMap<string, EffectHandler<Effect>>;
   readonly #digests: readonly ((state: State) => number)[];
   readonly #timed: readonly { readonly deadlines: FeatureDeadlines; notBeforeUs: number }[];
@@ -44,6 +52,10 @@ export class FeatureSet {
     this.#planners = byKind(
       features.map(({ commands }) => commands),
       FEATURE_KINDS.commands,
+    );
+    this.#riders = byKind(
+      features.map(({ riders = {} }) => riders),
+      [],
     );
     this.#handlers = byKind(
       features.map(({ effects }) => effects),
@@ -60,6 +72,13 @@ export class FeatureSet {
     const plan = this.#planners.get(command.kind);
     if (plan === undefined) throw new InvariantError(`no feature plans command ${command.kind}`);
     return plan(context, command);
+  }
+
+  /** Decides a command that rides in a transaction. */
+  prepare(context: PlanContext, command: { readonly kind: string }): RiderDecision {
+    const prepare = this.#riders.get(command.kind);
+    if (prepare === undefined) throw new InvariantError(`command ${command.kind} is no rider`);
+    return prepare(context, command);
   }
 
   /** Whether a feature handles this effect. */

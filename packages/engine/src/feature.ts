@@ -1,7 +1,17 @@
 // What a feature gives the engine. It keeps its state in a class of its own, which every hook reaches
 // through `state.feature(TheClass)`.
 
-import type { Command, CommandOf, Effect, EffectOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import type {
+  Command,
+  CommandOf,
+  Effect,
+  EffectOf,
+  KvPrecondition,
+  Outcome,
+  OutcomeFor,
+  Refused,
+  RolledBack,
+} from '@queen-ts/protocol';
 import type { PlanContext } from './plan/context.ts';
 import type { LiveRange } from './queries/liveness.ts';
 import type { State } from './state/state.ts';
@@ -44,6 +54,24 @@ export interface FeatureDeadlines {
   readonly planDue: (context: PlanContext) => void;
 }
 
+/** A rider that will succeed. */
+export interface PreparedRider<O = Outcome> {
+  readonly kind: 'prepared';
+  /** What it adds to the state memory budget; negative when it frees more. */
+  readonly growthBytes: number;
+  /** Emits its effects, in the same cycle. It cannot fail. */
+  commit(): O;
+}
+
+/** Why a rider rolls the transaction back. */
+export interface RiderFailure extends Pick<RolledBack, 'reason' | 'message'> {
+  readonly kind: 'failed';
+  readonly precondition?: KvPrecondition;
+}
+
+/** The decision about one rider. A refusal is answered in the error envelope. */
+export type RiderDecision<O = Outcome> = PreparedRider<O> | RiderFailure | Refused;
+
 /** One entry of the list in `features.ts`. */
 export interface EngineFeature {
   /** A planner for each command: it validates, then changes the state through `context.emit` only. */
@@ -52,6 +80,13 @@ export interface EngineFeature {
       context: PlanContext,
       command: CommandOf<K>,
     ) => OutcomeFor<K> | Refused;
+  };
+  /** For each command that a transaction can carry: decides it, and leaves its effects to `commit`. */
+  readonly riders?: {
+    readonly [K in Command['kind']]?: (
+      context: PlanContext,
+      command: CommandOf<K>,
+    ) => RiderDecision<OutcomeFor<K>>;
   };
   readonly effects: { readonly [K in Effect['kind']]?: EffectHandler<EffectOf<K>> };
   /** Must be empty while the feature is unused, so that older nodes can read the checkpoint. */

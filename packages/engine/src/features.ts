@@ -3,8 +3,11 @@
 import { CLUSTER_VERSION } from './cluster-version/feature.ts';
 import { EPHEMERAL } from './ephemeral/feature.ts';
 import type { EngineFeature } from './feature.ts';
+import { KV } from './kv/feature.ts';
+import { LOCKS } from './locks/feature.ts';
 import { MAINTENANCE } from './maintenance/feature.ts';
 import { DEAD_LETTER_RETENTION } from './plan/dead-letter-retention.ts';
+import { POSITIONS } from './positions/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
 import { STATE_SWITCHES } from './state-tables/switches.ts';
 
@@ -16,4 +19,7 @@ export const FEATURES: readonly EngineFeature[] = [
   DEAD_LETTER_RETENTION,
   QUOTAS,
   STATE_SWITCHES,
+  KV,
+  LOCKS,
+  POSITIONS,
 ];

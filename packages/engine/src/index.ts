@@ -92,3 +92,4 @@ export type { BusyPartition, LabelRollup, LagRange, Overview } from './queries/r
 export { completed, EngineView } from './queries/view.ts';
 export type { Read } from './queries/view.ts';
 export { errorSignature } from './dead-letters/signature.ts';
+export { readKvNamespaces, readStateSummary } from './kv/queries.ts';

@@ -54,10 +54,10 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
   transaction: {
     ...STORE,
     outcome: { kind: 'transaction' },
-    namedQueues: ({ push }) => push?.queues ?? [],
-    growsDisk: ({ push }) => push !== undefined,
-    payloadBytes: ({ push }) => push?.body.length ?? 0,
-    clusterVersion: ({ push }) => (push?.hasHeaders ? HEADERS_CLUSTER_VERSION : 1),
+    namedQueues: (command) => partsOf(command).flatMap((part) => namedQueuesOf(part) ?? []),
+    growsDisk: (command) => partsOf(command).some(growsDisk),
+    clusterVersion: (command) => Math.max(1, ...partsOf(command).map(clusterVersionOf)),
+    payloadBytes: (command) => partsOf(command).reduce((sum, it) => sum + payloadBytesOf(it), 0),
   },
   extend: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'extend' } },
   release: { ...SETTLE, outcome: { kind: 'release' } },
@@ -177,6 +177,12 @@ export function nextStep(command: Command, outcome: Outcome): Command | undefine
   const traits = traitsOf(command.kind);
   if (traits.nextStep === undefined || outcome.kind !== traits.outcome.kind) return undefined;
   return traits.nextStep(command, outcome);
+}
+
+/** The push and the riders of a transaction, from which its traits follow. */
+function partsOf({ push, riders = [] }: CommandOf<'transaction'>): readonly Command[] {
+  const commands = riders as readonly FeatureCommand[];
+  return push === undefined ? commands : [push, ...commands];
 }
 
 function traitsOf(kind: Command['kind']): CommandTraits<Command, Outcome> {

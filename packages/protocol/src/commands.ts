@@ -2,6 +2,7 @@
 // replicated state is already done (parsed, validated, names decoded, ids minted, hashes computed),
 // and items are columns, not objects, so that a command is cheap to plan and to frame for a peer.
 
+import type { Kinded } from './feature.ts';
 import type { Id128 } from './ids.ts';
 import type { QueueOptionsPatch } from './queue-options.ts';
 import type { SettleCommand } from './receipt-commands.ts';
@@ -199,6 +200,8 @@ export interface TransactionCommand {
    * mode have theirs among them.
    */
   readonly requiredReceipts?: Float64Array;
+  /** Commands of features that apply with it, in the order of their results; absent where there are none. */
+  readonly riders?: readonly Kinded[];
 }
 
 /** Extends every live lease that carries the id (wire contract §4). */

@@ -18,6 +18,8 @@ export const ERRORS = {
   encryption_required: { status: 503, retryable: true, outcome: 'notApplied' },
   encryption_key_missing: { status: 400, retryable: false, outcome: 'notApplied' },
   ephemeral_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
+  kv_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
+  locks_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
   /** The request asks for a feature that is not implemented, and ignoring it would give a wrong result. */
   not_supported: { status: 400, retryable: false, outcome: 'notApplied' },
   /** The token is missing or not valid. */
@@ -38,6 +40,8 @@ export const ERRORS = {
   method_not_allowed: { status: 405, retryable: false, outcome: 'notApplied' },
   body_too_large: { status: 413, retryable: false, outcome: 'notApplied' },
   name_too_long: { status: 413, retryable: false, outcome: 'notApplied' },
+  /** A KV key or value, or the payload of a timer. */
+  payload_too_large: { status: 413, retryable: false, outcome: 'notApplied' },
   too_large: { status: 413, retryable: false, outcome: 'notApplied' },
   unsupported_encoding: { status: 415, retryable: false, outcome: 'notApplied' },
   overloaded: { status: 429, retryable: true, outcome: 'notApplied' },
@@ -55,6 +59,7 @@ export const ERRORS = {
   jwks_unavailable: { status: 503, retryable: true, outcome: 'notApplied' },
   shutting_down: { status: 503, retryable: true, outcome: 'notApplied' },
   ephemeral_disabled: { status: 503, retryable: true, outcome: 'notApplied' },
+  kv_disabled: { status: 503, retryable: true, outcome: 'notApplied' },
   /** The memory that this node has for ephemeral queues is used up. */
   ephemeral_unavailable: { status: 503, retryable: true, outcome: 'notApplied' },
   /** The node that was asked does not own the partition, or nobody is known to. */

@@ -2,6 +2,9 @@
 
 import { CLUSTER_VERSION } from './cluster-version/feature.ts';
 import type { ProtocolFeature } from './feature.ts';
+import { KV } from './kv/feature.ts';
+import { LOCKS } from './locks/feature.ts';
+import { POSITIONS } from './positions/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
 import { SWITCHES } from './switches/feature.ts';
 
@@ -10,4 +13,7 @@ export const FEATURES = [
   CLUSTER_VERSION,
   QUOTAS,
   SWITCHES,
+  KV,
+  LOCKS,
+  POSITIONS,
 ] as const satisfies readonly ProtocolFeature[];

@@ -116,6 +116,24 @@ export {
   payloadBytesOf,
 } from './command-traits.ts';
 export type { OutcomeFor } from './command-traits.ts';
+export { isKvWrite, KV_LIMITS, storesValue } from './kv/feature.ts';
+export type {
+  KvConditionalOp,
+  KvOp,
+  KvOutcome,
+  KvPrecondition,
+  KvResult,
+  KvRow,
+  KvScan,
+} from './kv/feature.ts';
+export { parseKvCall, parseKvList, parseKvPath } from './kv/requests.ts';
+export { renderKvResult, renderPrecondition } from './kv/responses.ts';
+export { InputError } from './input/input-error.ts';
+export { LOCK_LIMITS, LOCKS_NAMESPACE } from './locks/feature.ts';
+export type { LockHolder, LockOp, LockResult } from './locks/feature.ts';
+export { parseLocks } from './locks/requests.ts';
+export { lockResultOf } from './locks/responses.ts';
+export type { Position } from './positions/feature.ts';
 export type { Quota } from './quotas/feature.ts';
 export type { Lane } from './feature.ts';
 export { FEATURE_KINDS } from './feature-records.ts';
@@ -319,7 +337,6 @@ export type { NothingToPush, PushContext } from './requests/push.ts';
 export { parseTransaction } from './requests/transaction.ts';
 export type {
   BadTransaction,
-  TransactionContext,
   TransactionEcho,
   TransactionRequest,
 } from './requests/transaction.ts';
@@ -343,3 +360,4 @@ export {
 } from './tenancy/access.ts';
 export type { Access } from './tenancy/access.ts';
 export { isUuidText, parseTenant, TENANT_BYTES_MAX } from './tenancy/tenant.ts';
+export type { TransactionContext } from './transaction/rider.ts';

@@ -2,7 +2,9 @@
 // that carries their effects is committed; then the edge renders them as answers.
 
 import type { AckProgress, AckStatus } from './commands.ts';
+import type { Kinded } from './feature.ts';
 import type { Id128 } from './ids.ts';
+import type { KvPrecondition } from './kv/feature.ts';
 import type { ErrorCode } from './errors.ts';
 import type { QueueOptions } from './queue-options.ts';
 import type { ReceiptKey } from './receipt.ts';
@@ -169,11 +171,12 @@ export interface TransactionOutcome {
   readonly push: PushOutcome | undefined;
   /** One for each of the command's. */
   readonly settles?: readonly SettleOutcome[];
+  /** One for each rider of the command. */
+  readonly riders?: readonly Kinded[];
 }
 
-/** Why a transaction changed nothing, other than by the refusal of the whole request. */
-export type RollbackReason =
-  'rejected_ack' | 'duplicate' | 'too_large' | 'bad_request' | 'not_supported' | ErrorCode;
+/** Why a transaction changed nothing: `rejected_ack`, `duplicate`, an error code, or a rider's own reason. */
+export type RollbackReason = string;
 
 /** A transaction that changed nothing (wire contract §5.3). */
 export interface RolledBack {
@@ -181,6 +184,8 @@ export interface RolledBack {
   readonly transactionId: Id128;
   readonly reason: RollbackReason;
   readonly message: string;
+  /** With the reason `kv_precondition`. */
+  readonly precondition?: KvPrecondition | undefined;
 }
 
 /** Result of a lease extension. */

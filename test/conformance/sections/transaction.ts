@@ -60,7 +60,7 @@ const operations: readonly Rule[] = [
       expectError(await scene.send('POST', '/transaction', body), 400);
     }),
   ),
-  ...['kv', 'timers'].map((rider) =>
+  ...['timers'].map((rider) =>
     rule(`§5 the rider ${rider} is a 400 until it is served`, async (scene) => {
       const push = { type: 'push', queue: scene.queue, payload: 1 };
       const body = { operations: [push], [rider]: [{ op: 'get' }] };

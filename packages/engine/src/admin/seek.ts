@@ -6,7 +6,7 @@ import type { PlanContext } from '../plan/context.ts';
 import { newCursor } from '../plan/cursor-row.ts';
 import { ensureKnown, isCrowded, tooManyGroups } from '../plan/groups.ts';
 import { stepOf } from '../plan/step.ts';
-import type { QueueState } from '../state/queue-state.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
 import { forgetHandouts } from '../pop-mode/forget.ts';
 import type { RowBudget } from '../pop-mode/forget.ts';
@@ -18,9 +18,11 @@ import type {
   SeekTarget,
 } from '@queen-ts/protocol';
 
+type Target = SeekTarget | { readonly kind: 'offset'; readonly offset: number };
+
 /** A seek while it is planned. */
 interface Seeking {
-  readonly command: SeekCommand;
+  readonly command: Pick<SeekCommand, 'group' | 'countedBefore'> & { readonly target: Target };
   readonly queue: QueueState;
   readonly budget: RowBudget;
   ended: EndedDeliveries | undefined;
@@ -42,6 +44,23 @@ export function planSeek(context: PlanContext, command: SeekCommand): SeekOutcom
   if (row === 0) return notFound();
   const isDone = seekPartition(context, seeking, row);
   return outcomeOf(seeking, isDone ? 1 : 0, isDone ? undefined : 0);
+}
+
+/** Moves one cursor to a retained offset or the tail, in one step however many hand-outs it has. */
+export function seekToOffset(
+  context: PlanContext,
+  queue: QueueState,
+  { group, row, offset }: { readonly group: string; readonly row: number; readonly offset: number },
+): void {
+  const isShared = queue.groupByName(group)?.isShared === true;
+  const ended = isShared ? { revoked: 0, clearedSettled: 0 } : undefined;
+  const command = { group, target: { kind: 'offset', offset } } as const;
+  seekPartition(context, { command, queue, budget: { left: Infinity }, ended }, row);
+}
+
+/** Whether a group is in pop mode, or has something left from it. */
+export function hasHandoutHistory(group: GroupState): boolean {
+  return group.isShared || group.handouts > 0 || group.exits.length > 0;
 }
 
 function seekAll(context: PlanContext, seeking: Seeking, from: number): SeekOutcome {
@@ -67,8 +86,7 @@ function seekPartition(context: PlanContext, seeking: Seeking, row: number): boo
   const partition = state.partitions.number.get(row);
   const cursorRow = state.cursors.find(row, group.number);
   // What pop mode remembers of messages that left is forgotten with its hand-outs.
-  const isPlain = !group.isShared && group.handouts === 0 && group.exits.length === 0;
-  if (cursorRow === 0 || isPlain) {
+  if (cursorRow === 0 || !hasHandoutHistory(group)) {
     context.emit(newCursor(partition, group.number, target));
     return true;
   }
@@ -99,8 +117,9 @@ function outcomeOf(
 }
 
 /** Appends carry the stamps: the target is before the first offset of one, or the tail. */
-function offsetOf(state: State, row: number, target: SeekTarget): number {
+function offsetOf(state: State, row: number, target: Target): number {
   const { partitions, blocks } = state;
+  if (target.kind === 'offset') return target.offset;
   if (target.kind === 'end') return partitions.tail.get(row);
   return blocks.firstSince(row, target.atUs)?.baseOffset ?? partitions.tail.get(row);
 }

@@ -30,7 +30,7 @@ export function tooManyGroups({ limits }: PlanContext): Refused {
 export function ensureRegistered(
   context: PlanContext,
   queue: QueueState,
-  command: PopCommand,
+  command: Pick<PopCommand, 'group' | 'subscription' | 'conflation'>,
 ): GroupState {
   const known = queue.groupByName(command.group);
   if (known?.isRegistered === true) return known;

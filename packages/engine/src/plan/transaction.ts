@@ -1,5 +1,5 @@
-// Transaction: acks and pushes that apply all or nothing, in one entry (wire contract §5). Nothing can be
-// undone, so everything that can fail is decided first, acks before pushes; then nothing fails any more.
+// Transaction: acks, pushes and riders that apply all or nothing, in one entry (wire contract §5). Nothing
+// can be undone, so everything that can fail is decided first, in that order; then nothing fails any more.
 
 import { assert } from '@queen-ts/base';
 import { ACK_ERROR, ackErrorText, PUSH_STATUS, SETTLED_AS } from '@queen-ts/protocol';
@@ -25,6 +25,7 @@ import { examineTarget, settleExamined } from './ack-target.ts';
 import type { AckTarget, AckVerdicts, ExaminedTarget } from './ack-target.ts';
 import type { PlanContext } from './context.ts';
 import { checkPush, demandOf, planAdmittedPush } from './push.ts';
+import { prepareRiders } from './riders.ts';
 import { refuseUnsealed } from './sealing.ts';
 
 /** One ack of the bundle, decided. */
@@ -63,6 +64,10 @@ export function planTransaction(
   if (problem !== undefined) return rollback(problem.reason, problem.message);
   const overQuota = push && refusePushOverQuota(context, push, demandOf);
   if (overQuota !== undefined) return overQuota;
+  const riders = command.riders === undefined ? [] : prepareRiders(context, command.riders);
+  if ('kind' in riders) {
+    return riders.kind === 'refused' ? riders : { ...riders, kind: 'rolledBack', transactionId };
+  }
   const acks = examined.map((ack) => settleAck(context, ack));
   const settles = withReceipt.map((settle) => settleAtOnce(context, settle));
   return {
@@ -71,6 +76,7 @@ export function planTransaction(
     acks,
     push: push === undefined ? undefined : storePush(context, push),
     ...(settles.length > 0 && { settles }),
+    ...(riders.length > 0 && { riders: riders.map((rider) => rider.commit()) }),
   };
 }
 

@@ -1,9 +1,10 @@
-// Tenant deletion in bounded steps: queues, then ephemeral declarations, then the quota. The quota goes
+// Tenant deletion in bounded steps: queues, then ephemeral declarations and KV rows, then the quota. The quota goes
 // last, so that a suspended tenant stays suspended until its data is gone.
 
 import { DEFAULT_TENANT, EFFECT, splitTenantKey } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { EphemeralDeclarations } from '../ephemeral/state.ts';
+import { deleteKvOfTenant } from '../kv/feature.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { planHousekeeping } from '../plan/housekeeping.ts';
 import { Quotas } from './state.ts';
@@ -50,6 +51,8 @@ export function planDeleteTenant(
     rowsLeft -= 1;
     context.emit({ kind: EFFECT.EPHEMERAL_QUEUE, tenant, name, options: '' });
   }
+  rowsLeft -= deleteKvOfTenant(context, tenant, rowsLeft);
+  if (rowsLeft <= 0) return unfinished();
   if (state.feature(Quotas).byTenant.has(tenant)) {
     context.emit({ kind: 'quotaSet', tenant, quota: undefined });
   }

@@ -1,4 +1,4 @@
-// Enforces the caller's quota where queues are created and messages are stored. It runs on the leader,
+// Enforces the caller's quota where queues are created and data is stored. It runs on the leader,
 // so the limits hold for the cluster as a whole. Nothing else is ever refused by a quota.
 
 import {
@@ -68,6 +68,13 @@ export function refusePushOverQuota(
   return excess && refuse(context, excess);
 }
 
+/** Refuses a write of state, such as a KV row, by a suspended tenant. */
+export function refuseSuspended(context: PlanContext): Refused | undefined {
+  const quota = quotaOf(context);
+  const excess = quota && suspension(quota);
+  return excess && refuse(context, excess);
+}
+
 /** Counts stored messages against the caller's rate. */
 export function chargeMessages(context: PlanContext, count: number): void {
   const perSecond = quotaOf(context)?.maxMessagesPerSecond;
@@ -99,7 +106,7 @@ function sizeBound({ itemCount, groupColumns, body, text, producerSub }: PushCom
 function suspension({ enabled }: Quota): Excess | undefined {
   if (enabled) return undefined;
   const message =
-    'the tenant is suspended and can neither create queues nor store messages: ask an operator to enable it';
+    'the tenant is suspended and can neither create queues nor store data: ask an operator to enable it';
   return { limit: 'suspended', message };
 }
 

@@ -52,6 +52,8 @@ describe('OrderedTable', () => {
       expect(Array.from(range, ({ key }) => text(key))).toEqual(
         [...model.keys()].filter((key) => key.startsWith(prefix) && key > after).toSorted(),
       );
+      const prefixed = [...model.keys()].filter((key) => key.startsWith(prefix));
+      expect(table.countOf(encodeUtf8(prefix))).toBe(prefixed.length);
       const nowUs = 2 ** 50 + 150;
       const due = sorted().filter(({ deadlineUs }) => deadlineUs <= nowUs);
       for (const row of due.toSorted((a, b) => a.deadlineUs - b.deadlineUs)) {

@@ -88,6 +88,24 @@ export class OrderedTable {
     }
   }
 
+  /** The number of rows whose key starts with `prefix`, in time proportional to their pages. */
+  countOf(prefix: Uint8Array): number {
+    let count = 0;
+    for (let index = this.#pageOf(prefix); index < this.#pages.length; index += 1) {
+      const page = this.#pages[index]!;
+      const found = page.search(prefix);
+      let position = found < 0 ? ~found : found;
+      const matches = (at: number): boolean =>
+        equalBytes(page.row(at).key, 0, prefix, 0, prefix.length);
+      if (position < page.count && !matches(page.count - 1)) {
+        for (; matches(position); position += 1) count += 1;
+        break;
+      }
+      count += page.count - position;
+    }
+    return count;
+  }
+
   /** What {@link set} would add to {@link usedBytes}; negative when the row would shrink. */
   growthOf(key: Uint8Array, valueLength: number): number {
     const old = this.get(key);

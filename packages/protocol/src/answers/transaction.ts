@@ -3,11 +3,13 @@
 import { formatUuid } from '@queen-ts/base';
 import { ackErrorText } from '../ack-error-text.ts';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from '../commands.ts';
-import type { PushCommand } from '../commands.ts';
+import type { PushCommand, TransactionCommand } from '../commands.ts';
+import { renderPrecondition } from '../kv/responses.ts';
 import { ACK_ERROR, PUSH_STATUS } from '../outcomes.ts';
 import type { AckOutcome, PushOutcome, RolledBack, TransactionOutcome } from '../outcomes.ts';
 import { PUSH_PART } from '../requests/transaction.ts';
 import type { TransactionRequest } from '../requests/transaction.ts';
+import { RIDERS } from '../transaction/riders.ts';
 import { fragment, JsonWriter } from './json-writer.ts';
 import { queueOfItems } from './push.ts';
 
@@ -60,22 +62,43 @@ export function renderTransaction(
     }
     writer.raw(CLOSE_OBJECT);
   }
+  writeRiders(writer, { command, outcome }, sources.length);
   writer.raw(END);
   return writer.finish();
 }
 
-/** Returns the body of the answer to a transaction that changed nothing. */
-export function renderRolledBack(outcome: RolledBack): Uint8Array {
-  const { transactionId, reason, message } = outcome;
-  return fragment(
-    JSON.stringify({
-      transactionId: formatUuid(transactionId),
-      success: false,
-      reason,
-      error: message,
-      results: [],
-    }),
-  );
+/**
+ * Returns the body of the answer to a transaction that changed nothing.
+ * @param partCount the number of its acks and pushed items, which the results of `kv` would have followed.
+ */
+export function renderRolledBack(outcome: RolledBack, partCount = 0): Uint8Array {
+  const { transactionId, reason, message, precondition } = outcome;
+  const body = JSON.stringify({
+    transactionId: formatUuid(transactionId),
+    success: false,
+    reason,
+    error: message,
+    results: [],
+  });
+  if (precondition === undefined) return fragment(body);
+  const members = renderPrecondition(precondition, partCount + precondition.opIndex);
+  return fragment(`${body.slice(0, -1)},${members}}`);
+}
+
+function writeRiders(
+  writer: JsonWriter,
+  transaction: { readonly command: TransactionCommand; readonly outcome: TransactionOutcome },
+  firstIndex: number,
+): void {
+  let index = firstIndex;
+  for (const [i, command] of (transaction.command.riders ?? []).entries()) {
+    const rider = RIDERS.find(({ field }) => field === command.kind)!;
+    const outcome = transaction.outcome.riders![i]!;
+    for (let opIndex = 0; opIndex < rider.count(command); opIndex += 1, index += 1) {
+      const head = `"index":${index},"opIndex":${opIndex},"type":"${rider.resultType}"`;
+      writer.json(`${index > 0 ? ',' : ''}{${head},${rider.render(command, outcome, opIndex)}}`);
+    }
+  }
 }
 
 function writePush(

@@ -2,10 +2,12 @@
 // once to see what each of them is, once to read it the way the push and ack routes do.
 
 import { utf8Size } from '@queen-ts/base';
-import type { HashKey } from '@queen-ts/base';
 import { ACK_LEASE, NO_PARTITION } from '../commands.ts';
 import type { AckCommand, TransactionCommand } from '../commands.ts';
+import { BrokerError, ERRORS } from '../errors.ts';
+import type { Kinded } from '../feature.ts';
 import type { Id128 } from '../ids.ts';
+import { InputError } from '../input/input-error.ts';
 import type { Findings } from '../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT, QUOTE } from '../json/characters.ts';
 import { MemberSpans } from '../json/member-spans.ts';
@@ -15,39 +17,27 @@ import { ACK_ITEMS_MAX, QUEUE_MODE_GROUP } from '../limits.ts';
 import { nameBudgetError } from '../names.ts';
 import type { Refused, RolledBack } from '../outcomes.ts';
 import { RECEIPT_PREFIX } from '../receipt.ts';
+import type { Rider, TransactionContext } from '../transaction/rider.ts';
+import { RIDERS } from '../transaction/riders.ts';
 import { AckItems, tooManyAcks } from './ack-items.ts';
 import type { SentReceipt } from './ack-items.ts';
 import { ERROR_WITHOUT_STATUS } from './ack-status.ts';
 import { PushItems } from './push-items.ts';
 import { pushCommandOf, refuseSub } from './push.ts';
-import type { PushContext } from './push.ts';
 import { refuse, refuseMalformed } from './refusal.ts';
 import { inferLeases } from './transaction-leases.ts';
 import type { SentReceipts } from './transaction-receipts.ts';
 
-const FIELD = { OPERATIONS: 0, REQUIRED_LEASES: 1, KV: 2, TIMERS: 3, POSITIONS: 4 } as const;
+const FIELD = { OPERATIONS: 0, REQUIRED_LEASES: 1 } as const;
 const FIELD_NAMES = ['operations', 'requiredLeases', 'kv', 'timers', 'positions'];
 const FIELD_SET = new NameSet(FIELD_NAMES);
 
-/** Riders that this build does not know: one that asks for something is refused, never ignored. */
-const UNKNOWN_RIDERS = [FIELD.KV, FIELD.TIMERS, FIELD.POSITIONS];
+const RIDER_NAMES = FIELD_NAMES.slice(FIELD.REQUIRED_LEASES + 1);
 
 const OPERATION = { TYPE: 0, ITEMS: 1, GROUP: 2, HEADERS: 3 } as const;
 const OPERATION_SET = new NameSet(['type', 'items', 'consumerGroup', 'headers']);
 
 const FORM = 'send {"operations":[{"type":"push",…},{"type":"ack",…}]}';
-
-/** What parsing depends on besides the body. */
-export interface TransactionContext {
-  /** Key of the cluster's transaction-id hash. */
-  readonly hashKey: HashKey;
-  /** Mints an id with `count` fresh ids from it on in the low word. */
-  readonly mintIds: PushContext['mintIds'];
-  /** The `sub` of the validated token, else null. */
-  readonly producerSub: string | null;
-  readonly tenant: string;
-  readonly headerLimits?: PushContext['headerLimits'];
-}
 
 /** Where the results of a transaction come from: one number for each part, in request order. */
 export interface TransactionEcho {
@@ -75,7 +65,7 @@ export interface TransactionRequest {
 
 /** A transaction that is wrong in itself: it is answered as rolled back, with this status. */
 export interface BadTransaction extends RolledBack {
-  readonly status: 200 | 400;
+  readonly status: number;
 }
 
 /** Thrown inside the parser only; carries what {@link parseTransaction} returns. */
@@ -140,7 +130,10 @@ class TransactionParser {
     if (subRefusal !== undefined) throw new Rejection(subRefusal);
     const top = this.#readTop();
     if (top.starts[FIELD.OPERATIONS]! >= 0) this.#readOperations(top.starts[FIELD.OPERATIONS]!);
-    if (this.#sources.length === 0) throw rolledBack(`nothing to do, operations is empty: ${FORM}`);
+    const riders = RIDER_NAMES.flatMap((name) => this.#readRider(top, name) ?? []);
+    if (this.#sources.length + riders.length === 0) {
+      throw rolledBack(`nothing to do, operations is empty: ${FORM}`);
+    }
     const { acks, spans, receipts } = this.#acks();
     const required = this.#requiredLeases(top);
     const isReceipt = (lease: string): boolean => lease.startsWith(RECEIPT_PREFIX);
@@ -152,7 +145,13 @@ class TransactionParser {
     const push = this.#push.count === 0 ? undefined : pushCommandOf(this.#push, this.#context);
     return {
       kind: 'request',
-      command: { kind: 'transaction', transactionId, acks, push },
+      command: {
+        kind: 'transaction',
+        transactionId,
+        acks,
+        push,
+        ...(riders.length > 0 && { riders }),
+      },
       echo: {
         body: this.#body,
         sources: Int32Array.from(this.#sources),
@@ -177,14 +176,21 @@ class TransactionParser {
       const at = top.starts[field]!;
       if (at >= 0 && this.#body[at] !== OPEN_ARRAY) throw bad(`"${name}" must be an array`);
     });
-    for (const field of UNKNOWN_RIDERS) {
-      const at = top.starts[field]!;
-      if (at < 0 || scanner.firstElement(at) < 0) continue;
-      throw notSupported(
-        `"${FIELD_NAMES[field]}" is not available in this build: send only "operations"`,
-      );
-    }
     return top;
+  }
+
+  /** Undefined when the array is absent or empty. */
+  #readRider(top: MemberSpans, name: string): Kinded | undefined {
+    const { scanner } = this.#push;
+    const start = top.starts[FIELD_NAMES.indexOf(name)]!;
+    if (start < 0 || scanner.firstElement(start) < 0) return undefined;
+    const rider = RIDERS.find(({ field }) => field === name);
+    if (rider === undefined) throw notSupported(`"${name}" is not available in this build`);
+    try {
+      return rider.parse({ scanner, start }, this.#context);
+    } catch (error) {
+      throw error instanceof BrokerError ? ofRider(rider, error) : error;
+    }
   }
 
   #readOperations(start: number): void {
@@ -317,4 +323,10 @@ function rolledBack(message: string): Rejection {
 /** A pushed item that cannot be read: what fails a push request fails this one, with its code. */
 function ofItem(problem: Refused): Rejection {
   return problem.code === 'bad_body' ? rolledBack(problem.message) : new Rejection(problem);
+}
+
+function ofRider({ inputErrorStatus }: Rider, error: BrokerError): Rejection {
+  if (!(error instanceof InputError)) return new Rejection(refuse(error.code, error.message));
+  const status = inputErrorStatus ?? ERRORS[error.code].status;
+  return new Rejection({ status, reason: error.reason, message: error.detail });
 }

@@ -10,7 +10,8 @@ const CODES = Object.keys(ERRORS) as ErrorCode[];
 export const ErrorEnvelope = z.object({
   error: z.string().min(1).describe('What was wrong, and what to send instead.'),
   code: z.enum(CODES).describe('Stable error code. Match on this, not on the text.'),
-  detail: z.string().optional().describe('With 401 and 403: what to send instead.'),
+  reason: z.string().optional().describe('Of KV, locks and timers: the rule that was broken.'),
+  detail: z.string().optional().describe('With 401, 403 or a `reason`: what to send instead.'),
   leader: z.string().optional().describe('The leader’s address, when relevant.'),
 });
 

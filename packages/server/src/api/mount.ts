@@ -53,7 +53,7 @@ export function mountRoutes(app: Hono<EdgeEnv>, routes: readonly Route[], how: M
   for (const sharing of byPattern.values()) {
     const first = sharing[0]!;
     const pattern = mountPathOf(first);
-    const hasLiterals = sharing.some(({ path }) => path !== pattern);
+    const hasLiterals = sharing.some(({ record }) => record?.mountPath !== undefined);
     app.on(
       first.method,
       pattern,

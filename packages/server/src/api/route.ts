@@ -37,6 +37,8 @@ export interface RouteRecord extends Operation {
    * parameter (`/groups/lagging` beside `/groups/:group`). Hono's `RegExpRouter` cannot hold both.
    */
   readonly mountPath?: string;
+  /** The last parameter of `path` takes the rest of the path, slashes included: read it with `pathRest`. */
+  readonly hasRestParameter?: true;
   readonly role: Role;
   /** Whether the route concerns one tenant's data, or the cluster and its nodes. */
   readonly scope: 'tenant' | 'cluster';

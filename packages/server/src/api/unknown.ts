@@ -11,7 +11,7 @@ const NO_SUCH_ROUTE =
 
 /** The pattern under which the router knows `route`. */
 export function mountPathOf({ path, record }: Route): string {
-  return record?.mountPath ?? path;
+  return record?.hasRestParameter === true ? `${path}{.+}` : (record?.mountPath ?? path);
 }
 
 /** Builds Hono's `notFound` for the given routes. */
@@ -22,7 +22,9 @@ export function createUnknownHandler(routes: readonly Route[]): (exchange: Excha
     methodsByPath.set(path, (methodsByPath.get(path) ?? new Set<string>()).add(route.method));
   }
   const known = [...methodsByPath].map(([path, methods]) => ({
-    pattern: new RegExp(`^${path.replaceAll(/:[a-zA-Z]+/g, '[^/]+')}$`),
+    pattern: new RegExp(
+      `^${path.replace(/:\w+\{\.\+\}$/, '.+').replaceAll(/:[a-zA-Z]+/g, '[^/]+')}$`,
+    ),
     allow: [...methods].join(', '),
   }));
   const find = (path: string) => known.find(({ pattern }) => pattern.test(path));

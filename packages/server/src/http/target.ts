@@ -51,7 +51,16 @@ export function rawSegment(exchange: Exchange, position: number): string {
  * Throws `bad_request` when it is not valid percent-encoded UTF-8.
  */
 export function pathSegment(exchange: Exchange, position: number): string {
-  const segment = rawSegment(exchange, position);
+  return decodeSegment(rawSegment(exchange, position));
+}
+
+/** Decodes the path from the segment at `position` to its end, a trailing slash included. Throws as {@link pathSegment}. */
+export function pathRest(exchange: Exchange, position: number): string {
+  const segments = rawPath(exchange.req.raw, { env: exchange.env }).split('/');
+  return decodeSegment(segments.slice(position + 1).join('/'));
+}
+
+function decodeSegment(segment: string): string {
   if (!segment.includes('%')) return segment;
   try {
     return decodeURIComponent(segment);

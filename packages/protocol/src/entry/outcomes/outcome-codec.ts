@@ -6,7 +6,8 @@ import { CodecError } from '@queen-ts/base';
 import { ByteReader } from '@queen-ts/base';
 import type { ByteWriter } from '@queen-ts/base';
 import type { PushCommand, TransactionCommand } from '../../commands.ts';
-import type { AckOutcome, PushOutcome } from '../../outcomes.ts';
+import type { FeatureCommand, FeatureOutcome } from '../../feature-records.ts';
+import type { AckOutcome } from '../../outcomes.ts';
 import type { Command, Outcome, OutcomeOf } from '../../unions.ts';
 import { outcomeKindOf } from '../../command-traits.ts';
 import { FEATURE_OUTCOMES, FEATURE_TAG } from '../../feature-records.ts';
@@ -40,7 +41,7 @@ const TAG = {
 } as const;
 
 /** What a transaction has besides its acks. */
-const PART = { PUSH: 1, SETTLES: 2 } as const;
+const PART = { PUSH: 1, SETTLES: 2, RIDERS: 4 } as const;
 
 /**
  * Writes the outcome of a command; false, and nothing written, when a repeat needs none: it would do no
@@ -286,9 +287,10 @@ function writeTransaction(
   writeId(writer, outcome.transactionId);
   writer.varint(outcome.acks.length);
   for (const ack of outcome.acks) writeAckOutcome(writer, ack);
-  const { push, settles = [] } = outcome;
-  writer.u8((push === undefined ? 0 : PART.PUSH) | (settles.length === 0 ? 0 : PART.SETTLES));
+  const { push, settles = [], riders = [] } = outcome;
+  writer.u8(partsOf(outcome));
   for (const settle of settles) writeSettle(writer, settle);
+  for (const rider of riders) FEATURE_OUTCOMES.write(writer, rider as FeatureOutcome);
   if (push === undefined) return;
   writePushOutcome(writer, push, { command: pushOf(command), isSameCommand });
 }
@@ -297,21 +299,32 @@ function readTransaction(reader: ByteReader, command: TransactionCommand): Outco
   const transactionId = readId(reader);
   if (reader.varint() !== command.acks.length) return undefined;
   const acks: AckOutcome[] = command.acks.map((ack) => readAckOutcome(reader, ack));
-  const parts = reader.u8();
-  const hasPush = (parts & PART.PUSH) !== 0;
-  const hasSettles = (parts & PART.SETTLES) !== 0;
-  const { settles = [] } = command;
-  if (hasPush !== (command.push !== undefined) || hasSettles !== settles.length > 0) {
-    return undefined;
+  if (reader.u8() !== partsOf(command)) return undefined;
+  const settles = (command.settles ?? []).map((settle) => readSettle(reader, settle));
+  const riders: Outcome[] = [];
+  for (const rider of command.riders ?? []) {
+    const outcome = readFeatureOutcome(reader, rider as FeatureCommand);
+    if (outcome === undefined) return undefined;
+    riders.push(outcome);
   }
-  const settled = settles.map((settle) => readSettle(reader, settle));
-  let push: PushOutcome | undefined = undefined;
-  if (hasPush) {
-    push = readPushOutcome(reader, pushOf(command));
-    if (push === undefined) return undefined;
-  }
-  const outcome = { kind: 'transaction', transactionId, acks, push } as const;
-  return hasSettles ? { ...outcome, settles: settled } : outcome;
+  const push = command.push && readPushOutcome(reader, command.push);
+  if (push === undefined && command.push !== undefined) return undefined;
+  return {
+    kind: 'transaction',
+    transactionId,
+    acks,
+    push,
+    ...(settles.length > 0 && { settles }),
+    ...(riders.length > 0 && { riders }),
+  };
+}
+
+function partsOf({ push, settles, riders }: TransactionCommand | OutcomeOf<'transaction'>): number {
+  return (
+    (push === undefined ? 0 : PART.PUSH) |
+    (settles?.length ? PART.SETTLES : 0) |
+    (riders?.length ? PART.RIDERS : 0)
+  );
 }
 
 function pushOf({ push }: TransactionCommand): PushCommand {

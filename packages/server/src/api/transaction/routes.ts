@@ -15,11 +15,11 @@ const ROUTES: readonly RouteRecord[] = [
     id: 'transaction',
     input: { createsNames: true, unsupported: ['headers'], reviewsBodyOnDemand: true },
     section: 'Transaction',
-    summary: 'Acknowledges and pushes messages atomically.',
+    summary: 'Acknowledges and pushes messages and changes state atomically.',
     description:
       'The transaction is one log entry. An ack with a lease is valid only while that lease is ' +
-      'active and covers the message; otherwise the whole transaction is rolled back. `kv`, ' +
-      '`timers` and `positions` are not supported.',
+      'active and covers the message; otherwise the whole transaction is rolled back. So it is ' +
+      'when a `required` operation of `kv` loses its condition.',
     takesIdempotencyKey: true,
     body: {
       schema: TransactionBody,
@@ -76,8 +76,12 @@ const ROUTES: readonly RouteRecord[] = [
           results: [],
         },
       },
+      413: {
+        description: 'A KV key or value is too large. Nothing was changed.',
+        schema: RolledBack,
+      },
     },
-    errors: [...STORE_ERRORS, 'maintenance'],
+    errors: [...STORE_ERRORS, 'maintenance', 'cluster_version', 'kv_disabled', 'state_full'],
     handler: transactionHandler,
   },
 ];

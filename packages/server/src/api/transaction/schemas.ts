@@ -3,6 +3,7 @@
 import { z } from 'zod';
 import { AckItem } from '../ack/schemas.ts';
 import { Uuid } from '../fields.ts';
+import { KV_PRECONDITION, KvOperation, KvResult } from '../kv/schemas.ts';
 import { PushItem } from '../push/schemas.ts';
 import type { NamedSchemas } from '../route.ts';
 
@@ -23,6 +24,24 @@ const AckOperation = AckItem.extend({
   consumerGroup: z.string().nullish(),
 });
 
+/** Moves one cursor, and ends the group's leases in that partition. */
+const Position = z.object({
+  queue: z.string(),
+  consumerGroup: z.string(),
+  partition: z.string().nullish(),
+  offset: z.int().min(0).nullable().describe('The next offset to read; null forgets the position.'),
+  subscriptionMode: z
+    .enum(['all', 'new'])
+    .nullish()
+    .describe('Where a group that is new starts in the other partitions.'),
+});
+
+/** What the result of every rider starts with. */
+const RIDER_RESULT = {
+  index: z.int().min(0),
+  opIndex: z.int().min(0).describe("The position in the rider's own array."),
+};
+
 const Unsupported = z
   .array(z.unknown())
   .max(0)
@@ -31,16 +50,16 @@ const Unsupported = z
 
 /** The body: everything or nothing. */
 export const TransactionBody = z.object({
-  operations: z.array(z.union([PushOperation, AckOperation])),
+  operations: z.array(z.union([PushOperation, AckOperation])).optional(),
   requiredLeases: z
     .array(z.string())
     .optional()
     .describe(
       'If this list and the acks together name exactly one lease, that lease fences every ack that has none.',
     ),
-  kv: Unsupported,
+  kv: z.array(KvOperation).optional().describe('At most 64 operations, and no `getPrefix`.'),
   timers: Unsupported,
-  positions: Unsupported,
+  positions: z.array(Position).optional(),
 });
 
 /** What became of one part. */
@@ -62,13 +81,19 @@ const TransactionResult = z.union([
     error: z.string().nullable(),
     dlq: z.boolean(),
   }),
+  KvResult.extend({ ...RIDER_RESULT, type: z.literal('kv') }),
+  z.object({ ...RIDER_RESULT, type: z.literal('position'), success: z.literal(true) }),
 ]);
 
 /** Everything was done. */
 const Committed = z.object({
   transactionId: Uuid.describe('Id of this request. It is not an idempotency key.'),
   success: z.literal(true),
-  results: z.array(TransactionResult).describe('One result per ack and per pushed item.'),
+  results: z
+    .array(TransactionResult)
+    .describe(
+      'One result per ack and per pushed item, then those of `kv`, `timers` and `positions`.',
+    ),
 });
 
 /** Nothing was done. */
@@ -78,9 +103,10 @@ export const RolledBack = z.object({
   reason: z
     .string()
     .min(1)
-    .describe('`rejected_ack`, `duplicate`, `too_large`, `bad_request`, `not_supported`, …'),
+    .describe('`rejected_ack`, `duplicate`, `kv_precondition`, `too_large`, `bad_request`, …'),
   error: z.string().min(1),
   results: z.tuple([]),
+  ...z.object(KV_PRECONDITION).partial().shape,
 });
 
 /** The answer of 200. */

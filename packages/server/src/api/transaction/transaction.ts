@@ -1,4 +1,4 @@
-// POST /api/v1/transaction (wire contract §5): acks and pushes, all of them or none.
+// POST /api/v1/transaction (wire contract §5): acks, pushes and riders, all of them or none.
 
 import { assert } from '@queen-ts/base';
 import {
@@ -38,6 +38,7 @@ export function transactionHandler(edge: Edge): Handler {
     mintIds: (count) => edge.ids.mint(count),
     producerSub: null,
     tenant: DEFAULT_TENANT,
+    defaultSubscriptionMode: edge.config.defaultSubscriptionMode,
     headerLimits: edge.config.headerLimits,
   };
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
@@ -70,7 +71,9 @@ async function commit(
     requestOptions(edge, { exchange, body, timeoutMs: config.statementTimeoutMs }),
   );
   if (outcome.kind === 'refused') return refusedAnswer(outcome, counters);
-  if (outcome.kind === 'rolledBack') return jsonBytes(renderRolledBack(outcome));
+  if (outcome.kind === 'rolledBack') {
+    return jsonBytes(renderRolledBack(outcome, request.echo.sources.length));
+  }
   assert(outcome.kind === 'transaction', () => `a transaction came to ${outcome.kind}`);
   counters.pushMessages += command.push?.itemCount ?? 0;
   counters.ackMessages += request.command.acks.reduce((sum, { itemCount }) => sum + itemCount, 0);

@@ -1,0 +1,156 @@
+// Plans KV calls. Every condition is decided on the state before the call; then the operations run in order,
+// so a read sees the writes that precede it.
+
+import { utf8Size } from '@queen-ts/base';
+import { KV_LIMITS, storesValue } from '@queen-ts/protocol';
+import type {
+  KvConditionalOp,
+  KvOp,
+  KvOutcome,
+  KvResult,
+  KvRow,
+  Refused,
+} from '@queen-ts/protocol';
+import type { RiderDecision } from '../feature.ts';
+import type { PlanContext } from '../plan/context.ts';
+import { commitAlone } from '../plan/riders.ts';
+import { refuseSuspended } from '../quotas/enforce.ts';
+import { ROW_OVERHEAD_BYTES } from '../state-tables/page.ts';
+import { refuseDisabled, refuseUngranted } from './admission.ts';
+import { KvRows } from './rows.ts';
+import { KV_HEADER_BYTES } from './state.ts';
+
+type Lost = NonNullable<KvResult['lost']>;
+
+/** One decided operation. */
+interface Step {
+  readonly growthBytes: number;
+  /** Set when its condition is lost; {@link run} then has no effect. */
+  readonly lost?: Lost;
+  run(): KvResult;
+}
+
+const INTEGER = /^-?\d+(?:\.0+)?$/;
+
+const LOST_TEXT: Readonly<Record<Lost, string>> = {
+  exists: 'the key exists',
+  absent: 'the key does not exist',
+  version: 'the key has another version',
+  limit: 'the result would be out of bounds',
+  type: 'the value is not an integer',
+};
+
+/** Plans a call of the KV routes. */
+export function planKv(
+  context: PlanContext,
+  command: { readonly ops: readonly KvOp[] },
+): KvOutcome | Refused {
+  const decision = prepareKv(context, command);
+  if (decision.kind === 'refused') return decision;
+  if (decision.kind === 'prepared') return commitAlone(context, decision);
+  const { precondition } = decision;
+  return { kind: 'kv', nowUs: context.state.nowUs, results: [], precondition };
+}
+
+/** Decides the operations of a call or of a transaction. */
+export function prepareKv(
+  context: PlanContext,
+  { ops }: { readonly ops: readonly KvOp[] },
+): RiderDecision<KvOutcome> {
+  const refusal = refuseCall(context, ops);
+  if (refusal !== undefined) return refusal;
+  const rows = new KvRows(context);
+  const steps: Step[] = [];
+  for (const [opIndex, op] of ops.entries()) {
+    const step = 'required' in op ? decideWrite(rows, op) : readStep(rows, op);
+    if (step.lost !== undefined && 'required' in op && op.required) {
+      const precondition = { opIndex, lost: step.lost, row: step.run().rows[0] };
+      const message = `the required ${op.op} of ${op.ns}/${op.key} failed: ${LOST_TEXT[step.lost]}`;
+      return { kind: 'failed', reason: 'kv_precondition', message, precondition };
+    }
+    steps.push(step);
+  }
+  return {
+    kind: 'prepared',
+    growthBytes: steps.reduce((sum, { growthBytes }) => sum + growthBytes, 0),
+    commit() {
+      rows.readBytes = 0;
+      const results = steps.map((step) => step.run());
+      return { kind: 'kv', nowUs: context.state.nowUs, results, precondition: undefined };
+    },
+  };
+}
+
+function refuseCall(context: PlanContext, ops: readonly KvOp[]): Refused | undefined {
+  let valueBytes = 0;
+  for (const op of ops) {
+    const refusal =
+      refuseUngranted(context, op) ??
+      (op.op === 'list' ? undefined : refuseDisabled(context)) ??
+      (storesValue(op) ? refuseSuspended(context) : undefined);
+    if (refusal !== undefined) return refusal;
+    if ('value' in op) valueBytes += utf8Size(op.value);
+  }
+  const { entryBytesMax } = context.limits;
+  if (valueBytes <= entryBytesMax) return undefined;
+  const message = `the values have ${valueBytes} bytes, and QUEEN_RAFT_ENTRY_MAX_BYTES is ${entryBytesMax}: split the request`;
+  return { kind: 'refused', code: 'too_large', message };
+}
+
+function decideWrite(rows: KvRows, op: KvConditionalOp): Step {
+  const key = rows.keyOf(op.ns, op.key);
+  const old = rows.get(key);
+  const lose = (lost: Lost): Step => ({ growthBytes: 0, lost, run: () => resultOf(old, lost) });
+  if (op.expect !== undefined && op.expect !== (old?.version ?? 0)) {
+    return lose(old === undefined ? 'absent' : op.expect === 0 ? 'exists' : 'version');
+  }
+  if ('value' in op) {
+    const put = rows.pendingPut(key, op.value, rows.expiryIn(op.ttlSeconds));
+    return { growthBytes: rows.growthOf(put), run: () => resultOf(rows.put(put)) };
+  }
+  if (op.op === 'incr') {
+    const text = old?.value ?? '0';
+    if (!INTEGER.test(text)) return lose('type');
+    const sum = Number(text) + op.delta;
+    if (!Number.isSafeInteger(Number(text)) || sum < op.min || sum > op.max) return lose('limit');
+    const value = String(sum);
+    const expiresUs = old === undefined ? rows.expiryIn(op.ttlSeconds) : old.expiresUs;
+    const put = rows.pendingPut(key, value, expiresUs);
+    return { growthBytes: rows.growthOf(put), run: () => resultOf({ ...rows.put(put), value }) };
+  }
+  if (op.op === 'check') {
+    return { growthBytes: 0, run: () => resultOf(old && { ...old, value: undefined }) };
+  }
+  if (old === undefined) return lose('absent');
+  return {
+    growthBytes: -(ROW_OVERHEAD_BYTES + key.length + KV_HEADER_BYTES + utf8Size(old.value ?? '')),
+    run() {
+      rows.delete(key);
+      return resultOf(old);
+    },
+  };
+}
+
+function readStep(rows: KvRows, op: Exclude<KvOp, KvConditionalOp>): Step {
+  const run = (): KvResult => {
+    if (op.op === 'get') return resultOf(rows.get(rows.keyOf(op.ns, op.key)));
+    return op.op === 'getMany' ? getMany(rows, op) : rows.scan(op, KV_LIMITS.readBytes);
+  };
+  return { growthBytes: 0, run };
+}
+
+function getMany(rows: KvRows, { ns, keys }: Extract<KvOp, { op: 'getMany' }>): KvResult {
+  const found: KvRow[] = [];
+  for (const [i, key] of keys.entries()) {
+    if (i > 0 && rows.readBytes >= KV_LIMITS.readBytes) {
+      return { lost: undefined, rows: found, truncatedAfter: keys[i - 1] };
+    }
+    const row = rows.get(rows.keyOf(ns, key));
+    if (row !== undefined) found.push({ ...row, key });
+  }
+  return { lost: undefined, rows: found, truncatedAfter: undefined };
+}
+
+function resultOf(row: KvRow | undefined, lost?: Lost): KvResult {
+  return { lost, rows: row === undefined ? [] : [row], truncatedAfter: undefined };
+}

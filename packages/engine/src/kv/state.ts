@@ -1,0 +1,52 @@
+// The KV rows of all tenants, in one ordered table. A row's key is `tableKey(tenant, namespace, key)`, its
+// deadline is its expiry, and its value is
+//
+//   u56 version | u56 time of the last write in microseconds | JSON text
+
+import { assert, decodeUtf8 } from '@queen-ts/base';
+import type { EffectOf, KvRow } from '@queen-ts/protocol';
+import { StateBudget } from '../state-tables/budget.ts';
+import { OrderedTable } from '../state-tables/ordered-table.ts';
+import { readU56, writeU56 } from '../state-tables/page.ts';
+import type { Row } from '../state-tables/page.ts';
+import type { State } from '../state/state.ts';
+
+const UPDATED_AT = 7;
+
+/** Bytes before the JSON text in a row's value. */
+export const KV_HEADER_BYTES = 14;
+
+/** The replicated state of KV. */
+export class KvState {
+  readonly table: OrderedTable;
+  /** The highest version ever given out. One counter for all keys, so a key's versions outlive its deletion. */
+  lastVersion = 0;
+  /** Rows that this engine removed for their TTL while it led. */
+  expiredCount = 0;
+
+  constructor(state: State) {
+    this.table = new OrderedTable(state.feature(StateBudget));
+  }
+
+  put({ key, value, version, updatedUs, expiresUs }: EffectOf<'kvPut'>): void {
+    const stored = new Uint8Array(KV_HEADER_BYTES + value.length);
+    writeU56(stored, 0, version);
+    writeU56(stored, UPDATED_AT, updatedUs);
+    stored.set(value, KV_HEADER_BYTES);
+    this.table.set(key, stored, expiresUs);
+    this.lastVersion = Math.max(this.lastVersion, version);
+  }
+}
+
+/** Copies a row of the table into a result. */
+export function kvRowOf({ value, deadlineUs }: Row, key: string, hasValue: boolean): KvRow {
+  const text = hasValue ? decodeUtf8(value, KV_HEADER_BYTES, value.length) : undefined;
+  assert(!hasValue || text !== undefined, 'a KV value is not UTF-8');
+  return {
+    key,
+    value: text,
+    version: readU56(value, 0),
+    updatedUs: readU56(value, UPDATED_AT),
+    expiresUs: deadlineUs === Infinity ? undefined : deadlineUs,
+  };
+}

@@ -1,0 +1,29 @@
+// Riders: feature commands that apply inside a transaction, all or nothing. Each is decided first and
+// committed later, because nothing that was emitted can be undone.
+
+import type { Refused } from '@queen-ts/protocol';
+import type { PreparedRider, RiderFailure } from '../feature.ts';
+import { refuseOverBudget } from '../state-tables/budget.ts';
+import type { PlanContext } from './context.ts';
+
+/** Decides all riders of a transaction. The first one that fails decides, and positions go first. */
+export function prepareRiders(
+  context: PlanContext,
+  commands: readonly { readonly kind: string }[],
+): readonly PreparedRider[] | RiderFailure | Refused {
+  const isFirst = (position: number): number => Number(commands[position]!.kind === 'positions');
+  const prepared: PreparedRider[] = [];
+  let growthBytes = 0;
+  for (const position of [...commands.keys()].toSorted((a, b) => isFirst(b) - isFirst(a))) {
+    const decision = context.state.features.prepare(context, commands[position]!);
+    if (decision.kind !== 'prepared') return decision;
+    prepared[position] = decision;
+    growthBytes += decision.growthBytes;
+  }
+  return refuseOverBudget(context, growthBytes) ?? prepared;
+}
+
+/** Commits a rider that was sent on its own, unless it exceeds the memory budget. */
+export function commitAlone<O>(context: PlanContext, rider: PreparedRider<O>): O | Refused {
+  return refuseOverBudget(context, rider.growthBytes) ?? rider.commit();
+}

@@ -1,0 +1,119 @@
+// Reads the operations of a request in place. Unlike `readDocument` it builds nothing for unknown or nested
+// values, and keeps the text of a value exact.
+
+import { decodeUtf8 } from '@queen-ts/base';
+import { BACKSLASH, OPEN_ARRAY, OPEN_OBJECT, QUOTE } from '../json/characters.ts';
+import { readScalar } from '../json/document.ts';
+import { ABSENT, MemberSpans } from '../json/member-spans.ts';
+import type { JsonScanner } from '../json/scanner.ts';
+import { NameSet } from '../json/strings.ts';
+
+const SPACE = 0x20;
+
+/** A value in a body that has been scanned and is valid JSON. */
+export interface JsonSource {
+  readonly scanner: JsonScanner;
+  readonly start: number;
+}
+
+/** The field names of one kind of object. */
+export class FieldNames<Name extends string> {
+  readonly names: readonly Name[];
+  readonly set: NameSet;
+
+  constructor(names: readonly Name[]) {
+    this.names = names;
+    this.set = new NameSet(names);
+  }
+}
+
+/** Whether a value is an array. */
+export function isArrayAt({ scanner, start }: JsonSource): boolean {
+  return scanner.bytes[start] === OPEN_ARRAY;
+}
+
+/** The elements of an array; undefined when it has more than `countMax`. */
+export function elementsOf(
+  { scanner, start }: JsonSource,
+  countMax: number,
+): JsonSource[] | undefined {
+  const elements: JsonSource[] = [];
+  for (let at = scanner.firstElement(start); at >= 0;) {
+    if (elements.push({ scanner, start: at }) > countMax) return undefined;
+    at = scanner.nextElement(scanner.skipValue(at));
+  }
+  return elements;
+}
+
+/** A scalar as `readDocument` gives it. An array or an object is returned empty. */
+export function scalarOf({ scanner, start }: JsonSource): unknown {
+  const first = scanner.bytes[start];
+  if (first === OPEN_ARRAY) return [];
+  return first === OPEN_OBJECT ? {} : readScalar(scanner.bytes, start, scanner.skipValue(start));
+}
+
+/** One object. A field that is null counts as absent, except in {@link source} and {@link json}. */
+export class SentObject<Name extends string> {
+  readonly #scanner: JsonScanner;
+  readonly #names: readonly Name[];
+  readonly #spans: MemberSpans;
+
+  private constructor({ scanner, start }: JsonSource, fields: FieldNames<Name>) {
+    this.#scanner = scanner;
+    this.#names = fields.names;
+    this.#spans = new MemberSpans(fields.set);
+    this.#spans.read(scanner, start);
+  }
+
+  /** Undefined when the value is no object. An unknown or repeated field sets the scanner's `needsReview`. */
+  static at<Name extends string>(
+    source: JsonSource,
+    fields: FieldNames<Name>,
+  ): SentObject<Name> | undefined {
+    const isObject = source.scanner.bytes[source.start] === OPEN_OBJECT;
+    return isObject ? new SentObject(source, fields) : undefined;
+  }
+
+  has(name: Name): boolean {
+    return !this.#spans.isNone(this.#scanner.bytes, this.#names.indexOf(name));
+  }
+
+  /** The first field that is present and not among `allowed`. */
+  fieldOutside(allowed: readonly Name[]): Name | undefined {
+    const { bytes } = this.#scanner;
+    return this.#names.find((name, i) => !this.#spans.isNone(bytes, i) && !allowed.includes(name));
+  }
+
+  /** The field as {@link scalarOf} gives it. */
+  get(name: Name): unknown {
+    const source = this.source(name);
+    return source === undefined ? undefined : (scalarOf(source) ?? undefined);
+  }
+
+  source(name: Name): JsonSource | undefined {
+    const start = this.#spans.starts[this.#names.indexOf(name)]!;
+    return start === ABSENT ? undefined : { scanner: this.#scanner, start };
+  }
+
+  /** The text of a present field without white space between tokens; undefined beyond `bytesMax`. */
+  json(name: Name, bytesMax: number): string | undefined {
+    const { bytes } = this.#scanner;
+    const field = this.#names.indexOf(name);
+    const [start, end] = [this.#spans.starts[field]!, this.#spans.ends[field]!];
+    let text = '';
+    let size = 0;
+    let from = start;
+    let isInString = false;
+    for (let at = start; at < end && size + at - from <= bytesMax; at += 1) {
+      const byte = bytes[at]!;
+      if (byte === QUOTE) isInString = !isInString;
+      else if (byte === BACKSLASH) at += 1;
+      else if (byte <= SPACE && !isInString) {
+        if (at > from) text += decodeUtf8(bytes, from, at);
+        size += at - from;
+        from = at + 1;
+      }
+    }
+    return size + end - from > bytesMax ? undefined : text + decodeUtf8(bytes, from, end);
+  }
+}
