@@ -104,10 +104,15 @@ export class Leadership {
     return this.#soft.role === 'leader' ? this.isReadyToPlan() : this.#soft.leaderId !== 0;
   }
 
-  /** The state as it is now, at the leader's time where this node leads. */
+  /**
+   * The state as it is now. A follower uses its estimate of the leader's time, or without one its wall clock:
+   * in a quiet cluster the newest entry may be much older than the end of a lease.
+   */
   view(): EngineView {
-    const { engine } = this.#parts.replica;
-    return engine.view(this.#clock?.nowUs() ?? engine.nowUs);
+    const { replica, clock } = this.#parts;
+    const { engine } = replica;
+    if (this.#clock !== undefined) return engine.view(this.#clock.nowUs());
+    return engine.view(Math.max(engine.nowUs, this.#logTime.nowUs() ?? clock.wallUs()));
   }
 
   /** A message arrived: it may tell of the log's time. */
