@@ -3,7 +3,7 @@
 
 import { deepStrictEqual } from 'node:assert/strict';
 import { Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
-import { dump, MemoryPayloads } from '@queen-ts/engine/testing';
+import { checkTotals, dump, MemoryPayloads } from '@queen-ts/engine/testing';
 import type { EngineLimits, EngineOptions, EntryParts, FrozenState } from '@queen-ts/engine';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 
@@ -60,6 +60,7 @@ export class Replicas {
     this.#entries.push(entry);
     this.#replica.apply(entry);
     this.#expectSame(this.#replica, `replica after entry ${entry.index}`);
+    if (entry.index % 8 === 0) checkTotals(this.#leader, this.#leader.nowUs);
     return entry;
   }
 
@@ -84,6 +85,9 @@ export class Replicas {
     const fresh = this.#newEngine();
     for (const entry of this.#entries) fresh.apply(entry);
     this.#expectSame(fresh, 'engine that replayed the log');
+    for (const engine of [this.#leader, this.#replica, fresh]) {
+      checkTotals(engine, this.#leader.nowUs);
+    }
   }
 
   /** The log went on since the state was frozen: the restored engine applies the rest. */

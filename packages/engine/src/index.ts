@@ -25,12 +25,13 @@ export type { DeadLetterFilter, DeadLetterList, DeadLetterView } from './queries
 export { readGroup, readGroupQueues, readGroups, readLagging } from './queries/groups.ts';
 export type {
   CursorView,
+  GroupFilter,
   GroupQueueView,
   GroupSubscription,
   GroupView,
   LaggingCursor,
 } from './queries/groups.ts';
-export { readQueueLanes, readQueues } from './queries/list-queues.ts';
+export { readQueueLanes, readQueuePage, readQueues } from './queries/list-queues.ts';
 export { liveRanges } from './queries/liveness.ts';
 export type { LiveRange } from './queries/liveness.ts';
 export { readMaintenance } from './maintenance/queries.ts';
@@ -87,6 +88,9 @@ export type {
   QueueList,
   QueueView,
 } from './queries/queue-view.ts';
+export { QUEUE_SORTS } from './queries/queue-view.ts';
+export { readTotals } from './queries/totals.ts';
+export type { GroupTotals, Lag, QueueTotals, TotalsFilter } from './queries/totals.ts';
 export { readBusiestPartitions, readLabels, readOverview } from './queries/rollups.ts';
 export type { BusyPartition, LabelRollup, LagRange, Overview } from './queries/rollups.ts';
 export { completed, EngineView } from './queries/view.ts';

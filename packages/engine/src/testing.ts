@@ -5,4 +5,5 @@ export type { AckItem, PopFields, PushItem } from './testing/commands.ts';
 export { EngineDriver, MemoryPayloads, TEST_START_US } from './testing/driver.ts';
 export type { AckedItem, Popped, PoppedMessage, PushedItem, Signal } from './testing/driver.ts';
 export { dump } from './testing/dump.ts';
+export { checkTotals } from './testing/full-count.ts';
 export { renew, setMode, setModeCommand, settle, settleCommand } from './testing/pop-mode.ts';

@@ -6,6 +6,7 @@ import { groupByNumber, partitionRowByNumber } from '../state/invariants.ts';
 import type { GroupState } from '../state/queue-state.ts';
 import { arm, forgetBackoff, forgetLease, noteLease, noteNoLease } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
+import { CHANGE } from '../totals/partition-tally.ts';
 import { dropHandouts, passHandouts } from './handout.ts';
 
 /** Creates or replaces a cursor. */
@@ -21,6 +22,9 @@ export function applyCursorPut(state: State, effect: CursorPutEffect): void {
     () => `cursor of group ${effect.group} in partition ${effect.partition} at ${effect.next}`,
   );
   let row = cursors.find(partitionRow, effect.group);
+  const isRewind = row === 0 || effect.next < cursors.next.get(row);
+  state.totals.beforeChange(partitionRow, isRewind ? CHANGE.REWIND : CHANGE.CURSOR);
+  group.activeUs = state.nowUs;
   if (row === 0) {
     row = cursors.add(partitionRow, effect.group);
     group.cursors += 1;
@@ -43,6 +47,7 @@ export function applyCursorDelete(state: State, effect: CursorDeleteEffect): voi
   const row = state.cursors.find(partitionRow, effect.group);
   assert(row !== 0, () => `no cursor of group ${effect.group} in partition ${effect.partition}`);
   const group = groupByNumber(state, effect.group);
+  state.totals.beforeChange(partitionRow, CHANGE.REWIND);
   forgetCursor(state, group, row);
   // The group starts again there by its subscription.
   arm(state, group, partitionRow);

@@ -31,6 +31,7 @@ export function applyGroupPut(state: State, effect: GroupPutEffect): void {
   group.fromUs = effect.fromUs;
   group.conflation = effect.conflation;
   if (!effect.registered) group.ready.clear();
+  if (isWalking || !effect.registered) state.totals.afterSubscription(group);
   if (isWalking) startWalk(state, group);
 }
 

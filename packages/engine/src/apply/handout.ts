@@ -8,6 +8,7 @@ import { groupByNumber, partitionRowByNumber } from '../state/invariants.ts';
 import type { GroupState } from '../state/queue-state.ts';
 import { arm, noteHandout } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
+import { CHANGE } from '../totals/partition-tally.ts';
 
 /** Where hand-outs belong. */
 interface Place {
@@ -26,6 +27,8 @@ export function applyHandoutPut(state: State, effect: HandoutPutEffect): void {
     effect.offset <= fresh && end <= partitions.tail.get(partitionRow),
     () => `hand-outs [${effect.offset}, ${end}) of ${effect.partition}, fresh is ${fresh}`,
   );
+  state.totals.beforeChange(partitionRow, CHANGE.CURSOR);
+  group.activeUs = state.nowUs;
   for (let offset = effect.offset; offset < end; offset += 1) {
     let row = 0;
     if (offset < fresh) {
@@ -55,6 +58,8 @@ export function applyHandoutSettle(state: State, effect: HandoutSettleEffect): v
     from <= fresh && toExclusive <= partitions.tail.get(partitionRow),
     () => `settled [${from}, ${toExclusive}) of ${effect.partition}, fresh is ${fresh}`,
   );
+  state.totals.beforeChange(partitionRow, CHANGE.CURSOR);
+  if (exit === EXIT.ACKED) group.activeUs = state.nowUs;
   for (let offset = from; offset < Math.min(toExclusive, fresh); offset += 1) {
     const row = handouts.find(cursorRow, offset);
     assert(row !== 0, () => `offset ${offset} of partition ${effect.partition} settles twice`);
@@ -75,8 +80,9 @@ export function applyHandoutSettle(state: State, effect: HandoutSettleEffect): v
  * stand behind some of the others, a cursor effect follows and passes them.
  */
 export function applyHandoutReset(state: State, effect: HandoutResetEffect): void {
-  const { group, cursorRow } = placeOf(state, effect);
+  const { group, partitionRow, cursorRow } = placeOf(state, effect);
   const { handouts, cursors } = state;
+  state.totals.beforeChange(partitionRow, CHANGE.REWIND);
   const fresh = handouts.fresh(cursorRow, cursors.next.get(cursorRow));
   for (let row = handouts.last(cursorRow); row !== 0; row = handouts.last(cursorRow)) {
     if (handouts.offset.get(row) < effect.fresh) break;

@@ -5,6 +5,7 @@ import type { LogStartEffect } from '@queen-ts/protocol';
 import { partitionRowByNumber, queueByNumber } from '../state/invariants.ts';
 import { noteEmptied, noteLost } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
+import { CHANGE } from '../totals/partition-tally.ts';
 
 /** Moves the log start to the start of a block, or to the tail. Nothing that went is looked at. */
 export function applyLogStart(state: State, effect: LogStartEffect): void {
@@ -34,6 +35,7 @@ export function applyLogStart(state: State, effect: LogStartEffect): void {
           oldestUs <= partitions.lastAppendUs.get(row),
     () => `log start ${offset} of ${tail} leaves ${retainedBlocks} blocks since ${oldestUs}`,
   );
+  state.totals.beforeChange(row, CHANGE.TRIM);
   blocks.dropTo(row, { offset, blocks: retainedBlocks, oldestUs });
   state.releases += 1;
   queue.retainedBlocks -= blocksBefore - retainedBlocks;

@@ -36,6 +36,7 @@ export function applyPartitionPut(state: State, effect: PartitionPutEffect): voi
 export function applyPartitionDelete(state: State, effect: PartitionDeleteEffect): void {
   const row = partitionRowByNumber(state, effect.partition);
   const queue = queueByNumber(state, state.partitions.queue.get(row));
+  state.totals.beforeRemoval(row);
   removeRows(state, queue, row);
   state.releases += 1;
   queue.partitions.remove(state.partitions.ordinal.get(row));

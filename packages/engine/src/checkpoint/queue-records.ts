@@ -135,6 +135,7 @@ export class QueueReader {
     group.mode = effect.mode;
     group.fromUs = effect.fromUs;
     group.conflation = effect.conflation;
+    group.activeUs = state.nowUs;
     state.groups.set(group.number, group);
     queue.addGroup(group);
   }

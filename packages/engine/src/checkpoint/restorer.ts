@@ -41,7 +41,7 @@ export class EngineRestorer {
   }
 
   /**
-   * Builds the hash tables once all pieces are in, in steps of bounded work. Optional: {@link finish}
+   * Builds the hash tables and the totals once all pieces are in, in steps of bounded work. Optional: {@link finish}
    * does what is left.
    */
   derive(): Generator<void> {
@@ -62,9 +62,10 @@ export class EngineRestorer {
 
   *#derive(): Generator<void> {
     assert(this.#isComplete, 'a stored state without an end');
-    const { partitions, cursors } = this.#engine.state;
+    const { partitions, cursors, totals } = this.#engine.state;
     yield* partitions.names.indexRestored(partitions.count);
     yield* cursors.index.indexRestored(cursors.count);
+    yield* totals.rebuild();
   }
 
   #acceptRecords(reader: ByteReader, piece: Uint8Array): void {

@@ -1,7 +1,6 @@
 // Message counts of one partition (wire contract §7): what the slowest named group has not
 // acked is pending (queue mode counts only when no named group has a cursor), leased batches are
-// processing, the rest is completed. They are computed, not kept: acks and appends stay as cheap as
-// they are, and an answer is exact for every partition at the moment it is looked at.
+// processing, the rest is completed. `totals/` keeps their sums per queue.
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
@@ -48,8 +47,8 @@ export class CountsSum {
   pending = 0;
   processing = 0;
 
-  /** Adds one partition. */
-  add(counts: PartitionCounts): void {
+  /** Adds one partition or queue. */
+  add(counts: Pick<PartitionCounts, 'total' | 'pending' | 'processing'>): void {
     this.total += counts.total;
     this.pending += counts.pending;
     this.processing += counts.processing;

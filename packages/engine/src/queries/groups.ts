@@ -4,8 +4,11 @@ import { GROUP_MODE } from '@queen-ts/protocol';
 import type { GroupMode, Id128, RequestId } from '@queen-ts/protocol';
 import { memoryOf } from '../plan/repeats.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
+import { ageSeconds, cursorLag, findOldestUs } from '../totals/lag.ts';
 import { lagSeconds } from './counts.ts';
 import { TopList } from './top-list.ts';
+import { readGroupTotals } from './totals.ts';
+import type { GroupTotals } from './totals.ts';
 import { countUnsettled } from './unsettled.ts';
 import { eachPartition, visibleQueues } from './view.ts';
 import type { EngineView, Read } from './view.ts';
@@ -36,63 +39,62 @@ export interface GroupView {
   /** Undefined while only pops of single partitions used the group. */
   readonly subscription: GroupSubscription | undefined;
   readonly conflation: boolean;
+  /** These also cover the partitions without a cursor. */
+  readonly totals?: GroupTotals;
 }
 
-/** Lists all groups with a cursor, by group, then queue. */
-export function* readGroups(view: EngineView): Read<readonly GroupView[]> {
-  const views = new TopList<GroupView>(
-    Infinity,
-    (a, b) => compare(a.group, b.group) || compare(a.queue, b.queue),
+/** Which groups to list. */
+export interface GroupFilter {
+  /** Exact names; absent or empty means all. */
+  readonly queue?: string | undefined;
+  readonly group?: string | undefined;
+  /** Most rows; absent means all. */
+  readonly limit?: number | undefined;
+  readonly offset?: number | undefined;
+  /** Whether the rows have `totals`, and registered groups are listed even without a cursor. */
+  readonly withTotals?: boolean;
+}
+
+/** Lists groups with a cursor, by group, then queue. */
+export function* readGroups(
+  view: EngineView,
+  filter: GroupFilter = {},
+): Read<readonly GroupView[]> {
+  const { group: name = '', offset = 0, limit = Infinity, withTotals = false } = filter;
+  const page = new TopList<GroupState>(
+    offset + limit,
+    (a, b) => compare(a.name, b.name) || compare(a.queue.name, b.queue.name) || a.number - b.number,
   );
-  for (const queue of yield* visibleQueues(view)) {
-    const sums = new Map<GroupState, GroupSum>();
-    yield* eachPartition(view, queue, (row) => {
-      for (const group of queue.groups) {
-        const cursor = cursorOf(view, row, group);
-        if (cursor === undefined) continue;
-        let sum = sums.get(group);
-        if (sum === undefined) sums.set(group, (sum = new GroupSum()));
-        sum.add(view, cursor);
-      }
-    });
-    for (const [group, sum] of sums) views.offer(sum.view(queue, group));
-    if (view.spend(8 + sums.size * 32)) yield;
+  for (const queue of yield* visibleQueues(view, filter.queue)) {
+    for (const group of queue.groups) {
+      const isListed = group.cursors > 0 || (withTotals && group.isRegistered);
+      if (isListed && (name === '' || group.name === name)) page.offer(group);
+    }
+    if (view.spend(2 + queue.groups.length * 8)) yield;
   }
-  return yield* views.drain(view);
-}
-
-class GroupSum {
-  #cursors = 0;
-  #withLag = 0;
-  #lag = 0;
-  #seconds = 0;
-  #hasConsumed = false;
-
-  add(view: EngineView, cursor: Cursor): void {
-    this.#cursors += 1;
-    if (cursor.next > 0) this.#hasConsumed = true;
-    if (cursor.lag === 0) return;
-    this.#withLag += 1;
-    this.#lag += cursor.lag;
-    this.#seconds = Math.max(this.#seconds, lagSeconds(view, cursor.row, cursor.from));
-  }
-
-  view(queue: QueueState, group: GroupState): GroupView {
-    const { mode, fromUs, registeredUs } = group;
-    return {
+  const views: GroupView[] = [];
+  for (const group of (yield* page.drain(view)).slice(offset)) {
+    const totals = withTotals ? yield* readGroupTotals(view, group) : undefined;
+    const oldestUs = yield* findOldestUs(view, cursorLag(view, group));
+    if (group.queue.isDeleted) continue;
+    const { mode, fromUs, registeredUs, tally } = group;
+    views.push({
       group: group.name,
-      queue: queue.name,
-      cursors: this.#cursors,
-      partitionsWithLag: this.#withLag,
-      totalLag: this.#lag,
-      maxLagSeconds: this.#seconds,
-      hasConsumed: this.#hasConsumed,
+      queue: group.queue.name,
+      cursors: group.cursors,
+      partitionsWithLag: tally.lagging.size,
+      totalLag: tally.pending,
+      maxLagSeconds: ageSeconds(view, oldestUs),
+      hasConsumed: tally.advancedCursors > 0,
       subscription: group.isRegistered
         ? { mode, fromUs: mode === GROUP_MODE.ALL ? 0 : fromUs, registeredUs }
         : undefined,
       conflation: group.conflation,
-    };
+      ...(totals && { totals }),
+    });
+    if (view.spend(16)) yield;
   }
+  return views;
 }
 
 /** One cursor. */

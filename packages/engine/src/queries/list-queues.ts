@@ -1,58 +1,113 @@
 // The listing of queues with their counts (wire contract §7).
 
 import type { QueueState } from '../state/queue-state.ts';
-import { CountsSum, countPartition } from './counts.ts';
-import type { QueueFilter, QueueLane, QueueList, QueueView } from './queue-view.ts';
-import { eachPartition, visibleQueues } from './view.ts';
+import { countQueue } from '../totals/backlog.ts';
+import { CountsSum } from './counts.ts';
+import type { QueueFilter, QueueLane, QueueList, QueueSort, QueueView } from './queue-view.ts';
+import { TopList } from './top-list.ts';
+import { readQueueLag } from './totals.ts';
+import { visibleQueues } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
-/** Lists queues with their counts, newest first; looks at every partition of the listed queues. */
+/** A page of queues, and how many match the filter. */
+export interface QueuePage<Row> {
+  readonly rows: readonly Row[];
+  readonly total: number;
+}
+
+/** Lists queues with their counts, by default newest first. */
 export function* readQueues(view: EngineView, filter: QueueFilter): Read<QueueList> {
-  const views: QueueView[] = [];
-  for (const queue of yield* select(view, filter)) {
+  return (yield* readQueuePage(view, filter)).rows;
+}
+
+/** The same with the number of matching queues. */
+export function* readQueuePage(view: EngineView, filter: QueueFilter): Read<QueuePage<QueueView>> {
+  const { rows: queues, total } = yield* select(view, filter);
+  const rows: QueueView[] = [];
+  for (const queue of queues) {
+    const lag = filter.withLag === true ? yield* readQueueLag(view, queue) : undefined;
+    const { pending, processing, partitions } = yield* countQueue(view, queue);
     if (queue.isDeleted) continue;
     const sum = new CountsSum();
-    yield* eachPartition(view, queue, (row) => sum.add(countPartition(view, queue, row)));
-    views.push({
-      ...laneOf(queue),
-      options: queue.options,
+    sum.add({ total: queue.retainedMessages, pending, processing });
+    const { id, name, createdUs, options } = queue;
+    rows.push({
+      id,
+      name,
+      createdUs,
+      partitions: queue.partitions.count,
+      options,
       segments: queue.retainedBlocks,
       messages: sum.withoutLeased(queue.deadLetters),
       retainedBytes: queue.retainedBytes,
+      ...(lag && { lag: { ...lag, partitions, groups: countReaders(queue) } }),
     });
     if (view.spend(16)) yield;
   }
-  return views;
+  return { rows, total };
 }
 
-/** Lists queues without counts, newest first: cheap, whatever they hold. */
+/** Lists queues without counts, by default newest first. */
 export function* readQueueLanes(view: EngineView, filter: QueueFilter): Read<readonly QueueLane[]> {
   const lanes: QueueLane[] = [];
-  for (const queue of yield* select(view, filter)) {
-    if (!queue.isDeleted) lanes.push(laneOf(queue));
+  for (const queue of (yield* select(view, filter)).rows) {
+    const { id, name, createdUs, partitions } = queue;
+    if (!queue.isDeleted) lanes.push({ id, name, createdUs, partitions: partitions.count });
     if (view.spend(4)) yield;
   }
   return lanes;
 }
 
-function laneOf(queue: QueueState): QueueLane {
-  const { id, name, createdUs, partitions } = queue;
-  return { id, name, createdUs, partitions: partitions.count };
+function countReaders({ groups }: QueueState): number {
+  return groups.filter((group) => group.isRegistered || group.cursors > 0).length;
 }
 
-/** The queues of the page that a filter asks for, newest first. */
-function* select(view: EngineView, filter: QueueFilter): Read<readonly QueueState[]> {
-  const from = filter.offset ?? 0;
-  const toExclusive = filter.limit === undefined ? Infinity : from + filter.limit;
-  const found: QueueState[] = [];
-  // Numbers are given out in order of creation.
-  const newestFirst = [...(yield* visibleQueues(view))].sort((a, b) => b.number - a.number);
-  for (const queue of newestFirst) {
-    if (found.length >= toExclusive) break;
-    if (matches(queue, filter)) found.push(queue);
-    if (view.spend(4)) yield;
+interface Keyed {
+  readonly queue: QueueState;
+  readonly key: number | string;
+}
+
+/** The queues of the page that a filter asks for. Queues with equal keys are listed newest first. */
+function* select(view: EngineView, filter: QueueFilter): Read<QueuePage<QueueState>> {
+  const { sort = 'created', offset = 0, limit = Infinity } = filter;
+  const sign = (filter.isAscending ?? sort === 'name') ? 1 : -1;
+  const matching: QueueState[] = [];
+  for (const queue of yield* visibleQueues(view)) {
+    if (matches(queue, filter)) matching.push(queue);
+    if (view.spend(2)) yield;
   }
-  return found.slice(from);
+  // Numbers are given out in order of creation, which is nearly the order that they are in.
+  matching.sort((a, b) => b.number - a.number);
+  const total = matching.length;
+  if (sort === 'created') {
+    if (sign === 1) matching.reverse();
+    return { rows: matching.slice(offset, offset + limit), total };
+  }
+  const top = new TopList<Keyed>(offset + limit, (a, b) => {
+    if (a.key === b.key) return b.queue.number - a.queue.number;
+    return a.key < b.key ? -sign : sign;
+  });
+  for (const queue of matching) {
+    const key = storedKey(queue, sort) ?? (yield* countedKey(view, queue, sort));
+    top.offer({ queue, key });
+    if (view.spend(8)) yield;
+  }
+  const keyed = yield* top.drain(view);
+  return { rows: keyed.slice(offset).map(({ queue }) => queue), total };
+}
+
+function storedKey(queue: QueueState, sort: QueueSort): Keyed['key'] | undefined {
+  if (sort === 'name') return queue.name;
+  if (sort === 'partitions') return queue.partitions.count;
+  if (sort === 'retained') return queue.retainedMessages;
+  if (sort === 'deadLetters') return queue.deadLetters;
+  return sort === 'bytes' ? queue.retainedBytes : undefined;
+}
+
+function* countedKey(view: EngineView, queue: QueueState, sort: QueueSort): Read<number> {
+  if (sort === 'lag') return (yield* readQueueLag(view, queue)).lagSeconds;
+  const { pending, processing } = yield* countQueue(view, queue);
+  return sort === 'processing' ? processing : pending - processing;
 }
 
 function matches(queue: QueueState, filter: QueueFilter): boolean {
@@ -60,6 +115,6 @@ function matches(queue: QueueState, filter: QueueFilter): boolean {
   return (
     (namespace === '' || queue.options.namespace === namespace) &&
     (task === '' || queue.options.task === task) &&
-    queue.name.includes(search)
+    (search === '' || queue.name.includes(search))
   );
 }

@@ -1,7 +1,9 @@
 // A page of a queue's partitions by name. Names are compared as the bytes that they are stored as.
 
+import type { QueueState } from '../state/queue-state.ts';
 import type { PageFilter } from './queue-view.ts';
 import { TopList } from './top-list.ts';
+import { eachPartition } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
 interface NamedPartition {
@@ -9,8 +11,15 @@ interface NamedPartition {
   readonly number: number;
 }
 
-/** Selects a page of partitions by name, in the order of UTF-8. */
-export class NamePage {
+/** Numbers of a page of a queue's partitions by name, in the order of UTF-8. Visits all partitions. */
+export function* pageByName(view: EngineView, queue: QueueState, page: PageFilter): Read<number[]> {
+  if (page.limit === 0) return [];
+  const names = new NamePage(view, page);
+  yield* eachPartition(view, queue, (row) => names.offer(row));
+  return yield* names.drain();
+}
+
+class NamePage {
   readonly #view: EngineView;
   readonly #from: number;
   readonly #top: TopList<NamedPartition>;

@@ -3,10 +3,10 @@
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import { windowEndUs } from '../plan/claiming.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
-import { NamePage } from './name-page.ts';
+import { eachTimedPartition, retainedBacklog } from '../totals/backlog.ts';
+import { pageByName } from './name-page.ts';
 import type { PageFilter } from './queue-view.ts';
 import { countReady, countUnsettled } from './unsettled.ts';
-import { eachPartition } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
 /** Messages of one partition. */
@@ -43,29 +43,32 @@ export function* readQueueDepth(
   const { partitions } = view.state;
   const queue = view.queueNamed(name);
   if (queue === undefined) return undefined;
-  const sum = { pending: 0, processing: 0, ready: 0, partitionsPending: 0, partitionsReady: 0 };
-  const names = new NamePage(view, filter);
-  yield* eachPartition(view, queue, (row) => {
-    const { pending, processing, ready } = depthOf(view, queue, row, filter.group);
-    sum.pending += pending;
-    sum.processing += processing;
-    sum.ready += ready;
-    if (pending > 0) sum.partitionsPending += 1;
-    if (ready > 0) sum.partitionsReady += 1;
-    names.offer(row);
-  });
   const rows: (Depth & { readonly partition: string })[] = [];
-  for (const number of yield* names.drain()) {
+  for (const number of yield* pageByName(view, queue, filter)) {
     const row = partitions.numbers.get(number);
     if (row === 0) continue;
     const partition = partitions.names.nameText(row);
-    rows.push({ partition, ...depthOf(view, queue, row, filter.group) });
+    rows.push({ partition, ...depthOf(view, queue, row, readersOf(queue, filter.group)) });
     if (view.spend(16)) yield;
   }
+  // Everything pending is ready, except in partitions with a lease, a backoff, a delay or a window.
+  const held = { processing: 0, messages: 0, partitions: 0 };
+  const timedReaders = readersOf(queue, filter.group);
+  yield* eachTimedPartition(view, queue, Math.max(queue.delayUs, queue.windowUs), (row) => {
+    const { pending, processing, ready } = depthOf(view, queue, row, timedReaders);
+    held.processing += processing;
+    held.messages += pending - ready;
+    if (pending > 0 && ready === 0) held.partitions += 1;
+  });
   const readers = readersOf(queue, filter.group);
+  const backlog = retainedBacklog(queue, readers);
   return {
     queue: queue.name,
-    ...sum,
+    pending: backlog.pending,
+    processing: Math.min(backlog.pending, held.processing),
+    ready: Math.max(0, backlog.pending - held.messages),
+    partitionsPending: backlog.partitions,
+    partitionsReady: Math.max(0, backlog.partitions - held.partitions),
     conflation: readers.length > 0 && readers.every((group) => group.conflation),
     partitions: rows,
     partitionCount: queue.partitions.count,
@@ -93,10 +96,10 @@ function depthOf(
   view: EngineView,
   queue: QueueState,
   row: number,
-  name: string | undefined,
+  readers: readonly GroupState[],
 ): Depth {
   let slowest: Depth | undefined;
-  for (const group of readersOf(queue, name)) {
+  for (const group of readers) {
     const depth = depthFor(view, queue, row, group);
     if (slowest === undefined || depth.pending > slowest.pending) slowest = depth;
   }

@@ -2,10 +2,11 @@
 
 import type { Id128, QueueOptions } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
+import { countQueue } from '../totals/backlog.ts';
 import { CountsSum, countPartition } from './counts.ts';
-import { NamePage } from './name-page.ts';
+import { pageByName } from './name-page.ts';
 import type { MessageCounts, PageFilter } from './queue-view.ts';
-import { eachDeadLetter, eachPartition } from './view.ts';
+import { eachDeadLetter } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
 /** One partition. Times are microseconds; 0 means that there is none. */
@@ -48,20 +49,9 @@ export function* readQueueDetail(
 ): Read<QueueDetail | undefined> {
   const queue = view.queueNamed(name);
   if (queue === undefined) return undefined;
+  const partitions = yield* readPartitionViews(view, queue, yield* pageByName(view, queue, page));
   const sum = new CountsSum();
-  const names = new NamePage(view, page);
-  yield* eachPartition(view, queue, (row) => {
-    sum.add(countPartition(view, queue, row));
-    names.offer(row);
-  });
-  const partitions: PartitionView[] = [];
-  for (const number of yield* names.drain()) {
-    const row = view.state.partitions.numbers.get(number);
-    if (row === 0) continue;
-    const deadLetter = yield* countDeadLetters(view, number);
-    const partition = viewOf(view, queue, number, deadLetter);
-    if (partition !== undefined) partitions.push(partition);
-  }
+  sum.add({ ...(yield* countQueue(view, queue)), total: queue.retainedMessages });
   return {
     id: queue.id,
     name: queue.name,
@@ -73,6 +63,22 @@ export function* readQueueDetail(
     totals: sum.withLeased(queue.deadLetters),
     retainedBytes: queue.retainedBytes,
   };
+}
+
+/** Reads partitions of a queue by number; those that were removed meanwhile are left out. */
+export function* readPartitionViews(
+  view: EngineView,
+  queue: QueueState,
+  numbers: readonly number[],
+): Read<PartitionView[]> {
+  const partitions: PartitionView[] = [];
+  for (const number of numbers) {
+    const deadLetter = yield* countDeadLetters(view, number);
+    const partition = viewOf(view, queue, number, deadLetter);
+    if (partition !== undefined) partitions.push(partition);
+    if (view.spend(16 + queue.groups.length * 4)) yield;
+  }
+  return partitions;
 }
 
 /** Retained bytes by partition. */
@@ -90,10 +96,8 @@ export function* readQueueSizes(
   const { partitions } = view.state;
   const queue = view.queueNamed(name);
   if (queue === undefined) return undefined;
-  const names = new NamePage(view, page);
-  yield* eachPartition(view, queue, (row) => names.offer(row));
   const sizes: PartitionSize[] = [];
-  for (const number of yield* names.drain()) {
+  for (const number of yield* pageByName(view, queue, page)) {
     const row = partitions.numbers.get(number);
     if (row === 0) continue;
     const bytes = partitions.retainedBytes.get(row);

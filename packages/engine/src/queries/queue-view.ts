@@ -1,6 +1,21 @@
 // What a listing of queues shows (wire contract §7). Times are microseconds of wall time.
 
 import type { Id128, QueueOptions } from '@queen-ts/protocol';
+import type { Lag } from './totals.ts';
+
+/** What queues can be sorted by. `pending` excludes what is leased, as in the listing. */
+export const QUEUE_SORTS = [
+  'created',
+  'name',
+  'partitions',
+  'retained',
+  'pending',
+  'processing',
+  'deadLetters',
+  'bytes',
+  'lag',
+] as const;
+export type QueueSort = (typeof QUEUE_SORTS)[number];
 
 /** Which queues to list. Empty texts do not filter. */
 export interface QueueFilter {
@@ -12,11 +27,17 @@ export interface QueueFilter {
   readonly limit?: number;
   /** Rows to skip. */
   readonly offset?: number;
+  /** Default: `created`. */
+  readonly sort?: QueueSort | undefined;
+  /** Default: true for `name`, otherwise false. */
+  readonly isAscending?: boolean | undefined;
+  /** Whether the rows have `lag`. */
+  readonly withLag?: boolean;
 }
 
 /** A page of rows. */
 export interface PageFilter {
-  /** Most rows, >= 1. */
+  /** Most rows; 0 asks for none, and visits no partition. */
   readonly limit: number;
   /** Rows to skip. */
   readonly offset: number;
@@ -50,7 +71,9 @@ export interface QueueView extends QueueLane {
   readonly messages: MessageCounts;
   /** Size of the retained append blocks in bytes. */
   readonly retainedBytes: number;
+  /** The oldest pending message, the partitions with pending messages, and the groups that read. */
+  readonly lag?: Lag & { readonly partitions: number; readonly groups: number };
 }
 
-/** The rows of one listing, newest queue first. */
+/** The rows of one listing. */
 export type QueueList = readonly QueueView[];

@@ -1,9 +1,10 @@
 // Counts over many queues: by label, and over all (wire contract §7).
 
-import type { QueueState } from '../state/queue-state.ts';
+import { countQueue } from '../totals/backlog.ts';
 import { CountsSum, countPartition, lagSeconds } from './counts.ts';
 import type { MessageCounts } from './queue-view.ts';
 import { TopList } from './top-list.ts';
+import { readQueueLag } from './totals.ts';
 import { eachPartition, visibleQueues } from './view.ts';
 import type { EngineView, Read } from './view.ts';
 
@@ -30,7 +31,8 @@ export function* readLabels(
     rollups.set(name, rollup);
     rollup.queues += 1;
     rollup.partitions += queue.partitions.count;
-    yield* eachPartition(view, queue, (row) => rollup.sum.add(countPartition(view, queue, row)));
+    const { pending, processing } = yield* countQueue(view, queue);
+    rollup.sum.add({ total: queue.retainedMessages, pending, processing });
     if (view.spend(8)) yield;
   }
   return [...rollups]
@@ -41,9 +43,11 @@ export function* readLabels(
     .sort((a, b) => (a.label < b.label ? -1 : 1));
 }
 
-/** Largest and mean value over the queues that lag. */
+/** A value over the queues that lag; all 0 when none does. */
 export interface LagRange {
   readonly avg: number;
+  readonly median: number;
+  readonly min: number;
   readonly max: number;
 }
 
@@ -75,12 +79,13 @@ export function* readOverview(view: EngineView): Read<Overview> {
     deadLetters += queue.deadLetters;
     namespaces.add(queue.options.namespace);
     tasks.add(queue.options.task);
-    const lag = yield* addQueue(view, queue, sum);
-    if (view.spend(8)) yield;
-    if (lag.pending > 0) {
-      times.push(lag.seconds);
-      offsets.push(lag.pending);
+    const { pending, processing } = yield* countQueue(view, queue);
+    sum.add({ total: queue.retainedMessages, pending, processing });
+    if (pending > 0) {
+      times.push((yield* readQueueLag(view, queue)).lagSeconds);
+      offsets.push(pending);
     }
+    if (view.spend(12)) yield;
   }
   namespaces.delete('');
   tasks.delete('');
@@ -94,27 +99,16 @@ export function* readOverview(view: EngineView): Read<Overview> {
   };
 }
 
-function* addQueue(
-  view: EngineView,
-  queue: QueueState,
-  sum: CountsSum,
-): Read<{ readonly pending: number; readonly seconds: number }> {
-  let pending = 0;
-  let seconds = 0;
-  yield* eachPartition(view, queue, (row) => {
-    const counts = countPartition(view, queue, row);
-    sum.add(counts);
-    pending += counts.pending;
-    if (counts.pending > 0) seconds = Math.max(seconds, lagSeconds(view, row, counts.from));
-  });
-  return { pending, seconds };
-}
-
 function rangeOf(values: readonly number[]): LagRange {
-  if (values.length === 0) return { avg: 0, max: 0 };
-  const total = values.reduce((sum, value) => sum + value, 0);
-  const max = values.reduce((largest, value) => Math.max(largest, value), 0);
-  return { avg: total / values.length, max };
+  const { length } = values;
+  if (length === 0) return { avg: 0, median: 0, min: 0, max: 0 };
+  const sorted = Float64Array.from(values).sort();
+  return {
+    avg: values.reduce((sum, value) => sum + value, 0) / length,
+    median: (sorted[(length - 1) >>> 1]! + sorted[length >>> 1]!) / 2,
+    min: sorted[0]!,
+    max: sorted[length - 1]!,
+  };
 }
 
 /** A partition by its backlog. */

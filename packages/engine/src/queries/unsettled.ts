@@ -2,7 +2,8 @@
 // handed out may be settled in any order.
 
 import type { GroupState } from '../state/queue-state.ts';
-import { readyUs } from '../state/readiness.ts';
+import { isLost, isSpent, readyUs } from '../state/readiness.ts';
+import { countPending } from '../totals/partition-tally.ts';
 import type { EngineView } from './view.ts';
 
 /** How far a group is in one partition. */
@@ -25,12 +26,8 @@ export function countUnsettled(
   const { cursors, partitions, handouts } = state;
   const next = cursorRow === 0 ? 0 : cursors.next.get(cursorRow);
   const from = Math.max(next, partitions.logStart.get(row));
-  const tail = partitions.tail.get(row);
   const open = handouts.open(cursorRow);
-  const pending =
-    open === 0
-      ? tail - from
-      : Math.min(tail - from, tail - Math.max(from, handouts.fresh(cursorRow, next)) + open);
+  const pending = countPending(state, row, cursorRow);
   if (group?.isShared === true) {
     return { next, from, pending, processing: Math.min(pending, countLeased(view, cursorRow)) };
   }
@@ -68,14 +65,18 @@ export interface UnsettledPlace {
   readonly group: GroupState | undefined;
 }
 
-/** Messages that a pop of a group in pop mode would find among those that come back. */
+/**
+ * Messages that a pop of a group in pop mode would find among those that come back. Looks at all of them: a
+ * follower has not noticed the windows that ended since its last entry.
+ */
 export function countReady(view: EngineView, cursorRow: number, group: GroupState): number {
   const { state, nowUs } = view;
   const { handouts } = state;
   view.charge(handouts.open(cursorRow));
   let ready = 0;
-  for (let it = handouts.readyFrom(cursorRow); it !== 0; it = handouts.next(it)) {
-    if (readyUs(state, it, group) <= nowUs) ready += 1;
+  for (let it = handouts.first(cursorRow); it !== 0; it = handouts.next(it)) {
+    const isOver = isLost(state, it) || isSpent(state, it, group);
+    if (!isOver && readyUs(state, it, group) <= nowUs) ready += 1;
   }
   return ready;
 }

@@ -16,6 +16,8 @@ import type { Listing } from '../discovery/label-index.ts';
 import { Distribution } from '../distribution.ts';
 import { ReadyRing } from '../tables/ready-ring.ts';
 import { TICK_US } from '../tables/timing-wheel.ts';
+import { GroupTally } from '../totals/tallies.ts';
+import type { QueueTally } from '../totals/tallies.ts';
 import { PartitionList } from './partition-list.ts';
 
 const US_PER_SECOND = 1_000_000;
@@ -58,6 +60,8 @@ export class QueueState {
   tenantUsage: { storedBytes: number } | undefined = undefined;
   /** Time of the newest append that its partitions saw, 0 before the first. Derived. */
   newestAppendUs = 0;
+  /** Undefined until a partition has had a message or a cursor. Derived. */
+  tally: QueueTally | undefined = undefined;
 
   constructor(queue: {
     readonly number: number;
@@ -202,6 +206,10 @@ export class GroupState {
   soloOrdinal = -1;
   /** Dead letters filed for the group: while there are any, its row keeps their group's name. */
   deadLetters = 0;
+  /** Derived. */
+  readonly tally = new GroupTally();
+  /** Last claim, ack or seek; at least the time of the checkpoint that was loaded. Derived. */
+  activeUs = 0;
   #consumption = IN_ORDER;
   /** Options of pop mode with their values, and those of the queue that they were resolved with. */
   #popOptions: ResolvedPopOptions | undefined;

@@ -25,6 +25,7 @@ import { ReadyRing } from '../tables/ready-ring.ts';
 import { RecentRequests } from '../tables/recent-requests.ts';
 import { TimingWheel } from '../tables/timing-wheel.ts';
 import { Tenants } from '../tenancy/tenants.ts';
+import { Totals } from '../totals/totals.ts';
 
 /** Ids are forgotten at most this much later than they may be. */
 const DEDUP_SLICE_US = 60_000_000;
@@ -92,6 +93,8 @@ export class State {
   readonly mintedRequests = new RecentRequests(MINTED_REQUESTS);
   readonly clientRequests = new RecentRequests(CLIENT_REQUESTS);
   readonly digest = new Digest();
+  /** Must be told before a partition or one of its cursors changes. Derived. */
+  readonly totals: Totals = new Totals(this);
 
   /**
    * Counts what let go of stored payloads, since this state was made: as long as it stays, what the

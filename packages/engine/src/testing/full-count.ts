@@ -1,0 +1,131 @@
+// Checks the running totals against a count of every partition.
+
+import { assert } from '@queen-ts/base';
+import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
+import type { Engine } from '../engine.ts';
+import { seedOfGroup } from '../plan/groups.ts';
+import { countPartition } from '../queries/counts.ts';
+import { readGroups } from '../queries/groups.ts';
+import { readQueueDepth } from '../queries/queue-depth.ts';
+import { readTotals } from '../queries/totals.ts';
+import { countUnsettled } from '../queries/unsettled.ts';
+import { completed, eachPartition } from '../queries/view.ts';
+import type { EngineView } from '../queries/view.ts';
+import type { GroupState, QueueState } from '../state/queue-state.ts';
+import { findMostStuck } from '../totals/lag.ts';
+
+const STUCK_LIMIT = 3;
+
+interface Counted {
+  readonly number: number;
+  readonly pending: number;
+  readonly processing: number;
+  readonly oldestUs: number;
+}
+
+/** Throws InvariantError when a total of the default tenant differs from the full count. */
+export function checkTotals(engine: Engine, nowUs: number): void {
+  const view = engine.view(nowUs);
+  for (const totals of completed(readTotals(view))) {
+    const queue = view.queueNamed(totals.queue)!;
+    const rows: number[] = [];
+    completed(eachPartition(view, queue, (row) => rows.push(row)));
+    const counted = rows.map((row) => countedOf(view, row, countPartition(view, queue, row)));
+    expectFields(totals, sumOf(counted), `totals of ${queue.name}`);
+    checkDepth(view, queue, undefined);
+    for (const groupTotals of totals.groups) {
+      const group = queue.groupByName(groupTotals.group)!;
+      const all = rows.map((row) => countSubscribed(view, group, row));
+      expectFields(groupTotals, sumOf(all), `totals of ${group.name} in ${queue.name}`);
+      checkStuck(view, group, all);
+      checkCursors(view, group, rows);
+      checkDepth(view, queue, group.name);
+    }
+  }
+}
+
+function countedOf(
+  { state }: EngineView,
+  row: number,
+  { pending, processing, from }: { pending: number; processing: number; from: number },
+): Counted {
+  const oldestUs = pending === 0 ? Infinity : state.blocks.firstAtOrAfter(row, from)!.createdUs;
+  return { number: state.partitions.number.get(row), pending, processing, oldestUs };
+}
+
+function countSubscribed(view: EngineView, group: GroupState, row: number): Counted {
+  const { state } = view;
+  const cursorRow = state.cursors.find(row, group.number);
+  if (cursorRow !== 0) return countedOf(view, row, countUnsettled(view, { row, cursorRow, group }));
+  const tail = state.partitions.tail.get(row);
+  const from = group.isRegistered ? seedOfGroup(state, group, row) : tail;
+  return countedOf(view, row, { pending: tail - from, processing: 0, from });
+}
+
+function sumOf(counted: readonly Counted[]): Record<string, number> {
+  const oldestUs = counted.reduce((us, it) => Math.min(us, it.oldestUs), Infinity);
+  const pending = sum(counted, (it) => it.pending);
+  return {
+    pending,
+    inFlight: Math.min(
+      pending,
+      sum(counted, (it) => it.processing),
+    ),
+    partitionsWithLag: sum(counted, (it) => Number(it.pending > 0)),
+    oldestUs: oldestUs === Infinity ? 0 : oldestUs,
+  };
+}
+
+function checkStuck(view: EngineView, group: GroupState, counted: readonly Counted[]): void {
+  const expected = counted
+    .filter(({ pending }) => pending > 0)
+    .sort((a, b) => a.oldestUs - b.oldestUs || a.number - b.number)
+    .slice(0, STUCK_LIMIT);
+  expectFields(
+    { numbers: completed(findMostStuck(view, group, STUCK_LIMIT)).join() },
+    { numbers: expected.map(({ number }) => number).join() },
+    `most stuck partitions of ${group.name} in ${group.queue.name}`,
+  );
+}
+
+function checkCursors(view: EngineView, group: GroupState, rows: readonly number[]): void {
+  const { cursors } = view.state;
+  const [listed] = completed(readGroups(view, { queue: group.queue.name, group: group.name }));
+  const own = rows.filter((row) => cursors.find(row, group.number) !== 0);
+  if (own.length === 0 && listed === undefined) return;
+  const counted = sumOf(own.map((row) => countSubscribed(view, group, row)));
+  const oldestUs = counted['oldestUs']!;
+  const expected = {
+    cursors: own.length,
+    totalLag: counted['pending'],
+    partitionsWithLag: counted['partitionsWithLag'],
+    maxLagSeconds: oldestUs === 0 ? 0 : Math.max(0, (view.nowUs - oldestUs) / 1_000_000),
+    hasConsumed: own.some((row) => cursors.next.get(cursors.find(row, group.number)) > 0),
+  };
+  const name = group.name === QUEUE_MODE_GROUP ? 'queue mode' : group.name;
+  expectFields(listed ?? {}, expected, `listing of ${name} in ${group.queue.name}`);
+}
+
+function checkDepth(view: EngineView, queue: QueueState, group: string | undefined): void {
+  const depth = completed(readQueueDepth(view, queue.name, { group, limit: Infinity, offset: 0 }))!;
+  const { partitions } = depth;
+  const expected = {
+    pending: sum(partitions, (it) => it.pending),
+    processing: sum(partitions, (it) => it.processing),
+    ready: sum(partitions, (it) => it.ready),
+    partitionsPending: sum(partitions, (it) => Number(it.pending > 0)),
+    partitionsReady: sum(partitions, (it) => Number(it.ready > 0)),
+  };
+  expectFields(depth, expected, `depth of ${queue.name} for ${group ?? 'the slowest group'}`);
+}
+
+function sum<T>(items: readonly T[], valueOf: (item: T) => number): number {
+  return items.reduce((total, item) => total + valueOf(item), 0);
+}
+
+function expectFields(found: object, expected: Record<string, unknown>, what: string): void {
+  for (const [name, value] of Object.entries(expected)) {
+    const actual = (found as Record<string, unknown>)[name];
+    assert(actual === value, () => `${what}: ${name} is ${String(actual)}, not ${String(value)}`);
+  }
+}
