@@ -157,6 +157,21 @@ test('administers groups', async () => {
   await expect(admin.clearQueue(name)).rejects.toMatchObject({ code: 'not_supported' });
 });
 
+test('seeks in one partition only', async () => {
+  const [queen, name] = [connect(), queueName()];
+  await queen.queue(name).push(['a', 'b'].map((partition) => ({ partition, data: partition })));
+  await queen.admin.seekConsumerGroup('g', name, { toEnd: true, partition: 'a' });
+  const popped = await queen.queue(name).group('g').batch(9).partitions(9).wait(false).pop();
+  expect(popped.map(({ data }) => data)).toEqual(['b']);
+});
+
+test('describes the caller, and transfers leadership', async () => {
+  const { admin } = connect();
+  expect(await admin.getCaller()).toMatchObject({ authEnabled: false, roles: ['admin'] });
+  expect(await admin.transferLeadership(1)).toMatchObject({ leader: 1 });
+  await expect(admin.transferLeadership(9)).rejects.toMatchObject({ code: 'not_a_voter' });
+});
+
 test('pushes to, pops from and acks in an ephemeral queue', async () => {
   const [{ ephemeral }, name] = [connect(), queueName()];
   await ephemeral.configure(name, { maxLength: 10 });

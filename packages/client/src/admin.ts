@@ -21,8 +21,25 @@ export interface BackupOptions {
 /** The broker writes a checkpoint before it responds. */
 const BACKUP_WAIT_MS = 300_000;
 
-/** Where a seek goes. */
-export type SeekTarget = { readonly toEnd: true } | { readonly timestamp: string | Date };
+/** Where a seek goes. With `partition`, the group moves only there. */
+export type SeekTarget = ({ readonly toEnd: true } | { readonly timestamp: string | Date }) & {
+  readonly partition?: string | undefined;
+};
+
+/** Who the broker takes the caller for. */
+export interface Caller {
+  /** False: the broker needs no token, and every caller is admin. */
+  readonly authEnabled: boolean;
+  readonly subject: string | null;
+  readonly roles: readonly ('admin' | 'read-write' | 'read-only' | 'write-only')[];
+  readonly tenant: string;
+  /** The queue names and patterns that the token is limited to; null allows all. */
+  readonly grants: readonly string[] | null;
+  /** False: cluster-wide routes refuse the token. */
+  readonly clusterAccess: boolean;
+  /** In seconds since the epoch. */
+  readonly expiresAt: number | null;
+}
 
 /**
  * The administrative routes. Parameters that are null or undefined are left out of the query.
@@ -137,7 +154,12 @@ export class Admin {
     const { toEnd, timestamp } = { ...target } as { toEnd?: boolean; timestamp?: unknown };
     if (!toEnd && !timestamp)
       throw invalidArgument('a seek needs { toEnd: true } or { timestamp }');
-    return this.#http.write('POST', api`/consumer-groups/${group}/queues/${queue}/seek`, target);
+    const { partition, ...position } = target;
+    const path =
+      partition === undefined
+        ? api`/consumer-groups/${group}/queues/${queue}/seek`
+        : api`/consumer-groups/${group}/queues/${queue}/partitions/${partition}/seek`;
+    return this.#http.write('POST', path, position);
   }
 
   async refreshConsumerStats(): Promise<AdminBody> {
@@ -162,6 +184,18 @@ export class Admin {
   backup({ bytesPerSecond, signal }: BackupOptions = {}): AsyncIterable<Uint8Array> {
     const path = api`/system/backup` + queryString({ bytesPerSecond });
     return this.#http.download({ path, signal, waitMs: BACKUP_WAIT_MS });
+  }
+
+  /** Makes the voter `to` the leader; without `to`, the leader picks one. Resolves once it leads. */
+  async transferLeadership(to?: number): Promise<{ leader: number }> {
+    const repeat = to === undefined ? 'unsafe' : 'safe';
+    const path = api`/system/raft/transfer`;
+    return this.#http.send({ method: 'POST', path, body: JSON.stringify({ to }), repeat });
+  }
+
+  /** What the broker reads from the token. Rejects with status 401 if it needs one and has no valid one. */
+  async getCaller(): Promise<Caller> {
+    return this.#http.get('/auth/me');
   }
 
   async health(): Promise<AdminBody> {

@@ -13,7 +13,7 @@ export { Queen } from './queen.ts';
 export { QUEUE_DEFAULTS } from './queue-options.ts';
 export { CONFLATION_UNSUPPORTED, EPHEMERAL_UNSUPPORTED } from './errors.ts';
 
-export type { AdminBody, BackupOptions, QueueDepth, SeekTarget } from './admin.ts';
+export type { AdminBody, BackupOptions, Caller, QueueDepth, SeekTarget } from './admin.ts';
 export type { ConsumeOptions, Consumer, Handler, HandlerContext } from './consume/handler.ts';
 export type { IteratedMessage, MessageIterator } from './consume/iterator.ts';
 export type {
