@@ -62,9 +62,10 @@ it('keeps descriptors for its files when idle clients would take them all', asyn
 it('serves and shuts down while nobody reads its log', async () => {
   const { child, client } = await start(':', { LOG_LEVEL: 'debug' });
   // Each refusal logs its path: 2 MB in all, more than the pipe and the node's buffer hold.
-  const path = `/api/v1/resources/queues/${'x'.repeat(10_000)}`;
+  const path = `/api/v1/consumer-groups/${'x'.repeat(10_000)}/subscription`;
   const fillLog = async () => {
-    for (let i = 0; i < 200; i++) await client.request('DELETE', path);
+    for (let i = 0; i < 200; i++)
+      expect((await client.request('POST', path, { body: '{' })).status).toBe(400);
   };
   await fillLog();
   await client.push([{ queue: 'orders', payload: 1 }]);
