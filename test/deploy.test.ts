@@ -54,6 +54,7 @@ const manifests = readdirSync(join(DEPLOY, 'kubernetes'))
     parseAllDocuments(read('kubernetes', name)).map((it) => it.toJS() as Resource),
   );
 const statefulSet = manifests.find(({ kind }) => kind === 'StatefulSet') as StatefulSet;
+const peerList = parse(read('kubernetes', 'peers.yaml')).data.peers as string;
 const chart = readdirSync(join(DEPLOY, 'helm/queen-ts/templates')).map((name) => {
   return { name, text: read('helm/queen-ts/templates', name) };
 });
@@ -89,6 +90,11 @@ describe('compose', () => {
     expect(Object.keys(compose.volumes)).toEqual(nodes.map(([name]) => name));
   });
 
+  it('builds no tag twice', () => {
+    const tags = Object.values(compose.services).flatMap((it) => ('image' in it ? [it.image] : []));
+    expect(tags).toEqual([...new Set(tags)]);
+  });
+
   it('does not start without the shared secret', () => {
     expect(read('compose', 'compose.yaml')).toMatch(/QUEEN_RAFT_TOKEN: \$\{QUEEN_RAFT_TOKEN:\?/);
     expect(read('compose', 'env.example')).toMatch(/^QUEEN_RAFT_TOKEN=$/m);
@@ -99,7 +105,7 @@ describe('kubernetes', () => {
   it('founds the cluster from the pods that the StatefulSet makes', () => {
     const { replicas, serviceName, podManagementPolicy } = statefulSet.spec;
     expect(podManagementPolicy).toBe('Parallel');
-    const peers = peersOf(settingOf('QUEEN_RAFT_PEERS'));
+    const peers = peersOf(peerList);
     expect(peers).toHaveLength(replicas);
     peers.forEach((peer, ordinal) => {
       const host = `${statefulSet.metadata.name}-${ordinal}.${serviceName}`;
@@ -112,10 +118,19 @@ describe('kubernetes', () => {
   it('names the ports that members listen on', () => {
     const [container] = statefulSet.spec.template.spec.containers;
     const ports = new Map(container.ports.map((port) => [port.name, port.containerPort]));
-    const [peer] = peersOf(settingOf('QUEEN_RAFT_PEERS'));
+    const [peer] = peersOf(peerList);
     expect(String(ports.get('raft'))).toBe(peer?.raftPort);
     expect(String(ports.get('http'))).toBe(peer?.httpPort);
-    expect(settingOf('QUEEN_RAFT_LISTEN')).toBe(`0.0.0.0:${peer?.raftPort}`);
+    expect(settingOf('QUEEN_RAFT_LISTEN')).toBe(`[::]:${peer?.raftPort}`);
+    expect(settingOf('QUEEN_BIND_ADDR')).toBe('::');
+  });
+
+  it('guards rollouts with the same rules as the chart', () => {
+    const rules = (text: string) => /^  matchConditions:[^]*?^---/m.exec(text)![0];
+    const template = read('helm/queen-ts/templates/rollout-guard.yaml');
+    expect(rules(template).replace('{{ $name }}', statefulSet.metadata.name)).toBe(
+      rules(read('kubernetes', 'rollout-guard.yaml')),
+    );
   });
 
   it('lists every file in the kustomization', () => {

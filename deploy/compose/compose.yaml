@@ -5,8 +5,8 @@
 
 name: queen-ts
 
-x-node: &node
-  image: queen-ts:latest
+x-node:
+  &node # No `image`: services are built in parallel, and would collide on a shared tag. They share their layers.
   build:
     context: ../..
     dockerfile: deploy/docker/Dockerfile

@@ -1,4 +1,4 @@
-# Two of three make a majority, so one at a time may be away.
+# Two of three make a majority, so one at a time may be away. rollout-guard.yaml applies this to rollouts.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

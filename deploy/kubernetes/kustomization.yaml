@@ -6,8 +6,10 @@ apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
   - services.yaml
+  - peers.yaml
   - statefulset.yaml
   - disruption-budget.yaml
+  - rollout-guard.yaml
   - network-policy.yaml
 labels:
   - pairs:

@@ -7,8 +7,8 @@ spec:
   replicas: 3
   # The first node is ready only once a majority runs.
   podManagementPolicy: Parallel
-  updateStrategy:
-    type: RollingUpdate
+  # Also makes the controller try again shortly after a pod is ready, which resumes a held rollout.
+  minReadySeconds: 3
   template:
     spec:
       terminationGracePeriodSeconds: 45
@@ -51,9 +51,15 @@ spec:
             - name: QUEEN_RAFT_NODE_ID
               value: ordinal
             - name: QUEEN_RAFT_PEERS
-              value: 1=queen-ts-0.queen-ts-members:7400/queen-ts-0.queen-ts-members:6632,2=queen-ts-1.queen-ts-members:7400/queen-ts-1.queen-ts-members:6632,3=queen-ts-2.queen-ts-members:7400/queen-ts-2.queen-ts-members:6632
+              valueFrom:
+                configMapKeyRef:
+                  name: queen-ts-peers
+                  key: peers
+            # IPv6 and IPv4.
+            - name: QUEEN_BIND_ADDR
+              value: '::'
             - name: QUEEN_RAFT_LISTEN
-              value: 0.0.0.0:7400
+              value: '[::]:7400'
             - name: QUEEN_RAFT_TOKEN
               valueFrom:
                 secretKeyRef:

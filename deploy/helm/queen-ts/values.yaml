@@ -9,9 +9,18 @@ image:
   pullSecrets: []
 
 raft:
-  # Secret with the key `raft-token`. Empty: the chart makes one, once, and keeps it.
+  # Secret with the key `raft-token`. Empty: `helm install` generates one and keeps it.
+  # `helm template`, and so Argo CD, generates none: create the secret yourself.
   existingSecret: ''
   port: 7400
+
+# Where nodes listen for clients and members. `::` is IPv6 and IPv4; `0.0.0.0` is IPv4 only.
+listenAddress: '::'
+
+# Holds a rollout while another member is down. It is a ValidatingAdmissionPolicy, which needs
+# Kubernetes 1.30 and the right to create that cluster-wide resource.
+rolloutGuard:
+  enabled: true
 
 # HTTPS on the client port.
 tls:
@@ -57,7 +66,7 @@ resources:
   limits:
     memory: 4Gi
 
-# Further environment of the nodes, as in docs/reference/configuration.md.
+# Further environment of the nodes, as in docs/reference/configuration.md. It overrides the chart's.
 env: {}
 # The same from secrets or config maps, as entries of a container's `env`.
 extraEnv: []

@@ -26,3 +26,24 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 {{- if $i }},{{ end }}{{ add1 $i }}={{ $host }}:{{ $.Values.raft.port }}/{{ $host }}:6632
 {{- end -}}
 {{- end }}
+
+{{- /* The variables that the chart sets, as entries of a container's `env`. */ -}}
+{{- define "queen-ts.env" -}}
+{{- $address := .Values.listenAddress | default "::" -}}
+- name: QUEEN_RAFT_REPLICATOR
+  value: raft
+# The first pod is node 1.
+- name: QUEEN_RAFT_NODE_ID
+  value: ordinal
+- name: QUEEN_RAFT_PEERS
+  valueFrom:
+    configMapKeyRef: { name: {{ include "queen-ts.name" . }}-peers, key: peers }
+- name: QUEEN_BIND_ADDR
+  value: {{ quote $address }}
+- name: QUEEN_RAFT_LISTEN
+  value: "{{ eq $address "::" | ternary "[::]" $address }}:{{ .Values.raft.port }}"
+- name: QUEEN_RAFT_TOKEN
+  valueFrom:
+    secretKeyRef: { name: {{ include "queen-ts.secret" . | quote }}, key: raft-token }
+{{ include "queen-ts.securityEnv" . }}
+{{- end }}

@@ -1,6 +1,8 @@
 {{- if not .Values.raft.existingSecret }}
 {{- $name := include "queen-ts.name" . }}
 {{- $kept := lookup "v1" "Secret" .Release.Namespace $name }}
+{{- /* Even an empty list has fields, so the second lookup is empty only without a cluster. */}}
+{{- if or $kept (lookup "v1" "Secret" .Release.Namespace "") }}
 apiVersion: v1
 kind: Secret
 metadata:
@@ -16,4 +18,9 @@ data:
   {{- else }}
   raft-token: {{ randAlphaNum 48 | b64enc }}
   {{- end }}
+{{- else }}
+# Rendered without a cluster: a generated token would replace the one that running members use.
+# Pods wait until the secret exists. Create it once:
+#   kubectl -n {{ .Release.Namespace }} create secret generic {{ $name }} --from-literal=raft-token="$(openssl rand -hex 32)"
+{{- end }}
 {{- end }}

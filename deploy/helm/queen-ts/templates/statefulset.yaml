@@ -9,6 +9,8 @@ spec:
   replicas: {{ .Values.replicas }}
   # The first node is ready only once a majority runs.
   podManagementPolicy: Parallel
+  # Also makes the controller try again shortly after a pod is ready, which resumes a held rollout.
+  minReadySeconds: 3
   selector:
     matchLabels: {{- include "queen-ts.selector" . | nindent 6 }}
   template:
@@ -63,27 +65,20 @@ spec:
             - name: raft
               containerPort: {{ .Values.raft.port }}
           env:
-            - name: QUEEN_RAFT_REPLICATOR
-              value: raft
-            # The first pod is node 1.
-            - name: QUEEN_RAFT_NODE_ID
-              value: ordinal
-            - name: QUEEN_RAFT_PEERS
-              value: {{ include "queen-ts.peers" . }}
-            - name: QUEEN_RAFT_LISTEN
-              value: 0.0.0.0:{{ .Values.raft.port }}
-            - name: QUEEN_RAFT_TOKEN
-              valueFrom:
-                secretKeyRef:
-                  name: {{ include "queen-ts.secret" . }}
-                  key: raft-token
-            {{- with include "queen-ts.securityEnv" . | trim }}
-            {{- . | nindent 12 }}
+            {{- /* Each name once: `extraEnv` overrides `env`, and both override the chart. */}}
+            {{- $extra := dict }}
+            {{- range .Values.extraEnv }}{{ $_ := set $extra .name true }}{{ end }}
+            {{- range include "queen-ts.env" . | fromYamlArray }}
+            {{- if not (or (hasKey $extra .name) (hasKey ($.Values.env | default dict) .name)) }}
+            {{- list . | toYaml | nindent 12 }}
+            {{- end }}
             {{- end }}
             {{- range $name, $value := .Values.env }}
+            {{- if not (hasKey $extra $name) }}
             - name: {{ $name }}
               {{- /* Quoted as it is, 268435456 of a values file would be "2.68435456e+08". */}}
               value: {{ kindIs "string" $value | ternary $value (toJson $value) | quote }}
+            {{- end }}
             {{- end }}
             {{- with .Values.extraEnv }}
             {{- toYaml . | nindent 12 }}
