@@ -18,6 +18,7 @@ const GAP_MS_MAX = 120_000;
 export class SteadyPushes {
   readonly #clients: readonly HttpClient[];
   readonly #queue: string;
+  readonly #pauseMs: number;
   readonly #stored: string[] = [];
   readonly #refusals = new Map<string, number>();
   #isStopping = false;
@@ -25,8 +26,12 @@ export class SteadyPushes {
   readonly #stalls = new StallMeter();
   readonly #done: Promise<void>;
 
-  /** @param clients tried in turn when one refuses; the first is used as long as it answers. */
-  constructor(clients: readonly HttpClient[], queue: string) {
+  /**
+   * @param clients tried in turn when one refuses; the first is used as long as it answers.
+   * @param pauseMs between two messages; it counts towards the gaps.
+   */
+  constructor(clients: readonly HttpClient[], queue: string, pauseMs = 0) {
+    this.#pauseMs = pauseMs;
     this.#clients = clients;
     this.#queue = queue;
     this.#done = this.#run();
@@ -69,6 +74,7 @@ export class SteadyPushes {
       const gapMs = nowMs - lastMs - this.#stalls.stalledMs(lastMs, nowMs);
       this.#longestGapMs = Math.max(this.#longestGapMs, gapMs);
       lastMs = nowMs;
+      if (this.#pauseMs > 0) await sleep(this.#pauseMs);
     }
   }
 

@@ -1,0 +1,5 @@
+// `npm run test:kubernetes`: prepares the checkout, then runs the Helm chart in a real control plane.
+
+import { prepareAndRun } from './prepare.mjs';
+
+await prepareAndRun(['--conditions=source', 'test/kubernetes/main.ts', ...process.argv.slice(2)]);
