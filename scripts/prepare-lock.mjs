@@ -3,7 +3,15 @@
 // rename, so nobody ever sees it half made. It lives beside node_modules, not inside, because an
 // installation replaces node_modules.
 
-import { mkdirSync, readFileSync, renameSync, rmSync, rmdirSync, writeFileSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  rmdirSync,
+  writeFileSync,
+} from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
 
 const POLL_MS = 200;
@@ -54,6 +62,8 @@ function tryCreate(path) {
   } catch (error) {
     rmSync(draft, { recursive: true, force: true });
     if (error.code === 'ENOTEMPTY' || error.code === 'EEXIST') return false;
+    // What Windows reports for a directory that exists.
+    if (error.code === 'EPERM' && existsSync(path)) return false;
     throw error;
   }
 }

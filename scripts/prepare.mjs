@@ -10,9 +10,13 @@ import { acquirePrepareLock } from './prepare-lock.mjs';
 import { runChild } from './run-child.mjs';
 
 const ROOT = dirname(dirname(fileURLToPath(import.meta.url)));
+const IS_WINDOWS = process.platform === 'win32';
 const BIN_FOLDER = join(ROOT, 'node_modules/.bin');
-/** The Node that the product runs on: the npm package `node`, pinned in package.json. */
-const NODE = join(BIN_FOLDER, 'node');
+/**
+ * The Node that the product runs on: the npm package `node`, pinned in package.json. Not its entry in
+ * `.bin`, which on Windows is a script for the shell.
+ */
+const NODE = join(ROOT, 'node_modules/node/bin', IS_WINDOWS ? 'node.exe' : 'node');
 /** Inside node_modules, so that an installation invalidates it. */
 const STAMP_FILE = join(ROOT, 'node_modules/.cache/queen-ts/prepared');
 
@@ -72,13 +76,19 @@ async function install(onSpawn) {
 function npmCommand() {
   const { npm_execpath: script = '', npm_node_execpath: node = '' } = process.env;
   const isUsable = basename(script) === 'npm-cli.js' && isAbsolute(node) && !node.startsWith(ROOT);
-  return isUsable ? [node, script] : ['npm'];
+  if (isUsable) return [node, script];
+  return IS_WINDOWS ? ['cmd.exe', '/d', '/c', 'npm'] : ['npm'];
 }
 
 /** @param {(pid: number) => void} onSpawn */
 async function build(onSpawn) {
   say('building packages');
-  const args = [join(BIN_FOLDER, 'turbo'), 'run', 'build', '--output-logs=errors-only'];
+  const args = [
+    join(ROOT, 'node_modules/turbo/bin/turbo'),
+    'run',
+    'build',
+    '--output-logs=errors-only',
+  ];
   const { exitCode, output } = await runChild(NODE, args, {
     cwd: ROOT,
     env: {
