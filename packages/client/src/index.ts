@@ -28,6 +28,14 @@ export type {
   TraceEvent,
 } from './consume/message.ts';
 export type { PopResult } from './consume/pop.ts';
+export type {
+  BulkOptions,
+  DeadLetterFilter,
+  DeadLetterMatches,
+  DeadLetters,
+  RedriveOptions,
+  RedriveTotals,
+} from './dead-letter-admin.ts';
 export type { DeadLetter, DeadLetterPage, DeadLetterQuery } from './dead-letters.ts';
 export type {
   EphemeralMessage,

@@ -13,6 +13,7 @@ import type {
   BatchAckResult,
   RenewResult,
 } from './consume/message.ts';
+import { DeadLetters } from './dead-letter-admin.ts';
 import { Ephemeral } from './ephemeral.ts';
 import { invalidArgument, QueenError } from './errors.ts';
 import { api, queryString } from './http/paths.ts';
@@ -44,6 +45,8 @@ export class Queen implements AsyncDisposable {
   protected static readonly platform: Platform = WEB_PLATFORM;
   /** Inspection and repair. */
   readonly admin: Admin;
+  /** Search, redrive and purge of dead letters. */
+  readonly deadLetters: DeadLetters;
   /** Queues in the broker's memory. */
   readonly ephemeral: Ephemeral;
   /** True when `QUEEN_SDK_POP_AUTOPILOT=off` makes `autopilot(false)` the default. */
@@ -57,6 +60,7 @@ export class Queen implements AsyncDisposable {
     const producer = new Producer(connection);
     this.#parts = { connection, producer, consumers: new Consumers(connection) };
     this.admin = new Admin(connection.http);
+    this.deadLetters = new DeadLetters(connection);
     this.ephemeral = new Ephemeral(connection, producer);
     if (connection.settings.handleSignals) this.enableGracefulShutdown();
   }

@@ -1,6 +1,7 @@
 // The list of engine features. Checkpoints and the digest follow its order: add new ones at the end.
 
 import { CLUSTER_VERSION } from './cluster-version/feature.ts';
+import { DEAD_LETTERS } from './dead-letters/feature.ts';
 import { EPHEMERAL } from './ephemeral/feature.ts';
 import type { EngineFeature } from './feature.ts';
 import { KV } from './kv/feature.ts';
@@ -22,4 +23,5 @@ export const FEATURES: readonly EngineFeature[] = [
   KV,
   LOCKS,
   POSITIONS,
+  DEAD_LETTERS,
 ];

@@ -95,5 +95,7 @@ export { readBusiestPartitions, readLabels, readOverview } from './queries/rollu
 export type { BusyPartition, LabelRollup, LagRange, Overview } from './queries/rollups.ts';
 export { completed, EngineView } from './queries/view.ts';
 export type { Read } from './queries/view.ts';
+export { countDeadLetters, findDeadLetterIds, findDeadLetters } from './dead-letters/search.ts';
+export type { DeadLetterSearch } from './dead-letters/search.ts';
 export { errorSignature } from './dead-letters/signature.ts';
 export { readKvNamespaces, readStateSummary } from './kv/queries.ts';

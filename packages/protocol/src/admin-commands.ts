@@ -65,6 +65,8 @@ export interface ReplayDeadLetterCommand {
   /** Destination; undefined means where it came from. */
   readonly queue: string | undefined;
   readonly partition: string | undefined;
+  /** Only the group that failed gets the copy, which must stay in its queue. */
+  readonly onlyFailedGroup?: boolean;
   /** Id of the new message. */
   readonly messageId: Id128;
   /** What was done for the destination: SEALED with `payload`; absent means NONE. */

@@ -93,6 +93,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     outcome: { kind: 'replayDeadLetter' },
     namedQueues: ({ queue }) => (queue === undefined ? [] : [queue]),
     growsDisk: true,
+    clusterVersion: ({ onlyFailedGroup }) => (onlyFailedGroup === true ? 2 : 1),
   },
   purgeDeadLetters: {
     ...SETTLE,

@@ -1,6 +1,7 @@
 // The list of features. The unions, the table of command traits and the codecs are derived from it.
 
 import { CLUSTER_VERSION } from './cluster-version/feature.ts';
+import { DEAD_LETTERS } from './dead-letters/feature.ts';
 import type { ProtocolFeature } from './feature.ts';
 import { KV } from './kv/feature.ts';
 import { LOCKS } from './locks/feature.ts';
@@ -16,4 +17,5 @@ export const FEATURES = [
   KV,
   LOCKS,
   POSITIONS,
+  DEAD_LETTERS,
 ] as const satisfies readonly ProtocolFeature[];

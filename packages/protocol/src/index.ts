@@ -27,7 +27,8 @@ export type {
 export { EMPTY_ACK_ANSWER, renderAck } from './answers/ack.ts';
 export { renderConfigure, showQueueOptions } from './answers/configure.ts';
 export type { ShownQueueOptions } from './answers/configure.ts';
-export { openDeadLetter, renderDeadLetters } from './answers/dead-letters.ts';
+export { openDeadLetter, renderDeadLetterRows, renderDeadLetters } from './answers/dead-letters.ts';
+export type { DeadLetterRange } from './dead-letters/feature.ts';
 export type { DeadLetterRow } from './answers/dead-letters.ts';
 export { renderDeleteQueue } from './answers/delete-queue.ts';
 export { renderError } from './answers/error.ts';

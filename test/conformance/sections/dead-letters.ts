@@ -283,8 +283,28 @@ const removal: readonly Rule[] = [
   uncheckedRule('§8 retention never touches dead letters', 'covered with retention, §13'),
 ];
 
+const filtering: readonly Rule[] = [
+  rule('§8.4 a search pages by cursor, and a count agrees', async (scene) => {
+    await filed(scene, 3);
+    const path = `/dead-letters/search?queue=${scene.queue}&order=oldest&limit=2`;
+    const page = await scene.get<{ next: string }>(path);
+    expect(page).toMatchObject({ messages: [{ offset: 0 }, { offset: 1 }] });
+    const rest = await scene.get(`${path}&cursor=${page.next}`);
+    expect(rest).toMatchObject({ messages: [{ offset: 2 }] });
+    expect(await scene.get(`/dead-letters/count?queue=${scene.queue}`)).toMatchObject({ count: 3 });
+  }),
+  rule('§8.4 a redrive and a purge take the oldest matches', async (scene) => {
+    await filed(scene, 3);
+    const step = { queue: scene.queue, limit: 1 };
+    const redriven = await scene.post('/dead-letters/redrive', { ...step, onlyFailedGroup: true });
+    expect(redriven).toMatchObject({ moved: 1, duplicates: 0 });
+    expect(await scene.post('/dead-letters/purge', step)).toMatchObject({ deleted: 1 });
+    expect(await scene.letters()).toMatchObject([{ offset: 2 }]);
+  }),
+];
+
 /** §8. */
 export const DEAD_LETTERS: Section = {
   title: '8 dead letters',
-  rules: [...listing, ...replaying, ...removal],
+  rules: [...listing, ...replaying, ...removal, ...filtering],
 };

@@ -55,17 +55,10 @@ export interface DeadLetterDeliveries {
 
 /** Reads the record of a row. */
 export function readDeadLetter(state: State, row: number): DeadLetterRecord {
-  const { deadLetters, payload } = state;
   const block = openRecord(state, row);
   const { bytes, spans } = block.frames(0, 1);
   const messageId = block.messageId(0);
   const payloadStart = spans[BLOCK_FRAME.PAYLOAD_START]!;
-  const recordStart = deadLetters.recordStart.get(row);
-  const tail = payload.payload({
-    index: deadLetters.entryIndex.get(row),
-    from: recordStart + deadLetters.blockSize.get(row),
-    toExclusive: recordStart + deadLetters.recordSize.get(row),
-  });
   return {
     messageId,
     transactionId: transactionIdOf(bytes, spans, messageId),
@@ -74,12 +67,24 @@ export function readDeadLetter(state: State, row: number): DeadLetterRecord {
     ),
     isEncrypted: (block.flags & BLOCK_FLAG.ENCRYPTED) !== 0,
     isMinted: spans[BLOCK_FRAME.TXN_LENGTH] === MINTED_TXN,
-    ...readTail(tail),
+    ...readTail(state, row),
   };
 }
 
+/** Reads the error text of a row, and not its payload. */
+export function readDeadLetterError(state: State, row: number): string {
+  return readTail(state, row).error;
+}
+
 /** The error text, and what pop mode keeps behind it. */
-function readTail(tail: Uint8Array): Pick<DeadLetterRecord, 'error' | 'deliveries'> {
+function readTail(state: State, row: number): Pick<DeadLetterRecord, 'error' | 'deliveries'> {
+  const { deadLetters, payload } = state;
+  const recordStart = deadLetters.recordStart.get(row);
+  const tail = payload.payload({
+    index: deadLetters.entryIndex.get(row),
+    from: recordStart + deadLetters.blockSize.get(row),
+    toExclusive: recordStart + deadLetters.recordSize.get(row),
+  });
   const mark = tail.indexOf(DETAILS_MARK);
   if (mark < 0) return { error: text(tail, 0, tail.length), deliveries: undefined };
   const reader = new ByteReader(tail, mark + 1);

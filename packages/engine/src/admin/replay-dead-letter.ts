@@ -4,10 +4,13 @@
 import { assert, encodeUtf8, formatUuid, hash128 } from '@queen-ts/base';
 import { EFFECT, ID_WORDS, joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { PushCommand } from '@queen-ts/protocol';
+import { reserveNewest } from '../dead-letters/pass-reserved.ts';
+import { RUN_BYTES } from '../dead-letters/reservations.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { planPush } from '../plan/push.ts';
 import { encryptionRequired } from '../plan/sealing.ts';
 import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
+import { refuseOverBudget } from '../state-tables/budget.ts';
 import { deadLetterRow } from './dead-letter-id.ts';
 import { readDeadLetter } from './dead-letter-record.ts';
 
@@ -25,7 +28,11 @@ export function planReplayDeadLetter(
   const queue = command.queue ?? source.name;
   const partition = command.partition ?? state.partitions.names.nameText(partitionRow);
   const number = state.deadLetters.number.get(row);
-  const group = state.groups.get(state.deadLetters.group.get(row))?.name ?? '';
+  const groupNumber = state.deadLetters.group.get(row);
+  const group = state.groups.get(groupNumber)?.name ?? '';
+  const isReserved = command.onlyFailedGroup === true;
+  const refusal = isReserved ? refuseReservation(context, queue === source.name) : undefined;
+  if (refusal !== undefined) return refusal;
   // What a dead letter holds sealed is bound to where it came from: its copy must be sealed anew.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
   const payload = joinContent({ ...record, payload: command.payload ?? record.payload });
@@ -33,6 +40,11 @@ export function planReplayDeadLetter(
   if (push.kind === 'refused') return push;
   const isMoved = push.statuses[0] === PUSH_STATUS.QUEUED;
   if (isMoved) context.emit({ kind: EFFECT.DEAD_LETTER_DELETE, deadLetter: number });
+  if (isMoved && isReserved) {
+    const name = encodeUtf8(partition);
+    const copyRow = state.partitions.names.find(source.number, name, 0, name.length);
+    reserveNewest(context, copyRow, groupNumber);
+  }
   return {
     kind: 'replayDeadLetter',
     id: command.id,
@@ -43,6 +55,12 @@ export function planReplayDeadLetter(
     originalTransactionId: record.transactionId,
     push,
   };
+}
+
+function refuseReservation(context: PlanContext, isSameQueue: boolean): Refused | undefined {
+  if (isSameQueue) return refuseOverBudget(context, RUN_BYTES);
+  const message = 'onlyFailedGroup needs the queue of that group: omit it or the destination queue';
+  return { kind: 'refused', code: 'bad_request', message };
 }
 
 /** A push of one message, as the edge would have prepared it. */

@@ -2,6 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { LogStartEffect } from '@queen-ts/protocol';
+import { Reservations } from '../dead-letters/reservations.ts';
 import { partitionRowByNumber, queueByNumber } from '../state/invariants.ts';
 import { noteEmptied, noteLost } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
@@ -37,6 +38,7 @@ export function applyLogStart(state: State, effect: LogStartEffect): void {
   );
   state.totals.beforeChange(row, CHANGE.TRIM);
   blocks.dropTo(row, { offset, blocks: retainedBlocks, oldestUs });
+  state.feature(Reservations).dropBelow(effect.partition, offset);
   state.releases += 1;
   queue.retainedBlocks -= blocksBefore - retainedBlocks;
   queue.retainedMessages -= offset - before;

@@ -2,6 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { PartitionDeleteEffect, PartitionPutEffect } from '@queen-ts/protocol';
+import { Reservations } from '../dead-letters/reservations.ts';
 import { partitionRowByNumber, queueByNumber } from '../state/invariants.ts';
 import type { QueueState } from '../state/queue-state.ts';
 import { forgetDeferral } from '../state/readiness.ts';
@@ -54,6 +55,7 @@ function removeRows(state: State, queue: QueueState, row: number): void {
     if (cursorRow !== 0) forgetCursor(state, group, cursorRow);
   }
   while (deadLetters.newestOf(row) !== 0) forgetDeadLetter(state, deadLetters.newestOf(row));
+  state.feature(Reservations).dropBelow(partitions.number.get(row), Infinity);
   forgetDeferral(state, row);
   queue.retainedMessages -= partitions.tail.get(row) - partitions.logStart.get(row);
   queue.addRetainedBytes(-partitions.retainedBytes.get(row));

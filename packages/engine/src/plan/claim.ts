@@ -3,6 +3,7 @@
 
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, EmptyReason, PopCommand } from '@queen-ts/protocol';
+import { passReserved, unreservedEnd } from '../dead-letters/pass-reserved.ts';
 import { unsettledRun } from '../state/handouts.ts';
 import { claimShared } from '../pop-mode/claim.ts';
 import type { GroupState } from '../state/queue-state.ts';
@@ -32,12 +33,13 @@ export function claimPartition(
   const { group, row } = target;
   if (group.isShared) return claimShared(context, claiming, target);
   const { partitions, cursors } = state;
-  const cursorRow = cursors.find(row, group.number);
+  let cursorRow = cursors.find(row, group.number);
   const blocked = blockedBy(state, group, cursorRow);
   if (blocked !== undefined) return blocked;
   const costBytes = state.openBlocks.costBytes;
   countExpiry(context, group, cursorRow);
   claiming.scansLeft -= Math.ceil((state.openBlocks.costBytes - costBytes) / COST_BYTES_PER_SCAN);
+  if (passReserved(context, target)) cursorRow = cursors.find(row, group.number);
   const next = nextOffset(state, target, cursorRow);
   const retained = Math.max(next, partitions.logStart.get(row));
   // All there is, unless pop mode left settled messages behind.
@@ -48,9 +50,11 @@ export function claimPartition(
     if (cursorRow !== 0 && next < start) seal(context, cursorRow, start);
     return 'empty';
   }
-  const end = visibleEnd(state, target.queue, { row, from: start });
-  if (end < 0) return 'window';
-  if (start >= end) return 'delayed';
+  const visibleTo = visibleEnd(state, target.queue, { row, from: start });
+  if (visibleTo < 0) return 'window';
+  if (start >= visibleTo) return 'delayed';
+  const end = ownEnd(state, target, start, visibleTo);
+  if (start >= end) return 'empty';
   const cursor =
     cursorRow === 0
       ? newCursor(partitions.number.get(row), group.number, next)
@@ -82,6 +86,12 @@ export function claimPartition(
   claiming.bytesLeft = toExclusive < range.toExclusive ? 0 : claiming.bytesLeft - sizeBytes;
   claiming.partitionsLeft -= 1;
   return undefined;
+}
+
+/** Where the messages end that a group may take from `start` on. Conflation skips other groups' anyway. */
+function ownEnd(state: State, target: ClaimTarget, start: number, end: number): number {
+  const isNewestOwn = target.group.conflation && unreservedEnd(state, target, end - 1) >= end;
+  return isNewestOwn ? end : Math.min(end, unreservedEnd(state, target, start));
 }
 
 /** What keeps an ordered group from a partition, whatever messages it holds. */

@@ -9,6 +9,7 @@ import type {
   HandoutPutEffect,
   PopCommand,
 } from '@queen-ts/protocol';
+import { passReserved, unreservedEnd } from '../dead-letters/pass-reserved.ts';
 import { HANDED_OUT_MAX } from '../limits.ts';
 import { seedOfTarget, visibleEnd } from '../plan/claiming.ts';
 import type { Claiming, ClaimTarget } from '../plan/claiming.ts';
@@ -58,6 +59,7 @@ export function claimShared(
     return 'empty';
   }
   const cursorRow = ensureCursor(context, target);
+  passReserved(context, target);
   const room = roomFor(context, claiming, target, cursorRow);
   if (room.messages <= 0) return blocked(target, room.reason);
   claiming.messagesLeft = Math.min(claiming.messagesLeft, HANDED_OUT_MAX - claiming.messageCount);
@@ -102,7 +104,9 @@ export function claimShared(
   if (taken.isCut) claiming.bytesLeft = 0;
   claiming.partitionsLeft -= 1;
   // The next worker may find more here.
-  if (claiming.messagesLeft === 0 || taken.isCut) arm(state, group, row);
+  const freshTo = freshFrom + freshCount;
+  const isAtReserved = freshCount > 0 && unreservedEnd(state, target, freshFrom) === freshTo;
+  if (claiming.messagesLeft === 0 || taken.isCut || isAtReserved) arm(state, group, row);
   return undefined;
 }
 
@@ -181,11 +185,12 @@ function roomFor(
   const messages = command.autoAck ? Infinity : maxInFlight - leased;
   const none = (reason: EmptyReason): Room => ({ messages, fresh: 0, reason });
   const fresh = handouts.fresh(cursorRow, cursors.next.get(cursorRow));
-  const end = visibleEnd(state, queue, { row, from: fresh });
+  const visibleTo = visibleEnd(state, queue, { row, from: fresh });
   const idle = open > leased ? 'delayed' : leased > 0 ? 'leased' : 'empty';
   if (fresh >= state.partitions.tail.get(row)) return none(idle);
-  if (end < 0) return none('window');
-  if (end <= fresh) return none('delayed');
+  if (visibleTo < 0) return none('window');
+  if (visibleTo <= fresh) return none('delayed');
+  const end = Math.min(visibleTo, unreservedEnd(state, target, fresh));
   if (group.consumption.drain !== undefined) return none('draining');
   if (command.autoAck) return { messages, fresh: end - fresh, reason: idle };
   if (open >= maxUnsettled) return none('unsettled_cap');

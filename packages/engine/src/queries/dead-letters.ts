@@ -56,7 +56,7 @@ export function* readDeadLetters(view: EngineView, filter: DeadLetterFilter): Re
     const isOnPage = isMatch && skip === 0;
     if (isMatch && skip > 0) skip -= 1;
     if (isOnPage) {
-      const letter = viewOf(state, row);
+      const letter = deadLetterView(state, row);
       deadLetters.push(letter);
       bytes += letter.payload.length;
     }
@@ -74,7 +74,7 @@ export function* readDeadLetterById(
 ): Read<DeadLetterView | undefined> {
   const row = deadLetterRow(state, id);
   const isThere = row !== 0 && scope.queueOf(state.deadLetters.partitionRow.get(row)) !== undefined;
-  return isThere ? viewOf(state, row) : undefined;
+  return isThere ? deadLetterView(state, row) : undefined;
 }
 
 /** Finds the dead letter that was filed first for a message; undefined when there is none. */
@@ -113,7 +113,8 @@ function matches({ state, scope }: EngineView, row: number, queue: string, group
   return group === '' || groupName(state, row) === group;
 }
 
-function viewOf(state: State, row: number): DeadLetterView {
+/** Reads the dead letter of a row. */
+export function deadLetterView(state: State, row: number): DeadLetterView {
   const { deadLetters, partitions } = state;
   const partitionRow = deadLetters.partitionRow.get(row);
   return {

@@ -56,9 +56,19 @@ export function* renderDeadLetters(
   opener: PayloadOpener,
 ): Generator<Piece> {
   const { deadLetters, total, limit, offset } = page;
-  yield '{"messages":[';
-  yield* commaSeparated(deadLetters, (row) => renderRow(row, opener));
-  yield `],"total":${total},"pagination":${JSON.stringify({ limit, offset })}}`;
+  yield '{"messages":';
+  yield* renderDeadLetterRows(deadLetters, opener);
+  yield `,"total":${total},"pagination":${JSON.stringify({ limit, offset })}}`;
+}
+
+/** Renders dead letters as an array. Throws as {@link PayloadOpener.open} does. */
+export function* renderDeadLetterRows(
+  rows: readonly DeadLetterRow[],
+  opener: PayloadOpener,
+): Generator<Piece> {
+  yield '[';
+  yield* commaSeparated(rows, (row) => renderRow(row, opener));
+  yield ']';
 }
 
 /** The payload of a dead letter as it was pushed. Throws as {@link PayloadOpener.open} does. */

@@ -5,6 +5,7 @@ import { BACKUP_API } from './backup/routes.ts';
 import { CLUSTER_API } from './cluster/routes.ts';
 import { CONFIGURE_API } from './configure/routes.ts';
 import { CONSUMER_GROUPS_API } from './consumer-groups/routes.ts';
+import { DEAD_LETTER_FILTERS_API } from './dead-letters/bulk-routes.ts';
 import { DEAD_LETTERS_API } from './dead-letters/routes.ts';
 import { EPHEMERAL_API } from './ephemeral/routes.ts';
 import { IDENTITY_API } from './identity/routes.ts';
@@ -31,6 +32,7 @@ export const FEATURES: readonly Feature[] = [
   CONFIGURE_API,
   QUEUES_API,
   DEAD_LETTERS_API,
+  DEAD_LETTER_FILTERS_API,
   CONSUMER_GROUPS_API,
   POP_MODE_API,
   MESSAGES_API,

@@ -65,6 +65,7 @@ test('a full disk refuses what brings payloads, and nothing else', () => {
   const refused = ROUTES.filter(({ errors }) => errors.includes('storage_full'));
   expect(refused.map(({ id }) => id).toSorted()).toEqual([
     'push',
+    'redriveDeadLetters',
     'replayDeadLetter',
     'retryMessage',
     'transaction',

@@ -126,6 +126,13 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   listBusiestPartitions: [get('/resources/partitions'), get('/resources/partitions?queue=orders')],
   listDeadLetters: [get('/dlq'), get('/dlq?queue=orders'), get('/dlq?consumerGroup=g')],
   purgeDeadLetters: [remove('/dlq?queue=orders')],
+  searchDeadLetters: [
+    get('/dead-letters/search'),
+    get('/dead-letters/search?queue=orders&order=oldest'),
+  ],
+  countDeadLetters: [get('/dead-letters/count'), get('/dead-letters/count?queue=orders')],
+  redriveDeadLetters: [post('/dead-letters/redrive', { queue: 'orders', onlyFailedGroup: true })],
+  purgeMatchingDeadLetters: [post('/dead-letters/purge', { queue: 'orders' })],
   replayDeadLetter: [
     ({ dead }) => ['POST', `/dlq/${dead.id}/replay`],
     ({ dead }) => ['POST', `/dlq/${dead.id}/replay`, { queue: 'other' }],

@@ -38,7 +38,7 @@ const LIMIT_DEFAULT = 100;
 const LIMIT_MAX = 1000;
 
 /** Size of the payloads of a page; a page with larger ones is shorter. */
-const PAGE_BYTES_MAX = 16 * 1024 * 1024;
+export const PAGE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** Lists a page of dead letters. */
 export async function listDeadLetters(edge: Edge, exchange: Exchange): Promise<Response> {
@@ -121,7 +121,7 @@ async function replay(
   const id = await findId();
   if (id === undefined) return jsonBytes(REPLAY_GONE.body, REPLAY_GONE.status);
   const messageId = edge.ids.mint(1);
-  const command = { kind: 'replayDeadLetter', id, queue, partition, messageId } as const;
+  const command = { kind: 'replayDeadLetter', id, ...destination, messageId } as const;
   const outcome = await submitReplay(edge, write, command);
   if (outcome === undefined) return jsonBytes(REPLAY_GONE.body, REPLAY_GONE.status);
   const answer = renderReplay(outcome);
@@ -150,13 +150,15 @@ async function submitReplay(
 interface Destination {
   readonly queue: string | undefined;
   readonly partition: string | undefined;
+  readonly onlyFailedGroup?: true;
 }
 
 /** The destination of a replay, or what is wrong with the body. */
 function readDestination(body: Uint8Array): Destination | { readonly error: string } {
   try {
     const read = readOptionalBody(ReplayBody, body);
-    return { queue: read?.queue ?? undefined, partition: read?.partition ?? undefined };
+    const place = { queue: read?.queue ?? undefined, partition: read?.partition ?? undefined };
+    return read?.onlyFailedGroup === true ? { ...place, onlyFailedGroup: true } : place;
   } catch (error) {
     // This route has an answer of its own for what others answer with the error envelope.
     if (!(error instanceof BrokerError)) throw error;

@@ -96,7 +96,7 @@ const REPLAY = {
       },
     },
   },
-  errors: [...STORE_ERRORS, ...KEY_ERRORS],
+  errors: [...STORE_ERRORS, ...KEY_ERRORS, 'cluster_version', 'state_full'],
 } as const satisfies Partial<RouteRecord>;
 
 const ROUTES: readonly RouteRecord[] = [

@@ -22,10 +22,21 @@ const Name = z
   .describe('Default: the message’s original location.');
 
 /** Where a replay goes; either half defaults to where the message came from. */
-export const ReplayBody = z.object({ queue: Name, partition: Name });
+export const Destination = { queue: Name, partition: Name };
+
+/** Whether the copy is reserved for one group. */
+export const OnlyFailedGroup = z
+  .boolean()
+  .nullish()
+  .describe(
+    'Deliver the copy to the group that failed, and to no other. Needs the original queue.',
+  );
+
+/** The replay of one dead letter. */
+export const ReplayBody = z.object({ ...Destination, onlyFailedGroup: OnlyFailedGroup });
 
 /** One dead letter. */
-const DeadLetter = z.object({
+export const DeadLetter = z.object({
   id: Uuid,
   queue: z.string(),
   partition: z.string(),

@@ -1,0 +1,158 @@
+// Dead letters by filter: search, count, redrive and purge. A request is one bounded step, and its
+// response names the cursor of the next, so that the client sets the pace and can stop at any time.
+
+import { countDeadLetters, findDeadLetterIds, findDeadLetters } from '@queen-ts/engine';
+import type { DeadLetterSearch, DeadLetterView } from '@queen-ts/engine';
+import {
+  BrokerError,
+  QueryError,
+  readInstant,
+  renderDeadLetterRows,
+  shown,
+  TIME_WORDS,
+} from '@queen-ts/protocol';
+import type { DeadLetterRange, ReplayDeadLetterCommand } from '@queen-ts/protocol';
+import type { z } from 'zod';
+import type { Edge } from '../../edge.ts';
+import { json } from '../../http/answers.ts';
+import { queryOf, readState, refuseLongNames, submitCommand } from '../../http/control.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { readJsonBody } from '../../http/json-body.ts';
+import { objectPieces, pacedJson, Pieces } from '../../http/paced-json.ts';
+import { PurgeStepBody, RedriveBody, STEP_LIMIT } from './bulk-schemas.ts';
+import { PAGE_BYTES_MAX } from './dead-letters.ts';
+
+/** Payload bytes that one step of a redrive copies, beyond its last dead letter. */
+const REDRIVE_BYTES_MAX = 1024 * 1024;
+
+const NUMBER_MAX = 0xffff_fffe;
+
+const FILTER_NAMES = [
+  'queue',
+  'consumerGroup',
+  'partition',
+  'error',
+  'signature',
+  'from',
+  'to',
+  'cursor',
+] as const;
+
+type Filter = { readonly [Name in (typeof FILTER_NAMES)[number]]?: string | null | undefined };
+
+/** Lists the matches of one step. */
+export async function searchStep(edge: Edge, exchange: Exchange): Promise<Response> {
+  const query = queryOf(exchange);
+  const order = query.text('order') || 'newest';
+  if (order !== 'newest' && order !== 'oldest') {
+    throw new QueryError(`query parameter order must be newest or oldest, not ${shown(order)}`);
+  }
+  const search = { ...searchOfQuery(exchange), isNewestFirst: order === 'newest' };
+  const limit = Math.min(Math.max(1, query.int32('limit') ?? STEP_LIMIT.usual), STEP_LIMIT.max);
+  const page = { limit, bytesMax: PAGE_BYTES_MAX };
+  const found = await readState(edge, (view) => findDeadLetters(view, search, page));
+  const messages = new Pieces(renderDeadLetterRows(found.deadLetters, edge.encryption.opener));
+  const members = Object.entries({ messages, next: cursorOf(found.rest) });
+  return pacedJson(edge.clock, objectPieces(members));
+}
+
+/** Counts the matches of one step. */
+export async function countStep(edge: Edge, exchange: Exchange): Promise<Response> {
+  const search = searchOfQuery(exchange);
+  const { count, searched, rest } = await readState(edge, (view) => countDeadLetters(view, search));
+  return json({ count, next: cursorOf(rest), start: cursorOf({ ...searched, after: 0 }) });
+}
+
+/** Replays the matches of one step, oldest first. */
+export async function redriveStep(
+  edge: Edge,
+  exchange: Exchange,
+  body: Uint8Array,
+): Promise<Response> {
+  const request = readJsonBody(RedriveBody, body);
+  const replay = replayOf(request);
+  const search = searchOf(request);
+  const page = { limit: request.limit ?? STEP_LIMIT.usual, bytesMax: REDRIVE_BYTES_MAX };
+  const found = await readState(edge, (view) => findDeadLetters(view, search, page), 'leader');
+  const { deadLetters, searched, rest } = found;
+  const submit = (mustSeal: (letter: DeadLetterView) => boolean) => {
+    const replays = deadLetters.map((letter) => {
+      const command = { ...replay, id: letter.id, messageId: edge.ids.mint(1) };
+      return mustSeal(letter) ? edge.encryption.sealReplay({ letter, command }) : command;
+    });
+    const command = { kind: 'redrive', queue: request.queue, replays, searched, rest } as const;
+    return submitCommand(edge, { exchange, body }, command);
+  };
+  const outcome = await submit((letter) => letter.isEncrypted).catch((error: unknown) => {
+    // The destination encrypts, and these messages were stored before it did or elsewhere.
+    if (!(error instanceof BrokerError) || error.code !== 'encryption_required') throw error;
+    return submit(() => true);
+  });
+  const { moved, duplicates } = outcome;
+  return json({ moved, duplicates, next: cursorOf(outcome.rest) });
+}
+
+/** Deletes the matches of one step, oldest first. */
+export async function purgeStep(
+  edge: Edge,
+  exchange: Exchange,
+  body: Uint8Array,
+): Promise<Response> {
+  const request = readJsonBody(PurgeStepBody, body);
+  const search = searchOf(request);
+  const limit = request.limit ?? STEP_LIMIT.usual;
+  const found = await readState(edge, (view) => findDeadLetterIds(view, search, limit), 'leader');
+  const { ids, rest } = found;
+  const command = { kind: 'discard', queue: request.queue, ids, rest } as const;
+  const outcome = await submitCommand(edge, { exchange, body }, command);
+  return json({ deleted: outcome.deleted, next: cursorOf(outcome.rest) });
+}
+
+/** What all replays of a redrive have in common. */
+function replayOf(
+  request: z.infer<typeof RedriveBody>,
+): Omit<ReplayDeadLetterCommand, 'id' | 'messageId'> {
+  const queue = request.destination?.queue ?? undefined;
+  const partition = request.destination?.partition ?? undefined;
+  refuseLongNames({ queue: queue ?? request.queue, partition });
+  const onlyFailedGroup = request.onlyFailedGroup === true;
+  return { kind: 'replayDeadLetter', queue, partition, onlyFailedGroup };
+}
+
+/** In a query an empty parameter does not filter, as on the other listings. */
+function searchOfQuery(exchange: Exchange): DeadLetterSearch {
+  const query = queryOf(exchange);
+  return searchOf(Object.fromEntries(FILTER_NAMES.map((name) => [name, query.text(name) || null])));
+}
+
+function searchOf(filter: Filter): DeadLetterSearch {
+  return {
+    queue: filter.queue ?? undefined,
+    group: filter.consumerGroup ?? undefined,
+    partition: filter.partition ?? undefined,
+    error: filter.error ?? undefined,
+    signature: filter.signature ?? undefined,
+    fromUs: instantOf(filter, 'from'),
+    toUs: instantOf(filter, 'to'),
+    range: rangeOf(filter.cursor ?? undefined),
+  };
+}
+
+function instantOf(filter: Filter, name: 'from' | 'to'): number | undefined {
+  const text = filter[name] ?? undefined;
+  const us = text === undefined ? undefined : readInstant(text);
+  if (text === undefined || us !== undefined) return us;
+  throw new BrokerError('bad_request', `${name} must be ${TIME_WORDS}, not ${shown(text)}`);
+}
+
+function rangeOf(cursor: string | undefined): DeadLetterRange | undefined {
+  if (cursor === undefined) return undefined;
+  const [, after = NaN, before = NaN] = /^(\d{1,10})-(\d{1,10})$/.exec(cursor)?.map(Number) ?? [];
+  if (after <= NUMBER_MAX && before <= NUMBER_MAX) return { after, before };
+  const message = `cursor must be the "next" of an earlier response, not ${shown(cursor)}`;
+  throw new BrokerError('bad_request', message);
+}
+
+function cursorOf(range: DeadLetterRange | undefined): string | null {
+  return range === undefined ? null : `${range.after}-${range.before}`;
+}
