@@ -94,7 +94,11 @@ function standardOutput({ terminal, writeBytes, drainOut }: CliContext): Destina
 async function newFile(path: string): Promise<Destination> {
   const partial = `${path}.${randomBytes(4).toString('hex')}.partial`;
   // It holds every tenant's messages.
-  const handle = await open(partial, 'wx', 0o600);
+  const handle = await open(partial, 'wx', 0o600).catch(({ code }: NodeJS.ErrnoException) => {
+    throw new CliError(
+      `cannot create a file in ${dirname(path)} (${code}): name an existing, writable directory`,
+    );
+  });
   let unsyncedBytes = 0;
   return {
     async write(bytes) {
