@@ -51,7 +51,10 @@ test('verify reports what a backup holds, through either transport', async () =>
 
 test('a restored node has the positions of groups, and can be backed up and recovered', async () => {
   const dir = join(folder, 'restored');
-  await mkdir(join(dir, 'lost+found'), { recursive: true });
+  // A new file system, and a restore that was killed while it moved its files up.
+  for (const name of ['lost+found', 'restoring/checkpoints', 'log/leftover']) {
+    await mkdir(join(dir, name), { recursive: true });
+  }
   await restoreBackup({ file: await fileWith(backup), dir }, SETTINGS);
   await recoverMember({ dir, isConfirmed: true }, SETTINGS);
   await using broker = await startBroker({ dir, env: ENV });
