@@ -81,6 +81,25 @@ test('a batch of several senders starts a trace that links to each, and records 
   });
 });
 
+test('transactions and timers carry the context of the active span', async () => {
+  const { queen } = await traced();
+  await inSpan('request', async () => {
+    await queen.timer('q').key('a').delayMs(0).payload(1).schedule();
+    await queen
+      .transaction()
+      .queue('q')
+      .push({ data: 2 })
+      .timer('q')
+      .key('b')
+      .delayMs(0)
+      .payload(3)
+      .schedule()
+      .commit();
+  });
+  const headers = { traceparent: expect.stringContaining(idOf(spansOf('request')[0])) };
+  expect(await queen.queue('q').pop()).toMatchObject([{ headers }, { headers }, { headers }]);
+});
+
 test('a push that fails ends its span with the code', async () => {
   const { queen } = await traced();
   await expect(queen.queue('q').push({ data: 1n })).rejects.toThrow('JSON');

@@ -4,6 +4,7 @@ import { invalidArgument, QueenError } from './errors.ts';
 import type { HttpClient } from './http/http-client.ts';
 import { api, queryString } from './http/paths.ts';
 import type { Query } from './http/paths.ts';
+import type { TimerListOptions, TimerQueuePage } from './timer.ts';
 
 /** A response body. The broker's OpenAPI document describes its fields. */
 export type AdminBody = Record<string, unknown>;
@@ -88,6 +89,11 @@ export class Admin {
 
   async getMessage(partitionId: string, transactionId: string): Promise<AdminBody> {
     return this.#http.get(api`/messages/${partitionId}/${transactionId}`);
+  }
+
+  /** Lists by name the queues that have pending timers. */
+  async timerQueues(page: Omit<TimerListOptions, 'prefix'> = {}): Promise<TimerQueuePage> {
+    return this.#http.get(api`/timers` + queryString({ ...page }));
   }
 
   async deleteMessage(partitionId: string, transactionId: string): Promise<AdminBody> {

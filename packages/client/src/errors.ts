@@ -14,7 +14,7 @@ export interface QueenErrorDetails {
   readonly retryAfterSeconds?: number | null;
   readonly body?: unknown;
   readonly results?: readonly unknown[];
-  readonly reason?: string;
+  readonly reason?: string | undefined;
   readonly cause?: unknown;
 }
 
@@ -45,7 +45,7 @@ export class QueenError extends Error {
   readonly body: unknown;
   /** The result of every item of a push or ack that failed in part, or the issues of a schema. */
   readonly results: readonly unknown[] | undefined;
-  /** Why a transaction was rolled back. */
+  /** Why a transaction was rolled back, or the rule that a request for KV, locks or timers broke. */
   readonly reason: string | undefined;
 
   constructor(code: string, message: string, details: QueenErrorDetails = {}) {

@@ -60,5 +60,16 @@ export type {
 export type { ConfiguredQueue, QueueBuilder } from './queue-builder.ts';
 export type { QueueConfig, QueueOptions } from './queue-options.ts';
 export type { StandardSchema } from './schema.ts';
+export type { OpenTelemetryApi } from './telemetry.ts';
+export type {
+  PeekedTimer,
+  PendingTimer,
+  TimerBuilder,
+  TimerListOptions,
+  TimerPage,
+  TimerQueuePage,
+  TimerResult,
+  TransactionTimer,
+} from './timer.ts';
 export type { Timers } from './timers.ts';
 export type { Transaction, TransactionQueue, TransactionResult } from './transaction.ts';

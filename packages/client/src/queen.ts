@@ -27,6 +27,7 @@ import { Producer } from './produce/producer.ts';
 import { QueueBuilder } from './queue-builder.ts';
 import type { ClientParts } from './queue-builder.ts';
 import type { StandardSchema } from './schema.ts';
+import { TimerBuilder } from './timer.ts';
 import { SYSTEM_TIMERS } from './timers.ts';
 import { Transaction } from './transaction.ts';
 
@@ -140,6 +141,16 @@ export class Queen implements AsyncDisposable {
    */
   transaction(): Transaction {
     return new Transaction(this.#parts);
+  }
+
+  /**
+   * The timers of a queue: messages that the broker appends after a delay, unless they are cancelled.
+   *
+   * @example
+   * await queen.timer('orders').key('remind-9137').delay('15m').payload({ orderId: 9137 }).schedule();
+   */
+  timer<T = unknown>(queue: string): TimerBuilder<T> {
+    return new TimerBuilder(this.#parts, queue);
   }
 
   /** Deletes a consumer group from every queue. */

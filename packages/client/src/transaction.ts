@@ -11,12 +11,18 @@ import { encodeItem, encodePayload, readItem, validatePayloads } from './produce
 import type { PushItem } from './produce/push-types.ts';
 import type { ClientParts } from './queue-builder.ts';
 import type { StandardSchema } from './schema.ts';
+import { withTraceContext } from './telemetry.ts';
+import { TransactionTimer } from './timer.ts';
+import type { TimerResult } from './timer.ts';
 
 /** A committed transaction. `results` has one element per ack and per pushed message. */
 export interface TransactionResult {
   readonly transactionId: string;
   readonly success: true;
-  readonly results: { index: number; type: 'ack' | 'push'; transactionId: string }[];
+  readonly results: (
+    | { index: number; type: 'ack' | 'push'; transactionId: string }
+    | (TimerResult & { index: number; opIndex: number; type: 'timer' })
+  )[];
 }
 
 /** The queue of a push in a transaction. */
@@ -79,9 +85,10 @@ export class Transaction {
       push: (input) => {
         const items = listOf(input).map((item) => readItem(item, { queue, partition }));
         const payloads = items.map((item) => encodePayload(item.payload));
+        const context = this.#parts.connection.telemetry?.activeHeaders();
         const texts = items.map((item, i) => {
           const trace = item.traceId ? `,"traceId":${JSON.stringify(item.traceId)}` : '';
-          return encodeItem(item, payloads[i]!, trace);
+          return encodeItem(withTraceContext(item, context), payloads[i]!, trace);
         });
         if (schema !== undefined) this.#validations.push(() => validatePayloads(schema, payloads));
         if (texts.length > 0)
@@ -90,6 +97,11 @@ export class Transaction {
       },
     };
     return step;
+  }
+
+  /** Begins to schedule or cancel a timer of a queue. */
+  timer<T = unknown>(queue: string): TransactionTimer<T, this> {
+    return new TransactionTimer(this.#parts, queue, (it) => this.addRider('timers', it));
   }
 
   /** Adds one element of `kv`, `timers` or `positions`, in the form that the HTTP API takes. */

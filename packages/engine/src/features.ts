@@ -11,6 +11,7 @@ import { DEAD_LETTER_RETENTION } from './plan/dead-letter-retention.ts';
 import { POSITIONS } from './positions/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
 import { STATE_SWITCHES } from './state-tables/switches.ts';
+import { TIMERS } from './timers/feature.ts';
 
 /** Everything that the engine does beside queues, messages and consumer groups. */
 export const FEATURES: readonly EngineFeature[] = [
@@ -24,4 +25,5 @@ export const FEATURES: readonly EngineFeature[] = [
   LOCKS,
   POSITIONS,
   DEAD_LETTERS,
+  TIMERS,
 ];

@@ -99,3 +99,12 @@ export { countDeadLetters, findDeadLetterIds, findDeadLetters } from './dead-let
 export type { DeadLetterSearch } from './dead-letters/search.ts';
 export { errorSignature } from './dead-letters/signature.ts';
 export { readKvNamespaces, readStateSummary } from './kv/queries.ts';
+export {
+  readTimer,
+  readTimerCount,
+  readTimerQueues,
+  readTimers,
+  readTimerTotals,
+  readTimerUsage,
+} from './timers/queries.ts';
+export type { TimerTotals, TimerView } from './timers/queries.ts';

@@ -20,6 +20,7 @@ export const ERRORS = {
   ephemeral_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
   kv_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
   locks_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
+  timers_bad_request: { status: 400, retryable: false, outcome: 'notApplied' },
   /** The request asks for a feature that is not implemented, and ignoring it would give a wrong result. */
   not_supported: { status: 400, retryable: false, outcome: 'notApplied' },
   /** The token is missing or not valid. */
@@ -35,6 +36,7 @@ export const ERRORS = {
   quota_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
   /** The tenant's quota of stored bytes. */
   storage_quota_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
+  timer_horizon_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
   ephemeral_queue_not_found: { status: 404, retryable: false, outcome: 'notApplied' },
   no_such_route: { status: 404, retryable: false, outcome: 'notApplied' },
   method_not_allowed: { status: 405, retryable: false, outcome: 'notApplied' },
@@ -59,6 +61,7 @@ export const ERRORS = {
   jwks_unavailable: { status: 503, retryable: true, outcome: 'notApplied' },
   shutting_down: { status: 503, retryable: true, outcome: 'notApplied' },
   ephemeral_disabled: { status: 503, retryable: true, outcome: 'notApplied' },
+  timers_disabled: { status: 503, retryable: true, outcome: 'notApplied' },
   kv_disabled: { status: 503, retryable: true, outcome: 'notApplied' },
   /** The memory that this node has for ephemeral queues is used up. */
   ephemeral_unavailable: { status: 503, retryable: true, outcome: 'notApplied' },

@@ -8,6 +8,7 @@ import { LOCKS } from './locks/feature.ts';
 import { POSITIONS } from './positions/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
 import { SWITCHES } from './switches/feature.ts';
+import { TIMERS } from './timers/feature.ts';
 
 /** Every feature whose records are MessagePack tuples. */
 export const FEATURES = [
@@ -18,4 +19,5 @@ export const FEATURES = [
   LOCKS,
   POSITIONS,
   DEAD_LETTERS,
+  TIMERS,
 ] as const satisfies readonly ProtocolFeature[];

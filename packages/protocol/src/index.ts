@@ -75,6 +75,7 @@ export type { BlockAddress, BlockFrames } from './block-reader.ts';
 export { blockSize, writeBlock } from './block-writer.ts';
 export {
   HEADER_LIMITS_DEFAULT,
+  headersJson,
   headersSizeAt,
   joinContent,
   splitContent,
@@ -362,3 +363,20 @@ export {
 export type { Access } from './tenancy/access.ts';
 export { isUuidText, parseTenant, TENANT_BYTES_MAX } from './tenancy/tenant.ts';
 export type { TransactionContext } from './transaction/rider.ts';
+export { TIMER_STATUS, timerTxn } from './timers/feature.ts';
+export type {
+  ScheduleOperation,
+  TimerAddress,
+  TimerOperation,
+  TimersCommand,
+} from './timers/feature.ts';
+export {
+  badTimers,
+  parseTimers,
+  TIMER_LIMITS_DEFAULT,
+  TIMER_REQUEST_BYTES_MAX,
+  timerNameProblem,
+} from './timers/request.ts';
+export type { TimerLimits, TimersContext, TimerSettings } from './timers/request.ts';
+export { timerResults } from './timers/response.ts';
+export type { TimerResult } from './timers/response.ts';

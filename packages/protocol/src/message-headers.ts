@@ -7,7 +7,7 @@
 //   4      n     the headers: a JSON object of strings, never encrypted
 //   4+n          the payload
 
-import { CodecError, encodeUtf8, utf8Size } from '@queen-ts/base';
+import { CodecError, decodeUtf8, encodeUtf8, utf8Size } from '@queen-ts/base';
 import { shown } from './json/shown.ts';
 
 /** Limits on the headers of one message. */
@@ -27,14 +27,20 @@ const MARK = 0xff;
 const PREFIX_SIZE = 4;
 const NAME = /^[a-z0-9._-]{1,64}$/;
 const RESERVED_PREFIX = 'queen-';
+/** Longer JSON is not parsed: no headers within the highest limits need this much, even if escaped. */
+const JSON_SIZE_MAX = 512 * 1024;
 const NONE = new Uint8Array(0);
 
 /**
- * Validates the parsed `headers` of a request and returns their stored form, which is empty for null
+ * Validates the `headers` of a request, given as valid JSON, and returns their stored form, which is empty for null
  * and `{}`. A string says what is wrong, as the rest of a sentence that starts with the field's name.
  */
-export function encodeHeaders(value: unknown, limits: HeaderLimits): Uint8Array | string {
-  if (value === null || value === undefined) return NONE;
+export function parseHeaders(json: Uint8Array, limits: HeaderLimits): Uint8Array | string {
+  if (json.length > JSON_SIZE_MAX) {
+    return `is too large: at most ${limits.bytesMax} bytes of names and values are allowed`;
+  }
+  const value: unknown = JSON.parse(decodeUtf8(json, 0, json.length)!);
+  if (value === null) return NONE;
   if (typeof value !== 'object' || Array.isArray(value)) {
     return 'must be an object of strings, such as {"tenant":"acme"}';
   }

@@ -33,6 +33,7 @@ export type EdgeConfig = Pick<
   Config,
   | 'bodyBytesMax'
   | 'headerLimits'
+  | 'timerLimits'
   | 'popTimeoutMs'
   | 'pushTimeoutMs'
   | 'statementTimeoutMs'

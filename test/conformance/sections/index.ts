@@ -22,6 +22,7 @@ import { PUSH } from './push.ts';
 import { QUEUE_RESOURCES } from './queue-resources.ts';
 import { QUOTAS } from './quotas.ts';
 import { RETENTION } from './retention.ts';
+import { TIMERS } from './timers.ts';
 import { TRANSACTION } from './transaction.ts';
 
 /** Every section. */
@@ -48,4 +49,5 @@ export const SECTIONS: readonly Section[] = [
   POP_MODE,
   ADDITIONS,
   QUOTAS,
+  TIMERS,
 ];

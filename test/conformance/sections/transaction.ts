@@ -60,15 +60,6 @@ const operations: readonly Rule[] = [
       expectError(await scene.send('POST', '/transaction', body), 400);
     }),
   ),
-  ...['timers'].map((rider) =>
-    rule(`§5 the rider ${rider} is a 400 until it is served`, async (scene) => {
-      const push = { type: 'push', queue: scene.queue, payload: 1 };
-      const body = { operations: [push], [rider]: [{ op: 'get' }] };
-      const answer = await scene.send('POST', '/transaction', body);
-      expect(expectError(answer, 400)).toMatchObject({ success: false, reason: 'not_supported' });
-      expect(await scene.client.queueRow(scene.queue)).toBeUndefined();
-    }),
-  ),
   rule('§5.1 a push takes items', async (scene) => {
     const items = [1, 2].map((payload) => ({ queue: scene.queue, payload }));
     const { results } = await transact(scene, [{ type: 'push', items }]);

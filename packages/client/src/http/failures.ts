@@ -15,6 +15,7 @@ const NOT_APPLIED = new Set([
   'owner_moved',
   'shutting_down',
   'storage_full',
+  'timers_disabled',
 ]);
 
 /** Codes of 5xx responses that a retry does not cure. */
@@ -49,9 +50,12 @@ export function responseError({ status, text, retryAfter }: TransportResponse): 
   const fields = (typeof body === 'object' ? (body ?? {}) : {}) as Record<string, unknown>;
   const code = textOf(fields['code']) ?? CODE_BY_STATUS[status] ?? `http_${status}`;
   const shown = text === '' ? '' : `: ${text.slice(0, TEXT_SHOWN_MAX)}`;
-  return new QueenError(code, textOf(fields['error']) ?? `HTTP ${status}${shown}`, {
+  // KV, locks and timers repeat the code in `error`, and have their text in `detail`.
+  const message = textOf(fields[fields['error'] === code ? 'detail' : 'error']);
+  return new QueenError(code, message ?? `HTTP ${status}${shown}`, {
     status,
     body,
+    reason: textOf(fields['reason']),
     retryable: status === 408 || status === 429 || (status >= 500 && !PERMANENT.has(code)),
     outcomeKnown: status < 500 || NOT_APPLIED.has(code),
     retryAfterSeconds: readRetryAfter(retryAfter),

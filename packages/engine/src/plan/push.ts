@@ -64,10 +64,19 @@ export function planPush(context: PlanContext, command: PushCommand): PushOutcom
 
 /** Plans a push that is not refused as a whole. */
 export function planAdmittedPush(context: PlanContext, command: PushCommand): PushOutcome {
+  return storeGroups(context, command, true);
+}
+
+/** The same for messages that were counted against the caller's rate earlier. */
+export function planUnchargedPush(context: PlanContext, command: PushCommand): PushOutcome {
+  return storeGroups(context, command, false);
+}
+
+function storeGroups(context: PlanContext, command: PushCommand, isCharged: boolean): PushOutcome {
   const push = newPush(context, command);
   const groupsEnd = command.groupColumns.length;
   for (let group = 0; group < groupsEnd; group += PUSH_GROUP.WIDTH) planGroup(context, push, group);
-  chargeMessages(context, push.stored);
+  if (isCharged) chargeMessages(context, push.stored);
   if (push.hasRepeats) answerRepeats(push);
   const { statuses, offsets, messageIds, errors } = push;
   return { kind: 'push', statuses, offsets, messageIds, errors };

@@ -1,4 +1,4 @@
-// Tenant deletion in bounded steps: queues, then ephemeral declarations and KV rows, then the quota. The quota goes
+// Tenant deletion in bounded steps: timers, queues, then ephemeral declarations and KV rows, then the quota. The quota goes
 // last, so that a suspended tenant stays suspended until its data is gone.
 
 import { DEFAULT_TENANT, EFFECT, splitTenantKey } from '@queen-ts/protocol';
@@ -7,6 +7,7 @@ import { EphemeralDeclarations } from '../ephemeral/state.ts';
 import { deleteKvOfTenant } from '../kv/feature.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { planHousekeeping } from '../plan/housekeeping.ts';
+import { deleteTimersOf } from '../timers/plan.ts';
 import { Quotas } from './state.ts';
 
 /**
@@ -35,6 +36,8 @@ export function planDeleteTenant(
     planHousekeeping(context, limits.stepRowsMax);
     return unfinished();
   }
+  // First, because a timer that fired later would create its queue again.
+  if (!deleteTimersOf(context, tenant, limits.stepRowsMax)) return unfinished();
   let rowsLeft = limits.stepRowsMax;
   for (const queue of state.tenants.queuesOf(tenant).values()) {
     if (queue.number >= queueEnd) break;

@@ -11,6 +11,8 @@ import {
 } from '@queen-ts/protocol';
 import type { ErrorCode, PushCommand, Quota, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
+import type { State } from '../state/state.ts';
+import { Timers } from '../timers/state.ts';
 import { Quotas } from './state.ts';
 import type { QuotaLimit } from './state.ts';
 import { TokenBucket } from './token-bucket.ts';
@@ -66,6 +68,28 @@ export function refusePushOverQuota(
   const demand = measure(context, push);
   const excess = demand.bytes === 0 ? undefined : excessOf(demand);
   return excess && refuse(context, excess);
+}
+
+/** Refuses messages that will be stored later, as a push of them would be refused now. */
+export function refuseDemandOverQuota(
+  context: PlanContext,
+  { queues, bytes }: Demand,
+): Refused | undefined {
+  const quota = quotaOf(context);
+  if (quota === undefined) return undefined;
+  const excess =
+    suspension(quota) ??
+    queueExcess(context, quota, queues) ??
+    byteExcess(context, quota, bytes) ??
+    rateExcess(context, quota);
+  return excess && refuse(context, excess);
+}
+
+/** What counts against a tenant's `maxBytes`: retained messages, dead letters and pending timers. */
+export function storedBytesOf(state: State, tenant: string): number {
+  return (
+    state.tenants.storedBytesOf(tenant) + (state.feature(Timers).usage.get(tenant)?.bytes ?? 0)
+  );
 }
 
 /** Refuses a write of state, such as a KV row, by a suspended tenant. */
@@ -136,11 +160,11 @@ function byteExcess(
   { maxBytes = Infinity }: Quota,
   bytes: number,
 ): Excess | undefined {
-  const stored = state.tenants.storedBytesOf(scope.tenant);
+  const stored = storedBytesOf(state, scope.tenant);
   if (stored + bytes <= maxBytes) return undefined;
   const message =
     `the tenant stores ${stored} bytes, and ${bytes} more would exceed its quota of ${maxBytes}: ` +
-    'set a retention, delete queues or dead letters, or ask an operator to raise maxBytes';
+    'set a retention, delete queues, dead letters or timers, or ask an operator to raise maxBytes';
   return { limit: 'bytes', message };
 }
 

@@ -7,6 +7,8 @@ import type { PageFilter } from '../queries/queue-view.ts';
 import { TopList } from '../queries/top-list.ts';
 import type { EngineView, Read } from '../queries/view.ts';
 import type { State } from '../state/state.ts';
+import { Timers } from '../timers/state.ts';
+import { storedBytesOf } from './enforce.ts';
 import { Quotas } from './state.ts';
 import type { QuotaLimit } from './state.ts';
 
@@ -26,10 +28,10 @@ export function* readTenant(view: EngineView, tenant: string): Read<TenantView> 
   const { state } = view;
   const quota = state.feature(Quotas).byTenant.get(tenant);
   const queues = state.tenants.queuesOf(tenant).size;
-  return { tenant, quota, usage: { queues, bytes: state.tenants.storedBytesOf(tenant) } };
+  return { tenant, quota, usage: { queues, bytes: storedBytesOf(state, tenant) } };
 }
 
-/** Reads a page, by name, of the default tenant and those that have a queue, a declaration or a quota. */
+/** Reads a page, by name, of the default tenant and those that have a queue, a timer, a declaration or a quota. */
 export function* readTenants(
   view: EngineView,
   { limit, offset }: PageFilter,
@@ -56,6 +58,7 @@ export function* readQuotaRefusals(view: EngineView): Read<Record<QuotaLimit, nu
 /** May yield a name more than once. */
 function* tenantNames(state: State): Generator<string> {
   yield* state.tenants.names();
+  yield* state.feature(Timers).usage.keys();
   yield* state.feature(Quotas).byTenant.keys();
   for (const key of state.feature(EphemeralDeclarations).queues.keys()) {
     yield splitTenantKey(key).tenant;

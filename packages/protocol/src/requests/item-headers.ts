@@ -1,14 +1,11 @@
 // The headers of a push's items. A push that has any gets a body of its own, in which each payload
 // follows its headers; a push without any never comes here.
 
-import { copyBytes, decodeUtf8 } from '@queen-ts/base';
+import { copyBytes } from '@queen-ts/base';
 import { PUSH_ITEM } from '../commands.ts';
 import type { JsonScanner } from '../json/scanner.ts';
-import { encodeHeaders } from '../message-headers.ts';
+import { parseHeaders } from '../message-headers.ts';
 import type { HeaderLimits } from '../message-headers.ts';
-
-/** Longer JSON is not parsed: no headers within the highest limits need this much, even if escaped. */
-const JSON_SIZE_MAX = 512 * 1024;
 
 /** Collects the headers of one request. */
 export class ItemHeaders {
@@ -35,10 +32,7 @@ export class ItemHeaders {
       last.end - last.start !== end - start ||
       !scanner.isRepeated(last.start, last.end, start)
     ) {
-      if (end - start > JSON_SIZE_MAX) {
-        return `is too large: at most ${limits.bytesMax} bytes of names and values are allowed`;
-      }
-      const stored = encodeHeaders(JSON.parse(decodeUtf8(scanner.bytes, start, end)!), limits);
+      const stored = parseHeaders(scanner.bytes.subarray(start, end), limits);
       if (typeof stored === 'string') return stored;
       last = this.#last = { start, end, stored };
     }

@@ -175,7 +175,7 @@ describe('a transaction that makes no sense', () => {
     ['an unknown type', { operations: [{ type: 'kv' }] }, '400 bad_request'],
     ['items that are no array', { operations: [{ type: 'push', items: 1 }] }, '400 bad_request'],
     ['an invalid KV operation', { operations: [ack()], kv: [{}] }, '400 kv_unknown_op'],
-    ['timer riders', { timers: [{}] }, '400 not_supported'],
+    ['timer riders', { timers: [{}] }, '400 timers_bad_op'],
     ['an invalid position', { positions: [{}] }, '200 bad_request'],
     ['nothing to do', {}, '200 bad_request'],
     ['empty operations', { operations: [], kv: [], timers: [], positions: [] }, '200 bad_request'],

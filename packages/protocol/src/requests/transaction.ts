@@ -32,8 +32,6 @@ const FIELD = { OPERATIONS: 0, REQUIRED_LEASES: 1 } as const;
 const FIELD_NAMES = ['operations', 'requiredLeases', 'kv', 'timers', 'positions'];
 const FIELD_SET = new NameSet(FIELD_NAMES);
 
-const RIDER_NAMES = FIELD_NAMES.slice(FIELD.REQUIRED_LEASES + 1);
-
 const OPERATION = { TYPE: 0, ITEMS: 1, GROUP: 2, HEADERS: 3 } as const;
 const OPERATION_SET = new NameSet(['type', 'items', 'consumerGroup', 'headers']);
 
@@ -130,7 +128,7 @@ class TransactionParser {
     if (subRefusal !== undefined) throw new Rejection(subRefusal);
     const top = this.#readTop();
     if (top.starts[FIELD.OPERATIONS]! >= 0) this.#readOperations(top.starts[FIELD.OPERATIONS]!);
-    const riders = RIDER_NAMES.flatMap((name) => this.#readRider(top, name) ?? []);
+    const riders = RIDERS.flatMap((rider) => this.#readRider(top, rider) ?? []);
     if (this.#sources.length + riders.length === 0) {
       throw rolledBack(`nothing to do, operations is empty: ${FORM}`);
     }
@@ -180,12 +178,10 @@ class TransactionParser {
   }
 
   /** Undefined when the array is absent or empty. */
-  #readRider(top: MemberSpans, name: string): Kinded | undefined {
+  #readRider(top: MemberSpans, rider: Rider): Kinded | undefined {
     const { scanner } = this.#push;
-    const start = top.starts[FIELD_NAMES.indexOf(name)]!;
+    const start = top.starts[FIELD_NAMES.indexOf(rider.field)]!;
     if (start < 0 || scanner.firstElement(start) < 0) return undefined;
-    const rider = RIDERS.find(({ field }) => field === name);
-    if (rider === undefined) throw notSupported(`"${name}" is not available in this build`);
     try {
       return rider.parse({ scanner, start }, this.#context);
     } catch (error) {

@@ -3,12 +3,12 @@
 
 import type { HashKey } from '@queen-ts/base';
 import type { Kinded } from '../feature.ts';
-import type { HeaderLimits } from '../message-headers.ts';
 import type { Id128 } from '../ids.ts';
 import type { JsonSource } from '../input/sent-object.ts';
+import type { TimerSettings } from '../timers/request.ts';
 
 /** What parsing a transaction depends on besides the body. */
-export interface TransactionContext {
+export interface TransactionContext extends TimerSettings {
   /** Key of the cluster's transaction-id hash. */
   readonly hashKey: HashKey;
   /** Mints an id with `count` fresh ids from it on in the low word. */
@@ -16,7 +16,6 @@ export interface TransactionContext {
   /** The `sub` of the validated token, else null. */
   readonly producerSub: string | null;
   readonly tenant: string;
-  readonly headerLimits?: HeaderLimits | undefined;
   /** For groups that a position registers. Default `all`. */
   readonly defaultSubscriptionMode?: 'all' | 'new';
 }

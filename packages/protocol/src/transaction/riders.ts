@@ -3,6 +3,7 @@
 import { KV_RIDER } from '../kv/rider.ts';
 import { POSITIONS_RIDER } from '../positions/rider.ts';
 import type { Rider } from './rider.ts';
+import { TIMERS_RIDER } from '../timers/rider.ts';
 
-/** Every rider that the transaction's parser and renderer know. */
-export const RIDERS: readonly Rider[] = [KV_RIDER, POSITIONS_RIDER];
+/** In the order of their results. */
+export const RIDERS: readonly Rider[] = [KV_RIDER, TIMERS_RIDER, POSITIONS_RIDER];

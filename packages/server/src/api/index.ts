@@ -19,6 +19,7 @@ import { POP_MODE_API } from './pop-mode/routes.ts';
 import { PUSH_API } from './push/routes.ts';
 import { QUEUES_API } from './queues/routes.ts';
 import { QUOTAS_API } from './quotas/routes.ts';
+import { TIMERS_API } from './timers/routes.ts';
 import { TRANSACTION_API } from './transaction/routes.ts';
 import type { Feature, RouteRecord } from './route.ts';
 
@@ -37,6 +38,7 @@ export const FEATURES: readonly Feature[] = [
   POP_MODE_API,
   MESSAGES_API,
   OFFSET_READS_API,
+  TIMERS_API,
   EPHEMERAL_API,
   MAINTENANCE_API,
   QUOTAS_API,

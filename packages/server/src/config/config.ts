@@ -6,7 +6,7 @@ import {
   ENTRY_BYTES_MAX_DEFAULT,
   POP_TIMEOUT_MS_MAX,
 } from '@queen-ts/protocol';
-import type { HeaderLimits } from '@queen-ts/protocol';
+import type { HeaderLimits, TimerLimits } from '@queen-ts/protocol';
 import type { EphemeralLimits } from '@queen-ts/cluster';
 import { hostname } from 'node:os';
 import { isIP } from 'node:net';
@@ -32,6 +32,7 @@ import { readBoolean, readChoice, readInteger, readText } from './environment.ts
 import type { Environment } from './environment.ts';
 import { withSecretFiles } from './secret-files.ts';
 import { readTrustsTenantHeader } from './tenancy-settings.ts';
+import { readTimerLimits } from './timer-settings.ts';
 import { readTls } from './tls-settings.ts';
 import type { TlsSettings } from './tls-settings.ts';
 import { refuseUnsupported } from './unsupported.ts';
@@ -52,6 +53,7 @@ export interface Config extends AccessSettings, EncryptionSettings, TlsSettings,
   readonly bodyBytesMax: number;
   /** Absent: the defaults. */
   readonly headerLimits?: HeaderLimits;
+  readonly timerLimits?: TimerLimits;
   /** Largest planned command. */
   readonly entryBytesMax: number;
   /** What transaction ids may take in memory before they are spilled to disk. */
@@ -148,6 +150,7 @@ export function readConfig(variables: Environment): Config {
     readyLagEntriesMax: readReadyLag(environment),
     bodyBytesMax: readSize(environment, 'QUEEN_MAX_BODY_BYTES', BODY_BYTES_MAX_DEFAULT),
     headerLimits: readHeaderLimits(environment),
+    timerLimits: readTimerLimits(environment),
     entryBytesMax: readSize(environment, 'QUEEN_RAFT_ENTRY_MAX_BYTES', ENTRY_BYTES_MAX_DEFAULT),
     dedupMemoryBytes: readInteger(environment, 'QUEEN_DEDUP_MEMORY_BYTES', DEDUP_MEMORY),
     popEntriesMax: readInteger(environment, 'POP_MAX_ENTRIES', POP_ENTRIES),

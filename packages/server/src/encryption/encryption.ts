@@ -11,6 +11,8 @@ import type {
   PayloadOpener,
   PushCommand,
   ReplayDeadLetterCommand,
+  Sealing,
+  TimersCommand,
   TransactionCommand,
 } from '@queen-ts/protocol';
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
@@ -19,6 +21,7 @@ import { KeyRing } from './key-ring.ts';
 import { SEAL_SIZE } from './payload-cipher.ts';
 import type { PayloadCipher } from './payload-cipher.ts';
 import { sealPush } from './seal-push.ts';
+import { scheduledQueues, sealTimers } from './seal-timers.ts';
 import { tenantCipher } from './tenant-cipher.ts';
 import type { Cipher } from './tenant-cipher.ts';
 
@@ -48,7 +51,7 @@ interface Keys {
 const NO_KEY_ID = new Uint8Array(0);
 
 /** A command that may bring messages. */
-type Pushing = PushCommand | TransactionCommand;
+type Pushing = PushCommand | TimersCommand | TransactionCommand;
 
 /** A dead letter with the command that sends its copy away. */
 export interface Replay {
@@ -62,7 +65,7 @@ export class Encryption {
   readonly opener: PayloadOpener;
   readonly #cipher: Cipher | undefined;
   readonly #settings: EncryptionSettings;
-  readonly #sealing: number;
+  readonly #sealing: Sealing;
   readonly #broker: Pick<Broker, 'encrypts' | 'submit'>;
   readonly #clock: Clock;
   readonly #admin: Pick<ClusterAdmin, 'view'>;
@@ -119,19 +122,15 @@ export class Encryption {
   }
 
   /**
-   * Submits a push or a transaction, sealed for the queues that encrypt. A queue of which this node
-   * learns by the leader's refusal has begun to encrypt just now: then the whole push is sealed.
+   * Submits a push, timers or a transaction, sealed for the queues that encrypt. A queue of which this node
+   * learns by the leader's refusal has begun to encrypt just now: then every payload is sealed.
    */
   async submit(command: Pushing, options: RequestOptions): Promise<Outcome> {
-    const push = command.kind === 'push' ? command : command.push;
-    if (push === undefined) return this.#broker.submit(command, options);
-    const isKnown = push.queues.some((queue) => this.#broker.encrypts(queue));
-    const first = isKnown
-      ? await this.#seal(command, push, (queue) => this.#broker.encrypts(queue))
-      : command;
+    const encrypts = (queue: string): boolean => this.#broker.encrypts(queue);
+    const first = queuesOf(command).some(encrypts) ? await this.#seal(command, encrypts) : command;
     const outcome = await this.#broker.submit(first, options);
     if (!isEncryptionRequired(outcome)) return outcome;
-    return this.#broker.submit(await this.#seal(command, push, () => true), options);
+    return this.#broker.submit(await this.#seal(command, () => true), options);
   }
 
   /**
@@ -153,21 +152,38 @@ export class Encryption {
     return { ...command, sealing: SEALING.SEALED, payload: sealed };
   }
 
-  async #seal(
-    command: Pushing,
-    push: PushCommand,
-    encrypts: (queue: string) => boolean,
-  ): Promise<Pushing> {
+  async #seal(command: Pushing, encrypts: (queue: string) => boolean): Promise<Pushing> {
+    if (command.kind === 'push') return this.#sealPush(command, encrypts);
+    const sealer = { encrypts, sealing: this.#sealing, cipher: this.#cipher };
+    if (command.kind === 'timers') return paced(this.#clock, sealTimers(command, sealer));
+    const push = command.push && (await this.#sealPush(command.push, encrypts));
+    const timers = timersOf(command);
+    if (timers === undefined) return { ...command, push };
+    const sealed = await paced(this.#clock, sealTimers(timers, sealer));
+    return { ...command, push, riders: command.riders!.map((it) => (it === timers ? sealed : it)) };
+  }
+
+  async #sealPush(push: PushCommand, encrypts: (queue: string) => boolean): Promise<PushCommand> {
     const sealings = Uint8Array.from(push.queues, (queue) =>
       encrypts(queue) ? this.#sealing : SEALING.NONE,
     );
     const cipher = this.#cipher;
-    const sealed =
-      cipher === undefined
-        ? { ...push, sealings }
-        : await paced(this.#clock, sealPush(push, sealings, cipher));
-    return command.kind === 'push' ? sealed : { ...command, push: sealed };
+    if (cipher === undefined) return { ...push, sealings };
+    return paced(this.#clock, sealPush(push, sealings, cipher));
   }
+}
+
+/** The queues for which a command brings payloads. */
+function queuesOf(command: Pushing): readonly string[] {
+  if (command.kind === 'push') return command.queues;
+  if (command.kind === 'timers') return scheduledQueues(command);
+  const pushed = command.push?.queues ?? [];
+  const timers = timersOf(command);
+  return timers === undefined ? pushed : [...pushed, ...scheduledQueues(timers)];
+}
+
+function timersOf({ riders }: TransactionCommand): TimersCommand | undefined {
+  return riders?.find((rider): rider is TimersCommand => rider.kind === 'timers');
 }
 
 /** Whether the leader wants the payloads sealed. */

@@ -10,6 +10,7 @@ import { counter, gauge, labelledCounter, labelledGauge } from './families.ts';
 import { addLogUpkeep } from './log-upkeep.ts';
 import { addPopMode } from './pop-mode.ts';
 import { addQuotas } from './quotas.ts';
+import { addTimers } from './timers.ts';
 
 /** Builds a registry of its own for `edge`: two nodes in one process do not mix. */
 export function createRegistry(edge: Edge): Registry {
@@ -24,6 +25,7 @@ export function createRegistry(edge: Edge): Registry {
   addState(registry, edge);
   addPopMode(registry, edge);
   addQuotas(registry, edge);
+  addTimers(registry, edge);
   addEphemeral(registry, edge.allEphemeral);
   return registry;
 }

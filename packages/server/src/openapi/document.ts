@@ -104,6 +104,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   leaseId: 'Lease id returned by a pop.',
   id: 'Id of the dead letter.',
   partitionId: 'Id of the partition, as UUID or as decimal number.',
+  timerKey: 'Key of the timer. It may contain slashes.',
   transactionId: 'Transaction id of the message.',
 };
 

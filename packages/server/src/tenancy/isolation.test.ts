@@ -102,6 +102,7 @@ describe.each(PAIRS.slice(0, caseCount(20)))('the outsider is %s', (_, owner, ou
         await node.send({ tenant }, ['DELETE', `/resources/queues/${queue}`]);
       }
       await node.send({ tenant }, ['DELETE', '/ephemeral/queue/chat']);
+      await node.send({ tenant }, ['DELETE', '/timers/orders/k']);
     }
   }
 

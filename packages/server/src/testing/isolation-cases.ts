@@ -35,6 +35,7 @@ const NAMED_POP = '/pop?task=do-j&consumerGroup=w&attemptId=first';
 const EPOCH = '2000-01-01T00:00:00Z';
 const NEW_ITEM = { queue: 'orders', partition: 'waiting', transactionId: 'new', payload: 1 };
 const ENTRY = { queue: 'orders', partition: 'waiting' };
+const TIMER = { op: 'schedule', queue: 'orders', timerKey: 'k', delayMs: 1e9, payload: 'MQ==' };
 
 /** Creates the owner's data. `ask` sends as the owner and returns the parsed response. */
 export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Promise<OwnerIds> {
@@ -63,6 +64,7 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
   const leased = await pop('/pop/queue/orders/partition/leased?consumerGroup=g');
   const job = await pop(NAMED_POP);
   const { messages } = await ask<{ messages: { id: string }[] }>('GET', '/dlq');
+  await ask('POST', '/timers', [{ ...TIMER, payload: btoa(`"${SECRET}"`) }]);
   await ask('POST', '/ephemeral/configure', { queue: 'chat', options: { leaseSeconds: 3600 } });
   // So many partitions that every member of a cluster owns one.
   for (let i = 0; i < 8; i += 1) {
@@ -78,6 +80,7 @@ export const OWNER_READS: readonly string[] = [
   '/resources/queues',
   '/consumer-groups',
   '/dlq',
+  '/timers/orders/k',
   '/ephemeral/queues',
   '/ephemeral/queues/chat/depth',
 ];
@@ -109,6 +112,7 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
     ({ job }) => ['POST', `/lease/${job.receipt}/extend`, { seconds: 7200 }],
   ],
   transaction: [
+    post('/transaction', { timers: [TIMER] }),
     () => transaction({ type: 'push', items: [NEW_ITEM] }),
     ({ leased }) => transaction({ type: 'ack', ...ackOf(leased, 'g') }),
     ({ job }) => transaction({ type: 'ack', ...ackOf({ ...job, leaseId: job.receipt }, 'w') }),
@@ -171,6 +175,14 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   fetch: [post('/fetch', { entries: [{ ...ENTRY, offset: 0 }] })],
   findOffsets: [post('/fetch/offsets', { entries: [{ ...ENTRY, timestamp: EPOCH }] })],
   listChangedPartitions: [post('/partitions/changed', { entries: [{ queue: 'orders' }] })],
+  writeTimers: [
+    post('/timers', [TIMER]),
+    post('/timers', [{ op: 'cancel', queue: 'orders', timerKey: 'k' }]),
+  ],
+  listTimerQueues: [get('/timers')],
+  listTimers: [get('/timers/orders'), get('/timers/orders?mode=count')],
+  peekTimer: [get('/timers/orders/k')],
+  cancelTimer: [remove('/timers/orders/k')],
   ephemeralPush: [
     post('/ephemeral/push', { queue: 'chat', partition: 'p0', messages: [{ payload: 1 }] }),
   ],

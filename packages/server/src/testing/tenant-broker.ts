@@ -25,14 +25,16 @@ export const ACME = 'aaaaaaaa-0000-4000-8000-000000000001';
 export const OTHER = 'bbbbbbbb-0000-4000-8000-000000000002';
 
 /** Starts a broker that stops with the test. `operator` acts as the default tenant. */
-export async function tenantBroker(): Promise<{
+export async function tenantBroker(
+  settings: Readonly<Record<string, string | number>> = {},
+): Promise<{
   readonly operator: Send;
   readonly acme: Send;
   readonly other: Send;
   readonly advance: (durationMs: number) => Promise<void>;
   readonly metrics: () => Promise<string>;
 }> {
-  const env = { QUEEN_TENANCY_HEADER: 'true', QUEEN_KV_TRUSTED_PROXY: 'true' };
+  const env = { QUEEN_TENANCY_HEADER: 'true', QUEEN_KV_TRUSTED_PROXY: 'true', ...settings };
   const broker = await createTestBroker({ env });
   onTestFinished(() => broker.close());
   const sender =

@@ -13,14 +13,17 @@ import { partitionIdText, showQueueOptions } from '@queen-ts/protocol';
 import type { Piece } from '@queen-ts/protocol';
 import { arrayPieces, objectPieces, Pieces } from '../../http/paced-json.ts';
 
-/** The full listing. Key-value rows and timers do not exist in this build, so there are none. */
-export function fullQueueList(queues: readonly QueueView[]): Iterable<Piece> {
+/** The full listing. `timers` are the caller's pending ones. */
+export function fullQueueList(
+  queues: readonly QueueView[],
+  timers: { readonly count: number; readonly bytes: number },
+): Iterable<Piece> {
   return objectPieces([
     ['queues', new Pieces(arrayPieces(queues, fullRow))],
     ['kvRows', 0],
     ['kvBytes', 0],
-    ['timerRows', 0],
-    ['timerBytes', 0],
+    ['timerRows', timers.count],
+    ['timerBytes', timers.bytes],
   ]);
 }
 

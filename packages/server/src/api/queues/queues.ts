@@ -1,7 +1,13 @@
 // Queue resources: list, detail, depth, sizes, deletion (wire contract §7).
 
 import { assert } from '@queen-ts/base';
-import { readQueueDepth, readQueueDetail, readQueueLanes, readQueues } from '@queen-ts/engine';
+import {
+  readQueueDepth,
+  readQueueDetail,
+  readQueueLanes,
+  readQueues,
+  readTimerUsage,
+} from '@queen-ts/engine';
 import { readQueueSizes } from '@queen-ts/engine';
 import type { QueueFilter } from '@queen-ts/engine';
 import { renderDeleteQueue } from '@queen-ts/protocol';
@@ -32,7 +38,8 @@ export async function listQueues(edge: Edge, exchange: Exchange): Promise<Respon
     return pacedJson(edge.clock, laneQueueList(lanes));
   }
   const queues = await readState(edge, (view) => readQueues(view, filter));
-  return pacedJson(edge.clock, fullQueueList(queues));
+  const timers = await readState(edge, readTimerUsage);
+  return pacedJson(edge.clock, fullQueueList(queues, timers));
 }
 
 function readFilter(query: QueryReader): QueueFilter {

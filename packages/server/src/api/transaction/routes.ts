@@ -81,7 +81,15 @@ const ROUTES: readonly RouteRecord[] = [
         schema: RolledBack,
       },
     },
-    errors: [...STORE_ERRORS, 'maintenance', 'cluster_version', 'kv_disabled', 'state_full'],
+    errors: [
+      ...STORE_ERRORS,
+      'maintenance',
+      'cluster_version',
+      'kv_disabled',
+      'timers_disabled',
+      'encryption_key_missing',
+      'state_full',
+    ],
     handler: transactionHandler,
   },
 ];

@@ -6,6 +6,7 @@ import { Uuid } from '../fields.ts';
 import { KV_PRECONDITION, KvOperation, KvResult } from '../kv/schemas.ts';
 import { PushItem } from '../push/schemas.ts';
 import type { NamedSchemas } from '../route.ts';
+import { TimerOperation, TimerResult } from '../timers/schemas.ts';
 
 /** An item of a transaction; here a trace id is kept. */
 const TransactionItem = PushItem.extend({
@@ -42,12 +43,6 @@ const RIDER_RESULT = {
   opIndex: z.int().min(0).describe("The position in the rider's own array."),
 };
 
-const Unsupported = z
-  .array(z.unknown())
-  .max(0)
-  .optional()
-  .describe('Not supported: must be empty.');
-
 /** The body: everything or nothing. */
 export const TransactionBody = z.object({
   operations: z.array(z.union([PushOperation, AckOperation])).optional(),
@@ -58,7 +53,7 @@ export const TransactionBody = z.object({
       'If this list and the acks together name exactly one lease, that lease fences every ack that has none.',
     ),
   kv: z.array(KvOperation).optional().describe('At most 64 operations, and no `getPrefix`.'),
-  timers: Unsupported,
+  timers: z.array(TimerOperation).optional(),
   positions: z.array(Position).optional(),
 });
 
@@ -82,6 +77,7 @@ const TransactionResult = z.union([
     dlq: z.boolean(),
   }),
   KvResult.extend({ ...RIDER_RESULT, type: z.literal('kv') }),
+  TimerResult.extend({ ...RIDER_RESULT, type: z.literal('timer') }),
   z.object({ ...RIDER_RESULT, type: z.literal('position'), success: z.literal(true) }),
 ]);
 

@@ -30,6 +30,7 @@ import { requestOptions } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
 import { reportFindings } from '../../input/warn.ts';
 import type { Handler } from '../route.ts';
+import { timerSettings } from '../timers/request.ts';
 
 /** Creates the handler. A transaction may store messages, so its body counts against the push budget. */
 export function transactionHandler(edge: Edge): Handler {
@@ -39,7 +40,7 @@ export function transactionHandler(edge: Edge): Handler {
     producerSub: null,
     tenant: DEFAULT_TENANT,
     defaultSubscriptionMode: edge.config.defaultSubscriptionMode,
-    headerLimits: edge.config.headerLimits,
+    ...timerSettings(edge),
   };
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = (exchange: Exchange, body: Uint8Array, grant: Grant): Promise<Response> =>

@@ -1,0 +1,16 @@
+// The `timers` array of a transaction.
+
+import type { Rider } from '../transaction/rider.ts';
+import type { TimersCommand, TimersOutcome } from './feature.ts';
+import { readTimerOperations } from './request.ts';
+import { timerResult } from './response.ts';
+
+/** The operations of `POST /api/v1/timers`, with the same limits. */
+export const TIMERS_RIDER: Rider<TimersCommand, TimersOutcome> = {
+  field: 'timers',
+  resultType: 'timer',
+  inputErrorStatus: 400,
+  parse: (array, context) => readTimerOperations(array, 'timers', context),
+  count: ({ operations }) => operations.length,
+  render: (command, outcome, i) => JSON.stringify(timerResult(command, outcome, i)).slice(1, -1),
+};

@@ -1,0 +1,190 @@
+// Routes that schedule, cancel and show timers.
+
+import {
+  BAD_QUERY,
+  KEY_ERRORS,
+  READ_ERRORS,
+  STORE_ERRORS,
+  textFilter,
+  WRITE_ERRORS,
+} from '../operation.ts';
+import type { QueryParameter } from '../operation.ts';
+import type { Feature, RouteRecord } from '../route.ts';
+import { listTimerQueues, listTimers, peekTimer, TIMER_PAGE } from './reads.ts';
+import {
+  SCHEMAS,
+  TimerAnswer,
+  TimerListAnswer,
+  TimerQueuesAnswer,
+  TimerResult,
+  TimersAnswer,
+  TimersBody,
+} from './schemas.ts';
+import { cancelTimer, timersHandler } from './writes.ts';
+
+const PATH = '/api/v1/timers';
+const TIMERS = { scope: 'tenant', section: 'Timers' } as const;
+
+const PAGE: readonly QueryParameter[] = [
+  textFilter('after', 'The `nextAfter` of the previous page.'),
+  {
+    name: 'limit',
+    description: `Page size, clamped to the range 1 to ${TIMER_PAGE.limitMax}.`,
+    schema: { type: 'integer', default: TIMER_PAGE.limitDefault },
+  },
+];
+
+const ADDRESS = { queue: 'orders', timerKey: 'remind-9137' };
+const PAYLOAD = 'eyJvcmRlcklkIjo5MTM3fQ==';
+const MESSAGE = {
+  txn: 'reminder-9137',
+  messageId: '019b76da-a800-7000-8000-000000000000',
+  deliverAt: '2026-01-01T00:15:00.000000Z',
+};
+const ROW = {
+  ...ADDRESS,
+  partition: 'Default',
+  ...MESSAGE,
+  payloadZstd: false,
+  encrypted: false,
+  producerSub: null,
+  attempts: 0,
+  lastError: null,
+  claimed: false,
+  createdAt: '2026-01-01T00:00:00.000000Z',
+  updatedAt: '2026-01-01T00:00:00.000000Z',
+};
+const LAST_PAGE = { truncated: false, nextAfter: null };
+
+const ROUTES: readonly RouteRecord[] = [
+  {
+    ...TIMERS,
+    method: 'POST',
+    path: PATH,
+    role: 'write-only',
+    input: { createsNames: true },
+    id: 'writeTimers',
+    summary: 'Schedules, reschedules and cancels timers, all of them or none.',
+    description:
+      'A timer appends one message to its queue when its delay is over, unless it is cancelled first.',
+    takesIdempotencyKey: true,
+    body: {
+      schema: TimersBody,
+      isRequired: true,
+      examples: {
+        schedule: {
+          operations: [
+            { op: 'schedule', ...ADDRESS, delayMs: 900_000, txn: MESSAGE.txn, payload: PAYLOAD },
+          ],
+        },
+        cancel: { operations: [{ op: 'cancel', ...ADDRESS }] },
+      },
+    },
+    responses: {
+      200: {
+        description: 'One result per operation.',
+        schema: TimersAnswer,
+        example: { results: [{ ok: true, status: 'scheduled', ...ADDRESS, ...MESSAGE }] },
+      },
+    },
+    errors: [
+      ...STORE_ERRORS,
+      'timers_bad_request',
+      'timer_horizon_exceeded',
+      'payload_too_large',
+      'encryption_key_missing',
+      'timers_disabled',
+      'maintenance',
+      'state_full',
+    ],
+    handler: timersHandler,
+  },
+  {
+    ...TIMERS,
+    method: 'GET',
+    path: PATH,
+    role: 'read-only',
+    id: 'listTimerQueues',
+    summary: 'Lists by name the queues that have pending timers.',
+    query: PAGE,
+    responses: {
+      200: {
+        description: 'A page. A queue need not exist before its first timer fires.',
+        schema: TimerQueuesAnswer,
+        example: { queues: [{ queue: 'orders', count: 1 }], ...LAST_PAGE },
+      },
+      400: BAD_QUERY,
+    },
+    errors: READ_ERRORS,
+    handler: (edge) => (exchange) => listTimerQueues(edge, exchange),
+  },
+  {
+    ...TIMERS,
+    method: 'GET',
+    path: `${PATH}/:queue`,
+    role: 'read-only',
+    id: 'listTimers',
+    summary: 'Lists the pending timers of a queue by key, or counts them.',
+    query: [
+      {
+        name: 'mode',
+        description: '`count` takes neither `after` nor `limit`.',
+        schema: { type: 'string', enum: ['list', 'count'], default: 'list' },
+      },
+      textFilter('prefix', 'Only timers whose key starts with it.'),
+      ...PAGE,
+    ],
+    responses: {
+      200: {
+        description: 'A page without payloads, or the count.',
+        schema: TimerListAnswer,
+        example: { rows: [ROW], ...LAST_PAGE },
+      },
+      400: BAD_QUERY,
+    },
+    errors: [...READ_ERRORS, 'timers_bad_request'],
+    handler: (edge) => (exchange) => listTimers(edge, exchange),
+  },
+  {
+    ...TIMERS,
+    method: 'GET',
+    path: `${PATH}/:queue/:timerKey`,
+    hasRestParameter: true,
+    role: 'read-only',
+    id: 'peekTimer',
+    summary: 'Shows a pending timer with its payload.',
+    responses: {
+      200: {
+        description: 'The timer, or `found: false`.',
+        schema: TimerAnswer,
+        example: { found: true, ...ROW, payload: PAYLOAD },
+      },
+    },
+    errors: [...READ_ERRORS, ...KEY_ERRORS, 'timers_bad_request'],
+    handler: (edge) => (exchange) => peekTimer(edge, exchange),
+  },
+  {
+    ...TIMERS,
+    method: 'DELETE',
+    path: `${PATH}/:queue/:timerKey`,
+    hasRestParameter: true,
+    role: 'read-write',
+    id: 'cancelTimer',
+    summary: 'Cancels a timer.',
+    description: 'No quota, switch, memory budget or full disk refuses it.',
+    takesIdempotencyKey: true,
+    query: [textFilter('txn', 'Echoed when there is no such timer. It is no condition.')],
+    responses: {
+      200: {
+        description: '`cancelled` means that the timer never fires.',
+        schema: TimerResult,
+        example: { ok: true, status: 'cancelled', ...ADDRESS, txn: MESSAGE.txn },
+      },
+    },
+    errors: [...WRITE_ERRORS, 'timers_bad_request'],
+    handler: (edge) => (exchange) => cancelTimer(edge, exchange),
+  },
+];
+
+/** The feature, as `api/index.ts` registers it. */
+export const TIMERS_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

@@ -1,0 +1,79 @@
+// Schedules and cancels timers.
+
+import { assert } from '@queen-ts/base';
+import {
+  BrokerError,
+  DEFAULT_TENANT,
+  InputError,
+  parseTimers,
+  timerResults,
+  ZERO_ID,
+} from '@queen-ts/protocol';
+import type { TimerResult, TimersCommand, TimersContext } from '@queen-ts/protocol';
+import { withProducer } from '../../auth/producer.ts';
+import type { Edge } from '../../edge.ts';
+import { json } from '../../http/answers.ts';
+import { queryOf } from '../../http/control.ts';
+import { errorAnswer } from '../../http/error-answer.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { requestOptions } from '../../http/request-options.ts';
+import type { Write } from '../../http/request-options.ts';
+import { withBody } from '../../http/with-body.ts';
+import type { Handler } from '../route.ts';
+import { addressOf, timerSettings } from './request.ts';
+
+const CANCEL_HINT = 'nothing was changed; cancels sent without schedules are not refused';
+
+/** Creates the handler of `POST /timers`. Its body holds messages, so it counts against the push budget. */
+export function timersHandler(edge: Edge): Handler {
+  const context: TimersContext = {
+    mintIds: (count) => edge.ids.mint(count),
+    producerSub: null,
+    tenant: DEFAULT_TENANT,
+    ...timerSettings(edge),
+  };
+  const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
+  const handle = async (exchange: Exchange, body: Uint8Array): Promise<Response> => {
+    const command = parseTimers(body, withProducer(context, exchange));
+    if (command.operations.length === 0) return json({ results: [] });
+    return submit(edge, { exchange, body, command }, (results) => ({ results }));
+  };
+  return (exchange) => withBody(exchange, admission, handle);
+}
+
+/** Cancels the timer of the path. */
+export async function cancelTimer(edge: Edge, exchange: Exchange): Promise<Response> {
+  const operation = {
+    op: 'cancel',
+    ...addressOf(exchange),
+    txn: queryOf(exchange).text('txn'),
+  } as const;
+  const command: TimersCommand = {
+    kind: 'timers',
+    operations: [operation],
+    idBase: ZERO_ID,
+    producerSub: null,
+  };
+  return submit(edge, { exchange, command }, ([result]) => result!);
+}
+
+/** Submits a command, and responds with what `render` makes of its results. */
+async function submit(
+  edge: Edge,
+  { command, ...write }: Write & { readonly command: TimersCommand },
+  render: (results: TimerResult[]) => object,
+): Promise<Response> {
+  const options = requestOptions(edge, { ...write, timeoutMs: edge.config.statementTimeoutMs });
+  const outcome = await edge.encryption.submit(command, options);
+  if (outcome.kind === 'timers') return json(render(timerResults(command, outcome)));
+  assert(outcome.kind === 'refused', () => `timer operations came to ${outcome.kind}`);
+  const { code, message, retryAfterSeconds } = outcome;
+  const error =
+    code === 'timers_disabled'
+      ? new InputError(code, code, message)
+      : new BrokerError(code, message, { retryAfterSeconds });
+  const response = errorAnswer(edge, error, { path: write.exchange.req.path });
+  const isMixed = new Set(command.operations.map(({ op }) => op)).size > 1;
+  if (isMixed && code !== 'forbidden') response.headers.set('x-queen-timers-hint', CANCEL_HINT);
+  return response;
+}
