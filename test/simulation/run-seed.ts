@@ -1,6 +1,7 @@
 // One run: found the cluster, let clients work under faults, heal, and demand that everything comes to
 // a good end. Equal seeds give equal runs.
 
+import { TimerClient } from './clients/timer-client.ts';
 import type { CheckCounts } from './invariants/suite.ts';
 import { Client } from './clients/client.ts';
 import { Drain } from './clients/drain.ts';
@@ -93,11 +94,17 @@ function sharersOf(seed: number): number {
   return seed >= 1_000_000 && seed % 2 === 0 ? 3 : 0;
 }
 
+/** A quarter of the seeds from a million on have a client of timers. */
+function hasTimers(seed: number): boolean {
+  return seed >= 1_000_000 && seed % 4 === 1;
+}
+
 class Run {
   readonly #world: World;
   readonly #cluster: Cluster;
   readonly #clients: Client[] = [];
   readonly #sharers: readonly Sharer[];
+  readonly #timers: TimerClient | undefined;
   #value = 0;
 
   constructor(world: World, cluster: Cluster) {
@@ -111,6 +118,7 @@ class Run {
     this.#sharers = Array.from({ length: sharersOf(world.seed) }, (_, number) => {
       return new Sharer(cluster, number);
     });
+    this.#timers = hasTimers(world.seed) ? new TimerClient(cluster, this) : undefined;
   }
 
   nextValue(): number {
@@ -128,13 +136,18 @@ class Run {
     nemesis.start();
     for (const client of this.#clients) client.start();
     for (const sharer of this.#sharers) sharer.start();
+    this.#timers?.start();
     await cluster.run(world.time.nowUs + safetyUs);
     if (world.violation !== undefined) return;
+    this.#timers?.stop();
     nemesis.heal();
     await this.#recover();
     for (const sharer of this.#sharers) sharer.stop();
     nemesis.restore();
     await this.#drain();
+    if (this.#timers !== undefined) {
+      await this.#until('every timer fires', DRAIN_US, () => this.#timers!.isDone);
+    }
     await this.#agree();
     if (world.violation === undefined) cluster.observer.suite.tell('finished');
   }

@@ -9,6 +9,7 @@ import { DeadLetterWorkload } from '../workloads/dead-letter-workload.ts';
 import { LogWorkload } from '../workloads/log-workload.ts';
 import { MemberClient } from '../workloads/member-client.ts';
 import { RegisterWorkload } from '../workloads/register-workload.ts';
+import { TimerWorkload } from '../workloads/timer-workload.ts';
 import { TransactionWorkload } from '../workloads/transaction-workload.ts';
 import type { NamedVerdict } from '../workloads/workload.ts';
 import { checkAvailability } from '../checkers/availability.ts';
@@ -63,6 +64,7 @@ export async function runChaos(plan: ChaosPlan): Promise<ChaosReport> {
     new RegisterWorkload(context),
     new TransactionWorkload(context),
     new DeadLetterWorkload(context),
+    new TimerWorkload(context),
   ];
   for (const workload of workloads) await workload.prepare();
   const ended = new AbortController();

@@ -2,7 +2,7 @@
 // cannot be. Each implements only the hooks that it needs.
 
 import type { Effect, PopCommand } from '@queen-ts/protocol';
-import type { AckOutcome, PopOutcome, PushOutcome } from '@queen-ts/protocol';
+import type { AckOutcome, PopOutcome, PushOutcome, TimerResult } from '@queen-ts/protocol';
 import type { CheckpointMeta, Entry, Message } from '@queen-ts/raft';
 import type { CommittedLog } from '../facts/committed-log.ts';
 import type { HandoutFacts } from '../facts/handouts.ts';
@@ -121,6 +121,7 @@ export interface Invariant {
   popped?(pop: AnsweredPop): string | undefined;
   acked?(ack: AnsweredAck): string | undefined;
   settledByReceipt?(settled: SettledMessages): string | undefined;
+  timersAnswered?(results: readonly TimerResult[]): string | undefined;
   /** Faults are over, everything was drained, all nodes agree. */
   finished?(): string | undefined;
 }

@@ -24,6 +24,7 @@ import { PopMode } from './pop-mode.ts';
 import { QueueTiming } from './queue-timing.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
 import { TermConsent } from './term-consent.ts';
+import { TimersFireOnce } from './timers.ts';
 
 type Hook = Exclude<keyof Invariant, 'name'>;
 type HookArguments<H extends Hook> = Parameters<NonNullable<Invariant[H]>>;
@@ -57,6 +58,7 @@ export class InvariantSuite {
       new PopMode(facts),
       new GivingUp(facts),
       new QueueTiming(facts),
+      new TimersFireOnce(facts),
       new Reads(facts),
       new Digests(facts),
       new StorageErrors(),
