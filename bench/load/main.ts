@@ -6,7 +6,7 @@ import { dirname } from 'node:path';
 import { processUse } from '../process-use.ts';
 import { readToolOptions } from '../tool-options.ts';
 import { trustAuthority } from '../trust.ts';
-import { LOAD_OPTIONS, loadOptions } from './options.ts';
+import { LOAD_OPTIONS, readOptions } from './options.ts';
 import { htmlReport } from './report-html.ts';
 import { formatResult, liveLine } from './report-text.ts';
 import { LoadError } from './request.ts';
@@ -24,7 +24,7 @@ process.exitCode = await main().catch((error: unknown) => {
 
 async function main(): Promise<number> {
   const options = readToolOptions('npm run bench -- [options]', LOAD_OPTIONS, (values) => {
-    const load = loadOptions(values);
+    const load = readOptions(process.argv.slice(2));
     if (values.ca !== '') trustAuthority(values.ca);
     // A process or a folder that is not there is told before the load, not after.
     processUse(load.pids);

@@ -1,6 +1,9 @@
 // What a payload says: which message of its partition it is and when it should have been sent. All
 // payloads have the same size.
 
+import { randomBytes } from 'node:crypto';
+import { eventMembers } from './events.ts';
+
 /** Microseconds since the epoch, by a clock that all threads of a machine share. */
 export function nowUs(): number {
   return (performance.timeOrigin + performance.now()) * 1000;
@@ -9,27 +12,57 @@ export function nowUs(): number {
 const SEQUENCE_DIGITS = 12;
 const TIME_DIGITS = 16;
 
+const EMPTY_FILLER = ',"x":""';
+
 /** The shortest payload: its numbers and nothing else. */
-export const PAYLOAD_BYTES_MIN = payloadText(0, 0, '').length;
+export const PAYLOAD_BYTES_MIN = payloadText(0, 0, EMPTY_FILLER).length;
+
+/** What fills a payload up to its size: one repeated letter, the fields of an event, or random text. */
+export const PAYLOAD_KINDS = ['letters', 'events', 'random'] as const;
+export type PayloadKind = (typeof PAYLOAD_KINDS)[number];
+
+/** Bytes of fillers that are prepared and drawn from at random: far more than a compressor looks back. */
+const FILLERS_BYTES = 8 * 1024 * 1024;
 
 /** Builds payload texts of one size. */
 export class PayloadMaker {
-  readonly #filler: string;
+  readonly #fillers: readonly string[];
 
   /** @param size bytes of a payload, from {@link PAYLOAD_BYTES_MIN} */
-  constructor(size: number) {
-    this.#filler = 'x'.repeat(size - PAYLOAD_BYTES_MIN);
+  constructor(size: number, kind: PayloadKind = 'letters') {
+    this.#fillers = fillersOf(size, kind);
   }
 
   make(sequence: number, scheduledUs: number): string {
-    return payloadText(sequence, scheduledUs, this.#filler);
+    return payloadText(sequence, scheduledUs, this.#fillers[randomBelow(this.#fillers.length)]!);
   }
+}
+
+/** Returns a random integer in [0, bound). */
+export function randomBelow(bound: number): number {
+  return Math.floor(Math.random() * bound);
+}
+
+/** Shared by the producers of a thread. */
+const fillers = new Map<string, readonly string[]>();
+
+function fillersOf(size: number, kind: PayloadKind): readonly string[] {
+  const length = size - PAYLOAD_BYTES_MIN;
+  if (kind === 'letters') return [`,"x":"${'x'.repeat(length)}"`];
+  const make = (): string =>
+    kind === 'events'
+      ? eventMembers(length + EMPTY_FILLER.length, randomBelow)
+      : `,"x":"${randomBytes(length).toString('base64', 0, length).slice(0, length)}"`;
+  const key = `${kind} ${size}`;
+  const made = fillers.get(key) ?? Array.from({ length: Math.ceil(FILLERS_BYTES / size) }, make);
+  fillers.set(key, made);
+  return made;
 }
 
 function payloadText(sequence: number, scheduledUs: number, filler: string): string {
   const s = String(sequence).padStart(SEQUENCE_DIGITS, '0');
   const t = String(Math.round(scheduledUs)).padStart(TIME_DIGITS, '0');
-  return `{"s":"${s}","t":"${t}","x":"${filler}"}`;
+  return `{"s":"${s}","t":"${t}"${filler}}`;
 }
 
 /** A message to push. */

@@ -1,7 +1,8 @@
 // The command line of the load generator.
 
 import { availableParallelism } from 'node:os';
-import { PAYLOAD_BYTES_MIN } from './message.ts';
+import { PAYLOAD_BYTES_MIN, PAYLOAD_KINDS } from './message.ts';
+import type { PayloadKind } from './message.ts';
 import { parseToolValues, wholeNumber } from '../tool-options.ts';
 import type { ToolValues } from '../tool-options.ts';
 
@@ -23,6 +24,8 @@ export interface LoadOptions {
   /** Messages a push, and over how many partitions they are spread. */
   readonly batch: number;
   readonly pushPartitions: number;
+  /** How a producer chooses the partitions of a push. */
+  readonly pick: 'turn' | 'random';
   /** Percent of all messages that go to the first partition; 0: as many as to any other. */
   readonly hot: number;
   /** Messages that a pop asks for at most, and from how many partitions. */
@@ -30,6 +33,7 @@ export interface LoadOptions {
   readonly popPartitions: number;
   /** Bytes of a payload. */
   readonly size: number;
+  readonly payload: PayloadKind;
   /** Messages a second to push, all producers together; 0: as fast as they are answered. */
   readonly rate: number;
   readonly seconds: number;
@@ -65,6 +69,11 @@ export const LOAD_OPTIONS = {
   },
   ca: { type: 'string', default: '', what: 'PEM file of the CA to trust for https members' },
   mode: { type: 'string', default: 'durable', what: 'kind of queue: durable or ephemeral' },
+  shape: {
+    type: 'string',
+    default: 'batch',
+    what: 'batch, or entity: each message to one of 100,000 partitions at random, with ids and events',
+  },
   queue: {
     type: 'string',
     default: 'bench',
@@ -73,7 +82,8 @@ export const LOAD_OPTIONS = {
   producers: { type: 'string', default: '4', what: 'connections that push' },
   consumers: { type: 'string', default: '4', what: 'connections that pop and ack, for each group' },
   groups: { type: 'string', default: '1', what: 'consumer groups; each receives every message' },
-  partitions: { type: 'string', default: '1000', what: 'partitions in all, used in turn' },
+  partitions: { type: 'string', default: '1000', what: 'partitions in all' },
+  pick: { type: 'string', default: 'turn', what: 'how partitions are chosen: turn or random' },
   queues: { type: 'string', default: '1', what: 'queues that the partitions are spread over' },
   batch: { type: 'string', default: '100', what: 'messages a push' },
   'push-partitions': { type: 'string', default: '1', what: 'partitions of a push' },
@@ -85,6 +95,7 @@ export const LOAD_OPTIONS = {
   'pop-batch': { type: 'string', default: '1000', what: 'most messages a pop' },
   'pop-partitions': { type: 'string', default: '10', what: 'most partitions a pop' },
   size: { type: 'string', default: '256', what: 'bytes a payload' },
+  payload: { type: 'string', default: 'letters', what: 'content: letters, events or random' },
   rate: {
     type: 'string',
     default: '0',
@@ -123,13 +134,26 @@ export const LOAD_OPTIONS = {
   html: { type: 'string', default: '', what: 'file for the report' },
 } as const;
 
-/** Reads `argv`. Throws with one readable line. */
+/** What `--shape entity` stands for. A push of fewer messages goes to as many partitions. */
+const ENTITY_SHAPE = [
+  '--partitions=100000',
+  '--pick=random',
+  '--pop-partitions=1000',
+  '--dedup=on',
+  '--payload=events',
+];
+
+/** Reads `argv`; an option that it names overrides that of its shape. Throws with one readable line. */
 export function readOptions(argv: readonly string[]): LoadOptions {
-  return loadOptions(parseToolValues(argv, LOAD_OPTIONS));
+  const values = parseToolValues(argv, LOAD_OPTIONS);
+  if (values.shape === 'batch') return loadOptions(values);
+  if (values.shape !== 'entity') throw new Error(`--shape wants batch or entity, not ${values.shape}`);
+  const shape = [...ENTITY_SHAPE, `--push-partitions=${values.batch}`];
+  return loadOptions(parseToolValues([...shape, ...argv], LOAD_OPTIONS));
 }
 
 /** What the values mean. Throws with one readable line. */
-export function loadOptions(values: ToolValues<typeof LOAD_OPTIONS>): LoadOptions {
+function loadOptions(values: ToolValues<typeof LOAD_OPTIONS>): LoadOptions {
   const text = (name: keyof typeof LOAD_OPTIONS): string => values[name];
   const whole = (name: keyof typeof LOAD_OPTIONS, min: number): number =>
     wholeNumber(name, text(name), min);
@@ -154,10 +178,12 @@ export function loadOptions(values: ToolValues<typeof LOAD_OPTIONS>): LoadOption
     queues: whole('queues', 1),
     batch: whole('batch', 1),
     pushPartitions: whole('push-partitions', 1),
+    pick: choice('pick', ['turn', 'random']),
     hot: whole('hot', 0),
     popBatch: whole('pop-batch', 1),
     popPartitions: whole('pop-partitions', 1),
     size: whole('size', PAYLOAD_BYTES_MIN),
+    payload: choice('payload', PAYLOAD_KINDS),
     rate: whole('rate', 0),
     seconds: whole('seconds', 1),
     warmupSeconds: whole('warmup-seconds', 0),

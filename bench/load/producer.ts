@@ -4,7 +4,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { ERRORS } from '@queen-ts/protocol';
 import { HttpConnection } from './http-connection.ts';
-import { nowUs, PayloadMaker } from './message.ts';
+import { nowUs, PayloadMaker, randomBelow } from './message.ts';
 import type { LoadOptions } from './options.ts';
 import { errorCodeOf } from './recorder.ts';
 import type { Recorder } from './recorder.ts';
@@ -47,7 +47,7 @@ export async function produce(options: ProducerOptions): Promise<readonly Pushed
   const wire = wireOf(load);
   const connection = new HttpConnection(options.urls, ANSWER_TIMEOUT_MS);
   const head = connection.head('POST', wire.pushPath);
-  const payloads = new PayloadMaker(load.size);
+  const payloads = new PayloadMaker(load.size, load.payload);
   const { partitions, intervalUs } = scheduleOf(load, position);
   // More producers than partitions: two would make the order of one undefined.
   if (partitions.length === 0) return [];
@@ -63,10 +63,7 @@ export async function produce(options: ProducerOptions): Promise<readonly Pushed
     // The wait fails only when it is aborted.
     if (waitMs >= 1) await delay(waitMs, undefined, { signal }).catch(() => undefined);
     if (signal.aborted) break;
-    const places = Array.from(
-      { length: load.pushPartitions },
-      (_, i) => (turn + i) % partitions.length,
-    );
+    const places = placesOf(load, turn, partitions.length);
     const messages = Array.from({ length: load.batch }, (_, i) => {
       const place = places[Math.floor(i / share)]!;
       const position = partitions[place]!;
@@ -84,6 +81,14 @@ export async function produce(options: ProducerOptions): Promise<readonly Pushed
   return partitions.map((partition, i) => {
     return { partition, first: begin, count: counts[i]!, isRepeated: repeated.has(partition) };
   });
+}
+
+/** The different partitions of one push, as positions among the `count` of a producer. */
+function placesOf({ pushPartitions, pick }: LoadOptions, turn: number, count: number): number[] {
+  if (pick === 'turn') return Array.from({ length: pushPartitions }, (_, i) => (turn + i) % count);
+  const places = new Set<number>();
+  while (places.size < pushPartitions) places.add(randomBelow(count));
+  return [...places];
 }
 
 /** Sends one push until it is accepted. `lost`: an earlier attempt had no clear answer. */
