@@ -67,7 +67,10 @@ export function drain(options: string): Measurement {
 export const latency: Measurement = (entry, messages) =>
   MeasuredNode.with(entry, async (node) => {
     const load = node.load(ENTITY);
-    const liveP99Ms = await p99During(node, pushAndConsume(load, await prepareQueue(load), messages));
+    const liveP99Ms = await p99During(
+      node,
+      pushAndConsume(load, await prepareQueue(load), messages),
+    );
     const queue = await prepareQueue(load);
     const pushed = await pushUntil(load, queue, (stored) => stored >= messages);
     await node.restart();

@@ -46,7 +46,9 @@ export class MeasuredNode {
   /** Size of all files in the data directory. */
   get diskBytes(): number {
     const names = readdirSync(this.#directory, { recursive: true, encoding: 'utf8' });
-    const stats = names.map((name) => statSync(join(this.#directory, name), { throwIfNoEntry: false }));
+    const stats = names.map((name) =>
+      statSync(join(this.#directory, name), { throwIfNoEntry: false }),
+    );
     return stats.reduce((sum, stat) => sum + (stat?.isFile() === true ? stat.size : 0), 0);
   }
 

@@ -147,7 +147,8 @@ const ENTITY_SHAPE = [
 export function readOptions(argv: readonly string[]): LoadOptions {
   const values = parseToolValues(argv, LOAD_OPTIONS);
   if (values.shape === 'batch') return loadOptions(values);
-  if (values.shape !== 'entity') throw new Error(`--shape wants batch or entity, not ${values.shape}`);
+  if (values.shape !== 'entity')
+    throw new Error(`--shape wants batch or entity, not ${values.shape}`);
   const shape = [...ENTITY_SHAPE, `--push-partitions=${values.batch}`];
   return loadOptions(parseToolValues([...shape, ...argv], LOAD_OPTIONS));
 }

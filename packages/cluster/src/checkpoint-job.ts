@@ -100,6 +100,9 @@ export class CheckpointJob {
   #restUntilUs = 0;
   /** A checkpoint that covers this index is due at once. */
   #requestedIndex = 0;
+  /** Both checkpoints are to cover this index at once. */
+  #coverIndex = 0;
+  #duplicating: Promise<void> | undefined;
   #isStopping = false;
   #isSuspended = false;
   #finishedTotal = 0;
@@ -147,9 +150,13 @@ export class CheckpointJob {
    * under a heavy load would be encoded all the time. Called at the end of a turn.
    */
   poll(): void {
-    if (this.#run !== undefined || this.#isStopping || this.#isSuspended) return;
+    if (this.#run !== undefined || this.#duplicating !== undefined) return;
+    if (this.#isStopping || this.#isSuspended) return;
     const { clock, store } = this.#parts;
-    const isRequested = this.#requestedIndex > (store.newest?.index ?? 0);
+    const isCoverDue = this.#coverIndex > store.coveredIndex;
+    const dueIndex = Math.max(this.#requestedIndex, isCoverDue ? this.#coverIndex : 0);
+    const isRequested = dueIndex > (store.newest?.index ?? 0);
+    if (isCoverDue && !isRequested) return this.#duplicate();
     if (isRequested || (clock.monotonicUs() >= this.#restUntilUs && this.#isWanted()))
       this.#begin();
   }
@@ -157,6 +164,12 @@ export class CheckpointJob {
   /** Makes checkpoints due, however little the log has grown, until one covers the committed `index`. */
   request(index: number): void {
     this.#requestedIndex = Math.max(this.#requestedIndex, index);
+  }
+
+  /** Makes both checkpoints cover the committed `index`, also if the log stands still. */
+  cover(index: number): void {
+    if (this.#parts.store.duplicate !== undefined)
+      this.#coverIndex = Math.max(this.#coverIndex, index);
   }
 
   /** The leadership ended: what was frozen beyond `committedIndex` may never commit. */
@@ -167,6 +180,7 @@ export class CheckpointJob {
   /** Drops the checkpoint in the making; resolves when nothing of it is left. None is begun until `resume`. */
   async suspend(): Promise<void> {
     this.#isSuspended = true;
+    await this.#duplicating;
     if (this.#run === undefined) return;
     drop(this.#run);
     await this.#run.done;
@@ -197,7 +211,7 @@ export class CheckpointJob {
     });
     // What waits for a commit waits in vain: nothing is planned or sent any more.
     if (this.#run !== undefined && this.#run.index > this.#committedIndex) drop(this.#run);
-    await Promise.race([this.#run?.done, late.promise]);
+    await Promise.race([this.#run?.done ?? this.#duplicating, late.promise]);
     if (!isLate && this.#grownBytes >= limits.checkpointStopBytesMin) this.#begin();
     await Promise.race([this.#run?.done, late.promise]);
     cancel();
@@ -218,6 +232,16 @@ export class CheckpointJob {
     if (this.#grownBytes >= GROWTH_FACTOR_MAX * limits.checkpointLogBytesMin) return true;
     const headBytes = this.#grownBytes - this.#payloadBytes;
     return headBytes * HEAD_REPLAY_COST + this.#payloadBytes * PAYLOAD_REPLAY_COST >= stateBytes;
+  }
+
+  #duplicate(): void {
+    this.#duplicating = this.#parts.store.duplicate?.().then(
+      () => void (this.#duplicating = undefined),
+      (error: unknown) => {
+        this.#failedTotal += 1;
+        this.#parts.onFailure(error);
+      },
+    );
   }
 
   #begin(): void {

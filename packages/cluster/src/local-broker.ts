@@ -145,6 +145,7 @@ export class LocalBroker implements NodeBroker {
         isDiskFull,
         state,
         snapshotOffered: (index) => this.#leadership.snapshotOffered(index),
+        cover: (index) => this.#checkpoints.cover(index),
         snapshotArrived,
         deferPump,
         onFailure,

@@ -32,7 +32,7 @@ export type {
   LaggingCursor,
 } from './queries/groups.ts';
 export { readQueueLanes, readQueuePage, readQueues } from './queries/list-queues.ts';
-export { liveRanges } from './queries/liveness.ts';
+export { liveHead, liveRanges } from './queries/liveness.ts';
 export type { LiveRange } from './queries/liveness.ts';
 export { readMaintenance } from './maintenance/queries.ts';
 export { readQuotaRefusals, readTenant, readTenants } from './quotas/queries.ts';

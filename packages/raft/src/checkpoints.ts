@@ -75,4 +75,9 @@ export interface CheckpointStore {
   load(visitor: CheckpointVisitor): Promise<LoadedCheckpoint | undefined>;
   /** Starts to write a checkpoint; one at a time. */
   begin(): Promise<CheckpointWriter>;
+  /**
+   * Puts a copy of the newest checkpoint in place of the older one, which moves `coveredIndex` up to it although
+   * the log has not grown. Not while one is written. Optional.
+   */
+  duplicate?(): Promise<void>;
 }

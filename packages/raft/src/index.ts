@@ -45,6 +45,7 @@ export type {
   LogStore,
   PayloadRange,
   PurgedRecord,
+  RecordSizes,
 } from './ports.ts';
 export type {
   PeerStatus,

@@ -62,12 +62,24 @@ export interface PayloadRange {
   readonly toExclusive: number;
 }
 
+/** What an archived record still holds. */
+export interface RecordSizes {
+  /** Bytes of its payload that can be read. */
+  readonly keptBytes: number;
+  /** Bytes that it takes in the store, head included. */
+  readonly storedBytes: number;
+}
+
 /** One record of the archive; its payload is read through `LogReader.payload`. */
 export interface ArchivedRecord {
   readonly index: number;
   readonly type: EntryType;
   readonly head: Uint8Array;
   readonly payloadBytes: number;
+  /** Present if a purge frees every byte that is not kept. Absent: it frees only whole chunks of 64 KiB. */
+  readonly sizes?: RecordSizes;
+  /** A purge may have replaced its head, so that it differs from the same record on another member. */
+  readonly isRewritten?: boolean;
 }
 
 /** What to keep of one archived record. */
@@ -75,6 +87,8 @@ export interface PurgedRecord {
   readonly index: number;
   /** The parts of the payload that must stay readable, in any order; none: the whole record goes. */
   readonly kept: readonly PayloadRange[];
+  /** Replaces the head of a record that came with `sizes`. */
+  readonly head?: Uint8Array;
 }
 
 /**

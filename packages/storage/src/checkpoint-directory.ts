@@ -3,9 +3,10 @@
 // anything is missing then is seen when the log is opened from where the loaded one stands.
 //
 //   checkpoints/<index, 16 digits>.state    complete
+//   checkpoints/<index>.copy.state          a second file of the same checkpoint, in place of an older one
 //   checkpoints/writing                     being written, or left by a crash: removed by the next start
 
-import { mkdir, open, readdir, rm, type FileHandle } from 'node:fs/promises';
+import { copyFile, mkdir, open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
 import { assert } from '@queen-ts/base';
@@ -31,7 +32,7 @@ const KEPT_COUNT = 2;
 
 const TEMPORARY_NAME = 'writing';
 const NAME_DIGITS = 16;
-const NAME_PATTERN = /^(\d{16})\.state$/;
+const NAME_PATTERN = /^(\d{16})(?:\.copy)?\.state$/;
 
 /** A verified checkpoint that stays readable. */
 export interface OpenCheckpoint {
@@ -53,8 +54,8 @@ export class CheckpointDirectory implements CheckpointStore {
   #positionOf: ((index: number) => LogPosition) | undefined;
   #newest: { readonly index: number; readonly sizeBytes: number } | undefined;
   #coveredIndex = 0;
-  /** Those that were found damaged. */
-  readonly #damaged = new Set<number>();
+  /** Paths of those that were found damaged. */
+  readonly #damaged = new Set<string>();
   #isWriting = false;
 
   /** @param options.path of the directory of checkpoints, which need not exist. */
@@ -141,18 +142,61 @@ export class CheckpointDirectory implements CheckpointStore {
     }
   }
 
-  async #finished(finished: { index: number; sizeBytes: number }): Promise<void> {
-    this.#newest = finished;
-    this.#damaged.delete(finished.index);
-    const candidates = await this.#candidates();
-    this.#cover(candidates);
-    for (const { index, path } of candidates) if (index < this.#coveredIndex) await rm(path);
+  async duplicate(): Promise<void> {
+    assert(!this.#isWriting, 'one checkpoint at a time');
+    this.#latch.check();
+    this.#isWriting = true;
+    try {
+      await this.#duplicate();
+    } catch (error) {
+      throw this.#latch.trip(`copying a checkpoint in ${this.#path}`, error);
+    } finally {
+      this.#isWriting = false;
+    }
   }
 
-  /** Finds the oldest of the undamaged checkpoints that are kept. */
-  #cover(candidates: readonly Candidate[]): void {
-    const whole = candidates.filter(({ index }) => !this.#damaged.has(index));
+  /** The copy is verified, since the older checkpoint goes for it: both files must be whole. */
+  async #duplicate(): Promise<void> {
+    const source = (await this.#candidates()).find(({ path }) => !this.#damaged.has(path));
+    if (source === undefined || source.index === this.#coveredIndex) return;
+    const { index } = source;
+    const temporary = { index, path: join(this.#path, TEMPORARY_NAME) };
+    await copyFile(source.path, temporary.path);
+    const copy = await this.#unlessDamaged(source, () => openVerified(temporary, 'r+'));
+    if (copy === undefined) {
+      // Without a newest checkpoint, the next one is written anew.
+      this.#newest = undefined;
+      return rm(temporary.path);
+    }
+    await copy.handle.sync().finally(() => copy.handle.close());
+    const original = join(this.#path, checkpointName(index));
+    const path = source.path === original ? original.replace(/\.state$/, '.copy.state') : original;
+    await rename(temporary.path, path);
+    await syncDirectory(this.#path);
+    await this.#added(path);
+  }
+
+  async #finished(finished: { index: number; sizeBytes: number }): Promise<void> {
+    this.#newest = finished;
+    await this.#added(join(this.#path, checkpointName(finished.index)));
+  }
+
+  /** Removes the files that a new one makes unnecessary. */
+  async #added(addedPath: string): Promise<void> {
+    this.#damaged.delete(addedPath);
+    const candidates = await this.#candidates();
+    const kept = this.#cover(candidates);
+    for (const candidate of candidates) {
+      const isSpare = candidate.index <= this.#coveredIndex && !kept.includes(candidate);
+      if (isSpare) await rm(candidate.path);
+    }
+  }
+
+  /** Returns the undamaged checkpoints that are kept, and notes the oldest of them. */
+  #cover(candidates: readonly Candidate[]): readonly Candidate[] {
+    const whole = candidates.filter(({ path }) => !this.#damaged.has(path));
     this.#coveredIndex = whole[KEPT_COUNT - 1]?.index ?? 0;
+    return whole.slice(0, KEPT_COUNT);
   }
 
   async #unlessDamaged<T>(candidate: Candidate, read: () => Promise<T>): Promise<T | undefined> {
@@ -160,7 +204,7 @@ export class CheckpointDirectory implements CheckpointStore {
       return await read();
     } catch (error) {
       if (!isDamage(error)) throw error;
-      this.#damaged.add(candidate.index);
+      this.#damaged.add(candidate.path);
       this.#warn(`${error.summary}; skipped: using an older checkpoint or the log instead`);
       return undefined;
     }
@@ -180,9 +224,9 @@ export class CheckpointDirectory implements CheckpointStore {
   }
 }
 
-async function openVerified(candidate: Candidate): Promise<OpenCheckpoint> {
+async function openVerified(candidate: Candidate, flags = 'r'): Promise<OpenCheckpoint> {
   const { path } = candidate;
-  const handle = await open(path, 'r');
+  const handle = await open(path, flags);
   try {
     return { path, handle, loaded: await readOpenCheckpoint(handle, candidate, VERIFYING) };
   } catch (error) {

@@ -10,7 +10,7 @@ import { PAYLOAD_CHUNK_BYTES } from './keys.ts';
 function filled(): ChunkCache {
   const cache = new ChunkCache();
   for (let index = 1; index <= 16; index++) {
-    for (const chunk of [1, 2]) cache.add(index, chunk, new Uint8Array(1));
+    for (const chunk of [1, 2]) cache.add(index, chunk, { bytes: new Uint8Array(1) });
   }
   return cache;
 }
@@ -31,7 +31,7 @@ describe('the chunk cache', () => {
     collect({ type: 'major' });
     const before = process.memoryUsage().arrayBuffers;
     for (let index = 100; index < 356; index++) {
-      cache.add(index, 1, new Uint8Array(PAYLOAD_CHUNK_BYTES));
+      cache.add(index, 1, { bytes: new Uint8Array(PAYLOAD_CHUNK_BYTES) });
     }
     collect({ type: 'minor' });
     collect({ type: 'minor' });

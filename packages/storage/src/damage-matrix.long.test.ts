@@ -35,6 +35,9 @@ const CHECKPOINTS = [100, 130];
 /** The image with an archive: its log starts after this entry, and these records were purged. */
 const ARCHIVED_TO = 60;
 const PURGED = { from: 5, toExclusive: 41 };
+/** Every image is that of an upgraded node: its records are plain before this one, and packed from it on. */
+const PACKED_FROM = 50;
+
 const VOTE: HardState = { term: 4, votedFor: 3 as NodeId, commitIndex: 12 };
 
 /** A file by the part it plays; `pick` finds it in a directory. */
@@ -95,7 +98,7 @@ const outcomes = new Map<string, string>();
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'queen-storage-'));
-  entries = entriesOf(1, ENTRY_COUNT + 1, { term: 4 });
+  entries = entriesOf(1, ENTRY_COUNT + 1, { term: 4, isCompressible: true });
   entries[60] = entryOf({ index: 61, term: 4, payloadBytes: 200_000 });
   // Fills a write buffer, so that the write-ahead file at the end holds the last entries only.
   entries[ENTRY_COUNT - 31] = entryOf({ index: ENTRY_COUNT - 30, term: 4, payloadBytes: 70_000 });
@@ -192,7 +195,10 @@ async function fill(
   });
   await directory.hardState.save({ term: 2, votedFor: 0, commitIndex: 0 });
   await directory.hardState.save(VOTE);
-  for (const entry of options.entries) await log.append([entry]);
+  for (const entry of options.entries) {
+    if (entry.index === PACKED_FROM) await directory.version.raise(2);
+    await log.append([entry]);
+  }
   manual.runAll();
   await vi.waitUntil(async () => (await readFile(join(path, 'durable'))).includes(boundBody()));
   // What a killed process leaves. LevelDB may be writing tables: retried until the copy is one state.

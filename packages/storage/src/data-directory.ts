@@ -46,6 +46,7 @@ import {
 import { createLogDatabase, LOG_DIRECTORY, WRITE_BUFFER_BYTES } from './log-database.ts';
 import { INCOMING_DIRECTORY, settleIncoming } from './installation.ts';
 import { LevelLogStore, type RecoveredLog } from './log-store.ts';
+import { Packer } from './packing/packer.ts';
 import { recoverLog, type OnEntry } from './recover.ts';
 import { checkFinished, RECOVERING_FILE } from './recovery/unfinished.ts';
 import { SnapshotDirectory } from './snapshot-directory.ts';
@@ -53,6 +54,9 @@ import { SpillFile } from './spill-file.ts';
 
 /** Default bound on the entries kept in memory, in bytes. */
 export const ENTRY_CACHE_BYTES = 67_108_864;
+
+/** From this version of a directory on, its log holds packed records. */
+const PACKING_VERSION = 2;
 
 const CREATING_FILE = 'creating';
 const SPILL_FILE = 'spill';
@@ -99,6 +103,8 @@ export interface OpenLogOptions {
   readonly onEntry?: OnEntry;
   /** Bound on the newest entries kept in memory, in bytes; {@link ENTRY_CACHE_BYTES} if absent. */
   readonly cacheBytes?: number;
+  /** Whether bytes of a payload hold encrypted data, which keeps it from being compressed. Absent: never. */
+  readonly isSealed?: (bytes: Uint8Array) => boolean;
   /** LevelDB's write buffer in bytes; {@link WRITE_BUFFER_BYTES} if absent. */
   readonly writeBufferBytes?: number;
 }
@@ -251,6 +257,10 @@ export class DataDirectory {
       schedule: this.#schedule,
       writeBufferBytes: options.writeBufferBytes ?? WRITE_BUFFER_BYTES,
       cacheBytes: options.cacheBytes ?? ENTRY_CACHE_BYTES,
+      packer: new Packer({
+        isEnabled: () => this.version.current >= PACKING_VERSION,
+        isSealed: options.isSealed ?? (() => false),
+      }),
       onEntry: options.onEntry ?? (() => undefined),
       from: options.from,
       warn: (warning) => this.#warn(warning),

@@ -16,4 +16,4 @@ export type { NodeIdentity } from './identity.ts';
 export { WRITE_BUFFER_BYTES } from './log-database.ts';
 export type { OnEntry } from './recover.ts';
 export { beginRecovery, finishRecovery, openForRecovery } from './recovery/recovery.ts';
-export { ENTRY_BYTES_MAX } from './record.ts';
+export { ENTRY_BYTES_MAX } from './record-fields.ts';

@@ -4,7 +4,7 @@
 //   offset  size  field
 //   0       8     index, big-endian; 0 is the origin record, entries start at 1
 //   8       2     chunk, big-endian; 0 = header and head, 1.. = payload slices of PAYLOAD_CHUNK_BYTES,
-//                 65,535 = which slices were purged (holes.ts)
+//                 4,096.. = payload slices of SMALL_SLICE_BYTES, 65,535 = which slices were purged (holes.ts)
 //
 // One other kind, 18 bytes, lies between the origin and the first entry: a page of the map of purged
 // records (purge-map.ts):
@@ -21,6 +21,12 @@ const LOG_KEY_BYTES = 10;
 
 /** Size of every payload slice but the last of a record, in bytes. */
 export const PAYLOAD_CHUNK_BYTES = 65_536;
+
+/** The same in a packed record of small items. */
+export const SMALL_SLICE_BYTES = 4096;
+
+/** Chunk of the first small slice: beyond those of the largest payload in large slices. */
+const FIRST_SMALL_CHUNK = 4096;
 
 /** Chunk of a record that says which payload slices were purged. */
 export const HOLES_CHUNK = 0xffff;
@@ -39,11 +45,18 @@ export interface LogKey {
 /** Encodes a key. */
 export function logKey(index: number, chunk: number): Uint8Array {
   assert(chunk >= 0 && chunk <= HOLES_CHUNK, () => `chunk ${chunk} of ${index}`);
-  const key = new Uint8Array(LOG_KEY_BYTES);
-  const view = viewOf(key);
-  writeU64(view, 0, index);
-  view.setUint16(8, chunk);
+  assert(Number.isSafeInteger(index) && index >= 0, () => `index ${index}`);
+  // From Node's pool: every read and every slice that is written needs a key.
+  const key = Buffer.allocUnsafe(LOG_KEY_BYTES);
+  key.writeUInt32BE(Math.floor(index / 2 ** 32), 0);
+  key.writeUInt32BE(index >>> 0, 4);
+  key.writeUInt16BE(chunk, 8);
   return key;
+}
+
+/** Chunk of slice `number`, which counts from 0, of a payload in slices of `sliceBytes`. */
+export function sliceChunk(sliceBytes: number, number: number): number {
+  return number + (sliceBytes === SMALL_SLICE_BYTES ? FIRST_SMALL_CHUNK : 1);
 }
 
 /** Decodes a key; `undefined` when the bytes are not one. */

@@ -4,17 +4,17 @@
 import { statfs } from 'node:fs/promises';
 
 import { assert } from '@queen-ts/base';
-import type { ArchivedRecord, LogArchive, PayloadRange, PurgedRecord } from '@queen-ts/raft';
+import type { ArchivedRecord, LogArchive, PurgedRecord } from '@queen-ts/raft';
 
 import { StorageError } from './errors.ts';
 import type { FailureLatch } from './failure-latch.ts';
-import { encodeHoles } from './holes.ts';
-import { HOLES_CHUNK, logKey, ORIGIN_INDEX, PAYLOAD_CHUNK_BYTES } from './keys.ts';
+import { logKey, ORIGIN_INDEX } from './keys.ts';
 import { WRITE_BUFFER_BYTES } from './log-database.ts';
 import type { LogDatabase, LogWrite } from './log-database.ts';
+import type { Packer } from './packing/packer.ts';
+import { pushPurge, sizesOf } from './purge-writes.ts';
 import { joinSpans, spanOver, splitSpans } from './purged-spans.ts';
 import type { PurgedSpan } from './purged-spans.ts';
-import type { RecordHeader } from './record.ts';
 import type { RecordReader } from './record-reader.ts';
 import type { TableGuard } from './table-guard.ts';
 import { readUnreclaimedNote, writeUnreclaimedNote } from './unreclaimed-note.ts';
@@ -39,6 +39,7 @@ export interface LogArchiveParts {
   readonly path: string;
   readonly db: LogDatabase;
   readonly reader: RecordReader;
+  readonly packer: Packer;
   readonly guard: TableGuard;
   readonly latch: FailureLatch;
 }
@@ -68,13 +69,22 @@ export class LevelLogArchive implements LogArchive {
   }
 
   next(from: number, toExclusive: number): ArchivedRecord | undefined {
-    const { reader } = this.#parts;
+    const { reader, packer } = this.#parts;
     this.#checkOpen();
     return this.#verified(() => {
       const index = reader.purges.nextKept(from, Math.min(toExclusive, this.#lastIndex + 1));
       if (index === undefined) return undefined;
       const { header, head } = reader.record(index);
-      return { index, type: header.type, head, payloadBytes: header.payloadBytes };
+      const { type, payloadBytes, packing } = header;
+      const record = {
+        index,
+        type,
+        head,
+        payloadBytes,
+        isRewritten: packing?.slices !== undefined,
+      };
+      if (!packer.isEnabled) return record;
+      return { ...record, sizes: sizesOf(header, reader.holes(header)) };
     });
   }
 
@@ -110,25 +120,22 @@ export class LevelLogArchive implements LogArchive {
     const spans: PurgedSpan[] = [];
     let deletedBytes = 0;
     let previous = 0;
-    for (const { index, kept } of records) {
+    for (const record of records) {
+      const { index, kept } = record;
       assert(
         index > previous && index <= this.#lastIndex,
         () => `purge of ${index} after ${previous}, archived up to ${this.#lastIndex}`,
       );
       previous = index;
-      const header = this.#verified(() => reader.header(index));
-      const holes = this.#verified(() => reader.holes(header));
-      const bytes =
-        kept.length === 0
-          ? pushRecordDeletes(operations, header, holes)
-          : pushHoles(operations, header, { holes, kept });
+      const bytes = this.#verified(() => pushPurge(operations, record, this.#parts));
       if (kept.length === 0) gone.push(index);
       if (bytes > 0) spans.push({ from: index, to: index, bytes });
       deletedBytes += bytes;
     }
     if (operations.length === 0) return 0;
     reader.purges.mark(gone, operations);
-    for (const { index } of records) reader.forget(index, index + 1);
+    const forget = (): void => reader.forget(records[0]!.index, previous + 1);
+    forget();
     this.#purged = joinSpans([...this.#purged, ...spans]);
     try {
       // First: a crash in between leaves too much noted, which costs only a rewrite.
@@ -141,6 +148,8 @@ export class LevelLogArchive implements LogArchive {
     } catch (error) {
       throw latch.trip(`purging ${path}`, error);
     }
+    // A read during the batch may have cached what it replaced.
+    forget();
     this.#isFirstPurge = false;
     return deletedBytes;
   }
@@ -213,65 +222,4 @@ export class LevelLogArchive implements LogArchive {
     const { latch, path } = this.#parts;
     return latch.verified(`the archive of ${path}`, read);
   }
-}
-
-function pushRecordDeletes(
-  operations: LogWrite[],
-  header: RecordHeader,
-  holes: ReadonlySet<number>,
-): number {
-  const { index, headBytes, payloadChecksums } = header;
-  let deletedBytes = headBytes;
-  operations.push({ type: 'del', key: logKey(index, 0) });
-  for (let chunk = 1; chunk <= payloadChecksums.length; chunk++) {
-    if (holes.has(chunk)) continue;
-    operations.push({ type: 'del', key: logKey(index, chunk) });
-    deletedBytes += chunkBytes(header, chunk);
-  }
-  if (holes.size > 0) operations.push({ type: 'del', key: logKey(index, HOLES_CHUNK) });
-  return deletedBytes;
-}
-
-/** Deletes the chunks that no kept range touches. */
-function pushHoles(
-  operations: LogWrite[],
-  header: RecordHeader,
-  { holes, kept }: { readonly holes: ReadonlySet<number>; readonly kept: readonly PayloadRange[] },
-): number {
-  const { index, payloadChecksums } = header;
-  const needed = chunksOf(header, kept);
-  const after = new Set(holes);
-  let deletedBytes = 0;
-  for (let chunk = 1; chunk <= payloadChecksums.length; chunk++) {
-    if (needed.has(chunk)) {
-      assert(!holes.has(chunk), () => `chunk ${chunk} of record ${index} is needed, but purged`);
-      continue;
-    }
-    if (holes.has(chunk)) continue;
-    after.add(chunk);
-    operations.push({ type: 'del', key: logKey(index, chunk) });
-    deletedBytes += chunkBytes(header, chunk);
-  }
-  if (after.size === holes.size) return 0;
-  const value = encodeHoles(index, payloadChecksums.length, after);
-  operations.push({ type: 'put', key: logKey(index, HOLES_CHUNK), value });
-  return deletedBytes;
-}
-
-function chunksOf(header: RecordHeader, ranges: readonly PayloadRange[]): ReadonlySet<number> {
-  const chunks = new Set<number>();
-  for (const { from, toExclusive } of ranges) {
-    assert(
-      from >= 0 && from <= toExclusive && toExclusive <= header.payloadBytes,
-      () => `range [${from}, ${toExclusive}) of ${header.payloadBytes} bytes at ${header.index}`,
-    );
-    const first = Math.floor(from / PAYLOAD_CHUNK_BYTES);
-    const end = from === toExclusive ? from : toExclusive;
-    for (let at = first; from < end && at * PAYLOAD_CHUNK_BYTES < end; at++) chunks.add(at + 1);
-  }
-  return chunks;
-}
-
-function chunkBytes({ payloadBytes }: RecordHeader, chunk: number): number {
-  return Math.min(PAYLOAD_CHUNK_BYTES, payloadBytes - (chunk - 1) * PAYLOAD_CHUNK_BYTES);
 }

@@ -15,6 +15,7 @@ import { EntryCache } from './entry-cache.ts';
 import { FailureLatch } from './failure-latch.ts';
 import type { LogDatabase, LogWrite } from './log-database.ts';
 import { LevelLogStore } from './log-store.ts';
+import { Packer } from './packing/packer.ts';
 import { RecordReader } from './record-reader.ts';
 import { TableGuard } from './table-guard.ts';
 import { TermRanges } from './term-ranges.ts';
@@ -32,16 +33,20 @@ import {
 const LOG_START = { index: 0, term: 0, checksum: 0 };
 const OWNER = { nodeId: NODE_ID, incarnation: 5 };
 
-for (const cacheBytes of [ENTRY_CACHE_BYTES, 0]) {
-  describeLogStoreContract(`LevelDB, ${cacheBytes} bytes of cache`, async () => {
+for (const options of [
+  { cacheBytes: ENTRY_CACHE_BYTES },
+  { cacheBytes: 0 },
+  { cacheBytes: 0, isPacked: true },
+]) {
+  describeLogStoreContract(`LevelDB, ${JSON.stringify(options)}`, async () => {
     const path = await mkdtemp(join(tmpdir(), 'queen-storage-'));
-    let opened = await openBoth(path, { cacheBytes });
+    let opened = await openBoth(path, options);
     return {
       store: opened.log,
       reopen: async () => {
         await saveLastTerm(opened);
         await opened.directory.close();
-        opened = await openBoth(path, { cacheBytes });
+        opened = await openBoth(path, options);
         return opened.log;
       },
       dispose: async () => {
@@ -119,7 +124,8 @@ describe('LevelLogStore', () => {
     const reader = new RecordReader(db, path);
     const last = { index: 0, checksum: 0 };
     const guard = new TableGuard({ tables: [], latch, schedule: neverSchedule });
-    return new LevelLogStore({ path, db, bound, latch, terms, cache, reader, guard, last });
+    const packer = new Packer({ isEnabled: () => false, isSealed: () => false });
+    return new LevelLogStore({ path, db, bound, latch, terms, cache, reader, packer, guard, last });
   }
 
   it('writes one synced batch per append, truncation included', async () => {
@@ -215,8 +221,8 @@ describe('LevelLogStore', () => {
       db.readCount = 0;
       const bytes = store.payload({ index: 1, from, toExclusive });
       expect(Buffer.compare(bytes, entry.payload.subarray(from, toExclusive))).toBe(0);
-      // The first time also the header.
-      let read = round === 0 ? 1 : 0;
+      // The first time also a look for a small slice, and the header.
+      let read = round === 0 ? 2 : 0;
       for (let at = Math.floor(from / 65_536); at * 65_536 < toExclusive; at += 1) {
         if (from === toExclusive || known.has(at)) continue;
         known.add(at);

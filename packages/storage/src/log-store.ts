@@ -14,7 +14,9 @@ import { logKey } from './keys.ts';
 import { LevelLogArchive } from './log-archive.ts';
 import type { LogDatabase, LogWrite } from './log-database.ts';
 import { LogView } from './log-view.ts';
-import { encodeRecord, payloadChunk, type RecordHeader } from './record.ts';
+import type { Packer } from './packing/packer.ts';
+import { encodeRecord, payloadChunk, payloadChunksOf } from './record.ts';
+import type { RecordHeader } from './record-fields.ts';
 import type { RecordReader } from './record-reader.ts';
 import type { TableGuard } from './table-guard.ts';
 import type { TermRanges } from './term-ranges.ts';
@@ -29,6 +31,7 @@ export interface RecoveredLog {
   readonly terms: TermRanges;
   readonly cache: EntryCache;
   readonly reader: RecordReader;
+  readonly packer: Packer;
   /** Verifies old tables in the background; started and ended by the store. */
   readonly guard: TableGuard;
   /** Index and checksum of the last record, or of the log start when there is none. */
@@ -123,7 +126,7 @@ export class LevelLogStore implements LogStore {
     assert(index <= this.lastIndex, () => `payload of ${index} after ${this.lastIndex}`);
     return (
       this.#log.cache.payload(range) ??
-      this.#verified((reader) => reader.payload(reader.header(index), from, toExclusive))
+      this.#verified((reader) => reader.range(index, from, toExclusive))
     );
   }
 
@@ -187,7 +190,7 @@ export class LevelLogStore implements LogStore {
   }
 
   async #write(entries: readonly Entry[]): Promise<void> {
-    const { latch, db, bound, cache } = this.#log;
+    const { latch, db, bound, cache, packer } = this.#log;
     const before = this.#pointBefore(entries);
     const isTruncating = before.index < this.lastIndex;
     const operations: LogWrite[] = [];
@@ -197,7 +200,7 @@ export class LevelLogStore implements LogStore {
         this.#verified((reader) => reader.header(index)),
       );
     }
-    const headers = pushPuts(operations, entries, before.checksum);
+    const headers = pushPuts(operations, entries, { previousChecksum: before.checksum, packer });
     const last = headers[headers.length - 1];
     assert(last !== undefined, 'an append of no entries');
     this.#replaceSuffix(before.index, entries);
@@ -329,7 +332,7 @@ export class LevelLogStore implements LogStore {
 }
 
 function pushDeletes(operations: LogWrite[], header: RecordHeader): void {
-  for (let chunk = 0; chunk <= header.payloadChecksums.length; chunk++) {
+  for (const chunk of [0, ...payloadChunksOf(header)]) {
     operations.push({ type: 'del', key: logKey(header.index, chunk) });
   }
 }
@@ -337,19 +340,23 @@ function pushDeletes(operations: LogWrite[], header: RecordHeader): void {
 function pushPuts(
   operations: LogWrite[],
   entries: readonly Entry[],
-  previousChecksum: number,
+  { previousChecksum, packer }: { readonly previousChecksum: number; readonly packer: Packer },
 ): RecordHeader[] {
   const headers: RecordHeader[] = [];
   let checksum = previousChecksum;
   for (const entry of entries) {
     const { header, chunk0 } = encodeRecord(entry, checksum);
+    headers.push(header);
+    checksum = header.checksum;
+    if (packer.isEnabled) {
+      packer.pushEntry(operations, header, entry);
+      continue;
+    }
     operations.push({ type: 'put', key: logKey(entry.index, 0), value: chunk0 });
     for (let chunk = 1; chunk <= header.payloadChecksums.length; chunk++) {
       const value = payloadChunk(entry.payload, chunk);
       operations.push({ type: 'put', key: logKey(entry.index, chunk), value });
     }
-    headers.push(header);
-    checksum = header.checksum;
   }
   return headers;
 }

@@ -10,6 +10,7 @@ import { StorageError } from './errors.ts';
 import { HOLES_CHUNK, logKey, purgePageKey } from './keys.ts';
 import type { LogView } from './log-view.ts';
 import { PurgeMap } from './purge-map.ts';
+import { payloadChunksOf } from './record.ts';
 import { PIECE_HEAD_BYTES, PieceChain } from './snapshot-piece.ts';
 import { frameValue } from './value-stream.ts';
 
@@ -116,9 +117,10 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
     // Reading it verifies it, and that it is there.
     const { header } = reader.record(index);
     const holes = reader.holes(header);
-    for (let chunk = 0; chunk <= header.payloadChecksums.length; chunk++) {
+    for (const chunk of [0, ...payloadChunksOf(header)]) {
       if (holes.has(chunk)) continue;
-      const value = chunk === 0 ? this.#view.get(logKey(index, 0)) : reader.chunk(header, chunk);
+      const value =
+        chunk === 0 ? this.#view.get(logKey(index, 0)) : reader.storedChunk(header, chunk);
       if (value !== undefined) yield frameValue(logKey(index, chunk), value);
     }
     const key = logKey(index, HOLES_CHUNK);

@@ -6,17 +6,16 @@ import { assert } from '@queen-ts/base';
 import type { Entry } from '@queen-ts/raft';
 
 import { ChunkCache } from './chunk-cache.ts';
-import { corruption, describeError, StorageError } from './errors.ts';
+import { corruption, describeError, isDamage, StorageError } from './errors.ts';
 import { decodeHoles } from './holes.ts';
-import { HOLES_CHUNK, logKey, ORIGIN_INDEX, PAYLOAD_CHUNK_BYTES } from './keys.ts';
+import { HOLES_CHUNK, logKey, ORIGIN_INDEX, SMALL_SLICE_BYTES, sliceChunk } from './keys.ts';
 import { isLevelDamage } from './log-database.ts';
+import { decodeSlice, holds } from './packing/slice.ts';
+import type { Slice } from './packing/slice.ts';
 import { PurgeMap } from './purge-map.ts';
-import {
-  checkPayloadChunk,
-  decodeRecord,
-  type DecodedRecord,
-  type RecordHeader,
-} from './record.ts';
+import { CACHED_RANGE_BYTES_MAX, RangeCache } from './range-cache.ts';
+import { checkPayloadChunk, decodePayloadChunk, decodeRecord, sliceBytesOf } from './record.ts';
+import type { DecodedRecord, RecordHeader } from './record-fields.ts';
 
 /** Bound on the kept headers, in bytes: 4 per payload chunk and a fixed cost each. */
 const HEADER_CACHE_BYTES_MAX = 2_097_152;
@@ -47,6 +46,7 @@ export class RecordReader {
   readonly #headers = new Map<number, RecordHeader>();
   #sizeBytes = 0;
   readonly #chunks = new ChunkCache();
+  readonly #ranges = new RangeCache();
 
   /**
    * @param path of the log directory, for messages.
@@ -63,6 +63,7 @@ export class RecordReader {
   /** Drops what is kept of the records in [from, toExclusive), which are truncated or purged. */
   forget(from: number, toExclusive: number): void {
     this.#chunks.forget(from, toExclusive);
+    this.#ranges.clear();
     if (toExclusive - from < this.#headers.size) {
       for (let index = from; index < toExclusive; index++) this.#drop(index);
       return;
@@ -104,7 +105,8 @@ export class RecordReader {
   }
 
   /** The payload chunks of a record that were purged, 1-based. Throws CORRUPTION. */
-  holes({ index, payloadChecksums }: RecordHeader): ReadonlySet<number> {
+  holes({ index, payloadChecksums, packing }: RecordHeader): ReadonlySet<number> {
+    if (packing !== undefined) return NO_HOLES;
     const bytes = this.#get(index, HOLES_CHUNK);
     if (bytes === undefined) return NO_HOLES;
     const holes = decodeHoles(index, payloadChecksums.length, bytes);
@@ -112,18 +114,24 @@ export class RecordReader {
     return holes;
   }
 
-  /** One chunk of a payload, 1-based; throws as {@link payload}. */
-  chunk(header: RecordHeader, chunk: number): Uint8Array {
-    const kept = this.#chunks.get(header.index, chunk);
-    if (kept !== undefined) return kept;
-    const bytes = this.#get(header.index, chunk);
-    if (bytes === undefined) {
-      if (this.holes(header).has(chunk)) throw this.#purged(header.index, chunk);
-      throw this.#damage(header.index, chunk, 'missing');
-    }
-    const problem = checkPayloadChunk(header, chunk, bytes);
+  /** The value of one payload chunk as it is stored, verified; throws as {@link payload}. */
+  storedChunk(header: RecordHeader, chunk: number): Uint8Array {
+    const value = this.#readChunk(header, chunk);
+    const problem = checkPayloadChunk(header, chunk, value);
     if (problem !== undefined) throw this.#damage(header.index, chunk, problem);
-    this.#chunks.add(header.index, chunk, bytes);
+    return value;
+  }
+
+  /** Bytes [from, toExclusive) of the payload at `index`, from the caches if possible. Throws as {@link header}. */
+  range(index: number, from: number, toExclusive: number): Uint8Array {
+    const isSmall = from < toExclusive && toExclusive - from <= CACHED_RANGE_BYTES_MAX;
+    if (!isSmall) return this.#rangeByHeader(index, from, toExclusive);
+    const cached = this.#ranges.get(index, from, toExclusive);
+    if (cached !== undefined) return cached;
+    const bytes =
+      this.#rangeBySlices(index, from, toExclusive) ??
+      this.#rangeByHeader(index, from, toExclusive);
+    this.#ranges.add(index, from, bytes);
     return bytes;
   }
 
@@ -134,20 +142,61 @@ export class RecordReader {
       () => `payload [${from}, ${toExclusive}) of ${header.payloadBytes} bytes at ${header.index}`,
     );
     if (from === toExclusive) return new Uint8Array(0);
-    const firstChunk = Math.floor(from / PAYLOAD_CHUNK_BYTES) + 1;
-    const lastChunk = Math.floor((toExclusive - 1) / PAYLOAD_CHUNK_BYTES) + 1;
-    const base = (firstChunk - 1) * PAYLOAD_CHUNK_BYTES;
-    if (firstChunk === lastChunk) {
-      return this.chunk(header, firstChunk).subarray(from - base, toExclusive - base);
+    const sliceBytes = sliceBytesOf(header);
+    const bytes = join(sliceBytes, from, toExclusive, (number) => this.#slice(header, number));
+    if (bytes !== undefined) return bytes;
+    throw this.#purged(header.index, sliceChunk(sliceBytes, Math.floor(from / sliceBytes)));
+  }
+
+  /** Small slices prove themselves, which saves reading the header. `undefined`: only the header can tell more. */
+  #rangeBySlices(index: number, from: number, toExclusive: number): Uint8Array | undefined {
+    const header = this.#headers.get(index);
+    if (header !== undefined && sliceBytesOf(header) !== SMALL_SLICE_BYTES) return undefined;
+    return join(SMALL_SLICE_BYTES, from, toExclusive, (number) => {
+      const chunk = sliceChunk(SMALL_SLICE_BYTES, number);
+      const kept = this.#chunks.get(index, chunk);
+      const value = kept === undefined ? this.#get(index, chunk) : undefined;
+      if (value === undefined) return kept;
+      return this.#keep(index, chunk, decodeSlice({ index, chunk }, value, SMALL_SLICE_BYTES));
+    });
+  }
+
+  /** A purge is written on another thread, and may replace the record between the reads of header and chunks. */
+  #rangeByHeader(index: number, from: number, toExclusive: number): Uint8Array {
+    const header = this.header(index);
+    try {
+      return this.payload(header, from, toExclusive);
+    } catch (error) {
+      if (!isDamage(error)) throw error;
+      this.forget(index, index + 1);
+      const current = this.header(index);
+      if (current.packing?.storedChecksum === header.packing?.storedChecksum) throw error;
+      return this.payload(current, from, toExclusive);
     }
-    const bytes = new Uint8Array(toExclusive - from);
-    for (let chunk = firstChunk; chunk <= lastChunk; chunk++) {
-      const start = (chunk - 1) * PAYLOAD_CHUNK_BYTES;
-      const slice = this.chunk(header, chunk);
-      const skip = Math.max(0, from - start);
-      bytes.set(slice.subarray(skip, toExclusive - start), start + skip - from);
-    }
-    return bytes;
+  }
+
+  /** `undefined` if a sparse record does not keep it. */
+  #slice(header: RecordHeader, number: number): Slice | undefined {
+    const { index, packing } = header;
+    if (packing?.slices?.includes(number) === false) return undefined;
+    const chunk = sliceChunk(sliceBytesOf(header), number);
+    return (
+      this.#chunks.get(index, chunk) ??
+      this.#keep(index, chunk, decodePayloadChunk(header, chunk, this.#readChunk(header, chunk)))
+    );
+  }
+
+  #keep(index: number, chunk: number, decoded: Slice | string): Slice {
+    if (typeof decoded === 'string') throw this.#damage(index, chunk, decoded);
+    this.#chunks.add(index, chunk, decoded);
+    return decoded;
+  }
+
+  #readChunk(header: RecordHeader, chunk: number): Uint8Array {
+    const value = this.#get(header.index, chunk);
+    if (value !== undefined) return value;
+    if (this.holes(header).has(chunk)) throw this.#purged(header.index, chunk);
+    throw this.#damage(header.index, chunk, 'missing');
   }
 
   #readChunk0(index: number): Uint8Array {
@@ -203,6 +252,29 @@ export class RecordReader {
   }
 }
 
-function costOf(header: RecordHeader): number {
-  return header.payloadChecksums.byteLength + HEADER_OVERHEAD_BYTES;
+function costOf({ payloadChecksums, packing }: RecordHeader): number {
+  return payloadChecksums.byteLength + 8 * (packing?.slices?.length ?? 0) + HEADER_OVERHEAD_BYTES;
+}
+
+/** Bytes [from, toExclusive), not empty, of a payload in slices; `undefined` if some are not there. */
+function join(
+  sliceBytes: number,
+  from: number,
+  toExclusive: number,
+  sliceOf: (number: number) => Slice | undefined,
+): Uint8Array | undefined {
+  let joined: Uint8Array | undefined;
+  for (let at = from; at < toExclusive;) {
+    const number = Math.floor(at / sliceBytes);
+    const base = number * sliceBytes;
+    const end = Math.min(toExclusive, base + sliceBytes);
+    const slice = sliceOf(number);
+    if (slice === undefined || !holds(slice, at - base, end - base)) return undefined;
+    const part = slice.bytes.subarray(at - base, end - base);
+    if (part.length === toExclusive - from) return part;
+    joined ??= new Uint8Array(toExclusive - from);
+    joined.set(part, at - from);
+    at = end;
+  }
+  return joined;
 }

@@ -4,13 +4,8 @@ import { InvariantError, randomBelow, SeededRng } from '@queen-ts/base';
 import type { Entry } from '@queen-ts/raft';
 import { describe, expect, it } from 'vitest';
 
-import {
-  checkPayloadChunk,
-  decodeRecord,
-  encodeRecord,
-  ENTRY_BYTES_MAX,
-  payloadChunk,
-} from './record.ts';
+import { checkPayloadChunk, decodeRecord, encodeRecord, payloadChunk } from './record.ts';
+import { ENTRY_BYTES_MAX } from './record-fields.ts';
 import { entryOf } from './testing/fixtures.ts';
 
 describe('records', () => {

@@ -17,54 +17,34 @@
 //
 // The checksum covers the payload checksums and the previous record's checksum, so the last record's
 // checksum stands for the whole log. Reading and writing of values is left to the store.
+//
+// This is version 1. Version 2 (packing/) stores the same entry with the same checksum in less space.
 
 import { crc32 } from '@node-rs/crc32';
 import { assert } from '@queen-ts/base';
-import type { Entry, EntryType } from '@queen-ts/raft';
+import type { Entry } from '@queen-ts/raft';
 
-import { readU64, viewOf, writeU64 } from './big-endian.ts';
-import { PAYLOAD_CHUNK_BYTES, payloadChunkCount } from './keys.ts';
+import { viewOf } from './big-endian.ts';
+import { PAYLOAD_CHUNK_BYTES, payloadChunkCount, sliceChunk } from './keys.ts';
+import { decodePackedRecord } from './packing/packed-record.ts';
+import { checkSlice, decodeSlice, recordChecksumOf } from './packing/slice.ts';
+import type { Slice } from './packing/slice.ts';
+import {
+  ENTRY_BYTES_MAX,
+  FIXED_BYTES,
+  PACKED_VERSION,
+  PLAIN_VERSION,
+  readFixedFields,
+  writeFixedFields,
+} from './record-fields.ts';
+import type { DecodedRecord, RecordHeader } from './record-fields.ts';
 
-/** Version written into every record. */
-const RECORD_FORMAT_VERSION = 1;
-
-/** Most bytes of head and payload of one entry together. */
-export const ENTRY_BYTES_MAX = 134_217_728;
-
-const HEADER_BYTES = 36;
-const TYPE_CODES = { command: 1, noop: 2, membership: 3 } as const;
-const TYPES_BY_CODE: readonly (EntryType | undefined)[] = [
-  undefined,
-  'command',
-  'noop',
-  'membership',
-];
-
-/** What is needed to verify and chain a record without its head and payload. */
-export interface RecordHeader {
-  readonly type: EntryType;
-  readonly term: number;
-  readonly index: number;
-  /** Checksum of the record before this one. */
-  readonly previousChecksum: number;
-  /** Checksum of this record's chunk 0. */
-  readonly checksum: number;
-  readonly headBytes: number;
-  readonly payloadBytes: number;
-  /** CRC-32 of each payload chunk; position 0 belongs to chunk 1. */
-  readonly payloadChecksums: Uint32Array;
-}
+const OF_ANOTHER_RECORD = 'belongs to another record';
 
 /** A header with the chunk-0 bytes it was encoded to. */
 export interface EncodedRecord {
   readonly header: RecordHeader;
   readonly chunk0: Uint8Array;
-}
-
-/** A verified chunk 0; `head` is a view of the chunk. */
-export interface DecodedRecord {
-  readonly header: RecordHeader;
-  readonly head: Uint8Array;
 }
 
 /** Encodes chunk 0 of `entry`, chained to the record before it. The payload is only checksummed. */
@@ -77,35 +57,21 @@ export function encodeRecord(entry: Entry, previousChecksum: number): EncodedRec
     () => `entry ${index} has ${head.byteLength} + ${payload.byteLength} bytes`,
   );
   const payloadChecksums = new Uint32Array(payloadChunkCount(payload.byteLength));
-  const headOffset = HEADER_BYTES + 4 * payloadChecksums.length;
+  const headOffset = FIXED_BYTES + 4 * payloadChecksums.length;
   const chunk0 = new Uint8Array(headOffset + head.byteLength);
   const view = viewOf(chunk0);
-  view.setUint8(4, RECORD_FORMAT_VERSION);
-  view.setUint8(5, TYPE_CODES[type]);
-  writeU64(view, 8, term);
-  writeU64(view, 16, index);
-  view.setUint32(24, previousChecksum);
-  view.setUint32(28, head.byteLength);
-  view.setUint32(32, payload.byteLength);
+  const [headBytes, payloadBytes] = [head.byteLength, payload.byteLength];
+  const fixed = { type, term, index, previousChecksum, headBytes, payloadBytes };
+  writeFixedFields(view, PLAIN_VERSION, fixed);
   for (let i = 0; i < payloadChecksums.length; i++) {
     const checksum = crc32(payloadChunk(payload, i + 1));
     payloadChecksums[i] = checksum;
-    view.setUint32(HEADER_BYTES + 4 * i, checksum);
+    view.setUint32(FIXED_BYTES + 4 * i, checksum);
   }
   chunk0.set(head, headOffset);
   const checksum = crc32(chunk0.subarray(4));
   view.setUint32(0, checksum);
-  const header = {
-    type,
-    term,
-    index,
-    previousChecksum,
-    checksum,
-    headBytes: head.byteLength,
-    payloadBytes: payload.byteLength,
-    payloadChecksums,
-  };
-  return { header, chunk0 };
+  return { header: { ...fixed, checksum, payloadChecksums }, chunk0 };
 }
 
 /**
@@ -113,41 +79,27 @@ export function encodeRecord(entry: Entry, previousChecksum: number): EncodedRec
  * are the caller's to check. Returns what is wrong as a string.
  */
 export function decodeRecord(chunk0: Uint8Array): DecodedRecord | string {
-  if (chunk0.byteLength < HEADER_BYTES) return `only ${chunk0.byteLength} bytes of header`;
+  if (chunk0.byteLength < FIXED_BYTES) return `only ${chunk0.byteLength} bytes of header`;
   const view = viewOf(chunk0);
   const checksum = view.getUint32(0);
   if (crc32(chunk0.subarray(4)) !== checksum) return 'checksum mismatch';
   const version = view.getUint8(4);
-  if (version !== RECORD_FORMAT_VERSION) return `unknown record version ${version}`;
-  const type = TYPES_BY_CODE[view.getUint8(5)];
-  if (type === undefined) return `unknown entry type ${view.getUint8(5)}`;
-  const term = readU64(view, 8);
-  const index = readU64(view, 16);
-  if (term === undefined || term < 1) return 'term out of range';
-  if (index === undefined || index < 1) return 'index out of range';
-  const headBytes = view.getUint32(28);
-  const payloadBytes = view.getUint32(32);
-  if (headBytes + payloadBytes > ENTRY_BYTES_MAX) return 'lengths out of range';
+  if (version !== PLAIN_VERSION && version !== PACKED_VERSION) {
+    return `unknown record version ${version}`;
+  }
+  const fixed = readFixedFields(view);
+  if (typeof fixed === 'string') return fixed;
+  if (version === PACKED_VERSION) return decodePackedRecord(fixed, chunk0);
+  const { headBytes, payloadBytes } = fixed;
   const payloadChecksums = new Uint32Array(payloadChunkCount(payloadBytes));
-  const headOffset = HEADER_BYTES + 4 * payloadChecksums.length;
+  const headOffset = FIXED_BYTES + 4 * payloadChecksums.length;
   if (chunk0.byteLength !== headOffset + headBytes) {
     return `${chunk0.byteLength} bytes where ${headOffset + headBytes} are announced`;
   }
   for (let i = 0; i < payloadChecksums.length; i++) {
-    payloadChecksums[i] = view.getUint32(HEADER_BYTES + 4 * i);
+    payloadChecksums[i] = view.getUint32(FIXED_BYTES + 4 * i);
   }
-  const previousChecksum = view.getUint32(24);
-  const header = {
-    type,
-    term,
-    index,
-    previousChecksum,
-    checksum,
-    headBytes,
-    payloadBytes,
-    payloadChecksums,
-  };
-  return { header, head: chunk0.subarray(headOffset) };
+  return { header: { ...fixed, checksum, payloadChecksums }, head: chunk0.subarray(headOffset) };
 }
 
 /** Bytes of payload chunk `chunk` (1-based), a view of `payload`. */
@@ -156,12 +108,51 @@ export function payloadChunk(payload: Uint8Array, chunk: number): Uint8Array {
   return payload.subarray(from, from + PAYLOAD_CHUNK_BYTES);
 }
 
+/** Size of every slice of a record's payload but the last. */
+export function sliceBytesOf({ packing }: RecordHeader): number {
+  return packing?.sliceBytes ?? PAYLOAD_CHUNK_BYTES;
+}
+
+/** The payload chunks that a record was written with, ascending. */
+export function payloadChunksOf(header: RecordHeader): number[] {
+  const sliceBytes = sliceBytesOf(header);
+  const slices =
+    header.packing?.slices ??
+    Array.from({ length: Math.ceil(header.payloadBytes / sliceBytes) }, (_, number) => number);
+  return slices.map((number) => sliceChunk(sliceBytes, number));
+}
+
+/** Verifies and decodes one payload chunk of a record; a string says what is wrong. */
+export function decodePayloadChunk(
+  header: RecordHeader,
+  chunk: number,
+  value: Uint8Array,
+): Slice | string {
+  const { index, packing, payloadBytes } = header;
+  if (packing === undefined) {
+    return checkPayloadChunk(header, chunk, value) ?? { bytes: value, runs: undefined };
+  }
+  const { sliceBytes } = packing;
+  const slice = decodeSlice({ index, chunk }, value, sliceBytes);
+  if (typeof slice === 'string') return slice;
+  if (slice.recordChecksum !== header.checksum) return OF_ANOTHER_RECORD;
+  const from = (chunk - sliceChunk(sliceBytes, 0)) * sliceBytes;
+  const length = Math.min(sliceBytes, payloadBytes - from);
+  const { bytes, runs } = slice;
+  const fits = runs === undefined ? bytes.length === length : bytes.length <= length;
+  return fits ? slice : `${bytes.length} bytes where ${length} are announced`;
+}
+
 /** Verifies one payload chunk against its header. Returns what is wrong, or `undefined`. */
 export function checkPayloadChunk(
   header: RecordHeader,
   chunk: number,
   bytes: Uint8Array,
 ): string | undefined {
+  if (header.packing !== undefined) {
+    const problem = checkSlice({ index: header.index, chunk }, bytes);
+    return problem ?? (recordChecksumOf(bytes) === header.checksum ? undefined : OF_ANOTHER_RECORD);
+  }
   const expected = header.payloadChecksums[chunk - 1];
   assert(expected !== undefined, () => `chunk ${chunk} of record ${header.index}`);
   const from = (chunk - 1) * PAYLOAD_CHUNK_BYTES;

@@ -11,11 +11,13 @@ import { EntryCache } from './entry-cache.ts';
 import { corruption, describeError, type StorageError } from './errors.ts';
 import type { FailureLatch } from './failure-latch.ts';
 import type { NodeIdentity } from './identity.ts';
-import { logKey, ORIGIN_INDEX, PAYLOAD_CHUNK_BYTES, parseLogKey } from './keys.ts';
+import { logKey, ORIGIN_INDEX, parseLogKey, sliceChunk } from './keys.ts';
 import { isLevelDamage, type LogLevel, openLogDatabase } from './log-database.ts';
 import type { RecoveredLog } from './log-store.ts';
+import type { Packer } from './packing/packer.ts';
 import { preflightLog, type ReadRanges } from './preflight.ts';
-import { checkPayloadChunk, decodeRecord, type RecordHeader } from './record.ts';
+import { decodePayloadChunk, decodeRecord, sliceBytesOf } from './record.ts';
+import type { RecordHeader } from './record-fields.ts';
 import { RecordReader } from './record-reader.ts';
 import { TableGuard } from './table-guard.ts';
 import { TermRanges } from './term-ranges.ts';
@@ -39,6 +41,7 @@ export interface RecoverOptions {
   readonly schedule: Schedule;
   readonly writeBufferBytes: number;
   readonly cacheBytes: number;
+  readonly packer: Packer;
   readonly onEntry: OnEntry;
   /** Where the walk starts: the log must hold exactly this record. Absent: at the log's start. */
   readonly from: LogPosition | undefined;
@@ -78,7 +81,7 @@ async function walkLog(
   options: RecoverOptions,
   parts: { readonly level: LogLevel; readonly bound: DurableBound; readonly guard: TableGuard },
 ): Promise<RecoveredLog> {
-  const { path, latch } = options;
+  const { path, latch, packer } = options;
   const { level, bound, guard } = parts;
   const reader = new RecordReader(level, path, guard);
   const from = walkStart(options, { bound, reader });
@@ -112,7 +115,7 @@ async function walkLog(
   }
   walk.finish();
   checkEnd(path, bound, walk.last);
-  return { path, db: level, bound, latch, terms, cache, reader, guard, last: walk.last };
+  return { path, db: level, bound, latch, terms, cache, reader, packer, guard, last: walk.last };
 }
 
 /** The position before the walk: the log's start, or the record that the caller's state stands at. */
@@ -162,6 +165,7 @@ class LogWalk {
   /** The record whose payload chunks are being read. */
   #open: { readonly header: RecordHeader; readonly head: Uint8Array } | undefined;
   #payload = new Uint8Array(0);
+  #payloadAt = 0;
   #nextChunk = 0;
 
   constructor(path: string, start: LogPosition) {
@@ -209,22 +213,26 @@ class LogWalk {
       throw this.damage('does not follow the record before it');
     }
     if (header.term < this.#term) throw this.damage(`term ${header.term} after ${this.#term}`);
+    if (header.packing?.slices !== undefined) throw this.damage('is sparse, but not archived');
     this.#open = record;
-    this.#nextChunk = 1;
+    this.#nextChunk = sliceChunk(sliceBytesOf(header), 0);
+    this.#payloadAt = 0;
     this.#payload = new Uint8Array(header.payloadBytes);
   }
 
   #acceptPayload(header: RecordHeader, value: Uint8Array): void {
-    const problem = checkPayloadChunk(header, this.#nextChunk, value);
-    if (problem !== undefined) throw this.damage(problem);
-    this.#payload.set(value, (this.#nextChunk - 1) * PAYLOAD_CHUNK_BYTES);
+    const slice = decodePayloadChunk(header, this.#nextChunk, value);
+    if (typeof slice === 'string') throw this.damage(slice);
+    if (slice.runs !== undefined) throw this.damage('is sparse, but not archived');
+    this.#payload.set(slice.bytes, this.#payloadAt);
+    this.#payloadAt += slice.bytes.length;
     this.#nextChunk++;
   }
 
   #complete(): Entry | undefined {
     assert(this.#open !== undefined, 'a value belongs to a record');
     const { header, head } = this.#open;
-    if (this.#nextChunk <= header.payloadChecksums.length) return undefined;
+    if (this.#payloadAt < header.payloadBytes) return undefined;
     const { term, index, type } = header;
     const entry: Entry = { term, index, type, head, payload: this.#payload };
     this.#last = { index, checksum: header.checksum };

@@ -7,11 +7,13 @@ import type { LogPosition } from '@queen-ts/raft';
 import { decodeHoles } from './holes.ts';
 import { HOLES_CHUNK, parseLogKey, parsePurgePageKey } from './keys.ts';
 import { decodePurgePage, isProblem, type PurgeMap } from './purge-map.ts';
-import { checkPayloadChunk, decodeRecord, type RecordHeader } from './record.ts';
+import { checkPayloadChunk, decodeRecord, payloadChunksOf } from './record.ts';
+import type { RecordHeader } from './record-fields.ts';
 import type { StreamedValue } from './value-stream.ts';
 
 interface OpenRecord {
   readonly header: RecordHeader;
+  readonly chunks: ReadonlySet<number>;
   /** Chunks seen so far, and those that were purged. */
   readonly seen: Set<number>;
   holes: ReadonlySet<number>;
@@ -66,7 +68,12 @@ export class SnapshotVerifier {
     if (header.index !== index) return `holds record ${header.index}`;
     if (header.term < this.#term) return `term ${header.term} after ${this.#term}`;
     if (index === this.#position.index && !this.#isAtPosition(header)) return 'of another history';
-    this.#open = { header, seen: new Set(), holes: new Set() };
+    this.#open = {
+      header,
+      chunks: new Set(payloadChunksOf(header)),
+      seen: new Set(),
+      holes: new Set(),
+    };
     this.#lastIndex = index;
     this.#lastChunk = 0;
     this.#term = header.term;
@@ -79,14 +86,13 @@ export class SnapshotVerifier {
     if (open?.header.index !== index || chunk <= this.#lastChunk) return 'out of order';
     this.#lastChunk = chunk;
     const { header } = open;
-    const chunkCount = header.payloadChecksums.length;
-    if (chunk === HOLES_CHUNK) {
-      const holes = decodeHoles(index, chunkCount, value);
+    if (chunk === HOLES_CHUNK && header.packing === undefined) {
+      const holes = decodeHoles(index, header.payloadChecksums.length, value);
       if (typeof holes === 'string') return holes;
       open.holes = holes;
       return undefined;
     }
-    if (chunk > chunkCount) return 'beyond the payload';
+    if (!open.chunks.has(chunk)) return 'beyond the payload';
     open.seen.add(chunk);
     return checkPayloadChunk(header, chunk, value);
   }
@@ -94,8 +100,8 @@ export class SnapshotVerifier {
   #closeRecord(): string | undefined {
     const open = this.#open;
     if (open === undefined) return undefined;
-    const { header, seen, holes } = open;
-    for (let chunk = 1; chunk <= header.payloadChecksums.length; chunk++) {
+    const { header, chunks, seen, holes } = open;
+    for (const chunk of chunks) {
       if (seen.has(chunk) !== holes.has(chunk)) continue;
       return `record ${header.index} chunk ${chunk}: missing, or present although marked as purged`;
     }

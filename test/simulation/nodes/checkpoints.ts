@@ -80,6 +80,14 @@ export class SimCheckpointStore implements CheckpointStore {
     };
   }
 
+  async duplicate(): Promise<void> {
+    const newest = this.#disk.checkpoints.at(-1);
+    if (newest === undefined || newest.meta.index === this.coveredIndex) return;
+    const { index } = newest.meta;
+    await this.#latch.write(() => this.#disk.saveCheckpoint(this.#user, newest, index));
+    this.#known = [index, index];
+  }
+
   async #finish(meta: CheckpointMeta, pieces: readonly Uint8Array[]): Promise<void> {
     const term = this.#log?.term(meta.index);
     assert(term !== undefined, () => `checkpoint at ${meta.index} beyond the log`);

@@ -13,6 +13,8 @@ export interface DiskRecord {
   damaged: Entry | undefined;
   /** What is left of an archived payload; undefined: all of it. */
   kept: readonly PayloadRange[] | undefined;
+  /** The head that a purge has put in the place of the entry's. */
+  readonly head?: Uint8Array | undefined;
 }
 
 /** A checkpoint, and its pieces as they would be read if nobody checked. */
@@ -66,13 +68,13 @@ export class DiskImage {
   /** Purges archived records; returns what brings them back. */
   purge(purged: readonly PurgedRecord[]): () => void {
     const before: [number, DiskRecord][] = [];
-    for (const { index, kept } of purged) {
+    for (const { index, kept, head } of purged) {
       const record = this.records.get(index);
       if (record === undefined) continue;
       assert(index <= this.startIndex, () => `record ${index} is purged from the log`);
       before.push([index, record]);
       if (kept.length === 0) this.records.delete(index);
-      else this.records.set(index, { ...record, kept });
+      else this.records.set(index, { ...record, kept, head: head ?? record.head });
     }
     return () => before.forEach(([index, record]) => this.records.set(index, record));
   }

@@ -210,11 +210,19 @@ export class SimDisk {
     });
   }
 
+  /** What purges have left of an archived record. */
+  leftOf(index: number): Pick<DiskRecord, 'kept' | 'head'> | undefined {
+    return this.#image.records.get(index);
+  }
+
   /** Makes a checkpoint durable; of those before it, the one at `keptIndex` stays. */
   saveCheckpoint(user: DiskUser, checkpoint: StoredCheckpoint, keptIndex: number): Promise<void> {
     return this.#write(user, 'checkpoint', () => {
       const kept = this.#image.checkpoints.filter(({ stored }) => stored.meta.index === keptIndex);
-      this.#image.checkpoints = [...kept, { stored: checkpoint, damagedPieces: undefined }];
+      this.#image.checkpoints = [
+        ...kept.slice(-1),
+        { stored: checkpoint, damagedPieces: undefined },
+      ];
       this.#world.trace.add(
         () => `disk ${this.nodeId}: checkpoint at ${checkpoint.meta.index} is durable`,
       );

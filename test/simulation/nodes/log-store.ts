@@ -160,7 +160,14 @@ export class SimLogStore implements LogStore {
     for (let index = from; index < end; index += 1) {
       if (!this.#live.has(index)) continue;
       const { type, head, payload } = this.#read(index);
-      return { index, type, head, payloadBytes: payload.length };
+      const record = { index, type, head, payloadBytes: payload.length };
+      // Both kinds of store in one cluster, as during an upgrade: every other node rewrites what it keeps.
+      if (this.#disk.nodeId % 2 === 0) return record;
+      const { kept = [{ from: 0, toExclusive: payload.length }], head: left = head } =
+        this.#disk.leftOf(index) ?? {};
+      const keptBytes = kept.reduce((sum, { from, toExclusive }) => sum + toExclusive - from, 0);
+      const sizes = { keptBytes, storedBytes: left.length + keptBytes };
+      return { ...record, head: left, sizes, isRewritten: left !== head };
     }
     return undefined;
   }

@@ -342,6 +342,8 @@ function logLimitsOf(dice: Dice): LogLimits {
     stretchBytes: dice.pick([1, 2_000]),
     sweepRecordsMax: dice.pick([1, 8, 1_000]),
     purgeRecordsMax: dice.pick([1, 4]),
+    settleUs: 300_000,
+    coverBytesMin: 1,
     reclaimBytesMin: 1_000,
     pieceUs: 100_000,
     finishUs: 200_000,

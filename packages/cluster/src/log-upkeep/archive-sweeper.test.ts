@@ -7,6 +7,7 @@ import { popCommand, pushCommand } from '@queen-ts/engine/testing';
 import type { EntryType } from '@queen-ts/raft';
 import type { MemoryLogStore } from '@queen-ts/raft/testing';
 import { describe, expect, it, vi } from 'vitest';
+import { historyFor } from '../member/history-check.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const EAGER = {
@@ -100,6 +101,54 @@ async function configure(cluster: TestCluster): Promise<void> {
   await cluster.time.pass(500_000);
   await answer;
 }
+
+function storedBytes(log: MemoryLogStore): number {
+  return log.keptUpTo(log.lastIndex).reduce((sum, { entry, kept }) => {
+    const ranges = kept ?? [{ from: 0, toExclusive: entry.payload.length }];
+    return ranges.reduce((bytes, it) => bytes + it.toExclusive - it.from, sum + entry.head.length);
+  }, 0);
+}
+
+describe('a quiet cluster with the default hold and no checkpoint due', () => {
+  const SMALL = { stretchBytes: 1000, coverBytesMin: 1000, reclaimBytesMin: 1000 };
+  const TWO_MINUTES_US = 120_000_000;
+
+  async function interleaved() {
+    const cluster = await TestCluster.start({}, SMALL);
+    for (const { log } of cluster.disks.values()) log.isRewriting = true;
+    const history = new History();
+    await work(cluster, new SeededRng(3), 150, history);
+    return { cluster, history };
+  }
+
+  async function deleteShort(cluster: TestCluster): Promise<void> {
+    const command = { kind: 'deleteQueue', queue: 'short' } as const;
+    const answer = cluster.leader().broker.submit(command, { deadlineUs: HOUR_US });
+    await cluster.time.pass(TWO_MINUTES_US);
+    await answer;
+  }
+
+  it('keeps little more than what is retained two minutes after a deletion', async () => {
+    const { cluster, history } = await interleaved();
+    await deleteShort(cluster);
+    for (const [id, { log }] of cluster.disks) {
+      const { state } = cluster.brokers.get(id)!.replica.engine;
+      const retained = [...state.queues.values()].reduce((sum, it) => sum + it.retainedBytes, 0);
+      expect(history.readAll(cluster, id).live).toBeGreaterThan(20);
+      expect(storedBytes(log), `node ${id}`).toBeLessThan(2 * retained);
+    }
+    // Members rewrite a record at different times, so its head is no evidence of another history.
+    const { log } = cluster.disks.get(1)!;
+    const { index } = log.keptUpTo(log.lastIndex).find(({ kept }) => kept !== undefined)!.entry;
+    const local = { log, raftStatus: cluster.brokers.get(1)!.raftStatus };
+    expect(historyFor(local, { indexes: [index] }).found).toEqual([undefined]);
+    // What was rewritten is not rewritten again.
+    const purge = vi.spyOn(cluster.disks.get(1)!.log.archive, 'purge');
+    cluster.brokers.get(1)!.replica.engine.state.releases += 1;
+    await cluster.time.pass(TWO_MINUTES_US);
+    expect(purge).not.toHaveBeenCalled();
+  });
+});
 
 describe('the archive', () => {
   it('loses what is dead on every node, and nothing that is not', async () => {

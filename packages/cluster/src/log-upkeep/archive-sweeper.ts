@@ -3,15 +3,17 @@
 // start, from whichever of them, can then look for what is gone.
 
 import type { Clock } from '@queen-ts/base';
-import { liveRanges } from '@queen-ts/engine';
-import type { Engine, LiveRange } from '@queen-ts/engine';
-import type { ArchivedRecord, CheckpointStore, LogStore, PurgedRecord } from '@queen-ts/raft';
+import type { Engine } from '@queen-ts/engine';
+import type { ArchivedRecord, CheckpointStore, LogStore } from '@queen-ts/raft';
 import type { Scheduler } from '../scheduler.ts';
+import type { Coverage } from './coverage.ts';
+import { deadPartOf, sizeOf } from './dead-part.ts';
+import type { DeadPart } from './dead-part.ts';
 import type { LogLimits } from './limits.ts';
 import { SweepStretch } from './sweep-stretch.ts';
 
-/** Parts of a payload that a store can purge: chunks of this size from its start on. */
-const CHUNK_BYTES = 65_536;
+/** So many kept ranges of the purges that wait take the memory of one more record. */
+const RANGES_PER_RECORD = 4;
 
 /** A state to judge by. */
 export interface JudgedState {
@@ -24,6 +26,7 @@ export interface JudgedState {
 export interface ArchiveSweeperParts {
   readonly log: LogStore;
   readonly checkpoints: CheckpointStore;
+  readonly coverage: Pick<Coverage, 'died'>;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly limits: LogLimits;
@@ -53,7 +56,8 @@ export class ArchiveSweeper {
   /** What was judged last, and not yet found worth purging or not. */
   #stretch = new SweepStretch();
   /** Found dead or partly dead by states up to `#judgedIndex`. */
-  #found: PurgedRecord[] = [];
+  #found: DeadPart[] = [];
+  #foundRanges = 0;
   #judgedIndex = 0;
   /** All that is found is to be purged as soon as it is covered. */
   #isWaiting = false;
@@ -86,6 +90,7 @@ export class ArchiveSweeper {
   reset(): void {
     this.#generation += 1;
     this.#found = [];
+    this.#foundRanges = 0;
     this.#judgedIndex = 0;
     this.#isWaiting = false;
     this.#next = 1;
@@ -105,6 +110,11 @@ export class ArchiveSweeper {
   get #pauseUs(): number {
     const { limits, isDiskFull } = this.#parts;
     return isDiskFull() ? limits.startMoveUs : limits.sweepPauseUs;
+  }
+
+  get #isFull(): boolean {
+    const count = this.#found.length + this.#foundRanges / RANGES_PER_RECORD;
+    return count >= this.#parts.limits.sweepRecordsMax;
   }
 
   get #isReclaimDue(): boolean {
@@ -128,13 +138,13 @@ export class ArchiveSweeper {
     const startUs = clock.monotonicUs();
     try {
       const isWhole = this.#judge(startUs + limits.sweepSliceUs);
-      const isFull = this.#found.length >= limits.sweepRecordsMax;
       this.#isPassOver = isWhole;
       if (isWhole && log.firstIndex > 1) this.#counters.passesTotal += 1;
-      this.#isWaiting = this.#found.length > 0 && (isWhole || isFull);
+      this.#isWaiting = this.#found.length > 0 && (isWhole || this.#isFull);
       // Also with nothing found: the store may have put off giving space back.
       if (this.#isWaiting || (isWhole && this.#isReclaimDue)) return this.#purgeWhenCovered();
-      const restUs = (clock.monotonicUs() - startUs) * limits.sweepRestFactor;
+      const factor = this.#stretch.isWorthIt() ? limits.purgingRestFactor : limits.sweepRestFactor;
+      const restUs = (clock.monotonicUs() - startUs) * factor;
       this.#later(isWhole ? this.#pauseUs : Math.max(1000, restUs));
     } catch (error) {
       onFailure(error);
@@ -147,6 +157,8 @@ export class ArchiveSweeper {
     const judged = state();
     if (judged === undefined || log.archive === undefined) return true;
     const { releases } = judged.engine.state;
+    // What was alive is looked at again only if something has died since.
+    if (this.#isPassOver && releases !== this.#releases) this.#next = 1;
     if (this.#next === 1) {
       this.#releases = releases;
       this.#stretch = new SweepStretch();
@@ -154,14 +166,12 @@ export class ArchiveSweeper {
     // Records beyond it are in the log's way to the archive, but not in the state's past.
     const toExclusive = Math.min(log.firstIndex, judged.index + 1);
     do {
-      if (this.#found.length >= limits.sweepRecordsMax) return false;
+      if (this.#isFull) return false;
       const record = log.archive.next(this.#next, toExclusive);
       if (record === undefined) {
         // Its last stretch goes on with what is archived next, unless room is wanted now.
         const isWorthIt = this.#stretch.isWorthIt(isDiskFull() ? 0 : limits.stretchBytes);
         if (isWorthIt) this.#endStretch(judged.index);
-        // What was alive is looked at again only if something has died since.
-        if (releases !== this.#releases) this.#next = 1;
         return true;
       }
       this.#next = record.index + 1;
@@ -180,19 +190,19 @@ export class ArchiveSweeper {
     this.#judgedIndex = judgedIndex;
     for (const record of records) {
       this.#found.push(record);
-      if (record.kept.length === 0) continue;
+      this.#foundRanges += record.kept.length;
+      this.#parts.coverage.died(record.deadBytes, judgedIndex);
+      if (record.kept.length === 0 || record.head !== undefined) continue;
       if (this.#partlyPurged.size >= this.#parts.limits.sweepRecordsMax) this.#partlyPurged.clear();
       this.#partlyPurged.set(record.index, sizeOf(record.kept));
     }
   }
 
-  /** What to purge of a record; undefined if all of it, or nearly all, is still referred to. */
-  #deadPart(engine: Engine, record: ArchivedRecord): PurgedRecord | undefined {
-    const { index, type, payloadBytes } = record;
-    const kept = type === 'command' ? liveRanges(engine.state, record) : [];
-    if (kept.length === 0) return { index, kept };
-    if (payloadBytes <= CHUNK_BYTES || !hasFreeChunk(kept, payloadBytes)) return undefined;
-    return this.#partlyPurged.get(index) === sizeOf(kept) ? undefined : { index, kept };
+  /** A store that does not rewrite records cannot tell what it has purged of them. */
+  #deadPart(engine: Engine, record: ArchivedRecord): DeadPart | undefined {
+    const dead = deadPartOf(engine, record);
+    if (dead === undefined || dead.kept.length === 0 || dead.head !== undefined) return dead;
+    return this.#partlyPurged.get(record.index) === sizeOf(dead.kept) ? undefined : dead;
   }
 
   #purgeWhenCovered(): void {
@@ -212,41 +222,31 @@ export class ArchiveSweeper {
   }
 
   async #purge(generation: number): Promise<void> {
-    const { log, limits } = this.#parts;
-    const { archive } = log;
+    const { archive } = this.#parts.log;
     while (archive !== undefined && this.#found.length > 0) {
-      const records = this.#found.splice(0, limits.purgeRecordsMax);
+      const records = this.#takeBatch();
       const purgedBytes = await archive.purge(records);
       this.#counters.purgedRecordsTotal += records.filter(({ kept }) => kept.length === 0).length;
       this.#counters.purgedBytesTotal += purgedBytes;
       if (generation !== this.#generation) return;
     }
+    this.#foundRanges = 0;
     this.#judgedIndex = 0;
     this.#isWaiting = false;
     if (this.#isReclaimDue) await this.#reclaim();
   }
 
+  #takeBatch(): readonly DeadPart[] {
+    const { purgeRecordsMax, purgeBytesMax } = this.#parts.limits;
+    let bytes = 0;
+    const last = this.#found.findIndex(({ storedBytes }, i) => {
+      bytes += storedBytes;
+      return bytes >= purgeBytesMax || i + 1 >= purgeRecordsMax;
+    });
+    return this.#found.splice(0, last < 0 ? Infinity : last + 1);
+  }
+
   async #reclaim(): Promise<void> {
     if ((await this.#parts.log.archive?.reclaim()) === true) this.#counters.reclaimsTotal += 1;
   }
-}
-
-/** Whether a whole chunk lies between the ranges. */
-function hasFreeChunk(kept: readonly LiveRange[], payloadBytes: number): boolean {
-  let from = 0;
-  for (const range of kept.toSorted((a, b) => a.from - b.from)) {
-    if (chunkEnd(from) + CHUNK_BYTES <= range.from) return true;
-    from = Math.max(from, range.toExclusive);
-  }
-  // The last chunk may be short.
-  return chunkEnd(from) < payloadBytes;
-}
-
-/** Where the chunk that `at` lies in ends, or `at` itself between two. */
-function chunkEnd(at: number): number {
-  return Math.ceil(at / CHUNK_BYTES) * CHUNK_BYTES;
-}
-
-function sizeOf(ranges: readonly LiveRange[]): number {
-  return ranges.reduce((sum, { from, toExclusive }) => sum + toExclusive - from, 0);
 }

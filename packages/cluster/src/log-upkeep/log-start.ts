@@ -19,6 +19,8 @@ export interface LogStartParts {
   readonly limits: LogLimits;
   /** Whether there are members that may be away. */
   readonly hasPeers: () => boolean;
+  /** The newest index that, as far as this node can tell, every member has; 0 while one is away. */
+  readonly sharedIndex: () => number;
   readonly isDiskFull: () => boolean;
   /** Nothing after this index may leave the log: a member that gets a snapshot goes on from there. */
   readonly heldIndex: () => number;
@@ -41,6 +43,8 @@ export class LogStart {
   /** The best mark that was passed; where the log may start once it is covered. */
   #ripe = 0;
   #nextMoveUs = 0;
+  /** When a member was last seen to be away (monotonic). */
+  #awayUs = -Infinity;
   #moving: Promise<void> | undefined;
 
   /** @param committedIndex where the node stood when it started. */
@@ -95,8 +99,13 @@ export class LogStart {
 
   /** The last mark up to `coveredIndex` that is old or far enough. */
   #target(coveredIndex: number): number {
+    const { clock, limits, sharedIndex } = this.#parts;
+    const [nowUs, shared] = [clock.monotonicUs(), sharedIndex()];
+    if (shared === 0) this.#awayUs = nowUs;
+    const isSettled = ({ index, atUs }: Mark): boolean =>
+      index <= shared && nowUs - Math.max(atUs, this.#awayUs) >= limits.settleUs;
     for (let mark = this.#marks.peek(); mark !== undefined; mark = this.#marks.peek()) {
-      if (mark.index > coveredIndex || !this.#isRipe(mark)) break;
+      if (mark.index > coveredIndex || !(isSettled(mark) || this.#isRipe(mark))) break;
       this.#ripe = mark.index;
       this.#marks.shift();
     }

@@ -16,6 +16,7 @@ import type { VersionGate } from '../cluster-version/version-gate.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { ArchiveSweeper } from './archive-sweeper.ts';
 import type { JudgedState } from './archive-sweeper.ts';
+import { Coverage } from './coverage.ts';
 import type { LogLimits } from './limits.ts';
 import { LogStart } from './log-start.ts';
 import { SnapshotReceiver } from './snapshot-receiver.ts';
@@ -47,6 +48,8 @@ export interface LogUpkeepParts {
   readonly state: () => JudgedState | undefined;
   /** A leader offers a snapshot up to this index, and this node needs it. */
   readonly snapshotOffered: (index: number) => void;
+  /** Makes both checkpoints cover a committed index. */
+  readonly cover: (index: number) => void;
   /** A complete snapshot is about to be handed to the core. */
   readonly snapshotArrived: (message: SnapshotMessage) => void;
   /** Makes the driver look at what the core wants done. */
@@ -72,9 +75,13 @@ export interface LogUpkeepCounters {
 export class LogUpkeep {
   readonly #parts: LogUpkeepParts;
   readonly #start: LogStart;
+  readonly #coverage: Coverage;
   readonly #sweeper: ArchiveSweeper;
   readonly #sender: SnapshotSender | undefined;
   readonly #receiver: SnapshotReceiver | undefined;
+  #committedIndex: number;
+  /** `releasedBytes` of the state when it was last looked at. */
+  #releasedBytes = 0;
   #isStopped = false;
 
   /** @param committedIndex where the node stood when it started. */
@@ -83,8 +90,11 @@ export class LogUpkeep {
     const { raft, snapshots } = parts;
     const hasPeers = (): boolean => raft.status.membership.members.length > 1;
     const heldIndex = (): number => this.#heldIndex();
-    this.#start = new LogStart({ ...parts, hasPeers, heldIndex }, committedIndex);
-    this.#sweeper = new ArchiveSweeper(parts);
+    const sharedIndex = (): number => this.#sharedIndex();
+    this.#committedIndex = committedIndex;
+    this.#start = new LogStart({ ...parts, hasPeers, heldIndex, sharedIndex }, committedIndex);
+    this.#coverage = new Coverage(parts);
+    this.#sweeper = new ArchiveSweeper({ ...parts, coverage: this.#coverage });
     if (snapshots === undefined) return;
     this.#sender = new SnapshotSender({
       ...parts,
@@ -128,12 +138,21 @@ export class LogUpkeep {
 
   /** Notes a committed entry; every one, in order. */
   committed({ index }: Entry, sizeBytes: number): void {
+    this.#committedIndex = index;
     this.#start.committed(index, sizeBytes);
   }
 
   /** Moves the start of the log if it is time to. Called at the end of a turn. */
   poll(): void {
     if (this.#isStopped) return;
+    const state = this.#parts.state();
+    if (state !== undefined && state.engine.state.releasedBytes !== this.#releasedBytes) {
+      const { releasedBytes } = state.engine.state;
+      // A state that was loaded anew counts from zero.
+      this.#coverage.died(Math.max(0, releasedBytes - this.#releasedBytes), state.index);
+      this.#releasedBytes = releasedBytes;
+    }
+    this.#coverage.poll(this.#committedIndex);
     this.#start.poll();
   }
 
@@ -188,6 +207,16 @@ export class LogUpkeep {
       if (peer.state === 'replicate') this.#sender.followed(peer.id);
     }
     return this.#sender.heldIndex;
+  }
+
+  /** A leader knows what each member has. A follower assumes that a member that is connected keeps up. */
+  #sharedIndex(): number {
+    const { raft, snapshots } = this.#parts;
+    const { id: ownId, membership, peers } = raft.status;
+    const isAway = ({ id }: { readonly id: NodeId }): boolean =>
+      id !== ownId && snapshots?.versions.supportedBy(id) === undefined;
+    if (membership.members.some(isAway)) return 0;
+    return Math.min(this.#committedIndex, ...peers.map(({ matchIndex }) => matchIndex));
   }
 
   /** Hands a complete snapshot to the core; true if the core takes it. */

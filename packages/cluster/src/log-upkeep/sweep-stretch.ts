@@ -2,14 +2,16 @@
 // any of them makes LevelDB merge, and so rewrite, all that lie around them. Entries of pops and acks are dead at
 // once and tiny: purged as they are found, a few hundred KB of them cost gigabytes.
 
-import type { ArchivedRecord, PurgedRecord } from '@queen-ts/raft';
+import type { ArchivedRecord } from '@queen-ts/raft';
+import { storedBytesOf } from './dead-part.ts';
+import type { DeadPart } from './dead-part.ts';
 
 /** Part of a stretch that must be dead before it is purged: a byte that is given back costs three others. */
 const DEAD_SHARE_MIN = 0.25;
 
 /** What was found in the records since the last {@link take}. */
 export class SweepStretch {
-  #dead: PurgedRecord[] = [];
+  #dead: DeadPart[] = [];
   #deadBytes = 0;
   #bytes = 0;
 
@@ -24,12 +26,11 @@ export class SweepStretch {
   }
 
   /** Adds the next record. @param dead what could be purged of it, if anything. */
-  add({ head, payloadBytes }: ArchivedRecord, dead: PurgedRecord | undefined): void {
-    this.#bytes += head.length + payloadBytes;
+  add(record: ArchivedRecord, dead: DeadPart | undefined): void {
+    this.#bytes += storedBytesOf(record);
     if (dead === undefined) return;
-    const keptBytes = dead.kept.reduce((sum, { from, toExclusive }) => sum + toExclusive - from, 0);
     this.#dead.push(dead);
-    this.#deadBytes += payloadBytes - keptBytes + (keptBytes === 0 ? head.length : 0);
+    this.#deadBytes += dead.deadBytes;
   }
 
   /** Whether enough is dead to purge it now. @param bytesMin a shorter stretch is judged as if it were so long. */
@@ -39,7 +40,7 @@ export class SweepStretch {
   }
 
   /** Ends the stretch: returns what is to be purged of it, nothing if that is not worth it. */
-  take(): readonly PurgedRecord[] {
+  take(): readonly DeadPart[] {
     const dead = this.isWorthIt() ? this.#dead : [];
     this.#dead = [];
     this.#deadBytes = 0;

@@ -238,7 +238,7 @@ class LogMarks {
     this.#log = log;
   }
 
-  /** Undefined if the entry is not durable, was purged, or a snapshot is replacing the log. */
+  /** Undefined if the entry is not durable, was purged or rewritten, or a snapshot is replacing the log. */
   at(index: number): Mark | undefined {
     const log = this.#log;
     const { persistedIndex, firstIndex } = this.status;
@@ -247,7 +247,7 @@ class LogMarks {
       index < firstIndex
         ? log.archive?.next(index, index + 1)
         : log.entries({ from: index, toExclusive: index + 1, maxBytes: 0 })[0];
-    if (entry === undefined) return undefined;
+    if (entry === undefined || ('isRewritten' in entry && entry.isRewritten)) return undefined;
     const isCommand = entry.type === 'command';
     return { index, term: log.term(index), headChecksum: crc32(entry.head), isCommand };
   }

@@ -40,6 +40,7 @@ export function applyLogStart(state: State, effect: LogStartEffect): void {
   blocks.dropTo(row, { offset, blocks: retainedBlocks, oldestUs });
   state.feature(Reservations).dropBelow(effect.partition, offset);
   state.releases += 1;
+  state.releasedBytes += bytesBefore - retainedBytes;
   queue.retainedBlocks -= blocksBefore - retainedBlocks;
   queue.retainedMessages -= offset - before;
   queue.addRetainedBytes(retainedBytes - bytesBefore);

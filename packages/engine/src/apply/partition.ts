@@ -58,6 +58,7 @@ function removeRows(state: State, queue: QueueState, row: number): void {
   state.feature(Reservations).dropBelow(partitions.number.get(row), Infinity);
   forgetDeferral(state, row);
   queue.retainedMessages -= partitions.tail.get(row) - partitions.logStart.get(row);
+  state.releasedBytes += partitions.retainedBytes.get(row);
   queue.addRetainedBytes(-partitions.retainedBytes.get(row));
   queue.retainedBlocks -= state.blocks.tails.retained(row);
   state.blocks.clear(row);

@@ -3,7 +3,7 @@
 // a store may delete it once no state that a node could go back to is older than this one.
 
 import { CodecError, InvariantError } from '@queen-ts/base';
-import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
+import { EFFECT, EntryHeadReader, EntryWriter } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
 import type { State } from '../state/state.ts';
 
@@ -36,6 +36,23 @@ export function liveRanges(
     throw new InvariantError(`entry ${entry.index} cannot be decoded: ${error.message}`);
   }
   return ranges;
+}
+
+/**
+ * A head with only the effects that {@link liveRanges} finds a range for. That is all that is ever read again of the
+ * head of an archived entry.
+ */
+export function liveHead(
+  state: State,
+  entry: { readonly index: number; readonly head: Uint8Array },
+): Uint8Array {
+  const reader = new EntryHeadReader(entry.head);
+  const writer = new EntryWriter();
+  writer.open(reader);
+  for (let effect = reader.next(); effect !== undefined; effect = reader.next()) {
+    if (rangesOf(state, effect, entry.index).length > 0) writer.effect(effect);
+  }
+  return writer.finish();
 }
 
 /** Every kind of effect is named here or handled by a feature: an unknown one must not count as dead. */

@@ -203,11 +203,14 @@ function compactCases(get: () => LogStoreFixture): void {
       { from: 10, toExclusive: 100 },
       { from: 140_000, toExclusive: 140_500 },
     ];
+    const storedBytes = (index: number): number =>
+      store.archive?.next(index, index + 1)?.sizes?.storedBytes ?? 300_000;
+    const expectedBytes = storedBytes(1) + storedBytes(3) / 3;
     const deletedBytes = await store.archive.purge([
       { index: 1, kept: [] },
       { index: 3, kept },
     ]);
-    expect(deletedBytes).toBeGreaterThan(400_000);
+    expect(deletedBytes).toBeGreaterThan(expectedBytes);
     await store.archive.reclaim();
     await store.append([entryOf(5, 1)]);
     const expectPurged = (log: LogStore): void => {

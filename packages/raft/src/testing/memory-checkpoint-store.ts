@@ -83,6 +83,13 @@ export class MemoryCheckpointStore implements CheckpointStore {
     });
   }
 
+  duplicate(): Promise<void> {
+    if (this.#failed) return Promise.reject(failed());
+    const newest = this.#stored.at(-1);
+    if (newest !== undefined) this.#stored.splice(0, this.#stored.length, newest, newest);
+    return Promise.resolve();
+  }
+
   /** The newest one with everything in it. */
   get newestStored(): StoredCheckpoint | undefined {
     return this.#stored.at(-1);

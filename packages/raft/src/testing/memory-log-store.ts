@@ -49,6 +49,8 @@ export class MemoryLogStore implements LogStore {
   #onDurable: (() => void) | undefined;
   #purgedBytesTotal = 0;
   #reclaimedBytesTotal = 0;
+  /** Whether archived records come with their sizes, as from a store that rewrites them. */
+  isRewriting = false;
   readonly archive: LogArchive = {
     next: (from, toExclusive) => this.#nextArchived(from, toExclusive),
     purge: async (records) => {
@@ -199,13 +201,14 @@ export class MemoryLogStore implements LogStore {
     this.#checkWritable();
     const { archive, baseIndex } = this.#live;
     let purgedBytes = 0;
-    for (const { index, kept } of records) {
+    for (const { index, kept, head } of records) {
       const found = archive.get(index);
       assert(
         found !== undefined && index <= baseIndex,
         () => `purge of ${index}, archived up to ${baseIndex}`,
       );
-      const left = kept.length === 0 ? undefined : { entry: found.entry, kept };
+      const entry = { ...found.entry, head: head ?? found.entry.head };
+      const left = kept.length === 0 ? undefined : { entry, kept };
       if (left === undefined) archive.delete(index);
       else archive.set(index, left);
       purgedBytes += sizeOf(found) - (left === undefined ? 0 : sizeOf(left));
@@ -247,10 +250,12 @@ export class MemoryLogStore implements LogStore {
 
   #nextArchived(from: number, toExclusive: number): ArchivedRecord | undefined {
     this.#checkOpen();
-    for (const { entry } of this.#live.archive.values()) {
-      const { index, type, head, payload } = entry;
+    for (const left of this.#live.archive.values()) {
+      const { index, type, head, payload } = left.entry;
       if (index < from || index >= toExclusive) continue;
-      return { index, type, head, payloadBytes: payload.length };
+      const record = { index, type, head, payloadBytes: payload.length };
+      const sizes = { keptBytes: sizeOf(left) - head.length, storedBytes: sizeOf(left) };
+      return this.isRewriting ? { ...record, sizes, isRewritten: left.kept !== undefined } : record;
     }
     return undefined;
   }

@@ -24,6 +24,7 @@ export class BreakableLoading {
         return store.coveredIndex;
       },
       begin: () => store.begin(),
+      ...(store.duplicate && { duplicate: store.duplicate.bind(store) }),
       load: (visitor) =>
         store.load({
           begin: (meta) => visitor.begin(meta),

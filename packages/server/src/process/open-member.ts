@@ -26,6 +26,7 @@ import type { Config } from '../config/config.ts';
 import type { DiskWatch } from '../disk/disk-watch.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { VERSION } from '../version.ts';
+import { sealedBytesFinder } from '../encryption/sealed-bytes.ts';
 import { BreakableLoading } from './breakable-loading.ts';
 import { dataVersionOf } from './data-version.ts';
 import { newClusterIdentity } from './genesis.ts';
@@ -70,7 +71,14 @@ export interface MemberParts extends MemberRuntime {
  * where the node is to be alone and its log says that it is not.
  */
 export async function openMember(config: Config, parts: MemberParts): Promise<Member> {
-  const loading = new BreakableLoading(parts.directory, parts.signal);
+  const { directory } = parts;
+  const isSealed = sealedBytesFinder(config);
+  const openLog: DataDirectory['openLog'] = (options) =>
+    directory.openLog({ ...options, isSealed });
+  const loading = new BreakableLoading(
+    { checkpoints: directory.checkpoints, openLog },
+    parts.signal,
+  );
   const member = await open(config, parts, loading);
   loading.done();
   const voters = votersIn(member);
@@ -197,7 +205,7 @@ export function memberOptions(
       holdUs: config.purgeHoldSeconds * 1_000_000,
       holdBytesMax: config.purgeHoldBytes,
       trailBytesMin: config.checkpointEveryBytes,
-      reclaimBytesMin: config.checkpointEveryBytes,
+      reclaimBytesMin: Math.min(config.checkpointEveryBytes, LOG_LIMITS_DEFAULT.reclaimBytesMin),
     },
     electionMs: config.electionTimeoutMs,
     heartbeatMs: config.heartbeatMs,

@@ -52,6 +52,8 @@ export interface TestOpenOptions extends OpenLogOptions {
   readonly nodeId?: number;
   readonly seed?: number;
   readonly schedule?: Schedule;
+  /** Raises the directory to the version whose records are packed. */
+  readonly isPacked?: boolean;
 }
 
 /** An open directory and its log; closing the directory closes both. */
@@ -70,6 +72,7 @@ export async function openBoth(
   const schedule = options.schedule ?? neverSchedule;
   const directory = await openDataDirectory({ path, nodeId, rng, schedule });
   try {
+    if (options.isPacked === true) await directory.version.raise(2);
     return { directory, log: await directory.openLog(options) };
   } catch (error) {
     await directory.close();
@@ -91,14 +94,23 @@ export interface EntryShape {
   readonly headBytes?: number;
   readonly payloadBytes?: number;
   readonly seed?: number;
+  /** Four bits of each byte are random, not eight. */
+  readonly isCompressible?: boolean;
 }
 
 /** An entry with seeded random bytes. */
-export function entryOf({ index, term = 1, headBytes, payloadBytes, seed = 0 }: EntryShape): Entry {
+export function entryOf(shape: EntryShape): Entry {
+  const { index, term = 1, headBytes, payloadBytes, seed = 0 } = shape;
   const rng = new SeededRng(index + seed * 1_000_003);
   const head = randomBytes(rng, headBytes ?? randomBelow(rng, 200));
   const payload = randomBytes(rng, payloadBytes ?? randomBelow(rng, 2000));
-  return { index, term, type: 'command', head, payload };
+  const entry: Entry = { index, term, type: 'command', head, payload };
+  if (shape.isCompressible !== true) return entry;
+  return {
+    ...entry,
+    head: head.map((byte) => byte & 15),
+    payload: payload.map((byte) => byte & 15),
+  };
 }
 
 /** Entries with the indexes [from, toExclusive) and otherwise the same shape. */

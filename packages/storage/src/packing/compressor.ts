@@ -1,0 +1,57 @@
+// Decides for each value whether compressing it pays, and stops trying for a while where it does not.
+
+import { createZstd } from './zstd.ts';
+import type { Zstd } from './zstd.ts';
+
+/** Smaller values are stored as they are. */
+const VALUE_BYTES_MIN = 512;
+/** A larger value would hold up the thread for more than a few milliseconds. */
+const VALUE_BYTES_MAX = 1_048_576;
+/** The most that a value may keep of its size for compression to be worth its time. */
+const SHARE_MAX = 0.7;
+/** Values that are skipped after a failure double up to this. */
+const SKIPPED_MAX = 128;
+
+let shared: Zstd | undefined;
+
+/** The implementation of this thread. */
+export function zstd(): Zstd {
+  return (shared ??= createZstd());
+}
+
+/** Compresses one kind of values, with exponential backoff while they are incompressible. */
+export class Compressor {
+  #scratch = new Uint8Array(0);
+  #backoff = 0;
+  #toSkip = 0;
+
+  /** The compressed value, valid until the next call; `undefined` if it is to be stored as it is. */
+  compress(value: Uint8Array): Uint8Array | undefined {
+    if (value.length < VALUE_BYTES_MIN || value.length > VALUE_BYTES_MAX) return undefined;
+    if (this.#toSkip > 0) {
+      this.#toSkip -= 1;
+      return undefined;
+    }
+    // More than any frame takes: running out of space would cost the context.
+    const sizeMax = value.length + (value.length >> 7) + 512;
+    if (this.#scratch.length < sizeMax) this.#scratch = new Uint8Array(sizeMax);
+    const size = zstd().compress(value, this.#scratch) ?? Infinity;
+    const isWorthIt = size <= value.length * SHARE_MAX;
+    this.#backoff = isWorthIt ? 0 : Math.min(SKIPPED_MAX, this.#backoff * 2 + 1);
+    this.#toSkip = this.#backoff >> 1;
+    return isWorthIt ? this.#scratch.subarray(0, size) : undefined;
+  }
+}
+
+/** The content of a frame of at most `sizeMax` bytes, in a buffer of its own; a string says what is wrong. */
+export function decompress(frame: Uint8Array, sizeMax: number): Uint8Array | string {
+  // One byte more, so that a full buffer always means that the content did not fit.
+  const target = Buffer.allocUnsafe(sizeMax + 1);
+  try {
+    const size = zstd().decompress(frame, target);
+    if (size > sizeMax) return `more than ${sizeMax} bytes of content`;
+    return new Uint8Array(target.buffer, target.byteOffset, size);
+  } catch (error) {
+    return `cannot be decompressed: ${(error as Error).message}`;
+  }
+}

@@ -1,0 +1,168 @@
+// Turns entries into the values of packed records: whole ones for the log, and what is left of archived ones.
+
+import type { Entry, PayloadRange } from '@queen-ts/raft';
+import { logKey, PAYLOAD_CHUNK_BYTES, SMALL_SLICE_BYTES, sliceChunk } from '../keys.ts';
+import type { LogWrite } from '../log-database.ts';
+import type { RecordHeader } from '../record-fields.ts';
+import { Compressor } from './compressor.ts';
+import { encodePackedRecord } from './packed-record.ts';
+import { encodeSlice } from './slice.ts';
+import type { Slice } from './slice.ts';
+
+/**
+ * A head has some bytes for each item of the payload. With fewer payload bytes than this for each byte of the head,
+ * the items are small and will be read one by one, so the slices are small too.
+ */
+const SMALL_ITEMS_RATIO = 128;
+
+/** The same for an archived record, by the mean size of the ranges that are kept. */
+const SMALL_RANGE_BYTES = 16_384;
+
+/** Compressing a larger payload would delay heartbeats. */
+const COMPRESSED_PAYLOAD_BYTES_MAX = 8_388_608;
+
+/** When and how records are packed. */
+export interface PackingPolicy {
+  /** Whether the data directory may hold packed records. Once true it stays true. */
+  readonly isEnabled: () => boolean;
+  /** Whether bytes of a payload hold encrypted data. Such a payload is never compressed. */
+  readonly isSealed: (bytes: Uint8Array) => boolean;
+}
+
+/** A range of a payload with its bytes. */
+export interface KeptRange {
+  readonly from: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Packs the records of one log. */
+export class Packer {
+  readonly #policy: PackingPolicy;
+  readonly #heads = new Compressor();
+  readonly #payloads = new Compressor();
+
+  constructor(policy: PackingPolicy) {
+    this.#policy = policy;
+  }
+
+  /** Whether records may be packed. */
+  get isEnabled(): boolean {
+    return this.#policy.isEnabled();
+  }
+
+  /** Adds the puts of a whole entry. @param header of the entry in version 1. */
+  pushEntry(operations: LogWrite[], header: RecordHeader, { head, payload }: Entry): void {
+    const hasSmallItems = payload.length < head.length * SMALL_ITEMS_RATIO;
+    const sliceBytes = hasSmallItems ? SMALL_SLICE_BYTES : PAYLOAD_CHUNK_BYTES;
+    const slices = new Map<number, Slice>();
+    for (let from = 0; from < payload.length; from += sliceBytes) {
+      slices.set(from / sliceBytes, {
+        bytes: payload.subarray(from, from + sliceBytes),
+        runs: undefined,
+      });
+    }
+    const mayCompress =
+      payload.length <= COMPRESSED_PAYLOAD_BYTES_MAX && !this.#policy.isSealed(payload);
+    const keptBytes = payload.length;
+    this.#push(operations, header, {
+      head,
+      sliceBytes,
+      slices,
+      keptBytes,
+      mayCompress,
+      isSparse: false,
+    });
+  }
+
+  /**
+   * Adds the puts of an archived record that keeps only some ranges, at their old positions, and has a new head.
+   * Returns the bytes that it takes.
+   * @param left.ranges ascending and apart; see {@link mergeRanges}.
+   */
+  pushSparse(
+    operations: LogWrite[],
+    header: RecordHeader,
+    { head, ranges }: { readonly head: Uint8Array; readonly ranges: readonly KeptRange[] },
+  ): number {
+    const keptBytes = ranges.reduce((sum, { bytes }) => sum + bytes.length, 0);
+    const hasSmallItems = keptBytes < ranges.length * SMALL_RANGE_BYTES;
+    const sliceBytes = hasSmallItems ? SMALL_SLICE_BYTES : PAYLOAD_CHUNK_BYTES;
+    const slices = sparseSlices(ranges, sliceBytes);
+    const mayCompress = !ranges.some(({ bytes }) => this.#policy.isSealed(bytes));
+    return this.#push(operations, header, {
+      head,
+      sliceBytes,
+      slices,
+      keptBytes,
+      mayCompress,
+      isSparse: true,
+    });
+  }
+
+  #push(operations: LogWrite[], header: RecordHeader, content: Content): number {
+    const { index, checksum } = header;
+    const { head, sliceBytes, slices, keptBytes, mayCompress, isSparse } = content;
+    const compressor = mayCompress ? this.#payloads : undefined;
+    let slicesBytes = 0;
+    for (const [number, { bytes, runs }] of slices) {
+      const chunk = sliceChunk(sliceBytes, number);
+      const value = encodeSlice(
+        { index, chunk },
+        { bytes, runs, recordChecksum: checksum },
+        compressor,
+      );
+      operations.push({ type: 'put', key: logKey(index, chunk), value });
+      slicesBytes += value.length;
+    }
+    const numbers = isSparse ? [...slices.keys()] : undefined;
+    const value = encodePackedRecord(
+      { ...header, headBytes: head.length },
+      { checksum, sliceBytes, slices: numbers, keptBytes, slicesBytes },
+      { head, compressor: this.#heads },
+    );
+    operations.push({ type: 'put', key: logKey(index, 0), value });
+    return value.length + slicesBytes;
+  }
+}
+
+interface Content {
+  readonly head: Uint8Array;
+  readonly sliceBytes: number;
+  /** By number, ascending. */
+  readonly slices: ReadonlyMap<number, Slice>;
+  readonly keptBytes: number;
+  readonly mayCompress: boolean;
+  readonly isSparse: boolean;
+}
+
+/** The same bytes as ascending ranges that are not empty and do not touch. */
+export function mergeRanges(ranges: readonly PayloadRange[]): PayloadRange[] {
+  const merged: { from: number; toExclusive: number }[] = [];
+  for (const { from, toExclusive } of ranges.toSorted((a, b) => a.from - b.from)) {
+    const last = merged.at(-1);
+    if (last !== undefined && from <= last.toExclusive) {
+      last.toExclusive = Math.max(last.toExclusive, toExclusive);
+    } else if (from < toExclusive) merged.push({ from, toExclusive });
+  }
+  return merged;
+}
+
+function sparseSlices(ranges: readonly KeptRange[], sliceBytes: number): Map<number, Slice> {
+  const slices = new Map<number, { readonly bytes: Uint8Array; readonly runs: number[] }>();
+  for (const { from, bytes } of ranges) {
+    for (let done = 0; done < bytes.length;) {
+      const number = Math.floor((from + done) / sliceBytes);
+      const slice = slices.get(number) ?? {
+        bytes: Buffer.allocUnsafe(sliceBytes),
+        runs: [] as number[],
+      };
+      slices.set(number, slice);
+      const at = (from + done) % sliceBytes;
+      const part = bytes.subarray(done, done + sliceBytes - at);
+      slice.bytes.set(part, at);
+      slice.runs.push(at, at + part.length);
+      done += part.length;
+    }
+  }
+  return slices;
+}

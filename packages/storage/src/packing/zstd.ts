@@ -1,0 +1,105 @@
+// Zstandard for values of a few KiB. Node's one-shot functions create a stream and a context for each call, which
+// costs several times the compression itself, so one context of each kind is kept (ADR 0038). Node before 22.15
+// has no Zstandard: there nothing is compressed, and a JavaScript decoder reads what other members wrote.
+
+import zlib from 'node:zlib';
+import { decompress as decompressInJavaScript } from 'fzstd';
+
+/** Compresses and decompresses whole frames, synchronously. */
+export interface Zstd {
+  /** Writes a frame to the start of `target` and returns its size; `undefined` if it does not fit. */
+  compress(source: Uint8Array, target: Uint8Array): number | undefined;
+  /** Writes the content of a frame to the start of `target` and returns its size. Throws if it does not fit. */
+  decompress(frame: Uint8Array, target: Uint8Array): number;
+}
+
+/** The part of a zlib stream that its own synchronous functions use. It is not documented. */
+interface Context {
+  readonly _handle: { writeSync(flush: number, ...inputAndOutput: (Uint8Array | number)[]): void };
+  /** After a write: bytes left in the output, then in the input. */
+  readonly _writeState: Uint32Array;
+  readonly errored: Error | null;
+  on(event: 'error', listener: () => void): unknown;
+  destroy(): void;
+}
+
+type Transform = (input: Uint8Array, output: Uint8Array) => number | undefined;
+
+/** The fastest implementation that works in this version of Node. */
+export function createZstd(): Zstd {
+  if (typeof zlib.zstdCompressSync !== 'function') return DECODER_ONLY;
+  const reusing = reusingContexts();
+  return roundTrips(reusing) ? reusing : ONE_SHOT;
+}
+
+/** For Node without Zstandard. */
+export const DECODER_ONLY: Zstd = {
+  compress: () => undefined,
+  decompress: (frame, target) => fitted(copyInto(decompressInJavaScript(frame), target)),
+};
+
+/** Through Node's documented functions. */
+export const ONE_SHOT: Zstd = {
+  compress: (source, target) => copyInto(zlib.zstdCompressSync(source, levelOne()), target),
+  decompress: (frame, target) => {
+    const options = { maxOutputLength: Math.max(1, target.length) };
+    return fitted(copyInto(zlib.zstdDecompressSync(frame, options), target));
+  },
+};
+
+function reusingContexts(): Zstd {
+  const compress = reusing(() => zlib.createZstdCompress(levelOne()));
+  const decompress = reusing(() => zlib.createZstdDecompress());
+  // An output that is filled to its last byte may be complete or not; the documented function can tell.
+  return {
+    compress,
+    decompress: (frame, target) => decompress(frame, target) ?? ONE_SHOT.decompress(frame, target),
+  };
+}
+
+/** A context that has not finished a frame cannot begin the next one, so it is replaced. */
+function reusing(create: () => unknown): Transform {
+  let context: Context | undefined;
+  return (input, output) => {
+    if (context === undefined) {
+      context = create() as Context;
+      // The error is read from `errored` below.
+      context.on('error', () => undefined);
+    }
+    const { _handle: handle, _writeState: left } = context;
+    handle.writeSync(zlib.constants.ZSTD_e_end, input, 0, input.length, output, 0, output.length);
+    if (context.errored === null && left[0]! > 0 && left[1] === 0) return output.length - left[0]!;
+    context.destroy();
+    context = undefined;
+    return undefined;
+  };
+}
+
+/** Whether frames of a reused context are those of the documented functions, in both directions. */
+function roundTrips(zstd: Zstd): boolean {
+  const [frame, content] = [Buffer.alloc(256), Buffer.alloc(256)];
+  try {
+    return ['first value '.repeat(8), 'second '.repeat(16)].every((text) => {
+      const written = frame.subarray(0, zstd.compress(Buffer.from(text), frame) ?? 0);
+      const read = content.toString('utf8', 0, zstd.decompress(written, content));
+      return read === text && zlib.zstdDecompressSync(written).toString() === text;
+    });
+  } catch {
+    return false;
+  }
+}
+
+function levelOne(): zlib.ZstdOptions {
+  return { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
+}
+
+function copyInto(bytes: Uint8Array, target: Uint8Array): number | undefined {
+  if (bytes.length > target.length) return undefined;
+  target.set(bytes);
+  return bytes.length;
+}
+
+function fitted(size: number | undefined): number {
+  if (size === undefined) throw new Error('a compressed value is larger than announced');
+  return size;
+}
