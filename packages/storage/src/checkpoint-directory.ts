@@ -168,7 +168,11 @@ export class CheckpointDirectory implements CheckpointStore {
       this.#newest = undefined;
       return rm(temporary.path);
     }
-    await copy.handle.sync().finally(() => copy.handle.close());
+    try {
+      await copy.handle.sync();
+    } finally {
+      await copy.handle.close();
+    }
     const original = join(this.#path, checkpointName(index));
     const path = source.path === original ? original.replace(/\.state$/, '.copy.state') : original;
     await rename(temporary.path, path);
