@@ -22,6 +22,7 @@ import type {
 import { sizeOfEntry } from './checkpoint-job.ts';
 import type { VersionGate } from './cluster-version/version-gate.ts';
 import type { BrokerLimits } from './limits.ts';
+import type { Telemetry } from './telemetry/telemetry.ts';
 
 /** Parts of a driver. */
 export interface RaftDriverParts {
@@ -31,6 +32,7 @@ export interface RaftDriverParts {
   readonly clock: Pick<Clock, 'monotonicUs'>;
   readonly limits: Pick<BrokerLimits, 'checkpointLogBytesMin'>;
   readonly versions: Pick<VersionGate, 'beforeAppend'>;
+  readonly telemetry?: Telemetry | undefined;
   /** Hands messages to the peers; may drop them. */
   readonly send: (messages: readonly Message[]) => void;
 }
@@ -208,7 +210,9 @@ export class RaftDriver {
     if (marking !== undefined) await marking;
     const startUs = clock.monotonicUs();
     await log.append(batch.entries);
-    this.#appendUsTotal += clock.monotonicUs() - startUs;
+    const durationUs = clock.monotonicUs() - startUs;
+    this.#appendUsTotal += durationUs;
+    this.#parts.telemetry?.fsyncs.add(durationUs / 1e6);
   }
 
   /** Saves what `next` gives once the saves before are done. */

@@ -32,6 +32,7 @@ import type { StoredState } from './load-state.ts';
 import { LocalBroker } from './local-broker.ts';
 import type { NodeBroker } from './node-broker.ts';
 import type { Scheduler } from './scheduler.ts';
+import type { Telemetry } from './telemetry/telemetry.ts';
 
 /** Everything a node's broker is made of; nothing here is global. */
 export interface BrokerOptions {
@@ -55,6 +56,8 @@ export interface BrokerOptions {
   readonly scheduler: Scheduler;
   /** Refuses growth while it is closed; whoever knows the disks reports them to it. */
   readonly diskGate?: DiskGate;
+  /** Receives counts and latencies; absent: nothing is measured. */
+  readonly telemetry?: Telemetry;
   readonly engineLimits: EngineLimits;
   /** What transaction ids may take in memory, and where the others go; no bound if absent. */
   readonly dedupMemory?: DedupMemory;
@@ -152,6 +155,7 @@ export async function openBroker(
       checkpoints,
       inFlight,
       diskGate: options.diskGate,
+      telemetry: options.telemetry,
       clock: options.clock,
       scheduler: options.scheduler,
       limits: options.limits,

@@ -19,6 +19,7 @@ import { EntryPayloads } from './entry-payloads.ts';
 import { EphemeralDeclarations } from './ephemeral/state.ts';
 import { FEATURES } from './features.ts';
 import type { EngineLimits } from './limits.ts';
+import type { Activity } from './monitoring/activity.ts';
 import { PlanContext } from './plan/context.ts';
 import { holdUs } from './plan/hold.ts';
 import { planHousekeeping } from './plan/housekeeping.ts';
@@ -74,6 +75,8 @@ export interface CycleStart {
   readonly payloadSizeHint: number;
   /** Whether groups in pop mode file no dead letters, for want of disk: their messages stay. Default false. */
   readonly isDiskFull?: boolean;
+  /** Counts the effects of the cycle. */
+  readonly activity?: Activity | undefined;
 }
 
 /** What an entry carries; both buffers are handed over and never touched again. */
@@ -190,6 +193,7 @@ export class Engine {
     this.#startEntry({ index: cycle.index, nowUs: cycle.nowUs, afterUs, timers });
     this.#context.payload = new ByteWriter({ capacity: cycle.payloadSizeHint });
     this.#context.isDiskFull = cycle.isDiskFull === true;
+    this.#context.activity = cycle.activity;
     this.#context.head.open({
       nowUs: cycle.nowUs,
       firstPartition: this.#state.nextPartition,

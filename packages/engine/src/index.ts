@@ -70,6 +70,11 @@ export type {
   InFlightMessage,
   InFlightState,
 } from './queries/pop-mode.ts';
+export { Activity, COUNT } from './monitoring/activity.ts';
+export type { ActivityRow } from './monitoring/activity.ts';
+export { readDeadLetterSample } from './monitoring/dead-letter-sample.ts';
+export type { SampledDeadLetter } from './monitoring/dead-letter-sample.ts';
+export { TopList } from './queries/top-list.ts';
 export { Distribution } from './distribution.ts';
 export type { DistributionView } from './distribution.ts';
 export { readPopGroups } from './queries/pop-groups.ts';

@@ -13,6 +13,8 @@ import type { NodeBroker } from '../node-broker.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { openBroker } from '../start-broker.ts';
 import type { BrokerOptions } from '../start-broker.ts';
+import { MemberReports } from '../telemetry/member-reports.ts';
+import { Telemetry } from '../telemetry/telemetry.ts';
 import type { PeerAddress } from '../transport/addresses.ts';
 import { PeerRequestError } from '../transport/transport.ts';
 import type { PeerRequest, Transport } from '../transport/transport.ts';
@@ -56,6 +58,8 @@ export interface MemberOptions extends BrokerOptions {
   readonly openTransport: ((local: NodeBroker) => Transport) | undefined;
 }
 
+type MeasuredOptions = MemberOptions & { readonly telemetry: Telemetry };
+
 /** A member that can be started and stopped. */
 export class Member {
   readonly local: NodeBroker;
@@ -69,6 +73,8 @@ export class Member {
   readonly forwards = new ForwardCounters();
   /** How the comparisons of this node's state with the voters' ended. */
   readonly digests: DigestCounters = { match: 0, mismatch: 0 };
+  readonly telemetry: Telemetry;
+  readonly reports: MemberReports;
   readonly #options: MemberOptions;
   readonly #digestCheck: DigestCheck | undefined;
   readonly #history: HistoryCheck | undefined;
@@ -83,7 +89,7 @@ export class Member {
   #cancelLinger: () => void = () => {};
   #isIdentityRefused = false;
 
-  private constructor(options: MemberOptions, local: NodeBroker, watch: LeaderWatch) {
+  private constructor(options: MeasuredOptions, local: NodeBroker, watch: LeaderWatch) {
     const { clock, scheduler, rng, configured, facts, heartbeatMs: tickMs } = options;
     this.#options = options;
     this.local = local;
@@ -91,6 +97,8 @@ export class Member {
     this.#places = new Places(configured);
     this.transport = options.openTransport?.(local);
     const { transport } = this;
+    this.telemetry = options.telemetry;
+    this.reports = new MemberReports(transport);
     this.admin = new ClusterAdmin({ local, transport, places: this.#places, clock, tickMs, facts });
     const { admin } = this;
     this.ephemeral = new EphemeralMember({
@@ -113,6 +121,7 @@ export class Member {
       change: (change, deadlineUs) => admin.changeHere(change, deadlineUs),
       nodeView: () => admin.view(),
       counters: this.forwards,
+      reports: this.reports,
     });
     const limits = FORWARD_LIMITS_DEFAULT;
     const counters = this.forwards;
@@ -132,7 +141,8 @@ export class Member {
   }
 
   /** Opens log and state; rejects as `openBroker`. Neither votes nor serves before `start`. */
-  static async open(options: MemberOptions): Promise<Member> {
+  static async open(given: MemberOptions): Promise<Member> {
+    const options = { telemetry: new Telemetry(), ...given };
     const watch = new LeaderWatch(options.clock, options.scheduler);
     let member: Member | undefined;
     const local = await openBroker(options, {

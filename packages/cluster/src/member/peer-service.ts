@@ -11,6 +11,7 @@ import type { WriteCommand } from '../broker.ts';
 import { POP_ANSWER_US } from '../planning/deadlines.ts';
 import { notLeading, outcomeUnknown } from '../refusals.ts';
 import { claimOf } from '../request.ts';
+import type { MemberReports } from '../telemetry/member-reports.ts';
 import type { PeerRequest } from '../transport/transport.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 import { CALL, decodeCall, encodeAnswer, encodeError } from '../transport/peer-calls.ts';
@@ -54,6 +55,7 @@ export interface PeerServiceParts {
   /** What this node tells of itself. */
   readonly nodeView: () => unknown;
   readonly counters: ForwardCounters;
+  readonly reports: Pick<MemberReports, 'serve'>;
 }
 
 /** Answers the requests of other members. */
@@ -106,6 +108,8 @@ export class PeerService {
         return digestFor(local, decodeCall<DigestCall>(request), deadlineUs);
       case CALL.HISTORY:
         return Promise.resolve(historyFor(local, decodeCall<HistoryCall>(request)));
+      case CALL.REPORT:
+        return this.#parts.reports.serve(decodeCall<object>(request));
       case CALL.NODE_VIEW:
         return Promise.resolve(this.#parts.nodeView());
       default:

@@ -6,6 +6,7 @@ import { assert, DeadlineHeap, Fifo } from '@queen-ts/base';
 import type { Access, PopCommand } from '@queen-ts/protocol';
 import { accessKey, isGranted, tenantKey } from '@queen-ts/protocol';
 import type { PopRequest } from '../request.ts';
+import type { PoppedQueue } from '../telemetry/consumers.ts';
 
 /** Labels of a queue, as a discovery pop matches them. */
 export interface QueueLabels {
@@ -49,6 +50,8 @@ interface Lane {
 
 /** The lanes of one group on one queue, or on one pair of labels. */
 interface GroupWaiters {
+  /** Pops in all its lanes. */
+  count: number;
   anyPartition: Lane | undefined;
   pinned: Map<string, Lane> | undefined;
   /** Discovery pops with grants, by `accessKey`. */
@@ -81,6 +84,17 @@ export class ParkingLot {
     return this.#due.size > 0;
   }
 
+  /** Parked pops of a group that name the queue or match its labels. */
+  waitingFor({ tenant, queue, namespace, task }: PoppedQueue, group: string): number {
+    let count = this.#byQueue.get(tenantKey(tenant, queue))?.get(group)?.count ?? 0;
+    if (this.#byLabels.size === 0) return count;
+    const keys = [labelKey(namespace, task), labelKey(namespace, ''), labelKey('', task)];
+    for (const key of new Set(keys)) {
+      count += this.#byLabels.get(tenantKey(tenant, key))?.get(group)?.count ?? 0;
+    }
+    return count;
+  }
+
   /** Parks a pop behind the older ones of its lane. */
   park(pop: PopRequest): void {
     assert(pop.state === 'queued', () => `a ${pop.state} pop cannot park`);
@@ -91,6 +105,7 @@ export class ParkingLot {
     if (lane.newest === undefined) lane.oldest = slot;
     else lane.newest.newer = slot;
     lane.newest = slot;
+    lane.waiters.count += 1;
     this.#slots.set(pop, slot);
     this.#deadlines.add(slot);
   }
@@ -102,6 +117,7 @@ export class ParkingLot {
     this.#slots.delete(pop);
     this.#deadlines.remove(slot);
     const { lane, older, newer } = slot;
+    lane.waiters.count -= 1;
     if (older === undefined) lane.oldest = newer;
     else older.newer = newer;
     if (newer === undefined) lane.newest = older;
@@ -199,6 +215,7 @@ export class ParkingLot {
     const [index, key] = this.#placeOf(command);
     const groups = index.get(key) ?? new Map<string, GroupWaiters>();
     const waiters = groups.get(group) ?? {
+      count: 0,
       anyPartition: undefined,
       pinned: undefined,
       granted: undefined,

@@ -24,6 +24,7 @@ import type { Replica } from '../replica.ts';
 import { claimOf } from '../request.ts';
 import type { PopRequest, Request } from '../request.ts';
 import type { Scheduler } from '../scheduler.ts';
+import type { Telemetry } from '../telemetry/telemetry.ts';
 
 /** Parts of the loop; all owned by the broker. */
 export interface PlanLoopParts {
@@ -37,6 +38,7 @@ export interface PlanLoopParts {
   readonly genesis: ClusterIdentity;
   readonly versions: VersionGate;
   readonly isDiskFull: () => boolean;
+  readonly telemetry?: Telemetry | undefined;
   /** Called when the timer fires: a parked pop or a feature's deadline is due. */
   readonly pump: () => void;
   /** Whether a persist of the core runs: then what arrives waits for the next entry. */
@@ -66,7 +68,9 @@ export class PlanLoop {
       bytes: limits.queuedBytesMax,
     });
     this.#queue = queue;
-    this.#planner = new Planner({ queue, lot, limits, isDiskFull, versions });
+    const activity = parts.telemetry?.activity;
+    parts.telemetry?.consumers.watch(lot);
+    this.#planner = new Planner({ queue, lot, limits, isDiskFull, versions, activity });
     this.#barrier = new ReadBarrier(raft, 0);
     const onTimer = parts.pump;
     const onParkedOver = (pops: readonly PopRequest[]): void => this.#parkedOver(pops);
@@ -110,6 +114,8 @@ export class PlanLoop {
   /** Queues a request; false when its lane is full. */
   offer(request: Request): boolean {
     request.sinceUs = this.#parts.clock.monotonicUs();
+    const { command, sinceUs } = request;
+    if (command.kind === 'pop') this.#parts.telemetry?.consumers.notePop(command, sinceUs);
     return this.#queue.offer(request);
   }
 
@@ -157,10 +163,12 @@ export class PlanLoop {
   /** Answers what rests on committed entries only. */
   answer(settlements: readonly Settlement[]): void {
     if (settlements.length === 0) return;
-    const nowUs = this.#parts.clock.monotonicUs();
+    const { clock, telemetry, replica } = this.#parts;
+    const nowUs = clock.monotonicUs();
     for (const { request, outcome } of settlements) {
       if (request.state !== 'answered') {
         this.#popTimes.note(outcome, nowUs - request.sinceUs);
+        telemetry?.noteResponse(replica.engine, request, outcome, nowUs);
         request.answer(outcome);
         continue;
       }

@@ -3,7 +3,7 @@
 // cycle made claimable, so that a push and the pop it wakes travel in the same entry.
 
 import { assert } from '@queen-ts/base';
-import type { ClusterIdentity, Engine, EntryParts } from '@queen-ts/engine';
+import type { Activity, ClusterIdentity, Engine, EntryParts } from '@queen-ts/engine';
 import { clusterVersionOf } from '@queen-ts/protocol';
 import type { Lane, Outcome } from '@queen-ts/protocol';
 import type { VersionGate } from '../cluster-version/version-gate.ts';
@@ -50,6 +50,7 @@ export interface PlannerParts {
   readonly lot: ParkingLot;
   readonly limits: BrokerLimits;
   readonly isDiskFull: () => boolean;
+  readonly activity?: Activity | undefined;
   readonly versions: Pick<VersionGate, 'raiseFrom' | 'refusal'>;
 }
 
@@ -114,14 +115,15 @@ export class Planner {
 
   /** Runs one cycle on the engine. */
   cycle(engine: Engine, time: CycleTime): PlannedCycle {
-    const { queue, limits, versions } = this.#parts;
+    const { queue, limits, versions, activity } = this.#parts;
     this.#cycleEngine = engine;
     this.#settlements = [];
     this.#monotonicUs = time.monotonicUs;
     this.#isCostly = false;
     const payloadSizeHint = Math.min(queue.sizeBytes, limits.cycleBytesMax);
     const isDiskFull = this.#parts.isDiskFull();
-    engine.openCycle({ index: time.index, nowUs: time.stampUs, payloadSizeHint, isDiskFull });
+    const { index, stampUs: nowUs } = time;
+    engine.openCycle({ index, nowUs, payloadSizeHint, isDiskFull, activity });
     if (time.genesis !== undefined) engine.planGenesis(time.genesis);
     const version = versions.raiseFrom(engine.clusterVersion);
     if (version !== undefined) engine.planClusterVersion(version);

@@ -32,6 +32,8 @@ export const CALL = {
   EPHEMERAL: 9,
   /** The state digest at a log index: {@link DigestCall}. From peer protocol 2 on. */
   DIGEST: 10,
+  /** A monitoring query, which the server defines and responds to. From peer protocol 2 on. */
+  REPORT: 11,
   /** Entries of the log by content: {@link HistoryCall}. From peer protocol 2 on. */
   HISTORY: 15,
 } as const;

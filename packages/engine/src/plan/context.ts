@@ -7,6 +7,7 @@ import type { Access, Effect, EncodedLinks, LinkedBlock } from '@queen-ts/protoc
 import { applyEffect } from '../apply/apply.ts';
 import { Discoveries } from '../discovery/discovery.ts';
 import type { EngineLimits } from '../limits.ts';
+import type { Activity } from '../monitoring/activity.ts';
 import type { GroupState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
 import { writeNextLinks } from './block-links.ts';
@@ -31,6 +32,8 @@ export class PlanContext {
   readonly matcher: IdMatcher;
   /** Whether dead letters have to wait: they copy messages, and a disk is full. */
   isDiskFull = false;
+  /** Counts effects for monitoring. */
+  activity: Activity | undefined = undefined;
   /** What discovery pops know of their queues. */
   readonly discoveries = new Discoveries();
   /** Groups that got no fresh messages because the engine has handed out as many as it may. */
@@ -72,6 +75,7 @@ export class PlanContext {
   /** Writes an effect to the entry and applies it. */
   emit(effect: Effect): void {
     this.head.effect(effect);
+    this.activity?.noteEffect(this.state, effect);
     applyEffect(this.state, effect);
   }
 

@@ -1,0 +1,49 @@
+// Carries monitoring queries between members. What is asked and reported is the server's business.
+
+import { BrokerError } from '@queen-ts/protocol';
+import type { NodeId } from '@queen-ts/raft';
+import { CALL, callPeer, versionFor } from '../transport/peer-calls.ts';
+import type { CallTransport } from '../transport/peer-calls.ts';
+import { PeerRequestError } from '../transport/transport.ts';
+
+/** The first peer protocol version that has the call. */
+const REPORTS_VERSION = 2;
+
+/** Produces this node's report. Query and report are values that a peer call can carry. */
+export type Reporter = (query: object) => Promise<unknown>;
+
+/** Asks other members for reports, and serves this node's. */
+export class MemberReports {
+  readonly #transport: CallTransport | undefined;
+  #reporter: Reporter | undefined;
+
+  constructor(transport: CallTransport | undefined) {
+    this.#transport = transport;
+  }
+
+  /** Names who reports for this node. */
+  serveWith(reporter: Reporter): void {
+    this.#reporter = reporter;
+  }
+
+  /** Responds to a peer's query. Rejects with `retry` until there is a reporter. */
+  async serve(query: object): Promise<unknown> {
+    if (this.#reporter === undefined) throw new BrokerError('retry', 'the node is starting');
+    return this.#reporter(query);
+  }
+
+  /**
+   * Asks another member. Rejects with PeerRequestError when it does not respond by `deadlineUs`
+   * (monotonic), and with `not_supported` when it speaks a protocol without reports.
+   */
+  async ask(nodeId: number, query: object, deadlineUs: number): Promise<unknown> {
+    const to = nodeId as NodeId;
+    const transport = this.#transport;
+    if (transport === undefined) throw new PeerRequestError(to, 'unreachable', 'notApplied');
+    if (versionFor(transport, to) < REPORTS_VERSION) {
+      const message = `node ${to} or this node runs at cluster version 1, which has no monitoring reports`;
+      throw new BrokerError('not_supported', message);
+    }
+    return (await callPeer(transport, to, { kind: CALL.REPORT, body: query, deadlineUs })).value;
+  }
+}
