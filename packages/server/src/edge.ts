@@ -20,6 +20,8 @@ import type { EncryptionSettings } from './encryption/encryption.ts';
 import { ByteBudget } from './http/byte-budget.ts';
 import { LongAnswers } from './http/long-answers.ts';
 import { EdgeCounters } from './metrics/edge-counters.ts';
+import { Monitor } from './metrics/monitor.ts';
+import type { MonitoredNode } from './metrics/monitor.ts';
 import { Receipts } from './receipts/receipts.ts';
 
 /** Acks, lease extensions, configuration: small bodies, admitted apart from pushes. */
@@ -67,6 +69,8 @@ export interface EdgeParts {
   readonly accessControl?: AccessControl;
   /** Default: {@link POPS_MAX}. */
   readonly popsMax?: number;
+  /** What monitoring sees besides the replicated state. */
+  readonly monitored?: MonitoredNode;
 }
 
 /** The edge of one node. `broker`, `ephemeral`, `encryption` and `receipts` are limited to `access`. */
@@ -79,6 +83,7 @@ export interface Edge extends Omit<EdgeParts, 'ephemeral'> {
   readonly ids: UuidMinter;
   readonly accessControl: AccessControl;
   readonly counters: EdgeCounters;
+  readonly monitor: Monitor;
   readonly encryption: Encryption;
   readonly receipts: Receipts;
   readonly pushBudget: ByteBudget;
@@ -94,13 +99,15 @@ export interface Edge extends Omit<EdgeParts, 'ephemeral'> {
 /** Builds the edge. */
 export function createEdge(parts: EdgeParts): Edge {
   const { admitBytesMax, admitHoldMs } = parts.config;
+  const counters = new EdgeCounters();
   return {
     ...parts,
     access: undefined,
     allEphemeral: parts.ephemeral,
     ids: new UuidMinter(parts.clock, parts.rng),
     accessControl: parts.accessControl ?? new AccessControl(parts.config, parts.clock, parts.log),
-    counters: new EdgeCounters(),
+    counters,
+    monitor: new Monitor({ ...parts, ...parts.monitored, counters }),
     encryption: new Encryption(parts, parts.config),
     receipts: new Receipts(parts.broker, parts.clock),
     pushBudget: new ByteBudget({ bytesMax: admitBytesMax, holdMs: admitHoldMs }),

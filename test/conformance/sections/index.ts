@@ -16,6 +16,7 @@ import { FETCH } from './fetch.ts';
 import { LABELS } from './labels.ts';
 import { LEASE } from './lease.ts';
 import { MESSAGES } from './messages.ts';
+import { MONITORING } from './monitoring.ts';
 import { POP } from './pop.ts';
 import { POP_MODE } from './pop-mode.ts';
 import { PUSH } from './push.ts';
@@ -38,6 +39,7 @@ export const SECTIONS: readonly Section[] = [
   CONFIGURE,
   DELETE_QUEUE,
   QUEUE_RESOURCES,
+  MONITORING,
   DEAD_LETTERS,
   CONSUMER_GROUPS,
   MESSAGES,

@@ -2,6 +2,7 @@
 
 import { ACK_API } from './ack/routes.ts';
 import { BACKUP_API } from './backup/routes.ts';
+import { ANALYTICS_API } from './analytics/routes.ts';
 import { CLUSTER_API } from './cluster/routes.ts';
 import { CONFIGURE_API } from './configure/routes.ts';
 import { CONSUMER_GROUPS_API } from './consumer-groups/routes.ts';
@@ -20,6 +21,7 @@ import { PUSH_API } from './push/routes.ts';
 import { QUEUES_API } from './queues/routes.ts';
 import { QUOTAS_API } from './quotas/routes.ts';
 import { TIMERS_API } from './timers/routes.ts';
+import { STATUS_API } from './status/routes.ts';
 import { TRANSACTION_API } from './transaction/routes.ts';
 import type { Feature, RouteRecord } from './route.ts';
 
@@ -42,6 +44,8 @@ export const FEATURES: readonly Feature[] = [
   EPHEMERAL_API,
   MAINTENANCE_API,
   QUOTAS_API,
+  STATUS_API,
+  ANALYTICS_API,
   CLUSTER_API,
   BACKUP_API,
   IDENTITY_API,

@@ -12,6 +12,7 @@ import { hostname } from 'node:os';
 import { isIP } from 'node:net';
 import type { AccessSettings } from '../auth/access-control.ts';
 import type { EncryptionSettings } from '../encryption/encryption.ts';
+import { SERIES_MAX_DEFAULT } from '../metrics/monitor.ts';
 import { readBrowserSettings } from './browser-settings.ts';
 import {
   readCluster,
@@ -94,6 +95,10 @@ export interface Config extends AccessSettings, EncryptionSettings, TlsSettings,
   readonly trustsTenantHeader: boolean;
   /** Warnings about the input of a request are refusals. */
   readonly isStrict: boolean;
+  /** Most queues, and most groups, with Prometheus series of their own. */
+  readonly metricsSeriesMax?: number;
+  /** Whether the gauges `nodejs_active_*_total` are served. */
+  readonly hasLegacyMetricNames?: boolean;
   readonly logLevel: LogLevel;
   readonly logJson: boolean;
 }
@@ -171,6 +176,7 @@ export function readConfig(variables: Environment): Config {
     ...readTls(environment, cluster !== undefined),
     ...readUpkeep(environment),
     ...readLogSettings(environment),
+    ...readMetrics(environment),
     clusterVersionMax: readClusterVersionMax(environment),
     ...readDiskMarks(environment),
     ...readRaftTimes(environment, cluster !== undefined),
@@ -179,6 +185,16 @@ export function readConfig(variables: Environment): Config {
     isStrict: readBoolean(environment, 'QUEEN_STRICT', false),
     logLevel: readChoice(environment, 'LOG_LEVEL', LOG_LEVELS, 'info'),
     logJson: readBoolean(environment, 'QUEEN_LOG_JSON', false),
+  };
+}
+
+function readMetrics(
+  environment: Environment,
+): Pick<Config, 'metricsSeriesMax' | 'hasLegacyMetricNames'> {
+  const series = { min: 0, max: 100_000, fallback: SERIES_MAX_DEFAULT };
+  return {
+    metricsSeriesMax: readInteger(environment, 'QUEEN_METRICS_MAX_SERIES', series),
+    hasLegacyMetricNames: readBoolean(environment, 'QUEEN_METRICS_LEGACY_NAMES', true),
   };
 }
 

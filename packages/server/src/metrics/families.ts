@@ -97,3 +97,29 @@ export function distribution(registry: Registry, { name, help, read }: Distribut
   // All that a registry needs of a metric.
   registry.registerMetric({ ...described, get, reset: () => {} } as unknown as Histogram);
 }
+
+/** The labels of one series. */
+export type Labels = Readonly<Record<string, string>>;
+
+type Series = readonly (readonly [labels: Labels, value: number])[];
+
+/** Series of one name whose labels vary. */
+interface SeriesFamily {
+  readonly name: string;
+  readonly help: string;
+  readonly type: 'counter' | 'gauge';
+  readonly read: () => Promise<Series>;
+}
+
+/**
+ * Adds series with labels that users choose. The metric classes of prom-client key a series by its
+ * labels joined with `,` and `:`, so names with those characters would overwrite each other.
+ */
+export function seriesFamily(registry: Registry, { name, help, type, read }: SeriesFamily): void {
+  const described = { name, help, type, aggregator: 'sum' };
+  const get = async (): Promise<object> => {
+    const values = (await read()).map(([labels, value]) => ({ labels, value }));
+    return { ...described, values };
+  };
+  registry.registerMetric({ ...described, get, reset: () => {} } as unknown as Gauge);
+}

@@ -7,8 +7,10 @@ import type { Edge } from '../edge.ts';
 import { addAccess } from './access.ts';
 import { addEphemeral } from './ephemeral.ts';
 import { counter, gauge, labelledCounter, labelledGauge } from './families.ts';
+import { addLatencies } from './latencies.ts';
 import { addLogUpkeep } from './log-upkeep.ts';
 import { addPopMode } from './pop-mode.ts';
+import { addQueues } from './queues.ts';
 import { addQuotas } from './quotas.ts';
 import { addTimers } from './timers.ts';
 
@@ -23,7 +25,9 @@ export function createRegistry(edge: Edge): Registry {
   addCheckpoints(registry, edge);
   addLogUpkeep(registry, edge.broker);
   addState(registry, edge);
-  addPopMode(registry, edge);
+  addQueues(registry, edge);
+  addLatencies(registry, edge.monitor.telemetry);
+  addPopMode(registry, edge, edge.monitor.seriesMax);
   addQuotas(registry, edge);
   addTimers(registry, edge);
   addEphemeral(registry, edge.allEphemeral);

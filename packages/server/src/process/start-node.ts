@@ -9,7 +9,6 @@ import type { DataDirectory } from '@queen-ts/storage';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
-import { collectDefaultMetrics } from 'prom-client';
 import { createApp } from '../app.ts';
 import { AccessControl } from '../auth/access-control.ts';
 import type { Config } from '../config/config.ts';
@@ -21,7 +20,9 @@ import { addClusterVersion } from '../metrics/cluster-version.ts';
 import { addDigests } from '../metrics/digests.ts';
 import { addDisk } from '../metrics/disk.ts';
 import { addForwarding } from '../metrics/forwarding.ts';
+import type { MonitoredNode } from '../metrics/monitor.ts';
 import { createRegistry } from '../metrics/registry.ts';
+import { addRuntime } from '../metrics/runtime.ts';
 import { openTls } from '../tls/node-tls.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { fitToFileLimit, readFileLimit } from './file-limit.ts';
@@ -156,7 +157,6 @@ async function serve(
   parts: NodeParts,
 ): Promise<RunningNode | undefined> {
   const { server, address, directory, disk, log, rng, signal, onFailure: crash } = parts;
-  const stop = (): Promise<void> => stopNode(config, member, parts);
   const { broker, admin } = member;
   const ephemeral = member.ephemeral.queues;
   const edge = createEdge({
@@ -170,14 +170,17 @@ async function serve(
     log,
     crash,
     accessControl: parts.accessControl,
+    monitored: monitoredNode(config, member, parts),
   });
+  const { recorder } = edge.monitor;
+  const stop = (): Promise<void> => stopNode(config, member, parts).finally(() => recorder.stop());
   const registry = createRegistry(edge);
   addDisk(registry, disk);
   parts.tls.addMetrics(registry);
   addClusterVersion(registry, member.admin);
   addForwarding(registry, member.forwards);
   addDigests(registry, member.digests);
-  if (!parts.isEmbedded) collectDefaultMetrics({ register: registry });
+  if (!parts.isEmbedded) addRuntime(registry, config.hasLegacyMetricNames);
   let stopped: Promise<void> | undefined;
   const giveUp = (): void => {
     stopped = stop();
@@ -207,9 +210,22 @@ async function serve(
   const { keyId, readKeyIds } = edge.encryption;
   if (keyId !== undefined) log.info({ keyId, readKeyIds }, 'encryption at rest is enabled');
   server.serve(createApp(edge, registry).fetch);
-  const halt = (cause: unknown): Promise<void> => haltNode(member, parts, cause);
+  recorder.start(parts.scheduler);
+  const halt = (cause: unknown): Promise<void> =>
+    haltNode(member, parts, cause).finally(() => recorder.stop());
   const { path: dataDirectory, isNew } = directory;
   return { address, certificate: parts.tls.client, dataDirectory, isNew, stop, halt };
+}
+
+function monitoredNode(config: Config, member: Member, parts: NodeParts): MonitoredNode {
+  const { address, port } = parts.address;
+  const { diskHighPercent, diskLowPercent, metricsSeriesMax: seriesMax } = config;
+  const security = {
+    isAuthenticated: config.jwt !== undefined,
+    hasTls: parts.tls.client !== undefined,
+  };
+  const host = { disk: parts.disk, diskHighPercent, diskLowPercent, address, port, ...security };
+  return { member, host, seriesMax };
 }
 
 async function stopNode(config: Config, member: Member, parts: NodeParts): Promise<void> {

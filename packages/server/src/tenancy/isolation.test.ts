@@ -12,6 +12,7 @@ import { engineEdge } from '../testing/engine-edge.ts';
 import {
   CASES,
   createOwnedData,
+  OVER_TIME,
   OWNED_QUEUES,
   OWNER_READS,
   SECRET,
@@ -78,7 +79,9 @@ function stable({ status, text }: { status: number; text: string }): string {
 
 test('every tenant-scoped route has a case', () => {
   const scoped = ROUTES.filter(({ scope }) => scope === 'tenant').map(({ id }) => id);
-  expect([...Object.keys(CASES), ...WITHOUT_DATA].toSorted()).toEqual(scoped.toSorted());
+  expect([...Object.keys(CASES), ...WITHOUT_DATA, ...OVER_TIME].toSorted()).toEqual(
+    scoped.toSorted(),
+  );
 });
 
 // The short suite takes the first two pairs.

@@ -76,7 +76,7 @@ export async function startMemoryNode(
   const { broker, admin } = member;
   const ephemeral = member.ephemeral.queues;
   const parts = { broker, admin, ephemeral, clock: time, rng, config, log, crash: onFailure };
-  const edge = createEdge(parts);
+  const edge = createEdge({ ...parts, monitored: { member, seriesMax: config.metricsSeriesMax } });
   const app = createApp(edge, createRegistry(edge));
   return {
     time,

@@ -63,6 +63,7 @@ export function memberSender(cluster: TestMembers, member: Member): Send {
       broker: member.broker,
       admin: member.admin,
       ephemeral: member.ephemeral.queues,
+      monitored: { member },
       clock: cluster.time,
       rng: new SeededRng(member.broker.status().nodeId + cluster.time.monotonicUs()),
       config,

@@ -88,6 +88,17 @@ export const OWNER_READS: readonly string[] = [
 /** Routes that are tenant-scoped and touch no data. */
 export const WITHOUT_DATA: readonly string[] = ['deleteUnnamedQueue', 'refreshStats'];
 
+/** Routes whose responses change as time passes. `api/analytics/analytics.test.ts` checks their isolation. */
+export const OVER_TIME: readonly string[] = [
+  'showStatus',
+  'showStatusAnalytics',
+  'showHistory',
+  'showQueueRates',
+  'listConsumers',
+  'showQueueOps',
+  'showQueueLag',
+];
+
 /** The requests for each route, by the route's id. */
 export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]>> = {
   push: [() => ['POST', '/push', { items: [NEW_ITEM] }]],
@@ -183,6 +194,9 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   listTimers: [get('/timers/orders'), get('/timers/orders?mode=count')],
   peekTimer: [get('/timers/orders/k')],
   cancelTimer: [remove('/timers/orders/k')],
+  listQueueStatus: [get('/status/queues')],
+  showQueueStatus: [get('/status/queues/orders')],
+  showDlqSignatures: [get('/analytics/dlq-signatures?queue=orders')],
   ephemeralPush: [
     post('/ephemeral/push', { queue: 'chat', partition: 'p0', messages: [{ payload: 1 }] }),
   ],

@@ -101,7 +101,8 @@ function fullRow(queue: QueueView): unknown {
   };
 }
 
-function partitionRow(partition: PartitionView): unknown {
+/** One partition of a queue. */
+export function partitionRow(partition: PartitionView): unknown {
   const messages: MessageCounts = partition.messages;
   return {
     id: partitionIdText(partition.number),

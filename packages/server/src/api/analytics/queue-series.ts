@@ -1,0 +1,108 @@
+// Queen MQ's series by queue and bucket: operations and lag.
+
+import { COUNT } from '@queen-ts/engine';
+import type { Edge } from '../../edge.ts';
+import { queryOf } from '../../http/control.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/paced-json.ts';
+import type { Backlog, MergedBucket } from '../../metrics/history/merge.ts';
+import {
+  gatherHistory,
+  instant,
+  readSelection,
+  readTimeRange,
+  rounded,
+  secondsOf,
+  showRange,
+} from './history-query.ts';
+import type { ClusterHistory, TimeRange } from './history-query.ts';
+
+type Cell = readonly [bucket: MergedBucket, queue: string];
+
+/** Shows what was done in each queue and bucket, oldest first. */
+export async function showQueueOps(edge: Edge, exchange: Exchange): Promise<Response> {
+  const { range, history, cells } = await gatherCells(edge, exchange);
+  const series = arrayPieces(cells, (cell) => opsRow(cell, range));
+  return pacedJson(
+    edge.clock,
+    objectPieces([
+      ...Object.entries(showRange(range)),
+      ['series', new Pieces(series)],
+      ['queues', [...new Set(cells.map(([, queue]) => queue))].sort()],
+      ['complete', history.complete],
+      ['nodesMissing', history.nodesMissing],
+    ]),
+  );
+}
+
+/** Shows the lag of each queue and bucket, newest first. The body is an array, so a header tells of gaps. */
+export async function showQueueLag(edge: Edge, exchange: Exchange): Promise<Response> {
+  const { range, history, cells } = await gatherCells(edge, exchange);
+  const { bucketMinutes } = showRange(range);
+  const newestFirst = cells.toSorted(([a], [b]) => b.startMs - a.startMs);
+  const rows = arrayPieces(newestFirst, ([bucket, queueName]) => ({
+    queueName,
+    popCount: bucket.activity(queueName)?.[COUNT.POPPED] ?? null,
+    ...showLag(bucket.backlog(queueName)),
+    bucketMinutes,
+    bucketTime: instant(bucket.startMs),
+  }));
+  const response = await pacedJson(edge.clock, rows);
+  if (history.complete) return response;
+  const headers = new Headers(response.headers);
+  headers.set('Queen-Incomplete', 'true');
+  return new Response(response.body, { headers });
+}
+
+/** The lag fields of Queen MQ's rows; null if no sample was recorded. */
+export function showLag(backlog: Backlog | undefined): {
+  readonly avgLagMs: number | null;
+  readonly maxLagMs: number | null;
+} {
+  if (backlog === undefined) return { avgLagMs: null, maxLagMs: null };
+  return { avgLagMs: Math.round(backlog.lagMs), maxLagMs: Math.round(backlog.lagMsMax) };
+}
+
+async function gatherCells(
+  edge: Edge,
+  exchange: Exchange,
+): Promise<{ range: TimeRange; history: ClusterHistory; cells: Cell[] }> {
+  const query = queryOf(exchange);
+  const selection = readSelection(edge, query);
+  const range = readTimeRange(edge, query);
+  const history = await gatherHistory(edge, range, { ...selection, isByQueue: true });
+  const cells = history.buckets.flatMap((bucket) =>
+    bucket.names.map((name): Cell => [bucket, name]),
+  );
+  return { range, history, cells };
+}
+
+function opsRow([bucket, queueName]: Cell, range: TimeRange): object {
+  const counts = bucket.activity(queueName);
+  const backlog = bucket.backlog(queueName);
+  const seconds = secondsOf(bucket.startMs, range);
+  const count = (column: number): number | null => counts?.[column] ?? null;
+  const rate = (column: number): number | null =>
+    counts === undefined ? null : rounded(counts[column]! / seconds);
+  return {
+    bucket: instant(bucket.startMs),
+    queueName,
+    pushRequests: count(COUNT.PUSH_REQUESTS),
+    pushMessages: count(COUNT.PUSHED),
+    popMessages: count(COUNT.POPPED),
+    popEmpty: count(COUNT.POP_EMPTY),
+    ackRequests: count(COUNT.ACK_REQUESTS),
+    ackSuccess: count(COUNT.ACKED),
+    ackFailed: count(COUNT.FAILED),
+    transactions: count(COUNT.TRANSACTIONS),
+    partitionsCreated: count(COUNT.PARTITIONS_CREATED),
+    partitionsDeleted: count(COUNT.PARTITIONS_DELETED),
+    partitionCount: null,
+    ...showLag(backlog),
+    pushPerSecond: rate(COUNT.PUSHED),
+    popPerSecond: rate(COUNT.POPPED),
+    ackPerSecond: rate(COUNT.ACKED),
+    emptyPerSecond: rate(COUNT.POP_EMPTY),
+    parkedCount: backlog === undefined ? null : Math.round(backlog.waiting),
+  };
+}

@@ -1,0 +1,196 @@
+// Rates and lag up to now, for charts and live views, and the consumers of each group.
+
+import { COUNT } from '@queen-ts/engine';
+import { QueryError } from '@queen-ts/protocol';
+import type { QueryReader } from '@queen-ts/protocol';
+import type { Edge } from '../../edge.ts';
+import { json } from '../../http/answers.ts';
+import { queryOf } from '../../http/control.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { queryPage } from '../../http/query-parameters.ts';
+import type { ConsumerQuery, ConsumerRow } from '../../metrics/consumer-report.ts';
+import { ACTIVITY_LAYOUT } from '../../metrics/history/columns.ts';
+import type { Backlog, MergedBucket } from '../../metrics/history/merge.ts';
+import { ALL } from '../../metrics/history/queue-history.ts';
+import { COARSE, combine, FINE, floorTo, zeros } from '../../metrics/history/timeline.ts';
+import type { Row } from '../../metrics/history/timeline.ts';
+import { isUnavailable } from '../../metrics/monitor.ts';
+import type { Reports } from '../../metrics/monitor.ts';
+import {
+  accessOf,
+  gatherHistory,
+  instant,
+  readQueueName,
+  readSelection,
+  rounded,
+  secondsOf,
+  wallMs,
+} from './history-query.ts';
+import type { TimeRange } from './history-query.ts';
+
+/** How far back each resolution reaches, in seconds. */
+export const FINE_SECONDS = 900;
+export const COARSE_SECONDS = 21_600;
+
+/** The page of the consumers route. */
+export const CONSUMER_PAGE = { limitDefault: 100, limitMax: 1000 } as const;
+
+/** A group with a backlog has no consumer once nothing has popped for this long. */
+const NO_CONSUMER_MS = 60_000;
+
+/** Shows evenly spaced points for all selected queues together. */
+export async function showHistory(edge: Edge, exchange: Exchange): Promise<Response> {
+  const query = queryOf(exchange);
+  const selection = readSelection(edge, query);
+  const seconds = readRangeSeconds(query, FINE_SECONDS, COARSE_SECONDS);
+  const range = rangeUpToNow(edge, seconds, readStepMs(query, seconds));
+  const { buckets, ...state } = await gatherHistory(edge, range, {
+    ...selection,
+    isByQueue: false,
+  });
+  const byStart = new Map(buckets.map((bucket) => [bucket.startMs, bucket]));
+  const points = [];
+  // A step that has only just begun has no meaningful rate.
+  for (let startMs = range.fromMs; startMs <= range.nowMs - 1000; startMs += range.bucketMs) {
+    const bucket = byStart.get(startMs);
+    points.push({
+      timestamp: instant(startMs),
+      ...showRates(bucket?.activity(ALL), secondsOf(startMs, range)),
+      ...showBacklog(bucket?.backlog(ALL)),
+    });
+  }
+  return json({ stepSeconds: range.bucketMs / 1000, ...state, points });
+}
+
+/** Shows the average rates of each queue, and how its backlog changed. */
+export async function showQueueRates(edge: Edge, exchange: Exchange): Promise<Response> {
+  const query = queryOf(exchange);
+  const selection = readSelection(edge, query);
+  const rangeSeconds = readRangeSeconds(query, 60, FINE_SECONDS);
+  const range = rangeUpToNow(edge, rangeSeconds, FINE.stepMs);
+  const { buckets, ...state } = await gatherHistory(edge, range, { ...selection, isByQueue: true });
+  const names = new Set(buckets.flatMap((bucket) => bucket.names));
+  const queues = Array.from(names, (queue) => queueRates(queue, buckets, range));
+  const load = (it: (typeof queues)[number]): number =>
+    (it.pushPerSecond ?? 0) + (it.popPerSecond ?? 0);
+  queues.sort((a, b) => load(b) - load(a) || (b.pending ?? 0) - (a.pending ?? 0));
+  return json({ rangeSeconds, ...state, queues });
+}
+
+/** Lists groups with their backlog and their consumers, as the leader sees them. */
+export async function listConsumers(edge: Edge, exchange: Exchange): Promise<Response> {
+  const query = queryOf(exchange);
+  const { total, rows, leadingMs } = await askLeader(edge, {
+    access: accessOf(edge),
+    queue: readQueueName(edge, query),
+    group: query.text('group') ?? '',
+    ...queryPage(query, CONSUMER_PAGE),
+  });
+  const nowMs = wallMs(edge);
+  const groups = rows.map((row) => {
+    const { queue, group, pending, processing, lastPopAgeMs } = row;
+    const isSeen = leadingMs !== null;
+    return {
+      queue,
+      group,
+      pending,
+      processing,
+      lagSeconds: rounded(row.lagSeconds),
+      waitingConsumers: isSeen ? row.waiting : null,
+      lastPopAt: isSeen && lastPopAgeMs !== null ? instant(nowMs - lastPopAgeMs) : null,
+      noConsumer: hasNoConsumer(row, leadingMs ?? 0),
+    };
+  });
+  const observedSeconds = leadingMs === null ? null : Math.floor(leadingMs / 1000);
+  return json({ total, observedSeconds, groups });
+}
+
+/** Without the leader, this node's state still tells the backlog. */
+async function askLeader(
+  { admin, monitor }: Edge,
+  query: ConsumerQuery,
+): Promise<Reports['consumers']['report']> {
+  const { leaderId, nodeId } = admin.view();
+  try {
+    if (leaderId !== 0 && leaderId !== nodeId)
+      return await monitor.ask(leaderId, 'consumers', query);
+  } catch (error) {
+    if (!isUnavailable(error)) throw error;
+  }
+  return monitor.report('consumers', query);
+}
+
+function hasNoConsumer(row: ConsumerRow, observedMs: number): boolean {
+  if (row.pending === 0 || row.processing > 0 || row.waiting > 0) return false;
+  // Every pop that finds a queue leaves a group there, so none has come at all.
+  if (row.group === null) return row.lagSeconds * 1000 >= NO_CONSUMER_MS;
+  return Math.min(observedMs, row.lastPopAgeMs ?? Infinity) >= NO_CONSUMER_MS;
+}
+
+function queueRates(queue: string, buckets: readonly MergedBucket[], range: TimeRange) {
+  const counts = zeros(ACTIVITY_LAYOUT);
+  let seconds = 0;
+  let first: Backlog | undefined;
+  let last: Backlog | undefined;
+  for (const bucket of buckets) {
+    last = bucket.backlog(queue) ?? last;
+    first ??= last;
+    const row = bucket.activity(queue);
+    if (row === undefined) continue;
+    combine(counts, row, ACTIVITY_LAYOUT.width);
+    seconds += Math.min(range.bucketMs, range.nowMs - bucket.startMs) / 1000;
+  }
+  const { pending, lagSeconds } = showBacklog(last);
+  return {
+    queue,
+    ...showRates(counts, Math.max(1, seconds)),
+    pending,
+    pendingChange: first && last ? Math.round(last.pending - first.pending) : null,
+    lagSeconds,
+  };
+}
+
+function showRates(counts: Row | undefined, seconds: number) {
+  const rate = (column: number): number | null =>
+    counts === undefined ? null : rounded(counts[column]! / seconds);
+  return {
+    pushPerSecond: rate(COUNT.PUSHED),
+    popPerSecond: rate(COUNT.POPPED),
+    ackPerSecond: rate(COUNT.ACKED),
+    failPerSecond: rate(COUNT.FAILED),
+    deadLettersPerSecond: rate(COUNT.DEAD_LETTERED),
+  };
+}
+
+function showBacklog(backlog: Backlog | undefined) {
+  const count = (name: keyof Backlog): number | null =>
+    backlog === undefined ? null : Math.round(backlog[name]);
+  return {
+    pending: count('pending'),
+    processing: count('processing'),
+    deadLetters: count('deadLetters'),
+    lagSeconds: backlog === undefined ? null : rounded(backlog.lagMsMax / 1000),
+    waitingConsumers: count('waiting'),
+  };
+}
+
+function rangeUpToNow(edge: Edge, seconds: number, bucketMs: number): TimeRange {
+  const nowMs = wallMs(edge);
+  const fromMs = Math.max(0, floorTo(nowMs - seconds * 1000, bucketMs));
+  return { fromMs, toMs: nowMs, bucketMs, nowMs };
+}
+
+function readRangeSeconds(query: QueryReader, fallback: number, max: number): number {
+  const seconds = query.int32('rangeSeconds') ?? fallback;
+  if (seconds >= 5 && seconds <= max) return seconds;
+  throw new QueryError(`query parameter rangeSeconds must be from 5 to ${max}, not ${seconds}`);
+}
+
+function readStepMs(query: QueryReader, rangeSeconds: number): number {
+  const unit = (rangeSeconds <= FINE_SECONDS ? FINE : COARSE).stepMs / 1000;
+  const seconds = query.int32('stepSeconds') ?? unit;
+  if (seconds >= unit && seconds <= 3600 && seconds % unit === 0) return seconds * 1000;
+  throw new QueryError(
+    `query parameter stepSeconds must be a multiple of ${unit} up to 3600 for a range of ${rangeSeconds} seconds, not ${seconds}`,
+  );
+}

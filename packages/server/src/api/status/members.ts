@@ -1,0 +1,115 @@
+// The facts of every member in one response. It needs no leader, and says what it could not learn.
+
+import type { MemberView, NodeId, NodeView } from '@queen-ts/cluster';
+import type { Edge } from '../../edge.ts';
+import { json } from '../../http/answers.ts';
+import { isUnavailable, REPORT_TIMEOUT_US } from '../../metrics/monitor.ts';
+import type { NodeFacts } from '../../metrics/node-facts.ts';
+import { stateOf } from '../../metrics/raft-view.ts';
+import { instant, rounded } from '../analytics/history-query.ts';
+
+/** What one member told; each part is absent if it did not. */
+interface Probe {
+  view?: NodeView;
+  facts?: NodeFacts;
+  clock?: { readonly skewMs: number; readonly roundTripMs: number };
+  error?: string;
+}
+
+/** Asks all members at once. */
+export async function showMembers(edge: Edge): Promise<Response> {
+  const own = edge.admin.view();
+  const probes = await Promise.all(own.members.map(({ nodeId }) => probe(edge, nodeId)));
+  // Only the leader knows how far the others are. A deposed one may not have heard of its successor.
+  const [leader] = probes
+    .flatMap(({ view }) => (view?.role === 'leader' ? [view] : []))
+    .sort((a, b) => b.term - a.term);
+  const nodesMissing = own.members
+    .filter((_, i) => probes[i]!.error !== undefined)
+    .map(({ nodeId }) => nodeId);
+  return json({
+    clusterId: own.clusterId,
+    clusterVersion: own.clusterVersion,
+    leaderId: own.leaderId,
+    term: own.term,
+    self: own.nodeId,
+    complete: nodesMissing.length === 0,
+    nodesMissing,
+    members: own.members.map((member, i) => ({
+      local: member.nodeId === own.nodeId,
+      ...showMember(member, probes[i]!),
+      ...showProgress(member.nodeId, leader),
+      ...showFacts(probes[i]!),
+    })),
+  });
+}
+
+async function probe(edge: Edge, nodeId: number): Promise<Probe> {
+  const { admin, clock, monitor } = edge;
+  const result: Probe = {};
+  try {
+    result.view = await admin.viewOf(nodeId as NodeId, clock.monotonicUs() + REPORT_TIMEOUT_US);
+    // A call of its own, so that reading the facts does not count as skew.
+    const sentMs = clock.wallUs() / 1000;
+    const sentUs = clock.monotonicUs();
+    const wallMs = await monitor.ask(nodeId, 'clock', {});
+    const roundTripMs = (clock.monotonicUs() - sentUs) / 1000;
+    const isLocal = nodeId === admin.view().nodeId;
+    result.clock = isLocal
+      ? { skewMs: 0, roundTripMs: 0 }
+      : { skewMs: Math.round(wallMs - sentMs - roundTripMs / 2), roundTripMs };
+    result.facts = await monitor.ask(nodeId, 'facts', {});
+  } catch (error) {
+    if (!isUnavailable(error)) throw error;
+    result.error = error.message;
+  }
+  return result;
+}
+
+function showMember(member: MemberView, { view, error }: Probe): object {
+  return {
+    nodeId: member.nodeId,
+    role: member.role,
+    state: view === undefined ? 'unreachable' : stateOf(view),
+    reachable: view !== undefined,
+    error: error ?? null,
+    raftAddr: member.raft,
+    httpAddr: member.http,
+    supportedVersion: member.supportedVersion,
+    ...(view === undefined
+      ? {
+          hostname: null,
+          version: null,
+          clusterVersion: null,
+          uptimeSeconds: null,
+          appliedIndex: null,
+        }
+      : {
+          hostname: view.hostname,
+          version: view.version,
+          clusterVersion: view.clusterVersion,
+          uptimeSeconds: view.uptimeSeconds,
+          appliedIndex: view.appliedIndex,
+        }),
+  };
+}
+
+function showProgress(nodeId: number, leader: NodeView | undefined): object {
+  const seen = leader?.members.find((member) => member.nodeId === nodeId);
+  if (leader === undefined || seen === undefined) return { lagEntries: null, heartbeatAgeMs: null };
+  const { matchIndex, heardAgeMs } = seen;
+  return {
+    lagEntries: matchIndex === null ? null : Math.max(0, leader.lastIndex - matchIndex),
+    heartbeatAgeMs: Number.isFinite(heardAgeMs) ? heardAgeMs : null,
+  };
+}
+
+function showFacts({ facts, clock }: Probe): object {
+  if (facts === undefined || clock === undefined) {
+    const times = { wallClock: null, clockSkewMs: null, roundTripMs: null };
+    return { ...times, disk: null, openFiles: null, memory: null, exposure: null };
+  }
+  const { wallMs, disk, openFiles, memory, exposure } = facts;
+  const times = { clockSkewMs: clock.skewMs, roundTripMs: rounded(clock.roundTripMs) };
+  return { wallClock: instant(wallMs), ...times, disk, openFiles, memory, exposure };
+}

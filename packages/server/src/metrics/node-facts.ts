@@ -1,0 +1,89 @@
+// What an operator asks about one process: clock, disk, open files, memory and exposure.
+
+import type { Clock } from '@queen-ts/base';
+import { opendir, readFile } from 'node:fs/promises';
+import { totalmem } from 'node:os';
+import { usedPart } from '../disk/disk-watch.ts';
+import type { DiskWatch } from '../disk/disk-watch.ts';
+import { isLoopback } from '../process/banner.ts';
+
+/** The disk and the port of a node. One that runs in memory has neither. */
+export interface NodeHost {
+  readonly disk: Pick<DiskWatch, 'room' | 'gate'>;
+  /** The used percentages at which pushes are refused, and accepted again. */
+  readonly diskHighPercent: number;
+  readonly diskLowPercent: number;
+  readonly address: string;
+  readonly port: number;
+  readonly isAuthenticated: boolean;
+  readonly hasTls: boolean;
+}
+
+/** The facts of one node, as the members route shows them. */
+export interface NodeFacts {
+  readonly wallMs: number;
+  readonly disk: {
+    readonly usedBytes: number;
+    readonly freeBytes: number;
+    readonly usedRatio: number;
+    readonly highWatermark: number;
+    readonly lowWatermark: number;
+    readonly full: boolean;
+  } | null;
+  readonly openFiles: { readonly used: number; readonly limit: number } | null;
+  readonly memory: {
+    readonly rssBytes: number;
+    readonly heapUsedBytes: number;
+    readonly limitBytes: number;
+  };
+  readonly exposure: {
+    readonly address: string;
+    readonly authenticated: boolean;
+    readonly tls: boolean;
+    readonly open: boolean;
+  } | null;
+}
+
+/** Reads the facts now. */
+export async function readNodeFacts(clock: Clock, host: NodeHost | undefined): Promise<NodeFacts> {
+  const openFiles = host === undefined ? null : await readOpenFiles();
+  const { rss, heapUsed } = process.memoryUsage();
+  // Without a container limit this is 0 or absurdly large.
+  const limitBytes = Math.min(process.constrainedMemory() || Infinity, totalmem());
+  return {
+    wallMs: Math.floor(clock.wallUs() / 1000),
+    disk: host === undefined ? null : diskOf(host),
+    openFiles,
+    memory: { rssBytes: rss, heapUsedBytes: heapUsed, limitBytes },
+    exposure: host === undefined ? null : exposureOf(host),
+  };
+}
+
+function diskOf({ disk, diskHighPercent, diskLowPercent }: NodeHost): NodeFacts['disk'] {
+  return {
+    ...disk.room,
+    usedRatio: usedPart(disk.room),
+    highWatermark: diskHighPercent / 100,
+    lowWatermark: diskLowPercent / 100,
+    full: disk.gate.isClosed,
+  };
+}
+
+function exposureOf({ address, isAuthenticated, hasTls }: NodeHost): NodeFacts['exposure'] {
+  const open = !isAuthenticated && !isLoopback(address);
+  return { address, authenticated: isAuthenticated, tls: hasTls, open };
+}
+
+/** Null where the system does not tell: only Linux does. */
+async function readOpenFiles(): Promise<NodeFacts['openFiles']> {
+  try {
+    const limit = /^Max open files +(\d+)/m.exec(await readFile('/proc/self/limits', 'utf8'))?.[1];
+    if (limit === undefined) return null;
+    // The listing itself takes one.
+    let used = -1;
+    for await (const _ of await opendir('/proc/self/fd', { bufferSize: 1024 })) used += 1;
+    return { used, limit: Number(limit) };
+  } catch {
+    return null;
+  }
+}

@@ -1,0 +1,13 @@
+// The process metrics of prom-client: CPU, memory, open files, event loop and garbage collection.
+
+import { collectDefaultMetrics } from 'prom-client';
+import type { Registry } from 'prom-client';
+
+/** Gauges, although Prometheus reserves `_total` for counters. Each is the sum of the family without it. */
+const MISNAMED = ['handles', 'requests', 'resources'].map((it) => `nodejs_active_${it}_total`);
+
+/** Adds the families. The misnamed ones are released, so they go only on request. */
+export function addRuntime(registry: Registry, hasLegacyNames = true): void {
+  collectDefaultMetrics({ register: registry });
+  if (!hasLegacyNames) for (const name of MISNAMED) registry.removeSingleMetric(name);
+}
