@@ -4,6 +4,23 @@ import { invalidArgument, QueenError } from './errors.ts';
 import type { HttpClient } from './http/http-client.ts';
 import { api, queryString } from './http/paths.ts';
 import type { Query } from './http/paths.ts';
+import type {
+  ClusterMembers,
+  ConsumerList,
+  DlqSignatures,
+  History,
+  QueueLag,
+  QueueOps,
+  QueueRates,
+  QueueSelection,
+  QueueStats,
+  QueueStatus,
+  StatusAnalytics,
+  StatusSummary,
+  SystemMetrics,
+  TimeRange,
+  WorkerMetrics,
+} from './monitoring-types.ts';
 import type { TimerListOptions, TimerQueuePage } from './timer.ts';
 
 /** A response body. The broker's OpenAPI document describes its fields. */
@@ -116,19 +133,19 @@ export class Admin {
     return this.#http.get(api`/traces/${partitionId}/${transactionId}`);
   }
 
-  async getStatus(params?: Query): Promise<AdminBody> {
+  async getStatus(params?: Query & QueueSelection & TimeRange): Promise<StatusSummary> {
     return this.#http.get(api`/status` + queryString(params));
   }
 
-  async getQueueStats(params?: Query): Promise<AdminBody> {
+  async getQueueStats(params?: Query): Promise<QueueStats> {
     return this.#http.get(api`/status/queues` + queryString(params));
   }
 
-  async getQueueDetail(queue: string, params?: Query): Promise<AdminBody> {
+  async getQueueDetail(queue: string, params?: Query): Promise<QueueStatus> {
     return this.#http.get(api`/status/queues/${queue}` + queryString(params));
   }
 
-  async getAnalytics(params?: Query): Promise<AdminBody> {
+  async getAnalytics(params?: Query & QueueSelection & TimeRange): Promise<StatusAnalytics> {
     return this.#http.get(api`/status/analytics` + queryString(params));
   }
 
@@ -172,11 +189,11 @@ export class Admin {
     return this.#http.send({ method: 'POST', path: api`/stats/refresh`, repeat: 'safe' });
   }
 
-  async getSystemMetrics(params?: Query): Promise<AdminBody> {
+  async getSystemMetrics(params?: Query & TimeRange): Promise<SystemMetrics> {
     return this.#http.get(api`/analytics/system-metrics` + queryString(params));
   }
 
-  async getWorkerMetrics(params?: Query): Promise<AdminBody> {
+  async getWorkerMetrics(params?: Query & TimeRange): Promise<WorkerMetrics> {
     return this.#http.get(api`/analytics/worker-metrics` + queryString(params));
   }
 
@@ -202,6 +219,66 @@ export class Admin {
   /** What the broker reads from the token. Rejects with status 401 if it needs one and has no valid one. */
   async getCaller(): Promise<Caller> {
     return this.#http.get('/auth/me');
+  }
+
+  /** The facts of every member. It works without a leader, and lists members that are down. */
+  async getMembers(): Promise<ClusterMembers> {
+    return this.#http.get(api`/status/members`);
+  }
+
+  /** Rates and lag up to now: in steps of 5 s for 15 minutes (the default), or of 1 minute for 6 hours. */
+  async getHistory(
+    params?: QueueSelection & { rangeSeconds?: number; stepSeconds?: number },
+  ): Promise<History> {
+    return this.#http.get(api`/analytics/history` + queryString(params));
+  }
+
+  /** The average rates of each queue over the last `rangeSeconds` (default 60, at most 900). */
+  async getQueueRates(params?: QueueSelection & { rangeSeconds?: number }): Promise<QueueRates> {
+    return this.#http.get(api`/analytics/queue-rates` + queryString(params));
+  }
+
+  /** Groups with their lag, their waiting consumers and their last pop. */
+  async getConsumers(params?: {
+    queue?: string | undefined;
+    group?: string | undefined;
+    limit?: number;
+    offset?: number;
+  }): Promise<ConsumerList> {
+    return this.#http.get(api`/analytics/consumers` + queryString(params));
+  }
+
+  async getQueueOps(params?: QueueSelection & TimeRange): Promise<QueueOps> {
+    return this.#http.get(api`/analytics/queue-ops` + queryString(params));
+  }
+
+  async getQueueLag(params?: QueueSelection & TimeRange): Promise<QueueLag[]> {
+    return this.#http.get(api`/analytics/queue-lag` + queryString(params));
+  }
+
+  /** Groups the newest `limit` dead letters (default 200, at most 1000) by their error. */
+  async getDlqSignatures(
+    queue: string,
+    { group, limit }: { group?: string | undefined; limit?: number } = {},
+  ): Promise<DlqSignatures> {
+    const query = queryString({ queue, consumerGroup: group, limit });
+    return this.#http.get(api`/analytics/dlq-signatures` + query);
+  }
+
+  async getBuffers(): Promise<AdminBody & { pending: number }> {
+    return this.#http.get(api`/status/buffers`);
+  }
+
+  async getSharedState(): Promise<
+    AdminBody & Record<'appliedIndex' | 'durableIndex' | 'queues', number>
+  > {
+    return this.#http.get(api`/system/shared-state`);
+  }
+
+  async getNodeStatus(): Promise<
+    AdminBody & { nodeId: number; hostname: string; version: string; uptimeSeconds: number }
+  > {
+    return this.#http.get('/status');
   }
 
   async health(): Promise<AdminBody> {

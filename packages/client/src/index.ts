@@ -46,6 +46,28 @@ export type {
 export type { GroupMode, ModeChange, ModeState, PopModeOptions } from './group-mode.ts';
 export type { Fetch } from './http/fetch-transport.ts';
 export type { Logger } from './log.ts';
+export type {
+  ClusterMembers,
+  Completeness,
+  ConsumerList,
+  DlqSignatures,
+  GroupConsumers,
+  History,
+  HistoryPoint,
+  MemberFacts,
+  QueueLag,
+  QueueOps,
+  QueueRate,
+  QueueRates,
+  QueueSelection,
+  QueueStats,
+  QueueStatus,
+  StatusAnalytics,
+  StatusSummary,
+  SystemMetrics,
+  TimeRange,
+  WorkerMetrics,
+} from './monitoring-types.ts';
 export type { Operation } from './operation.ts';
 export type { QueenOptions } from './options.ts';
 export type { ChangedPartitions, FetchedPartition, FetchOptions } from './partition-reads.ts';
