@@ -1,14 +1,14 @@
 // Replay: a copy of the message goes to the tail of its destination and the dead letter is removed,
 // in one entry. The copy's transaction id is `dlq:<id>`, so a repeated replay is a duplicate.
 
-import { assert, encodeUtf8, formatUuid, hash128 } from '@queen-ts/base';
-import { EFFECT, ID_WORDS, joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
-import type { PushCommand } from '@queen-ts/protocol';
+import { encodeUtf8, formatUuid } from '@queen-ts/base';
+import { EFFECT, joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import { reserveNewest } from '../dead-letters/pass-reserved.ts';
 import { RUN_BYTES } from '../dead-letters/reservations.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { planPush } from '../plan/push.ts';
 import { encryptionRequired } from '../plan/sealing.ts';
+import { singlePush } from '../plan/single-push.ts';
 import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
 import { refuseOverBudget } from '../state-tables/budget.ts';
 import { deadLetterRow } from './dead-letter-id.ts';
@@ -35,8 +35,17 @@ export function planReplayDeadLetter(
   if (refusal !== undefined) return refusal;
   // What a dead letter holds sealed is bound to where it came from: its copy must be sealed anew.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
-  const payload = joinContent({ ...record, payload: command.payload ?? record.payload });
-  const push = planPush(context, copyOf(context, command, { queue, partition, payload }));
+  const content = joinContent({ ...record, payload: command.payload ?? record.payload });
+  const copy = singlePush(state, {
+    queue,
+    partition,
+    transactionId: `dlq:${formatUuid(command.id)}`,
+    content,
+    messageId: command.messageId,
+    producerSub: null,
+    sealing: command.sealing ?? SEALING.NONE,
+  });
+  const push = planPush(context, copy);
   if (push.kind === 'refused') return push;
   const isMoved = push.statuses[0] === PUSH_STATUS.QUEUED;
   if (isMoved) context.emit({ kind: EFFECT.DEAD_LETTER_DELETE, deadLetter: number });
@@ -61,38 +70,6 @@ function refuseReservation(context: PlanContext, isSameQueue: boolean): Refused 
   if (isSameQueue) return refuseOverBudget(context, RUN_BYTES);
   const message = 'onlyFailedGroup needs the queue of that group: omit it or the destination queue';
   return { kind: 'refused', code: 'bad_request', message };
-}
-
-/** A push of one message, as the edge would have prepared it. */
-function copyOf(
-  context: PlanContext,
-  command: ReplayDeadLetterCommand,
-  to: { readonly queue: string; readonly partition: string; readonly payload: Uint8Array },
-): PushCommand {
-  const { identity } = context.state;
-  assert(identity !== undefined, 'a dead letter before the genesis');
-  const id = encodeUtf8(`dlq:${formatUuid(command.id)}`);
-  const name = encodeUtf8(to.partition);
-  const text = new Uint8Array(id.length + name.length);
-  text.set(id);
-  text.set(name, id.length);
-  const txnHashes = new Uint32Array(ID_WORDS);
-  hash128(identity.hashKey, id, 0, id.length, txnHashes, 0);
-  return {
-    kind: 'push',
-    itemCount: 1,
-    queues: [to.queue],
-    body: to.payload,
-    text,
-    // Columns in the order of PUSH_ITEM and PUSH_GROUP.
-    itemColumns: Uint32Array.of(0, id.length, 0, to.payload.length, 0),
-    txnHashes,
-    groupColumns: Uint32Array.of(0, id.length, name.length, 0, 1),
-    order: Uint32Array.of(0),
-    idBase: command.messageId,
-    producerSub: null,
-    sealings: Uint8Array.of(command.sealing ?? SEALING.NONE),
-  };
 }
 
 function gone({ id }: ReplayDeadLetterCommand): ReplayDeadLetterOutcome {
