@@ -61,8 +61,8 @@ test('deliveries, expired windows, dead letters put off, and exits, by group', a
     `queen_pop_settled_total{${of},exit="acked",reason=""} 1`,
     `queen_pop_settled_total{${of},exit="dead_lettered",reason="max_deliveries"} 1`,
   ]);
-  // One read serves all families of pop mode; the other one is for quotas.
-  expect(edge.broker.reads).toHaveLength(reads + 2);
+  // One read serves all families of pop mode; the others are for timers and quotas.
+  expect(edge.broker.reads).toHaveLength(reads + 3);
 });
 
 test('what workers have, what waits, renewals, and pops that a limit leaves empty', async () => {

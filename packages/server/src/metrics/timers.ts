@@ -14,13 +14,18 @@ const READ_TIMEOUT_MS = 2000;
 /** Adds the pending timers, their lateness, and the attempts to fire that this node made as the leader. */
 export function addTimers(registry: Registry, edge: Edge): void {
   const registers = [registry];
+  /** The families of one scrape share it. */
+  let reading: Promise<TimerTotals> | undefined;
   const read = async (show: (totals: TimerTotals) => void): Promise<void> => {
     const options = { deadlineUs: deadlineIn(edge, READ_TIMEOUT_MS), from: 'node' } as const;
     try {
-      show(await edge.broker.read(readTimerTotals, options));
+      reading ??= edge.broker.read(readTimerTotals, options);
+      show(await reading);
     } catch (error) {
       // A node that cannot read now must still be scraped.
       if (!(error instanceof BrokerError)) throw error;
+    } finally {
+      reading = undefined;
     }
   };
   new Gauge({
