@@ -29,7 +29,7 @@ export function formatTimestampMs(us: number): string {
 
 /** Writes {@link TIMESTAMP_US_SIZE} ASCII bytes at `out[at]`. */
 export function writeTimestampUs(us: number, out: Uint8Array, at: number): void {
-  assert(Number.isSafeInteger(us), () => `timestamp ${us} us`);
+  if (!Number.isSafeInteger(us)) assert(false, `timestamp ${us} us`);
   const seconds = Math.floor(us / US_PER_SECOND);
   const days = Math.floor(seconds / SECONDS_PER_DAY);
   const secondOfDay = seconds - days * SECONDS_PER_DAY;

@@ -15,7 +15,7 @@ const OPENING_COST_BYTES = 1024;
 const LINK_READ_COST_BYTES = 32 * 1024;
 
 interface KeptBlock {
-  readonly key: string;
+  readonly key: number;
   readonly address: BlockAddress;
   readonly costBytes: number;
   readonly block: BlockReader;
@@ -25,8 +25,8 @@ interface KeptBlock {
 export class OpenBlocks {
   readonly #payload: PayloadReader;
   readonly #index: BlockIndex;
-  /** By the place of the block, in the order of use. */
-  #kept = new Map<string, KeptBlock>();
+  /** By a hash of the place of the block, in the order of use. */
+  #kept = new Map<number, KeptBlock>();
   #keptBytes = 0;
   /** The block that was used last. */
   #newest: KeptBlock | undefined = undefined;
@@ -68,14 +68,11 @@ export class OpenBlocks {
 
   /** Reads a block, or gives the one that is open. Throws CodecError when it is damaged. */
   open(address: BlockAddress): BlockReader {
-    const { entryIndex, blockStart } = address;
-    const newest = this.#newest;
-    if (newest?.address.entryIndex === entryIndex && newest.address.blockStart === blockStart) {
-      return newest.block;
-    }
-    const key = `${entryIndex}:${blockStart}`;
+    if (isAt(this.#newest, address)) return this.#newest.block;
+    // A small integer: building a text costs more than opening a small block.
+    const key = (Math.imul(address.entryIndex, 0x9e3779b1) + address.blockStart) & 0x3fffffff;
     const known = this.#kept.get(key);
-    if (known !== undefined) {
+    if (isAt(known, address)) {
       this.#touch(known);
       return known.block;
     }
@@ -93,13 +90,21 @@ export class OpenBlocks {
   }
 
   #keep(kept: KeptBlock): void {
+    this.#keptBytes += kept.costBytes - (this.#kept.get(kept.key)?.costBytes ?? 0);
     this.#kept.set(kept.key, kept);
-    this.#keptBytes += kept.costBytes;
     this.#newest = kept;
+    if (this.#keptBytes <= KEPT_BYTES_MAX) return;
     for (const oldest of this.#kept.values()) {
       if (this.#keptBytes <= KEPT_BYTES_MAX || oldest === kept) return;
       this.#kept.delete(oldest.key);
       this.#keptBytes -= oldest.costBytes;
     }
   }
+}
+
+function isAt(kept: KeptBlock | undefined, address: BlockAddress): kept is KeptBlock {
+  return (
+    kept?.address.entryIndex === address.entryIndex &&
+    kept.address.blockStart === address.blockStart
+  );
 }

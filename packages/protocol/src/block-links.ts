@@ -15,6 +15,7 @@
 import { ByteReader, CodecError, putVarint } from '@queen-ts/base';
 import { BLOCK_FORMAT_VERSION, BLOCK_HEADER_SIZE } from './block.ts';
 import type { PayloadReader } from './block.ts';
+import { f64At, u32At } from './little-endian.ts';
 
 /** Blocks that one block lists at most, and blocks from one page to the next. */
 export const BLOCK_LINKS_MAX = 32;
@@ -164,15 +165,14 @@ function openLinks(
   record: BlockRecord,
 ): ByteReader | undefined {
   const head = readHead(payloads, record, Math.min(record.blockSize, FIRST_READ_SIZE));
-  const view = new DataView(head.buffer, head.byteOffset, head.byteLength);
   const isExpected =
     head[0] === BLOCK_FORMAT_VERSION &&
-    view.getUint32(4, true) === record.count &&
-    view.getUint32(8, true) === partition &&
-    view.getFloat64(16, true) === record.baseOffset &&
-    view.getFloat64(24, true) === record.createdUs;
+    u32At(head, 4) === record.count &&
+    u32At(head, 8) === partition &&
+    f64At(head, 16) === record.baseOffset &&
+    f64At(head, 24) === record.createdUs;
   if (!isExpected) throw linkError(partition, record, 'leads to another block');
-  const size = view.getUint32(12, true);
+  const size = u32At(head, 12);
   if (size === 0) return undefined;
   const end = BLOCK_HEADER_SIZE + size;
   if (end > record.blockSize) throw linkError(partition, record, 'leads to links beyond its end');
@@ -199,8 +199,7 @@ function readRecords(reader: ByteReader, block: LinkedBlock, count: number): Blo
     const messages = reader.varint();
     const createdUs = after.createdUs - reader.varint();
     const baseOffset = after.baseOffset - messages;
-    const place = { entryIndex, blockStart, blockSize, createdUs };
-    const record = { baseOffset, count: messages, ...place };
+    const record = { baseOffset, count: messages, entryIndex, blockStart, blockSize, createdUs };
     records.push(record);
     after = record;
   }

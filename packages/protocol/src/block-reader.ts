@@ -1,7 +1,7 @@
 // Reads append blocks (`block.ts`) through a PayloadReader: header and tables first, then only the
 // frames that are wanted. Small blocks are read at once.
 
-import { CodecError, decodeUtf8, idPlus, readIdBytes, writeIdWords } from '@queen-ts/base';
+import { CodecError, decodeUtf8, idPlus, readIdBytes } from '@queen-ts/base';
 import {
   BLOCK_FLAG,
   BLOCK_FORMAT_VERSION,
@@ -13,6 +13,7 @@ import {
 import type { PayloadReader } from './block.ts';
 import { MINTED_TXN } from './commands.ts';
 import type { Id128 } from './ids.ts';
+import { f64At, u32At } from './little-endian.ts';
 import type { BlockSpan } from './outcomes.ts';
 
 /** Where a block lies in the log. */
@@ -20,6 +21,10 @@ export type BlockAddress = Pick<BlockSpan, 'entryIndex' | 'blockStart' | 'blockS
 
 /** Blocks up to this size are read in one piece: no larger than a chunk of the log store. */
 const WHOLE_READ_SIZE_MAX = 64 * 1024;
+
+const MESSAGE_ID_AT = 32;
+
+const NO_BYTES = new Uint8Array(0);
 
 const KNOWN_FLAGS = BLOCK_FLAG.ALL_MINTED | BLOCK_FLAG.HAS_TRACE_IDS | BLOCK_FLAG.ENCRYPTED;
 
@@ -70,10 +75,8 @@ export class BlockReader {
 
   readonly #payloads: PayloadReader;
   readonly #address: BlockAddress;
-  readonly #messageId: Id128;
   /** The block up to its frames at least, from its first byte. */
   readonly #tables: Uint8Array;
-  readonly #view: DataView;
   readonly #keysStart: number;
   readonly #frameTableStart: number;
   readonly #traceIdsStart: number;
@@ -82,7 +85,7 @@ export class BlockReader {
   #knownOrdinal = 0;
   #knownStart: number;
   /** Frames that were read ahead, and where they start. */
-  #ahead: Uint8Array = new Uint8Array(0);
+  #ahead: Uint8Array = NO_BYTES;
   #aheadStart = 0;
 
   constructor(payloads: PayloadReader, address: BlockAddress) {
@@ -92,30 +95,29 @@ export class BlockReader {
     check(blockSize >= BLOCK_HEADER_SIZE, address, 'is smaller than a header');
     const isWhole = blockSize <= WHOLE_READ_SIZE_MAX;
     const head = this.#read(0, isWhole ? blockSize : BLOCK_HEADER_SIZE);
-    const view = viewOf(head);
-    check(
-      head[0] === BLOCK_FORMAT_VERSION,
-      address,
-      () => `has format version ${head[0]}, this program reads ${BLOCK_FORMAT_VERSION} only`,
-    );
+    if (head[0] !== BLOCK_FORMAT_VERSION) {
+      throw damage(
+        address,
+        `has format version ${head[0]}, this program reads ${BLOCK_FORMAT_VERSION} only`,
+      );
+    }
     this.flags = head[1]!;
-    check((this.flags & ~KNOWN_FLAGS) === 0, address, () => `has unknown flags ${this.flags}`);
-    const subSize = view.getUint16(2, true);
-    this.count = view.getUint32(4, true);
+    if ((this.flags & ~KNOWN_FLAGS) !== 0) throw damage(address, `has unknown flags ${this.flags}`);
+    const subSize = u32At(head, 0) >>> 16;
+    this.count = u32At(head, 4);
     check(this.count >= 1, address, 'holds no message');
-    this.partitionNumber = view.getUint32(8, true);
-    this.baseOffset = view.getFloat64(16, true);
-    this.createdUs = view.getFloat64(24, true);
+    this.partitionNumber = u32At(head, 8);
+    this.baseOffset = f64At(head, 16);
+    this.createdUs = f64At(head, 24);
     check(
       Number.isSafeInteger(this.baseOffset) && Number.isSafeInteger(this.createdUs),
       address,
       'has an offset or a time that is not an integer',
     );
-    this.#messageId = readIdBytes(head, 32);
     const keysSize = this.flags & BLOCK_FLAG.ALL_MINTED ? 0 : this.count * BLOCK_KEY_SIZE;
     const traceIdsSize =
       this.flags & BLOCK_FLAG.HAS_TRACE_IDS ? this.count * BLOCK_TRACE_ID_SIZE : 0;
-    this.#keysStart = BLOCK_HEADER_SIZE + view.getUint32(12, true);
+    this.#keysStart = BLOCK_HEADER_SIZE + u32At(head, 12);
     this.#frameTableStart = this.#keysStart + keysSize;
     this.#traceIdsStart = this.#frameTableStart + this.count * BLOCK_FRAME_SIZE;
     const subStart = this.#traceIdsStart + traceIdsSize;
@@ -123,7 +125,6 @@ export class BlockReader {
     this.#knownStart = this.#framesStart;
     check(this.#framesStart <= blockSize, address, 'has tables larger than itself');
     this.#tables = isWhole ? head : this.#read(0, this.#framesStart);
-    this.#view = isWhole ? view : viewOf(this.#tables);
     this.producerSub = this.#readSub(subStart);
   }
 
@@ -134,31 +135,38 @@ export class BlockReader {
 
   /** Id of a message. */
   messageId(ordinal: number): Id128 {
-    return idPlus(this.#messageId, ordinal);
+    return idPlus(readIdBytes(this.#tables, MESSAGE_ID_AT), ordinal);
   }
 
   /** Stores the id of a message as four words at `out[at]`. */
   writeMessageId(ordinal: number, out: Uint32Array, at: number): void {
-    writeIdWords(this.#messageId, out, at);
+    const tables = this.#tables;
+    for (let word = 0, from = MESSAGE_ID_AT; word < 4; word++, from += 4) {
+      out[at + word] =
+        (tables[from]! << 24) |
+        (tables[from + 1]! << 16) |
+        (tables[from + 2]! << 8) |
+        tables[from + 3]!;
+    }
     out[at + 3]! += ordinal;
   }
 
   /** True when the message has a client's transaction id and not its message id for one. */
   hasTransactionId(ordinal: number): boolean {
     const row = this.#frameTableStart + ordinal * BLOCK_FRAME_SIZE;
-    return this.#view.getUint32(row, true) !== MINTED_TXN;
+    return u32At(this.#tables, row) !== MINTED_TXN;
   }
 
   /** True when the message has a client's transaction id whose keyed hash is at `words[at]`. */
   keyEquals(ordinal: number, words: Uint32Array, at: number): boolean {
     if (this.flags & BLOCK_FLAG.ALL_MINTED) return false;
-    const view = this.#view;
+    const tables = this.#tables;
     const from = this.#keysStart + ordinal * BLOCK_KEY_SIZE;
     return (
-      view.getUint32(from, true) === words[at] &&
-      view.getUint32(from + 4, true) === words[at + 1] &&
-      view.getUint32(from + 8, true) === words[at + 2] &&
-      view.getUint32(from + 12, true) === words[at + 3] &&
+      u32At(tables, from) === words[at] &&
+      u32At(tables, from + 4) === words[at + 1] &&
+      u32At(tables, from + 8) === words[at + 2] &&
+      u32At(tables, from + 12) === words[at + 3] &&
       this.hasTransactionId(ordinal)
     );
   }
@@ -168,7 +176,7 @@ export class BlockReader {
     const isAllMinted = (this.flags & BLOCK_FLAG.ALL_MINTED) !== 0;
     const from = this.#keysStart + ordinal * BLOCK_KEY_SIZE;
     for (let word = 0; word < 4; word++) {
-      out[at + word] = isAllMinted ? 0 : this.#view.getUint32(from + word * 4, true);
+      out[at + word] = isAllMinted ? 0 : u32At(this.#tables, from + word * 4);
     }
   }
 
@@ -182,8 +190,8 @@ export class BlockReader {
   /** Size of a message's frame in bytes: its transaction id and its payload. */
   frameSize(ordinal: number): number {
     const row = this.#frameTableStart + ordinal * BLOCK_FRAME_SIZE;
-    const txnLength = this.#view.getUint32(row, true);
-    return (txnLength === MINTED_TXN ? 0 : txnLength) + this.#view.getUint32(row + 4, true);
+    const txnLength = u32At(this.#tables, row);
+    return (txnLength === MINTED_TXN ? 0 : txnLength) + u32At(this.#tables, row + 4);
   }
 
   /**
@@ -207,9 +215,9 @@ export class BlockReader {
     let at = 0;
     for (let i = 0; i < count; i++) {
       const row = this.#frameTableStart + (first + i) * BLOCK_FRAME_SIZE;
-      const txnLength = this.#view.getUint32(row, true);
+      const txnLength = u32At(this.#tables, row);
       const txnSize = txnLength === MINTED_TXN ? 0 : txnLength;
-      const payloadSize = this.#view.getUint32(row + 4, true);
+      const payloadSize = u32At(this.#tables, row + 4);
       const span = i * BLOCK_FRAME.WIDTH;
       spans[span + BLOCK_FRAME.TXN_START] = at;
       spans[span + BLOCK_FRAME.TXN_LENGTH] = txnLength;
@@ -240,11 +248,8 @@ export class BlockReader {
   }
 
   #checkOrdinals(first: number, count: number): void {
-    check(
-      first >= 0 && count >= 1 && first + count <= this.count,
-      this.#address,
-      () => `has no ordinals [${first}, ${first + count})`,
-    );
+    if (first >= 0 && count >= 1 && first + count <= this.count) return;
+    throw damage(this.#address, `has no ordinals [${first}, ${first + count})`);
   }
 
   /** Start of a frame: the sizes of the frames before it tell, from the nearest one that is known. */
@@ -275,22 +280,15 @@ export class BlockReader {
       from: blockStart + from,
       toExclusive: blockStart + toExclusive,
     });
-    check(
-      bytes.length === toExclusive - from,
-      this.#address,
-      () => `was read as ${bytes.length} bytes`,
-    );
-    return bytes;
+    if (bytes.length === toExclusive - from) return bytes;
+    throw damage(this.#address, `was read as ${bytes.length} bytes`);
   }
 }
 
-function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+function check(condition: boolean, address: BlockAddress, what: string): void {
+  if (!condition) throw damage(address, what);
 }
 
-function check(condition: boolean, address: BlockAddress, what: string | (() => string)): void {
-  if (condition) return;
-  const { entryIndex, blockStart, blockSize } = address;
-  const text = typeof what === 'string' ? what : what();
-  throw new CodecError(`block at ${entryIndex}:${blockStart} of ${blockSize} bytes ${text}`);
+function damage({ entryIndex, blockStart, blockSize }: BlockAddress, what: string): CodecError {
+  return new CodecError(`block at ${entryIndex}:${blockStart} of ${blockSize} bytes ${what}`);
 }

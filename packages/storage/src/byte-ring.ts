@@ -1,6 +1,6 @@
 // The last bytes of an endless stream, in one buffer that is written over and over.
 
-import { assert } from '@queen-ts/base';
+import { assert, Slab } from '@queen-ts/base';
 
 /** Addressed by positions in the stream. The owner knows which of them have not been overwritten. */
 export class ByteRing {
@@ -10,6 +10,7 @@ export class ByteRing {
    * young buffers between two full collections (ADR 0021).
    */
   readonly #bytes: Uint8Array;
+  readonly #copies = new Slab();
 
   constructor(sizeBytes: number) {
     this.#sizeBytes = sizeBytes;
@@ -30,10 +31,9 @@ export class ByteRing {
     const size = toExclusive - from;
     const at = from % this.#sizeBytes;
     const room = this.#sizeBytes - at;
-    if (size <= room) return this.#bytes.slice(at, at + size);
-    const copy = new Uint8Array(size);
-    copy.set(this.#bytes.subarray(at));
-    copy.set(this.#bytes.subarray(0, size - room), room);
+    const copy = this.#copies.bytes(size);
+    copy.set(this.#bytes.subarray(at, at + size));
+    if (size > room) copy.set(this.#bytes.subarray(0, size - room), room);
     return copy;
   }
 }

@@ -12,7 +12,15 @@ import type { State } from '../state/state.ts';
 import { seedOfTarget, visibleEnd } from './claiming.ts';
 import type { Claiming, ClaimTarget } from './claiming.ts';
 import type { PlanContext } from './context.ts';
-import { movedTo, newCursor, NO_ATTEMPT, readCursor, released, withRetries } from './cursor-row.ts';
+import {
+  copyOf,
+  movedTo,
+  newCursor,
+  NO_ATTEMPT,
+  readCursor,
+  released,
+  withRetries,
+} from './cursor-row.ts';
 import { countExpiry, mustBeAlone } from './expiries.ts';
 import { holdsForeignKey } from './foreign-key.ts';
 import { reserveSolo } from './solo.ts';
@@ -173,18 +181,19 @@ function lease(
   // A count that names no message is that of the message at the cursor, which retention may have removed.
   const isUnnamed = (cursor.retries?.failedToExclusive ?? 0) === 0;
   const isCountStale = isUnnamed && batch.from > cursor.next && !isRepeat;
-  context.emit({
-    ...(cursor.retries === undefined
+  const leased = copyOf(
+    cursor.retries === undefined
       ? cursor
-      : withRetries(cursor, { soloLease: 0, backoffUntilUs: 0 })),
-    retryCount: isCountStale ? 0 : cursor.retryCount,
-    leaseId: command.leaseId,
-    leaseExpiresUs: context.state.nowUs + Math.max(1, seconds) * US_PER_SECOND,
-    leaseFrom: batch.from,
-    leaseToExclusive: batch.toExclusive,
-    attemptFrom,
-    attemptCount,
-  });
+      : withRetries(cursor, { soloLease: 0, backoffUntilUs: 0 }),
+  );
+  if (isCountStale) leased.retryCount = 0;
+  leased.leaseId = command.leaseId;
+  leased.leaseExpiresUs = context.state.nowUs + Math.max(1, seconds) * US_PER_SECOND;
+  leased.leaseFrom = batch.from;
+  leased.leaseToExclusive = batch.toExclusive;
+  leased.attemptFrom = attemptFrom;
+  leased.attemptCount = attemptCount;
+  context.emit(leased);
   if (target.queue.options.maxDeliveries !== undefined) {
     claiming.limited = {
       cursorRow: context.state.cursors.find(target.row, cursor.group),

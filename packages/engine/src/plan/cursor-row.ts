@@ -4,14 +4,6 @@ import { CURSOR_RETRIES_FIELDS, cursorRetriesOf, EFFECT, ZERO_ID } from '@queen-
 import type { CursorPutEffect, CursorRetries } from '@queen-ts/protocol';
 import type { State } from '../state/state.ts';
 
-/** The part of a row that describes no lease. */
-const NO_LEASE = {
-  leaseId: ZERO_ID,
-  leaseExpiresUs: 0,
-  leaseFrom: 0,
-  leaseToExclusive: 0,
-} as const;
-
 /** The part of a row that describes no delivery. */
 export const NO_ATTEMPT = { attemptFrom: 0, attemptCount: 0 } as const;
 
@@ -50,12 +42,39 @@ export function newCursor(partition: number, group: number, next: number): Curso
     group,
     next,
     retryCount: 0,
-    ...NO_LEASE,
-    ...NO_ATTEMPT,
+    leaseId: ZERO_ID,
+    leaseExpiresUs: 0,
+    leaseFrom: 0,
+    leaseToExclusive: 0,
+    attemptFrom: 0,
+    attemptCount: 0,
     settledLeaseId: ZERO_ID,
     settledFrom: 0,
     settledToExclusive: 0,
     retries: undefined,
+  };
+}
+
+/** A copy to be changed. Several times as fast as a spread with overrides, and every claim and ack makes some. */
+export function copyOf(cursor: CursorPutEffect): {
+  -readonly [Field in keyof CursorPutEffect]: CursorPutEffect[Field];
+} {
+  return {
+    kind: EFFECT.CURSOR_PUT,
+    partition: cursor.partition,
+    group: cursor.group,
+    next: cursor.next,
+    retryCount: cursor.retryCount,
+    leaseId: cursor.leaseId,
+    leaseExpiresUs: cursor.leaseExpiresUs,
+    leaseFrom: cursor.leaseFrom,
+    leaseToExclusive: cursor.leaseToExclusive,
+    attemptFrom: cursor.attemptFrom,
+    attemptCount: cursor.attemptCount,
+    settledLeaseId: cursor.settledLeaseId,
+    settledFrom: cursor.settledFrom,
+    settledToExclusive: cursor.settledToExclusive,
+    retries: cursor.retries,
   };
 }
 
@@ -71,7 +90,11 @@ export function withRetries(
 
 /** The row without its lease. */
 export function released(cursor: CursorPutEffect): CursorPutEffect {
-  const free = { ...cursor, ...NO_LEASE };
+  const free = copyOf(cursor);
+  free.leaseId = ZERO_ID;
+  free.leaseExpiresUs = 0;
+  free.leaseFrom = 0;
+  free.leaseToExclusive = 0;
   return cursor.retries === undefined ? free : withRetries(free, { soloLease: 0 });
 }
 
@@ -79,7 +102,12 @@ export function released(cursor: CursorPutEffect): CursorPutEffect {
 export function movedTo(cursor: CursorPutEffect, next: number): CursorPutEffect {
   if (next === cursor.next) return cursor;
   const { retries } = cursor;
-  if (retries === undefined) return { ...cursor, next, retryCount: 0 };
+  if (retries === undefined) {
+    const moved = copyOf(cursor);
+    moved.next = next;
+    moved.retryCount = 0;
+    return moved;
+  }
   const isFailedAhead = retries.failedToExclusive > 0 && retries.failedFrom >= next;
   return withRetries(
     { ...cursor, next, retryCount: isFailedAhead ? cursor.retryCount : 0 },

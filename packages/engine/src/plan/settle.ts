@@ -6,7 +6,7 @@ import { ACK_STATUS } from '@queen-ts/protocol';
 import type { AckCommand, CursorPutEffect } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
-import { movedTo, NO_ATTEMPT, readCursor, released } from './cursor-row.ts';
+import { copyOf, movedTo, NO_ATTEMPT, readCursor, released } from './cursor-row.ts';
 import { deadLetterCostMax, fileDeadLetter } from './dead-letter.ts';
 import { Failures, failuresAt } from './failures.ts';
 
@@ -92,7 +92,7 @@ function complete(context: PlanContext, cursor: CursorPutEffect, next: number): 
   if (next === cursor.next) return { isReleased: false, deadLettered: 0 };
   const moved = movedTo(cursor, next);
   if (cursor.leaseToExclusive > 0 && next >= cursor.leaseToExclusive) {
-    context.emit({ ...released(moved), ...NO_ATTEMPT, ...settledBy(cursor, next) });
+    context.emit(settled(moved));
     return { isReleased: true, deadLettered: 0 };
   }
   // The marker of a delivery moves along with its lease and keeps its count. Without a lease nobody
@@ -145,11 +145,7 @@ function passHead(
     }
     offset = marked + 1;
   }
-  const moved = {
-    ...released(movedTo(cursor, offset)),
-    ...NO_ATTEMPT,
-    ...settledBy(cursor, offset),
-  };
+  const moved = settled(movedTo(cursor, offset));
   context.emit(isAtFailure ? failures.charge(context.state, moved, offset) : moved);
   return { isReleased: true, deadLettered, ...(isStopped ? { stoppedAt: offset } : {}) };
 }
@@ -193,16 +189,15 @@ function errorTexts({ command, marks }: Settling): (item: number) => string {
   return (item) => errors?.[item] ?? shared;
 }
 
-/** The memory of the lease that ends here, for repeats of this ack. */
-function settledBy(
-  cursor: CursorPutEffect,
-  toExclusive: number,
-): Pick<CursorPutEffect, 'settledLeaseId' | 'settledFrom' | 'settledToExclusive'> {
-  return {
-    settledLeaseId: cursor.leaseId,
-    settledFrom: cursor.leaseFrom,
-    settledToExclusive: toExclusive,
-  };
+/** The row of a cursor whose lease ends where it stands now. It remembers the lease, for repeats of this ack. */
+function settled(cursor: CursorPutEffect): CursorPutEffect {
+  const row = copyOf(released(cursor));
+  row.attemptFrom = 0;
+  row.attemptCount = 0;
+  row.settledLeaseId = cursor.leaseId;
+  row.settledFrom = cursor.leaseFrom;
+  row.settledToExclusive = cursor.next;
+  return row;
 }
 
 /** Lowest offset with a signal, or Infinity. */

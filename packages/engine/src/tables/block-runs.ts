@@ -4,90 +4,47 @@
 import type { BlockRecord, PageLinks } from '@queen-ts/protocol';
 
 /** What a run takes besides its blocks, and what a block takes, in bytes: an estimate. */
-const RUN_SIZE = 320;
-const BLOCK_SIZE = 48;
+const RUN_SIZE = 240;
+const BLOCK_SIZE = 96;
 
-/** Columns of a block in a run. */
-const COLUMN = { BASE: 0, COUNT: 1, ENTRY: 2, START: 3, SIZE: 4, CREATED: 5, WIDTH: 6 } as const;
-
-/** Consecutive blocks of a partition, oldest first. */
+/** Consecutive blocks of a partition. */
 class Run {
   readonly partition: number;
-  readonly blocks: Float64Array;
-  readonly length: number;
+  /** Oldest first; not empty. */
+  readonly records: readonly BlockRecord[];
   /** Offset after the last block. */
   readonly endOffset: number;
-  /** Whether the block at `endOffset` said so, and then its links to pages. */
-  readonly isRead: boolean;
-  readonly page: PageLinks | undefined;
+  /** What the block at `endOffset` said, if the run was read from it. */
+  readonly read: ReadBlock | undefined;
+  /** Neighbours in the order of use. */
+  usedBefore: Run | undefined = undefined;
+  usedAfter: Run | undefined = undefined;
 
   constructor(partition: number, records: readonly BlockRecord[], read: ReadBlock | undefined) {
     this.partition = partition;
-    this.length = records.length;
-    this.blocks = new Float64Array(records.length * COLUMN.WIDTH);
-    records.forEach((record, i) => {
-      const at = i * COLUMN.WIDTH;
-      this.blocks[at + COLUMN.BASE] = record.baseOffset;
-      this.blocks[at + COLUMN.COUNT] = record.count;
-      this.blocks[at + COLUMN.ENTRY] = record.entryIndex;
-      this.blocks[at + COLUMN.START] = record.blockStart;
-      this.blocks[at + COLUMN.SIZE] = record.blockSize;
-      this.blocks[at + COLUMN.CREATED] = record.createdUs;
-    });
-    const last = records.at(-1);
-    this.endOffset = last === undefined ? 0 : last.baseOffset + last.count;
-    this.isRead = read !== undefined;
-    this.page = read?.page;
+    this.records = records;
+    this.read = read;
+    this.endOffset = this.newest.baseOffset + this.newest.count;
   }
 
-  get baseOffset(): number {
-    return this.blocks[COLUMN.BASE]!;
+  get oldest(): BlockRecord {
+    return this.records[0]!;
   }
 
-  get firstUs(): number {
-    return this.blocks[COLUMN.CREATED]!;
-  }
-
-  get lastUs(): number {
-    return this.blocks[(this.length - 1) * COLUMN.WIDTH + COLUMN.CREATED]!;
+  get newest(): BlockRecord {
+    return this.records[this.records.length - 1]!;
   }
 
   get size(): number {
-    return RUN_SIZE + this.length * BLOCK_SIZE;
-  }
-
-  end(i: number): number {
-    const at = i * COLUMN.WIDTH;
-    return this.blocks[at + COLUMN.BASE]! + this.blocks[at + COLUMN.COUNT]!;
-  }
-
-  createdUs(i: number): number {
-    return this.blocks[i * COLUMN.WIDTH + COLUMN.CREATED]!;
-  }
-
-  record(i: number): BlockRecord {
-    const at = i * COLUMN.WIDTH;
-    return {
-      baseOffset: this.blocks[at + COLUMN.BASE]!,
-      count: this.blocks[at + COLUMN.COUNT]!,
-      entryIndex: this.blocks[at + COLUMN.ENTRY]!,
-      blockStart: this.blocks[at + COLUMN.START]!,
-      blockSize: this.blocks[at + COLUMN.SIZE]!,
-      createdUs: this.blocks[at + COLUMN.CREATED]!,
-    };
+    return RUN_SIZE + this.records.length * BLOCK_SIZE;
   }
 
   /** First block that ends after `offset` and is not older than `us`; there is one. */
   firstOf({ offset, us }: RunTarget): BlockRecord {
-    let low = 0;
-    let high = this.length - 1;
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      const isBefore = this.end(middle) <= offset || this.createdUs(middle) < us;
-      if (isBefore) low = middle + 1;
-      else high = middle;
-    }
-    return this.record(low);
+    const { records } = this;
+    const holds = (block: BlockRecord): boolean =>
+      block.baseOffset + block.count > offset && block.createdUs >= us;
+    return records[firstPosition(records, holds)]!;
   }
 }
 
@@ -113,8 +70,8 @@ export class BlockRuns {
   readonly #bytesMax: number;
   /** Runs of a partition by offset; they do not overlap. */
   readonly #runs = new Map<number, Run[]>();
-  /** All runs in the order of use. */
-  readonly #used = new Set<Run>();
+  /** The ends of the list of all runs in the order of use. A Set gets slow when its oldest keep going. */
+  #oldest: Run | undefined = undefined;
   #newest: Run | undefined = undefined;
   #bytes = 0;
 
@@ -136,10 +93,14 @@ export class BlockRuns {
     const runs = this.#runs.get(partition);
     if (runs === undefined) return undefined;
     const { offset, us } = target;
-    const position = firstPosition(runs, (run) => run.endOffset > offset && run.lastUs >= us);
+    const position = firstPosition(
+      runs,
+      (run) => run.endOffset > offset && run.newest.createdUs >= us,
+    );
     const run = runs[position];
     // Whether the block before the run would do is known only if the target is not at its start.
-    if (run === undefined || (run.baseOffset > offset && run.firstUs >= us)) return undefined;
+    if (run === undefined || (run.oldest.baseOffset > offset && run.oldest.createdUs >= us))
+      return undefined;
     this.#touch(run);
     return run.firstOf(target);
   }
@@ -149,37 +110,49 @@ export class BlockRuns {
     const runs = this.#runs.get(partition);
     if (runs === undefined) return undefined;
     const run = runs[firstPosition(runs, ({ endOffset }) => endOffset >= baseOffset)];
-    if (run?.endOffset !== baseOffset || !run.isRead) return undefined;
+    if (run?.endOffset !== baseOffset || run.read === undefined) return undefined;
     this.#touch(run);
-    return { oldest: run.record(0), newest: run.record(run.length - 1), page: run.page };
+    return { oldest: run.oldest, newest: run.newest, page: run.read.page };
   }
 
-  /** Adds a run, oldest block first, not empty. Runs that overlap it go. */
+  /** Adds a run, oldest block first, not empty. Its records are kept. Runs that overlap it go. */
   add(partition: number, records: readonly BlockRecord[], read: ReadBlock | undefined): void {
     const run = new Run(partition, records, read);
     const runs = this.#runs.get(partition) ?? [];
-    const from = firstPosition(runs, ({ endOffset }) => endOffset > run.baseOffset);
+    const from = firstPosition(runs, ({ endOffset }) => endOffset > run.oldest.baseOffset);
     let toExclusive = from;
-    while (toExclusive < runs.length && runs[toExclusive]!.baseOffset < run.endOffset) {
+    while (toExclusive < runs.length && runs[toExclusive]!.oldest.baseOffset < run.endOffset) {
       this.#forget(runs[toExclusive]!);
       toExclusive += 1;
     }
     runs.splice(from, toExclusive - from, run);
     this.#runs.set(partition, runs);
-    this.#used.add(run);
-    this.#newest = run;
+    this.#link(run);
     this.#bytes += run.size;
-    for (const oldest of this.#used) {
-      if (this.#bytes <= this.#bytesMax || oldest === run) return;
-      this.#evict(oldest);
-    }
+    while (this.#bytes > this.#bytesMax && this.#oldest !== run) this.#evict(this.#oldest!);
   }
 
   #touch(run: Run): void {
     if (run === this.#newest) return;
+    this.#unlink(run);
+    this.#link(run);
+  }
+
+  #link(run: Run): void {
+    run.usedBefore = this.#newest;
+    if (this.#newest === undefined) this.#oldest = run;
+    else this.#newest.usedAfter = run;
     this.#newest = run;
-    this.#used.delete(run);
-    this.#used.add(run);
+  }
+
+  #unlink(run: Run): void {
+    const { usedBefore, usedAfter } = run;
+    if (usedBefore === undefined) this.#oldest = usedAfter;
+    else usedBefore.usedAfter = usedAfter;
+    if (usedAfter === undefined) this.#newest = usedBefore;
+    else usedAfter.usedBefore = usedBefore;
+    run.usedBefore = undefined;
+    run.usedAfter = undefined;
   }
 
   #evict(run: Run): void {
@@ -191,18 +164,18 @@ export class BlockRuns {
   }
 
   #forget(run: Run): void {
-    this.#used.delete(run);
+    this.#unlink(run);
     this.#bytes -= run.size;
   }
 }
 
-/** Position of the first run that `holds` is true for; it is for all behind. */
-function firstPosition(runs: readonly Run[], holds: (run: Run) => boolean): number {
+/** Position of the first item that `holds` is true for; it is for all behind. */
+function firstPosition<T>(items: readonly T[], holds: (item: T) => boolean): number {
   let low = 0;
-  let high = runs.length;
+  let high = items.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    if (holds(runs[middle]!)) high = middle;
+    if (holds(items[middle]!)) high = middle;
     else low = middle + 1;
   }
   return low;

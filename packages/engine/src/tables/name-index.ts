@@ -4,7 +4,7 @@
 //
 //   arena record  u32 scope, u32 row (little-endian), name bytes
 
-import { assert } from '@queen-ts/base';
+import { assert, decodeUtf8 } from '@queen-ts/base';
 import { ARENA_RECORD_BYTES_MAX, ByteArena } from './byte-arena.ts';
 import { copyBytes, equalBytes, readU32, writeU32 } from './bytes.ts';
 import { U32Column } from './chunked-columns.ts';
@@ -57,7 +57,6 @@ export class NameIndex {
   /** Ref of a row's record, 0 = no name. */
   readonly #refs = new U32Column();
   /** Keeps a leading byte order mark: it is part of the name. */
-  readonly #decoder = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
   /** @param hash replaces the default hash, which is seeded with `seed`. */
   constructor(options: { readonly seed?: number; readonly hash?: NameHash } = {}) {
@@ -165,7 +164,9 @@ export class NameIndex {
   /** A named row's name as text. */
   nameText(row: number): string {
     const start = this.nameStart(row);
-    return this.#decoder.decode(this.nameChunk(row).subarray(start, start + this.nameLength(row)));
+    const text = decodeUtf8(this.nameChunk(row), start, start + this.nameLength(row));
+    assert(text !== undefined, 'a stored name is not UTF-8');
+    return text;
   }
 
   /** Returns the names as they are now; readable until {@link thaw}, whatever changes here. */

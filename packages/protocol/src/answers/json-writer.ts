@@ -2,17 +2,22 @@
 // answers have. It does not check that the pieces make a document; the routes' tests do.
 
 import { copyBytes, encodeUtf8, TIMESTAMP_US_SIZE, UUID_TEXT_SIZE } from '@queen-ts/base';
-import { writeTimestampUs, writeUtf8, writeUuidText } from '@queen-ts/base';
+import { parseUuid, writeTimestampUs, writeUtf8, writeUuidText } from '@queen-ts/base';
 import { BACKSLASH, IN_STRING, STRING_CLASS } from '../json/characters.ts';
+import { partitionIdText } from '../partition-id.ts';
 
 /** Up to this size a loop beats `set`: commas and brackets are most of what is written. */
 const LOOP_SIZE_MAX = 8;
+/** The same for text, which otherwise goes through the encoder. */
+const LOOP_LENGTH_MAX = 40;
+
 /** Bytes of `\u001f`, the longest escape. */
 const ESCAPE_SIZE_MAX = 6;
 /** Bytes of one UTF-16 unit, at most. */
 const UTF8_SIZE_MAX = 3;
 const DIGIT_9 = 0x39;
 const LETTER_A = 0x61;
+const PARTITION_WORDS = Uint32Array.from(parseUuid(partitionIdText(1))!);
 const HEX_DIGITS = encodeUtf8('0123456789abcdef');
 
 /** Returns the bytes of a constant piece of an answer. */
@@ -79,6 +84,12 @@ export class JsonWriter {
     writeUuidText(words, wordsAt, this.#bytes, at);
   }
 
+  /** Appends the wire form of a partition number, without quotes. */
+  partitionId(partitionNumber: number): void {
+    PARTITION_WORDS[3] = partitionNumber;
+    this.uuid(PARTITION_WORDS, 0);
+  }
+
   /** Appends an instant as text, without quotes. */
   timestampUs(us: number): void {
     const at = this.#reserve(TIMESTAMP_US_SIZE);
@@ -126,6 +137,7 @@ export class JsonWriter {
   /** Appends text that is a piece of JSON already. */
   json(text: string): void {
     const at = this.#reserve(text.length * UTF8_SIZE_MAX);
+    if (text.length <= LOOP_LENGTH_MAX && this.#putAscii(text, at)) return;
     this.#at = at + writeUtf8(text, this.#bytes.subarray(at));
   }
 
@@ -137,6 +149,18 @@ export class JsonWriter {
   /** Returns the answer. The writer must not be used again. */
   finish(): Uint8Array {
     return this.#bytes.subarray(0, this.#at);
+  }
+
+  /** Ends the response with `text` at `at`, which is reserved; false unless it is ASCII. */
+  #putAscii(text: string, at: number): boolean {
+    const bytes = this.#bytes;
+    for (let i = 0; i < text.length; i++) {
+      const unit = text.charCodeAt(i);
+      if (unit >= 0x80) return false;
+      bytes[at + i] = unit;
+    }
+    this.#at = at + text.length;
+    return true;
   }
 
   #reserve(size: number): number {

@@ -23,8 +23,14 @@ const DATA = fragment('","data":');
 const NULL = fragment('null');
 const PRODUCER_SUB = fragment(',"producerSub":');
 const CREATED_AT = fragment(',"createdAt":"');
+const PARTITION_ID = fragment('","partitionId":"');
+const PARTITION = fragment('","partition":');
+const OFFSET = fragment(',"offset":');
 const COMMA = fragment(',');
 const CLOSE_OBJECT = fragment('}');
+
+/** The id of the message that is being written. */
+const MESSAGE_ID = new Uint32Array(4);
 
 /** Size of one message's fixed parts without names and payload. */
 const MESSAGE_SIZE_HINT = 420;
@@ -71,19 +77,14 @@ export function* renderPop(
   const head = headOf(claims[0], { queue, lease: firstLease, group });
   const writer = new JsonWriter(sizeHint(spans, head.length, group.length));
   writer.json(head);
-  let tail = '';
-  let tailClaim: Claim | undefined;
-  for (const [position, span] of spans.entries()) {
-    if (position > 0) writer.raw(COMMA);
+  const leaseAndGroup = fragment(leaseAndGroupOf({ lease, group }));
+  for (const span of spans) {
+    if (span !== spans[0]) writer.raw(COMMA);
     if (span.claim.handouts !== undefined) {
       writeHandedOut(writer, span, { receipts, group });
       continue;
     }
-    if (span.claim !== tailClaim) {
-      tailClaim = span.claim;
-      tail = messageTail(span.claim, { lease, group });
-    }
-    writeSpan(writer, span, tail);
+    writeSpan(writer, span, leaseAndGroup);
   }
   const flags =
     (conflation ? ',"conflation":true' : '') +
@@ -116,13 +117,17 @@ function headOf(
   );
 }
 
-/** What follows `createdAt` in every message of a claim, up to the offset. */
-function messageTail(claim: Claim, { lease, group }: Shared): string {
-  return (
-    `","partitionId":"${partitionIdText(claim.partitionNumber)}",` +
-    `"partition":${JSON.stringify(claim.partition)},"leaseId":"${lease}",` +
-    `"consumerGroup":${group},"deliveryAttempt":${claim.deliveryAttempt},"offset":`
-  );
+/** What stands between a message's partition and its attempt. */
+function leaseAndGroupOf({ lease, group }: Shared): string {
+  return `,"leaseId":"${lease}","consumerGroup":${group},"deliveryAttempt":`;
+}
+
+/** Writes what follows `createdAt`, up to the lease. */
+function writePartition(writer: JsonWriter, { partitionNumber, partition }: Claim): void {
+  writer.raw(PARTITION_ID);
+  writer.partitionId(partitionNumber);
+  writer.raw(PARTITION);
+  writer.value(partition);
 }
 
 function* openSpans(
@@ -155,10 +160,10 @@ function sizeHint(spans: readonly OpenSpan[], headSize: number, groupSize: numbe
   return size;
 }
 
-function writeSpan(writer: JsonWriter, span: OpenSpan, tail: string): void {
-  const { baseOffset, block, count, first, frames } = span;
+function writeSpan(writer: JsonWriter, span: OpenSpan, leaseAndGroup: Uint8Array): void {
+  const { baseOffset, block, claim, count, first, frames } = span;
   const producer = producerOf(block);
-  const id = new Uint32Array(4);
+  const id = MESSAGE_ID;
   let headStart = 0;
   let headEnd = 0;
   let tailStart = 0;
@@ -177,7 +182,10 @@ function writeSpan(writer: JsonWriter, span: OpenSpan, tail: string): void {
     if (i > 0) writer.again(tailStart, tailEnd);
     else {
       writeAppend(writer, block, producer);
-      writer.json(tail);
+      writePartition(writer, claim);
+      writer.raw(leaseAndGroup);
+      writer.integer(claim.deliveryAttempt);
+      writer.raw(OFFSET);
     }
     tailStart = payloadEnd;
     tailEnd = writer.size;
@@ -216,7 +224,7 @@ function writeHandedOut(
 ): void {
   const { baseOffset, block, count, first, claim, before } = span;
   const producer = producerOf(block);
-  const id = new Uint32Array(4);
+  const id = MESSAGE_ID;
   for (let i = 0; i < count; i++) {
     if (i > 0) writer.raw(COMMA);
     block.writeMessageId(first + i, id, 0);
@@ -224,8 +232,10 @@ function writeHandedOut(
     writeContent(writer, span.frames, i);
     writeAppend(writer, block, producer);
     const lease = receipts.tokenOf(claim, before + i) ?? '';
-    const deliveryAttempt = claim.handouts!.attempts[before + i]!;
-    writer.json(messageTail({ ...claim, deliveryAttempt }, { lease, group }));
+    writePartition(writer, claim);
+    writer.json(leaseAndGroupOf({ lease, group }));
+    writer.integer(claim.handouts!.attempts[before + i]!);
+    writer.raw(OFFSET);
     writer.integer(baseOffset + first + i);
     writer.json(receipts.membersOf(claim, before + i, lease));
   }
