@@ -113,3 +113,4 @@ export {
   readTimerUsage,
 } from './timers/queries.ts';
 export type { TimerTotals, TimerView } from './timers/queries.ts';
+export type { StateSummary } from './kv/queries.ts';

@@ -47,7 +47,7 @@ export type EdgeConfig = Pick<
   | 'electionTimeoutMs'
 > &
   Partial<Pick<Config, 'trustsTenantHeader'>> &
-  Partial<Pick<Config, 'isStrict'>> &
+  Partial<Pick<Config, 'stateBytesMax' | 'isStrict'>> &
   AccessSettings &
   EncryptionSettings;
 

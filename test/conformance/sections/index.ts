@@ -13,6 +13,7 @@ import { DELIVERY } from './delivery.ts';
 import { ENCRYPTION } from './encryption.ts';
 import { EPHEMERAL } from './ephemeral.ts';
 import { FETCH } from './fetch.ts';
+import { KV } from './kv.ts';
 import { LABELS } from './labels.ts';
 import { LEASE } from './lease.ts';
 import { MESSAGES } from './messages.ts';
@@ -51,5 +52,6 @@ export const SECTIONS: readonly Section[] = [
   POP_MODE,
   ADDITIONS,
   QUOTAS,
+  KV,
   TIMERS,
 ];

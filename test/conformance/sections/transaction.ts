@@ -176,8 +176,6 @@ const operations: readonly Rule[] = [
     });
     expect(await output(scene)).toEqual([]);
   }),
-  uncheckedRule('§5.2 kv and timer riders', 'not served yet'),
-  uncheckedRule('§5.2 positions', 'not served yet'),
 ];
 
 const response: readonly Rule[] = [

@@ -26,7 +26,7 @@ export const KV: EngineFeature = {
   effects: {
     kvPut: { apply: (state, effect) => state.feature(KvState).put(effect), livePayload: null },
     kvDelete: {
-      apply: (state, { key }) => void state.feature(KvState).table.delete(key),
+      apply: (state, { key }) => state.feature(KvState).delete(key),
       livePayload: null,
     },
     kvVersion: {
@@ -36,7 +36,7 @@ export const KV: EngineFeature = {
       livePayload: null,
     },
     kvRows: {
-      apply: (state, { rows }) => state.feature(KvState).table.load(rows),
+      apply: (state, { rows }) => state.feature(KvState).load(rows),
       livePayload: null,
     },
   },
@@ -82,8 +82,12 @@ function checkpoint(state: State): FrozenEffects {
 }
 
 function* dump(state: State): Generator<string> {
-  const { table, lastVersion } = state.feature(KvState);
-  if (lastVersion > 0) yield `kv version ${lastVersion}`;
+  const { table, lastVersion, bytesByTenant } = state.feature(KvState);
+  if (lastVersion > 0) yield `next kv version after ${lastVersion}`;
+  yield* Array.from(
+    bytesByTenant,
+    ([tenant, bytes]) => `KV bytes of ${tenant}: ${bytes}`,
+  ).toSorted();
   for (const row of table.rows()) {
     yield `kv ${JSON.stringify(kvRowOf(row, splitTableKey(row.key, 2).join('/'), true))}`;
   }

@@ -14,7 +14,7 @@ import type {
 import type { RiderDecision } from '../feature.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { commitAlone } from '../plan/riders.ts';
-import { refuseSuspended } from '../quotas/enforce.ts';
+import { refuseGrowthOverQuota, refuseSuspended } from '../quotas/enforce.ts';
 import { ROW_OVERHEAD_BYTES } from '../state-tables/page.ts';
 import { refuseDisabled, refuseUngranted } from './admission.ts';
 import { KvRows } from './rows.ts';
@@ -70,9 +70,12 @@ export function prepareKv(
     }
     steps.push(step);
   }
+  const growthBytes = steps.reduce((sum, step) => sum + step.growthBytes, 0);
+  const overQuota = refuseGrowthOverQuota(context, growthBytes);
+  if (overQuota !== undefined) return overQuota;
   return {
     kind: 'prepared',
-    growthBytes: steps.reduce((sum, { growthBytes }) => sum + growthBytes, 0),
+    growthBytes,
     commit() {
       rows.readBytes = 0;
       const results = steps.map((step) => step.run());

@@ -71,13 +71,16 @@ export class KvRows {
     const after = scan.after === undefined ? undefined : this.keyOf(ns, scan.after);
     const rows: KvRow[] = [];
     const readBefore = this.readBytes;
-    let [skipped, lastKey, isTruncated] = [0, '', false];
+    let [skipped, lastKey] = [0, ''];
+    let truncatedAfter: string | undefined;
     let newestExpired: { readonly key: Uint8Array; readonly deadlineUs: number } | undefined;
     for (const row of this.#kv.table.rows({ prefix: this.keyOf(ns, scan.prefix), after })) {
       const isSkipped = row.deadlineUs <= nowUs && !includeExpired;
       const isFull = rows.length === limit || (rows.length > 0 && this.readBytes >= readBytesMax);
-      isTruncated = isSkipped ? skipped === SKIPPED_ROWS_MAX : isFull;
-      if (isTruncated) break;
+      if (isSkipped ? skipped === SKIPPED_ROWS_MAX : isFull) {
+        truncatedAfter = isFull ? rows.at(-1)?.key : lastKey;
+        break;
+      }
       lastKey = decodeUtf8(row.key, keyStart, row.key.length)!;
       if (isSkipped) {
         skipped += 1;
@@ -91,7 +94,7 @@ export class KvRows {
     this.#context.state.openBlocks.charge(costBytes);
     // The time of this entry then covers the older ones.
     if (newestExpired !== undefined) this.expire(newestExpired.key.slice());
-    return { lost: undefined, rows, truncatedAfter: isTruncated ? lastKey : undefined };
+    return { lost: undefined, rows, truncatedAfter };
   }
 
   /** Decides a write without emitting it. */

@@ -4,10 +4,12 @@
 //   u56 version | u56 time of the last write in microseconds | JSON text
 
 import { assert, decodeUtf8 } from '@queen-ts/base';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { EffectOf, KvRow } from '@queen-ts/protocol';
 import { StateBudget } from '../state-tables/budget.ts';
+import { splitTableKey } from '../state-tables/keys.ts';
 import { OrderedTable } from '../state-tables/ordered-table.ts';
-import { readU56, writeU56 } from '../state-tables/page.ts';
+import { readU56, ROW_OVERHEAD_BYTES, writeU56 } from '../state-tables/page.ts';
 import type { Row } from '../state-tables/page.ts';
 import type { State } from '../state/state.ts';
 
@@ -19,6 +21,8 @@ export const KV_HEADER_BYTES = 14;
 /** The replicated state of KV. */
 export class KvState {
   readonly table: OrderedTable;
+  /** Each tenant's share of the table's `usedBytes`. A tenant without rows has no entry. */
+  readonly bytesByTenant = new Map<string, number>();
   /** The highest version ever given out. One counter for all keys, so a key's versions outlive its deletion. */
   lastVersion = 0;
   /** Rows that this engine removed for their TTL while it led. */
@@ -33,8 +37,31 @@ export class KvState {
     writeU56(stored, 0, version);
     writeU56(stored, UPDATED_AT, updatedUs);
     stored.set(value, KV_HEADER_BYTES);
+    const before = this.table.usedBytes;
     this.table.set(key, stored, expiresUs);
+    this.#charge(key, this.table.usedBytes - before);
     this.lastVersion = Math.max(this.lastVersion, version);
+  }
+
+  delete(key: Uint8Array): void {
+    const before = this.table.usedBytes;
+    assert(this.table.delete(key), 'a KV row to delete does not exist');
+    this.#charge(key, this.table.usedBytes - before);
+  }
+
+  /** Takes one page of a checkpoint. */
+  load(rows: Uint8Array): void {
+    this.table.load(rows, ({ key, value }) => {
+      this.#charge(key, ROW_OVERHEAD_BYTES + key.length + value.length);
+    });
+  }
+
+  #charge(key: Uint8Array, bytes: number): void {
+    if (bytes === 0) return;
+    const tenant = key[0] === 0 ? DEFAULT_TENANT : splitTableKey(key, 1)[0];
+    const sum = (this.bytesByTenant.get(tenant) ?? 0) + bytes;
+    if (sum === 0) this.bytesByTenant.delete(tenant);
+    else this.bytesByTenant.set(tenant, sum);
   }
 }
 

@@ -16,7 +16,7 @@ import type { EngineFeature } from '../feature.ts';
 import { refuseDisabled, refuseUngrantedLock } from '../kv/admission.ts';
 import { KvRows } from '../kv/rows.ts';
 import type { PlanContext } from '../plan/context.ts';
-import { refuseSuspended } from '../quotas/enforce.ts';
+import { refuseGrowthOverQuota, refuseSuspended } from '../quotas/enforce.ts';
 import { refuseOverBudget } from '../state-tables/budget.ts';
 
 const SLOT = /^(?:0|[1-9]\d{0,3})$/;
@@ -57,7 +57,8 @@ function planLocks(
     return { run: () => (op.op === 'get' ? holdersOf(rows, op.name) : settle(rows, op)) };
   });
   const growthBytes = steps.reduce((sum, step) => sum + (step.growthBytes ?? 0), 0);
-  const refusal = refuseOverBudget(context, growthBytes);
+  const refusal =
+    refuseGrowthOverQuota(context, growthBytes) ?? refuseOverBudget(context, growthBytes);
   return refusal ?? { kind: 'locks', results: steps.map((step) => step.run()) };
 }
 

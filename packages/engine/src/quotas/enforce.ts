@@ -10,6 +10,7 @@ import {
   PUSH_GROUP,
 } from '@queen-ts/protocol';
 import type { ErrorCode, PushCommand, Quota, Refused } from '@queen-ts/protocol';
+import { KvState } from '../kv/state.ts';
 import type { PlanContext } from '../plan/context.ts';
 import type { State } from '../state/state.ts';
 import { Timers } from '../timers/state.ts';
@@ -85,11 +86,21 @@ export function refuseDemandOverQuota(
   return excess && refuse(context, excess);
 }
 
-/** What counts against a tenant's `maxBytes`: retained messages, dead letters and pending timers. */
+/** What counts against a tenant's `maxBytes`: retained messages, dead letters, pending timers and KV rows. */
 export function storedBytesOf(state: State, tenant: string): number {
-  return (
-    state.tenants.storedBytesOf(tenant) + (state.feature(Timers).usage.get(tenant)?.bytes ?? 0)
-  );
+  const timerBytes = state.feature(Timers).usage.get(tenant)?.bytes ?? 0;
+  const kvBytes = state.feature(KvState).bytesByTenant.get(tenant) ?? 0;
+  return state.tenants.storedBytesOf(tenant) + timerBytes + kvBytes;
+}
+
+/** Refuses KV writes that would add `growthBytes` beyond the caller's `maxBytes`. */
+export function refuseGrowthOverQuota(
+  context: PlanContext,
+  growthBytes: number,
+): Refused | undefined {
+  const quota = growthBytes > 0 ? quotaOf(context) : undefined;
+  const excess = quota && byteExcess(context, quota, growthBytes);
+  return excess && refuse(context, excess);
 }
 
 /** Refuses a write of state, such as a KV row, by a suspended tenant. */
@@ -164,7 +175,7 @@ function byteExcess(
   if (stored + bytes <= maxBytes) return undefined;
   const message =
     `the tenant stores ${stored} bytes, and ${bytes} more would exceed its quota of ${maxBytes}: ` +
-    'set a retention, delete queues, dead letters or timers, or ask an operator to raise maxBytes';
+    'set a retention, delete queues, dead letters, timers or keys, or ask an operator to raise maxBytes';
   return { limit: 'bytes', message };
 }
 

@@ -3,6 +3,7 @@
 import { splitTenantKey } from '@queen-ts/protocol';
 import type { Quota } from '@queen-ts/protocol';
 import { EphemeralDeclarations } from '../ephemeral/state.ts';
+import { KvState } from '../kv/state.ts';
 import type { PageFilter } from '../queries/queue-view.ts';
 import { TopList } from '../queries/top-list.ts';
 import type { EngineView, Read } from '../queries/view.ts';
@@ -31,7 +32,7 @@ export function* readTenant(view: EngineView, tenant: string): Read<TenantView> 
   return { tenant, quota, usage: { queues, bytes: storedBytesOf(state, tenant) } };
 }
 
-/** Reads a page, by name, of the default tenant and those that have a queue, a timer, a declaration or a quota. */
+/** Reads a page, by name, of the default tenant and those that have stored data or a quota. */
 export function* readTenants(
   view: EngineView,
   { limit, offset }: PageFilter,
@@ -59,6 +60,7 @@ export function* readQuotaRefusals(view: EngineView): Read<Record<QuotaLimit, nu
 function* tenantNames(state: State): Generator<string> {
   yield* state.tenants.names();
   yield* state.feature(Timers).usage.keys();
+  yield* state.feature(KvState).bytesByTenant.keys();
   yield* state.feature(Quotas).byTenant.keys();
   for (const key of state.feature(EphemeralDeclarations).queues.keys()) {
     yield splitTenantKey(key).tenant;

@@ -6,6 +6,7 @@ import { operationsOf, scanBody } from '../input/operation-list.ts';
 import { elementsOf, FieldNames, SentObject } from '../input/sent-object.ts';
 import type { JsonSource } from '../input/sent-object.ts';
 import { readInteger, readName } from '../input/values.ts';
+import type { Findings } from '../input/warning.ts';
 import { shown } from '../json/shown.ts';
 import { KV_LIMITS } from '../kv/feature.ts';
 import { not } from '../kv/fields.ts';
@@ -34,8 +35,9 @@ type Sent = SentObject<(typeof FIELDS.names)[number]>;
 const badBody = (detail: string): Error => bad('locks_bad_body', detail);
 
 /** Reads the body. Throws InputError. */
-export function parseLocks(body: Uint8Array): LocksCommand {
-  const elements = elementsOf(operationsOf(scanBody(body, badBody), badBody), LOCK_LIMITS.ops);
+export function parseLocks(body: Uint8Array, findings: Findings): LocksCommand {
+  const list = operationsOf(scanBody(body, badBody), badBody);
+  const elements = elementsOf(list, LOCK_LIMITS.ops);
   if (elements === undefined) {
     throw bad('locks_too_many_ops', `a call may have ${LOCK_LIMITS.ops} operations: split it`);
   }
@@ -50,6 +52,7 @@ export function parseLocks(body: Uint8Array): LocksCommand {
     slotCount += op.op === 'get' ? LOCK_LIMITS.slotsOfGet : op.op === 'acquire' ? op.limit : 1;
     return op;
   });
+  findings.needsReview = list.scanner.needsReview;
   if (slotCount <= LOCK_LIMITS.slots) return { kind: 'locks', ops };
   const rule = `an acquire counts its limit and a get ${LOCK_LIMITS.slotsOfGet}`;
   throw bad('locks_too_many_keys', `a call may name ${LOCK_LIMITS.slots} slots; ${rule}: split it`);

@@ -42,7 +42,10 @@ test('system, Raft and metrics routes, and all that a starting node serves, are 
 });
 
 test('the app mounts each pattern of the list once, and nothing else', () => {
-  const patterns = ROUTES.map(({ method, path, mountPath }) => `${method} ${mountPath ?? path}`);
+  const patterns = ROUTES.map(
+    ({ method, path, mountPath, hasRestParameter }) =>
+      `${method} ${mountPath ?? path}${hasRestParameter ? '{.+}' : ''}`,
+  );
   expect(testEdge().app.routes.map(keyOf)).toEqual([...new Set(patterns)]);
 });
 

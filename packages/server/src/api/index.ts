@@ -10,7 +10,9 @@ import { DEAD_LETTER_FILTERS_API } from './dead-letters/bulk-routes.ts';
 import { DEAD_LETTERS_API } from './dead-letters/routes.ts';
 import { EPHEMERAL_API } from './ephemeral/routes.ts';
 import { IDENTITY_API } from './identity/routes.ts';
+import { KV_API } from './kv/routes.ts';
 import { LEASE_API } from './lease/routes.ts';
+import { LOCKS_API } from './locks/routes.ts';
 import { MAINTENANCE_API } from './maintenance/routes.ts';
 import { MESSAGES_API } from './messages/routes.ts';
 import { NODE_API } from './node/routes.ts';
@@ -41,6 +43,8 @@ export const FEATURES: readonly Feature[] = [
   MESSAGES_API,
   OFFSET_READS_API,
   TIMERS_API,
+  KV_API,
+  LOCKS_API,
   EPHEMERAL_API,
   MAINTENANCE_API,
   QUOTAS_API,

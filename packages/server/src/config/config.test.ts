@@ -31,6 +31,7 @@ describe('readConfig', () => {
       dedupMemoryBytes: 256 * 1024 * 1024,
       popEntriesMax: 1_000_000,
       queuesMax: 1_000_000,
+      stateBytesMax: 512 * 1024 * 1024,
       popTimeoutMs: 30_000,
       pushTimeoutMs: 30_000,
       statementTimeoutMs: 30_000,

@@ -63,6 +63,8 @@ export interface Config extends AccessSettings, EncryptionSettings, TlsSettings,
   readonly popEntriesMax: number;
   /** Durable queues of the cluster. */
   readonly queuesMax: number;
+  /** What KV rows and timers may take in memory. */
+  readonly stateBytesMax: number;
   /** Default `timeout` of a pop. */
   readonly popTimeoutMs: number;
   /** Deadline of a push: the same, up to a minute. */
@@ -123,6 +125,7 @@ const SUBSCRIPTION_MODES: ReadonlyMap<string, 'all' | 'new'> = new Map([
 /** The least makes runs of 200,000 ids: smaller ones would be many, and each is looked into. */
 const DEDUP_MEMORY = { min: 16 * MEBIBYTE, max: 64 * 1024 * MEBIBYTE, fallback: 256 * MEBIBYTE };
 
+const STATE_MEMORY = { min: 1024, max: 16 * 1024 * MEBIBYTE, fallback: 512 * MEBIBYTE };
 const QUEUES = { min: 1, max: 10_000_000, fallback: 1_000_000 };
 const POP_ENTRIES = { min: 1, max: 100_000_000, fallback: 1_000_000 };
 
@@ -160,6 +163,7 @@ export function readConfig(variables: Environment): Config {
     dedupMemoryBytes: readInteger(environment, 'QUEEN_DEDUP_MEMORY_BYTES', DEDUP_MEMORY),
     popEntriesMax: readInteger(environment, 'POP_MAX_ENTRIES', POP_ENTRIES),
     queuesMax: readInteger(environment, 'QUEEN_MAX_QUEUES', QUEUES),
+    stateBytesMax: readInteger(environment, 'QUEEN_STATE_MAX_BYTES', STATE_MEMORY),
     popTimeoutMs,
     pushTimeoutMs: Math.min(popTimeoutMs, WRITE_TIMEOUT_MS_MAX),
     statementTimeoutMs,

@@ -1,6 +1,7 @@
 // What the HTTP edge counts, as plain numbers: the hot routes add to them and the metrics read them.
 
 import type { ErrorCode, WarningKind } from '@queen-ts/protocol';
+import { StateCounters } from './state-counters.ts';
 
 /** What a receipt was sent for. */
 export type ReceiptOperation = 'ack' | 'renew' | 'extend';
@@ -20,6 +21,7 @@ export class EdgeCounters {
   ackRequests = 0;
   /** Items of ack requests that were answered, whatever their verdict. */
   ackMessages = 0;
+  readonly state = new StateCounters();
   readonly #receiptErrors: Readonly<Record<ReceiptOperation, Map<string, number>>> = {
     ack: new Map(),
     renew: new Map(),

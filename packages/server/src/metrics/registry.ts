@@ -7,6 +7,7 @@ import type { Edge } from '../edge.ts';
 import { addAccess } from './access.ts';
 import { addEphemeral } from './ephemeral.ts';
 import { counter, gauge, labelledCounter, labelledGauge } from './families.ts';
+import { addKv } from './kv.ts';
 import { addLatencies } from './latencies.ts';
 import { addLogUpkeep } from './log-upkeep.ts';
 import { addPopMode } from './pop-mode.ts';
@@ -29,6 +30,7 @@ export function createRegistry(edge: Edge): Registry {
   addLatencies(registry, edge.monitor.telemetry);
   addPopMode(registry, edge, edge.monitor.seriesMax);
   addQuotas(registry, edge);
+  addKv(registry, edge);
   addTimers(registry, edge);
   addEphemeral(registry, edge.allEphemeral);
   return registry;

@@ -106,6 +106,8 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   partitionId: 'Id of the partition, as UUID or as decimal number.',
   timerKey: 'Key of the timer. It may contain slashes.',
   transactionId: 'Transaction id of the message.',
+  ns: 'The KV namespace.',
+  key: 'The key. It may contain slashes.',
 };
 
 /** Builds the document. */

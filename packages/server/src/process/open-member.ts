@@ -193,6 +193,7 @@ export function memberOptions(
       entryBytesMax: config.entryBytesMax,
       handoutsMax: config.popEntriesMax,
       queuesMax: config.queuesMax,
+      stateBytesMax: config.stateBytesMax,
     },
     limits: {
       ...BROKER_LIMITS_DEFAULT,

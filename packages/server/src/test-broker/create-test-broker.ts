@@ -86,6 +86,7 @@ function assemble(node: MemoryNode): TestBroker {
   const clock = new ManualClock(node);
   const timers: Timers = {
     now: () => node.time.nowMs,
+    wallNow: () => node.time.nowMs,
     schedule: (delayMs, callback) => node.time.after(delayMs * 1000, callback),
   };
   const fetch: TestBroker['fetch'] = async (input, init) =>

@@ -36,6 +36,8 @@ const EPOCH = '2000-01-01T00:00:00Z';
 const NEW_ITEM = { queue: 'orders', partition: 'waiting', transactionId: 'new', payload: 1 };
 const ENTRY = { queue: 'orders', partition: 'waiting' };
 const TIMER = { op: 'schedule', queue: 'orders', timerKey: 'k', delayMs: 1e9, payload: 'MQ==' };
+const ROW = { ns: 'orders', key: 'k' };
+const LOCK = { name: 'jobs', owner: SECRET, ttlSeconds: 3600 };
 
 /** Creates the owner's data. `ask` sends as the owner and returns the parsed response. */
 export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Promise<OwnerIds> {
@@ -65,6 +67,8 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
   const job = await pop(NAMED_POP);
   const { messages } = await ask<{ messages: { id: string }[] }>('GET', '/dlq');
   await ask('POST', '/timers', [{ ...TIMER, payload: btoa(`"${SECRET}"`) }]);
+  await ask('PUT', '/kv/orders/k', { value: SECRET, forever: true });
+  await ask('POST', '/locks', [{ op: 'acquire', ...LOCK }]);
   await ask('POST', '/ephemeral/configure', { queue: 'chat', options: { leaseSeconds: 3600 } });
   // So many partitions that every member of a cluster owns one.
   for (let i = 0; i < 8; i += 1) {
@@ -81,6 +85,8 @@ export const OWNER_READS: readonly string[] = [
   '/consumer-groups',
   '/dlq',
   '/timers/orders/k',
+  '/kv/orders/k',
+  '/kv/queen-locks/jobs%230',
   '/ephemeral/queues',
   '/ephemeral/queues/chat/depth',
 ];
@@ -124,6 +130,10 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   ],
   transaction: [
     post('/transaction', { timers: [TIMER] }),
+    post('/transaction', { kv: [{ op: 'delete', ...ROW }] }),
+    post('/transaction', {
+      positions: [{ ...ENTRY, partition: 'leased', consumerGroup: 'g', offset: 2 }],
+    }),
     () => transaction({ type: 'push', items: [NEW_ITEM] }),
     ({ leased }) => transaction({ type: 'ack', ...ackOf(leased, 'g') }),
     ({ job }) => transaction({ type: 'ack', ...ackOf({ ...job, leaseId: job.receipt }, 'w') }),
@@ -189,6 +199,19 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   writeTimers: [
     post('/timers', [TIMER]),
     post('/timers', [{ op: 'cancel', queue: 'orders', timerKey: 'k' }]),
+  ],
+  kvCall: [
+    post('/kv', [{ op: 'delete', ...ROW }]),
+    post('/kv', [{ op: 'getPrefix', ns: 'orders', prefix: 'k' }]),
+  ],
+  kvGet: [get('/kv/orders/k')],
+  kvPut: [() => ['PUT', '/kv/orders/k', { value: 1, forever: true }]],
+  kvDelete: [remove('/kv/orders/k')],
+  kvNamespaces: [get('/resources/kv/namespaces')],
+  kvList: [post('/resources/kv/list', { namespace: 'orders' })],
+  locks: [
+    post('/locks', [{ op: 'get', name: 'jobs' }]),
+    post('/locks', [{ op: 'renew', ...LOCK, token: 1 }]),
   ],
   listTimerQueues: [get('/timers')],
   listTimers: [get('/timers/orders'), get('/timers/orders?mode=count')],

@@ -72,6 +72,7 @@ async function commit(
     requestOptions(edge, { exchange, body, timeoutMs: config.statementTimeoutMs }),
   );
   if (outcome.kind === 'refused') return refusedAnswer(outcome, counters);
+  counters.state.countTransaction(command, outcome);
   if (outcome.kind === 'rolledBack') {
     return jsonBytes(renderRolledBack(outcome, request.echo.sources.length));
   }
