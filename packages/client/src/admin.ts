@@ -44,6 +44,13 @@ export type SeekTarget = ({ readonly toEnd: true } | { readonly timestamp: strin
   readonly partition?: string | undefined;
 };
 
+/** Whether KV and timers are switched on. */
+export interface StateSwitches {
+  kvEnabled: boolean;
+  timersScheduleEnabled: boolean;
+  timersFireEnabled: boolean;
+}
+
 /** Who the broker takes the caller for. */
 export interface Caller {
   /** False: the broker needs no token, and every caller is admin. */
@@ -214,6 +221,17 @@ export class Admin {
     const repeat = to === undefined ? 'unsafe' : 'safe';
     const path = api`/system/raft/transfer`;
     return this.#http.send({ method: 'POST', path, body: JSON.stringify({ to }), repeat });
+  }
+
+  async getStateSwitches(): Promise<StateSwitches> {
+    return this.#http.get(api`/system/kv-timers`);
+  }
+
+  /** Switches KV or timers on or off in the whole cluster. A switch that is absent stays as it is. */
+  async setStateSwitches(switches: {
+    readonly [Name in 'kv' | 'timersSchedule' | 'timersFire']?: boolean | undefined;
+  }): Promise<StateSwitches> {
+    return this.#http.write('POST', api`/system/kv-timers`, switches);
   }
 
   /** What the broker reads from the token. Rejects with status 401 if it needs one and has no valid one. */

@@ -13,7 +13,14 @@ export { Queen } from './queen.ts';
 export { QUEUE_DEFAULTS } from './queue-options.ts';
 export { CONFLATION_UNSUPPORTED, EPHEMERAL_UNSUPPORTED } from './errors.ts';
 
-export type { AdminBody, BackupOptions, Caller, QueueDepth, SeekTarget } from './admin.ts';
+export type {
+  AdminBody,
+  BackupOptions,
+  Caller,
+  QueueDepth,
+  SeekTarget,
+  StateSwitches,
+} from './admin.ts';
 export type { ConsumeOptions, Consumer, Handler, HandlerContext } from './consume/handler.ts';
 export type { IteratedMessage, MessageIterator } from './consume/iterator.ts';
 export type {
@@ -45,6 +52,21 @@ export type {
 } from './ephemeral.ts';
 export type { GroupMode, ModeChange, ModeState, PopModeOptions } from './group-mode.ts';
 export type { Fetch } from './http/fetch-transport.ts';
+export type { Kv } from './kv/kv.ts';
+export type {
+  KvCondition,
+  KvExpiry,
+  KvGetResult,
+  KvListOptions,
+  KvOperation,
+  KvPage,
+  KvPutOptions,
+  KvRow,
+  KvWriteResult,
+} from './kv/types.ts';
+export type { AcquireOptions, Lock, LockOptions } from './locks/lock.ts';
+export type { LockHolder, LockPermit, Locks } from './locks/locks.ts';
+export type { LockLoss } from './locks/tenure.ts';
 export type { Logger } from './log.ts';
 export type {
   ClusterMembers,
@@ -94,4 +116,10 @@ export type {
   TransactionTimer,
 } from './timer.ts';
 export type { Timers } from './timers.ts';
-export type { Transaction, TransactionQueue, TransactionResult } from './transaction.ts';
+export type {
+  Transaction,
+  TransactionPosition,
+  TransactionPrecondition,
+  TransactionQueue,
+  TransactionResult,
+} from './transaction.ts';

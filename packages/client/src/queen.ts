@@ -17,6 +17,10 @@ import { DeadLetters } from './dead-letter-admin.ts';
 import { Ephemeral } from './ephemeral.ts';
 import { invalidArgument, QueenError } from './errors.ts';
 import { api, queryString } from './http/paths.ts';
+import { Kv } from './kv/kv.ts';
+import { Lock } from './locks/lock.ts';
+import type { LockOptions, LockParts } from './locks/lock.ts';
+import { Locks } from './locks/locks.ts';
 import { environment } from './log.ts';
 import { readSettings } from './options.ts';
 import type { QueenOptions } from './options.ts';
@@ -50,9 +54,14 @@ export class Queen implements AsyncDisposable {
   readonly deadLetters: DeadLetters;
   /** Queues in the broker's memory. */
   readonly ephemeral: Ephemeral;
+  /** Replicated keys with versions and TTLs. */
+  readonly kv: Kv;
+  /** The raw operations of locks; see also {@link lock}. */
+  readonly locks: Locks;
   /** True when `QUEEN_SDK_POP_AUTOPILOT=off` makes `autopilot(false)` the default. */
   readonly autopilotOff: boolean = environment('QUEEN_SDK_POP_AUTOPILOT') === 'off';
   readonly #parts: ClientParts;
+  readonly #lockParts: LockParts;
   #removeSignalHandlers: (() => void) | undefined;
   #closed: Promise<void> | undefined;
 
@@ -63,6 +72,9 @@ export class Queen implements AsyncDisposable {
     this.admin = new Admin(connection.http);
     this.deadLetters = new DeadLetters(connection);
     this.ephemeral = new Ephemeral(connection, producer);
+    this.kv = new Kv(connection);
+    this.locks = new Locks(connection.http, this.kv);
+    this.#lockParts = { connection, locks: this.locks, tenures: new Set() };
     if (connection.settings.handleSignals) this.enableGracefulShutdown();
   }
 
@@ -153,6 +165,16 @@ export class Queen implements AsyncDisposable {
     return new TimerBuilder(this.#parts, queue);
   }
 
+  /** A handle for one holder of a lock. Nothing is sent before it is acquired. */
+  lock(name: string, options: LockOptions): Lock {
+    return new Lock(this.#lockParts, name, 1, options);
+  }
+
+  /** A lock with `limit` permits. All its users must give the same limit. */
+  semaphore(name: string, limit: number, options: LockOptions): Lock {
+    return new Lock(this.#lockParts, name, limit, options);
+  }
+
   /** Deletes a consumer group from every queue. */
   async deleteConsumerGroup(group: string, deleteMetadata = true): Promise<AdminBody> {
     const path = api`/consumer-groups/${group}` + queryString({ deleteMetadata });
@@ -192,7 +214,7 @@ export class Queen implements AsyncDisposable {
   }
 
   /**
-   * Stops the workers, lets their handlers finish, sends what is pending and closes the connections.
+   * Stops the workers, lets their handlers finish, sends what is pending, releases locks and disconnects.
    * After `timeoutMillis` (default: 30 s) it aborts what is left and rejects with `close_timeout`.
    */
   close(options: { readonly timeoutMillis?: number | undefined } = {}): Promise<void> {
@@ -222,6 +244,7 @@ export class Queen implements AsyncDisposable {
     } finally {
       cancelTimer?.();
       connection.http.close();
+      for (const tenure of this.#lockParts.tenures) tenure.lose('expired');
       // What is still buffered fails now, and is reported before close() returns.
       if (isLate) await producer.abandon();
       this.disableGracefulShutdown();
@@ -237,6 +260,8 @@ export class Queen implements AsyncDisposable {
     } finally {
       await consumers.acks.drain();
       await connection.http.drainWrites();
+      // A permit that cannot be released expires by itself.
+      await Promise.allSettled(Array.from(this.#lockParts.tenures, (tenure) => tenure.release()));
     }
   }
 }

@@ -11,6 +11,8 @@ const JITTER = 0.2;
 export interface Timers {
   /** Monotonic time in milliseconds. */
   now(): number;
+  /** Milliseconds since the epoch, for the `until` of a KV write. Default: `Date.now`. */
+  wallNow?(): number;
   /** Calls `callback` once after `delayMs`. Returns a function that cancels the call. */
   schedule(delayMs: number, callback: () => void): () => void;
 }

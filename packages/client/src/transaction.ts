@@ -1,12 +1,20 @@
-// Transactions: acks and pushes that take effect together or not at all.
+// Transactions: acks, pushes and changes of state that take effect together or not at all.
 
-import { identifier, listOf, nonEmpty } from './arguments.ts';
+import { identifier, knownKeys, listOf, nonEmpty } from './arguments.ts';
 import { ackItem, groupName } from './consume/acks.ts';
 import type { AckItem } from './consume/acks.ts';
 import type { AckOptions, AckStatus, AckTarget } from './consume/message.ts';
 import { invalidArgument, QueenError, toQueenError } from './errors.ts';
 import { api } from './http/paths.ts';
 import { mintId } from './ids.ts';
+import { encodeOperation, KvOperations } from './kv/operations.ts';
+import type { KvKey } from './kv/operations.ts';
+import { kvSteps } from './kv/steps.ts';
+import type { KvSteps } from './kv/steps.ts';
+import type { KvOnceOptions, KvOperation, KvPrecondition } from './kv/types.ts';
+import { CURRENT_TENURE } from './locks/lock.ts';
+import type { Lock } from './locks/lock.ts';
+import type { Tenure } from './locks/tenure.ts';
 import { encodeItem, encodePayload, readItem, validatePayloads } from './produce/items.ts';
 import type { PushItem } from './produce/push-types.ts';
 import type { ClientParts } from './queue-builder.ts';
@@ -15,14 +23,40 @@ import { withTraceContext } from './telemetry.ts';
 import { TransactionTimer } from './timer.ts';
 import type { TimerResult } from './timer.ts';
 
-/** A committed transaction. `results` has one element per ack and per pushed message. */
+/** How often a transaction is sent again because a guarded lock was renewed meanwhile. */
+const GUARD_RESENDS_MAX = 3;
+
+const POSITION_FIELDS = ['queue', 'consumerGroup', 'partition', 'offset', 'subscriptionMode'];
+
+/** A committed transaction. `results` has the acks and pushed messages, then guards, KV, timers and positions. */
 export interface TransactionResult {
   readonly transactionId: string;
   readonly success: true;
   readonly results: (
     | { index: number; type: 'ack' | 'push'; transactionId: string }
     | (TimerResult & { index: number; opIndex: number; type: 'timer' })
+    | (Record<string, unknown> & { index: number; opIndex: number; type: 'kv' | 'position' })
   )[];
+}
+
+/** A transaction that changed nothing, because a guard, a `once()` or a required KV operation lost. */
+export interface TransactionPrecondition extends KvPrecondition {
+  readonly transactionId: string;
+  readonly success: false;
+  readonly error: string;
+  readonly results: never[];
+}
+
+/** Where a group reads next in a partition. */
+export interface TransactionPosition {
+  readonly queue: string;
+  readonly consumerGroup: string;
+  /** Default: `Default`. */
+  readonly partition?: string | number | undefined;
+  /** At most the end of the partition. Null forgets the position. */
+  readonly offset: number | null;
+  /** Where a group that is new starts in the other partitions. */
+  readonly subscriptionMode?: 'all' | 'new' | undefined;
 }
 
 /** The queue of a push in a transaction. */
@@ -33,6 +67,8 @@ export interface TransactionQueue<T> {
 
 type RiderName = 'kv' | 'timers' | 'positions';
 
+type Committed = TransactionResult | TransactionPrecondition;
+
 interface RolledBack {
   readonly success: false;
   readonly reason: string;
@@ -41,6 +77,8 @@ interface RolledBack {
 
 /** Collects steps. Nothing is sent before {@link Transaction.commit}. */
 export class Transaction {
+  /** KV operations. One that loses its condition rolls the transaction back only with `required: true`. */
+  readonly kv: KvSteps<this>;
   readonly #parts: ClientParts;
   readonly #key = mintId();
   readonly #acks: AckItem[] = [];
@@ -48,9 +86,15 @@ export class Transaction {
   readonly #operations: (() => string)[] = [];
   readonly #riders = new Map<RiderName, string[]>();
   readonly #validations: (() => Promise<void> | undefined)[] = [];
+  readonly #guarded: Tenure[] = [];
+  /** The guards of a request without a response. Only the same body is recognised as its repeat. */
+  #guardsInDoubt: readonly KvOperation[] | undefined;
+  #pushedCount = 0;
 
   constructor(parts: ClientParts) {
     this.#parts = parts;
+    const operations = new KvOperations(parts.connection.settings.timers);
+    this.kv = kvSteps(operations, (operation) => this.addRider('kv', operation));
   }
 
   /** Settles messages. The transaction commits only while their leases hold. */
@@ -90,6 +134,7 @@ export class Transaction {
           const trace = item.traceId ? `,"traceId":${JSON.stringify(item.traceId)}` : '';
           return encodeItem(withTraceContext(item, context), payloads[i]!, trace);
         });
+        this.#pushedCount += texts.length;
         if (schema !== undefined) this.#validations.push(() => validatePayloads(schema, payloads));
         if (texts.length > 0)
           this.#operations.push(() => `{"type":"push","items":[${texts.join(',')}]}`);
@@ -104,42 +149,76 @@ export class Transaction {
     return new TransactionTimer(this.#parts, queue, (it) => this.addRider('timers', it));
   }
 
+  /** Commits only if no marker exists under the key, and sets one. */
+  once(ns: string, key: KvKey, { value = true, required = true, ...expiry }: KvOnceOptions): this {
+    return this.kv.putIfAbsent(ns, key, value, { ...expiry, required });
+  }
+
+  /** Commits only if the lock has been held without a break since this call. Throws `lock_not_held`. */
+  guard(lock: Lock): this {
+    this.#guarded.push(lock[CURRENT_TENURE]());
+    return this;
+  }
+
+  /** Sets the next offset of a group in a partition, and ends its leases there. */
+  position(position: TransactionPosition): this {
+    knownKeys('position()', position, POSITION_FIELDS);
+    return this.addRider('positions', position);
+  }
+
   /** Adds one element of `kv`, `timers` or `positions`, in the form that the HTTP API takes. */
   addRider(rider: RiderName, operation: object): this {
     const texts = this.#riders.get(rider) ?? [];
-    texts.push(JSON.stringify(operation));
+    texts.push(encodeOperation(operation));
     this.#riders.set(rider, texts);
     return this;
   }
 
   /**
-   * Sends the transaction. A rollback rejects, with the broker's reason as `code`. After an error
-   * whose outcome is not known it is safe to call `commit()` again.
+   * Sends the transaction. A lost guard or KV condition resolves with `success: false`; every other
+   * rollback rejects, with the broker's reason as `code`. After an error whose outcome is not known it
+   * is safe to call `commit()` again.
    */
-  async commit(): Promise<TransactionResult> {
-    if (this.#operations.length + this.#riders.size === 0)
+  async commit(): Promise<Committed> {
+    if (this.#operations.length + this.#riders.size + this.#guarded.length === 0)
       throw invalidArgument('the transaction has no steps');
-    const send = (): Promise<TransactionResult> => this.#send();
-    return this.#parts.consumers.claims.settle(this.#acks, send, () => true);
+    const send = (): Promise<Committed> => this.#sendGuarded();
+    return this.#parts.consumers.claims.settle(this.#acks, send, ({ success }) => success);
   }
 
-  async #send(): Promise<TransactionResult> {
+  async #sendGuarded(): Promise<Committed> {
     try {
       for (const validate of this.#validations) await validate();
     } catch (error) {
       throw toQueenError(error, 'invalid_payload');
     }
+    for (let resends = 0; ; resends += 1) {
+      const guards = (this.#guardsInDoubt ??= this.#guarded.map(({ permit }) => permit.guard));
+      const body = await this.#send(guards);
+      this.#guardsInDoubt = undefined;
+      if (body.success) return body;
+      const position = body.failedIndex - this.#acks.length - this.#pushedCount;
+      const tenure = this.#guarded[position];
+      const isRenewed = await tenure?.recoverGuard(guards[position]?.['expect'], body.value);
+      if (isRenewed !== true || resends === GUARD_RESENDS_MAX) return body;
+    }
+  }
+
+  async #send(guards: readonly KvOperation[]): Promise<Committed> {
     const operations = this.#operations.map((encode) => encode()).join(',');
     const leases = [...new Set(this.#acks.flatMap((item) => item.leaseId ?? []))];
-    const riders = Array.from(this.#riders, ([name, texts]) => `,"${name}":[${texts.join(',')}]`);
-    const body = await this.#parts.connection.http.send<TransactionResult | RolledBack>({
+    const lists = new Map(this.#riders);
+    if (guards.length > 0)
+      lists.set('kv', [...guards.map(encodeOperation), ...(lists.get('kv') ?? [])]);
+    const riders = Array.from(lists, ([name, texts]) => `,"${name}":[${texts.join(',')}]`);
+    const body = await this.#parts.connection.http.send<Committed | RolledBack>({
       method: 'POST',
       path: api`/transaction`,
       body: `{"operations":[${operations}],"requiredLeases":${JSON.stringify(leases)}${riders.join('')}}`,
       repeat: 'keyed',
       key: this.#key,
     });
-    if (body.success) return body;
+    if (body.success || 'kvReason' in body) return body;
     const { reason, error } = body;
     throw new QueenError(reason, `the transaction was rolled back: ${error}`, {
       status: 200,

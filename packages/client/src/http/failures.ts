@@ -10,7 +10,9 @@ const NOT_APPLIED = new Set([
   'encryption_required',
   'ephemeral_disabled',
   'ephemeral_unavailable',
+  'kv_disabled',
   'maintenance',
+  'state_full',
   'no_leader',
   'owner_moved',
   'shutting_down',
@@ -19,7 +21,7 @@ const NOT_APPLIED = new Set([
 ]);
 
 /** Codes of 5xx responses that a retry does not cure. */
-const PERMANENT = new Set(['encryption_key_mismatch']);
+const PERMANENT = new Set(['encryption_key_mismatch', 'state_full']);
 
 /** System errors that occur before a connection exists. */
 const NOT_CONNECTED = new Set([
