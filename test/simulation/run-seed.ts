@@ -5,6 +5,7 @@ import { TimerClient } from './clients/timer-client.ts';
 import type { CheckCounts } from './invariants/suite.ts';
 import { Client } from './clients/client.ts';
 import { Drain } from './clients/drain.ts';
+import { KvClients } from './clients/kv-clients.ts';
 import { Sharer } from './clients/sharer.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { Cluster } from './nodes/cluster.ts';
@@ -99,12 +100,18 @@ function hasTimers(seed: number): boolean {
   return seed >= 1_000_000 && seed % 4 === 1;
 }
 
+/** Another quarter have clients of KV and a lock. */
+function hasKv(seed: number): boolean {
+  return seed >= 1_000_000 && seed % 4 === 3;
+}
+
 class Run {
   readonly #world: World;
   readonly #cluster: Cluster;
   readonly #clients: Client[] = [];
   readonly #sharers: readonly Sharer[];
   readonly #timers: TimerClient | undefined;
+  readonly #kv: KvClients | undefined;
   #value = 0;
 
   constructor(world: World, cluster: Cluster) {
@@ -119,6 +126,7 @@ class Run {
       return new Sharer(cluster, number);
     });
     this.#timers = hasTimers(world.seed) ? new TimerClient(cluster, this) : undefined;
+    this.#kv = hasKv(world.seed) ? new KvClients(cluster) : undefined;
   }
 
   nextValue(): number {
@@ -137,9 +145,11 @@ class Run {
     for (const client of this.#clients) client.start();
     for (const sharer of this.#sharers) sharer.start();
     this.#timers?.start();
+    this.#kv?.start();
     await cluster.run(world.time.nowUs + safetyUs);
     if (world.violation !== undefined) return;
     this.#timers?.stop();
+    this.#kv?.stop();
     nemesis.heal();
     await this.#recover();
     for (const sharer of this.#sharers) sharer.stop();
@@ -147,6 +157,10 @@ class Run {
     await this.#drain();
     if (this.#timers !== undefined) {
       await this.#until('every timer fires', DRAIN_US, () => this.#timers!.isDone);
+    }
+    if (this.#kv !== undefined) {
+      await this.#until('every KV request ends', DRAIN_US, () => this.#kv!.isDone);
+      this.#kv.judge();
     }
     await this.#agree();
     if (world.violation === undefined) cluster.observer.suite.tell('finished');

@@ -6,6 +6,7 @@ import type { Rng } from '@queen-ts/base';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readContents } from '../workloads/contents.ts';
 import { DeadLetterWorkload } from '../workloads/dead-letter-workload.ts';
+import { KvWorkload } from '../workloads/kv-workload.ts';
 import { LogWorkload } from '../workloads/log-workload.ts';
 import { MemberClient } from '../workloads/member-client.ts';
 import { RegisterWorkload } from '../workloads/register-workload.ts';
@@ -65,6 +66,7 @@ export async function runChaos(plan: ChaosPlan): Promise<ChaosReport> {
     new TransactionWorkload(context),
     new DeadLetterWorkload(context),
     new TimerWorkload(context),
+    new KvWorkload(context),
   ];
   for (const workload of workloads) await workload.prepare();
   const ended = new AbortController();

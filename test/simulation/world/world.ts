@@ -25,6 +25,8 @@ export type IncidentKind =
   | 'transferDone'
   | 'transferRefused'
   | 'transferInDoubt'
+  | 'guardPassed'
+  | 'guardFailed'
   | 'changeTaken'
   | 'changeRefused';
 
