@@ -144,6 +144,13 @@ test('administers groups', async () => {
   await queen.queue(name).push({ data: 1 });
   await queen.queue(name).group(name).commitOnDelivery().pop();
   expect(await admin.listConsumerGroups()).toContainEqual(expect.objectContaining({ name }));
+  expect(await admin.explain(name, name, 'Default')).toMatchObject({ reason: 'empty', cursor: 1 });
+  expect(await admin.explain(name, null, 'Default')).toMatchObject({ reason: 'no_consumer' });
+  expect(await admin.getStuckPartitions(name, name, 5)).toEqual([]);
+  expect(await admin.listPartitions(name, { name: 'Default' })).toMatchObject({ next: null });
+  expect(await admin.getQueueDepth(name, name, { includePartitions: false })).toMatchObject({
+    partitions: [],
+  });
   expect(await admin.getLaggingConsumers(3600)).toEqual([]);
   expect(await admin.listQueues({ search: name, task: null })).toMatchObject({
     queues: [{ name }],

@@ -22,6 +22,16 @@ import type {
   WorkerMetrics,
 } from './monitoring-types.ts';
 import type { TimerListOptions, TimerQueuePage } from './timer.ts';
+import type {
+  Explanation,
+  GroupPartition,
+  GroupPartitionPage,
+  PartitionPage,
+  PartitionQuery,
+} from './partition-status.ts';
+
+/** The group of consumers that name none. */
+const QUEUE_MODE = '__QUEUE_MODE__';
 
 /** A response body. The broker's OpenAPI document describes its fields. */
 export type AdminBody = Record<string, unknown>;
@@ -79,8 +89,8 @@ export class Admin {
     this.#http = http;
   }
 
-  async getOverview(): Promise<AdminBody> {
-    return this.#http.get(api`/resources/overview`);
+  async getOverview(params?: Query): Promise<AdminBody> {
+    return this.#http.get(api`/resources/overview` + queryString(params));
   }
 
   async getNamespaces(): Promise<AdminBody> {
@@ -103,8 +113,42 @@ export class Admin {
     return this.#http.get(api`/resources/queues/${queue}` + queryString(params));
   }
 
-  async getQueueDepth(queue: string, group?: string | null): Promise<QueueDepth> {
-    return this.#http.get(api`/resources/queues/${queue}/depth` + queryString({ group }));
+  async getQueueDepth(queue: string, group?: string | null, params?: Query): Promise<QueueDepth> {
+    return this.#http.get(
+      api`/resources/queues/${queue}/depth` + queryString({ ...params, group }),
+    );
+  }
+
+  /** A page of a queue's partitions, or the one with a `name`. */
+  async listPartitions(queue: string, params?: PartitionQuery): Promise<PartitionPage> {
+    return this.#http.get(api`/resources/queues/${queue}/partitions` + queryString(params));
+  }
+
+  /** Where a group stands in a page of partitions. A null group means queue mode. */
+  async listGroupPartitions(
+    queue: string,
+    group: string | null,
+    params?: PartitionQuery & { readonly sort?: 'lag' | undefined },
+  ): Promise<GroupPartitionPage> {
+    const path = api`/consumer-groups/${group ?? QUEUE_MODE}/queues/${queue}/partitions`;
+    return this.#http.get(path + queryString(params));
+  }
+
+  /** The partitions with the group's oldest pending messages, oldest first. */
+  async getStuckPartitions(
+    queue: string,
+    group: string | null,
+    limit?: number,
+  ): Promise<GroupPartition[]> {
+    return (await this.listGroupPartitions(queue, group, { sort: 'lag', limit })).partitions;
+  }
+
+  /** What a group is waiting for in a partition. A null group means queue mode. */
+  async explain(queue: string, group: string | null, partition: string): Promise<Explanation> {
+    const name = group ?? QUEUE_MODE;
+    return this.#http.get(
+      api`/consumer-groups/${name}/queues/${queue}/partitions/${partition}/explain`,
+    );
   }
 
   async listMessages(params?: Query): Promise<AdminBody> {
@@ -156,8 +200,8 @@ export class Admin {
     return this.#http.get(api`/status/analytics` + queryString(params));
   }
 
-  async listConsumerGroups(): Promise<AdminBody[]> {
-    return this.#http.get(api`/consumer-groups`);
+  async listConsumerGroups(params?: Query): Promise<AdminBody[]> {
+    return this.#http.get(api`/consumer-groups` + queryString(params));
   }
 
   async getConsumerGroup(group: string): Promise<AdminBody> {

@@ -93,6 +93,14 @@ export type {
 export type { Operation } from './operation.ts';
 export type { QueenOptions } from './options.ts';
 export type { ChangedPartitions, FetchedPartition, FetchOptions } from './partition-reads.ts';
+export type {
+  Explanation,
+  GroupPartition,
+  GroupPartitionPage,
+  PartitionPage,
+  PartitionQuery,
+  WaitReason,
+} from './partition-status.ts';
 export type { BufferOptions, BufferStats } from './produce/buffers.ts';
 export type {
   BufferedResult,

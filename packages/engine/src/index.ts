@@ -93,6 +93,12 @@ export type {
   QueueList,
   QueueView,
 } from './queries/queue-view.ts';
+export { readExplanation } from './queries/explain.ts';
+export type { Explanation } from './queries/explain.ts';
+export { readGroupPartitions, readPartitionPage } from './queries/partition-pages.ts';
+export type { PartitionFilter } from './queries/partition-pages.ts';
+export { NO_CONSUMER_SECONDS, WAIT_REASONS } from './queries/wait.ts';
+export type { GroupPartition, WaitReason } from './queries/wait.ts';
 export { QUEUE_SORTS } from './queries/queue-view.ts';
 export { readTotals } from './queries/totals.ts';
 export type { GroupTotals, Lag, QueueTotals, TotalsFilter } from './queries/totals.ts';

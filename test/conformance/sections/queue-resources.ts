@@ -227,6 +227,24 @@ const others: readonly Rule[] = [
     );
     expect(partitions).toHaveLength(1);
   }),
+  rule('§7 partitions are paged by next', async (scene) => {
+    for (const partition of ['a', 'b']) await scene.fill(1, { partition });
+    const path = `/resources/queues/${scene.queue}/partitions?limit=1`;
+    const first = await scene.get<Json & { next: string }>(path);
+    expect(first).toMatchObject({ partitionCount: 2, partitions: [{ name: 'a' }] });
+    expect(await scene.get(`${path}&after=${first.next}`)).toMatchObject({
+      partitions: [{ name: 'b' }],
+      next: null,
+    });
+  }),
+  rule('§7 a leased partition is explained, and is among the stuck ones', async (scene) => {
+    await scene.fill(2, { partition: 'a' });
+    await scene.claim({ batch: 1 });
+    const path = `/consumer-groups/${scene.group}/queues/${scene.queue}/partitions`;
+    const row = { partition: 'a', pending: 2, inFlight: 1, reason: 'leased' };
+    expect(await scene.get(`${path}/a/explain`)).toMatchObject(row);
+    expect(await scene.get(`${path}?sort=lag`)).toMatchObject({ partitions: [row] });
+  }),
   uncheckedRule('§7 kvRows and timerRows count', 'riders are not served yet'),
 ];
 

@@ -40,14 +40,7 @@ export function* countQueue(view: EngineView, queue: QueueState): Read<BacklogIn
 /** Counts a group: its cursors, and what its subscription covers in the other partitions. */
 export function* countGroup(view: EngineView, group: GroupState): Read<BacklogInFlight> {
   const { queue, tally } = group;
-  let processing = 0;
-  yield* flushTotals(view);
-  if (group.cursors > 0 && (queue.tally?.timed.size ?? 0) > 0) {
-    yield* eachTimedPartition(view, queue, 0, (row) => {
-      const cursorRow = view.state.cursors.find(row, group.number);
-      if (cursorRow !== 0) processing += countUnsettled(view, { row, cursorRow, group }).processing;
-    });
-  }
+  const processing = yield* countInFlight(view, group);
   const { unread } = tally;
   let backlog: Backlog = { pending: tally.pending, partitions: tally.lagging.size };
   if (unread?.startUs === 0) backlog = retainedBacklog(queue, [group]);
@@ -56,6 +49,18 @@ export function* countGroup(view: EngineView, group: GroupState): Read<BacklogIn
     backlog = { pending, partitions: tally.lagging.size + unread.partitions.size };
   }
   return { ...backlog, processing: Math.min(backlog.pending, processing) };
+}
+
+/** Counts the messages that a group's consumers hold. The totals are flushed when it returns. */
+export function* countInFlight(view: EngineView, group: GroupState): Read<number> {
+  let inFlight = 0;
+  yield* flushTotals(view);
+  if (group.cursors === 0 || group.queue.tally?.timed.size === 0) return inFlight;
+  yield* eachTimedPartition(view, group.queue, 0, (row) => {
+    const cursorRow = view.state.cursors.find(row, group.number);
+    if (cursorRow !== 0) inFlight += countUnsettled(view, { row, cursorRow, group }).processing;
+  });
+  return inFlight;
 }
 
 /**

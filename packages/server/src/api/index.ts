@@ -17,6 +17,7 @@ import { MAINTENANCE_API } from './maintenance/routes.ts';
 import { MESSAGES_API } from './messages/routes.ts';
 import { NODE_API } from './node/routes.ts';
 import { OFFSET_READS_API } from './offset-reads/routes.ts';
+import { PARTITIONS_API } from './partitions/routes.ts';
 import { POP_API } from './pop/routes.ts';
 import { POP_MODE_API } from './pop-mode/routes.ts';
 import { PUSH_API } from './push/routes.ts';
@@ -39,6 +40,7 @@ export const FEATURES: readonly Feature[] = [
   DEAD_LETTERS_API,
   DEAD_LETTER_FILTERS_API,
   CONSUMER_GROUPS_API,
+  PARTITIONS_API,
   POP_MODE_API,
   MESSAGES_API,
   OFFSET_READS_API,

@@ -145,6 +145,11 @@ export function textFilter(name: string, description: string): QueryParameter {
   return { name, description, schema: { type: 'string' } };
 }
 
+/** A boolean parameter. */
+export function flagParameter(name: string, description: string, isOn = false): QueryParameter {
+  return { name, description, schema: { type: 'boolean', default: isOn } };
+}
+
 /** A parameter that a shared parser reads and this route does not use. */
 export function ignoredParameter(name: string, type: ParameterSchema['type']): QueryParameter {
   return { name, description: 'Accepted, but has no effect on this route.', schema: { type } };

@@ -143,6 +143,15 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   listQueues: [get('/resources/queues'), get('/resources/queues?stats=lanes')],
   showQueue: [get('/resources/queues/orders')],
   showQueueDepth: [get('/resources/queues/orders/depth')],
+  listPartitions: [
+    get('/resources/queues/orders/partitions'),
+    get('/resources/queues/orders/partitions?name=waiting'),
+  ],
+  listGroupPartitions: [
+    get(`${G}/queues/orders/partitions`),
+    get(`${G}/queues/orders/partitions?sort=lag`),
+  ],
+  explainPartition: [get(`${G}/queues/orders/partitions/waiting/explain`)],
   showQueueSizes: [get('/resources/queues/orders/sizes')],
   deleteQueue: [remove('/resources/queues/orders')],
   listNamespaces: [get('/resources/namespaces')],
@@ -164,7 +173,7 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   ],
   retryMessage: [({ dead }) => ['POST', `${pathOf(dead)}/retry`]],
   deleteMessage: [({ dead }) => ['DELETE', pathOf(dead)]],
-  listGroups: [get('/consumer-groups')],
+  listGroups: [get('/consumer-groups'), get('/consumer-groups?queue=orders&totals=true')],
   showGroup: [get(G)],
   listLagging: [get('/consumer-groups/lagging?minLagSeconds=0')],
   listPositions: [

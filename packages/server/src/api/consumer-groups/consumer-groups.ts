@@ -2,7 +2,13 @@
 
 import { formatTimestampMs, formatTimestampUs, formatUuid } from '@queen-ts/base';
 import { readGroup, readGroups, readLagging, readPositions } from '@queen-ts/engine';
-import type { CursorView, GroupView, LaggingCursor, PositionView } from '@queen-ts/engine';
+import type {
+  CursorView,
+  GroupTotals,
+  GroupView,
+  LaggingCursor,
+  PositionView,
+} from '@queen-ts/engine';
 import { GROUP_MODE, partitionIdText, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
@@ -11,6 +17,7 @@ import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/json-body.ts';
 import { queryPage } from '../../http/query-parameters.ts';
 import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/paced-json.ts';
+import { instant } from '../queues/queue-list.ts';
 import { POSITIONS_MAX, PositionsBody } from './schemas.ts';
 import { pathSegment } from '../../http/target.ts';
 
@@ -33,13 +40,21 @@ const MODE_NAMES = {
 } as const;
 
 /** Lists groups, one row per group and queue. */
-export async function listGroups(edge: Edge): Promise<Response> {
-  const groups = await readState(edge, readGroups);
+export async function listGroups(edge: Edge, exchange: Exchange): Promise<Response> {
+  const query = queryOf(exchange);
+  const filter = {
+    queue: query.text('queue'),
+    group: query.text('group'),
+    limit: query.unsigned('limit'),
+    offset: query.unsigned('offset'),
+    withTotals: query.boolean('totals') === true,
+  };
+  const groups = await readState(edge, (view) => readGroups(view, filter));
   return pacedJson(edge.clock, arrayPieces(groups, groupRow));
 }
 
 function groupRow(view: GroupView): unknown {
-  const { group, queue, cursors, subscription } = view;
+  const { group, queue, cursors, subscription, totals } = view;
   const named = group === QUEUE_MODE_GROUP ? undefined : subscription;
   return {
     name: group,
@@ -57,6 +72,20 @@ function groupRow(view: GroupView): unknown {
     subscriptionTimestamp: named === undefined ? null : formatTimestampUs(named.fromUs),
     subscriptionCreatedAt: named === undefined ? null : formatTimestampUs(named.registeredUs),
     conflation: view.conflation,
+    ...(totals && { totals: totalsOf(totals) }),
+  };
+}
+
+function totalsOf(totals: GroupTotals): unknown {
+  const { mode, pending, inFlight, deadLetters, partitionsWithLag } = totals;
+  return {
+    mode,
+    pending,
+    inFlight,
+    deadLetters,
+    partitionsWithLag,
+    lagSeconds: Math.round(totals.lagSeconds),
+    oldestPendingAt: instant(totals.oldestUs),
   };
 }
 

@@ -6,8 +6,10 @@ import { LEASE_ID, MICROSECONDS, MILLISECONDS, PARTITION_ID } from '../examples.
 import {
   BAD_QUERY,
   BODY_READ_ERRORS,
+  flagParameter,
   ignoredParameter,
   READ_ERRORS,
+  textFilter,
   WRITE_ERRORS,
 } from '../operation.ts';
 import type { QueryParameter } from '../operation.ts';
@@ -57,6 +59,17 @@ const READS: readonly RouteRecord[] = [
     id: 'listGroups',
     summary: 'Lists consumer groups by queue.',
     description: 'Queue mode is the group `__QUEUE_MODE__`.',
+    query: [
+      textFilter('queue', 'Only groups of this queue.'),
+      textFilter('group', 'Only the group with this name.'),
+      {
+        name: 'limit',
+        description: 'Maximum number of rows. Default: all.',
+        schema: { type: 'integer', minimum: 0 },
+      },
+      { name: 'offset', description: 'Rows to skip.', schema: { type: 'integer', minimum: 0 } },
+      flagParameter('totals', 'Adds `totals`, and lists registered groups that have no cursor.'),
+    ],
     responses: {
       200: {
         description: 'One row per group and queue, sorted by group and then by queue.',
@@ -81,8 +94,9 @@ const READS: readonly RouteRecord[] = [
           },
         ],
       },
+      400: BAD_QUERY,
     },
-    handler: (edge) => () => listGroups(edge),
+    handler: (edge) => (exchange) => listGroups(edge, exchange),
   },
   {
     ...READ,

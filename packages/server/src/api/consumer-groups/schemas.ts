@@ -46,6 +46,18 @@ const GroupRow = z.object({
   subscriptionTimestamp: Microseconds.nullable(),
   subscriptionCreatedAt: Microseconds.nullable(),
   conflation: z.boolean(),
+  totals: z
+    .object({
+      mode: z.enum(['ordered', 'pop']),
+      pending: Count.describe('Includes messages in flight.'),
+      inFlight: Count,
+      deadLetters: Count,
+      partitionsWithLag: Count,
+      lagSeconds: Seconds,
+      oldestPendingAt: Microseconds.nullable(),
+    })
+    .optional()
+    .describe('With `totals=true`. Also covers partitions where the group has no cursor yet.'),
 });
 
 /** By group, then by queue. */

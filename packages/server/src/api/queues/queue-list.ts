@@ -17,6 +17,7 @@ import { arrayPieces, objectPieces, Pieces } from '../../http/paced-json.ts';
 export function fullQueueList(
   queues: readonly QueueView[],
   timers: { readonly count: number; readonly bytes: number },
+  total: number | undefined,
 ): Iterable<Piece> {
   return objectPieces([
     ['queues', new Pieces(arrayPieces(queues, fullRow))],
@@ -24,6 +25,7 @@ export function fullQueueList(
     ['kvBytes', 0],
     ['timerRows', timers.count],
     ['timerBytes', timers.bytes],
+    ...(total === undefined ? [] : [['total', total] as const]),
   ]);
 }
 
@@ -84,7 +86,7 @@ function laneRow({ id, name, partitions, createdUs }: QueueLane): unknown {
 }
 
 function fullRow(queue: QueueView): unknown {
-  const { name, options, partitions, segments, messages, retainedBytes, createdUs } = queue;
+  const { name, options, partitions, segments, messages, retainedBytes, createdUs, lag } = queue;
   return {
     id: formatUuid(queue.id),
     name,
@@ -98,6 +100,12 @@ function fullRow(queue: QueueView): unknown {
     retainedBytes,
     options: showQueueOptions(options),
     createdAt: formatTimestampUs(createdUs),
+    ...(lag && {
+      lagSeconds: Math.round(lag.lagSeconds),
+      oldestPendingAt: instant(lag.oldestUs),
+      partitionsWithLag: lag.partitions,
+      groups: lag.groups,
+    }),
   };
 }
 
@@ -118,6 +126,7 @@ export function partitionRow(partition: PartitionView): unknown {
   };
 }
 
-function instant(us: number): string | null {
+/** A time in microseconds as text; null for 0. */
+export function instant(us: number): string | null {
   return us === 0 ? null : formatTimestampUs(us);
 }

@@ -1,16 +1,10 @@
 // Queue resources: list, detail, depth, sizes, deletion (wire contract §7).
 
 import { assert } from '@queen-ts/base';
-import {
-  readQueueDepth,
-  readQueueDetail,
-  readQueueLanes,
-  readQueues,
-  readTimerUsage,
-} from '@queen-ts/engine';
-import { readQueueSizes } from '@queen-ts/engine';
-import type { QueueFilter } from '@queen-ts/engine';
-import { renderDeleteQueue } from '@queen-ts/protocol';
+import { readQueueDepth, readQueueDetail, readQueueLanes, readQueuePage } from '@queen-ts/engine';
+import { QUEUE_SORTS, readQueueSizes, readTimerUsage } from '@queen-ts/engine';
+import type { PageFilter, QueueFilter } from '@queen-ts/engine';
+import { ignoredValue, quoted, renderDeleteQueue } from '@queen-ts/protocol';
 import type { QueryReader } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/answers.ts';
@@ -20,6 +14,7 @@ import type { Exchange } from '../../http/exchange.ts';
 import { queryPage } from '../../http/query-parameters.ts';
 import { objectPieces, pacedJson, Pieces } from '../../http/paced-json.ts';
 import { pathSegment } from '../../http/target.ts';
+import { warn } from '../../input/warn.ts';
 import { fullQueueList, laneQueueList, queueDepth, queueDetail } from './queue-list.ts';
 import { requestOptions } from '../../http/request-options.ts';
 
@@ -32,17 +27,21 @@ const PARTITIONS_MAX = 10_000;
 /** Lists queues, in full or in the short form. */
 export async function listQueues(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
-  const filter = readFilter(query);
+  const filter = readFilter(exchange, query);
   if (query.text('stats') === 'lanes') {
     const lanes = await readState(edge, (view) => readQueueLanes(view, filter));
     return pacedJson(edge.clock, laneQueueList(lanes));
   }
-  const queues = await readState(edge, (view) => readQueues(view, filter));
+  const { rows, total } = await readState(edge, (view) => readQueuePage(view, filter));
   const timers = await readState(edge, readTimerUsage);
-  return pacedJson(edge.clock, fullQueueList(queues, timers));
+  return pacedJson(
+    edge.clock,
+    fullQueueList(rows, timers, filter.withLag === true ? total : undefined),
+  );
 }
 
-function readFilter(query: QueryReader): QueueFilter {
+function readFilter(exchange: Exchange, query: QueryReader): QueueFilter {
+  const order = readChoice(exchange, query, 'order', ['asc', 'desc']);
   const limit = query.unsigned('limit');
   return {
     namespace: query.text('namespace') ?? '',
@@ -50,13 +49,34 @@ function readFilter(query: QueryReader): QueueFilter {
     search: query.text('search') ?? '',
     offset: query.unsigned('offset') ?? 0,
     ...(limit === undefined ? {} : { limit }),
+    sort: readChoice(exchange, query, 'sort', QUEUE_SORTS),
+    isAscending: order === undefined ? undefined : order === 'asc',
+    withLag: query.boolean('totals') === true,
   };
+}
+
+/** An unknown value only draws a warning: clients may have sent these names while they had no effect. */
+function readChoice<T extends string>(
+  exchange: Exchange,
+  query: QueryReader,
+  name: string,
+  choices: readonly T[],
+): T | undefined {
+  const text = query.text(name) ?? '';
+  const choice = choices.find((it) => it.toLowerCase() === text.toLowerCase());
+  if (choice === undefined && text !== '') {
+    warn(
+      exchange,
+      ignoredValue(`${name} must be one of ${choices.join(', ')}, not ${quoted(text)}`),
+    );
+  }
+  return choice;
 }
 
 /** Shows a queue with a page of its partitions. */
 export async function showQueue(edge: Edge, exchange: Exchange): Promise<Response> {
   const name = pathSegment(exchange, QUEUE_SEGMENT);
-  const page = partitionPage(queryOf(exchange));
+  const page = optionalPage(queryOf(exchange));
   const queue = await readState(edge, (view) => readQueueDetail(view, name, page));
   return queue === undefined ? notFound() : pacedJson(edge.clock, queueDetail(queue));
 }
@@ -67,7 +87,7 @@ export async function showDepth(edge: Edge, exchange: Exchange): Promise<Respons
   const query = queryOf(exchange);
   const asked = query.text('group');
   const group = asked === '' ? undefined : asked;
-  const filter = { ...partitionPage(query), group };
+  const filter = { ...optionalPage(query), group };
   const depth = await readState(edge, (view) => readQueueDepth(view, name, filter), 'leader');
   return depth === undefined ? notFound() : pacedJson(edge.clock, queueDepth(depth, group));
 }
@@ -88,7 +108,12 @@ export async function showSizes(edge: Edge, exchange: Exchange): Promise<Respons
   );
 }
 
-function partitionPage(query: QueryReader): { readonly limit: number; readonly offset: number } {
+function optionalPage(query: QueryReader): PageFilter {
+  const page = partitionPage(query);
+  return query.boolean('includePartitions') === false ? { limit: 0, offset: 0 } : page;
+}
+
+function partitionPage(query: QueryReader): PageFilter {
   return queryPage(query, { limitDefault: PARTITIONS_MAX, limitMax: PARTITIONS_MAX });
 }
 

@@ -33,7 +33,8 @@ export async function listLabels(
 }
 
 /** Shows totals over all queues. */
-export async function showOverview(edge: Edge): Promise<Response> {
+export async function showOverview(edge: Edge, exchange: Exchange): Promise<Response> {
+  const isFull = queryOf(exchange).boolean('totals') === true;
   const { queues, partitions, namespaces, tasks, messages, lag } = await readState(
     edge,
     readOverview,
@@ -45,14 +46,20 @@ export async function showOverview(edge: Edge): Promise<Response> {
     namespaces,
     tasks,
     messages: { total, pending, processing, completed, failed: 0, deadLetter },
-    lag: { time: rangeOf(lag.time), offset: rangeOf(lag.offset) },
+    lag: { time: rangeOf(lag.time, isFull), offset: rangeOf(lag.offset, isFull) },
     timestamp: formatTimestampMs(edge.clock.wallUs()),
     statsAge: 0,
   });
 }
 
-function rangeOf({ avg, max }: LagRange): unknown {
-  return { avg: Math.round(avg), median: 0, min: 0, max: Math.round(max) };
+/** The wire contract fixes `median` and `min` at 0, so their values are opt-in. */
+function rangeOf({ avg, median, min, max }: LagRange, isFull: boolean): unknown {
+  return {
+    avg: Math.round(avg),
+    median: isFull ? Math.round(median) : 0,
+    min: isFull ? Math.round(min) : 0,
+    max: Math.round(max),
+  };
 }
 
 /** Lists the partitions with the largest backlog. */

@@ -1,25 +1,19 @@
 // Queues: listings, deletion, and counts over many.
 
+import { QUEUE_SORTS } from '@queen-ts/engine';
 import { json } from '../../http/answers.ts';
-import { PlainError } from '../error-schemas.ts';
-import {
-  COUNTS,
-  MICROSECONDS,
-  MILLISECONDS,
-  PARTITION_ID,
-  QUEUE_ID,
-  QUEUE_OPTIONS,
-} from '../examples.ts';
+import { MICROSECONDS, PARTITION_ID, QUEUE_ID, QUEUE_OPTIONS } from '../examples.ts';
 import {
   BAD_QUERY,
+  flagParameter,
   ignoredParameter,
   pageParameters,
   READ_ERRORS,
   textFilter,
   WRITE_ERRORS,
 } from '../operation.ts';
-import type { ResponseShape } from '../operation.ts';
 import type { Feature, RouteRecord } from '../route.ts';
+import { NO_QUEUE, overviewExample, PARTITION_ROW, QUEUE_ROW } from './examples.ts';
 import { deleteQueue, listQueues, showDepth, showQueue, showSizes } from './queues.ts';
 import { listBusiest, listLabels, showOverview } from './rollups.ts';
 import {
@@ -38,27 +32,14 @@ import {
 
 const QUEUE = '/api/v1/resources/queues/:queue';
 const PARTITION_PAGE = pageParameters({ limitDefault: 10_000, limitMax: 10_000 });
-
-const NO_QUEUE: ResponseShape = {
-  description: 'No such queue.',
-  schema: PlainError,
-  example: { error: 'Queue not found' },
-};
-
-const QUEUE_ROW = {
-  id: QUEUE_ID,
-  name: 'orders',
-  queue: 'orders',
-  namespace: 'orders',
-  task: '',
-  storage: 'segments',
-  partitions: 2,
-  segments: { segments: 3, messages: 12 },
-  messages: COUNTS,
-  retainedBytes: 4096,
-  options: QUEUE_OPTIONS,
-  createdAt: MICROSECONDS,
-};
+const OPTIONAL_PARTITIONS = [
+  ...PARTITION_PAGE,
+  flagParameter(
+    'includePartitions',
+    '`false` lists no partitions, which is fast for a queue of any size.',
+    true,
+  ),
+];
 
 const READ = { method: 'GET', section: 'Queues', errors: READ_ERRORS } as const;
 
@@ -69,7 +50,7 @@ const QUEUE_READS: readonly RouteRecord[] = [
     role: 'read-only',
     scope: 'tenant',
     id: 'listQueues',
-    summary: 'Lists queues, newest first.',
+    summary: 'Lists queues, by default newest first.',
     query: [
       textFilter('namespace', 'Only queues with this namespace.'),
       textFilter('task', 'Only queues with this task.'),
@@ -84,6 +65,17 @@ const QUEUE_READS: readonly RouteRecord[] = [
         description: 'Rows to skip.',
         schema: { type: 'integer', minimum: 0, default: 0 },
       },
+      {
+        name: 'sort',
+        description: 'What to sort by. `lag` is the age of the oldest pending message.',
+        schema: { type: 'string', enum: QUEUE_SORTS, default: 'created' },
+      },
+      {
+        name: 'order',
+        description: 'Default: `asc` for `name`, otherwise `desc`.',
+        schema: { type: 'string', enum: ['asc', 'desc'] },
+      },
+      flagParameter('totals', 'Adds the lag of each queue, and `total`, to the full listing.'),
       {
         name: 'stats',
         description: '`lanes` selects the short listing.',
@@ -107,7 +99,7 @@ const QUEUE_READS: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'showQueue',
     summary: 'Shows a queue with its partitions.',
-    query: PARTITION_PAGE,
+    query: OPTIONAL_PARTITIONS,
     responses: {
       200: {
         description: 'The queue.',
@@ -119,20 +111,7 @@ const QUEUE_READS: readonly RouteRecord[] = [
           task: '',
           createdAt: MICROSECONDS,
           options: QUEUE_OPTIONS,
-          partitions: [
-            {
-              id: PARTITION_ID,
-              name: 'cust-42',
-              createdAt: MICROSECONDS,
-              messages: COUNTS,
-              stats: COUNTS,
-              cursor: { totalConsumed: 7, batchesConsumed: 0 },
-              lastActivity: MICROSECONDS,
-              oldestMessage: MICROSECONDS,
-              newestMessage: MICROSECONDS,
-              retainedBytes: 4096,
-            },
-          ],
+          partitions: [PARTITION_ROW],
           segments: { segments: 3, messages: 12 },
           totals: {
             total: 12,
@@ -161,7 +140,7 @@ const QUEUE_READS: readonly RouteRecord[] = [
       'Reflects every write that was acknowledged before this request. Intended for autoscalers.',
     query: [
       textFilter('group', 'Default: the slowest named group, or queue mode if there is none.'),
-      ...PARTITION_PAGE,
+      ...OPTIONAL_PARTITIONS,
     ],
     responses: {
       200: {
@@ -294,10 +273,14 @@ const ROLLUPS: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'showOverview',
     summary: 'Shows totals across all queues.',
+    query: [
+      flagParameter('totals', 'Computes `median` and `min` of `lag`, which are otherwise 0.'),
+    ],
     responses: {
       200: { description: 'The counts.', schema: Overview, example: overviewExample() },
+      400: BAD_QUERY,
     },
-    handler: (edge) => () => showOverview(edge),
+    handler: (edge) => (exchange) => showOverview(edge, exchange),
   },
   {
     ...READ,
@@ -351,20 +334,6 @@ const ROLLUPS: readonly RouteRecord[] = [
     handler: () => () => json({ success: true, refreshed: false, engine: 'raft' }),
   },
 ];
-
-function overviewExample(): unknown {
-  const range = { avg: 2, median: 0, min: 0, max: 5 };
-  return {
-    queues: 1,
-    partitions: 2,
-    namespaces: 1,
-    tasks: 0,
-    messages: { total: 12, pending: 4, processing: 1, completed: 7, failed: 0, deadLetter: 0 },
-    lag: { time: range, offset: range },
-    timestamp: MILLISECONDS,
-    statsAge: 0,
-  };
-}
 
 /** The feature, as `api/index.ts` registers it. */
 export const QUEUES_API: Feature = {

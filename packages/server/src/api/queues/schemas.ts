@@ -27,6 +27,10 @@ const QueueRow = z.object({
   retainedBytes: Count,
   options: QueueOptions,
   createdAt: Microseconds,
+  lagSeconds: Seconds.optional().describe('With `totals=true`: age of the oldest pending message.'),
+  oldestPendingAt: Microseconds.nullable().optional(),
+  partitionsWithLag: Count.optional(),
+  groups: Count.optional().describe('With `totals=true`: groups that read the queue.'),
 });
 
 const LaneRow = z.object({
@@ -44,6 +48,7 @@ const QueueList = z.object({
   kvBytes: Count,
   timerRows: Count,
   timerBytes: Count,
+  total: Count.optional().describe('With `totals=true`: queues that match, on all pages.'),
 });
 
 /** The short listing (`stats=lanes`). */
@@ -52,7 +57,8 @@ const LaneList = z.object({ queues: z.array(LaneRow), stats: z.literal('lanes') 
 /** Either listing. */
 export const QueueListing = z.union([QueueList, LaneList]);
 
-const PartitionRow = z.object({
+/** One partition of a queue. */
+export const PartitionRow = z.object({
   id: PartitionId,
   name: z.string(),
   createdAt: Microseconds,

@@ -1,0 +1,76 @@
+// Responses of the partition routes.
+
+import { WAIT_REASONS } from '@queen-ts/engine';
+import { z } from 'zod';
+import { Count, Microseconds, Offset, PartitionId, Seconds, Uuid } from '../fields.ts';
+import { PartitionRow } from '../queues/schemas.ts';
+import type { NamedSchemas } from '../route.ts';
+
+const Next = z.string().nullable().describe('`after` of the next page; null on the last page.');
+
+/** A page of a queue's partitions. */
+export const PartitionPage = z.object({
+  queue: z.string(),
+  partitionCount: Count,
+  partitions: z.array(PartitionRow),
+  next: Next,
+});
+
+const GroupPartition = z.object({
+  partition: z.string(),
+  partitionId: PartitionId,
+  cursor: Offset.nullable().describe('First offset that is not settled; null without a cursor.'),
+  tail: Offset.describe('Offset that the next message gets.'),
+  pending: Count.describe('Includes messages in flight.'),
+  inFlight: Count,
+  ready: Count.describe('Pending messages that no lease, backoff, delay or window holds.'),
+  lagSeconds: Seconds,
+  oldestPendingAt: Microseconds.nullable(),
+  reason: z.enum(WAIT_REASONS).describe('What the next delivery waits for.'),
+});
+
+/** A group in a page of partitions. */
+export const GroupPartitionPage = z.object({
+  queue: z.string(),
+  group: z.string(),
+  partitions: z.array(GroupPartition),
+  next: Next,
+});
+
+/** A group in one partition. */
+export const Explanation = z.object({
+  queue: z.string(),
+  group: z.string(),
+  mode: z.enum(['ordered', 'pop']),
+  ...GroupPartition.shape,
+  explanation: z.string().describe('`reason` as a sentence. Its wording may change.'),
+  until: Microseconds.nullable().describe('When the reason ends by itself, if it does.'),
+  logStart: Offset.describe('First retained offset.'),
+  lease: z
+    .object({
+      id: Uuid,
+      expiresAt: Microseconds,
+      fromOffset: Offset,
+      toOffset: Offset.describe('Last offset of the lease.'),
+      expired: z.boolean(),
+    })
+    .nullable()
+    .describe('Ordered groups: the lease, kept after it expired until the next pop or ack.'),
+  failures: z.object({
+    deliveries: Count.describe('Deliveries of the oldest pending message.'),
+    failed: Count.describe('Those that were acked as `failed`.'),
+    expired: Count.describe('Those that ended with an expired lease or a `retry`.'),
+    deadLetters: Count.describe('Dead letters of the group in this partition.'),
+    lastError: z.string().nullable().describe('Pop mode: the error of its last failure.'),
+  }),
+  receipts: z
+    .object({ leased: Count, waiting: Count, ready: Count })
+    .nullable()
+    .describe('Pop mode: delivered messages that are with a worker, in a backoff, or deliverable.'),
+});
+
+/** The schemas that the OpenAPI document names. */
+export const SCHEMAS: NamedSchemas = {
+  requests: {},
+  responses: { PartitionPage, GroupPartitionPage, GroupPartition, Explanation },
+};

@@ -1,0 +1,44 @@
+// What a partition waits for, as one sentence for a person.
+
+import { formatTimestampMs } from '@queen-ts/base';
+import { NO_CONSUMER_SECONDS } from '@queen-ts/engine';
+import type { Explanation, WaitReason } from '@queen-ts/engine';
+
+const SENTENCES: Readonly<Record<WaitReason, (it: Explanation, until: string) => string>> = {
+  empty: ({ logStart, tail }) =>
+    logStart === tail
+      ? 'There is nothing to deliver: the partition has no retained messages.'
+      : 'There is nothing to deliver: the group is past every retained message.',
+  subscription_start: ({ untilUs }, until) =>
+    untilUs > 0
+      ? `The group's subscription starts at ${until}, and earlier messages are skipped.`
+      : "Every retained message is older than the start of the group's subscription; seek the group back to read them.",
+  paused: () => 'Pop maintenance is enabled, so nothing is delivered until it is disabled.',
+  mode_change: () =>
+    'The group is changing its mode, and delivers no new messages until those in flight are settled.',
+  leased: ({ inFlight }, until) =>
+    `A consumer holds a lease on ${messages(inFlight)}; nothing else is delivered until it acks or the lease expires at ${until}.`,
+  backoff: (_, until) =>
+    `A delivery failed or was given back, and the message waits until ${until} before it is delivered again.`,
+  window: (_, until) =>
+    `The queue's windowBuffer holds the messages until ${until}, or longer if more arrive.`,
+  delayed: (_, until) => `The queue's delayedProcessing holds the next message until ${until}.`,
+  receipts: ({ inFlight, untilUs }, until) =>
+    untilUs > 0
+      ? `Workers hold receipts for ${messages(inFlight)}; nothing else is delivered until one is settled or expires, the first at ${until}.`
+      : 'The remaining messages have had their last delivery and are about to be given up.',
+  no_consumer: ({ ready, isKnownGroup }) =>
+    isKnownGroup
+      ? `${messages(ready)} can be delivered, but no consumer of the group has taken or acked any in this queue for at least ${NO_CONSUMER_SECONDS} seconds.`
+      : `${messages(ready)} can be delivered, but no consumer of this group has popped from the queue.`,
+  ready: ({ ready }) => `${messages(ready)} can be delivered to the next pop of the group.`,
+};
+
+/** The sentence for an explanation. It contains no names. */
+export function sentenceOf(explanation: Explanation): string {
+  return SENTENCES[explanation.reason](explanation, formatTimestampMs(explanation.untilUs));
+}
+
+function messages(count: number): string {
+  return count === 1 ? '1 message' : `${count} messages`;
+}
