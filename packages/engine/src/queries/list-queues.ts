@@ -1,7 +1,8 @@
 // The listing of queues with their counts (wire contract §7).
 
 import type { QueueState } from '../state/queue-state.ts';
-import { countQueue } from '../totals/backlog.ts';
+import { countQueue, knownCounts } from '../totals/backlog.ts';
+import { knownLagSeconds } from '../totals/lag.ts';
 import { CountsSum } from './counts.ts';
 import type { QueueFilter, QueueLane, QueueList, QueueSort, QueueView } from './queue-view.ts';
 import { TopList } from './top-list.ts';
@@ -26,7 +27,8 @@ export function* readQueuePage(view: EngineView, filter: QueueFilter): Read<Queu
   const rows: QueueView[] = [];
   for (const queue of queues) {
     const lag = filter.withLag === true ? yield* readQueueLag(view, queue) : undefined;
-    const { pending, processing, partitions } = yield* countQueue(view, queue);
+    const { pending, processing, partitions } =
+      knownCounts(view, queue) ?? (yield* countQueue(view, queue));
     if (queue.isDeleted) continue;
     const sum = new CountsSum();
     sum.add({ total: queue.retainedMessages, pending, processing });
@@ -87,8 +89,9 @@ function* select(view: EngineView, filter: QueueFilter): Read<QueuePage<QueueSta
     if (a.key === b.key) return b.queue.number - a.queue.number;
     return a.key < b.key ? -sign : sign;
   });
-  for (const queue of matching) {
-    const key = storedKey(queue, sort) ?? (yield* countedKey(view, queue, sort));
+  // Most queues are ruled out by one comparison if the likely first ones are offered first.
+  for (const queue of sign === 1 || sort === 'lag' ? matching.reverse() : matching) {
+    const key = knownKey(view, queue, sort) ?? (yield* countedKey(view, queue, sort));
     top.offer({ queue, key });
     if (view.spend(8)) yield;
   }
@@ -96,12 +99,15 @@ function* select(view: EngineView, filter: QueueFilter): Read<QueuePage<QueueSta
   return { rows: keyed.slice(offset).map(({ queue }) => queue), total };
 }
 
-function storedKey(queue: QueueState, sort: QueueSort): Keyed['key'] | undefined {
+/** Undefined when the key has to be counted. */
+function knownKey(view: EngineView, queue: QueueState, sort: QueueSort): Keyed['key'] | undefined {
   if (sort === 'name') return queue.name;
   if (sort === 'partitions') return queue.partitions.count;
   if (sort === 'retained') return queue.retainedMessages;
   if (sort === 'deadLetters') return queue.deadLetters;
-  return sort === 'bytes' ? queue.retainedBytes : undefined;
+  if (sort === 'bytes') return queue.retainedBytes;
+  if (sort === 'lag') return knownLagSeconds(view, queue);
+  return knownCounts(view, queue)?.[sort === 'processing' ? 'processing' : 'pending'];
 }
 
 function* countedKey(view: EngineView, queue: QueueState, sort: QueueSort): Read<number> {

@@ -1,6 +1,7 @@
 // Counts over many queues: by label, and over all (wire contract §7).
 
-import { countQueue } from '../totals/backlog.ts';
+import { countQueue, knownCounts } from '../totals/backlog.ts';
+import { knownLagSeconds } from '../totals/lag.ts';
 import { CountsSum, countPartition, lagSeconds } from './counts.ts';
 import type { MessageCounts } from './queue-view.ts';
 import { TopList } from './top-list.ts';
@@ -31,7 +32,7 @@ export function* readLabels(
     rollups.set(name, rollup);
     rollup.queues += 1;
     rollup.partitions += queue.partitions.count;
-    const { pending, processing } = yield* countQueue(view, queue);
+    const { pending, processing } = knownCounts(view, queue) ?? (yield* countQueue(view, queue));
     rollup.sum.add({ total: queue.retainedMessages, pending, processing });
     if (view.spend(8)) yield;
   }
@@ -79,13 +80,13 @@ export function* readOverview(view: EngineView): Read<Overview> {
     deadLetters += queue.deadLetters;
     namespaces.add(queue.options.namespace);
     tasks.add(queue.options.task);
-    const { pending, processing } = yield* countQueue(view, queue);
+    const { pending, processing } = knownCounts(view, queue) ?? (yield* countQueue(view, queue));
     sum.add({ total: queue.retainedMessages, pending, processing });
     if (pending > 0) {
-      times.push((yield* readQueueLag(view, queue)).lagSeconds);
+      times.push(knownLagSeconds(view, queue) ?? (yield* readQueueLag(view, queue)).lagSeconds);
       offsets.push(pending);
     }
-    if (view.spend(12)) yield;
+    if (view.spend(6)) yield;
   }
   namespaces.delete('');
   tasks.delete('');

@@ -2,7 +2,7 @@
 // unless it has messages in flight.
 
 import type { GroupState, QueueState } from '../state/queue-state.ts';
-import { countGroup, countQueue } from '../totals/backlog.ts';
+import { countGroup, countQueue, knownCounts } from '../totals/backlog.ts';
 import { ageSeconds, cursorLag, findOldestUs, queueLag, unreadLag } from '../totals/lag.ts';
 import { visibleQueues } from './view.ts';
 import type { EngineView, Read } from './view.ts';
@@ -71,7 +71,8 @@ export function* readTotals(
       if (view.spend(16)) yield;
     }
     const { oldestUs, lagSeconds } = yield* readQueueLag(view, queue);
-    const { pending, processing, partitions } = yield* countQueue(view, queue);
+    const { pending, processing, partitions } =
+      knownCounts(view, queue) ?? (yield* countQueue(view, queue));
     totals.push({
       tenant: queue.tenant,
       queue: queue.name,

@@ -25,16 +25,25 @@ export interface BacklogInFlight extends Backlog {
 /** Counts a queue by the slowest cursor of each partition, as `countPartition` does. */
 export function* countQueue(view: EngineView, queue: QueueState): Read<BacklogInFlight> {
   let processing = 0;
-  if (view.state.totals.dirtyCount > 0) yield* flushTotals(view);
-  const { tally } = queue;
-  if (tally === undefined) return { pending: 0, partitions: 0, processing };
-  if (tally.timed.size > 0) {
-    yield* eachTimedPartition(view, queue, 0, (row) => {
-      processing += countPartition(view, queue, row).processing;
-    });
-  }
-  const { pending, lagging } = tally;
-  return { pending, partitions: lagging.size, processing: Math.min(pending, processing) };
+  yield* eachTimedPartition(view, queue, 0, (row) => {
+    processing += countPartition(view, queue, row).processing;
+  });
+  return backlogOf(queue, processing);
+}
+
+/** The same without a generator, for loops over all queues; undefined when partitions must be visited. */
+export function knownCounts(view: EngineView, queue: QueueState): BacklogInFlight | undefined {
+  const isKnown = view.state.totals.dirtyCount === 0 && (queue.tally?.timed.size ?? 0) === 0;
+  return isKnown ? backlogOf(queue, 0) : undefined;
+}
+
+function backlogOf({ tally }: QueueState, processing: number): BacklogInFlight {
+  const pending = tally?.pending ?? 0;
+  return {
+    pending,
+    partitions: tally?.lagging.size ?? 0,
+    processing: Math.min(pending, processing),
+  };
 }
 
 /** Counts a group: its cursors, and what its subscription covers in the other partitions. */

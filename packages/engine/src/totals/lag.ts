@@ -71,6 +71,16 @@ export function* findOldestUs(view: EngineView, source: LagSource): Read<number>
   return oldestUs;
 }
 
+/** A queue's lag in seconds without a generator, for loops over all queues; undefined when that takes work. */
+export function knownLagSeconds(view: EngineView, { tally }: QueueState): number | undefined {
+  if (view.state.totals.dirtyCount > 0) return undefined;
+  if (tally === undefined || tally.lagging.size === 0) return 0;
+  const { lagging } = tally;
+  const lowest = lagging.lowestBucket();
+  view.charge(lagging.end >>> 4);
+  return lagging.isExact(lowest) ? ageSeconds(view, lagging.boundUs(lowest)) : undefined;
+}
+
 /** Age in seconds of a message of that time; 0 for Infinity. */
 export function ageSeconds(view: EngineView, us: number): number {
   return Math.max(0, (view.nowUs - us) / 1_000_000);
