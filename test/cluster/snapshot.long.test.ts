@@ -99,11 +99,20 @@ async function expectEverything(away: number, count: number): Promise<void> {
 }
 
 describe('a member that was away for too long', () => {
-  it('catches up by a snapshot under load', async () => {
+  it('catches up by a snapshot under load, and is not ready before', async () => {
     const { leader, away, count } = await leaveBehind();
+    const { firstLogIndex } = await logStatus(cluster.member(leader));
     const starting = cluster.start(away);
-    await push(leader, count, count + 200);
-    await starting;
+    const firstReady = async () => {
+      const { status, text } = await cluster.member(away).client.request('GET', '/health');
+      return status === 200 && (JSON.parse(text) as { raft: { applied: number } });
+    };
+    const [health] = await Promise.all([
+      eventually('the member to be ready', firstReady, CATCH_UP_MS),
+      push(leader, count, count + 200),
+      starting,
+    ]);
+    expect(health.raft.applied).toBeGreaterThanOrEqual(firstLogIndex - 1);
     await expectCaughtUp(away, leader);
     await expectEverything(away, count + 200);
   }, 180_000);
