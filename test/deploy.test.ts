@@ -76,7 +76,7 @@ function settingOf(name: string): string {
 
 describe('compose', () => {
   it('runs each peer that its nodes are told of, with data of its own', () => {
-    const nodes = Object.entries(compose.services);
+    const nodes = Object.entries(compose.services).filter(([, it]) => !('profiles' in it));
     expect(nodes.map(([name]) => name)).toEqual(['queen-1', 'queen-2', 'queen-3']);
     for (const [name, { environment, volumes, ports, ...service }] of nodes) {
       const id = environment['QUEEN_RAFT_NODE_ID'];

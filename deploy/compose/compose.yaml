@@ -2,6 +2,7 @@
 #   docker compose -f deploy/compose/compose.yaml up --build -d
 # Any node answers any request: http://localhost:6632, :6633, :6634. Only this machine reaches them.
 # jwt.yaml, tls.yaml and peer-tls.yaml add authentication and TLS.
+# `--profile monitoring` adds Prometheus (http://localhost:9090) and Grafana (http://localhost:3000).
 
 name: queen-ts
 
@@ -50,8 +51,34 @@ services:
       QUEEN_RAFT_NODE_ID: '3'
     ports: ['127.0.0.1:6634:6632']
     volumes: ['queen-3:/data']
+  prometheus:
+    profiles: [monitoring]
+    image: prom/prometheus:v3.5.0
+    restart: unless-stopped
+    command: ['--config.file=/etc/prometheus/prometheus.yaml', '--storage.tsdb.path=/prometheus']
+    ports: ['127.0.0.1:9090:9090']
+    volumes:
+      - ../monitoring/prometheus.yaml:/etc/prometheus/prometheus.yaml:ro
+      - ../helm/queen-ts/files/alerts.yaml:/etc/prometheus/alerts.yaml:ro
+      - prometheus:/prometheus
+  grafana:
+    profiles: [monitoring]
+    image: grafana/grafana:12.1.0
+    restart: unless-stopped
+    # Anybody who reaches it may look, and nobody can sign in.
+    environment:
+      GF_AUTH_ANONYMOUS_ENABLED: 'true'
+      GF_AUTH_DISABLE_LOGIN_FORM: 'true'
+      GF_AUTH_BASIC_ENABLED: 'false'
+      GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH: /etc/grafana/dashboards/queen-ts.json
+    ports: ['127.0.0.1:3000:3000']
+    volumes:
+      - ../monitoring/grafana/datasource.yaml:/etc/grafana/provisioning/datasources/queen-ts.yaml:ro
+      - ../monitoring/grafana/dashboards.yaml:/etc/grafana/provisioning/dashboards/queen-ts.yaml:ro
+      - ../helm/queen-ts/files/dashboard.json:/etc/grafana/dashboards/queen-ts.json:ro
 
 volumes:
+  prometheus:
   queen-1:
   queen-2:
   queen-3:

@@ -81,6 +81,18 @@ serviceMonitor:
   # With TLS. Empty: trust `ca.crt` of the TLS secret, and expect the name <service>.<namespace>.svc.
   tlsConfig: {}
 
+# The alert rules of files/alerts.yaml, for this release. Needs `serviceMonitor.enabled`.
+prometheusRule:
+  enabled: false
+  # For the rule selector of your Prometheus.
+  labels: {}
+
+# files/dashboard.json as a ConfigMap for Grafana's sidecar.
+grafanaDashboard:
+  enabled: false
+  # Empty: `grafana_dashboard: '1'`, which the sidecar looks for by default.
+  labels: {}
+
 podAnnotations: {}
 nodeSelector: {}
 tolerations: []

@@ -1,0 +1,154 @@
+# Prometheus alert rules. They cover every job whose name contains "queen"; the chart narrows that to
+# its release. Each `runbook` is a section in the repository's docs.
+groups:
+  - name: queen-ts
+    rules:
+      - alert: QueenNodeDown
+        expr: |
+          up{job=~".*queen.*"} == 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot be scraped'
+          runbook: docs/operating/runbook.md#queennodedown
+      - alert: QueenNoLeader
+        expr: |
+          sum by (namespace, job) (queen_raft_is_leader{job=~".*queen.*"}) == 0
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} has no leader'
+          runbook: docs/operating/runbook.md#queennoleader
+      - alert: QueenStateDiverged
+        expr: |
+          increase(queen_raft_digest_checks_total{job=~".*queen.*", result="mismatch"}[10m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: 'The state of {{ $labels.instance }} differs from that of a voter'
+          runbook: docs/operating/runbook.md#queenstatediverged
+      - alert: QueenFrequentElections
+        expr: |
+          max by (namespace, job) (changes(queen_raft_term{job=~".*queen.*"}[10m])) > 3
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.job }} keeps electing leaders'
+          runbook: docs/operating/runbook.md#queenfrequentelections
+      - alert: QueenReplicaBehind
+        expr: |
+          max by (namespace, job) (queen_raft_index{job=~".*queen.*", kind="committed"})
+            - on (namespace, job) group_right () queen_raft_index{job=~".*queen.*", kind="applied"} > 10000
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} is {{ $value | humanize }} entries behind'
+          runbook: docs/operating/runbook.md#queenreplicabehind
+      - alert: QueenDiskFilling
+        expr: |
+          queen_disk_used_bytes{job=~".*queen.*"}
+            / (queen_disk_used_bytes{job=~".*queen.*"} + queen_disk_free_bytes{job=~".*queen.*"}) > 0.75
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'The disk of {{ $labels.instance }} is {{ $value | humanizePercentage }} full'
+          runbook: docs/operating/runbook.md#queendiskfilling
+      - alert: QueenRejectsPushes
+        expr: |
+          max by (namespace, job) (queen_raft_storage_full{job=~".*queen.*"}) == 1
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} refuses pushes because a disk is nearly full'
+          runbook: docs/operating/runbook.md#queenrejectspushes
+      - alert: QueenSlowDisk
+        expr: |
+          histogram_quantile(0.99, rate(queen_raft_log_fsync_seconds_bucket{job=~".*queen.*"}[5m])) > 0.25
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Log writes on {{ $labels.instance }} take {{ $value | humanizeDuration }}'
+          runbook: docs/operating/runbook.md#queenslowdisk
+      - alert: QueenOverloaded
+        expr: |
+          rate(queen_http_refused_total{job=~".*queen.*", code="overloaded"}[5m]) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} refuses requests as overloaded'
+          runbook: docs/operating/runbook.md#queenoverloaded
+      - alert: QueenCheckpointFailed
+        expr: |
+          increase(queen_checkpoints_total{job=~".*queen.*", outcome="failed"}[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} cannot write checkpoints'
+          runbook: docs/operating/runbook.md#queencheckpointfailed
+      - alert: QueenFilesRunningOut
+        expr: |
+          process_open_fds{job=~".*queen.*"} / process_max_fds{job=~".*queen.*"} > 0.8
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its open-file limit'
+          runbook: docs/operating/runbook.md#queenfilesrunningout
+      - alert: QueenCertificateExpiring
+        expr: |
+          queen_tls_certificate_expiry_timestamp_seconds{job=~".*queen.*"} - time() < 7 * 86400
+        for: 1h
+        labels: { severity: warning }
+        annotations:
+          summary: 'The {{ $labels.port }} certificate of {{ $labels.instance }} expires within a week'
+          runbook: docs/operating/runbook.md#queencertificateexpiring
+      - alert: QueenConsumerLagging
+        expr: |
+          max by (namespace, job, tenant, queue, group) (
+            queen_consumer_group_lag_seconds{job=~".*queen.*"}
+            and on (namespace, job, instance) queen_raft_is_leader{job=~".*queen.*"} == 1
+          ) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Group {{ $labels.group }} is {{ $value | humanizeDuration }} behind on {{ $labels.queue }}'
+          runbook: docs/operating/runbook.md#queenconsumerlagging
+      - alert: QueenNoConsumer
+        expr: |
+          max by (namespace, job, tenant, queue, group) (
+            queen_consumer_group_lag_seconds{job=~".*queen.*"} > 120
+            and queen_consumer_group_inflight_messages{job=~".*queen.*"} == 0
+            and queen_consumer_group_waiting_consumers{job=~".*queen.*"} == 0
+            and on (namespace, job, instance) queen_raft_is_leader{job=~".*queen.*"} == 1
+          )
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: 'Nothing consumes {{ $labels.queue }} for group {{ $labels.group }}'
+          runbook: docs/operating/runbook.md#queennoconsumer
+      - alert: QueenNewDeadLetters
+        expr: |
+          sum by (namespace, job, tenant, queue) (
+            increase(queen_queue_dead_lettered_total{job=~".*queen.*"}[15m])
+          ) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.queue }} has new dead letters'
+          runbook: docs/operating/runbook.md#queennewdeadletters
+      - alert: QueenPopModeMessageStuck
+        expr: |
+          max by (namespace, job, tenant, queue, group) (queen_pop_oldest_unsettled_seconds{job=~".*queen.*"}) > 3600
+        labels: { severity: warning }
+        annotations:
+          summary: 'Group {{ $labels.group }} has held a message of {{ $labels.queue }} for an hour'
+          runbook: docs/operating/runbook.md#queenpopmodemessagestuck
+      - alert: QueenEphemeralMessagesLost
+        expr: |
+          increase(queen_ephemeral_wipes_total{job=~".*queen.*"}[15m]) > 0
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} saw ephemeral messages get lost'
+          runbook: docs/operating/runbook.md#queenephemeralmessageslost
+      - alert: QueenSeriesDropped
+        expr: |
+          max by (namespace, job, kind) (queen_metrics_series_dropped{job=~".*queen.*"}) > 0
+        for: 15m
+        labels: { severity: info }
+        annotations:
+          summary: '{{ $labels.job }} has more {{ $labels.kind }} than Prometheus series'
+          runbook: docs/operating/runbook.md#queenseriesdropped

@@ -1,0 +1,28 @@
+{{- $name := include "queen-ts.name" . }}
+{{- if (.Values.prometheusRule).enabled }}
+{{- if not .Values.serviceMonitor.enabled }}
+{{- fail "prometheusRule.enabled needs serviceMonitor.enabled: the rules select the job that it creates" }}
+{{- end }}
+{{- /* The job of a ServiceMonitor is the name of the service that it scrapes. */}}
+{{- $release := printf "namespace=%q, job=\"%s-members\"" .Release.Namespace $name }}
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ $name }}
+  labels: {{- include "queen-ts.labels" . | nindent 4 }}
+    {{- with .Values.prometheusRule.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec: {{- .Files.Get "files/alerts.yaml" | replace "job=~\".*queen.*\"" $release | nindent 2 }}
+{{- end }}
+{{- if (.Values.grafanaDashboard).enabled }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-dashboard
+  labels: {{- include "queen-ts.labels" . | nindent 4 }}
+    {{- toYaml (.Values.grafanaDashboard.labels | default (dict "grafana_dashboard" "1")) | nindent 4 }}
+data:
+  queen-ts.json: {{ .Files.Get "files/dashboard.json" | toJson }}
+{{- end }}

@@ -1,0 +1,159 @@
+# Unit tests of the alert rules: promtool test rules deploy/monitoring/alerts.test.yaml
+# Each case lists all alerts that fire after 65 minutes.
+rule_files: [../helm/queen-ts/files/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - name: a healthy cluster fires nothing
+    interval: 1m
+    input_series:
+      - series: 'queen_raft_is_leader{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_raft_is_leader{job="queen", instance="b"}'
+        values: 0x70
+      - series: 'up{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_raft_term{job="queen", instance="a"}'
+        values: 2x30 3x40
+      - series: 'queen_raft_index{job="queen", instance="a", kind="committed"}'
+        values: 0+100x70
+      - series: 'queen_raft_index{job="queen", instance="b", kind="applied"}'
+        values: 0+99x70
+      - series: 'queen_disk_used_bytes{job="queen", instance="a"}'
+        values: 70x70
+      - series: 'queen_disk_free_bytes{job="queen", instance="a"}'
+        values: 30x70
+      - series: 'queen_raft_storage_full{job="queen", instance="a"}'
+        values: 0x70
+      - series: 'queen_raft_log_fsync_seconds_bucket{job="queen", instance="a", le="0.01"}'
+        values: 0+10x70
+      - series: 'queen_raft_log_fsync_seconds_bucket{job="queen", instance="a", le="+Inf"}'
+        values: 0+10x70
+      - series: 'queen_http_refused_total{job="queen", instance="a", code="bad_request"}'
+        values: 0+5x70
+      - series: 'queen_checkpoints_total{job="queen", instance="a", outcome="finished"}'
+        values: 0+1x70
+      - series: 'queen_raft_digest_checks_total{job="queen", instance="a", result="match"}'
+        values: 0+1x70
+      - series: 'process_open_fds{job="queen", instance="a"}'
+        values: 70x70
+      - series: 'process_max_fds{job="queen", instance="a"}'
+        values: 100x70
+      - series: 'queen_tls_certificate_expiry_timestamp_seconds{job="queen", instance="a"}'
+        values: 9000000x70
+      - series: 'queen_queue_dead_lettered_total{job="queen", instance="a", queue="q"}'
+        values: 4x70
+      - series: 'queen_metrics_series_dropped{job="queen", instance="a", kind="groups"}'
+        values: 0x70
+      - series: 'queen_consumer_group_lag_seconds{job="queen", instance="a", queue="q", group="g"}'
+        values: 3x70
+      # A follower that is cut off reports a stale lag.
+      - series: 'queen_consumer_group_lag_seconds{job="queen", instance="b", queue="q", group="g"}'
+        values: 0+60x70
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples: []
+  - name: faults of the cluster
+    interval: 1m
+    input_series:
+      - series: 'up{job="queen", instance="c"}'
+        values: 0x70
+      - series: 'queen_raft_is_leader{job="queen", instance="a"}'
+        values: 0x70
+      - series: 'queen_raft_term{job="queen", instance="a"}'
+        values: 1+1x70
+      - series: 'queen_raft_digest_checks_total{job="queen", instance="a", result="mismatch"}'
+        values: 0+1x70
+      - series: 'queen_raft_index{job="queen", instance="a", kind="committed"}'
+        values: 0+1000x70
+      - series: 'queen_raft_index{job="queen", instance="b", kind="applied"}'
+        values: 5x70
+      - series: 'queen_ephemeral_wipes_total{job="queen", instance="a"}'
+        values: 0x60 1x10
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="QueenNodeDown"}', value: 1 }
+          - { labels: '{alertname="QueenNoLeader"}', value: 1 }
+          - { labels: '{alertname="QueenFrequentElections"}', value: 1 }
+          - { labels: '{alertname="QueenStateDiverged"}', value: 1 }
+          - { labels: '{alertname="QueenReplicaBehind"}', value: 1 }
+          - { labels: '{alertname="QueenEphemeralMessagesLost"}', value: 1 }
+  - name: resources of a node
+    interval: 1m
+    input_series:
+      - series: 'queen_disk_used_bytes{job="queen", instance="a"}'
+        values: 90x70
+      - series: 'queen_disk_free_bytes{job="queen", instance="a"}'
+        values: 10x70
+      - series: 'queen_raft_storage_full{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_raft_log_fsync_seconds_bucket{job="queen", instance="a", le="0.25"}'
+        values: 0x70
+      - series: 'queen_raft_log_fsync_seconds_bucket{job="queen", instance="a", le="0.5"}'
+        values: 0+10x70
+      - series: 'queen_raft_log_fsync_seconds_bucket{job="queen", instance="a", le="+Inf"}'
+        values: 0+10x70
+      - series: 'queen_http_refused_total{job="queen", instance="a", code="overloaded"}'
+        values: 0+5x70
+      - series: 'queen_checkpoints_total{job="queen", instance="a", outcome="failed"}'
+        values: 0+1x70
+      - series: 'process_open_fds{job="queen", instance="a"}'
+        values: 90x70
+      - series: 'process_max_fds{job="queen", instance="a"}'
+        values: 100x70
+      - series: 'queen_tls_certificate_expiry_timestamp_seconds{job="queen", instance="a"}'
+        values: 86400x70
+      - series: 'queen_metrics_series_dropped{job="queen", instance="a", kind="groups"}'
+        values: 5x70
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="QueenDiskFilling"}', value: 1 }
+          - { labels: '{alertname="QueenRejectsPushes"}', value: 1 }
+          - { labels: '{alertname="QueenSlowDisk"}', value: 1 }
+          - { labels: '{alertname="QueenOverloaded"}', value: 1 }
+          - { labels: '{alertname="QueenCheckpointFailed"}', value: 1 }
+          - { labels: '{alertname="QueenFilesRunningOut"}', value: 1 }
+          - { labels: '{alertname="QueenCertificateExpiring"}', value: 1 }
+          - { labels: '{alertname="QueenSeriesDropped"}', value: 1 }
+  - name: group g is gone, h is slow, and k waits for delayed messages
+    interval: 1m
+    input_series:
+      - series: 'queen_raft_is_leader{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_raft_is_leader{job="queen", instance="b"}'
+        values: 0x70
+      - series: 'queen_consumer_group_lag_seconds{job="queen", instance="a", queue="q", group="g"}'
+        values: 0+60x70
+      - series: 'queen_consumer_group_inflight_messages{job="queen", instance="a", queue="q", group="g"}'
+        values: 0x70
+      - series: 'queen_consumer_group_waiting_consumers{job="queen", instance="a", queue="q", group="g"}'
+        values: 0x70
+      - series: 'queen_consumer_group_lag_seconds{job="queen", instance="a", queue="q", group="h"}'
+        values: 400x70
+      - series: 'queen_consumer_group_inflight_messages{job="queen", instance="a", queue="q", group="h"}'
+        values: 5x70
+      - series: 'queen_consumer_group_waiting_consumers{job="queen", instance="a", queue="q", group="h"}'
+        values: 0x70
+      - series: 'queen_consumer_group_lag_seconds{job="queen", instance="a", queue="q", group="k"}'
+        values: 200x70
+      - series: 'queen_consumer_group_inflight_messages{job="queen", instance="a", queue="q", group="k"}'
+        values: 0x70
+      - series: 'queen_consumer_group_waiting_consumers{job="queen", instance="a", queue="q", group="k"}'
+        values: 2x70
+      - series: 'queen_pop_oldest_unsettled_seconds{job="queen", instance="a", queue="q", group="h"}'
+        values: 0+60x70
+      - series: 'queen_queue_dead_lettered_total{job="queen", instance="a", queue="q"}'
+        values: 0x60 1x10
+    promql_expr_test:
+      - expr: count by (alertname, group) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="QueenConsumerLagging", group="g"}', value: 1 }
+          - { labels: '{alertname="QueenConsumerLagging", group="h"}', value: 1 }
+          - { labels: '{alertname="QueenNoConsumer", group="g"}', value: 1 }
+          - { labels: '{alertname="QueenPopModeMessageStuck", group="h"}', value: 1 }
+          - { labels: '{alertname="QueenNewDeadLetters"}', value: 1 }
