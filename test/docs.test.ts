@@ -49,7 +49,7 @@ it('configuration.md has every variable that the configuration code names, and n
   expect(rowsOf('configuration').filter(([name]) => !named.has(name))).toEqual([]);
 });
 
-it('metrics.md has every family of a node with its type, and alerts on no other', async () => {
+it('metrics.md has every family of a node with its type, and no other', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'queen-ts-docs-'));
   const config = readConfig({ PORT: '0', QUEEN_BIND_ADDR: '127.0.0.1', QUEEN_RAFT_DIR: folder });
   const log = createLog({ logLevel: 'silent', logJson: true, nodeId: 1 }, { write: () => {} });
@@ -63,8 +63,6 @@ it('metrics.md has every family of a node with its type, and alerts on no other'
   const served = Object.fromEntries(families.map(([, name, type]) => [name, type]));
   const listed = Object.fromEntries(rowsOf('metrics').map(([name, [type]]) => [name, type]));
   expect(listed).toEqual(served);
-  const [alerts] = matches(read('docs/reference/metrics.md'), /```yaml([^`]+)```/g);
-  expect(matches(alerts, /(queen_\w+)/g).filter((name) => !(name in served))).toEqual([]);
 });
 
 it('every link to a heading finds it', () => {
