@@ -87,7 +87,9 @@ describe('compose', () => {
       expect(volumes).toEqual([`${name}:/data`]);
       expect(service.read_only).toBe(true);
     }
-    expect(Object.keys(compose.volumes)).toEqual(nodes.map(([name]) => name));
+    expect(Object.keys(compose.volumes).filter((name) => name !== 'prometheus')).toEqual(
+      nodes.map(([name]) => name),
+    );
   });
 
   it('builds no tag twice', () => {

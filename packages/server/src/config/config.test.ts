@@ -56,6 +56,8 @@ describe('readConfig', () => {
       logLevel: 'info',
       isStrict: false,
       logJson: false,
+      metricsSeriesMax: 1000,
+      hasLegacyMetricNames: true,
       trustsTenantHeader: false,
     });
   });
@@ -111,6 +113,8 @@ describe('readConfig', () => {
       LOG_LEVEL: 'DEBUG',
       QUEEN_STRICT: 'true',
       QUEEN_LOG_JSON: 'Yes',
+      QUEEN_METRICS_MAX_SERIES: '50',
+      QUEEN_METRICS_LEGACY_NAMES: 'false',
     });
     expect(config).toEqual({
       port: 0,
@@ -158,6 +162,8 @@ describe('readConfig', () => {
       logLevel: 'debug',
       isStrict: true,
       logJson: true,
+      metricsSeriesMax: 50,
+      hasLegacyMetricNames: false,
       trustsTenantHeader: false,
     });
   });
