@@ -145,8 +145,11 @@ function compareCursor(
   cursor.attempt = isPassed
     ? { from: next, counts: [0, row.attemptCount] }
     : { from: row.attemptFrom, counts: [row.attemptCount] };
+  // A count of messages that retention has removed is never read again, and may linger in the row.
+  const failedEnd = row.retries?.failedToExclusive ?? 0;
+  const isLingering = cursor.failed === undefined && failedEnd > 0 && failedEnd <= logStart;
   deepStrictEqual(
-    { failures: row.retryCount, backoffUntilUs: row.retries?.backoffUntilUs ?? 0 },
+    { failures: isLingering ? 0 : row.retryCount, backoffUntilUs: row.retries?.backoffUntilUs ?? 0 },
     { failures: cursor.failed?.count ?? 0, backoffUntilUs: cursor.failed?.untilUs ?? 0 },
     `retries of the ${where}`,
   );
