@@ -2,6 +2,7 @@
 // sources through the `source` condition: only tests that start real processes need a build.
 
 import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { parseSuite, PROJECTS, testFiles } from './scripts/test-files.ts';
 import { TotalsReporter } from './scripts/totals-reporter.ts';
@@ -14,6 +15,18 @@ const PARALLEL = { maxWorkers: availableParallelism() + 2, sequence: { groupOrde
 /** Real elections depend on timing, so these files run after all others, one at a time. */
 const ALONE = { maxWorkers: 1, sequence: { groupOrder: 2 } };
 
+/**
+ * Node loads the modules itself. Vite's module runner turns every use of an import into a getter call, which slows
+ * the simulation and the model down, and is needed only to mock a module.
+ */
+const NATIVE = {
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  execArgv: ['--conditions=source'],
+};
+
+// Workers then share their type-stripped and compiled modules.
+process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
+
 export default defineConfig({
   resolve: { conditions: ['source'] },
   ssr: { resolve: { conditions: ['source'] } },
@@ -25,6 +38,7 @@ export default defineConfig({
         name,
         include: files.filter(({ project }) => project === name).map(({ path }) => path),
         ...(name === 'cluster' ? ALONE : PARALLEL),
+        ...(name !== 'unit-isolated' && NATIVE),
         // Unit test files share their workers, which load each module once.
         isolate: name !== 'unit',
         // Far beyond what any test takes: a machine that is busy with other work is no failure.

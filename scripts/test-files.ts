@@ -52,7 +52,7 @@ function projectOf(path: string, source: string): string {
   if (path.startsWith('examples/')) return 'system';
   const [, folder] = /^test\/([^/]+)\//.exec(path) ?? [];
   if (folder === undefined || folder === 'histories') {
-    return NEEDS_OWN_PROCESS.test(source) ? 'unit-isolated' : 'unit';
+    return NEEDS_OWN_PROCESS.test(source) || path.endsWith('.tsx') ? 'unit-isolated' : 'unit';
   }
   return FOLDER_PROJECTS.includes(folder) ? folder : 'system';
 }
