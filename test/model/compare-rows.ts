@@ -149,7 +149,10 @@ function compareCursor(
   const failedEnd = row.retries?.failedToExclusive ?? 0;
   const isLingering = cursor.failed === undefined && failedEnd > 0 && failedEnd <= logStart;
   deepStrictEqual(
-    { failures: isLingering ? 0 : row.retryCount, backoffUntilUs: row.retries?.backoffUntilUs ?? 0 },
+    {
+      failures: isLingering ? 0 : row.retryCount,
+      backoffUntilUs: row.retries?.backoffUntilUs ?? 0,
+    },
     { failures: cursor.failed?.count ?? 0, backoffUntilUs: cursor.failed?.untilUs ?? 0 },
     `retries of the ${where}`,
   );
