@@ -4,7 +4,9 @@ import { clusterVersionOf, CONSUMPTION } from '@queen-ts/protocol';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { EngineRestorer } from '../checkpoint/restorer.ts';
-import { dump, EngineDriver } from '../testing.ts';
+import { readTotals } from '../queries/totals.ts';
+import { completed } from '../queries/view.ts';
+import { checkTotals, dump, EngineDriver } from '../testing.ts';
 import { setMode, settle } from '../testing/pop-mode.ts';
 
 const queue = 'q';
@@ -95,6 +97,7 @@ test('every group gets each message once, and its own copies', () => {
         groups[name].push(...consume(driver, name, action, fields));
       }
     }
+    checkTotals(driver.engine, driver.engine.nowUs);
     expect(dump(restored(driver))).toEqual(dump(driver.engine));
     for (const [name, got] of Object.entries(groups)) {
       const sorted = (list) => list.toSorted((x, y) => x - y);
@@ -103,6 +106,25 @@ test('every group gets each message once, and its own copies', () => {
   };
   fc.assert(fc.property(fc.array(step, { minLength: 15, maxLength: 40 }), run), { numRuns: 25 });
 });
+
+test.each([
+  ['ordered', false],
+  ['ordered', true],
+  ['pop', false],
+])(
+  'a group in %s mode has nothing pending after its last own message (autoAck: %s)',
+  (mode, autoAck) => {
+    const driver = new EngineDriver();
+    driver.push({ queue, data: 0 });
+    if (mode === 'pop') setMode(driver, { group: 'slow' });
+    consume(driver, 'a', 'dlq');
+    redrive(driver);
+    expect(consume(driver, 'slow', 'completed', { autoAck })).toEqual([0]);
+    const [{ groups }] = completed(readTotals(driver.engine.view(driver.engine.nowUs)));
+    const pending = Object.fromEntries(groups.map((it) => [it.group, it.pending]));
+    expect(pending).toEqual({ a: 1, slow: 0 });
+  },
+);
 
 test('a pop of one partition and a conflating group pass the copy too', () => {
   const driver = withCopy();

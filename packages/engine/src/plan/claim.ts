@@ -81,6 +81,7 @@ export function claimPartition(
   const attempt = claiming.command.autoAck
     ? commit(context, cursor, toExclusive)
     : lease(context, claiming, target, { cursor, from: start, toExclusive });
+  if (claiming.command.autoAck) passReserved(context, target);
   claiming.claims.push({
     queue: target.queue.name,
     partition: partitions.names.nameText(row),

@@ -4,6 +4,7 @@
 
 import { ACK_STATUS } from '@queen-ts/protocol';
 import type { AckCommand, CursorPutEffect } from '@queen-ts/protocol';
+import { passReserved } from '../dead-letters/pass-reserved.ts';
 import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
 import { copyOf, movedTo, NO_ATTEMPT, readCursor, released } from './cursor-row.ts';
@@ -56,6 +57,22 @@ export function settle(
   settling: Settling,
   room: DeadLetterRoom,
 ): SettleResult {
+  const result = moveCursor(context, settling, room);
+  if (result.isReleased) {
+    const { cursors, groups } = context.state;
+    const { queue, cursorRow } = settling;
+    const group = groups.get(cursors.index.groupOf(cursorRow))!;
+    passReserved(context, {
+      queue,
+      group,
+      row: cursors.index.partitionOf(cursorRow),
+      seed: undefined,
+    });
+  }
+  return result;
+}
+
+function moveCursor(context: PlanContext, settling: Settling, room: DeadLetterRoom): SettleResult {
   const { marks } = settling;
   const cursor = readCursor(context.state, settling.cursorRow);
   const head = headOf(marks);

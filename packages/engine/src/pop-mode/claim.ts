@@ -103,6 +103,7 @@ export function claimShared(
   claiming.messagesLeft -= taken.offsets.length;
   if (taken.isCut) claiming.bytesLeft = 0;
   claiming.partitionsLeft -= 1;
+  passReserved(context, target);
   // The next worker may find more here.
   const freshTo = freshFrom + freshCount;
   const isAtReserved = freshCount > 0 && unreservedEnd(state, target, freshFrom) === freshTo;
