@@ -7,6 +7,7 @@ export { CONSUME_DEFAULTS } from './consume/handler.ts';
 export { POP_DEFAULTS } from './consume/pop.ts';
 export { Ephemeral, EPHEMERAL_QUEUE_NOT_FOUND } from './ephemeral.ts';
 export { QueenError } from './errors.ts';
+export { JsonText } from './json-text.ts';
 export { CLIENT_DEFAULTS } from './options.ts';
 export { BUFFER_DEFAULTS } from './produce/buffers.ts';
 export { Queen } from './queen.ts';
@@ -21,6 +22,7 @@ export type {
   SeekTarget,
   StateSwitches,
 } from './admin.ts';
+export type { ClusterAdmin, ClusterMember, Membership } from './cluster-admin.ts';
 export type { ConsumeOptions, Consumer, Handler, HandlerContext } from './consume/handler.ts';
 export type { IteratedMessage, MessageIterator } from './consume/iterator.ts';
 export type {

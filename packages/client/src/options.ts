@@ -53,6 +53,8 @@ interface Options {
   onBufferError: ((items: PushedItem[], error: QueenError) => unknown) | null;
   /** The module `@opentelemetry/api`. With it, pushes and handlers get spans, joined through message headers. */
   openTelemetry: OpenTelemetryApi | null;
+  /** Replaces `JSON.parse` for successful responses, for example to keep large integers exact. */
+  parseJson: (text: string) => unknown;
   /** Replaces the HTTP transport. */
   fetch: Fetch;
   /** Replaces the clock. Request timeouts and the deadline of `close()` stay on real time. */
@@ -95,7 +97,7 @@ export const CLIENT_DEFAULTS = Object.freeze({
   openTelemetry: null,
 });
 
-const KNOWN = ['url', 'urls', 'fetch', 'timers', ...Object.keys(CLIENT_DEFAULTS)];
+const KNOWN = ['url', 'urls', 'fetch', 'parseJson', 'timers', ...Object.keys(CLIENT_DEFAULTS)];
 
 /** Reads the argument of `new Queen()`. Throws `invalid_argument`. */
 export function readSettings(input: string | readonly string[] | QueenOptions): Settings {
@@ -108,6 +110,7 @@ export function readSettings(input: string | readonly string[] | QueenOptions): 
   const settings: Settings = {
     ...CLIENT_DEFAULTS,
     fetch: undefined,
+    parseJson: JSON.parse,
     timers: SYSTEM_TIMERS,
     ...withoutUndefined(options),
     urls: urls.map(baseUrl),

@@ -3,6 +3,7 @@
 import { Admin } from './admin.ts';
 import type { AdminBody } from './admin.ts';
 import { bound, knownKeys, listOf, nonEmpty, timestamp } from './arguments.ts';
+import { ClusterAdmin } from './cluster-admin.ts';
 import { createConnection } from './connection.ts';
 import { Consumers } from './consume/consumers.ts';
 import type {
@@ -50,6 +51,8 @@ export class Queen implements AsyncDisposable {
   protected static readonly platform: Platform = WEB_PLATFORM;
   /** Inspection and repair. */
   readonly admin: Admin;
+  /** The members of the cluster. */
+  readonly cluster: ClusterAdmin;
   /** Search, redrive and purge of dead letters. */
   readonly deadLetters: DeadLetters;
   /** Queues in the broker's memory. */
@@ -70,6 +73,7 @@ export class Queen implements AsyncDisposable {
     const producer = new Producer(connection);
     this.#parts = { connection, producer, consumers: new Consumers(connection) };
     this.admin = new Admin(connection.http);
+    this.cluster = new ClusterAdmin(connection.http);
     this.deadLetters = new DeadLetters(connection);
     this.ephemeral = new Ephemeral(connection, producer);
     this.kv = new Kv(connection);

@@ -65,14 +65,15 @@ export class QueueBuilder<
   }
 
   /**
-   * Creates the queue, or changes the options that `config()` named.
+   * Creates the queue, or changes the options that `config()` named. With the mode `replace`, all others
+   * return to their defaults.
    *
    * @example
    * await queen.queue('orders').config({ leaseTime: 30, retryLimit: 5 }).create();
    */
-  create(): Operation<ConfiguredQueue> {
+  create({ mode }: { readonly mode?: 'merge' | 'replace' } = {}): Operation<ConfiguredQueue> {
     const { namespace, task, config } = this.settings;
-    const body = { queue: this.#queue, namespace, task, options: config ?? {} };
+    const body = { queue: this.#queue, namespace, task, mode, options: config ?? {} };
     return this.#change(() => configureQueue(this.#parts.connection, body));
   }
 

@@ -86,9 +86,9 @@ export function unexpectedResponse(what: string, body: unknown): QueenError {
 }
 
 /** JSON if it is JSON, else the text itself. */
-export function parseOrText(text: string): unknown {
+export function parseOrText(text: string, parse: (text: string) => unknown = JSON.parse): unknown {
   try {
-    return JSON.parse(text);
+    return parse(text);
   } catch {
     return text;
   }

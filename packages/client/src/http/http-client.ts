@@ -173,7 +173,7 @@ export class HttpClient {
     this.#nodes.markHealthy(baseUrl);
     if (response.stream !== undefined) return response.stream;
     if (isStreamed === true) throw unexpectedResponse('a stream', response.text);
-    return response.text === '' ? undefined : parseOrText(response.text);
+    return response.text === '' ? undefined : parseOrText(response.text, this.#settings.parseJson);
   }
 
   #token(source: () => string | Promise<string>): Promise<string> {

@@ -6,6 +6,7 @@ import { invalidArgument, messageOf, QueenError } from '../errors.ts';
 import { readHeaders } from '../headers.ts';
 import type { MessageHeaders } from '../headers.ts';
 import { mintId } from '../ids.ts';
+import { JsonText } from '../json-text.ts';
 import { invalidPayload } from '../schema.ts';
 import type { SchemaResult, StandardSchema } from '../schema.ts';
 
@@ -52,6 +53,7 @@ export function readItem(input: unknown, destination: Destination): Item {
 
 /** A payload as JSON. Throws `invalid_payload`. */
 export function encodePayload(payload: unknown): string {
+  if (payload instanceof JsonText) return payload.text;
   let text: string | undefined;
   try {
     text = JSON.stringify(payload);

@@ -1,0 +1,69 @@
+// The members of a cluster. Every change is idempotent, and resolves once it is committed.
+
+import type { HttpClient, Request } from './http/http-client.ts';
+import { api } from './http/paths.ts';
+
+const MEMBERSHIP = api`/system/raft/membership`;
+
+/** How long the broker works on a change before it gives up. */
+const CHANGE_WAIT_MS = 30_000;
+
+/** A member as the leader sees it. */
+export interface ClusterMember {
+  readonly nodeId: number;
+  readonly voter: boolean;
+  /** `host:port` for the other members, and for clients. */
+  readonly raft: string;
+  readonly http: string;
+  /** Log entries by which it is behind; null when that is unknown. */
+  readonly lag: number | null;
+  readonly live: boolean;
+  /** Its data directory is not the one that joined the cluster. */
+  readonly identityRefused: boolean;
+  readonly receivesSnapshot: boolean;
+}
+
+/** Who the members are. */
+export interface Membership {
+  /** `follower` when no leader could be asked: the members' state is then unknown. */
+  readonly source: 'leader' | 'follower';
+  /** 0 when there is none. */
+  readonly leader: number;
+  readonly term: number;
+  readonly voters: number[];
+  readonly learners: number[];
+  readonly members: ClusterMember[];
+}
+
+/** Membership changes. A refusal rejects with status 409 and its code. */
+export class ClusterAdmin {
+  readonly #http: HttpClient;
+
+  constructor(http: HttpClient) {
+    this.#http = http;
+  }
+
+  async membership(): Promise<Membership> {
+    return (await this.#http.get<{ membership: Membership }>(MEMBERSHIP)).membership;
+  }
+
+  /** Adds a node that replicates but does not vote. It must be running with `QUEEN_RAFT_JOIN=true`. */
+  addLearner(node: { id: number; raft: string; http: string }): Promise<Membership> {
+    return this.#change('POST', `${MEMBERSHIP}/learners`, node);
+  }
+
+  /** Makes a learner a voter. Rejects with `learner_behind` until it has caught up. */
+  promote(id: number): Promise<Membership> {
+    return this.#change('POST', `${MEMBERSHIP}/promote`, { ids: [id] });
+  }
+
+  remove(id: number): Promise<Membership> {
+    return this.#change('DELETE', api`/system/raft/membership/members/${id}`);
+  }
+
+  async #change(method: Request['method'], path: string, body?: object): Promise<Membership> {
+    const request = { method, path, body: body && JSON.stringify(body), waitMs: CHANGE_WAIT_MS };
+    const response = this.#http.send<{ membership: Membership }>({ ...request, repeat: 'safe' });
+    return (await response).membership;
+  }
+}
