@@ -4,9 +4,17 @@ import { Command, CommanderError } from 'commander';
 import { COMMANDS } from './commands/index.ts';
 import { withLeadingOptionsLast } from './conventions/connection.ts';
 import { describeFailure } from './conventions/exit.ts';
+import { withExamples } from './conventions/help.ts';
 import { safeLines } from './conventions/text.ts';
 import { NO_STREAMS } from './host.ts';
 import type { CliContext, CliHost } from './host.ts';
+
+const EXAMPLES = [
+  'queen-ts dev',
+  `queen-ts push orders --data '{"id":1}'`,
+  'queen-ts pop orders --group billing --ack',
+  'queen-ts doctor --url https://queen.example.com:6632',
+];
 
 /**
  * Runs the command line `args`, given without the name of the executable.
@@ -29,9 +37,14 @@ export async function runCli(args: readonly string[], host: CliHost): Promise<nu
       writeErr: host.writeError,
       outputError: (text, write) => write(safeLines(text)),
     })
+    .configureHelp({ subcommandTerm: (command) => command.name() })
     .showHelpAfterError('Run with --help for usage.')
     .exitOverride();
-  for (const addCommand of COMMANDS) addCommand(program, context);
+  for (const [heading, commands] of Object.entries(COMMANDS)) {
+    program.commandsGroup(heading);
+    for (const addCommand of commands) addCommand(program, context);
+  }
+  withExamples(program.helpCommand(true), EXAMPLES);
   try {
     await program.parseAsync(withLeadingOptionsLast(args), { from: 'user' });
   } catch (error) {

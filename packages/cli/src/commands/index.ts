@@ -2,17 +2,37 @@
 
 import type { Command } from 'commander';
 import type { CliContext } from '../host.ts';
+import { addAck } from './ack.ts';
+import { addApply } from './apply.ts';
 import { addBackup } from './backup/backup.ts';
 import { addRecover } from './backup/recover.ts';
+import { addCluster } from './cluster.ts';
+import { addCompletion } from './completion.ts';
+import { addConfig } from './config.ts';
 import { addDev } from './dev.ts';
+import { addDlq } from './dlq.ts';
+import { addDoctor } from './doctor.ts';
+import { addGroup } from './group.ts';
+import { addKv, addLock } from './kv.ts';
+import { addPop } from './pop.ts';
+import { addPush } from './push.ts';
+import { addQueue } from './queue.ts';
 import { addServe } from './serve.ts';
+import { addTail } from './tail.ts';
+import { addTimer } from './timer.ts';
 import { addToken } from './token.ts';
+import { addTrace } from './trace.ts';
+import { addWhy } from './why.ts';
 
-/** Each entry adds one command to the program. */
-export const COMMANDS: readonly ((program: Command, context: CliContext) => void)[] = [
-  addDev,
-  addServe,
-  addBackup,
-  addRecover,
-  addToken,
-];
+/** Adds one command, with its subcommands, to the program. */
+type AddCommand = (program: Command, context: CliContext) => void;
+
+/** The commands under the headings of the help. */
+export const COMMANDS: Readonly<Record<string, readonly AddCommand[]>> = {
+  'Run a broker:': [addDev, addServe],
+  'Messages:': [addPush, addPop, addAck, addTail, addDlq, addWhy, addTrace],
+  'Queues and groups:': [addQueue, addApply, addGroup],
+  'State:': [addKv, addLock, addTimer],
+  'Operations:': [addCluster, addDoctor, addBackup, addRecover],
+  'Setup:': [addConfig, addToken, addCompletion],
+};

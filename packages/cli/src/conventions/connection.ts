@@ -8,7 +8,8 @@ import type { Command } from 'commander';
 import type { CliContext } from '../host.ts';
 import { contextNamed, contextsPath, readContexts } from './contexts.ts';
 import type { NamedContext } from './contexts.ts';
-import { CliError } from './exit.ts';
+import { CliError, EXIT } from './exit.ts';
+import { parseJson } from './json.ts';
 import { Output, withOutput } from './output.ts';
 import type { OutputOptions } from './output.ts';
 import { parseDuration, parseName } from './values.ts';
@@ -16,7 +17,8 @@ import { parseDuration, parseName } from './values.ts';
 const DEFAULT_URL = 'http://127.0.0.1:6632';
 
 /** Rides out an election, and still reports a broker that is down within about two seconds. */
-const RETRIES = { retryAttempts: 4, retryDelayMillis: 250 };
+const RETRY_ATTEMPTS = 4;
+const RETRY_DELAY_MS = 250;
 
 const SHARED_OPTION = /^(?:--(?:url|server|token|ca|context|config|timeout|output)|-o)(=|$)/;
 
@@ -57,9 +59,13 @@ export function brokerCommand(parent: Command, usage: string, description: strin
     .addOption(new Option('--server <urls>').argParser(parseName).conflicts('url').hideHelp())
     .option('--token <jwt>', 'bearer token (QUEEN_TOKEN)')
     .option('--ca <file>', 'PEM certificates to trust for https (QUEEN_CA)', parseName)
-    .option('--context <name>', 'named context (QUEEN_CONTEXT)', parseName)
+    .option('--context <context>', 'named context (QUEEN_CONTEXT)', parseName)
     .option('--config <file>', 'file of the contexts (QUEEN_CONFIG)', parseName)
-    .option('--timeout <duration>', 'limit for one request (default: 30s)', parseDuration);
+    .option(
+      '--timeout <duration>',
+      'limit for one request, 0 for none (default: 30s)',
+      parseDuration,
+    );
   return withOutput(command).optionsGroup('Options:');
 }
 
@@ -69,6 +75,7 @@ export function withLeadingOptionsLast(args: readonly string[]): readonly string
   for (let match; (match = SHARED_OPTION.exec(args[count] ?? '')) !== null;) {
     count += match[1] === '=' ? 1 : 2;
   }
+  if (count >= args.length) return args;
   const rest = args.slice(count);
   rest.splice(rest.includes('--') ? rest.indexOf('--') : rest.length, 0, ...args.slice(0, count));
   return rest;
@@ -77,21 +84,31 @@ export function withLeadingOptionsLast(args: readonly string[]): readonly string
 /** Runs `action` with a client, and closes the client afterwards. */
 export async function withBroker(
   context: CliContext,
-  options: ConnectionOptions,
+  options: ConnectionOptions & { readonly retryAttempts?: number },
   action: (session: Session) => Promise<void>,
 ): Promise<void> {
   const target = resolveTarget(context, options);
+  let isForeign = false;
   const queen = new Queen({
-    ...RETRIES,
+    retryAttempts: options.retryAttempts ?? RETRY_ATTEMPTS,
+    retryDelayMillis: RETRY_DELAY_MS,
+    parseJson: (text) => {
+      isForeign ||= !/^\s*[[{]/.test(text);
+      return parseJson(text);
+    },
     urls: target.urls,
     bearerToken: target.token,
     ca: target.ca,
-    timeoutMillis: options.timeout,
+    timeoutMillis: options.timeout === 0 ? Infinity : options.timeout,
     fetch: context.fetch,
     handleSignals: false,
   });
   try {
     await action({ queen, out: new Output(context, options), target });
+  } catch (error) {
+    if (!isForeign) throw error;
+    const message = `${target.urls.join(', ')} did not respond with JSON: check that the URL is that of a broker`;
+    throw new CliError(message, EXIT.BROKER);
   } finally {
     await queen.close();
   }
@@ -143,7 +160,8 @@ function selectContext(
   return name === undefined ? undefined : contextNamed(file, name);
 }
 
-function readAuthorities(path: string): string {
+/** The PEM text of a file of certificates. */
+export function readAuthorities(path: string): string {
   const text = readFileSync(path, 'utf8');
   if (text.includes('BEGIN CERTIFICATE')) return text;
   throw new CliError(`${path} holds no certificate: --ca needs a PEM file`);

@@ -4,13 +4,12 @@
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import type { CliContext } from '../host.ts';
-import { safeLines, safeText, truncate, widthOf } from './text.ts';
+import { stringifyJson } from './json.ts';
+import { Table } from './table.ts';
+import type { Column } from './table.ts';
+import { safeLines, safeText } from './text.ts';
 
 const FORMATS = ['table', 'json', 'ndjson'] as const;
-const GAP = '  ';
-
-/** A column is never cut to less than this, even if the table then wraps. */
-const COLUMN_WIDTH_MIN = 20;
 
 /** The parsed options. */
 export interface OutputOptions {
@@ -18,13 +17,12 @@ export interface OutputOptions {
   readonly headers?: boolean;
 }
 
-/** One column of a table. */
-export interface Column<Row> {
-  readonly header: string;
-  /** Null, undefined and the empty string show as `-`, objects as JSON. */
-  readonly value: (row: Row) => unknown;
-  /** Free text, which is cut to fit a terminal. */
-  readonly isElastic?: boolean;
+export type { Column };
+
+/** Rows that are printed as they come. */
+export interface RowStream<Row> {
+  readonly write: (rows: readonly Row[]) => void;
+  readonly end: (none?: string) => number;
 }
 
 /** Adds `--output` and `--no-headers`. */
@@ -46,25 +44,53 @@ export class Output {
     this.#hasHeaders = options.headers ?? true;
   }
 
-  /** Prints rows: a table, a JSON array, or one JSON value per line. */
-  list<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): void {
-    if (this.format === 'json') this.#json(rows);
-    else if (this.format === 'ndjson') for (const row of rows) this.#json(row);
-    else this.#table(rows, columns);
+  /** Prints rows: a table, a JSON array, or one JSON value per line. `none` replaces an empty table. */
+  list<Row>(rows: readonly Row[], columns: readonly Column<Row>[], none?: string): void {
+    const stream = this.stream(columns);
+    stream.write(rows);
+    stream.end(none);
+  }
+
+  /** Like {@link list}, for rows that come in parts. `end` returns their number. */
+  stream<Row>(columns: readonly Column<Row>[]): RowStream<Row> {
+    const { writeOut } = this.#context;
+    const table = new Table(columns, this.#context.terminal, this.#hasHeaders);
+    let count = 0;
+    const render = (rows: readonly Row[]): string => {
+      if (this.format === 'table') return table.render(rows);
+      if (this.format === 'ndjson') return rows.map((row) => `${this.#jsonOf(row)}\n`).join('');
+      // The elements, without the brackets of the array and the last line feed.
+      return (count === 0 ? '[' : ',') + this.#jsonOf(rows).slice(1, -2);
+    };
+    return {
+      write: (rows) => {
+        if (rows.length > 0) writeOut(render(rows));
+        count += rows.length;
+      },
+      end: (none) => {
+        if (this.format === 'json') writeOut(count === 0 ? '[]\n' : '\n]\n');
+        if (this.format === 'table' && count === 0 && none !== undefined) this.note(none);
+        return count;
+      },
+    };
   }
 
   /** Prints one value: as JSON, or as labelled lines without those that are undefined. */
   record(value: unknown, fields: readonly (readonly [label: string, value: unknown])[]): void {
     if (this.format !== 'table') return this.#json(value);
     const shown = fields.filter(([, field]) => field !== undefined);
-    this.#lines(shown.map(([label, field]) => [safeText(`${label}:`), cellOf(field)]));
+    const columns: Column<(typeof fields)[number]>[] = [
+      { header: '', value: ([label]) => `${label}:` },
+      { header: '', value: ([, field]) => field },
+    ];
+    this.#context.writeOut(new Table(columns, this.#context.terminal, false).render(shown));
   }
 
   /** Prints a further table below a record. JSON has it in the record already. */
   section<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): void {
     if (this.format !== 'table' || rows.length === 0) return;
     this.#context.writeOut('\n');
-    this.#table(rows, columns);
+    this.list(rows, columns);
   }
 
   /** Prints the result of a change: as JSON, or as a sentence. */
@@ -78,45 +104,12 @@ export class Output {
     this.#context.writeError(`${safeText(text)}\n`);
   }
 
-  /** `JSON.stringify` leaves C1 and bidirectional controls as they are. */
   #json(value: unknown): void {
-    const text = JSON.stringify(value, undefined, this.format === 'json' ? 2 : undefined);
-    this.#context.writeOut(`${safeLines(text)}\n`);
+    this.#context.writeOut(`${this.#jsonOf(value)}\n`);
   }
 
-  #table<Row>(rows: readonly Row[], columns: readonly Column<Row>[]): void {
-    const lines = rows.map((row) => columns.map((column) => cellOf(column.value(row))));
-    if (this.#hasHeaders) lines.unshift(columns.map((column) => column.header));
-    const { isOutput, columns: widthMax } = this.#context.terminal;
-    const elasticCount = columns.filter((column) => column.isElastic).length;
-    if (!isOutput || elasticCount === 0) return this.#lines(lines);
-    const fixedWidth = widthsOf(lines).reduce(
-      (sum, width, i) => sum + GAP.length + (columns[i]!.isElastic ? 0 : width),
-      0,
-    );
-    const share = Math.max(COLUMN_WIDTH_MIN, Math.floor((widthMax - fixedWidth) / elasticCount));
-    const fit = (cell: string, i: number): string =>
-      columns[i]!.isElastic ? truncate(cell, share) : cell;
-    this.#lines(lines.map((cells) => cells.map(fit)));
+  /** `JSON.stringify` leaves C1 and bidirectional controls as they are. */
+  #jsonOf(value: unknown): string {
+    return safeLines(stringifyJson(value, this.format === 'json' ? 2 : undefined));
   }
-
-  #lines(lines: readonly (readonly string[])[]): void {
-    const widths = widthsOf(lines);
-    const pad = (cell: string, i: number): string =>
-      i === widths.length - 1 ? cell : cell + ' '.repeat(widths[i]! - widthOf(cell));
-    this.#context.writeOut(lines.map((cells) => `${cells.map(pad).join(GAP)}\n`).join(''));
-  }
-}
-
-function cellOf(value: unknown): string {
-  if (value === undefined || value === null || value === '') return '-';
-  return safeText(typeof value === 'string' ? value : JSON.stringify(value));
-}
-
-function widthsOf(lines: readonly (readonly string[])[]): number[] {
-  const widths: number[] = [];
-  for (const cells of lines) {
-    for (const [i, cell] of cells.entries()) widths[i] = Math.max(widths[i] ?? 0, widthOf(cell));
-  }
-  return widths;
 }

@@ -8,6 +8,8 @@ const ZERO_WIDTH = /[\p{Mn}\p{Me}\p{Cf}]/u;
 const DOUBLE_WIDTH =
   /[\p{Emoji_Presentation}\u1100-\u115f\u2e80-\ua4cf\uac00-\ud7a3\uf900-\ufaff\uff01-\uff60\u{20000}-\u{3fffd}]/u;
 
+const LISTED_MAX = 5;
+
 const BYTE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
 const TIME_UNITS = [
   ['d', 86_400],
@@ -55,6 +57,12 @@ export function truncate(text: string, widthMax: number): string {
 /** A count with its noun, such as `1 queue` or `1,200 queues`. */
 export function plural(count: number, noun: string): string {
   return `${count.toLocaleString('en-US')} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** The first few items, and how many more there are. */
+export function listOf(items: readonly (string | number)[]): string {
+  const more = items.length - LISTED_MAX;
+  return items.slice(0, LISTED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '');
 }
 
 /** A size such as `1.5 MiB`. */

@@ -1,0 +1,52 @@
+// `queen-ts cluster status`: the members and their state. It also works without a leader.
+
+import type { Command } from 'commander';
+import { brokerCommand, withBroker } from '../conventions/connection.ts';
+import type { ConnectionOptions } from '../conventions/connection.ts';
+import { EXIT } from '../conventions/exit.ts';
+import { withExamples } from '../conventions/help.ts';
+import type { Column } from '../conventions/output.ts';
+import { formatDuration } from '../conventions/text.ts';
+import { checkQuorum } from '../doctor/member-checks.ts';
+import type { Member } from '../doctor/member-checks.ts';
+import type { CliContext } from '../host.ts';
+
+const COLUMNS: readonly Column<Member>[] = [
+  { header: 'NODE', value: (it) => it.nodeId },
+  { header: 'STATE', value: (it) => it.state },
+  { header: 'RAFT', value: (it) => it.raftAddr },
+  { header: 'HTTP', value: (it) => it.httpAddr },
+  { header: 'VERSION', value: (it) => it.version },
+  { header: 'BEHIND', value: (it) => it.lagEntries },
+  { header: 'DISK', value: (it) => it.disk && `${Math.round(it.disk.usedRatio * 100)}%` },
+  {
+    header: 'UPTIME',
+    value: (it) => (it.uptimeSeconds === null ? null : formatDuration(it.uptimeSeconds)),
+  },
+  { header: 'PROBLEM', value: (it) => it.error, isElastic: true },
+];
+
+/** Adds the command. */
+export function addStatus(parent: Command, context: CliContext): void {
+  const command = brokerCommand(
+    parent,
+    'status',
+    'show the members; exits with 2 without a quorum',
+  ).action((options: ConnectionOptions) =>
+    withBroker(context, options, async ({ queen, out }) => {
+      const cluster = await queen.admin.getMembers();
+      const quorum = checkQuorum(cluster);
+      out.record(cluster, [
+        ['Cluster', `${cluster.clusterId} (version ${cluster.clusterVersion})`],
+        [
+          'Leader',
+          cluster.leaderId === 0 ? 'none' : `node ${cluster.leaderId} (term ${cluster.term})`,
+        ],
+        ['Quorum', quorum.detail],
+      ]);
+      out.section(cluster.members, COLUMNS);
+      if (quorum.status === 'fail') context.setExitCode(EXIT.BROKER);
+    }),
+  );
+  withExamples(command, ['queen-ts cluster status --url queen-0:6632,queen-1:6632']);
+}

@@ -1,0 +1,62 @@
+// `queen-ts doctor`: looks for what will cause trouble, and says what to do about it. It changes nothing.
+
+import { QueenError } from '@queen-ts/client';
+import type { Queen } from '@queen-ts/client';
+import type { Command } from 'commander';
+import { brokerCommand, withBroker } from '../conventions/connection.ts';
+import type { ConnectionOptions } from '../conventions/connection.ts';
+import { EXIT } from '../conventions/exit.ts';
+import { withExamples } from '../conventions/help.ts';
+import type { Finding } from '../doctor/finding.ts';
+import { MEMBER_CHECKS } from '../doctor/member-checks.ts';
+import { QUEUE_CHECKS } from '../doctor/queue-checks.ts';
+import type { CliContext } from '../host.ts';
+
+type Row = Finding & { readonly check: string };
+
+/** Adds the command. */
+export function addDoctor(program: Command, context: CliContext): void {
+  const command = brokerCommand(program, 'doctor', 'check the members and the queues for trouble')
+    .option('--strict', 'exit with 2 unless every check is ok')
+    .action((options: ConnectionOptions & { strict?: boolean }) =>
+      withBroker(context, options, async ({ queen, out }) => {
+        const rows = await examine(queen);
+        out.list(rows, [
+          { header: 'CHECK', value: (row) => row.check },
+          { header: 'STATUS', value: (row) => row.status },
+          { header: 'DETAIL', value: (row) => row.detail },
+        ]);
+        out.section(
+          rows.filter((row) => row.fix !== undefined),
+          [
+            { header: 'CHECK', value: (row) => row.check },
+            { header: 'WHAT TO DO', value: (row) => row.fix },
+          ],
+        );
+        const isBad = ({ status }: Row): boolean =>
+          options.strict === true ? status !== 'ok' : status === 'fail';
+        if (rows.some(isBad)) context.setExitCode(EXIT.BROKER);
+      }),
+    );
+  withExamples(command, ['queen-ts doctor', 'queen-ts doctor --strict -o json']);
+}
+
+async function examine(queen: Queen): Promise<Row[]> {
+  const cluster = await queen.admin.getMembers().catch((error: unknown) => {
+    // A tenant's token may see its queues, but not the members.
+    if (error instanceof QueenError && error.status === 403) return undefined;
+    throw error;
+  });
+  const rows = Object.entries(MEMBER_CHECKS).map(([check, run]): Row => {
+    if (cluster !== undefined) return { check, ...run(cluster) };
+    return { check, status: 'skip', detail: 'this token may not see the members' };
+  });
+  const isDown = cluster?.leaderId === 0;
+  for (const [check, run] of Object.entries(QUEUE_CHECKS)) {
+    rows.push({
+      check,
+      ...(isDown ? { status: 'skip', detail: 'needs a leader' } : await run(queen)),
+    });
+  }
+  return rows;
+}

@@ -1,0 +1,102 @@
+// Reads of queues and groups that several commands share.
+
+import { QueenError } from '@queen-ts/client';
+import type { Queen, QueueOptions } from '@queen-ts/client';
+import { CliError } from '../conventions/exit.ts';
+import type { Column } from '../conventions/output.ts';
+import { formatDuration } from '../conventions/text.ts';
+
+/** The broker's name for the consumers without a group. */
+export const QUEUE_MODE = '__QUEUE_MODE__';
+
+/** One queue, without its partitions. */
+export type QueueDetail = {
+  readonly name: string;
+  readonly namespace: string;
+  readonly task: string;
+  readonly createdAt: string;
+  readonly options: QueueOptions;
+  readonly partitionCount: number;
+  readonly retainedBytes: number;
+  readonly totals: Readonly<Record<'total' | 'pending' | 'processing' | 'deadLetter', number>>;
+};
+
+/** One row of the listing of queues. */
+export type QueueRow = Pick<QueueDetail, 'name' | 'namespace' | 'options' | 'retainedBytes'> & {
+  readonly partitions: number;
+  readonly messages: QueueDetail['totals'];
+  readonly lagSeconds: number;
+};
+
+/** One group of one queue. */
+export interface GroupRow {
+  readonly group: string;
+  readonly queue: string;
+  readonly mode: string;
+  /** Includes those in flight. */
+  readonly pending: number;
+  readonly inFlight: number;
+  readonly deadLetters: number;
+  readonly partitionsWithLag: number;
+  readonly lagSeconds: number;
+}
+
+/** The table of groups. */
+export const GROUP_COLUMNS: readonly Column<GroupRow>[] = [
+  { header: 'GROUP', value: (row) => row.group },
+  { header: 'QUEUE', value: (row) => row.queue },
+  { header: 'MODE', value: (row) => row.mode },
+  { header: 'PENDING', value: (row) => row.pending },
+  { header: 'IN-FLIGHT', value: (row) => row.inFlight },
+  { header: 'DEAD', value: (row) => row.deadLetters },
+  { header: 'LAG', value: (row) => formatDuration(row.lagSeconds) },
+];
+
+/** Undefined when the queue does not exist. */
+export async function findQueue(queen: Queen, name: string): Promise<QueueDetail | undefined> {
+  try {
+    return (await queen.admin.getQueue(name, { includePartitions: false })) as QueueDetail;
+  } catch (error) {
+    const isMissing = error instanceof QueenError && error.status === 404;
+    if (isMissing && error.code !== 'no_such_route') return undefined;
+    throw error;
+  }
+}
+
+/** Throws when the queue does not exist, so that a misspelled name is not taken for an empty queue. */
+export async function requireQueue(queen: Queen, name: string): Promise<QueueDetail> {
+  const queue = await findQueue(queen, name);
+  if (queue !== undefined) return queue;
+  throw new CliError(`there is no queue "${name}": see \`queen-ts queue list\``);
+}
+
+/** The queues that match. */
+export async function listQueues(
+  queen: Queen,
+  params: Readonly<Record<string, string | number | undefined>> = {},
+): Promise<QueueRow[]> {
+  return (await queen.admin.listQueues({ ...params, totals: true }))['queues'] as QueueRow[];
+}
+
+/** The groups that match, with their totals. */
+export async function listGroups(
+  queen: Queen,
+  filter: { readonly queue?: string | undefined; readonly group?: string | undefined },
+): Promise<GroupRow[]> {
+  type Row = { name: string; queueName: string; totals: Omit<GroupRow, 'group' | 'queue'> };
+  const rows = (await queen.admin.listConsumerGroups({ ...filter, totals: true })) as Row[];
+  return rows.map(({ name, queueName, totals }) => ({ group: name, queue: queueName, ...totals }));
+}
+
+/** Like {@link listGroups}, but throws when the queue or the group does not exist. */
+export async function requireGroups(
+  queen: Queen,
+  { queue, group }: { readonly queue?: string | undefined; readonly group?: string | undefined },
+): Promise<GroupRow[]> {
+  const rows = await listGroups(queen, { queue, group });
+  if (rows.length > 0) return rows;
+  if (queue !== undefined) await requireQueue(queen, queue);
+  if (group === undefined) return rows;
+  const owner = queue === undefined ? 'there is' : `queue "${queue}" has`;
+  throw new CliError(`${owner} no group "${group}": see \`queen-ts group list\``);
+}

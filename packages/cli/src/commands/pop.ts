@@ -1,0 +1,83 @@
+// `queen-ts pop`: leases messages and prints them. With `--ack` it completes them once they are written.
+
+import type { Message } from '@queen-ts/client';
+import type { Command } from 'commander';
+import { brokerCommand, withBroker } from '../conventions/connection.ts';
+import type { ConnectionOptions, Session } from '../conventions/connection.ts';
+import { CliError, EXIT } from '../conventions/exit.ts';
+import { withExamples } from '../conventions/help.ts';
+import type { Column } from '../conventions/output.ts';
+import { parseCount, parseDuration, parseName } from '../conventions/values.ts';
+import type { CliContext } from '../host.ts';
+import { requireQueue } from './lookups.ts';
+import { CONTENT_COLUMNS, PLACE_COLUMNS } from './message-columns.ts';
+
+const COLUMNS: readonly Column<Message>[] = [
+  ...PLACE_COLUMNS,
+  { header: 'TRANSACTION', value: (message) => message.transactionId },
+  { header: 'ATTEMPT', value: (message) => message.deliveryAttempt },
+  ...CONTENT_COLUMNS,
+];
+
+interface PopOptions extends ConnectionOptions {
+  readonly group?: string;
+  readonly partition?: string;
+  readonly limit: number;
+  /** In milliseconds. */
+  readonly wait?: number;
+  readonly lease?: number;
+  readonly ack?: boolean;
+}
+
+/** Adds the command. */
+export function addPop(program: Command, context: CliContext): void {
+  const command = brokerCommand(program, 'pop', 'lease messages and print them')
+    .argument('<queue>', 'the queue', parseName)
+    .option('-g, --group <group>', 'the consumer group (default: none)', parseName)
+    .option('-p, --partition <name>', 'only this partition', parseName)
+    .option('-n, --limit <count>', 'most messages', parseCount, 1)
+    .option('-w, --wait <duration>', 'wait this long for a message, up to 10m', parseDuration)
+    .option('--lease <duration>', "length of the lease (default: the queue's)", parseDuration)
+    .option('--ack', 'complete the messages after printing them')
+    .action((queue: string, options: PopOptions) =>
+      withBroker(context, options, (session) => pop(context, session, queue, options)),
+    );
+  withExamples(command, [
+    'queen-ts pop orders --group billing --limit 10 --ack',
+    'queen-ts pop orders --group billing --wait 30s -o ndjson | queen-ts ack',
+  ]);
+}
+
+async function pop(
+  context: CliContext,
+  { queen, out }: Session,
+  queue: string,
+  { group, partition, limit, wait = 0, lease, ack }: PopOptions,
+): Promise<void> {
+  // A pop would create the queue.
+  if (wait === 0) await requireQueue(queen, queue);
+  const builder = queen
+    .queue(queue)
+    .group(group)
+    .batch(limit)
+    .partitions(limit)
+    .wait(wait > 0);
+  if (wait > 0) builder.timeoutMillis(wait);
+  if (partition !== undefined) builder.partition(partition);
+  if (lease !== undefined) builder.leaseSeconds(Math.max(1, Math.ceil(lease / 1000)));
+  const messages = await builder.pop();
+  out.list(messages, COLUMNS, 'No message is ready.');
+  if (messages.length === 0) return context.setExitCode(EXIT.NOTHING);
+  if (!(await context.drainOut())) {
+    await queen.ack(messages, 'retry');
+    throw new CliError('the output was closed, so the messages were given back');
+  }
+  if (ack === true) {
+    const { error } = await queen.ack(messages);
+    if (error !== undefined) throw new CliError(`the messages will be delivered again: ${error}`);
+  } else if (out.format === 'table') {
+    out.note(
+      'Not acknowledged: they return when the lease ends. Use --ack, or pipe -o ndjson into ack.',
+    );
+  }
+}

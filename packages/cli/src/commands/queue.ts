@@ -1,0 +1,152 @@
+// `queen-ts queue`: list, describe, configure and delete.
+
+import type { QueueConfig } from '@queen-ts/client';
+import { Option } from 'commander';
+import type { Command } from 'commander';
+import { confirm, withYes } from '../conventions/confirm.ts';
+import type { ConfirmOptions } from '../conventions/confirm.ts';
+import { brokerCommand, withBroker } from '../conventions/connection.ts';
+import type { ConnectionOptions } from '../conventions/connection.ts';
+import { CliError, EXIT } from '../conventions/exit.ts';
+import { withExamples } from '../conventions/help.ts';
+import type { Column } from '../conventions/output.ts';
+import { formatBytes, formatDuration, plural } from '../conventions/text.ts';
+import { addPair, parseCount, parseName } from '../conventions/values.ts';
+import type { CliContext } from '../host.ts';
+import { describeChanges, OPTION_NAMES, readOption } from '../input/queue-options.ts';
+import { findQueue, GROUP_COLUMNS, listGroups, listQueues, requireQueue } from './lookups.ts';
+import type { QueueRow } from './lookups.ts';
+import { shortTime } from './message-columns.ts';
+
+const SORTS = [
+  'name',
+  'created',
+  'partitions',
+  'retained',
+  'pending',
+  'deadLetters',
+  'bytes',
+  'lag',
+];
+
+const COLUMNS: readonly Column<QueueRow>[] = [
+  { header: 'QUEUE', value: (row) => row.name },
+  { header: 'PARTITIONS', value: (row) => row.partitions },
+  { header: 'RETAINED', value: (row) => row.messages.total },
+  { header: 'PENDING', value: (row) => row.messages.pending + row.messages.processing },
+  { header: 'IN-FLIGHT', value: (row) => row.messages.processing },
+  { header: 'DEAD', value: (row) => row.messages.deadLetter },
+  { header: 'LAG', value: (row) => formatDuration(row.lagSeconds) },
+  { header: 'SIZE', value: (row) => formatBytes(row.retainedBytes) },
+];
+
+interface ListOptions extends ConnectionOptions {
+  readonly search?: string;
+  readonly namespace?: string;
+  readonly task?: string;
+  readonly sort: string;
+  readonly limit?: number;
+}
+
+interface ConfigureOptions extends ConnectionOptions {
+  readonly namespace?: string;
+  readonly task?: string;
+}
+
+/** Adds the commands. */
+export function addQueue(program: Command, context: CliContext): void {
+  const queue = program.command('queue').aliases(['q', 'queues']).description('manage queues');
+  for (const add of [addList, addDescribe, addConfigure, addDelete]) add(queue, context);
+}
+
+function addList(parent: Command, context: CliContext): void {
+  const command = brokerCommand(parent, 'list', 'list queues')
+    .option('--search <text>', 'only names that contain this', parseName)
+    .option('--namespace <name>', 'only this namespace', parseName)
+    .option('--task <name>', 'only this task', parseName)
+    .addOption(new Option('--sort <key>', 'order').choices(SORTS).default('name'))
+    .option('-n, --limit <count>', 'most queues', parseCount)
+    .action((options: ListOptions) =>
+      withBroker(context, options, async ({ queen, out }) => {
+        const { search, namespace, task, sort, limit } = options;
+        const rows = await listQueues(queen, { search, namespace, task, sort, limit });
+        out.list(rows, COLUMNS, 'No queues.');
+      }),
+    );
+  withExamples(command, ['queen-ts queue list --sort lag --limit 10']);
+}
+
+function addDescribe(parent: Command, context: CliContext): void {
+  const command = brokerCommand(parent, 'describe', "show a queue's counts, options and groups")
+    .argument('<queue>', 'the queue', parseName)
+    .action((name: string, options: ConnectionOptions) =>
+      withBroker(context, options, async ({ queen, out }) => {
+        const queue = await requireQueue(queen, name);
+        const groups = await listGroups(queen, { queue: name });
+        out.record({ ...queue, partitions: undefined, groups }, [
+          ['Queue', queue.name],
+          ['Namespace', queue.namespace],
+          ['Task', queue.task],
+          ['Created', shortTime(queue.createdAt)],
+          ['Partitions', queue.partitionCount],
+          ['Retained', `${queue.totals.total} (${formatBytes(queue.retainedBytes)})`],
+          ['Pending', queue.totals.pending],
+          ['In flight', queue.totals.processing],
+          ['Dead letters', queue.totals.deadLetter],
+        ]);
+        out.section(
+          OPTION_NAMES.filter((option) => option in queue.options),
+          [
+            { header: 'OPTION', value: (option) => option },
+            { header: 'VALUE', value: (option) => queue.options[option] },
+          ],
+        );
+        out.section(groups, GROUP_COLUMNS);
+      }),
+    );
+  withExamples(command, ['queen-ts queue describe orders']);
+}
+
+function addConfigure(parent: Command, context: CliContext): void {
+  const command = brokerCommand(parent, 'configure', 'create a queue or change some of its options')
+    .argument('<queue>', 'the queue', parseName)
+    .argument('[option=value...]', 'null restores a default; other options are kept', addPair)
+    .option('--namespace <name>', 'set the namespace')
+    .option('--task <name>', 'set the task')
+    .action((name: string, pairs: Record<string, string>, options: ConfigureOptions) =>
+      withBroker(context, options, async ({ queen, out }) => {
+        const { namespace, task } = options;
+        const given = Object.entries(pairs).map(([key, value]) => readOption(key, value));
+        const config = Object.assign({ namespace, task }, ...given) as QueueConfig;
+        const before = await findQueue(queen, name);
+        const after = await queen.queue(name).config(config).create();
+        const changes = describeChanges(before?.options ?? {}, after.options).join(', ');
+        const verb = before === undefined ? 'Created' : 'Configured';
+        out.result(after, `${verb} queue ${name}${changes === '' ? '' : ` (${changes})`}.`);
+      }),
+    );
+  withExamples(command, [
+    'queen-ts queue configure orders leaseTime=60 backoffMs=1000,5000',
+    'queen-ts queue configure orders retentionEnabled=true completedRetentionSeconds=86400',
+  ]);
+}
+
+function addDelete(parent: Command, context: CliContext): void {
+  const command = withYes(brokerCommand(parent, 'delete', 'delete a queue with all that it holds'))
+    .argument('<queue>', 'the queue', parseName)
+    .action((name: string, options: ConnectionOptions & ConfirmOptions) =>
+      withBroker(context, options, async ({ queen, out, target }) => {
+        const queue = await findQueue(queen, name);
+        if (queue === undefined) throw new CliError(`there is no queue "${name}"`, EXIT.NOTHING);
+        const { total, pending, deadLetter } = queue.totals;
+        const content = `${plural(total, 'message')} (${pending} pending) and ${plural(deadLetter, 'dead letter')}`;
+        await confirm(
+          context,
+          options,
+          `Delete queue "${name}" at ${target.urls[0]} with ${content}?`,
+        );
+        out.result(await queen.queue(name).delete(), `Deleted queue ${name}.`);
+      }),
+    );
+  withExamples(command, ['queen-ts queue delete orders-copy --yes']);
+}

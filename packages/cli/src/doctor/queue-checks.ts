@@ -1,0 +1,44 @@
+// The checks of `doctor` that find queues which can only grow.
+
+import type { Queen, QueueOptions } from '@queen-ts/client';
+import { listQueues } from '../commands/lookups.ts';
+import { formatBytes } from '../conventions/text.ts';
+import { warnOf } from './finding.ts';
+import type { Finding } from './finding.ts';
+
+const PAGE_SIZE = 1000;
+
+/** The checks, by name. */
+export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Finding>>> = {
+  retention: checkRetention,
+  consumers: checkConsumers,
+};
+
+async function checkRetention(queen: Queen): Promise<Finding> {
+  const problems = (await listQueues(queen, { sort: 'bytes' }))
+    .filter((queue) => queue.retainedBytes > 0 && !hasRetention(queue.options))
+    .map((queue) => `${queue.name} keeps ${formatBytes(queue.retainedBytes)} for ever`);
+  const fix =
+    'Set a rule: `queen-ts queue configure QUEUE retentionEnabled=true completedRetentionSeconds=86400`.';
+  return warnOf(problems, 'every queue with messages has a rule', fix);
+}
+
+function hasRetention(options: QueueOptions): boolean {
+  const hasAge = options.retentionSeconds > 0 || options.completedRetentionSeconds > 0;
+  return options.maxWaitTimeSeconds > 0 || (options.retentionEnabled && hasAge);
+}
+
+async function checkConsumers(queen: Queen): Promise<Finding> {
+  const problems: string[] = [];
+  for (let offset = 0, total = 1; offset < total; offset += PAGE_SIZE) {
+    const page = await queen.admin.getConsumers({ limit: PAGE_SIZE, offset });
+    if (page.observedSeconds === null) return { status: 'skip', detail: 'only a leader knows' };
+    total = page.total;
+    for (const { queue, group, pending, noConsumer } of page.groups) {
+      const who = group === null ? queue : `group ${group} of ${queue}`;
+      if (noConsumer) problems.push(`${who} has ${pending} pending and no consumer`);
+    }
+  }
+  const fix = 'Start a consumer, or remove the group with `queen-ts group delete`.';
+  return warnOf(problems, 'no backlog is unattended', fix);
+}

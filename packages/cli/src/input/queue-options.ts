@@ -1,0 +1,83 @@
+// Checks queue options before anything is sent, so that a mistake in one changes none.
+
+import type { QueueConfig, QueueOptions } from '@queen-ts/client';
+import { CliError } from '../conventions/exit.ts';
+import { stringifyJson } from '../conventions/json.ts';
+
+const INT32_MAX = 2 ** 31 - 1;
+
+/** Every option with the default of a configured queue, which also gives its type. */
+export const OPTION_DEFAULTS: Readonly<Required<QueueOptions>> = {
+  leaseTime: 300,
+  retryLimit: 3,
+  deadLetterQueue: true,
+  dlqAfterMaxRetries: true,
+  dedupWindowSeconds: 3600,
+  delayedProcessing: 0,
+  windowBuffer: 0,
+  retentionEnabled: false,
+  retentionSeconds: 0,
+  completedRetentionSeconds: 0,
+  maxWaitTimeSeconds: 0,
+  encryptionEnabled: false,
+  retentionSinkHold: '',
+  retentionSinkHoldMaxSeconds: 604_800,
+  minPopWaitTime: 0,
+  priority: 0,
+  retryDelay: 1000,
+  ttl: 3600,
+  maxSize: 0,
+  maxDeliveries: 0,
+  backoffMs: [],
+  windowBufferMaxSeconds: 0,
+  dlqRetentionSeconds: 0,
+};
+
+/** The names of the options. */
+export const OPTION_NAMES = Object.keys(OPTION_DEFAULTS) as (keyof QueueOptions)[];
+
+/** Reads one option. Its value may be text, as on a command line; null restores the default. */
+export function readOption(name: string, given: unknown): QueueConfig {
+  const known = OPTION_NAMES.find((it) => it === name);
+  if (known === undefined) {
+    const plain = (text: string): string => text.toLowerCase().replaceAll(/[-_\s]/g, '');
+    const near = OPTION_NAMES.filter((it) => plain(it).startsWith(plain(name).slice(0, 5)));
+    const choice = (near.length > 0 ? near : OPTION_NAMES).join(', ');
+    throw new CliError(`there is no queue option "${name}": use one of ${choice}`);
+  }
+  if (given === null || given === 'null') return { [name]: null };
+  const [value, expected] = convert(given, OPTION_DEFAULTS[known]);
+  if (value !== undefined) return { [name]: value };
+  throw new CliError(`${name} must be ${expected}, not ${stringifyJson(given)}`);
+}
+
+/** The options in which `after` differs from `before`, as `name: old -> new`. An absent one has its default. */
+export function describeChanges(before: QueueConfig, after: QueueConfig): string[] {
+  return OPTION_NAMES.flatMap((name) => {
+    const [old, next] = [before, after].map((it) =>
+      stringifyJson(it[name] ?? OPTION_DEFAULTS[name]),
+    );
+    return old === next ? [] : [`${name}: ${old} -> ${next}`];
+  });
+}
+
+function convert(given: unknown, example: unknown): [value: unknown, expected: string] {
+  const text = ['string', 'number', 'boolean'].includes(typeof given)
+    ? String(given).trim()
+    : undefined;
+  if (typeof example === 'string') return [text, 'text'];
+  if (typeof example === 'number') return [integerOf(given), 'a whole number, without a unit'];
+  if (typeof example === 'boolean') {
+    const isFlag = /^(true|false|yes|no|on|off)$/i.test(text ?? '');
+    return [isFlag ? /^(true|yes|on)$/i.test(text!) : undefined, 'true or false'];
+  }
+  const items = Array.isArray(given) ? given : text?.replace(/^\[(.*)\]$/, '$1').split(',');
+  const numbers = items?.filter((item) => item !== '').map(integerOf);
+  return [numbers?.includes(undefined) ? undefined : numbers, 'a list of whole numbers'];
+}
+
+function integerOf(given: unknown): number | undefined {
+  const value = typeof given === 'string' && /^\s*\d+\s*$/.test(given) ? Number(given) : given;
+  const isValid = typeof value === 'number' && Number.isInteger(value);
+  return isValid && value >= 0 && value <= INT32_MAX ? value : undefined;
+}

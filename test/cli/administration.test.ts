@@ -1,0 +1,172 @@
+// queue, apply, group, why and dlq.
+
+import { expect, test } from 'vitest';
+import { startCli, TERMINAL } from './fixture.ts';
+
+const ORDERS =
+  '\uFEFF# Orders\r\nname: orders\r\nnamespace: shop\r\noptions:\r\n  leaseTime: 60\r\n';
+
+/** Three messages that the group g has failed and the group ok has completed. */
+async function withDeadLetters() {
+  const cli = await startCli();
+  for (const [i, error] of ['timeout-1', 'timeout-2', 'stock'].entries()) {
+    await cli.run(`push q -p p${i} -d ${i}`);
+    await cli.run(`ack -s dlq -e ${error}`, { input: (await cli.run('pop q -g g -o ndjson')).out });
+  }
+  await cli.run('pop q -g ok -n 9 --ack');
+  return cli;
+}
+
+test('queue configure merges, and describe and list show the result', async () => {
+  const { run, json } = await startCli();
+  expect((await run('queue configure q')).out).toBe('Created queue q.\n');
+  await run('queue configure q leaseTime=60 backoffMs=1,2 --namespace shop');
+  expect((await run('queue configure q retryLimit=5 leaseTime=null')).out).toContain(
+    '(leaseTime: 60 -> 300, retryLimit: 3 -> 5)',
+  );
+  await run('push q', { input: '1\n2\n' });
+  await run('pop q -g g');
+  expect(await json('queue describe q')).toMatchObject({
+    namespace: 'shop',
+    options: { backoffMs: [1, 2], retryLimit: 5 },
+    groups: [{ group: 'g', pending: 2, inFlight: 1 }],
+  });
+  expect((await run('queue list --no-headers')).out).toMatch(/^q +1 +2 +2 +1 +0 +0s +\d+ B\n$/);
+  expect((await run('queue configure q lease-time=1')).error).toContain('use one of leaseTime');
+});
+
+test('apply creates, reports no change, and resets what the file leaves out', async () => {
+  const { run, json } = await startCli();
+  const apply = (input, more = '') => json(`apply -f -${more}`, { input });
+  expect(await apply(ORDERS, ' --dry-run')).toMatchObject([{ result: 'created' }]);
+  expect(await json('queue list')).toEqual([]);
+  await apply(`${ORDERS}---\nname: 007\n---\n`);
+  expect(await apply(ORDERS)).toMatchObject([{ result: 'unchanged' }]);
+  expect(await apply('[{"name":"orders"},{"name":"007"}]')).toMatchObject([
+    { changes: ['leaseTime: 60 -> 300', 'namespace: "shop" -> ""'] },
+    { result: 'unchanged' },
+  ]);
+  expect((await run('queue describe orders')).out).toMatch(/Namespace: +-[^]*leaseTime +300/);
+});
+
+test('a mistake in the file of apply is named by line, and nothing is applied', async () => {
+  const { run, json } = await startCli();
+  for (const [rest, message] of [
+    ['  leasTime: 1', 'line 6: there is no queue option "leasTime"'],
+    ['  retentionSeconds: 7d', 'line 6: retentionSeconds must be a whole number'],
+    ['  leaseTime: 1', 'line 6: Map keys must be unique'],
+    ['---\nname: orders', 'line 7: queue "orders" is already on line 2'],
+    ['---\nnme: x', 'line 7: unexpected field "nme"'],
+  ]) {
+    const { code, error } = await run('apply -f -', { input: ORDERS + rest });
+    expect([code, error]).toEqual([1, expect.stringContaining(message)]);
+  }
+  expect(await json('queue list')).toEqual([]);
+});
+
+test('a group is explained, moved, switched and deleted', async () => {
+  const { run, json } = await startCli();
+  await run('push q -p p', { input: '1\n2\n' });
+  await run('pop q -g g');
+  expect((await run('why q p --group g')).out).toMatch(/Reason: +leased[^]*Lease: +offsets 0 to 0/);
+  expect(await json('group lag g q')).toMatchObject([{ partition: 'p', pending: 2 }]);
+  await run('group seek g q --to end -y');
+  expect(await json('group list q')).toMatchObject([{ pending: 0 }]);
+  await run('group seek g q --to start -p p -y');
+  expect(await json('group lag')).toMatchObject([{ group: 'g', pending: 2 }]);
+  await run('group mode g q pop --dry-run');
+  expect(await json('group mode g q')).toMatchObject({ mode: 'ordered' });
+  expect(await json('group mode g q pop --set invisibleMs=5000 --set backoffMs=1,2')).toMatchObject(
+    {
+      mode: 'pop',
+      options: { invisibleMs: 5000, backoffMs: [1, 2] },
+    },
+  );
+  expect((await run('group seek typo q --to end -y')).error).toContain('no group "typo"');
+  expect((await run('group seek g q --to 2026-02-30 -y')).error).toContain('Use a time');
+  expect([(await run('group delete g -y')).code, (await run('group delete g -y')).code]).toEqual([
+    0, 4,
+  ]);
+});
+
+test('dlq filters, and a redrive reaches the failed group alone', async () => {
+  const { run, json } = await withDeadLetters();
+  expect(await json('dlq list q --signature timeout-<n> -p p1')).toMatchObject([{ data: 1 }]);
+  expect(await json('dlq list q --until 2001-01-01')).toEqual([]);
+  expect(await json('dlq redrive q -e timeout --dry-run')).toMatchObject({ matched: 2 });
+  expect(await json('dlq redrive q -e timeout --only-failed-group --rate 5000 -y')).toMatchObject({
+    moved: 2,
+  });
+  expect(await json('pop q -g ok')).toEqual([]);
+  expect(await json('pop q -g g -n 9')).toHaveLength(2);
+  expect(await json('dlq redrive q --to-queue other -y')).toMatchObject({ moved: 1 });
+  expect(await json('tail other')).toMatchObject([{ data: 2 }]);
+  expect((await run('dlq purge q -y')).code).toBe(4);
+});
+
+test('an interrupted purge reports what it has done', async () => {
+  const { run, json, forward } = await withDeadLetters();
+  const stop = new AbortController();
+  const fetch = (url, init) => {
+    if (url.endsWith('/purge')) stop.abort();
+    return forward(url, init);
+  };
+  const result = await run('dlq purge q --rate 1 -y', { fetch, interrupts: () => stop.signal });
+  expect(result).toMatchObject({ code: 130, out: 'Deleted 1 dead letter.\n' });
+  expect(await json('dlq list')).toHaveLength(2);
+});
+
+test('destructive commands change nothing unless the user agrees', async () => {
+  const { run, json } = await withDeadLetters();
+  const state = async () => [await json('queue list'), await json('group list')];
+  const before = await state();
+  for (const line of [
+    'queue delete q',
+    'group delete g',
+    'group seek g q --to start',
+    'group mode g q pop --in-flight force',
+    'dlq purge q',
+    'dlq redrive q',
+    'cluster remove 1',
+  ]) {
+    expect(await run(line), line).toMatchObject({
+      code: 1,
+      error: expect.stringContaining('--yes'),
+    });
+    const declined = await run(line, { terminal: TERMINAL, ask: async () => '' });
+    expect(declined.error).toContain('cancelled');
+  }
+  expect((await run(['dlq', 'purge', 'q', '-y', '--group', ''])).code).toBe(1);
+  expect(await state()).toEqual(before);
+  await run('queue delete q', { terminal: TERMINAL, ask: async () => 'y' });
+  expect(await json('queue list')).toEqual([]);
+});
+
+test("users' control characters never reach the terminal", async () => {
+  const { queen, run } = await startCli();
+  const text = 'a\u001b[2J\u009b\u202e\r\u007fb';
+  const name = 'n\u009b\u202eb';
+  await queen.queue(name).push([1, 2].map(() => ({ data: text, partition: name })));
+  await queen.ack(await queen.queue(name).group(name).batch(1).pop(), 'dlq', { error: text });
+  for (const line of [
+    'queue list',
+    'queue describe @',
+    'tail @',
+    'pop @',
+    'dlq list',
+    'group list',
+    'why @ @ -g @',
+    'queue delete @',
+    'tail @x',
+    'tail @ -n @',
+    '@',
+  ]) {
+    for (const format of ['table', 'json']) {
+      const args = `${line} -o ${format}`.split(' ').map((word) => word.replace('@', name));
+      const { out, error } = await run(args);
+      expect(out + error, line).not.toMatch(/[^\P{Cc}\n]|\u202e/u);
+      if (format === 'table') expect(out + error, line).toContain('\\u009b');
+    }
+  }
+  expect(JSON.parse((await run(['tail', name, '-o', 'json'])).out)[0].data).toBe(text);
+});

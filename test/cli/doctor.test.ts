@@ -1,0 +1,78 @@
+// doctor and cluster status. The members' facts are those of a real node, changed to show each fault.
+
+import { expect, test } from 'vitest';
+import { startCli } from './fixture.ts';
+
+const SOUND = {
+  role: 'voter',
+  reachable: true,
+  version: '1.0.0',
+  clockSkewMs: 0,
+  roundTripMs: 2,
+  disk: { usedRatio: 0.1, freeBytes: 1e9, highWatermark: 0.9, full: false },
+  openFiles: { used: 50, limit: 65_536 },
+  exposure: { address: '0.0.0.0', authenticated: true, open: false },
+};
+
+const troubles = (rows) =>
+  rows.filter(({ status }) => status !== 'ok').map((it) => `${it.check} ${it.status}`);
+
+async function start() {
+  const cli = await startCli();
+  const real = await cli.queen.admin.getMembers();
+  const hostWith = (third, cluster = {}) => {
+    const members = [{}, {}, third].map((it, i) => ({
+      ...real.members[0],
+      ...SOUND,
+      nodeId: i + 1,
+      ...it,
+    }));
+    const body = { ...real, members, ...cluster };
+    return {
+      fetch: (url, init) =>
+        url.endsWith('/status/members') ? Response.json(body) : cli.forward(url, init),
+    };
+  };
+  return { ...cli, hostWith };
+}
+
+test('each fault of a member is found, and only that', async () => {
+  const { run, hostWith } = await start();
+  for (const [third, expected, code] of [
+    [{}, [], 0],
+    [{ reachable: false }, ['quorum warn'], 0],
+    [{ role: 'learner' }, ['quorum warn'], 0],
+    [{ version: '1.1.0' }, ['versions warn'], 0],
+    [{ clockSkewMs: -5000 }, ['clocks warn'], 0],
+    [{ clockSkewMs: 1200, roundTripMs: 1400 }, [], 0],
+    [{ disk: { ...SOUND.disk, usedRatio: 0.85 } }, ['disks warn'], 0],
+    [{ disk: { ...SOUND.disk, usedRatio: 0.95, full: true } }, ['disks fail'], 2],
+    [{ openFiles: { used: 50, limit: 1024 } }, ['files warn'], 0],
+    [{ exposure: { address: '0.0.0.0', open: true } }, ['authentication warn'], 0],
+  ]) {
+    const result = await run('doctor -o json', hostWith(third));
+    expect([troubles(JSON.parse(result.out)), result.code]).toEqual([expected, code]);
+  }
+  expect((await run('doctor --strict', hostWith({ reachable: false }))).code).toBe(2);
+});
+
+test('without a leader, status and doctor still report, and exit with 2', async () => {
+  const { run, hostWith } = await start();
+  for (const line of ['cluster status', 'doctor']) {
+    const { code, out } = await run(line, hostWith({}, { leaderId: 0 }));
+    expect([code, out]).toEqual([2, expect.stringContaining('no leader')]);
+  }
+});
+
+test('a queue without retention or consumer is found until it has them', async () => {
+  const { broker, run, json, hostWith } = await start();
+  await run('push q -d 1');
+  await broker.clock.advance(61_000);
+  expect(troubles(await json('doctor', hostWith({})))).toEqual([
+    'retention warn',
+    'consumers warn',
+  ]);
+  await run('queue configure q retentionEnabled=true completedRetentionSeconds=86400');
+  await run('pop q --ack');
+  expect(troubles(await json('doctor', hostWith({})))).toEqual([]);
+});

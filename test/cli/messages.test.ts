@@ -1,0 +1,150 @@
+// push, pop, ack and tail.
+
+import { expect, test } from 'vitest';
+import { startCli, TERMINAL } from './fixture.ts';
+
+const dataOf = (messages) => messages.map(({ data }) => data);
+
+test('push reads every encoding and line ending, however the input is cut', async () => {
+  const { run, json } = await startCli();
+  const text = '\uFEFF"é😀"\r\n\r\n  \n{"n":2}\r3';
+  const utf16 = Buffer.from(text, 'utf16le');
+  for (const [i, bytes] of [Buffer.from(text), utf16, Buffer.from(utf16).swap16()].entries()) {
+    const input = [...bytes].map((byte) => Uint8Array.of(byte));
+    expect(await run(`push q${i}`, { input })).toMatchObject({ code: 0, error: '' });
+    expect(dataOf(await json(`tail q${i}`))).toEqual(['é😀', { n: 2 }, 3]);
+  }
+});
+
+test('a bad line in a file is named, and nothing is pushed', async () => {
+  const { run, json, file } = await startCli();
+  for (const [content, options, message] of [
+    ['1\r\n\r\n{"a":}\r\n', '', 'line 3: not JSON'],
+    [Buffer.from('1\n"\xe9"\n', 'latin1'), '', 'line 2: this is not UTF-8'],
+    ['[{"a":1},{"a":2}]', '', 'holds a single JSON array'],
+    ['{"k":1}\n{}', ' --partition-key k', 'line 2: the field "k" is missing'],
+    ['{"data":1,"partiton":"p"}', ' --envelope', 'line 1: an envelope has no field "partiton"'],
+  ]) {
+    const { code, error } = await run(`push q ${file(content)} --batch 1${String(options)}`);
+    expect([code, error]).toEqual([1, expect.stringContaining(message)]);
+  }
+  expect(await json('queue list')).toEqual([]);
+});
+
+test('a pipe is pushed up to its bad line, and can be resumed', async () => {
+  const { run, json } = await startCli();
+  const { code, error } = await run('push q', { input: '1\n2\noops\n4\n' });
+  expect([code, error]).toEqual([1, expect.stringMatching(/--from-line 3\.\n.*line 3: not JSON/)]);
+  await run('push q --from-line 3', { input: '1\n2\n3\n4\n' });
+  expect(dataOf(await json('tail q'))).toEqual([1, 2, 3, 4]);
+});
+
+test('a line that the broker refuses is named', async () => {
+  const { run } = await startCli();
+  const input = ['a', 'b', 'x'.repeat(600), 'c'].map((k) => JSON.stringify({ k })).join('\n');
+  const { code, error } = await run('push q --partition-key k', { input: `${input}\n` });
+  expect([code, error]).toEqual([1, expect.stringContaining('error: line 3: ')]);
+});
+
+test('keys, headers and large numbers survive a push, a tail and a copy', async () => {
+  const { run, json } = await startCli();
+  const input = '{"user":{"id":12345678901234567891},"id":7,"x":1e400}\n';
+  const push = 'push q --partition-key user.id --id-key id -H source=a=b';
+  expect(await json(push, { input: input + input })).toMatchObject({ queued: 1, duplicates: 1 });
+  await run('push copy --envelope', { input: (await run('tail q -o ndjson')).out });
+  const { out } = await run('pop copy -o ndjson');
+  expect(out).toContain(`"data":${input.trim()}`);
+  expect(JSON.parse(out)).toMatchObject({
+    partition: '12345678901234567891',
+    transactionId: '7',
+    headers: { source: 'a=b' },
+  });
+  expect((await run('tail q')).out).toContain('{"source":"a=b"}');
+});
+
+test('push shows progress on a terminal only, and a dry run pushes nothing', async () => {
+  const { run, json, file } = await startCli();
+  const path = file('1\n2\n');
+  expect(await json(`push q ${path} --dry-run`)).toMatchObject({ valid: 2 });
+  expect(await json('queue list')).toEqual([]);
+  expect((await run(`push q -f ${path}`, { terminal: TERMINAL })).error).toContain(
+    'Pushed 2 messages (100%)',
+  );
+  expect(await run(['push', 'q', '-d', '{\n"a":1}'])).toEqual({
+    out: 'Pushed 1 message to q.\n',
+    error: '',
+    code: 0,
+  });
+  expect((await run('push q', { input: '\n' })).code).toBe(4);
+});
+
+test.each(['ordered', 'pop'])('the output of pop is the input of ack, in %s mode', async (mode) => {
+  const { run, json } = await startCli();
+  await run('push q', { input: '1\n2\n3\n' });
+  await run(`group mode g q ${mode}`);
+  const { out: input } = await run('pop q -g g -n 2 -o ndjson');
+  expect(await json('ack -s dlq -e bad', { input })).toMatchObject({ acknowledged: 2 });
+  expect(await json('dlq list')).toMatchObject([{ data: 2, errorMessage: 'bad' }, { data: 1 }]);
+  expect(dataOf(await json('pop q -g g --ack'))).toEqual([3]);
+  expect(await run('pop q -g g -o json')).toMatchObject({ out: '[]\n', code: 4 });
+  expect(await json('group lag')).toEqual([]);
+});
+
+test('ack takes one message by its ids, and reports a rejection', async () => {
+  const { run, json } = await startCli();
+  await run('push q -d 1');
+  const [{ transactionId, partitionId, leaseId }] = await json('pop q');
+  const ack = `ack ${transactionId} --partition-id ${partitionId} --lease-id`;
+  expect(await run(`${ack} ${partitionId}`)).toMatchObject({
+    code: 1,
+    error: expect.stringContaining(transactionId),
+  });
+  expect((await run(`${ack} ${leaseId}`)).code).toBe(0);
+});
+
+test('pop completes nothing that it could not print, and creates no queue', async () => {
+  const { run, json } = await startCli();
+  await run('push q -d 1');
+  expect((await run('pop q --ack', { drainOut: async () => false })).code).toBe(1);
+  expect(dataOf(await json('pop q'))).toEqual([1]);
+  expect((await run('pop typo')).error).toContain('there is no queue "typo"');
+});
+
+test('tail shows the newest of all partitions, follows, and consumes nothing', async () => {
+  const { broker, run, json } = await startCli();
+  for (const [i, partition] of ['a', 'b', 'c', 'a'].entries()) {
+    await run(`push q -p ${partition} -d ${i}`);
+    await broker.clock.advance(10);
+  }
+  expect(dataOf(await json('tail q -n 3'))).toEqual([1, 2, 3]);
+  expect(dataOf(await json('tail q -p a --all'))).toEqual([0, 3]);
+  const stop = new AbortController();
+  let out = '';
+  const followed = await run('tail q -n 1 -f -o json', {
+    interrupts: () => stop.signal,
+    writeOut: (text) => {
+      if (out === '') void run('push q -p new -d 4');
+      out += text;
+      if (out.includes('"new"')) stop.abort();
+    },
+  });
+  expect([followed.code, dataOf(JSON.parse(out))]).toEqual([0, [3, 4]]);
+  expect(await json('group list')).toEqual([]);
+});
+
+test('trace prints the events of a message, oldest first', async () => {
+  const { run, json, forward } = await startCli();
+  await run('push q -p p -d 1');
+  const [{ partitionId }] = await json('pop q');
+  const traces = ['02', '01'].map((day) => ({
+    createdAt: `2026-01-${day}`,
+    eventType: `e${day}`,
+    names: [],
+  }));
+  const fetch = (url, init) =>
+    url.endsWith(`/traces/${partitionId}/t1`)
+      ? Response.json({ traces, total: 2 })
+      : forward(url, init);
+  expect((await run('trace q p t1', { fetch })).out).toMatch(/e01[^]*e02/);
+  expect((await run('trace q other t1')).error).toContain('no partition "other"');
+});
