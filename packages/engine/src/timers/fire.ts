@@ -6,7 +6,6 @@ import type { PlanContext } from '../plan/context.ts';
 import { planUnchargedPush } from '../plan/push.ts';
 import { refuseNewQueue } from '../plan/queues.ts';
 import { singlePush } from '../plan/single-push.ts';
-import { splitTableKey } from '../state-tables/keys.ts';
 import { StateSwitches } from '../state-tables/switches.ts';
 import type { State } from '../state/state.ts';
 import { readRecord } from './record.ts';
@@ -35,13 +34,13 @@ export function mayFire({ state, isDiskFull }: PlanContext): boolean {
 export function fireDue(context: PlanContext): void {
   if (!mayFire(context)) return;
   const { state } = context;
-  const { table } = state.feature(Timers);
+  const timers = state.feature(Timers);
   let bytes = 0;
   for (let count = 0; count < FIRE_COUNT_MAX && bytes < FIRE_BYTES_MAX; count += 1) {
-    const due = table.firstDue(state.nowUs);
+    const due = timers.table.firstDue(state.nowUs);
     if (due === undefined) return;
     const row = decodeRow(due);
-    const [tenant, queue = ''] = splitTableKey(row.key, 2);
+    const { tenant, queue } = timers.ownerOf(row.key);
     const error = context.within({ access: { tenant } }, () =>
       appendMessage(context, queue, () => readRecord(state, row)),
     );

@@ -7,7 +7,7 @@ import type {
   OutcomeFor,
   Refused,
   ScheduleOperation,
-  TimerAddress,
+  TimerOperation,
   TimersCommand,
 } from '@queen-ts/protocol';
 import type { PreparedRider } from '../feature.ts';
@@ -18,6 +18,7 @@ import { commitAlone } from '../plan/riders.ts';
 import { encryptionRequired, missingKey } from '../plan/sealing.ts';
 import { chargeMessages, refuseDemandOverQuota } from '../quotas/enforce.ts';
 import { tableKey } from '../state-tables/keys.ts';
+import { ROW_OVERHEAD_BYTES } from '../state-tables/page.ts';
 import { StateSwitches } from '../state-tables/switches.ts';
 import { appendMessage, mayFire, postponed } from './fire.ts';
 import { readHead, TIMER_HEAD_FIXED_BYTES_MAX, writeRecord } from './record.ts';
@@ -27,6 +28,13 @@ import type { TimerRow } from './state.ts';
 
 /** What finding a record costs besides its size. */
 const RECORD_COST_BYTES = 4096;
+
+/** An operation and its timer. The timers of a command are distinct, so `old` holds until its turn. */
+interface Target<Operation = TimerOperation> {
+  readonly operation: Operation;
+  readonly key: Uint8Array;
+  readonly old: TimerRow | undefined;
+}
 
 /** Plans operations on their own. */
 export function planTimers(
@@ -42,19 +50,24 @@ export function prepareTimers(
   context: PlanContext,
   command: TimersCommand,
 ): PreparedRider<OutcomeFor<'timers'>> | Refused {
-  const { table } = context.state.feature(Timers);
-  const schedules = command.operations.filter((operation) => operation.op === 'schedule');
+  const timers = context.state.feature(Timers);
+  const targets = command.operations.map((operation): Target => {
+    const key = tableKey(context.scope.tenant, operation.queue, operation.timerKey);
+    return { operation, key, old: timers.get(key) };
+  });
+  const schedules = targets.filter(
+    (it): it is Target<ScheduleOperation> => it.operation.op === 'schedule',
+  );
   const refusal = schedules.length > 0 ? refuseSchedules(context, command, schedules) : undefined;
   if (refusal !== undefined) return refusal;
   let growthBytes = 0;
-  for (const schedule of schedules) {
-    const key = keyOf(context, schedule);
+  for (const { key, old } of schedules) {
     // A reschedule changes a row by a few bytes at most, and must work while the budget is used up.
-    if (table.get(key) === undefined) growthBytes += table.growthOf(key, TIMER_VALUE_BYTES_MAX);
+    if (old === undefined) growthBytes += ROW_OVERHEAD_BYTES + key.length + TIMER_VALUE_BYTES_MAX;
   }
   const commit = (): OutcomeFor<'timers'> => {
     if (schedules.length > 0) chargeMessages(context, schedules.length);
-    return commitTimers(context, command);
+    return commitTimers(context, command, targets);
   };
   return { kind: 'prepared', growthBytes, commit };
 }
@@ -72,7 +85,7 @@ export function deleteTimersOf(context: PlanContext, tenant: string, countMax: n
 function refuseSchedules(
   context: PlanContext,
   { producerSub }: TimersCommand,
-  schedules: readonly ScheduleOperation[],
+  schedules: readonly Target<ScheduleOperation>[],
 ): Refused | undefined {
   const { state, scope, limits } = context;
   if (!state.feature(StateSwitches).timersSchedule) {
@@ -84,7 +97,7 @@ function refuseSchedules(
   const queues = new Set<string>();
   let bytes = 0;
   let replacedBytes = 0;
-  for (const schedule of schedules) {
+  for (const { operation: schedule, old } of schedules) {
     const queue = scope.queueNamed(schedule.queue);
     if (queue?.options.encryptionEnabled === true && schedule.sealing === SEALING.NONE) {
       return encryptionRequired(queue.name);
@@ -93,7 +106,6 @@ function refuseSchedules(
     if (keyless !== undefined) return { kind: 'refused', ...keyless };
     queues.add(schedule.queue);
     bytes += recordSizeMax(schedule, producerSub);
-    const old = state.feature(Timers).get(keyOf(context, schedule));
     replacedBytes += old === undefined ? 0 : old.headSize + old.payloadSize;
   }
   if (bytes > limits.entryBytesMax) {
@@ -124,14 +136,16 @@ function refuseQueueNames(context: PlanContext, names: ReadonlySet<string>): Ref
   return undefined;
 }
 
-function commitTimers(context: PlanContext, command: TimersCommand): OutcomeFor<'timers'> {
+function commitTimers(
+  context: PlanContext,
+  command: TimersCommand,
+  targets: readonly Target[],
+): OutcomeFor<'timers'> {
   const { state } = context;
-  const { operations, idBase } = command;
-  const statuses = new Uint8Array(operations.length);
+  const { idBase } = command;
+  const statuses = new Uint8Array(targets.length);
   const cancelledTxns: string[] = [];
-  for (const [position, operation] of operations.entries()) {
-    const key = keyOf(context, operation);
-    const old = state.feature(Timers).get(key);
+  for (const [position, { operation, key, old }] of targets.entries()) {
     if (operation.op === 'schedule') {
       statuses[position] = old === undefined ? TIMER_STATUS.scheduled : TIMER_STATUS.rescheduled;
       const record = recordOf(context, command, { operation, position });
@@ -201,8 +215,4 @@ function recordSizeMax(schedule: ScheduleOperation, producerSub: string | null):
   const txnSize = txn === undefined ? UUID_TEXT_SIZE : utf8Size(txn);
   const textSize = utf8Size(partition) + txnSize + utf8Size(producerSub ?? '');
   return TIMER_HEAD_FIXED_BYTES_MAX + textSize + headers.length + payload.length;
-}
-
-function keyOf({ scope }: PlanContext, { queue, timerKey }: TimerAddress): Uint8Array {
-  return tableKey(scope.tenant, queue, timerKey);
 }

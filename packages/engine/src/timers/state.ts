@@ -44,7 +44,7 @@ export class Timers {
   readonly #usage = new Map<string, TenantUsage>();
   #queueCount = 0;
   readonly #value = new ByteWriter({ capacity: 64 });
-  /** The owner of the key that was counted last: neighbours share it, so it is seldom decoded. */
+  /** The owner of the key that was seen last: neighbours share it, so it is seldom decoded. */
   #owner = { prefix: new Uint8Array(0), tenant: '', queue: '' };
 
   constructor(state: State) {
@@ -64,6 +64,19 @@ export class Timers {
   get(key: Uint8Array): TimerRow | undefined {
     const row = this.table.get(key);
     return row && decodeRow(row);
+  }
+
+  /** The tenant and queue of a key. */
+  ownerOf(key: Uint8Array): { readonly tenant: string; readonly queue: string } {
+    const { prefix } = this.#owner;
+    const isSame =
+      prefix.length > 0 &&
+      key.length >= prefix.length &&
+      equalBytes(key, 0, prefix, 0, prefix.length);
+    if (isSame) return this.#owner;
+    const [tenant, queue = ''] = splitTableKey(key, 2);
+    this.#owner = { prefix: key.slice(0, key.lastIndexOf(0) + 1), tenant, queue };
+    return this.#owner;
   }
 
   /** Inserts or replaces a row; returns the one that it replaced. */
@@ -97,7 +110,7 @@ export class Timers {
   }
 
   #count({ key, headSize, payloadSize }: TimerRow, sign: 1 | -1): void {
-    const { tenant, queue } = this.#ownerOf(key);
+    const { tenant, queue } = this.ownerOf(key);
     const ofTenant: TenantUsage = this.#usage.get(tenant) ?? {
       count: 0,
       bytes: 0,
@@ -117,18 +130,6 @@ export class Timers {
     this.#queueCount -= 1;
     ofTenant.queues.delete(queue);
     if (ofTenant.count === 0) this.#usage.delete(tenant);
-  }
-
-  #ownerOf(key: Uint8Array): { readonly tenant: string; readonly queue: string } {
-    const { prefix } = this.#owner;
-    const isSame =
-      prefix.length > 0 &&
-      key.length >= prefix.length &&
-      equalBytes(key, 0, prefix, 0, prefix.length);
-    if (isSame) return this.#owner;
-    const [tenant, queue = ''] = splitTableKey(key, 2);
-    this.#owner = { prefix: key.slice(0, key.lastIndexOf(0) + 1), tenant, queue };
-    return this.#owner;
   }
 }
 
