@@ -239,7 +239,7 @@ const others: readonly Rule[] = [
   }),
   rule('§7 a leased partition is explained, and is among the stuck ones', async (scene) => {
     await scene.fill(2, { partition: 'a' });
-    await scene.claim({ batch: 1 });
+    await scene.claim({ consumerGroup: scene.group, batch: 1 });
     const path = `/consumer-groups/${scene.group}/queues/${scene.queue}/partitions`;
     const row = { partition: 'a', pending: 2, inFlight: 1, reason: 'leased' };
     expect(await scene.get(`${path}/a/explain`)).toMatchObject(row);
