@@ -16,7 +16,7 @@ const USERS = ['u1', 'u2', 'u3'];
 const KEYS = ['a', 'b'];
 const NAMESPACE = 'sim';
 const LOCK = 'lock';
-const THINK_US = 150_000;
+const THINK_US = 40_000;
 const TTL_US = 1_000_000;
 const NO_RESPONSE = { kind: 'unknown', reason: 'no response' } as const;
 
@@ -87,7 +87,7 @@ export class KvClients {
   }
 
   #later(user: User): void {
-    const pauseUs = this.#dice.between(1, this.#dice.chance(0.1) ? 2 * TTL_US : THINK_US);
+    const pauseUs = this.#dice.between(1, this.#dice.chance(0.03) ? 2 * TTL_US : THINK_US);
     this.#cluster.world.time.after(pauseUs, 'client', 0, () => {
       if (this.#isOver) return;
       if (!this.#cluster.isFounded) this.#later(user);
