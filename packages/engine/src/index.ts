@@ -109,7 +109,7 @@ export type { Read } from './queries/view.ts';
 export { countDeadLetters, findDeadLetterIds, findDeadLetters } from './dead-letters/search.ts';
 export type { DeadLetterSearch } from './dead-letters/search.ts';
 export { errorSignature } from './dead-letters/signature.ts';
-export { readKvNamespaces, readStateSummary } from './kv/queries.ts';
+export { readKvNamespaces, readKvUsage, readStateSummary } from './kv/queries.ts';
 export {
   readTimer,
   readTimerCount,

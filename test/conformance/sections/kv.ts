@@ -17,10 +17,10 @@ async function results(scene: Scene, path: string, body: object): Promise<Json[]
 
 /** KV and locks. */
 export const KV: Section = {
-  title: 'KV and locks',
+  title: '21 KV and locks',
   rules: [
-    rule('a key is written, read and deleted through its path', async (scene) => {
-      const path = `/kv/${namespaceOf(scene)}/a/b`;
+    rule('§21 a key is written, read and deleted through its path', async (scene) => {
+      const path = `/kv/${namespaceOf(scene)}/a%2Fb`;
       const put = expectJson<Json>(await scene.send('PUT', path, { value: [1], ...TTL }), 200);
       expect(put).toMatchObject({ index: 0, op: 'put', applied: true, key: 'a/b', value: [1] });
       const { version } = put;
@@ -29,7 +29,7 @@ export const KV: Section = {
       expect(expectJson(await scene.send('DELETE', path), 200)).toMatchObject({ applied: true });
       expect(await scene.get(path)).toMatchObject({ found: false, key: 'a/b' });
     }),
-    rule('a call has one result per operation, and its rows can be browsed', async (scene) => {
+    rule('§21 a call has one result per operation, and its rows can be browsed', async (scene) => {
       const ns = namespaceOf(scene);
       await results(scene, '/kv', [{ op: 'incr', ns, key: 'a', delta: 2, ...TTL }]);
       const operations = [
@@ -44,15 +44,16 @@ export const KV: Section = {
         { index: 2, rows, truncated: false, nextAfter: null },
       ]);
       expect(await scene.post('/resources/kv/list', { namespace: ns })).toMatchObject({ rows });
+      expect((await scene.get('/resources/queues'))['kvRows']).toBeGreaterThan(0);
       const { namespaces } = await scene.get('/resources/kv/namespaces');
       expect(namespaces).toContainEqual({ namespace: ns, keys: 1 });
     }),
-    rule('a write without an expiry is a 400 with a reason', async (scene) => {
+    rule('§21 a write without an expiry is a 400 with a reason', async (scene) => {
       const answer = await scene.send('PUT', `/kv/${namespaceOf(scene)}/k`, { value: 1 });
       const expected = { error: 'kv_bad_request', reason: 'kv_expiry_not_specified' };
       expect(expectError(answer, 400)).toMatchObject(expected);
     }),
-    rule('the guard of a lock lets a transaction commit until the release', async (scene) => {
+    rule('§21 the guard of a lock lets a transaction commit until the release', async (scene) => {
       const name = scene.name('lock');
       const [permit] = await results(scene, '/locks', [{ op: 'acquire', name, ...TTL }]);
       const { guard, token } = permit!;
@@ -76,16 +77,20 @@ export const KV: Section = {
       });
       expect(payloads(await scene.pop({ batch: 9 }))).toEqual([1]);
     }),
-    rule('a position sets the next offset of a group', async (scene) => {
+    rule('§5.2 a position sets the next offset of a group', async (scene) => {
       await scene.push(['a', 'b']);
       const { queue, group: consumerGroup } = scene;
       const positions = [{ queue, consumerGroup, offset: 1 }];
+      const missing = { positions: [{ ...positions[0], queue: scene.name('none') }] };
+      expect(await scene.post('/transaction', missing)).toMatchObject({
+        reason: 'queue_not_found',
+      });
       expect(await results(scene, '/transaction', { positions })).toEqual([
         { index: 0, opIndex: 0, type: 'position', success: true },
       ]);
       expect(payloads(await scene.pop({ consumerGroup, batch: 9 }))).toEqual(['b']);
     }),
-    rule('the switches are shown and set', async (scene) => {
+    rule('§21 the switches are shown and set', async (scene) => {
       const shown = await scene.get('/system/kv-timers');
       expect(await scene.post('/system/kv-timers', { kv: shown['kvEnabled'] })).toEqual(shown);
     }),

@@ -2,7 +2,7 @@
 
 import { expect } from 'vitest';
 import { expectJson } from '../../support/http-client.ts';
-import { rule, uncheckedRule } from '../rule.ts';
+import { rule } from '../rule.ts';
 import type { Rule, Section } from '../rule.ts';
 import { expectError, expectKeys, MICROSECONDS, UUID } from '../scene.ts';
 import type { Json, Scene } from '../scene.ts';
@@ -245,7 +245,6 @@ const others: readonly Rule[] = [
     expect(await scene.get(`${path}/a/explain`)).toMatchObject(row);
     expect(await scene.get(`${path}?sort=lag`)).toMatchObject({ partitions: [row] });
   }),
-  uncheckedRule('§7 kvRows and timerRows count', 'riders are not served yet'),
 ];
 
 /** §7. */

@@ -310,7 +310,6 @@ const response: readonly Rule[] = [
     expect((await scene.claim()).messages).toHaveLength(2);
   }),
   uncheckedRule('§5.3 too_large, reserved, unavailable, internal', 'needs a failure or 96 MiB'),
-  uncheckedRule('§5.3 kv_precondition and queue_not_found', 'riders are not served yet'),
 ];
 
 /** §5. */

@@ -40,6 +40,17 @@ export function* readKvNamespaces(view: EngineView): Read<KvNamespaces> {
   }
 }
 
+/** The number and size of the caller's rows. With grants it counts their namespaces, and no bytes. */
+export function* readKvUsage(view: EngineView): Read<{ count: number; bytes: number }> {
+  const { tenant, grants } = view.scope;
+  if (grants !== undefined) {
+    const { namespaces } = yield* readKvNamespaces(view);
+    return { count: namespaces.reduce((sum, { keys }) => sum + keys, 0), bytes: 0 };
+  }
+  const { table, bytesByTenant } = view.state.feature(KvState);
+  return { count: table.countOf(tableKey(tenant, '')), bytes: bytesByTenant.get(tenant) ?? 0 };
+}
+
 /** The switches, and the size of the state over all tenants. */
 export interface StateSummary {
   readonly switches: Readonly<StateSwitches>;

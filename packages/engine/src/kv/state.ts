@@ -27,13 +27,16 @@ export class KvState {
   lastVersion = 0;
   /** Rows that this engine removed for their TTL while it led. */
   expiredCount = 0;
+  #scratch = new Uint8Array(0);
 
   constructor(state: State) {
     this.table = new OrderedTable(state.feature(StateBudget));
   }
 
   put({ key, value, version, updatedUs, expiresUs }: EffectOf<'kvPut'>): void {
-    const stored = new Uint8Array(KV_HEADER_BYTES + value.length);
+    const length = KV_HEADER_BYTES + value.length;
+    if (this.#scratch.length < length) this.#scratch = new Uint8Array(length * 2);
+    const stored = this.#scratch.subarray(0, length);
     writeU56(stored, 0, version);
     writeU56(stored, UPDATED_AT, updatedUs);
     stored.set(value, KV_HEADER_BYTES);

@@ -81,6 +81,7 @@ describe('readConfig', () => {
       QUEEN_TIMERS_MAX_OPS_PER_CALL: '6',
       QUEEN_RAFT_ENTRY_MAX_BYTES: '8192',
       QUEEN_MAX_QUEUES: '40',
+      QUEEN_STATE_MAX_BYTES: '4096',
       QUEEN_DEDUP_MEMORY_BYTES: '20000000',
       POP_MAX_ENTRIES: '500',
       DEFAULT_TIMEOUT: '90000',
@@ -128,6 +129,7 @@ describe('readConfig', () => {
       dedupMemoryBytes: 20_000_000,
       popEntriesMax: 500,
       queuesMax: 40,
+      stateBytesMax: 4096,
       popTimeoutMs: 90_000,
       // Only a pop may take longer than a minute.
       pushTimeoutMs: 60_000,

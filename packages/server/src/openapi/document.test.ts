@@ -64,11 +64,15 @@ test('only tenant routes list the tenant header, and they list the errors that a
 test('a full disk refuses what brings payloads, and nothing else', () => {
   const refused = ROUTES.filter(({ errors }) => errors.includes('storage_full'));
   expect(refused.map(({ id }) => id).toSorted()).toEqual([
+    'kvCall',
+    'kvPut',
+    'locks',
     'push',
     'redriveDeadLetters',
     'replayDeadLetter',
     'retryMessage',
     'transaction',
+    'writeTimers',
   ]);
 });
 

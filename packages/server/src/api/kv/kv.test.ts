@@ -221,6 +221,10 @@ it("obeys a tenant's quota, and deletes its rows in steps", async () => {
       many(10, (key) => put(key)),
     );
   const { usage } = await ask('GET', '/resources/quota?tenant=a');
+  expect(await as({ tenant: 'a' }, 'GET', '/resources/queues')).toMatchObject({
+    kvRows: 10,
+    kvBytes: usage.bytes,
+  });
   await ask('POST', '/system/quota', { tenant: 'a', maxBytes: usage.bytes });
   expect((await as({ tenant: 'a' }, 'POST', '/kv', [put('k0', 2)])).status).toBe(200);
   expect((await as({ tenant: 'a' }, 'POST', '/kv', [put('k0', 10)])).code).toBe(

@@ -13,16 +13,16 @@ import { partitionIdText, showQueueOptions } from '@queen-ts/protocol';
 import type { Piece } from '@queen-ts/protocol';
 import { arrayPieces, objectPieces, Pieces } from '../../http/paced-json.ts';
 
-/** The full listing. `timers` are the caller's pending ones. */
+/** The full listing. `kv` and `timers` are the caller's rows and pending timers. */
 export function fullQueueList(
   queues: readonly QueueView[],
-  timers: { readonly count: number; readonly bytes: number },
+  { kv, timers }: Record<'kv' | 'timers', { readonly count: number; readonly bytes: number }>,
   total: number | undefined,
 ): Iterable<Piece> {
   return objectPieces([
     ['queues', new Pieces(arrayPieces(queues, fullRow))],
-    ['kvRows', 0],
-    ['kvBytes', 0],
+    ['kvRows', kv.count],
+    ['kvBytes', kv.bytes],
     ['timerRows', timers.count],
     ['timerBytes', timers.bytes],
     ...(total === undefined ? [] : [['total', total] as const]),

@@ -2,7 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import { readQueueDepth, readQueueDetail, readQueueLanes, readQueuePage } from '@queen-ts/engine';
-import { QUEUE_SORTS, readQueueSizes, readTimerUsage } from '@queen-ts/engine';
+import { QUEUE_SORTS, readKvUsage, readQueueSizes, readTimerUsage } from '@queen-ts/engine';
 import type { PageFilter, QueueFilter } from '@queen-ts/engine';
 import { ignoredValue, quoted, renderDeleteQueue } from '@queen-ts/protocol';
 import type { QueryReader } from '@queen-ts/protocol';
@@ -34,9 +34,10 @@ export async function listQueues(edge: Edge, exchange: Exchange): Promise<Respon
   }
   const { rows, total } = await readState(edge, (view) => readQueuePage(view, filter));
   const timers = await readState(edge, readTimerUsage);
+  const kv = await readState(edge, readKvUsage);
   return pacedJson(
     edge.clock,
-    fullQueueList(rows, timers, filter.withLag === true ? total : undefined),
+    fullQueueList(rows, { kv, timers }, filter.withLag === true ? total : undefined),
   );
 }
 

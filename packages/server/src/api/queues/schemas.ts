@@ -45,7 +45,7 @@ const LaneRow = z.object({
 const QueueList = z.object({
   queues: z.array(QueueRow),
   kvRows: Count,
-  kvBytes: Count,
+  kvBytes: Count.describe('0 for a token with grants.'),
   timerRows: Count,
   timerBytes: Count,
   total: Count.optional().describe('With `totals=true`: queues that match, on all pages.'),
