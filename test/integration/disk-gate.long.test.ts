@@ -10,6 +10,7 @@ import { eventually } from '../support/eventually.ts';
 import type { Answer } from '../support/http-client.ts';
 import { fillFile, MemoryDisk } from '../support/memory-disk.ts';
 import { findObstacle, nameOrSkip } from '../support/mount.ts';
+import { incompressible } from '../support/incompressible.ts';
 
 const MEBIBYTE = 1_048_576;
 const DISK_BYTES = 192 * MEBIBYTE;
@@ -98,7 +99,7 @@ describe.skipIf(obstacle !== undefined)(nameOrSkip('a disk that is nearly full',
 
   it('takes messages again once those that filled it were deleted', async () => {
     const process = await launch();
-    const items = [{ queue: 'filling', payload: 'x'.repeat(MEBIBYTE) }];
+    const items = [{ queue: 'filling', payload: incompressible(MEBIBYTE) }];
     let status = 201;
     while (status === 201) ({ status } = await process.client.post('/api/v1/push', { items }));
     expect(status).toBe(507);
@@ -109,7 +110,7 @@ describe.skipIf(obstacle !== undefined)(nameOrSkip('a disk that is nearly full',
   it('without any room left gives up its reserve to start, more than once', async () => {
     const process = await launch();
     const filler = join(process.dataDir, 'filler');
-    const payload = 'x'.repeat(100_000);
+    const payload = incompressible(100_000);
     const items = Array.from({ length: 50 }, (_, i) => ({
       queue: 'q',
       transactionId: String(i),

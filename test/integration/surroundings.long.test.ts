@@ -13,6 +13,7 @@ import { eventually, within } from '../support/eventually.ts';
 import { HttpClient } from '../support/http-client.ts';
 import { outputOf } from '../support/output-of.ts';
 import { RawConnection } from '../support/raw-connection.ts';
+import { incompressible } from '../support/incompressible.ts';
 
 const MAIN = process.env['QUEEN_TEST_MAIN'] ?? entryOf();
 const DEADLINE_MS = 60_000;
@@ -53,7 +54,7 @@ it('keeps descriptors for its files when idle clients would take them all', asyn
   }
 
   // LevelDB opens a new write-ahead file after 32 MiB.
-  const payload = 'x'.repeat(1024 * 1024);
+  const payload = incompressible(1024 * 1024);
   for (let i = 0; i < 40; i++) await client.push([{ queue: 'big', payload }]);
   expect(idle.some(({ received }) => received.startsWith('HTTP/1.1 503'))).toBe(true);
   expect(output.stdout.match(/raise the open-file limit/g)).toHaveLength(1);

@@ -6,6 +6,7 @@ import type { Rng } from '@queen-ts/base';
 import type { HttpClient } from './http-client.ts';
 import type { PushJournal, SentMessage } from './push-journal.ts';
 import type { Message } from './wire.ts';
+import { incompressible } from './incompressible.ts';
 
 const PARTITIONS = ['a', 'b', 'c', 'd', 'e', 'f'];
 const POPPED_MESSAGES_MAX = 200;
@@ -50,7 +51,11 @@ function randomBatch(load: PushLoad, number: number): readonly SentMessage[] {
   return Array.from({ length: count }, (_, position) => {
     const transactionId = `${name}-${number}-${position}`;
     const partition = PARTITIONS[randomBelow(rng, PARTITIONS.length)] ?? '';
-    const payload = transactionId.padEnd(randomBelow(rng, load.payloadCharactersMax), '.');
+    const payload =
+      transactionId +
+      incompressible(
+        Math.max(0, randomBelow(rng, load.payloadCharactersMax) - transactionId.length),
+      );
     return { queue, partition, transactionId, payload };
   });
 }

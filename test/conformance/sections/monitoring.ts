@@ -12,8 +12,10 @@ export const MONITORING: Section = {
   title: '7 status and analytics',
   rules: [
     rule('§7 status and analytics count the messages pushed to a queue', async (scene) => {
-      await scene.fill(3);
       const ofQueue = <T>(path: string): Promise<T> => scene.get<T>(`${path}?queue=${scene.queue}`);
+      // The history keeps the busiest queues and those asked for by name, and other rules run meanwhile.
+      await ofQueue('/analytics/queue-ops');
+      await scene.fill(3);
       const { series } = await ofQueue<{ series: Rows }>('/analytics/queue-ops');
       expect(series.reduce((sum, row) => sum + row['pushMessages']!, 0)).toBe(3);
       expect(await ofQueue('/status/analytics')).toMatchObject({ dataPoints: [{ messages: 3 }] });

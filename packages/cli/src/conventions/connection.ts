@@ -115,7 +115,7 @@ export async function withBroker(
 }
 
 /** Combines options, variables and the context. */
-export function resolveTarget({ env }: CliContext, options: ConnectionOptions): Target {
+function resolveTarget({ env }: CliContext, options: ConnectionOptions): Target {
   // A context that is named on the command line is more specific than any variable.
   const variable = (name: string): string | undefined =>
     (options.context === undefined && env[name]?.trim()) || undefined;

@@ -7,7 +7,7 @@ import { stringifyJson } from '../conventions/json.ts';
 const INT32_MAX = 2 ** 31 - 1;
 
 /** Every option with the default of a configured queue, which also gives its type. */
-export const OPTION_DEFAULTS: Readonly<Required<QueueOptions>> = {
+const OPTION_DEFAULTS: Readonly<Required<QueueOptions>> = {
   leaseTime: 300,
   retryLimit: 3,
   deadLetterQueue: true,

@@ -15,7 +15,7 @@ const SKIPPED_MAX = 128;
 let shared: Zstd | undefined;
 
 /** The implementation of this thread. */
-export function zstd(): Zstd {
+function zstd(): Zstd {
   return (shared ??= createZstd());
 }
 
