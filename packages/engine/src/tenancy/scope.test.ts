@@ -56,6 +56,8 @@ test("a listing takes no time for other tenants' queues, and pauses among those 
   );
   push(driver, { tenant: 'small' }, ['q7']);
   const viewOf = (access) => driver.engine.view(driver.nowUs).as(access);
+  // The first read after a write brings the totals up to date, whoever wrote.
+  completed(readOverview(viewOf({ tenant: 'small' })));
   for (const read of [readOverview, (view) => readQueues(view, {})]) {
     expect(read(viewOf({ tenant: 'small' })).next().done).toBe(true);
     expect(read(viewOf({ tenant: 'large', grants: ['q7'] })).next().done).toBe(false);

@@ -42,7 +42,12 @@ describe.each(ROUTES.filter(({ body }) => body !== undefined))('$id', (operation
       const answer = await send(operation.method, path, body);
       if (answer.status !== 400) continue;
       refusals += 1;
-      const { error } = answer.body as { readonly error: string };
+      // KV, locks and timers have their code in `error`, as Queen MQ's clients expect, and the text in `detail`.
+      const { detail, error: text } = answer.body as {
+        readonly error: string;
+        readonly detail?: string;
+      };
+      const error = detail ?? text;
       expect(error, body).not.toMatch(FOREIGN);
       // Where, and what to send: never a bare "bad request".
       expect(error, body).toMatch(/must|send|is missing|too many|expected /);

@@ -49,7 +49,6 @@ test('deliveries, expired windows, dead letters put off, and exits, by group', a
   driver.pop({ queue: 'q', group: 'g', batch: 1 });
   driver.wait(1);
   sweep();
-  const reads = edge.broker.reads.length;
   const of = 'queue="q",group="g"';
   expect(await scraped(edge)).toEqual([
     `queen_pop_inflight{${of}} 0`,
@@ -61,8 +60,12 @@ test('deliveries, expired windows, dead letters put off, and exits, by group', a
     `queen_pop_settled_total{${of},exit="acked",reason=""} 1`,
     `queen_pop_settled_total{${of},exit="dead_lettered",reason="max_deliveries"} 1`,
   ]);
-  // One read serves all families of pop mode; the others are for timers and quotas.
-  expect(edge.broker.reads).toHaveLength(reads + 3);
+  // One read serves all families of pop mode.
+  const registry = new Registry();
+  addPopMode(registry, edge.edge);
+  const reads = edge.broker.reads.length;
+  await registry.metrics();
+  expect(edge.broker.reads).toHaveLength(reads + 1);
 });
 
 test('what workers have, what waits, renewals, and pops that a limit leaves empty', async () => {
