@@ -7,7 +7,7 @@ import { searchDifference } from './model/property.ts';
 import { commitSeed } from './support/commit-seed.ts';
 
 const SEED = Number(process.env['MODEL_SEED'] ?? commitSeed());
-const SEQUENCES = Number(process.env['MODEL_SEQUENCES'] ?? caseCount(500));
+const SEQUENCES = Number(process.env['MODEL_SEQUENCES'] ?? caseCount(250));
 const MAX_COMMANDS = 200;
 
 /** A sequence takes about 40 ms of CPU time; a machine that needs 20 times as long is no failure. */

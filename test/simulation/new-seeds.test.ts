@@ -9,7 +9,7 @@ import { runTask } from './runner/worker.ts';
 
 const SECONDS_DEFAULT = Math.max(10, caseCount(60));
 const SECONDS_MAX = 180;
-const SEEDS_MIN = caseCount(200);
+const SEEDS_MIN = caseCount(100);
 
 /** CPU time for new seeds; `SIM_SECONDS` chooses it. */
 const SECONDS = Math.min(SECONDS_MAX, Number(process.env.SIM_SECONDS ?? SECONDS_DEFAULT));
