@@ -2,6 +2,7 @@
 // catches up by a snapshot under load, whoever is killed in between, and has every retained message. And
 // what nobody retains any more gives its disk space back.
 
+import { createHash } from 'node:crypto';
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -15,7 +16,9 @@ const ENVIRONMENT = {
   RETENTION_INTERVAL: '100',
   QUEEN_RAFT_ELECTION_MS: '500',
 };
-const DATA = 'x'.repeat(4000);
+/** 4,000 characters that differ for each message, so that the log cannot compress them. */
+const dataOf = (number: number): string =>
+  createHash('shake256', { outputLength: 3000 }).update(String(number)).digest('base64');
 const CATCH_UP_MS = 60_000;
 
 let cluster: MemberCluster;
@@ -29,7 +32,7 @@ async function push(id: number, from: number, toExclusive: number): Promise<void
       queue: 'kept',
       partition: `p-${(number + i) % 7}`,
       transactionId: `m-${number + i}`,
-      payload: { number: number + i, data: DATA },
+      payload: { number: number + i, data: dataOf(number + i) },
     }));
     const body = JSON.stringify({ items });
     await eventually(
@@ -57,7 +60,7 @@ async function popAll(id: number, group: string): Promise<number[]> {
       messages: { data: { number: number; data: string } }[];
     };
     for (const { data } of messages) {
-      expect(data.data).toBe(DATA);
+      expect(data.data).toBe(dataOf(data.number));
       numbers.push(data.number);
     }
   }
