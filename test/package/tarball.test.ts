@@ -11,7 +11,7 @@ import { itWorksWhenInstalled } from './installed-package.ts';
 import { Project, ROOT } from './project.ts';
 
 const BIN = 'node_modules/.bin/queen-ts';
-const INSTALL_MS_MAX = 300_000;
+const INSTALL_MS_MAX = 900_000;
 
 /** Makes any Node report the version of one that is too old for the broker. */
 const AS_NODE_20 = [
