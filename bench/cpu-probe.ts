@@ -2,6 +2,7 @@
 // parent process to the next one, which is answered with the profile.
 
 import { Session } from 'node:inspector/promises';
+import { isMainThread } from 'node:worker_threads';
 
 /** Time between two samples, in microseconds. */
 const INTERVAL_US = 500;
@@ -15,7 +16,7 @@ process.on('message', () => {
   });
 });
 // The listener must not keep the broker from ending.
-process.channel?.unref();
+if (isMainThread) process.channel?.unref();
 
 async function toggle(): Promise<void> {
   isRunning = !isRunning;

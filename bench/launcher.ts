@@ -24,7 +24,7 @@ export interface Launch {
   /** The module to run; see {@link entryOf}. */
   readonly entry: string;
   readonly args?: readonly string[];
-  /** Added to `PATH` and a loopback bind address. No other variable is inherited. */
+  /** Added to `PATH`, a loopback bind address and no worker threads, whatever the machine. No other variable is inherited. */
   readonly environment: Readonly<Record<string, string>>;
   /** A module that Node loads before the broker. */
   readonly preload?: string | undefined;
@@ -37,7 +37,12 @@ export function launchBroker(launch: Launch): ChildProcess {
   if (!existsSync(entry)) throw new Error(`${entry} is missing: run "npm run setup" to build it`);
   const preloads = preload === undefined ? [] : ['--import', preload];
   return spawn(process.execPath, [...BROKER_NODE_FLAGS, ...preloads, entry, ...args], {
-    env: { PATH: process.env['PATH'] ?? '', QUEEN_BIND_ADDR: '127.0.0.1', ...environment },
+    env: {
+      PATH: process.env['PATH'] ?? '',
+      QUEEN_BIND_ADDR: '127.0.0.1',
+      QUEEN_HTTP_WORKERS: '0',
+      ...environment,
+    },
     stdio,
   });
 }

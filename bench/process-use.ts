@@ -21,16 +21,24 @@ export function processUse(pids: readonly number[]): {
   let ticks = 0;
   let pages = 0;
   for (const pid of pids) {
-    const stat = read(pid, 'stat');
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
-    ticks += Number(fields[USER_TIME]) + Number(fields[SYSTEM_TIME]);
+    ticks += ticksOf(read(pid, 'stat'));
     const [, resident, shared] = read(pid, 'statm').split(' ').map(Number);
     pages += resident! - shared!;
   }
   return { cpuSeconds: ticks / TICKS_PER_SECOND, memoryBytes: pages * PAGE_BYTES };
 }
 
-function read(pid: number, file: 'stat' | 'statm'): string {
+/** CPU seconds so far of the main thread of a process. */
+export function mainThreadSeconds(pid: number): number {
+  return ticksOf(read(pid, `task/${pid}/stat`)) / TICKS_PER_SECOND;
+}
+
+function ticksOf(stat: string): number {
+  const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+  return Number(fields[USER_TIME]) + Number(fields[SYSTEM_TIME]);
+}
+
+function read(pid: number, file: string): string {
   try {
     return readFileSync(`/proc/${pid}/${file}`, 'utf8');
   } catch (error) {

@@ -30,11 +30,13 @@ const LOADS: Readonly<Record<string, Drive>> = {
   pop: (load, onSecond) => drainBacklog(load, load.seconds * BACKLOG_PER_SECOND, onSecond),
 };
 
-const { file, loads, rows, seconds } = readToolOptions(
+const { file, loads, rows, seconds, workers, batch } = readToolOptions(
   'npm run bench:profile -- [options]',
   {
     load: { type: 'string', default: 'push,pop', what: 'what to profile; pop: pops and acks' },
     seconds: { type: 'string', default: '15', what: 'length of the load' },
+    workers: { type: 'string', default: '0', what: 'HTTP worker threads of the node' },
+    batch: { type: 'string', default: '100', what: 'messages per push' },
     rows: { type: 'string', default: '20', what: 'most lines of a table' },
     file: { type: 'string', what: 'a profile to show instead' },
   },
@@ -45,6 +47,8 @@ const { file, loads, rows, seconds } = readToolOptions(
     return {
       file: values.file === undefined ? undefined : readFileSync(values.file, 'utf8'),
       loads: names,
+      workers: wholeNumber('workers', values.workers, 0),
+      batch: wholeNumber('batch', values.batch, 1),
       rows: wholeNumber('rows', values.rows, 1),
       seconds: wholeNumber('seconds', values.seconds, 2),
     };
@@ -53,9 +57,12 @@ const { file, loads, rows, seconds } = readToolOptions(
 if (file !== undefined) print(JSON.parse(file) as Profile);
 else {
   for (const name of loads) {
-    const profile = await withNode((node) => profileOf(node, LOADS[name]!), { preload: PROBE });
+    const profile = await withNode((node) => profileOf(node, LOADS[name]!), {
+      preload: PROBE,
+      environment: { QUEEN_HTTP_WORKERS: String(workers) },
+    });
     const what = name === 'push' ? 'pushes' : 'pops and acks of what came in pushes';
-    console.log(`\n${name}: ${what} of 100 messages of 256 B, ${PARTITIONS} partitions`);
+    console.log(`\n${name}: ${what} of ${batch} messages of 256 B, ${PARTITIONS} partitions`);
     print(profile);
   }
 }
@@ -63,7 +70,9 @@ else {
 /** From the end of the first measured second on. */
 async function profileOf(node: BrokerProcess, drive: Drive): Promise<Profile> {
   let isProfiling = false;
-  await drive(nodeLoad(node, { partitions: PARTITIONS, seconds, prefill: false }), (second) => {
+  const load = nodeLoad(node, { partitions: PARTITIONS, seconds, prefill: false });
+  // Single messages need many connections to fill an entry.
+  await drive({ ...load, batch, ...(batch === 1 && { producers: 64 }) }, (second) => {
     if (isProfiling || !second.isMeasured) return;
     isProfiling = true;
     node.child.send('start');

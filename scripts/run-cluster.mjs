@@ -94,6 +94,8 @@ function start(id) {
   const startedMs = performance.now();
   const child = spawn(process.execPath, [...BROKER_NODE_FLAGS, MAIN], {
     env: {
+      // The nodes share this machine's cores.
+      QUEEN_HTTP_WORKERS: '0',
       ...process.env,
       PORT: String(httpPort + id - 1),
       QUEEN_BIND_ADDR: '127.0.0.1',

@@ -10,7 +10,7 @@ import { temporaryFolder } from '../temporary-folder.ts';
 /** Runs `use` with a fresh node, and removes the node and its data afterwards. */
 export async function withNode<T>(
   use: (node: BrokerProcess) => Promise<T>,
-  options: Pick<BrokerStart, 'environment' | 'preload'> = {},
+  options: Partial<Pick<BrokerStart, 'entry' | 'environment' | 'preload'>> = {},
 ): Promise<T> {
   const folder = temporaryFolder('queen-bars-');
   try {

@@ -1,5 +1,6 @@
 // Joins the program and its libraries into two files, which load in less than half the time of their hundreds of
 // modules (ADR 0023). There are two because `main.ts` listens for signals before it loads the rest.
+// Worker threads get a bundle of their own, so that a node without them loads nothing more.
 
 import { defineConfig } from 'rolldown';
 import type { BuildOptions } from 'rolldown';
@@ -19,8 +20,10 @@ export const BUNDLE_OPTIONS = {
   },
 } satisfies BuildOptions;
 
-export default defineConfig({
-  ...BUNDLE_OPTIONS,
-  input: 'src/main.ts',
-  output: { ...BUNDLE_OPTIONS.output, dir: 'dist' },
-});
+export default defineConfig(
+  ['src/main.ts', 'src/edge-threads/edge-worker.ts'].map((input) => ({
+    ...BUNDLE_OPTIONS,
+    input,
+    output: { ...BUNDLE_OPTIONS.output, dir: 'dist' },
+  })),
+);

@@ -31,6 +31,7 @@ const { output } = await build({
   cwd: ROOT,
   input: {
     main: 'packages/server/src/main.ts',
+    'edge-worker': 'packages/server/src/edge-threads/edge-worker.ts',
     embed: 'packages/server/src/embed.ts',
     testing: 'packages/server/src/test-broker.ts',
     cli: 'packages/cli/src/index.ts',

@@ -27,7 +27,10 @@ const UNCALLED = [
 ];
 
 /** Of a fresh node. */
-const ENVIRONMENT = { QUEEN_ENCRYPTION_KEY: '5a'.repeat(32) };
+const ENVIRONMENT = {
+  QUEEN_ENCRYPTION_KEY: '5a'.repeat(32),
+  QUEEN_HTTP_WORKERS: process.env['QUEEN_CONFORMANCE_WORKERS'] ?? '0',
+};
 
 const checker = new AnswerChecker();
 const state: { findings: SectionFindings[]; broker: BrokerProcess | undefined } = {

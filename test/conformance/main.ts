@@ -9,6 +9,7 @@ const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
 const values = readToolOptions('npm run conformance -- [options]', {
   url: { type: 'string', what: 'a running broker; otherwise a fresh node of this checkout' },
+  workers: { type: 'string', default: '0', what: 'HTTP worker threads of the fresh node' },
 });
 const vitest = spawn(
   process.execPath,
@@ -18,6 +19,7 @@ const vitest = spawn(
     stdio: 'inherit',
     env: {
       ...process.env,
+      QUEEN_CONFORMANCE_WORKERS: values.workers,
       ...(values.url === undefined ? {} : { QUEEN_CONFORMANCE_URL: values.url }),
     },
   },

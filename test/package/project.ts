@@ -95,7 +95,12 @@ export class Project {
     env: RunOptions['env'] = {},
   ): Promise<Started & { readonly url: string }> {
     const dir = await mkdtemp(join(this.scratch, 'data-'));
-    const defaults = { PORT: '0', QUEEN_BIND_ADDR: '127.0.0.1', QUEEN_RAFT_DIR: dir };
+    const defaults = {
+      PORT: '0',
+      QUEEN_BIND_ADDR: '127.0.0.1',
+      QUEEN_RAFT_DIR: dir,
+      QUEEN_HTTP_WORKERS: '0',
+    };
     const started = this.start(command, { env: { ...defaults, ...env } });
     const { output } = started;
     const findUrl = (): string => {

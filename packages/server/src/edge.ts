@@ -19,6 +19,7 @@ import { Encryption } from './encryption/encryption.ts';
 import type { EncryptionSettings } from './encryption/encryption.ts';
 import { ByteBudget } from './http/byte-budget.ts';
 import { LongAnswers } from './http/long-answers.ts';
+import type { SharedUsage } from './http/shared-usage.ts';
 import { EdgeCounters } from './metrics/edge-counters.ts';
 import { Monitor } from './metrics/monitor.ts';
 import type { MonitoredNode } from './metrics/monitor.ts';
@@ -28,7 +29,7 @@ import { Receipts } from './receipts/receipts.ts';
 const CONTROL_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Pops in hand at once, parked ones included; more are refused. */
-const POPS_MAX = 50_000;
+export const POPS_MAX = 50_000;
 
 /** The settings that the routes look at. */
 export type EdgeConfig = Pick<
@@ -51,6 +52,9 @@ export type EdgeConfig = Pick<
   AccessSettings &
   EncryptionSettings;
 
+/** One thread's views of the memory budgets that all threads of a node share. */
+export type SharedBudgets = Readonly<Record<'push' | 'control', SharedUsage>>;
+
 /** What an edge is built from. */
 export interface EdgeParts {
   readonly broker: Broker;
@@ -69,6 +73,8 @@ export interface EdgeParts {
   readonly accessControl?: AccessControl;
   /** Default: {@link POPS_MAX}. */
   readonly popsMax?: number;
+  /** Undefined for a node without worker threads. */
+  readonly sharedBudgets?: SharedBudgets | undefined;
   /** What monitoring sees besides the replicated state. */
   readonly monitored?: MonitoredNode;
 }
@@ -98,7 +104,8 @@ export interface Edge extends Omit<EdgeParts, 'ephemeral'> {
 
 /** Builds the edge. */
 export function createEdge(parts: EdgeParts): Edge {
-  const { admitBytesMax, admitHoldMs } = parts.config;
+  const { admitBytesMax, admitHoldMs: holdMs } = parts.config;
+  const shared = parts.sharedBudgets;
   const counters = new EdgeCounters();
   return {
     ...parts,
@@ -110,8 +117,8 @@ export function createEdge(parts: EdgeParts): Edge {
     monitor: new Monitor({ ...parts, ...parts.monitored, counters }),
     encryption: new Encryption(parts, parts.config),
     receipts: new Receipts(parts.broker, parts.clock),
-    pushBudget: new ByteBudget({ bytesMax: admitBytesMax, holdMs: admitHoldMs }),
-    controlBudget: new ByteBudget({ bytesMax: CONTROL_BYTES_MAX, holdMs: admitHoldMs }),
+    pushBudget: new ByteBudget({ bytesMax: admitBytesMax, holdMs, shared: shared?.push }),
+    controlBudget: new ByteBudget({ bytesMax: CONTROL_BYTES_MAX, holdMs, shared: shared?.control }),
     pops: new LongAnswers(parts.popsMax ?? POPS_MAX),
     ephemeralPops: new LongAnswers(parts.popsMax ?? POPS_MAX),
     scratch: { push: new PushItems(), ack: new AckItems() },

@@ -6,6 +6,7 @@ import type { CredentialSource } from '@queen-ts/cluster';
 import { createServer } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
+import type { Duplex } from 'node:stream';
 import { codeAnswer } from './http/error-answer.ts';
 import {
   answerBrokenRequest,
@@ -58,13 +59,16 @@ export type FetchCallback = Parameters<typeof getRequestListener>[0];
 
 type Bindings = Parameters<FetchCallback>[1];
 
-interface ListenOptions {
+/** Where and how to listen. */
+export interface ListenOptions {
   readonly port: number;
   readonly host: string;
   /** With it the port speaks only HTTPS. */
   readonly tls?: CredentialSource | undefined;
   /** Called for each connection beyond the limit. */
   readonly onRefused?: () => void;
+  /** Shares the port with other listeners that do the same. */
+  readonly reusePort?: boolean;
 }
 
 /** An HTTP server that listens. */
@@ -77,6 +81,8 @@ export class HttpServer {
   #onRefused: (() => void) | undefined;
   #connectionCount = 0;
   #isClosing = false;
+  /** A worker has checked the request, and passes one of HTTP/1.0 on as HTTP/1.1. */
+  #isBehindWorkers = false;
 
   /**
    * @param ownsProcess false leaves the global `Request` and `Response` alone, which
@@ -96,7 +102,7 @@ export class HttpServer {
       if (this.#waits.isWaking) void resume(incoming, outgoing);
       // A refused connection: nobody would hear what became of it.
       else if (!incoming.socket.writable) return;
-      else if (!refuseWithoutHost(incoming, outgoing)) {
+      else if (this.#isBehindWorkers || !refuseWithoutHost(incoming, outgoing)) {
         normalizeHostHeader(incoming.headers);
         void listener(incoming, outgoing);
       }
@@ -128,6 +134,12 @@ export class HttpServer {
     this.#fetch = fetch;
   }
 
+  /** Serves a connection from a worker thread. Such a server does not listen, and leaves timeouts to the worker. */
+  accept(tunnel: Duplex): void {
+    this.#isBehindWorkers = true;
+    this.#server.emit('connection', tunnel);
+  }
+
   /** Connections that are open now. */
   get connectionCount(): number {
     return this.#connectionCount;
@@ -139,7 +151,7 @@ export class HttpServer {
   }
 
   /** Starts to listen; rejects when the address is not available. Returns where it listens. */
-  listen({ tls, host, port, onRefused }: ListenOptions): Promise<AddressInfo> {
+  listen({ tls, host, port, onRefused, reusePort = false }: ListenOptions): Promise<AddressInfo> {
     const server = this.#server;
     this.#onRefused = onRefused;
     if (tls !== undefined) {
@@ -150,7 +162,8 @@ export class HttpServer {
     return new Promise((resolve, reject) => {
       server.once('error', reject);
       // Without a host Node takes `::` too, but falls back to 0.0.0.0 on a system without IPv6.
-      server.listen({ host: host === '::' ? undefined : host, port, backlog: BACKLOG }, () => {
+      const address = { host: host === '::' ? undefined : host, port };
+      server.listen({ ...address, reusePort, backlog: BACKLOG }, () => {
         server.off('error', reject);
         resolve(server.address() as AddressInfo);
       });

@@ -7,7 +7,7 @@ import type { MemberCluster } from '../harness/member-cluster.ts';
 import { judgeCut } from './happening.ts';
 import type { Happening } from './happening.ts';
 import { changeMembers, loseDisk } from './membership-faults.ts';
-import { jumpClock, slowDisk } from './meddling-faults.ts';
+import { jumpClock, killWorker, slowDisk } from './meddling-faults.ts';
 import { killReceiver } from './snapshot-fault.ts';
 import { crash, crashFollower, rollingRestart, suspend } from './process-faults.ts';
 
@@ -110,6 +110,14 @@ export const FAULTS: readonly Fault[] = [
   {
     name: 'kill while in snapshot',
     inject: async (cluster, rng) => withFollower(cluster, rng, (it) => killReceiver(cluster, it)),
+  },
+];
+
+/** Further faults, for members that have HTTP worker threads. */
+export const WORKER_FAULTS: readonly Fault[] = [
+  {
+    name: 'kill worker',
+    inject: async (cluster, rng) => killWorker(cluster.member(anyOf(cluster.members, rng))),
   },
 ];
 

@@ -12,6 +12,7 @@ const ENVIRONMENT = {
 };
 
 /** Three members and a spare one; resolves once the three are healthy. */
-export async function foundChaosCluster(): Promise<MemberCluster> {
-  return MemberCluster.found({ size: SIZE, environment: ENVIRONMENT, hasSpare: true });
+export async function foundChaosCluster(workers = 0): Promise<MemberCluster> {
+  const environment = { ...ENVIRONMENT, QUEEN_HTTP_WORKERS: String(workers) };
+  return MemberCluster.found({ size: SIZE, environment, hasSpare: true });
 }

@@ -3,7 +3,7 @@
 
 import { SeededRng } from '@queen-ts/base';
 import { positiveNumber, readToolOptions, wholeNumber } from '@queen-ts/bench/tool-options';
-import { FAULTS } from './faults.ts';
+import { FAULTS, WORKER_FAULTS } from './faults.ts';
 import type { Fault } from './faults.ts';
 import { foundChaosCluster } from './found.ts';
 import { formatReport } from './report.ts';
@@ -16,26 +16,29 @@ function say(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function chooseFaults(text: string): readonly Fault[] {
-  if (text === 'all') return FAULTS;
+function chooseFaults(text: string, workers: number): readonly Fault[] {
+  const known = workers === 0 ? FAULTS : [...FAULTS, ...WORKER_FAULTS];
+  if (text === 'all') return known;
   return text.split(',').map((name) => {
-    const fault = FAULTS.find((it) => it.name === name.trim());
+    const fault = known.find((it) => it.name === name.trim());
     if (fault !== undefined) return fault;
-    const names = FAULTS.map((it) => it.name).join(', ');
+    const names = known.map((it) => it.name).join(', ');
     throw new Error(`no fault ${JSON.stringify(name.trim())}; there are: ${names}`);
   });
 }
 
-const { minutes, faults, seed } = readToolOptions(
+const { minutes, faults, seed, workers } = readToolOptions(
   'npm run chaos -- [options]',
   {
     minutes: { type: 'string', default: '2', what: 'length of the run' },
     faults: { type: 'string', default: 'all', what: 'faults to inject, separated by commas' },
     seed: { type: 'string', what: 'seed of the choices; otherwise a random one' },
+    workers: { type: 'string', default: '0', what: 'HTTP worker threads of each member' },
   },
   (values) => ({
     minutes: positiveNumber('minutes', values.minutes),
-    faults: chooseFaults(values.faults),
+    faults: chooseFaults(values.faults, wholeNumber('workers', values.workers, 0)),
+    workers: Number(values.workers),
     seed:
       values.seed === undefined
         ? 1 + Math.floor(Math.random() * SEED_MAX)
@@ -44,7 +47,7 @@ const { minutes, faults, seed } = readToolOptions(
 );
 const rng = new SeededRng(seed);
 say(`seed ${seed}: the choices repeat, the timing does not`);
-const cluster = await foundChaosCluster();
+const cluster = await foundChaosCluster(workers);
 const startMs = performance.now();
 const elapsed = (): string => `${((performance.now() - startMs) / 1000).toFixed(1).padStart(7)} s`;
 try {

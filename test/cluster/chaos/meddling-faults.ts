@@ -1,8 +1,10 @@
-// Disks that are slow and clocks that jump, of one member.
+// Disks that are slow, clocks that jump and worker threads that die, of one member.
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../support/eventually.ts';
+import { metric } from '../../upgrade/metric.ts';
 import type { MemberCluster } from '../harness/member-cluster.ts';
+import type { MemberProcess } from '../harness/member-process.ts';
 import { judgeClock, judgeSlowDisk } from './happening.ts';
 import type { Happening } from './happening.ts';
 
@@ -32,6 +34,22 @@ export async function jumpClock(
   const offByMs = await clockErrorMs(cluster, id);
   await member.meddle({ clockOffsetMs: 0 });
   return judgeClock(clockOffsetMs, { offByMs, afterOffByMs: await clockErrorMs(cluster, id) });
+}
+
+/** One of its HTTP worker threads dies. Throws unless it is replaced. */
+export async function killWorker(member: MemberProcess): Promise<Happening> {
+  const state = async (): Promise<readonly [workers: number, restarts: number]> => [
+    await metric(member, 'queen_http_workers'),
+    await metric(member, 'queen_http_worker_restarts_total'),
+  ];
+  const [workers, restarts] = await eventually(`metrics of member ${member.id}`, state);
+  await member.meddle({ killsWorker: true });
+  const isReplaced = async (): Promise<boolean> => {
+    const [workersNow, restartsNow] = await state();
+    return workersNow === workers && restartsNow === restarts + 1;
+  };
+  await eventually(`a new worker in member ${member.id}`, isReplaced, SHOWN_DEADLINE_MS);
+  return { happened: true, evidence: `member ${member.id} replaced 1 of ${workers} workers` };
 }
 
 /** How far the time that the member itself tells is from the true one. */

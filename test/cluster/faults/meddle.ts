@@ -1,8 +1,10 @@
-// Loaded into a member before its own code (`node --import`): moves the wall clock that it sees and
-// slows its syncs, as told over the process's channel. The product itself knows nothing of it.
+// Loaded into a member before its own code (`node --import`): moves the wall clock that it sees, slows its
+// syncs and kills a worker thread, as told over the process's channel. The product itself knows nothing of it.
 
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
+import { isMainThread } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 
 /** What the harness tells a member. */
 export interface Meddling {
@@ -10,6 +12,8 @@ export interface Meddling {
   readonly clockOffsetMs?: number;
   /** Added to each synced write of the log, in milliseconds. */
   readonly syncDelayMs?: number;
+  /** Ends its oldest worker thread, wherever that is in its work. */
+  readonly killsWorker?: boolean;
 }
 
 /** What a member says once it did so. */
@@ -42,9 +46,13 @@ prototype._batch = async function delayedBatch(this: SyncedWriter, operations, o
   delayedSyncs += 1;
 };
 
-process.on('message', (meddling: Meddling) => {
+const workers: Worker[] = [];
+process.on('worker', (worker) => workers.push(worker));
+
+process.on('message', ({ killsWorker, ...meddling }: Meddling) => {
+  if (killsWorker === true) void workers.shift()?.terminate();
   Object.assign(state, meddling);
   process.send?.({ delayedSyncs } satisfies Meddled);
 });
 // The channel must not keep a stopping member alive.
-process.channel?.unref();
+if (isMainThread) process.channel?.unref();

@@ -63,6 +63,11 @@ export class AccessControl {
     return this.#refusals;
   }
 
+  /** Adds to {@link refusals}. */
+  countRefusals(reason: RefusalReason, count: number): void {
+    this.#refusals.set(reason, (this.#refusals.get(reason) ?? 0) + count);
+  }
+
   /** Puts the checks in front of `handler`. Without a record, the method and path decide the role. */
   protect(handler: Handler, record?: RouteRecord): Handler {
     if (record !== undefined) return this.#protect(handler, record, record);
@@ -127,7 +132,7 @@ export class AccessControl {
   }
 
   #count(error: AccessError): AccessError {
-    this.#refusals.set(error.reason, (this.#refusals.get(error.reason) ?? 0) + 1);
+    this.countRefusals(error.reason, 1);
     return error;
   }
 }

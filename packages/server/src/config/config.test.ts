@@ -22,6 +22,7 @@ describe('readConfig', () => {
     expect(readConfig({})).toEqual({
       port: 6632,
       bindAddress: '0.0.0.0',
+      httpWorkers: expect.any(Number),
       dataDirectory: resolve('data'),
       nodeId: 1,
       bodyBytesMax: 64 * 1024 * 1024,
@@ -116,10 +117,12 @@ describe('readConfig', () => {
       QUEEN_LOG_JSON: 'Yes',
       QUEEN_METRICS_MAX_SERIES: '50',
       QUEEN_METRICS_LEGACY_NAMES: 'false',
+      QUEEN_HTTP_WORKERS: '3',
     });
     expect(config).toEqual({
       port: 0,
       bindAddress: '::1',
+      httpWorkers: 3,
       dataDirectory: '/somewhere',
       nodeId: 7,
       bodyBytesMax: 4096,

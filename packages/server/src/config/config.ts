@@ -37,6 +37,7 @@ import { readTimerLimits } from './timer-settings.ts';
 import { readTls } from './tls-settings.ts';
 import type { TlsSettings } from './tls-settings.ts';
 import { refuseUnsupported } from './unsupported.ts';
+import { readHttpWorkers } from './worker-settings.ts';
 
 /** Levels of the log, least severe first; `silent` turns it off. */
 export type LogLevel = 'trace' | 'debug' | 'info' | 'warn' | 'error' | 'fatal' | 'silent';
@@ -46,6 +47,8 @@ export interface Config extends AccessSettings, EncryptionSettings, TlsSettings,
   /** 0 lets the system choose a free port. */
   readonly port: number;
   readonly bindAddress: string;
+  /** Worker threads on the client port; 0: the core thread serves it. */
+  readonly httpWorkers: number;
   /** Absolute path. */
   readonly dataDirectory: string;
   readonly nodeId: number;
@@ -151,6 +154,7 @@ export function readConfig(variables: Environment): Config {
   return {
     port: readInteger(environment, 'PORT', { min: 0, max: 65_535, fallback: PORT_DEFAULT }),
     bindAddress: readBindAddress(environment),
+    httpWorkers: readHttpWorkers(environment),
     dataDirectory: readDataDirectory(environment).used,
     nodeId,
     cluster,

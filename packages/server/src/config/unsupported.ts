@@ -29,6 +29,7 @@ const REFUSED_WHEN_ON: ReadonlyMap<string, string> = new Map([
 const SUPPORTED: ReadonlySet<string> = new Set([
   'PORT',
   'QUEEN_BIND_ADDR',
+  'QUEEN_HTTP_WORKERS',
   'QUEEN_CORS_ORIGINS',
   'QUEEN_ALLOWED_HOSTS',
   'JWT_ENABLED',

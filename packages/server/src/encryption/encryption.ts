@@ -3,7 +3,7 @@
 // for the leader; each node opens what it shows.
 
 import type { Clock } from '@queen-ts/base';
-import type { Broker, ClusterAdmin, RequestOptions } from '@queen-ts/cluster';
+import type { Broker, RequestOptions } from '@queen-ts/cluster';
 import { NO_OPENER, openDeadLetter, SealBindings, SEALING } from '@queen-ts/protocol';
 import type {
   DeadLetterRow,
@@ -37,7 +37,7 @@ export interface EncryptionSettings {
 
 interface EncryptionParts {
   readonly broker: Pick<Broker, 'encrypts' | 'submit'>;
-  readonly admin: Pick<ClusterAdmin, 'view'>;
+  readonly admin: { view(): { readonly clusterVersion: number } };
   readonly clock: Clock;
 }
 
@@ -68,7 +68,7 @@ export class Encryption {
   readonly #sealing: Sealing;
   readonly #broker: Pick<Broker, 'encrypts' | 'submit'>;
   readonly #clock: Clock;
-  readonly #admin: Pick<ClusterAdmin, 'view'>;
+  readonly #admin: EncryptionParts['admin'];
   readonly #readers: readonly PayloadCipher[];
   #readKeyIdsForPop: readonly Uint8Array[] | undefined;
 

@@ -59,7 +59,7 @@ export async function readBody(
 }
 
 /** Tells a client that asked first («Expect: 100-continue») that its body is wanted. */
-function acceptBody(sides: {
+export function acceptBody(sides: {
   readonly incoming: IncomingMessage;
   readonly outgoing: ServerResponse;
 }): void {

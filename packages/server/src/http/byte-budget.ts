@@ -8,6 +8,8 @@
 // and each request would wait its time anew for every piece instead of being refused.
 
 import { BrokerError } from '@queen-ts/protocol';
+import { NO_USAGE } from './shared-usage.ts';
+import type { SharedUsage } from './shared-usage.ts';
 
 /** Requests that may wait in line; more are refused at once. */
 const WAITERS_MAX = 10_000;
@@ -17,6 +19,9 @@ const SMALL_BYTES_MAX = 256 * 1024;
 
 /** One part in this many is what large requests leave to small ones. */
 const SMALL_SHARE = 8;
+
+/** How often waiters look whether another thread has given something back. */
+const POLL_MS = 2;
 
 interface Waiter {
   readonly grant: Grant;
@@ -43,6 +48,8 @@ export class ByteBudget {
   readonly #smallShare: number;
   readonly #smallBytesMax: number;
   readonly #holdMs: number;
+  readonly #shared: SharedUsage | undefined;
+  #poll: NodeJS.Timeout | undefined;
   readonly #begunLine = new Set<Waiter>();
   readonly #smallLine = new Set<Waiter>();
   readonly #largeLine = new Set<Waiter>();
@@ -53,8 +60,16 @@ export class ByteBudget {
   /** The one request that may go beyond the budget. */
   #overdrawn: Grant | undefined;
 
-  /** @param options `bytesMax` 0 means no limit; `holdMs` is how long a request waits for room. */
-  constructor(options: { readonly bytesMax: number; readonly holdMs: number }) {
+  /**
+   * @param options `bytesMax` 0 means no limit; `holdMs` is how long a request waits for room. With `shared`,
+   *   `bytesMax` limits the budgets of all threads together.
+   */
+  constructor(options: {
+    readonly bytesMax: number;
+    readonly holdMs: number;
+    readonly shared?: SharedUsage | undefined;
+  }) {
+    this.#shared = options.shared;
     this.#bytesMax = options.bytesMax === 0 ? Infinity : options.bytesMax;
     this.#smallShare = options.bytesMax / SMALL_SHARE;
     this.#smallBytesMax = Math.min(SMALL_BYTES_MAX, this.#smallShare);
@@ -94,7 +109,10 @@ export class ByteBudget {
   /** Called by {@link Grant}. Admits whoever fits now, in order. */
   giveBack(grant: Grant): void {
     if (grant.waiter !== undefined) this.#leave(grant.waiter);
-    if (this.#overdrawn === grant) this.#overdrawn = undefined;
+    if (this.#overdrawn === grant) {
+      this.#overdrawn = undefined;
+      this.#shared?.releaseOverdraft();
+    }
     this.#move(grant, 0);
     this.#admitWaiters();
   }
@@ -133,6 +151,7 @@ export class ByteBudget {
     waiter.line.delete(waiter);
     this.#holders.delete(waiter);
     waiter.grant.waiter = undefined;
+    this.#publish();
   }
 
   #lineOf(grant: Grant, bytes: number): Set<Waiter> {
@@ -146,15 +165,22 @@ export class ByteBudget {
 
   /** Whether there is room for a grant to have `bytes` in all. Alone, it may have any number. */
   #fits(grant: Grant, bytes: number): boolean {
-    const others = this.usedBytes - grant.bytes;
+    const remote = this.#shared?.others() ?? NO_USAGE;
+    const local = this.usedBytes - grant.bytes;
+    const others = local + remote.smallBytes + remote.largeBytes;
     if (others === 0) return true;
     if (others + bytes > this.#bytesMax) return false;
+    // A thread sees its own releases first. While another one waits, it keeps to an equal share.
+    const isContended = remote.waiterCount > 0 && local > 0;
+    if (isContended && local + bytes > this.#bytesMax / this.#shared!.threadCount) return false;
+    const largeBytes = this.#largeBytes + remote.largeBytes;
     const isLarge = this.#isLarge(grant.bytes);
     if (this.#isLarge(bytes)) {
-      const large = this.#largeBytes - (isLarge ? grant.bytes : 0);
+      const large = largeBytes - (isLarge ? grant.bytes : 0);
       return large + bytes <= this.#bytesMax - this.#smallShare;
     }
-    return this.#largeLine.size === 0 || others - this.#largeBytes + bytes <= this.#smallShare;
+    const largeWaiterCount = this.#largeLine.size + remote.largeWaiterCount;
+    return largeWaiterCount === 0 || others - largeBytes + bytes <= this.#smallShare;
   }
 
   /**
@@ -164,6 +190,7 @@ export class ByteBudget {
   #overdraws(grant: Grant): boolean {
     if (this.#overdrawn === grant) return true;
     if (this.#overdrawn !== undefined || grant.bytes === 0) return false;
+    if (this.#shared?.claimOverdraft() === false) return false;
     this.#overdrawn = grant;
     return true;
   }
@@ -175,6 +202,24 @@ export class ByteBudget {
     grant.bytes = bytes;
     if (this.#isLarge(bytes)) this.#largeBytes += bytes;
     else this.#smallBytes += bytes;
+    this.#publish();
+  }
+
+  /** Tells the other threads what this one holds, and polls for their releases while requests wait here. */
+  #publish(): void {
+    if (this.#shared === undefined) return;
+    const { waiterCount } = this;
+    this.#shared.publish({
+      smallBytes: this.#smallBytes,
+      largeBytes: this.#largeBytes,
+      waiterCount,
+      largeWaiterCount: this.#largeLine.size,
+    });
+    if (waiterCount > 0) this.#poll ??= setInterval(() => this.#admitWaiters(), POLL_MS);
+    else if (this.#poll !== undefined) {
+      clearInterval(this.#poll);
+      this.#poll = undefined;
+    }
   }
 
   #wait(grant: Grant, bytes: number, line: Set<Waiter>): Promise<void> {
@@ -193,6 +238,7 @@ export class ByteBudget {
       grant.waiter = waiter;
       line.add(waiter);
       if (grant.bytes > 0) this.#holders.add(waiter);
+      this.#publish();
     });
   }
 }

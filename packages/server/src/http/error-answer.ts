@@ -90,7 +90,7 @@ export function codeAnswer(
 }
 
 /** True when the node must not go on: a broken invariant, or stored data that cannot be read. */
-function isFinal(error: Error): boolean {
+export function isFinal(error: Error): boolean {
   if (error instanceof StorageError) return error.code !== 'STORE_CLOSED';
   // Clients' bytes never go through the codecs of stored data.
   return error instanceof InvariantError || error instanceof CodecError;

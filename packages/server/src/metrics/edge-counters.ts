@@ -45,19 +45,19 @@ export class EdgeCounters {
     return this.#receiptErrors;
   }
 
-  /** Counts one refused receipt. */
-  countReceiptError(operation: ReceiptOperation, code: string): void {
+  /** Counts refused receipts. */
+  countReceiptError(operation: ReceiptOperation, code: string, count = 1): void {
     const codes = this.#receiptErrors[operation];
-    codes.set(code, (codes.get(code) ?? 0) + 1);
+    codes.set(code, (codes.get(code) ?? 0) + count);
   }
 
-  /** Counts one warning about input. */
-  countWarning(kind: WarningKind): void {
-    this.#warnings.set(kind, (this.#warnings.get(kind) ?? 0) + 1);
+  /** Counts warnings about input. */
+  countWarning(kind: WarningKind, count = 1): void {
+    this.#warnings.set(kind, (this.#warnings.get(kind) ?? 0) + count);
   }
 
-  /** Counts one refused request. */
-  countError(code: ErrorCode): void {
-    this.#errors.set(code, (this.#errors.get(code) ?? 0) + 1);
+  /** Counts refused requests. */
+  countError(code: ErrorCode, count = 1): void {
+    this.#errors.set(code, (this.#errors.get(code) ?? 0) + count);
   }
 }

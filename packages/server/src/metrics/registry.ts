@@ -15,13 +15,24 @@ import { addQueues } from './queues.ts';
 import { addQuotas } from './quotas.ts';
 import { addTimers } from './timers.ts';
 
+/** The worker threads of a node, and their push budgets together. */
+export interface WorkerGauges {
+  readonly listeningCount: number;
+  readonly restartCount: number;
+  readonly usedBytes: number;
+  readonly waiterCount: number;
+}
+
+const NO_WORKERS = { listeningCount: 0, restartCount: 0, usedBytes: 0, waiterCount: 0 };
+
 /** Builds a registry of its own for `edge`: two nodes in one process do not mix. */
-export function createRegistry(edge: Edge): Registry {
+export function createRegistry(edge: Edge, workers: WorkerGauges = NO_WORKERS): Registry {
   const registry = new Registry();
   addProcess(registry, edge);
   addRequests(registry, edge);
   addAccess(registry, edge.accessControl);
-  addAdmission(registry, edge);
+  addAdmission(registry, edge, workers);
+  addWorkers(registry, workers);
   addLog(registry, edge);
   addCheckpoints(registry, edge);
   addLogUpkeep(registry, edge.broker);
@@ -74,7 +85,16 @@ function addRequests(registry: Registry, { counters }: Edge): void {
   });
 }
 
-function addAdmission(registry: Registry, edge: Edge): void {
+function addWorkers(registry: Registry, workers: WorkerGauges): void {
+  gauge(registry, 'queen_http_workers', 'Worker threads that accept connections.', () => {
+    return workers.listeningCount;
+  });
+  counter(registry, 'queen_http_worker_restarts_total', 'Dead worker threads replaced.', () => {
+    return workers.restartCount;
+  });
+}
+
+function addAdmission(registry: Registry, edge: Edge, workers: WorkerGauges): void {
   const { pushBudget } = edge;
   labelledCounter(registry, 'queen_raft_admit_total', {
     help: 'Pushes that the memory budget admitted, delayed or refused.',
@@ -82,10 +102,10 @@ function addAdmission(registry: Registry, edge: Edge): void {
     values: () => Object.entries(pushBudget.counts),
   });
   gauge(registry, 'queen_raft_admit_bytes', 'Bytes of admitted pushes.', () => {
-    return pushBudget.usedBytes;
+    return pushBudget.usedBytes + workers.usedBytes;
   });
   gauge(registry, 'queen_raft_admit_waiting', 'Pushes waiting for admission.', () => {
-    return pushBudget.waiterCount;
+    return pushBudget.waiterCount + workers.waiterCount;
   });
 }
 

@@ -14,6 +14,8 @@ import { AccessControl } from '../auth/access-control.ts';
 import type { Config } from '../config/config.ts';
 import { DiskWatch } from '../disk/disk-watch.ts';
 import { createEdge } from '../edge.ts';
+import { EdgeThreads } from '../edge-threads/edge-threads.ts';
+import { canSharePort } from '../edge-threads/shared-port.ts';
 import { HTTP_LIMITS_DEFAULT, HttpServer } from '../http-server.ts';
 import { EdgeCounters } from '../metrics/edge-counters.ts';
 import { addClusterVersion } from '../metrics/cluster-version.ts';
@@ -39,6 +41,9 @@ const CLOSE_GRACE_MS = 8_500;
 /** How long a member that stops waits for requests that other members answer. */
 const DRAIN_MS = 4_000;
 
+/** Descriptors of a worker thread's event loop and listener. */
+const FILES_PER_WORKER = 8;
+
 /** Least time between two warnings about refused connections. */
 const REFUSED_WARNING_MS = 60_000;
 
@@ -50,8 +55,8 @@ export interface NodeOptions {
   /** Gives up a start that is not done yet: a node may wait for its cluster for ever. */
   readonly signal?: AbortSignal;
   /**
-   * True in someone else's process. The node then replaces no global, installs no collectors of
-   * process metrics (they cannot be removed), and passes exceptions of its timers to `onFailure`.
+   * True in someone else's process. The node then replaces no global, starts no thread, installs no
+   * collectors of process metrics (they cannot be removed), and passes exceptions of its timers to `onFailure`.
    */
   readonly isEmbedded?: boolean;
 }
@@ -84,12 +89,13 @@ export async function startNode(
   refuseWrongClock(Date.now());
   const accessControl = new AccessControl(config, SYSTEM_CLOCK, log);
   const fileLimit = readFileLimit();
-  const limits = fitToFileLimit(HTTP_LIMITS_DEFAULT, fileLimit);
-  const server = new HttpServer(
-    createLoadingApp({ log, crash, counters: new EdgeCounters() }, accessControl).fetch,
-    limits,
-    !isEmbedded,
-  );
+  const workerCount = isEmbedded ? 0 : await usableWorkerCount(config, log);
+  const limits = fitToFileLimit(HTTP_LIMITS_DEFAULT, fileLimit - workerCount * FILES_PER_WORKER);
+  const { fetch } = createLoadingApp({ log, crash, counters: new EdgeCounters() }, accessControl);
+  const server =
+    workerCount === 0
+      ? new HttpServer(fetch, limits, !isEmbedded)
+      : new EdgeThreads(fetch, { config, workerCount, limits, log, crash });
   const tls = await openTls(config, log);
   try {
     const { port, bindAddress: host } = config;
@@ -105,9 +111,16 @@ export async function startNode(
   }
 }
 
+async function usableWorkerCount(config: Config, log: Logger): Promise<number> {
+  if (config.httpWorkers === 0 || (await canSharePort(config.bindAddress)))
+    return config.httpWorkers;
+  log.info('no HTTP worker threads: SO_REUSEPORT is not available for the client port');
+  return 0;
+}
+
 interface OpenOptions extends NodeOptions {
   readonly signal: AbortSignal;
-  readonly server: HttpServer;
+  readonly server: HttpServer | EdgeThreads;
   readonly tls: NodeTls;
   readonly accessControl: AccessControl;
   readonly address: AddressInfo;
@@ -159,6 +172,7 @@ async function serve(
   const { server, address, directory, disk, log, rng, signal, onFailure: crash } = parts;
   const { broker, admin } = member;
   const ephemeral = member.ephemeral.queues;
+  const workers = server instanceof EdgeThreads ? server : undefined;
   const edge = createEdge({
     broker,
     admin,
@@ -170,11 +184,12 @@ async function serve(
     log,
     crash,
     accessControl: parts.accessControl,
+    sharedBudgets: workers?.sharedBudgets,
     monitored: monitoredNode(config, member, parts),
   });
   const { recorder } = edge.monitor;
   const stop = (): Promise<void> => stopNode(config, member, parts).finally(() => recorder.stop());
-  const registry = createRegistry(edge);
+  const registry = createRegistry(edge, workers);
   addDisk(registry, disk);
   parts.tls.addMetrics(registry);
   addClusterVersion(registry, member.admin);
@@ -210,6 +225,7 @@ async function serve(
   const { keyId, readKeyIds } = edge.encryption;
   if (keyId !== undefined) log.info({ keyId, readKeyIds }, 'encryption at rest is enabled');
   server.serve(createApp(edge, registry).fetch);
+  workers?.attach(edge);
   recorder.start(parts.scheduler);
   const halt = (cause: unknown): Promise<void> =>
     haltNode(member, parts, cause).finally(() => recorder.stop());

@@ -1,0 +1,64 @@
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { BatchReader, BatchWriter } from './batch-codec.ts';
+
+function readAll(writer) {
+  const batch = writer.finish();
+  const reader = new BatchReader(structuredClone(batch, { transfer: [batch.buffer] }));
+  const values = [];
+  while (reader.hasNext) values.push(reader.next());
+  return values;
+}
+
+const { value: anyValue } = fc.letrec((tie) => ({
+  value: fc.oneof(
+    { depthSize: 'small' },
+    fc.constantFrom(undefined, null, true, false, '\ufeff\ud800', Infinity, 2 ** 53 - 1),
+    fc.integer(),
+    fc.double().filter((it) => !Object.is(it, -0)),
+    fc.string(),
+    fc.uint8Array().map((it) => it.subarray(1)),
+    fc.uint32Array(),
+    fc.float64Array(),
+    fc.array(tie('value'), { maxLength: 4 }),
+    fc.dictionary(fc.string(), tie('value'), { maxKeys: 4, noNullPrototype: true }),
+    fc.array(fc.tuple(fc.integer(), tie('value')), { maxLength: 4 }).map((it) => new Map(it)),
+  ),
+}));
+
+test('values arrive unchanged and in order, batch after batch', () => {
+  const writer = new BatchWriter();
+  fc.assert(
+    fc.property(fc.array(anyValue), fc.boolean(), (values, isLongLived) => {
+      for (const value of values) writer.add(value, isLongLived);
+      expect(readAll(writer)).toEqual(values);
+    }),
+    { seed: 1 },
+  );
+});
+
+test('a batch grows, and a field named __proto__ stays a field', () => {
+  const writer = new BatchWriter();
+  const long = Array.from({ length: 100_000 }, (_, i) => i);
+  writer.add(long);
+  writer.add(JSON.parse('{"__proto__":{"a":1}}'));
+  const [numbers, object] = readAll(writer);
+  expect(numbers.join()).toBe(long.join());
+  expect(JSON.stringify(object)).toBe('{"__proto__":{"a":1}}');
+});
+
+test('a long-lived value does not keep its batch alive', () => {
+  const writer = new BatchWriter();
+  writer.add({ key: new Uint8Array(8) }, true);
+  writer.add(new Uint8Array(1000));
+  const [{ key }, body] = readAll(writer);
+  expect(key.buffer.byteLength).toBe(8);
+  expect(body.buffer.byteLength).toBeGreaterThan(1008);
+});
+
+test.each([() => {}, 1n, new Set([1]), new Int16Array(1)])('refuses %s and adds nothing', (bad) => {
+  const writer = new BatchWriter();
+  expect(() => writer.add([Uint8Array.of(1), bad])).toThrow('another thread');
+  writer.add(Uint8Array.of(2));
+  expect(readAll(writer)).toEqual([Uint8Array.of(2)]);
+});

@@ -1,0 +1,255 @@
+// Packs the messages between two threads into one buffer that is transferred, not copied. It takes the same
+// values as peer calls do, and the receiver's typed arrays are views of the buffer (ADR 0040).
+//
+// The buffer holds the typed arrays, each aligned to 8 bytes, and then a tape of float64 pairs: a tag and its
+// operand. Strings travel beside it, each once.
+
+import { assert, InvariantError } from '@queen-ts/base';
+
+const TAG = {
+  UNDEFINED: 0,
+  NULL: 1,
+  BOOLEAN: 2,
+  /** Read back as a small integer, which V8 does not box. */
+  INTEGER: 3,
+  FLOAT: 4,
+  /** The operand is a position in `strings`. */
+  STRING: 5,
+  /** From here on the operand is the number of elements. */
+  ARRAY: 6,
+  OBJECT: 7,
+  MAP: 8,
+  BYTES: 9,
+  WORDS: 10,
+  FLOATS: 11,
+  /** The typed arrays of the next value get buffers of their own. */
+  DETACHED: 12,
+} as const;
+
+const ALIGNMENT = Float64Array.BYTES_PER_ELEMENT;
+const TAPE_LENGTH_MIN = 8192;
+
+type Column = Uint8Array | Uint32Array | Float64Array;
+
+/** What `postMessage` carries. */
+export interface Batch {
+  readonly buffer: ArrayBuffer;
+  /** Byte offset of the tape, which ends with the buffer. */
+  readonly tapeStart: number;
+  readonly strings: readonly string[];
+}
+
+/** Collects values. Their typed arrays are read by {@link finish}, and must not change before. */
+export class BatchWriter {
+  #tape = new Float64Array(TAPE_LENGTH_MIN);
+  #length = 0;
+  #columns: Column[] = [];
+  #columnBytes = 0;
+  #strings = new Map<string, number>();
+
+  get isEmpty(): boolean {
+    return this.#length === 0;
+  }
+
+  /** Bytes of the typed arrays so far. */
+  get columnBytes(): number {
+    return this.#columnBytes;
+  }
+
+  /**
+   * Adds a value, or throws InvariantError and adds nothing.
+   * @param isLongLived the receiver gets copies of its typed arrays, since a view keeps the whole batch alive.
+   */
+  add(value: unknown, isLongLived = false): void {
+    const length = this.#length;
+    const columnCount = this.#columns.length;
+    const columnBytes = this.#columnBytes;
+    try {
+      if (isLongLived) this.#put(TAG.DETACHED, 0);
+      this.#write(value);
+    } catch (error) {
+      this.#length = length;
+      this.#columns.length = columnCount;
+      this.#columnBytes = columnBytes;
+      throw error;
+    }
+  }
+
+  /** Returns the batch, and starts an empty one. */
+  finish(): Batch {
+    const tapeStart = this.#columnBytes;
+    const { buffer } = Buffer.allocUnsafeSlow(tapeStart + this.#length * ALIGNMENT);
+    const bytes = new Uint8Array(buffer);
+    const words = new Uint32Array(buffer);
+    const floats = new Float64Array(buffer);
+    let at = 0;
+    for (const column of this.#columns) {
+      if (column instanceof Uint8Array) bytes.set(column, at);
+      else if (column instanceof Uint32Array) words.set(column, at / 4);
+      else floats.set(column, at / 8);
+      at += aligned(column.byteLength);
+    }
+    floats.set(this.#tape.subarray(0, this.#length), tapeStart / ALIGNMENT);
+    const strings = [...this.#strings.keys()];
+    if (this.#length > 16 * TAPE_LENGTH_MIN) this.#tape = new Float64Array(TAPE_LENGTH_MIN);
+    this.#length = 0;
+    this.#columns = [];
+    this.#columnBytes = 0;
+    this.#strings = new Map();
+    return { buffer, tapeStart, strings };
+  }
+
+  #write(value: unknown): void {
+    if (typeof value === 'number')
+      this.#put((value | 0) === value ? TAG.INTEGER : TAG.FLOAT, value);
+    else if (typeof value === 'string') this.#writeString(value);
+    else if (typeof value === 'boolean') this.#put(TAG.BOOLEAN, value ? 1 : 0);
+    else if (value === undefined) this.#put(TAG.UNDEFINED, 0);
+    else if (value === null) this.#put(TAG.NULL, 0);
+    else if (typeof value === 'object') this.#writeObject(value);
+    else throw new InvariantError(`a ${typeof value} cannot be sent to another thread`);
+  }
+
+  #writeString(text: string): void {
+    let position = this.#strings.get(text);
+    if (position === undefined) {
+      position = this.#strings.size;
+      this.#strings.set(text, position);
+    }
+    this.#put(TAG.STRING, position);
+  }
+
+  #writeObject(value: object): void {
+    if (Array.isArray(value)) {
+      this.#put(TAG.ARRAY, value.length);
+      for (const item of value) this.#write(item);
+    } else if (ArrayBuffer.isView(value)) {
+      const column = value as Column;
+      this.#put(tagOf(column), column.length);
+      this.#columns.push(column);
+      this.#columnBytes += aligned(column.byteLength);
+    } else if (value instanceof Map) {
+      this.#put(TAG.MAP, value.size);
+      for (const [key, item] of value) {
+        this.#write(key);
+        this.#write(item);
+      }
+    } else {
+      assert(!(Symbol.iterator in value), 'only arrays and maps can be sent to another thread');
+      const names = Object.keys(value);
+      this.#put(TAG.OBJECT, names.length);
+      for (const name of names) {
+        this.#writeString(name);
+        this.#write((value as Record<string, unknown>)[name]);
+      }
+    }
+  }
+
+  #put(tag: number, operand: number): void {
+    if (this.#length === this.#tape.length) {
+      const tape = new Float64Array(2 * this.#length);
+      tape.set(this.#tape);
+      this.#tape = tape;
+    }
+    this.#tape[this.#length] = tag;
+    this.#tape[this.#length + 1] = operand;
+    this.#length += 2;
+  }
+}
+
+/** Reads the values of a batch in order. */
+export class BatchReader {
+  readonly #buffer: ArrayBuffer;
+  readonly #strings: readonly string[];
+  readonly #tape: Float64Array;
+  #position = 0;
+  #columnStart = 0;
+  #isDetaching = false;
+
+  constructor({ buffer, tapeStart, strings }: Batch) {
+    this.#buffer = buffer;
+    this.#strings = strings;
+    this.#tape = new Float64Array(buffer, tapeStart);
+  }
+
+  get hasNext(): boolean {
+    return this.#position < this.#tape.length;
+  }
+
+  next(): unknown {
+    const tag = this.#tape[this.#position]! | 0;
+    const operand = this.#tape[this.#position + 1]!;
+    this.#position += 2;
+    switch (tag) {
+      case TAG.INTEGER:
+        return operand | 0;
+      case TAG.STRING:
+        return this.#strings[operand | 0];
+      case TAG.FLOAT:
+        return operand;
+      case TAG.OBJECT:
+        return this.#readObject(operand | 0);
+      case TAG.ARRAY:
+        return this.#readArray(operand | 0);
+      case TAG.BYTES:
+        return this.#take(new Uint8Array(this.#buffer, this.#columnStart, operand));
+      case TAG.WORDS:
+        return this.#take(new Uint32Array(this.#buffer, this.#columnStart, operand));
+      case TAG.FLOATS:
+        return this.#take(new Float64Array(this.#buffer, this.#columnStart, operand));
+      case TAG.UNDEFINED:
+        return undefined;
+      case TAG.NULL:
+        return null;
+      case TAG.BOOLEAN:
+        return operand === 1;
+      case TAG.MAP:
+        return new Map(Array.from({ length: operand }, () => [this.next(), this.next()]));
+      case TAG.DETACHED:
+        return this.#readDetached();
+      default:
+        throw new InvariantError(`a batch has the unknown tag ${tag}`);
+    }
+  }
+
+  #readArray(length: number): unknown[] {
+    const items: unknown[] = [];
+    for (let i = 0; i < length; i += 1) items.push(this.next());
+    return items;
+  }
+
+  #readObject(size: number): object {
+    let object: Record<string, unknown> = {};
+    for (let i = 0; i < size; i += 1) {
+      const name = this.#strings[this.#tape[this.#position + 1]! | 0]!;
+      this.#position += 2;
+      // An assignment would set the prototype.
+      if (name === '__proto__') object = { ...object, [name]: this.next() };
+      else object[name] = this.next();
+    }
+    return object;
+  }
+
+  #readDetached(): unknown {
+    this.#isDetaching = true;
+    const value = this.next();
+    this.#isDetaching = false;
+    return value;
+  }
+
+  #take(column: Column): Column {
+    this.#columnStart += aligned(column.byteLength);
+    return this.#isDetaching ? column.slice() : column;
+  }
+}
+
+function tagOf(column: Column): number {
+  if (column instanceof Uint8Array) return TAG.BYTES;
+  if (column instanceof Uint32Array) return TAG.WORDS;
+  assert(column instanceof Float64Array, 'this typed array cannot be sent to another thread');
+  return TAG.FLOATS;
+}
+
+function aligned(size: number): number {
+  return Math.ceil(size / ALIGNMENT) * ALIGNMENT;
+}

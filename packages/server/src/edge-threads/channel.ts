@@ -1,0 +1,66 @@
+// One end of the link between the core thread and a worker. Messages keep their order, and those of one
+// turn of the event loop travel as one batch. What is in flight is bounded by the budgets of its requests.
+
+import type { MessagePort } from 'node:worker_threads';
+import { BatchReader, BatchWriter } from './batch-codec.ts';
+import type { Batch } from './batch-codec.ts';
+
+/** A batch of this size leaves at once: its slowest request keeps all of it in memory. */
+const BATCH_BYTES_MAX = 256 * 1024;
+
+/** A `Worker`, or its `parentPort`. */
+interface Port extends Pick<MessagePort, 'postMessage'> {
+  on(event: 'message', listener: (batch: Batch) => void): unknown;
+}
+
+/** The sending side of a {@link Channel}. */
+export interface Sender<Message> {
+  /**
+   * Typed arrays in `message` must not change afterwards.
+   * @param isLongLived true if the receiver may keep them for long.
+   */
+  send(message: Message, isLongLived?: boolean): void;
+}
+
+/** How a channel is driven. */
+export interface ChannelOptions<In> {
+  readonly receive: (message: In) => void;
+  /** Runs `flush` once the messages of this turn have been added. */
+  readonly defer: (flush: () => void) => void;
+}
+
+/** Sends `Out` and receives `In`. */
+export class Channel<Out, In> implements Sender<Out> {
+  readonly #port: Port;
+  readonly #defer: ChannelOptions<In>['defer'];
+  readonly #writer = new BatchWriter();
+  #isFlushDeferred = false;
+
+  constructor(port: Port, { receive, defer }: ChannelOptions<In>) {
+    this.#port = port;
+    this.#defer = defer;
+    port.on('message', (batch) => {
+      const reader = new BatchReader(batch);
+      while (reader.hasNext) receive(reader.next() as In);
+    });
+  }
+
+  send(message: Out, isLongLived = false): void {
+    this.#writer.add(message, isLongLived);
+    if (this.#writer.columnBytes >= BATCH_BYTES_MAX) this.flush();
+    else if (!this.#isFlushDeferred) {
+      this.#isFlushDeferred = true;
+      this.#defer(() => {
+        this.#isFlushDeferred = false;
+        this.flush();
+      });
+    }
+  }
+
+  /** Sends what has been added, now. */
+  flush(): void {
+    if (this.#writer.isEmpty) return;
+    const batch = this.#writer.finish();
+    this.#port.postMessage(batch, [batch.buffer]);
+  }
+}

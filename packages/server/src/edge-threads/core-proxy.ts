@@ -1,0 +1,131 @@
+// Passes a request from a worker to the core thread's HTTP server, as a reverse proxy does. Bodies stream in
+// both directions, and a disconnect on either side reaches the other, so the routes behave as on a socket.
+
+import { request } from 'node:http';
+import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { Duplex } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { acceptBody } from '../http/body.ts';
+import type { Sides } from '../http/detach.ts';
+import { hasLargeUnreadBody, refuseUnread } from '../http/unread-body.ts';
+import type { Tunnels } from './tunnel.ts';
+
+/** Idle tunnels that are kept for later requests. */
+const IDLE_TUNNELS_MAX = 256;
+
+/** Headers about one connection. A request keeps its `Transfer-Encoding`, which Node's client applies again. */
+const REQUEST_HOP_HEADERS = /^(connection|keep-alive)$/i;
+const RESPONSE_HOP_HEADERS = /^(connection|keep-alive|transfer-encoding)$/i;
+
+/** The reverse proxy of one worker. */
+export class CoreProxy {
+  readonly #tunnels: Tunnels;
+  readonly #idle: Duplex[] = [];
+
+  constructor(tunnels: Tunnels) {
+    this.#tunnels = tunnels;
+  }
+
+  /** Sends the request on, and writes the core thread's response to `outgoing`. */
+  pass(sides: Sides): void {
+    const { incoming, outgoing } = sides;
+    const upstream = request({
+      method: incoming.method,
+      path: incoming.url,
+      headers: requestHeaders(incoming),
+      createConnection: () => this.#takeTunnel(),
+    });
+    // Without an agent, Node's client would close the connection after one response.
+    upstream.shouldKeepAlive = true;
+    let isRelayed = false;
+    const abandon = (): void => {
+      incoming.unpipe(upstream).resume();
+      upstream.destroy();
+    };
+    // A pipelined response that waits for its turn gets no `close`, but its connection does.
+    const closing = outgoing.socket === null ? incoming.socket.setMaxListeners(0) : outgoing;
+    closing.once('close', abandon);
+    upstream.on('continue', () => acceptBody(sides));
+    upstream.on('error', () => {
+      if (!isRelayed) outgoing.destroy();
+    });
+    upstream.on('response', (response) => {
+      relay(response, sides).then(
+        () => {
+          isRelayed = true;
+          closing.off('close', abandon);
+          if (!upstream.writableEnded) abandon();
+        },
+        () => outgoing.destroy(),
+      );
+    });
+    sendBody(incoming, upstream);
+  }
+
+  #takeTunnel(): Duplex {
+    for (let idle = this.#idle.pop(); idle !== undefined; idle = this.#idle.pop()) {
+      if (idle.readable && idle.writable) return idle;
+    }
+    const tunnel = this.#tunnels.connect();
+    // Node's client emits this once request and response are complete.
+    return tunnel.on('free', () => {
+      if (this.#idle.length < IDLE_TUNNELS_MAX) this.#idle.push(tunnel);
+      else tunnel.destroy();
+    });
+  }
+}
+
+function hasBody({ headers }: IncomingMessage): boolean {
+  return headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
+}
+
+function requestHeaders(incoming: IncomingMessage): string[] {
+  const headers = without(REQUEST_HOP_HEADERS, incoming.rawHeaders);
+  headers.push('Connection', 'keep-alive');
+  if (!hasBody(incoming)) headers.push('Content-Length', '0');
+  return headers;
+}
+
+function sendBody(incoming: IncomingMessage, upstream: ClientRequest): void {
+  if (!hasBody(incoming)) {
+    upstream.end();
+    return;
+  }
+  // The route may refuse the request before any of its body has arrived.
+  upstream.flushHeaders();
+  incoming.pipe(upstream);
+}
+
+/** Resolves when all of the response has been handed to `outgoing`; rejects if it is cut short. */
+async function relay(response: IncomingMessage, sides: Sides): Promise<void> {
+  const { incoming, outgoing } = sides;
+  const status = response.statusCode!;
+  const headers = without(RESPONSE_HOP_HEADERS, response.rawHeaders);
+  if (response.headers.connection === 'close' && hasLargeUnreadBody(incoming)) {
+    const body = await buffer(response);
+    incoming.unpipe();
+    // The rest may have arrived meanwhile.
+    if (incoming.complete) outgoing.writeHead(status, headers).end(body);
+    else refuseUnread(sides, { status, headers: recordOf(headers), body });
+    return;
+  }
+  outgoing.writeHead(status, headers);
+  await new Promise((resolve, reject) => {
+    response.on('end', resolve).on('error', reject).pipe(outgoing);
+  });
+}
+
+/** Filters a list in which names and values alternate. */
+function without(names: RegExp, headers: readonly string[]): string[] {
+  const kept: string[] = [];
+  for (let i = 0; i < headers.length; i += 2) {
+    if (!names.test(headers[i]!)) kept.push(headers[i]!, headers[i + 1]!);
+  }
+  return kept;
+}
+
+function recordOf(headers: readonly string[]): Record<string, string> {
+  const record: Record<string, string> = {};
+  for (let i = 0; i < headers.length; i += 2) record[headers[i]!] = headers[i + 1]!;
+  return record;
+}

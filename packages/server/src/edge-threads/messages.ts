@@ -1,0 +1,98 @@
+// What the core thread and a worker send each other. Both run the same build, so nothing here has a version.
+
+import type { TlsCredentials, WriteCommand } from '@queen-ts/cluster';
+import type { ErrorCode, Id128, PopCommand, ReceiptKey, RequestId } from '@queen-ts/protocol';
+import type { Config } from '../config/config.ts';
+import type { SharedBudgets } from '../edge.ts';
+import { SharedUsage } from '../http/shared-usage.ts';
+import type { HttpLimits } from '../http-server.ts';
+import { SYSTEM_CLOCK } from '../process/system.ts';
+import type { PayloadPiece } from './claimed-payloads.ts';
+import type { ThreadReport } from './thread-counters.ts';
+import type { TunnelMessage } from './tunnel.ts';
+
+/** Zero of this thread's monotonic clock on the clock of the process, which deadlines in calls use. */
+export const THREAD_ORIGIN_US =
+  Number(process.hrtime.bigint() / 1000n) - SYSTEM_CLOCK.monotonicUs();
+
+/** The `workerData` of a worker. */
+export interface WorkerSettings {
+  readonly config: Config;
+  /** Its own share of the connection limits. */
+  readonly limits: HttpLimits;
+  readonly workerCount: number;
+  readonly budgets: Readonly<Record<keyof SharedBudgets, SharedArrayBuffer>>;
+  /** From 1; the core thread is 0. A replacement takes the number of the dead worker. */
+  readonly thread: number;
+}
+
+/** The budgets as the given thread sees them. */
+export function budgetsOf({
+  budgets,
+  thread,
+}: Pick<WorkerSettings, 'budgets' | 'thread'>): SharedBudgets {
+  return {
+    push: new SharedUsage(budgets.push, thread),
+    control: new SharedUsage(budgets.control, thread),
+  };
+}
+
+/** The replicated state that a worker's routes look at. */
+export interface ClusterFacts {
+  readonly hashKey: Uint32Array;
+  readonly receiptKeys: readonly ReceiptKey[];
+  readonly clusterVersion: number;
+}
+
+/** A BrokerError as plain data. */
+export interface CallError {
+  readonly code: ErrorCode;
+  readonly message: string;
+  readonly details?: Readonly<Record<string, unknown>> | undefined;
+  readonly retryAfterSeconds?: number | undefined;
+}
+
+interface Call {
+  readonly id: number;
+  readonly deadlineUs: number;
+  readonly requestId?: RequestId | undefined;
+}
+
+/** A worker's use of the broker. Each {@link Call} gets one {@link BrokerReply}, also after `cancel`. */
+export type BrokerCall =
+  | (Call & { readonly kind: 'submit'; readonly command: WriteCommand })
+  | (Call & { readonly kind: 'pop'; readonly command: PopCommand; readonly wait: boolean })
+  | (Call & { readonly kind: 'readReceiptKeys' })
+  | { readonly kind: 'cancel'; readonly id: number }
+  | { readonly kind: 'release'; readonly leaseId: Id128 };
+
+/** The result of a call. */
+export type BrokerReply =
+  | {
+      readonly kind: 'result';
+      readonly id: number;
+      readonly value: unknown;
+      /** Of a pop that claimed something. */
+      readonly payloads?: readonly PayloadPiece[];
+    }
+  | { readonly kind: 'error'; readonly id: number; readonly error: CallError };
+
+/** From a worker to the core thread. */
+export type ToCore =
+  | BrokerCall
+  | TunnelMessage
+  | { readonly kind: 'loaded' | 'listening' | 'closed' | 'connectionRefused' }
+  | { readonly kind: 'report'; readonly report: ThreadReport; readonly isRequested: boolean }
+  | { readonly kind: 'log'; readonly line: string }
+  | { readonly kind: 'fatal'; readonly message: string; readonly stack: string | undefined };
+
+/** From the core thread to a worker. */
+export type ToWorker =
+  | BrokerReply
+  | TunnelMessage
+  | { readonly kind: 'credentials'; readonly credentials: TlsCredentials }
+  | { readonly kind: 'listen'; readonly host: string; readonly port: number }
+  /** The first one means that the node serves. */
+  | { readonly kind: 'facts'; readonly facts: ClusterFacts }
+  | { readonly kind: 'requestReport' }
+  | { readonly kind: 'close'; readonly graceMs: number };

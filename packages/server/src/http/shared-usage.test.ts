@@ -1,0 +1,56 @@
+import { expect, test } from 'vitest';
+import { ByteBudget } from './byte-budget.ts';
+import { SharedUsage } from './shared-usage.ts';
+
+const KIB = 1024;
+
+function twoThreads() {
+  const memory = SharedUsage.allocate(2);
+  const usages = [0, 1].map((thread) => new SharedUsage(memory, thread));
+  const [a, b] = usages.map(
+    (shared) => new ByteBudget({ bytesMax: 80 * KIB, holdMs: 50_000, shared }),
+  );
+  return { a, b, usages };
+}
+
+/** Takes the whole budget in small grants. */
+function fill(budget) {
+  const grants = Array.from({ length: 10 }, () => budget.open());
+  for (const grant of grants) expect(grant.widen(8 * KIB)).toBeUndefined();
+  return grants;
+}
+
+test('one thread may take all of a budget, but cannot starve another', async () => {
+  const { a, b } = twoThreads();
+  const grants = fill(a);
+  const admitted = b.open().widen(8 * KIB);
+  const local = a.open();
+  void local.widen(8 * KIB);
+  grants[0].release();
+  expect([a.waiterCount, b.waiterCount]).toEqual([1, 1]);
+  await admitted;
+  expect(a.usedBytes + b.usedBytes).toBe(80 * KIB);
+  local.release();
+});
+
+test('only one request of all threads goes beyond the budget', async () => {
+  const { a, b } = twoThreads();
+  const [first, second] = [a.open(), b.open()];
+  for (const grant of [first, second]) expect(grant.widen(KIB)).toBeUndefined();
+  expect(first.widen(200 * KIB)).toBeUndefined();
+  const admitted = second.widen(200 * KIB);
+  expect(b.waiterCount).toBe(1);
+  first.release();
+  await admitted;
+  expect(b.usedBytes).toBe(200 * KIB);
+});
+
+test('what a dead thread held is free again', async () => {
+  const { a, b, usages } = twoThreads();
+  void fill(a)[0].widen(200 * KIB);
+  const admitted = b.open().widen(KIB);
+  expect(b.waiterCount).toBe(1);
+  usages[0].clear();
+  await admitted;
+  expect(usages[1].claimOverdraft()).toBe(true);
+});

@@ -1,0 +1,201 @@
+// A node with two HTTP worker threads: the wire contract, and everything that has to cross threads.
+
+import { SeededRng } from '@queen-ts/base';
+import { reservePort, TestAuthority } from '@queen-ts/base/testing';
+import { once } from 'node:events';
+import { rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { connect } from 'node:tls';
+import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { killWorker } from '../cluster/chaos/meddling-faults.ts';
+import { MemberProcess } from '../cluster/harness/member-process.ts';
+import { AnswerChecker } from '../conformance/answer-checker.ts';
+import { runSuite } from '../conformance/run-suite.ts';
+import { SECTIONS } from '../conformance/sections/index.ts';
+import { makeDataDir, runToExit } from '../support/broker-process.ts';
+import { eventually } from '../support/eventually.ts';
+import { HttpClient } from '../support/http-client.ts';
+import { PushJournal } from '../support/push-journal.ts';
+import { pushUntilUnanswered, readEverything } from '../support/push-load.ts';
+import { RawConnection } from '../support/raw-connection.ts';
+import { metric } from '../upgrade/metric.ts';
+
+const environment = { QUEEN_HTTP_WORKERS: '2', QUEEN_ENCRYPTION_KEY: '5a'.repeat(32) };
+
+/** The kernel picks the worker. So many connections miss one of two once in 2^31 runs. */
+const CONNECTIONS = 32;
+
+let node;
+
+beforeAll(async () => {
+  node = new MemberProcess({ id: 1, httpPort: await reservePort(), environment });
+  await node.start();
+  await node.healthy();
+});
+
+afterAll(() => node.dispose());
+
+afterEach(({ task }) => {
+  if (task.result?.state === 'fail') process.stderr.write(node.log.slice(-3000));
+});
+
+function onEveryWorker(use) {
+  const clients = Array.from({ length: CONNECTIONS }, () => new HttpClient(node.url));
+  onTestFinished(() => clients.forEach((client) => client.close()));
+  return Promise.all(clients.map(use));
+}
+
+async function restart(overrides) {
+  await node.kill();
+  await node.spawn(overrides);
+}
+
+async function temporaryDirectory() {
+  const path = await makeDataDir();
+  onTestFinished(() => rm(path, { recursive: true, force: true }));
+  return path;
+}
+
+test('keeps every rule of the wire contract', async () => {
+  const checker = new AnswerChecker();
+  const findings = (await runSuite(node.url, SECTIONS, checker)).flatMap((it) => it.findings);
+  const broken = findings.filter(({ verdict }) => verdict === 'broken');
+  expect(broken.map(({ rule, error }) => `${rule.sentence}: ${String(error)}`)).toEqual([]);
+  expect([...checker.violations]).toEqual([]);
+  expect(findings.length).toBeGreaterThan(500);
+  expect(await metric(node, 'queen_http_workers')).toBe(2);
+  expect(await metric(node, 'queen_http_worker_restarts_total')).toBe(0);
+});
+
+test('a scrape shows what every worker has counted', async () => {
+  const series = [
+    'queen_process_push_messages_total',
+    'queen_raft_admit_total{outcome="admitted"}',
+  ];
+  const read = () => Promise.all(series.map((name) => metric(node, name)));
+  const before = await read();
+  await onEveryWorker((client) => client.push([{ queue: 'counted', payload: 1 }]));
+  expect(await read()).toEqual(before.map((count) => count + CONNECTIONS));
+});
+
+test('long polls wake across threads, and end when their clients leave', async () => {
+  const leaving = new AbortController();
+  const query = { wait: true, timeout: 25_000 };
+  const left = onEveryWorker((client) =>
+    client.popRaw('queue/polled', query, leaving.signal).catch(() => {}),
+  );
+  await node.client.parked(CONNECTIONS);
+  leaving.abort();
+  await left;
+  await node.client.parked(0);
+
+  const batches = onEveryWorker((client) => client.pop('polled', query));
+  await node.client.parked(CONNECTIONS);
+  const partitions = Array.from({ length: CONNECTIONS }, (_, i) => `p${i}`);
+  await node.client.push(
+    partitions.map((partition) => ({ queue: 'polled', partition, payload: 1 })),
+  );
+  expect(new Set((await batches).map((it) => it.partition))).toEqual(new Set(partitions));
+});
+
+test('the claim of a client that left is released, and the attempt does not count', async () => {
+  // More than the socket buffers take, so the response cannot be written completely.
+  await node.client.push([{ queue: 'left', payload: 'x'.repeat(16_000_000) }]);
+  const connection = await RawConnection.open(node.url);
+  connection.send('GET /api/v1/pop/queue/left HTTP/1.1\r\nHost: localhost\r\n\r\n');
+  await connection.firstByte();
+  connection.reset();
+  const batch = await eventually('the message again', () => node.client.pop('left'), 25_000);
+  expect(batch.messages[0].deliveryAttempt).toBe(1);
+});
+
+test('a killed worker is replaced, its long polls end, and nothing acknowledged is lost', async () => {
+  const journal = new PushJournal();
+  const leaving = new AbortController();
+  let lostPolls = 0;
+  const polls = onEveryWorker((client) =>
+    client.popRaw('queue/idle', { wait: true, timeout: 600_000 }, leaving.signal).catch(() => {
+      lostPolls += 1;
+    }),
+  );
+  await node.client.parked(CONNECTIONS);
+  const clients = [];
+  const loads = onEveryWorker((client, i) => {
+    clients.push(client);
+    const sizes = { batchMessagesMax: 3, payloadCharactersMax: 100 };
+    const load = { client, journal, rng: new SeededRng(i), queue: 'killed', name: `c${i}` };
+    return pushUntilUnanswered({ ...load, ...sizes });
+  });
+  await eventually('some pushes', () => journal.answeredBatches > 4 * CONNECTIONS);
+  await killWorker(node);
+  expect(journal.batchesInDoubt).toBeGreaterThan(0);
+  expect(lostPolls).toBeGreaterThan(0);
+  await node.client.parked(CONNECTIONS - lostPolls);
+
+  leaving.abort();
+  await eventually('the end of the pushes', () => {
+    for (const client of clients) client.close();
+    return journal.batchesInDoubt === CONNECTIONS;
+  });
+  await Promise.all([polls, loads]);
+  await journal.resolveDoubts(node.client);
+  journal.verify(await readEverything(node.client, 'killed', 'audit'));
+  expect(node.log).toContain('an HTTP worker thread died');
+});
+
+test('a second node does not share the port', async () => {
+  const settings = { PORT: new URL(node.url).port, QUEEN_RAFT_DIR: await temporaryDirectory() };
+  const { code, stderr } = await runToExit({ ...environment, ...settings });
+  expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining('in use') });
+});
+
+test('a graceful shutdown responds to the long polls of every worker', async () => {
+  const batches = onEveryWorker((client) => client.pop('idle', { wait: true, timeout: 600_000 }));
+  await node.client.parked(CONNECTIONS);
+  expect(await node.terminate()).toMatchObject({ code: 0 });
+  expect(await batches).toEqual(Array.from({ length: CONNECTIONS }));
+});
+
+test('all threads share one memory budget', async () => {
+  await restart({ QUEEN_RAFT_ADMIT_MAX_MB: '1', QUEEN_RAFT_ADMIT_HOLD_MS: '0' });
+  await node.healthy();
+  const holder = await RawConnection.open(node.url);
+  holder.send('POST /api/v1/push HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2000000\r\n\r\n');
+  holder.send(' '.repeat(1_500_000));
+  await eventually('a full budget', async () => {
+    return (await metric(node, 'queen_raft_admit_bytes')) === 1_500_000;
+  });
+  const body = { items: [{ queue: 'budget', payload: 1 }] };
+  const statuses = await onEveryWorker(async (it) => (await it.post('/api/v1/push', body)).status);
+  expect(new Set(statuses)).toEqual(new Set([429]));
+  expect((await node.client.post('/api/v1/ephemeral/push', body)).status).toBe(429);
+  holder.reset();
+  await eventually('an admitted push', () => node.client.push(body.items));
+});
+
+test('every worker serves a reloaded certificate', async () => {
+  const authority = new TestAuthority();
+  const directory = await temporaryDirectory();
+  const files = { QUEEN_TLS_CERT: join(directory, 'cert'), QUEEN_TLS_KEY: join(directory, 'key') };
+  const install = async () => {
+    const { cert, key } = authority.issue();
+    await writeFile(files.QUEEN_TLS_CERT, cert);
+    await writeFile(files.QUEEN_TLS_KEY, key);
+  };
+  const servedName = async () => {
+    const port = Number(new URL(node.url).port);
+    const socket = connect({ host: '127.0.0.1', port, ca: authority.cert });
+    await once(socket, 'secureConnect');
+    const name = socket.getPeerCertificate().subject.CN;
+    socket.destroy();
+    return name;
+  };
+  await install();
+  await restart(files);
+  const first = await eventually('the first certificate', servedName, 60_000);
+  await install();
+  const isReloaded = async () => {
+    return !(await Promise.all(Array.from({ length: CONNECTIONS }, servedName))).includes(first);
+  };
+  expect(await eventually('the second certificate', isReloaded, 60_000)).toBe(true);
+});
