@@ -23,7 +23,9 @@ import type { SharedUsage } from './http/shared-usage.ts';
 import { EdgeCounters } from './metrics/edge-counters.ts';
 import { Monitor } from './metrics/monitor.ts';
 import type { MonitoredNode } from './metrics/monitor.ts';
+import { NewestKeys } from './receipts/newest-keys.ts';
 import { Receipts } from './receipts/receipts.ts';
+import type { KeyReader } from './receipts/receipts.ts';
 
 /** Acks, lease extensions, configuration: small bodies, admitted apart from pushes. */
 const CONTROL_BYTES_MAX = 64 * 1024 * 1024;
@@ -55,14 +57,15 @@ export type EdgeConfig = Pick<
 /** One thread's views of the memory budgets that all threads of a node share. */
 export type SharedBudgets = Readonly<Record<'push' | 'control', SharedUsage>>;
 
-/** What an edge is built from. */
-export interface EdgeParts {
-  readonly broker: Broker;
-  /** Changes and views of the cluster. */
-  readonly admin: Pick<ClusterAdmin, keyof ClusterAdmin>;
-  readonly ephemeral: Pick<EphemeralQueues, keyof EphemeralQueues>;
-  /** Undefined for a node without a disk. */
-  readonly backups?: Pick<BackupSource, 'open'> | undefined;
+/** The part of the broker that every thread has: commands, but no reads of the state. */
+export type HotBroker = Pick<
+  Broker,
+  'submit' | 'pop' | 'release' | 'payloadsOf' | 'encrypts' | 'hashKey' | 'receiptKeys'
+>;
+
+/** What the edge of any thread is built from. */
+export interface HotEdgeParts {
+  readonly broker: HotBroker;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly config: EdgeConfig;
@@ -75,58 +78,93 @@ export interface EdgeParts {
   readonly popsMax?: number;
   /** Undefined for a node without worker threads. */
   readonly sharedBudgets?: SharedBudgets | undefined;
+}
+
+/** What the edge of the core thread is built from. */
+export interface EdgeParts extends HotEdgeParts {
+  readonly broker: Broker;
+  /** Changes and views of the cluster. */
+  readonly admin: Pick<ClusterAdmin, keyof ClusterAdmin>;
+  readonly ephemeral: Pick<EphemeralQueues, keyof EphemeralQueues>;
+  /** Undefined for a node without a disk. */
+  readonly backups?: Pick<BackupSource, 'open'> | undefined;
   /** What monitoring sees besides the replicated state. */
   readonly monitored?: MonitoredNode;
 }
 
-/** The edge of one node. `broker`, `ephemeral`, `encryption` and `receipts` are limited to `access`. */
-export interface Edge extends Omit<EdgeParts, 'ephemeral'> {
+/**
+ * What the hot routes (push, pop, ack, transaction) may use. A worker thread has exactly this.
+ * `broker`, `encryption` and `receipts` are limited to `access`.
+ */
+export interface HotEdge extends HotEdgeParts {
   /** Undefined for the default tenant without grants. */
   readonly access: Access | undefined;
-  readonly ephemeral: EphemeralAccess;
-  /** The ephemeral queues of all tenants: not for tenant-scoped routes. */
-  readonly allEphemeral: EdgeParts['ephemeral'];
   readonly ids: UuidMinter;
   readonly accessControl: AccessControl;
   readonly counters: EdgeCounters;
-  readonly monitor: Monitor;
   readonly encryption: Encryption;
   readonly receipts: Receipts;
   readonly pushBudget: ByteBudget;
   readonly controlBudget: ByteBudget;
-  /** Pops in progress, of durable and of ephemeral queues. */
+  /** Pops in progress, of durable queues. */
   readonly pops: LongAnswers;
-  readonly ephemeralPops: LongAnswers;
   /** For the body parsers, which are synchronous. */
   readonly scratch: { readonly push: PushItems; readonly ack: AckItems };
+}
+
+/** The edge of the core thread. `ephemeral` is limited to `access` too. */
+export interface Edge extends HotEdge, Omit<EdgeParts, keyof HotEdgeParts | 'ephemeral'> {
+  readonly broker: Broker;
+  readonly ephemeral: EphemeralAccess;
+  /** The ephemeral queues of all tenants: not for tenant-scoped routes. */
+  readonly allEphemeral: EdgeParts['ephemeral'];
+  readonly monitor: Monitor;
+  /** Pops in progress, of ephemeral queues. */
+  readonly ephemeralPops: LongAnswers;
   readonly startedUs: number;
 }
 
-/** Builds the edge. */
+/** How a thread learns the two facts about the cluster that the hot routes need besides their broker. */
+export interface ClusterSources {
+  readonly admin: { view(): { readonly clusterVersion: number } };
+  readonly newestKeys: KeyReader;
+}
+
+/** Builds the edge of the core thread. */
 export function createEdge(parts: EdgeParts): Edge {
-  const { admitBytesMax, admitHoldMs: holdMs } = parts.config;
-  const shared = parts.sharedBudgets;
-  const counters = new EdgeCounters();
+  const newestKeys = new NewestKeys(parts.broker, parts.clock);
+  const hot = createHotEdge(parts, { admin: parts.admin, newestKeys });
   return {
+    ...hot,
     ...parts,
-    access: undefined,
+    accessControl: hot.accessControl,
     allEphemeral: parts.ephemeral,
-    ids: new UuidMinter(parts.clock, parts.rng),
-    accessControl: parts.accessControl ?? new AccessControl(parts.config, parts.clock, parts.log),
-    counters,
-    monitor: new Monitor({ ...parts, ...parts.monitored, counters }),
-    encryption: new Encryption(parts, parts.config),
-    receipts: new Receipts(parts.broker, parts.clock),
-    pushBudget: new ByteBudget({ bytesMax: admitBytesMax, holdMs, shared: shared?.push }),
-    controlBudget: new ByteBudget({ bytesMax: CONTROL_BYTES_MAX, holdMs, shared: shared?.control }),
-    pops: new LongAnswers(parts.popsMax ?? POPS_MAX),
+    monitor: new Monitor({ ...parts, ...parts.monitored, counters: hot.counters }),
     ephemeralPops: new LongAnswers(parts.popsMax ?? POPS_MAX),
-    scratch: { push: new PushItems(), ack: new AckItems() },
     startedUs: parts.clock.monotonicUs(),
   };
 }
 
+/** Builds the edge of a worker thread. */
+export function createHotEdge(parts: HotEdgeParts, { admin, newestKeys }: ClusterSources): HotEdge {
+  const { broker, clock, config, sharedBudgets: shared } = parts;
+  const { admitBytesMax, admitHoldMs: holdMs } = config;
+  return {
+    ...parts,
+    access: undefined,
+    ids: new UuidMinter(clock, parts.rng),
+    accessControl: parts.accessControl ?? new AccessControl(config, clock, parts.log),
+    counters: new EdgeCounters(),
+    encryption: new Encryption({ broker, admin, clock }, config),
+    receipts: new Receipts({ broker, clock, newestKeys }),
+    pushBudget: new ByteBudget({ bytesMax: admitBytesMax, holdMs, shared: shared?.push }),
+    controlBudget: new ByteBudget({ bytesMax: CONTROL_BYTES_MAX, holdMs, shared: shared?.control }),
+    pops: new LongAnswers(parts.popsMax ?? POPS_MAX),
+    scratch: { push: new PushItems(), ack: new AckItems() },
+  };
+}
+
 /** The deadline of a request that has `timeoutMs` from now, in monotonic microseconds. */
-export function deadlineIn(edge: Edge, timeoutMs: number): number {
+export function deadlineIn(edge: HotEdge, timeoutMs: number): number {
   return edge.clock.monotonicUs() + timeoutMs * 1000;
 }

@@ -5,23 +5,30 @@ import type { Hono } from 'hono';
 import type { AccessControl } from '../auth/access-control.ts';
 import { principalOf, setPrincipal } from '../auth/principal.ts';
 import { withHeaderTenant } from '../auth/tenant-header.ts';
-import type { Edge } from '../edge.ts';
+import type { Edge, HotEdge } from '../edge.ts';
 import type { EdgeEnv } from '../http/exchange.ts';
 import { pathSegment, rawSegment } from '../http/target.ts';
 import { checkedHandler } from '../input/checked-handler.ts';
-import { scopedHandler } from '../tenancy/scoped-handler.ts';
-import type { AppContext, Handler, Route, RouteRecord } from './route.ts';
+import { scopedHandler, scopedHotHandler } from '../tenancy/scoped-handler.ts';
+import type { AppContext, Handler, HotRouteRecord, Route, RouteRecord } from './route.ts';
 import { methodNotAllowed, mountPathOf } from './unknown.ts';
 
 /** Creates the handlers of `records` for one node, each behind the checks of its input. */
 export function bindRoutes(records: readonly RouteRecord[], edge: Edge, app: AppContext): Route[] {
-  return records.map((record) => {
-    const handler = checkedHandler(record, edge, scopedHandler(record, edge, app));
-    if (edge.config.trustsTenantHeader !== true) return routeOf(record, handler);
-    return routeOf(record, (exchange) => {
-      setPrincipal(exchange, withHeaderTenant(exchange, principalOf(exchange)));
-      return handler(exchange);
-    });
+  return records.map((record) => checkedRoute(record, edge, scopedHandler(record, edge, app)));
+}
+
+/** As {@link bindRoutes}, in a worker thread. */
+export function bindHotRoutes(records: readonly HotRouteRecord[], edge: HotEdge): Route[] {
+  return records.map((record) => checkedRoute(record, edge, scopedHotHandler(record, edge)));
+}
+
+function checkedRoute(record: RouteRecord, edge: HotEdge, scoped: Handler): Route {
+  const handler = checkedHandler(record, edge, scoped);
+  if (edge.config.trustsTenantHeader !== true) return routeOf(record, handler);
+  return routeOf(record, (exchange) => {
+    setPrincipal(exchange, withHeaderTenant(exchange, principalOf(exchange)));
+    return handler(exchange);
   });
 }
 

@@ -2,7 +2,7 @@
 
 import type { Registry } from 'prom-client';
 import type { z } from 'zod';
-import type { Edge } from '../edge.ts';
+import type { Edge, HotEdge } from '../edge.ts';
 import type { Exchange } from '../http/exchange.ts';
 import type { InputRules } from '../input/rules.ts';
 import type { OpenApiDocument } from '../openapi/document-types.ts';
@@ -67,6 +67,17 @@ export interface NamedSchemas {
 export interface Feature {
   readonly routes: readonly RouteRecord[];
   readonly schemas: NamedSchemas;
+}
+
+/** A route that worker threads serve themselves. Its handler cannot reach what only the core thread has. */
+export interface HotRouteRecord extends RouteRecord {
+  readonly scope: 'tenant';
+  readonly handler: (edge: HotEdge) => Handler;
+}
+
+/** A feature of such routes. */
+export interface HotFeature extends Feature {
+  readonly routes: readonly HotRouteRecord[];
 }
 
 /** A route that is ready to be mounted. */

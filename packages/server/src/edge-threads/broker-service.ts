@@ -3,29 +3,31 @@
 
 import { unreachable } from '@queen-ts/base';
 import type { RequestOptions, WriteCommand } from '@queen-ts/cluster';
-import { readReceiptKeys } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Outcome } from '@queen-ts/protocol';
 import type { Edge } from '../edge.ts';
 import { ClientPresence } from '../http/delivery.ts';
 import { isFinal } from '../http/error-answer.ts';
+import { NewestKeys } from '../receipts/newest-keys.ts';
 import { ScopedBroker } from '../tenancy/scoped-broker.ts';
 import type { Sender } from './channel.ts';
 import { readClaimed } from './claimed-payloads.ts';
 import { THREAD_ORIGIN_US } from './messages.ts';
 import type { BrokerCall, BrokerReply, CallError } from './messages.ts';
 
-type ServiceParts = Pick<Edge, 'broker' | 'encryption' | 'counters' | 'log' | 'crash'>;
+type ServiceParts = Pick<Edge, 'broker' | 'clock' | 'encryption' | 'counters' | 'log' | 'crash'>;
 
 /** The counterpart of `RemoteBroker`. */
 export class BrokerService {
   readonly #edge: ServiceParts;
   readonly #worker: Sender<BrokerReply>;
   readonly #pops = new Map<number, ClientPresence>();
+  readonly #newestKeys: NewestKeys;
 
   constructor(edge: ServiceParts, worker: Sender<BrokerReply>) {
     this.#edge = edge;
     this.#worker = worker;
+    this.#newestKeys = new NewestKeys(edge.broker, edge.clock);
   }
 
   receive(call: BrokerCall): void {
@@ -39,10 +41,8 @@ export class BrokerService {
         return this.#pops.get(call.id)?.leave();
       case 'release':
         return broker.release(call.leaseId);
-      case 'readReceiptKeys': {
-        const options = { ...optionsOf(call), from: 'leader' } as const;
-        return this.#reply(call.id, broker.read(readReceiptKeys, options));
-      }
+      case 'readReceiptKeys':
+        return this.#reply(call.id, this.#newestKeys.read(optionsOf(call).deadlineUs));
       default:
         return unreachable(call);
     }

@@ -6,7 +6,7 @@ import { unreachable } from '@queen-ts/base';
 import type { TlsCredentials } from '@queen-ts/cluster';
 import { parentPort, workerData } from 'node:worker_threads';
 import { pino } from 'pino';
-import type { Edge } from '../edge.ts';
+import type { HotEdge } from '../edge.ts';
 import type { Sides } from '../http/detach.ts';
 import { HttpServer } from '../http-server.ts';
 import { Channel } from './channel.ts';
@@ -30,7 +30,7 @@ const log = pino(
   { write: (line) => core.send({ kind: 'log', line }) },
 );
 let tls: { current: TlsCredentials } | undefined;
-let serving: { readonly broker: RemoteBroker; readonly edge: Edge } | undefined;
+let serving: { readonly broker: RemoteBroker; readonly edge: HotEdge } | undefined;
 
 setInterval(() => report(false), REPORT_INTERVAL_MS);
 core.send({ kind: 'loaded' });

@@ -1,16 +1,7 @@
-// The Broker of a worker: every call goes to the core thread. It has what push, pop, ack and transaction
-// need; routes that read the state run on the core thread.
+// The broker of a worker: every call goes to the core thread.
 
-import { assert, InvariantError } from '@queen-ts/base';
-import type {
-  Broker,
-  PopOptions,
-  ReadOptions,
-  RequestOptions,
-  WriteCommand,
-} from '@queen-ts/cluster';
-import { readReceiptKeys } from '@queen-ts/engine';
-import type { EngineView, Read } from '@queen-ts/engine';
+import { assert } from '@queen-ts/base';
+import type { PopOptions, RequestOptions, WriteCommand } from '@queen-ts/cluster';
 import { BrokerError } from '@queen-ts/protocol';
 import type {
   Id128,
@@ -20,6 +11,7 @@ import type {
   PopOutcome,
   ReceiptKey,
 } from '@queen-ts/protocol';
+import type { HotBroker } from '../edge.ts';
 import type { Sender } from './channel.ts';
 import { ClaimedPayloads } from './claimed-payloads.ts';
 import { THREAD_ORIGIN_US } from './messages.ts';
@@ -27,13 +19,8 @@ import type { BrokerCall, BrokerReply, ClusterFacts } from './messages.ts';
 
 const NO_PAYLOADS = new ClaimedPayloads([]);
 
-/** Throws: a route that runs in workers has used `what`. */
-export function coreOnly(what: string): never {
-  throw new InvariantError(`${what} is available only on the core thread`);
-}
-
 /** The counterpart of `BrokerService`. */
-export class RemoteBroker implements Broker {
+export class RemoteBroker implements HotBroker {
   /** As the core thread sent them last. */
   facts: ClusterFacts;
   readonly #core: Sender<BrokerCall>;
@@ -81,9 +68,8 @@ export class RemoteBroker implements Broker {
     this.#core.send({ kind: 'release', leaseId });
   }
 
-  /** A function cannot be sent to another thread, so only the read of the receipt keys is known. */
-  read<T>(read: (view: EngineView) => Read<T>, { deadlineUs }: ReadOptions): Promise<T> {
-    if ((read as unknown) !== readReceiptKeys) coreOnly('reading the state');
+  /** The keys that the leader has now. */
+  readReceiptKeys(deadlineUs: number): Promise<readonly ReceiptKey[]> {
     const id = ++this.#lastId;
     this.#core.send({ kind: 'readReceiptKeys', id, deadlineUs: deadlineUs + THREAD_ORIGIN_US });
     return this.#replyTo(id);
@@ -96,22 +82,6 @@ export class RemoteBroker implements Broker {
 
   payloadsOf(outcome: PopOutcome): PayloadReader {
     return this.#payloads.get(outcome) ?? NO_PAYLOADS;
-  }
-
-  get payloads(): never {
-    return coreOnly('the log');
-  }
-
-  waitForAppends(): never {
-    return coreOnly('waiting for appends');
-  }
-
-  status(): never {
-    return coreOnly('the status');
-  }
-
-  stop(): never {
-    return coreOnly('stopping the broker');
   }
 
   /** Settles the call that `reply` belongs to. */

@@ -3,9 +3,9 @@
 
 import type { ErrorCode, WarningKind } from '@queen-ts/protocol';
 import type { RefusalReason } from '../auth/access-error.ts';
-import type { Edge } from '../edge.ts';
+import type { HotEdge } from '../edge.ts';
 
-type Counted = Pick<Edge, 'counters' | 'accessControl' | 'pushBudget'>;
+type Counted = Pick<HotEdge, 'counters' | 'accessControl' | 'pushBudget'>;
 type Totals = ReadonlyMap<string, number>;
 
 /** The state of one worker's counters and push budget. */

@@ -6,7 +6,7 @@ import type { EngineView, Read } from '@queen-ts/engine';
 import { BrokerError, DEFAULT_TENANT, nameBudgetError, QueryReader } from '@queen-ts/protocol';
 import type { OutcomeFor, Refused } from '@queen-ts/protocol';
 import { deadlineIn } from '../edge.ts';
-import type { Edge } from '../edge.ts';
+import type { Edge, HotEdge } from '../edge.ts';
 import type { Exchange } from './exchange.ts';
 import { parseQuery } from './query.ts';
 import { requestOptions } from './request-options.ts';
@@ -39,7 +39,7 @@ type ControlCommand = Exclude<WriteCommand, { kind: 'transaction' }>;
  * @param write the request that it comes from; `part` tells its commands apart if it has several.
  */
 export async function submitCommand<K extends ControlCommand['kind']>(
-  edge: Edge,
+  edge: HotEdge,
   write: Write & { readonly part?: string },
   command: ControlCommand & { readonly kind: K },
 ): Promise<OutcomeFor<K>> {
@@ -61,7 +61,7 @@ export function bodyHandler(
 
 /** Reads a body and gives its room back at once: for requests that may wait long afterwards. */
 export function takeBody<T>(
-  edge: Edge,
+  edge: HotEdge,
   exchange: Exchange,
   read: (body: Uint8Array) => T,
 ): Promise<T> {

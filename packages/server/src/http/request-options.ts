@@ -8,7 +8,7 @@ import { accessKey, BrokerError, clientRequestId } from '@queen-ts/protocol';
 import type { RequestId } from '@queen-ts/protocol';
 import { principalOf } from '../auth/principal.ts';
 import { deadlineIn } from '../edge.ts';
-import type { Edge } from '../edge.ts';
+import type { HotEdge } from '../edge.ts';
 import { requestHeader, socketSides } from './exchange.ts';
 import type { Exchange } from './exchange.ts';
 import { rawQuery } from './target.ts';
@@ -27,7 +27,7 @@ export interface Write {
  * @param write `part` tells the commands apart that one request sends.
  */
 export function requestOptions(
-  edge: Edge,
+  edge: HotEdge,
   write: Write & { readonly timeoutMs: number; readonly part?: string },
 ): RequestOptions {
   const { part = '', timeoutMs } = write;
@@ -38,7 +38,7 @@ export function requestOptions(
 
 /** How the commands of a write are named; undefined when it has no key. Throws as {@link requestOptions}. */
 export function requestIds(
-  edge: Edge,
+  edge: HotEdge,
   { exchange, body }: Write,
 ): ((part: string) => RequestId) | undefined {
   const key = keyOf(exchange);

@@ -4,7 +4,7 @@
 import { BrokerError, KnownFields, NAME_FIELDS, reviewBody } from '@queen-ts/protocol';
 import type { BodyShape, Warning } from '@queen-ts/protocol';
 import type { Handler, RouteRecord } from '../api/route.ts';
-import type { Edge } from '../edge.ts';
+import type { HotEdge } from '../edge.ts';
 import { takeBody } from '../http/control.ts';
 import { errorAnswer } from '../http/error-answer.ts';
 import { requestHeader } from '../http/exchange.ts';
@@ -24,7 +24,7 @@ const FORM_BYTES_MAX = 4096;
 const NO_FIELDS: BodyShape = { fields: new KnownFields(new Map(), false) };
 
 /** Wraps the handler of `record`. */
-export function checkedHandler(record: RouteRecord, edge: Edge, handler: Handler): Handler {
+export function checkedHandler(record: RouteRecord, edge: HotEdge, handler: Handler): Handler {
   if (!isChecked(record)) return handler;
   const checks = new RouteChecks(record, edge);
   const readsBody = checksUnusedBody(record);
@@ -40,7 +40,11 @@ export function checkedHandler(record: RouteRecord, edge: Edge, handler: Handler
 }
 
 /** With a socket, `warn` sets the header on Node's response. Without one, it is added here. */
-async function withoutSocket(edge: Edge, handler: Handler, exchange: Exchange): Promise<Response> {
+async function withoutSocket(
+  edge: HotEdge,
+  handler: Handler,
+  exchange: Exchange,
+): Promise<Response> {
   let response: Response;
   try {
     response = await handler(exchange);
@@ -66,7 +70,7 @@ class RouteChecks implements RouteInput {
   #cleanPath = '';
   #cleanQuery = '';
 
-  constructor(record: RouteRecord, edge: Edge) {
+  constructor(record: RouteRecord, edge: HotEdge) {
     this.counters = edge.counters;
     this.log = new WarningLog(edge, record.id);
     this.isStrict = edge.config.isStrict === true;

@@ -45,7 +45,8 @@ test('those who ask at once share a read, and the next one keeps its distance', 
 test('only a key that is newer than all known ones is asked for', async () => {
   const broker = brokerOfEngine();
   broker.receiptKeys = [key(7), key(6)];
-  const receipts = new Receipts(broker, { wallUs: () => 0, monotonicUs: () => 0 });
+  const clock = { wallUs: () => 0, monotonicUs: () => 0 };
+  const receipts = new Receipts({ broker, clock, newestKeys: new NewestKeys(broker, clock) });
   const tokens = [0, 5, 8].map((id) => receipts.sign(key(id), Array(RECEIPT.WIDTH).fill(1)));
   const invalid = { code: RECEIPT_CODE.INVALID };
   expect(await receipts.open(tokens.slice(0, 2), 1)).toEqual([invalid, invalid]);

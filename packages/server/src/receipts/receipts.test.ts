@@ -4,6 +4,7 @@ import { RECEIPT, RECEIPTS_MAX } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { STRETCH_US } from '../http/paced.ts';
 import { FakeBroker } from '../testing/fake-broker.ts';
+import { NewestKeys } from './newest-keys.ts';
 import { newReceiptSecret, Receipts } from './receipts.ts';
 
 test('others get their turns while a large request is checked', async () => {
@@ -13,7 +14,7 @@ test('others get their turns while a large request is checked', async () => {
   // Each look at the clock finds that a stretch is over.
   let nowUs = 0;
   const clock = { wallUs: () => nowUs, monotonicUs: () => (nowUs += STRETCH_US) };
-  const receipts = new Receipts(broker, clock);
+  const receipts = new Receipts({ broker, clock, newestKeys: new NewestKeys(broker, clock) });
   const token = receipts.sign(key, Array(RECEIPT.WIDTH).fill(1));
   let turns = 0;
   let isDone = false;

@@ -14,7 +14,7 @@ import type { ReceiptCode, ReceiptKey, ReceiptSigner } from '@queen-ts/protocol'
 import { createHmac, createSecretKey, randomBytes, timingSafeEqual } from 'node:crypto';
 import type { KeyObject } from 'node:crypto';
 import { paced } from '../http/paced.ts';
-import { NewestKeys } from './newest-keys.ts';
+import type { NewestKeys } from './newest-keys.ts';
 
 /** Size of the tag in bytes, and of its text. */
 const TAG_SIZE = 16;
@@ -36,30 +36,31 @@ export function newReceiptSecret(): Uint8Array {
   return new Uint8Array(randomBytes(SECRET_SIZE));
 }
 
+/** Asks the leader for its keys. */
+export type KeyReader = Pick<NewestKeys, 'read'>;
+
+interface ReceiptsParts {
+  readonly broker: Pick<Broker, 'receiptKeys'>;
+  readonly clock: Clock;
+  readonly newestKeys: KeyReader;
+}
+
 /** Receipts of one tenant on one node. Those of another tenant are not genuine. */
 export class Receipts implements ReceiptSigner {
-  readonly #broker: Broker;
-  readonly #clock: Clock;
-  readonly #newestKeys: NewestKeys;
+  readonly #parts: ReceiptsParts;
   /** Keys in the form that costs least to use. */
   readonly #keys: WeakMap<Uint8Array, KeyObject>;
   readonly #tenant: string;
 
-  constructor(
-    broker: Broker,
-    clock: Clock,
-    scope?: { readonly tenant: string; readonly of: Receipts },
-  ) {
-    this.#broker = broker;
-    this.#clock = clock;
+  constructor(parts: ReceiptsParts, scope?: { readonly tenant: string; readonly of: Receipts }) {
+    this.#parts = parts;
     this.#tenant = scope?.tenant ?? DEFAULT_TENANT;
-    this.#newestKeys = scope === undefined ? new NewestKeys(broker, clock) : scope.of.#newestKeys;
     this.#keys = scope === undefined ? new WeakMap() : scope.of.#keys;
   }
 
   /** The receipts of a tenant. */
   scopedTo(tenant: string): Receipts {
-    return new Receipts(this.#broker, this.#clock, { tenant, of: this });
+    return new Receipts(this.#parts, { tenant, of: this });
   }
 
   sign(key: ReceiptKey, fields: ArrayLike<number>): string {
@@ -75,12 +76,13 @@ export class Receipts implements ReceiptSigner {
     tokens: readonly (string | undefined)[],
     deadlineUs: number,
   ): Promise<readonly OpenedReceipt[]> {
-    let keys = this.#broker.receiptKeys;
+    const { broker, clock, newestKeys } = this.#parts;
+    let keys = broker.receiptKeys;
     const newest = keys[0]?.id ?? 0;
     // This node may not have heard of a new key yet; older ones that it does not have are gone.
     const isNewer = tokens.some((token) => Number(TOKEN.exec(token ?? '')?.[1]) > newest);
-    if (isNewer) keys = await this.#newestKeys.read(deadlineUs);
-    return paced(this.#clock, this.#openAll(tokens, keys));
+    if (isNewer) keys = await newestKeys.read(deadlineUs);
+    return paced(clock, this.#openAll(tokens, keys));
   }
 
   *#openAll(

@@ -21,13 +21,14 @@ import type {
   PopOutcome,
   ReceiptKey,
 } from '@queen-ts/protocol';
+import type { HotBroker } from '../edge.ts';
 
-/** A {@link Broker} limited to one {@link Access}. */
-export class ScopedBroker implements Broker {
-  readonly #broker: Broker;
+/** A {@link HotBroker} limited to one {@link Access}. */
+export class ScopedHotBroker implements HotBroker {
+  readonly #broker: HotBroker;
   readonly #access: Access;
 
-  constructor(broker: Broker, access: Access) {
+  constructor(broker: HotBroker, access: Access) {
     this.#broker = broker;
     this.#access = access;
   }
@@ -40,30 +41,18 @@ export class ScopedBroker implements Broker {
     return this.#broker.pop({ ...command, access: this.#access }, options);
   }
 
-  read<T>(read: (view: EngineView) => Read<T>, options: ReadOptions): Promise<T> {
-    return this.#broker.read((view) => read(view.as(this.#access)), options);
-  }
-
   encrypts(queue: string): boolean {
     return this.#broker.encrypts(queue, this.#access.tenant);
   }
 
-  // The arguments of the remaining members come from scoped outcomes and reads, never from a request.
+  // The arguments of the remaining members come from scoped outcomes, never from a request.
 
   release(leaseId: Id128): void {
     this.#broker.release(leaseId);
   }
 
-  waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
-    return this.#broker.waitForAppends(marks, options);
-  }
-
   payloadsOf(outcome: PopOutcome): PayloadReader {
     return this.#broker.payloadsOf(outcome);
-  }
-
-  get payloads(): PayloadReader {
-    return this.#broker.payloads;
   }
 
   get receiptKeys(): readonly ReceiptKey[] {
@@ -72,6 +61,32 @@ export class ScopedBroker implements Broker {
 
   get hashKey(): Uint32Array {
     return this.#broker.hashKey;
+  }
+}
+
+/** A {@link Broker} limited to one {@link Access}. */
+export class ScopedBroker extends ScopedHotBroker implements Broker {
+  readonly #broker: Broker;
+  readonly #access: Access;
+
+  constructor(broker: Broker, access: Access) {
+    super(broker, access);
+    this.#broker = broker;
+    this.#access = access;
+  }
+
+  read<T>(read: (view: EngineView) => Read<T>, options: ReadOptions): Promise<T> {
+    return this.#broker.read((view) => read(view.as(this.#access)), options);
+  }
+
+  // The arguments of the remaining members come from scoped reads, never from a request.
+
+  waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
+    return this.#broker.waitForAppends(marks, options);
+  }
+
+  get payloads(): PayloadReader {
+    return this.#broker.payloads;
   }
 
   status(): BrokerStatus {

@@ -4,16 +4,31 @@
 import { ScopedEphemeralQueues } from '@queen-ts/cluster';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { Access } from '@queen-ts/protocol';
-import type { AppContext, Handler, RouteRecord } from '../api/route.ts';
+import type { AppContext, Handler, HotRouteRecord, RouteRecord } from '../api/route.ts';
 import { principalOf } from '../auth/principal.ts';
 import type { Principal } from '../auth/principal.ts';
-import type { Edge } from '../edge.ts';
-import { ScopedBroker } from './scoped-broker.ts';
+import type { Edge, HotEdge } from '../edge.ts';
+import { ScopedBroker, ScopedHotBroker } from './scoped-broker.ts';
 
 /** Creates the handler of a route. The default tenant without grants gets `edge` itself. */
 export function scopedHandler(record: RouteRecord, edge: Edge, app: AppContext): Handler {
   const unscoped = record.handler(edge, app);
   if (record.scope === 'cluster') return unscoped;
+  return byCaller(unscoped, (access) => {
+    const broker = new ScopedBroker(edge.broker, access);
+    const ephemeral = new ScopedEphemeralQueues(edge.allEphemeral, access);
+    return record.handler({ ...scopedEdge(edge, broker, access), ephemeral }, app);
+  });
+}
+
+/** As {@link scopedHandler}, in a worker thread. */
+export function scopedHotHandler(record: HotRouteRecord, edge: HotEdge): Handler {
+  return byCaller(record.handler(edge), (access) =>
+    record.handler(scopedEdge(edge, new ScopedHotBroker(edge.broker, access), access)),
+  );
+}
+
+function byCaller(unscoped: Handler, create: (access: Access) => Handler): Handler {
   // Authentication keeps one principal for each token that it has verified.
   const handlers = new WeakMap<Principal, Handler>();
   return (exchange) => {
@@ -22,8 +37,7 @@ export function scopedHandler(record: RouteRecord, edge: Edge, app: AppContext):
     if (tenant === DEFAULT_TENANT && grants === undefined) return unscoped(exchange);
     let handler = handlers.get(principal);
     if (handler === undefined) {
-      const access = grants === undefined ? { tenant } : { tenant, grants };
-      handler = record.handler(scopedEdge(edge, access), app);
+      handler = create(grants === undefined ? { tenant } : { tenant, grants });
       handlers.set(principal, handler);
     }
     return handler(exchange);
@@ -31,13 +45,11 @@ export function scopedHandler(record: RouteRecord, edge: Edge, app: AppContext):
 }
 
 /** Budgets, counters and scratch memory stay shared with `edge`. */
-function scopedEdge(edge: Edge, access: Access): Edge {
-  const broker = new ScopedBroker(edge.broker, access);
+function scopedEdge<E extends HotEdge>(edge: E, broker: E['broker'], access: Access): E {
   return {
     ...edge,
     access,
     broker,
-    ephemeral: new ScopedEphemeralQueues(edge.allEphemeral, access),
     encryption: edge.encryption.scopedTo(broker, access.tenant),
     receipts: edge.receipts.scopedTo(access.tenant),
   };

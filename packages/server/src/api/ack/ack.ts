@@ -10,7 +10,7 @@ import {
   renderAck,
 } from '@queen-ts/protocol';
 import type { AckContext } from '@queen-ts/protocol';
-import type { Edge } from '../../edge.ts';
+import type { HotEdge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
@@ -24,7 +24,7 @@ import { answerVerdicts, settle } from './settle.ts';
 const findings = new Findings();
 
 /** Creates the handler of an ack route. */
-export function ackHandler(edge: Edge): Handler {
+export function ackHandler(edge: HotEdge): Handler {
   const context: AckContext = {
     hashKey: edge.broker.hashKey,
     tenant: DEFAULT_TENANT,
@@ -37,7 +37,7 @@ export function ackHandler(edge: Edge): Handler {
 }
 
 async function ack(
-  edge: Edge,
+  edge: HotEdge,
   context: AckContext,
   exchange: Exchange,
   body: Uint8Array,

@@ -2,7 +2,7 @@
 
 import { LEASE_ID, PARTITION_ID } from '../examples.ts';
 import { WRITE_ERRORS } from '../operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
+import type { HotFeature, HotRouteRecord } from '../route.ts';
 import { ackHandler } from './ack.ts';
 import { AckAnswer, AckBody, SCHEMAS } from './schemas.ts';
 
@@ -60,9 +60,9 @@ const ack = {
     },
   },
   errors: WRITE_ERRORS,
-} as const satisfies Partial<RouteRecord>;
+} as const satisfies Partial<HotRouteRecord>;
 
-const ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly HotRouteRecord[] = [
   {
     ...ack,
     path: '/api/v1/ack',
@@ -86,4 +86,4 @@ const ROUTES: readonly RouteRecord[] = [
 ];
 
 /** The feature, as `api/index.ts` registers it. */
-export const ACK_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+export const ACK_API: HotFeature = { routes: ROUTES, schemas: SCHEMAS };

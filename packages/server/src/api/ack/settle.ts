@@ -20,7 +20,7 @@ import type {
   VerdictPlace,
 } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
-import type { Edge } from '../../edge.ts';
+import type { HotEdge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
 import { submitCommand } from '../../http/control.ts';
 import type { Exchange } from '../../http/exchange.ts';
@@ -32,7 +32,7 @@ export type ReceiptAckRequest = AckRequest & {
 
 /** Answers it: 200 with one verdict an item, and their sum in a header. */
 export async function settle(
-  edge: Edge,
+  edge: HotEdge,
   { exchange, body }: { readonly exchange: Exchange; readonly body: Uint8Array },
   request: ReceiptAckRequest,
 ): Promise<Response> {
@@ -73,7 +73,7 @@ export async function settle(
 }
 
 /** The answer where a group in pop mode is concerned: what it refused is counted, and told in the header. */
-export function answerVerdicts(edge: Edge, verdicts: MixedVerdicts, echo: AckEcho): Response {
+export function answerVerdicts(edge: HotEdge, verdicts: MixedVerdicts, echo: AckEcho): Response {
   const { places, ack, settle: settled } = verdicts;
   const refused = places.map((place) => (place.kind === 'refused' ? place.code : 0));
   for (const code of [...refused, ...(settled?.codes ?? [])]) {

@@ -2,7 +2,7 @@
 
 import { DEFAULT_TENANT, Findings, parsePop, renderPopRefusal } from '@queen-ts/protocol';
 import type { PopContext, PopPath } from '@queen-ts/protocol';
-import type { Edge } from '../../edge.ts';
+import type { HotEdge } from '../../edge.ts';
 import { jsonBytes, text } from '../../http/answers.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
@@ -22,14 +22,14 @@ const PARTITION_SEGMENT = 6;
 const findings = new Findings();
 
 /** Creates the handler that pops from any partitions of a queue. */
-export function popQueueHandler(edge: Edge): Handler {
+export function popQueueHandler(edge: HotEdge): Handler {
   const pops = new PopHandler(edge);
   return (exchange) =>
     pops.handle(exchange, { kind: 'queue', queue: pathSegment(exchange, QUEUE_SEGMENT) });
 }
 
 /** Creates the handler that pops from one partition. */
-export function popPartitionHandler(edge: Edge): Handler {
+export function popPartitionHandler(edge: HotEdge): Handler {
   const pops = new PopHandler(edge);
   return (exchange) =>
     pops.handle(exchange, {
@@ -40,17 +40,17 @@ export function popPartitionHandler(edge: Edge): Handler {
 }
 
 /** Creates the handler that pops from all queues with a namespace or task. */
-export function popLabelsHandler(edge: Edge): Handler {
+export function popLabelsHandler(edge: HotEdge): Handler {
   const pops = new PopHandler(edge);
   return (exchange) => pops.handle(exchange, { kind: 'labels' });
 }
 
 /** Parses pops and hands them to the broker. */
 class PopHandler {
-  readonly #edge: Edge;
+  readonly #edge: HotEdge;
   readonly #context: PopContext;
 
-  constructor(edge: Edge) {
+  constructor(edge: HotEdge) {
     this.#edge = edge;
     this.#context = {
       mintIds: (count) => edge.ids.mint(count),

@@ -9,7 +9,7 @@ import {
 import { LEASE_ID, MESSAGE_ID, MICROSECONDS, PARTITION_ID } from '../examples.ts';
 import { ignoredParameter, NEW_QUEUE_ERRORS } from '../operation.ts';
 import type { ResponseShape, QueryParameter } from '../operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
+import type { HotFeature, HotRouteRecord } from '../route.ts';
 import { popLabelsHandler, popPartitionHandler, popQueueHandler } from './pop.ts';
 import { PopAnswer, PopRefusal, SCHEMAS } from './schemas.ts';
 
@@ -138,7 +138,7 @@ const DELIVERED: ResponseShape = {
   },
 };
 
-const RESPONSES: RouteRecord['responses'] = {
+const RESPONSES: HotRouteRecord['responses'] = {
   200: DELIVERED,
   204: {
     description: 'Nothing to deliver; `Queen-Pop-Reason` says why.',
@@ -168,9 +168,9 @@ const SHARED = {
     'shutting_down',
     'encryption_key_mismatch',
   ],
-} as const satisfies Partial<RouteRecord>;
+} as const satisfies Partial<HotRouteRecord>;
 
-const ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly HotRouteRecord[] = [
   {
     ...SHARED,
     path: '/api/v1/pop/queue/:queue',
@@ -216,4 +216,4 @@ const ROUTES: readonly RouteRecord[] = [
 ];
 
 /** The feature, as `api/index.ts` registers it. */
-export const POP_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+export const POP_API: HotFeature = { routes: ROUTES, schemas: SCHEMAS };

@@ -13,7 +13,7 @@ import type {
 } from '@queen-ts/protocol';
 import type { ServerResponse } from 'node:http';
 import { deadlineIn } from '../../edge.ts';
-import type { Edge } from '../../edge.ts';
+import type { HotEdge } from '../../edge.ts';
 import { empty, jsonBytes } from '../../http/answers.ts';
 import { ClientPresence, pendingEndsSeen, watchDelivery } from '../../http/delivery.ts';
 import { errorAnswer, refusedAnswer } from '../../http/error-answer.ts';
@@ -38,14 +38,14 @@ const REASON_HEADERS: Readonly<Record<EmptyReason, Readonly<Record<string, strin
 export class WaitingPop implements AnyLongWork {
   readonly client = new ClientPresence();
   readonly due: Promise<void>;
-  readonly #edge: Edge;
+  readonly #edge: HotEdge;
   readonly #path: PopPath;
   #outcome: Outcome | undefined;
   #error: unknown;
 
   /** Hands it over. */
   constructor(
-    edge: Edge,
+    edge: HotEdge,
     path: PopPath,
     {
       command,

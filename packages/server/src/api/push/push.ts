@@ -12,7 +12,7 @@ import {
 } from '@queen-ts/protocol';
 import type { PushContext } from '@queen-ts/protocol';
 import { withProducer } from '../../auth/producer.ts';
-import type { Edge } from '../../edge.ts';
+import type { HotEdge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Grant } from '../../http/byte-budget.ts';
@@ -31,7 +31,7 @@ const AT_ONCE_BYTES_MAX = 1024 * 1024;
 const sharedFindings = new Findings();
 
 /** Creates the push handler. */
-export function pushHandler(edge: Edge): Handler {
+export function pushHandler(edge: HotEdge): Handler {
   const context: PushContext = {
     hashKey: edge.broker.hashKey,
     mintIds: (count) => edge.ids.mint(count),
@@ -47,7 +47,7 @@ export function pushHandler(edge: Edge): Handler {
 }
 
 async function push(
-  edge: Edge,
+  edge: HotEdge,
   context: PushContext,
   request: { readonly exchange: Exchange; readonly body: Uint8Array; readonly grant: Grant },
 ): Promise<Response> {

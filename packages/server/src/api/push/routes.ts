@@ -2,11 +2,11 @@
 
 import { MESSAGE_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
+import type { HotFeature, HotRouteRecord } from '../route.ts';
 import { pushHandler } from './push.ts';
 import { PushAnswer, PushBody, SCHEMAS } from './schemas.ts';
 
-const ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly HotRouteRecord[] = [
   {
     method: 'POST',
     path: '/api/v1/push',
@@ -56,4 +56,4 @@ const ROUTES: readonly RouteRecord[] = [
 ];
 
 /** The feature, as `api/index.ts` registers it. */
-export const PUSH_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+export const PUSH_API: HotFeature = { routes: ROUTES, schemas: SCHEMAS };

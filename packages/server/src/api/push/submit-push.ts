@@ -13,7 +13,7 @@ import {
 } from '@queen-ts/protocol';
 import type { Outcome, PushCommand } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
-import type { Edge } from '../../edge.ts';
+import type { HotEdge } from '../../edge.ts';
 import { requestIds } from '../../http/request-options.ts';
 import type { Write } from '../../http/request-options.ts';
 import { isQuotaRefusal, refusedPart, restAfter } from '../quotas/large-push.ts';
@@ -24,7 +24,7 @@ type Parts = Parameters<typeof joinPushOutcomes>[1][number][];
  * Stores the items of a push. A refusal means that nothing was stored; once a part was, whatever ends the rest
  * is thrown as `outcome_unknown`, unless it says as much by itself. A quota fails the items of a later part instead.
  */
-export async function submitPush(edge: Edge, push: PushCommand, write: Write): Promise<Outcome> {
+export async function submitPush(edge: HotEdge, push: PushCommand, write: Write): Promise<Outcome> {
   const deadlineUs = deadlineIn(edge, edge.config.pushTimeoutMs);
   const requestIdOf = requestIds(edge, write);
   const submit = (command: PushCommand, part: string): Promise<Outcome> => {

@@ -3,7 +3,7 @@
 import { badTimers, shown, timerNameProblem } from '@queen-ts/protocol';
 import type { TimerAddress, TimerSettings } from '@queen-ts/protocol';
 import * as zlib from 'node:zlib';
-import type { Edge } from '../../edge.ts';
+import type { HotEdge } from '../../edge.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { pathRest, pathSegment } from '../../http/target.ts';
 
@@ -12,7 +12,7 @@ const QUEUE_SEGMENT = 3;
 const KEY_SEGMENT = 4;
 
 /** The settings of the parser of timer operations. */
-export function timerSettings({ config }: Edge): TimerSettings {
+export function timerSettings({ config }: HotEdge): TimerSettings {
   const { headerLimits, timerLimits } = config;
   // Node has Zstandard from 22.15 on.
   return { headerLimits, timerLimits, unzstd: 'zstdDecompressSync' in zlib ? unzstd : undefined };

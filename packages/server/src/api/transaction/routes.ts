@@ -2,11 +2,11 @@
 
 import { LEASE_ID, MESSAGE_ID, PARTITION_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../operation.ts';
-import type { Feature, RouteRecord } from '../route.ts';
+import type { HotFeature, HotRouteRecord } from '../route.ts';
 import { RolledBack, TransactionAnswer, TransactionBody, SCHEMAS } from './schemas.ts';
 import { transactionHandler } from './transaction.ts';
 
-const ROUTES: readonly RouteRecord[] = [
+const ROUTES: readonly HotRouteRecord[] = [
   {
     method: 'POST',
     path: '/api/v1/transaction',
@@ -95,4 +95,4 @@ const ROUTES: readonly RouteRecord[] = [
 ];
 
 /** The feature, as `api/index.ts` registers it. */
-export const TRANSACTION_API: Feature = { routes: ROUTES, schemas: SCHEMAS };
+export const TRANSACTION_API: HotFeature = { routes: ROUTES, schemas: SCHEMAS };

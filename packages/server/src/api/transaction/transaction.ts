@@ -20,7 +20,7 @@ import type {
 } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import { withProducer } from '../../auth/producer.ts';
-import type { Edge } from '../../edge.ts';
+import type { HotEdge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Grant } from '../../http/byte-budget.ts';
@@ -33,7 +33,7 @@ import type { Handler } from '../route.ts';
 import { timerSettings } from '../timers/request.ts';
 
 /** Creates the handler. A transaction may store messages, so its body counts against the push budget. */
-export function transactionHandler(edge: Edge): Handler {
+export function transactionHandler(edge: HotEdge): Handler {
   const context: TransactionContext = {
     hashKey: edge.broker.hashKey,
     mintIds: (count) => edge.ids.mint(count),
@@ -49,7 +49,7 @@ export function transactionHandler(edge: Edge): Handler {
 }
 
 async function commit(
-  edge: Edge,
+  edge: HotEdge,
   context: TransactionContext,
   from: { readonly exchange: Exchange; readonly body: Uint8Array; readonly grant: Grant },
 ): Promise<Response> {
@@ -84,7 +84,7 @@ async function commit(
 
 /** Opens the receipts of a transaction, if it has any. */
 async function splitReceipts(
-  edge: Edge,
+  edge: HotEdge,
   { command, receipts }: TransactionRequest,
 ): Promise<SplitTransaction | RolledBack> {
   if (receipts === undefined) return { kind: 'split', command, join: (outcome) => outcome };
