@@ -22,6 +22,7 @@ import type {
   WorkerMetrics,
 } from './monitoring-types.ts';
 import type { TimerListOptions, TimerQueuePage } from './timer.ts';
+import type { TraceNamePage, TracePage } from './trace-types.ts';
 import type {
   Explanation,
   GroupPartition,
@@ -172,16 +173,21 @@ export class Admin {
     return this.#http.write('POST', api`/messages/${partitionId}/${transactionId}/retry`);
   }
 
-  async getTraceNames(params?: Query): Promise<AdminBody> {
+  /** The names of the retained trace events. Takes `limit` and `offset`, as the next two do. */
+  async getTraceNames(params?: Query): Promise<TraceNamePage> {
     return this.#http.get(api`/traces/names` + queryString(params));
   }
 
-  async getTracesByName(name: string, params?: Query): Promise<AdminBody> {
+  async getTracesByName(name: string, params?: Query): Promise<TracePage> {
     return this.#http.get(api`/traces/by-name/${name}` + queryString(params));
   }
 
-  async getTracesForMessage(partitionId: string, transactionId: string): Promise<AdminBody> {
-    return this.#http.get(api`/traces/${partitionId}/${transactionId}`);
+  async getTracesForMessage(
+    partitionId: string,
+    transactionId: string,
+    params?: Query,
+  ): Promise<TracePage> {
+    return this.#http.get(api`/traces/${partitionId}/${transactionId}` + queryString(params));
   }
 
   async getStatus(params?: Query & QueueSelection & TimeRange): Promise<StatusSummary> {

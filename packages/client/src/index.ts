@@ -133,3 +133,4 @@ export type {
   TransactionQueue,
   TransactionResult,
 } from './transaction.ts';
+export type { TraceNamePage, TracePage, TraceRecord } from './trace-types.ts';

@@ -12,6 +12,7 @@ import { POSITIONS } from './positions/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
 import { STATE_SWITCHES } from './state-tables/switches.ts';
 import { TIMERS } from './timers/feature.ts';
+import { TRACES } from './traces/feature.ts';
 
 /** Everything that the engine does beside queues, messages and consumer groups. */
 export const FEATURES: readonly EngineFeature[] = [
@@ -26,4 +27,5 @@ export const FEATURES: readonly EngineFeature[] = [
   POSITIONS,
   DEAD_LETTERS,
   TIMERS,
+  TRACES,
 ];

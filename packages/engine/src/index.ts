@@ -119,4 +119,12 @@ export {
   readTimerUsage,
 } from './timers/queries.ts';
 export type { TimerTotals, TimerView } from './timers/queries.ts';
+export {
+  readMessageTraces,
+  readTraceBytes,
+  readTraceNames,
+  readTracesByName,
+} from './traces/queries.ts';
+export type { TracePage, TracePaging } from './traces/queries.ts';
+export type { StoredTrace } from './traces/state.ts';
 export type { StateSummary } from './kv/queries.ts';

@@ -9,6 +9,7 @@ import { POSITIONS } from './positions/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
 import { SWITCHES } from './switches/feature.ts';
 import { TIMERS } from './timers/feature.ts';
+import { TRACES } from './traces/feature.ts';
 
 /** Every feature whose records are MessagePack tuples. */
 export const FEATURES = [
@@ -20,4 +21,5 @@ export const FEATURES = [
   POSITIONS,
   DEAD_LETTERS,
   TIMERS,
+  TRACES,
 ] as const satisfies readonly ProtocolFeature[];

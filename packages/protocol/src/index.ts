@@ -380,3 +380,6 @@ export {
 export type { TimerLimits, TimersContext, TimerSettings } from './timers/request.ts';
 export { timerResults } from './timers/response.ts';
 export type { TimerResult } from './timers/response.ts';
+export { TRACE_RETENTION_SECONDS_DEFAULT } from './traces/feature.ts';
+export type { TraceEvent } from './traces/feature.ts';
+export { parseTrace } from './traces/request.ts';

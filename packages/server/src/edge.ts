@@ -39,6 +39,7 @@ export type EdgeConfig = Pick<
   | 'bodyBytesMax'
   | 'headerLimits'
   | 'timerLimits'
+  | 'traceRetentionSeconds'
   | 'popTimeoutMs'
   | 'pushTimeoutMs'
   | 'statementTimeoutMs'

@@ -25,6 +25,7 @@ import { QUEUE_RESOURCES } from './queue-resources.ts';
 import { QUOTAS } from './quotas.ts';
 import { RETENTION } from './retention.ts';
 import { TIMERS } from './timers.ts';
+import { TRACES } from './traces.ts';
 import { TRANSACTION } from './transaction.ts';
 
 /** Every section. */
@@ -54,4 +55,5 @@ export const SECTIONS: readonly Section[] = [
   QUOTAS,
   KV,
   TIMERS,
+  TRACES,
 ];

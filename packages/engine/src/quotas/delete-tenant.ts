@@ -1,4 +1,4 @@
-// Tenant deletion in bounded steps: timers, queues, then ephemeral declarations and KV rows, then the quota. The quota goes
+// Tenant deletion in bounded steps: timers, queues, ephemeral declarations, other state, then the quota. The quota goes
 // last, so that a suspended tenant stays suspended until its data is gone.
 
 import { DEFAULT_TENANT, EFFECT, splitTenantKey } from '@queen-ts/protocol';
@@ -8,6 +8,7 @@ import { deleteKvOfTenant } from '../kv/feature.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { planHousekeeping } from '../plan/housekeeping.ts';
 import { deleteTimersOf } from '../timers/plan.ts';
+import { deleteTracesOf } from '../traces/feature.ts';
 import { Quotas } from './state.ts';
 
 /**
@@ -56,6 +57,7 @@ export function planDeleteTenant(
   }
   rowsLeft -= deleteKvOfTenant(context, tenant, rowsLeft);
   if (rowsLeft <= 0) return unfinished();
+  if (!deleteTracesOf(context, tenant)) return unfinished();
   if (state.feature(Quotas).byTenant.has(tenant)) {
     context.emit({ kind: 'quotaSet', tenant, quota: undefined });
   }

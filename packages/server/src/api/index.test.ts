@@ -49,9 +49,10 @@ test('the app mounts each pattern of the list once, and nothing else', () => {
   expect(testEdge().app.routes.map(keyOf)).toEqual([...new Set(patterns)]);
 });
 
-test('a mountPath differs from its path only in the last segment, which is a parameter', () => {
+test('a mountPath differs from its path in one literal segment, where it has a parameter', () => {
+  const shape = (path: string) => path.replaceAll(/:\w+/g, ':').split('/');
   for (const { path, mountPath } of ROUTES) {
-    if (mountPath !== undefined)
-      expect(mountPath.replace(/:\w+$/, '')).toBe(path.replace(/[^/]+$/, ''));
+    if (mountPath === undefined) continue;
+    expect(shape(mountPath).filter((segment, i) => segment !== shape(path)[i])).toEqual([':']);
   }
 });

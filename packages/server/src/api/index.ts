@@ -24,6 +24,7 @@ import { PUSH_API } from './push/routes.ts';
 import { QUEUES_API } from './queues/routes.ts';
 import { QUOTAS_API } from './quotas/routes.ts';
 import { TIMERS_API } from './timers/routes.ts';
+import { TRACES_API } from './traces/routes.ts';
 import { STATUS_API } from './status/routes.ts';
 import { TRANSACTION_API } from './transaction/routes.ts';
 import type { Feature, RouteRecord } from './route.ts';
@@ -43,6 +44,7 @@ export const FEATURES: readonly Feature[] = [
   PARTITIONS_API,
   POP_MODE_API,
   MESSAGES_API,
+  TRACES_API,
   OFFSET_READS_API,
   TIMERS_API,
   KV_API,

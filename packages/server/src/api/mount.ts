@@ -11,7 +11,7 @@ import { pathSegment, rawSegment } from '../http/target.ts';
 import { checkedHandler } from '../input/checked-handler.ts';
 import { scopedHandler, scopedHotHandler } from '../tenancy/scoped-handler.ts';
 import type { AppContext, Handler, HotRouteRecord, Route, RouteRecord } from './route.ts';
-import { methodNotAllowed, mountPathOf } from './unknown.ts';
+import { methodNotAllowed, mountPathOf, noSuchRoute } from './unknown.ts';
 
 /** Creates the handlers of `records` for one node, each behind the checks of its input. */
 export function bindRoutes(records: readonly RouteRecord[], edge: Edge, app: AppContext): Route[] {
@@ -72,14 +72,16 @@ export function mountRoutes(app: Hono<EdgeEnv>, routes: readonly Route[], how: M
 
 type Protect = AccessControl['protect'];
 
-/** Chooses by the last path segment among the routes of one method that are mounted under one pattern. */
+/** Chooses by their literal segment among the routes of one method that are mounted under one pattern. */
 function dispatcher(sharing: readonly Route[], all: readonly Route[], protect: Protect): Handler {
   const pattern = mountPathOf(sharing[0]!);
-  const position = pattern.split('/').length - 2;
+  const special = sharing.filter(({ path }) => path !== pattern);
+  const segmentsOf = (path: string): string[] => path.split('/').slice(1);
+  const position = segmentsOf(special[0]!.path).findIndex(
+    (segment, i) => segment !== segmentsOf(pattern)[i],
+  );
   const literals = new Map(
-    sharing
-      .filter(({ path }) => path !== pattern)
-      .map(({ path, handler }) => [path.slice(path.lastIndexOf('/') + 1), handler]),
+    special.map(({ path, handler }) => [segmentsOf(path)[position], handler]),
   );
   const general = sharing.find(({ path }) => path === pattern)?.handler;
   if (general !== undefined) {
@@ -87,7 +89,9 @@ function dispatcher(sharing: readonly Route[], all: readonly Route[], protect: P
     return (exchange) => (literals.get(rawSegment(exchange, position)) ?? general)(exchange);
   }
   const allow = all.flatMap(({ path, method }) => (path === pattern ? [method] : [])).join(', ');
-  const wrongMethod = protect((exchange) => methodNotAllowed(exchange, allow));
+  const otherwise = protect((exchange) =>
+    allow === '' ? noSuchRoute(exchange) : methodNotAllowed(exchange, allow),
+  );
   return (exchange) => {
     let segment: string;
     try {
@@ -95,6 +99,6 @@ function dispatcher(sharing: readonly Route[], all: readonly Route[], protect: P
     } catch (error) {
       return protect(() => Promise.reject(error as Error))(exchange);
     }
-    return (literals.get(segment) ?? wrongMethod)(exchange);
+    return (literals.get(segment) ?? otherwise)(exchange);
   };
 }

@@ -33,7 +33,7 @@ export interface RouteRecord extends Operation {
   /** Hono pattern; `:name` matches one undecoded segment. */
   readonly path: string;
   /**
-   * The pattern to mount under when the last segment of `path` is a literal where another route has a
+   * The pattern to mount under when a segment of `path` is a literal where another route has a
    * parameter (`/groups/lagging` beside `/groups/:group`). Hono's `RegExpRouter` cannot hold both.
    */
   readonly mountPath?: string;

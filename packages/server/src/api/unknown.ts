@@ -31,10 +31,14 @@ export function createUnknownHandler(routes: readonly Route[]): (exchange: Excha
   return (exchange) => {
     const { path } = exchange.req;
     const match = find(path);
-    if (match !== undefined) return methodNotAllowed(exchange, match.allow);
-    const sent = rawPath(exchange.req.raw, { env: exchange.env });
-    return json({ code: 'no_such_route', error: NO_SUCH_ROUTE, path: sent }, 404);
+    return match === undefined ? noSuchRoute(exchange) : methodNotAllowed(exchange, match.allow);
   };
+}
+
+/** Answers 404. */
+export function noSuchRoute(exchange: Exchange): Response {
+  const path = rawPath(exchange.req.raw, { env: exchange.env });
+  return json({ code: 'no_such_route', error: NO_SUCH_ROUTE, path }, 404);
 }
 
 /** Answers 405. `allow` lists the methods that the path has. */

@@ -32,6 +32,7 @@ describe('readConfig', () => {
       dedupMemoryBytes: 256 * 1024 * 1024,
       popEntriesMax: 1_000_000,
       queuesMax: 1_000_000,
+      traceRetentionSeconds: 604_800,
       stateBytesMax: 512 * 1024 * 1024,
       popTimeoutMs: 30_000,
       pushTimeoutMs: 30_000,
@@ -82,6 +83,7 @@ describe('readConfig', () => {
       QUEEN_TIMERS_MAX_OPS_PER_CALL: '6',
       QUEEN_RAFT_ENTRY_MAX_BYTES: '8192',
       QUEEN_MAX_QUEUES: '40',
+      QUEEN_RAFT_TRACE_RETENTION_S: '90',
       QUEEN_STATE_MAX_BYTES: '4096',
       QUEEN_DEDUP_MEMORY_BYTES: '20000000',
       POP_MAX_ENTRIES: '500',
@@ -132,6 +134,7 @@ describe('readConfig', () => {
       dedupMemoryBytes: 20_000_000,
       popEntriesMax: 500,
       queuesMax: 40,
+      traceRetentionSeconds: 90,
       stateBytesMax: 4096,
       popTimeoutMs: 90_000,
       // Only a pop may take longer than a minute.

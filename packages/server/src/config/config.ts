@@ -5,6 +5,7 @@ import {
   BODY_BYTES_MAX_DEFAULT,
   ENTRY_BYTES_MAX_DEFAULT,
   POP_TIMEOUT_MS_MAX,
+  TRACE_RETENTION_SECONDS_DEFAULT,
 } from '@queen-ts/protocol';
 import type { HeaderLimits, TimerLimits } from '@queen-ts/protocol';
 import type { EphemeralLimits } from '@queen-ts/cluster';
@@ -58,6 +59,8 @@ export interface Config extends AccessSettings, EncryptionSettings, TlsSettings,
   /** Absent: the defaults. */
   readonly headerLimits?: HeaderLimits;
   readonly timerLimits?: TimerLimits;
+  /** How long the trace events that this node receives are kept. */
+  readonly traceRetentionSeconds?: number;
   /** Largest planned command. */
   readonly entryBytesMax: number;
   /** What transaction ids may take in memory before they are spilled to disk. */
@@ -130,6 +133,7 @@ const DEDUP_MEMORY = { min: 16 * MEBIBYTE, max: 64 * 1024 * MEBIBYTE, fallback: 
 
 const STATE_MEMORY = { min: 1024, max: 16 * 1024 * MEBIBYTE, fallback: 512 * MEBIBYTE };
 const QUEUES = { min: 1, max: 10_000_000, fallback: 1_000_000 };
+const TRACE_RETENTION = { min: 1, max: 315_360_000, fallback: TRACE_RETENTION_SECONDS_DEFAULT };
 const POP_ENTRIES = { min: 1, max: 100_000_000, fallback: 1_000_000 };
 
 const LOG_LEVELS: ReadonlyMap<string, LogLevel> = new Map(
@@ -163,6 +167,11 @@ export function readConfig(variables: Environment): Config {
     bodyBytesMax: readSize(environment, 'QUEEN_MAX_BODY_BYTES', BODY_BYTES_MAX_DEFAULT),
     headerLimits: readHeaderLimits(environment),
     timerLimits: readTimerLimits(environment),
+    traceRetentionSeconds: readInteger(
+      environment,
+      'QUEEN_RAFT_TRACE_RETENTION_S',
+      TRACE_RETENTION,
+    ),
     entryBytesMax: readSize(environment, 'QUEEN_RAFT_ENTRY_MAX_BYTES', ENTRY_BYTES_MAX_DEFAULT),
     dedupMemoryBytes: readInteger(environment, 'QUEEN_DEDUP_MEMORY_BYTES', DEDUP_MEMORY),
     popEntriesMax: readInteger(environment, 'POP_MAX_ENTRIES', POP_ENTRIES),

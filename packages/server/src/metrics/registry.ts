@@ -13,6 +13,7 @@ import { addLogUpkeep } from './log-upkeep.ts';
 import { addPopMode } from './pop-mode.ts';
 import { addQueues } from './queues.ts';
 import { addQuotas } from './quotas.ts';
+import { addStateGauges } from './state-gauges.ts';
 import { addTimers } from './timers.ts';
 
 /** The worker threads of a node, and their push budgets together. */
@@ -43,6 +44,7 @@ export function createRegistry(edge: Edge, workers: WorkerGauges = NO_WORKERS): 
   addQuotas(registry, edge);
   addKv(registry, edge);
   addTimers(registry, edge);
+  addStateGauges(registry, edge);
   addEphemeral(registry, edge.allEphemeral);
   return registry;
 }

@@ -67,6 +67,7 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
   const job = await pop(NAMED_POP);
   const { messages } = await ask<{ messages: { id: string }[] }>('GET', '/dlq');
   await ask('POST', '/timers', [{ ...TIMER, payload: btoa(`"${SECRET}"`) }]);
+  await ask('POST', '/traces', { ...traceOf(leased), data: SECRET });
   await ask('PUT', '/kv/orders/k', { value: SECRET, forever: true });
   await ask('POST', '/locks', [{ op: 'acquire', ...LOCK }]);
   await ask('POST', '/ephemeral/configure', { queue: 'chat', options: { leaseSeconds: 3600 } });
@@ -241,6 +242,10 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   ephemeralDelete: [remove('/ephemeral/queue/chat')],
   ephemeralQueues: [get('/ephemeral/queues')],
   ephemeralDepth: [get('/ephemeral/queues/chat/depth')],
+  recordTrace: [({ leased }) => ['POST', '/traces', traceOf(leased)]],
+  listTraceNames: [get('/traces/names')],
+  listTracesByName: [get('/traces/by-name/checkout')],
+  listMessageTraces: [({ leased }) => ['GET', pathOf(leased).replace('messages', 'traces')]],
 };
 
 function get(path: string): () => Call {
@@ -271,4 +276,8 @@ function transaction(operation: object, ...requiredLeases: string[]): Call {
 
 function pathOf({ partitionId, transactionId }: Delivered): string {
   return `/messages/${partitionId}/${transactionId}`;
+}
+
+function traceOf({ partitionId, transactionId }: Delivered): object {
+  return { partitionId, transactionId, traceNames: ['checkout'] };
 }
