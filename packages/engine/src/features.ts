@@ -11,6 +11,7 @@ import { DEAD_LETTER_RETENTION } from './plan/dead-letter-retention.ts';
 import { POSITIONS } from './positions/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
 import { STATE_SWITCHES } from './state-tables/switches.ts';
+import { STREAMS } from './streams/feature.ts';
 import { TIMERS } from './timers/feature.ts';
 import { TRACES } from './traces/feature.ts';
 
@@ -28,4 +29,5 @@ export const FEATURES: readonly EngineFeature[] = [
   DEAD_LETTERS,
   TIMERS,
   TRACES,
+  STREAMS,
 ];

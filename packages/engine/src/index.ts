@@ -127,4 +127,10 @@ export {
 } from './traces/queries.ts';
 export type { TracePage, TracePaging } from './traces/queries.ts';
 export type { StoredTrace } from './traces/state.ts';
+export {
+  readStreamBytes,
+  readStreamPartitions,
+  readStreamQueries,
+  readStreamState,
+} from './streams/queries.ts';
 export type { StateSummary } from './kv/queries.ts';

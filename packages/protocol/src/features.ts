@@ -7,6 +7,7 @@ import { KV } from './kv/feature.ts';
 import { LOCKS } from './locks/feature.ts';
 import { POSITIONS } from './positions/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
+import { STREAMS } from './streams/feature.ts';
 import { SWITCHES } from './switches/feature.ts';
 import { TIMERS } from './timers/feature.ts';
 import { TRACES } from './traces/feature.ts';
@@ -22,4 +23,5 @@ export const FEATURES = [
   DEAD_LETTERS,
   TIMERS,
   TRACES,
+  STREAMS,
 ] as const satisfies readonly ProtocolFeature[];

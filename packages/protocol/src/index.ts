@@ -380,6 +380,21 @@ export {
 export type { TimerLimits, TimersContext, TimerSettings } from './timers/request.ts';
 export { timerResults } from './timers/response.ts';
 export type { TimerResult } from './timers/response.ts';
+export { parseStreamCycle } from './streams/cycle-request.ts';
+export { streamCycleBody } from './streams/cycle-response.ts';
+export { STREAM_LIMITS } from './streams/feature.ts';
+export type {
+  StreamAck,
+  StreamCycleCommand,
+  StreamCycleOutcome,
+  StreamStateOp,
+} from './streams/feature.ts';
+export {
+  parseStreamPartitionFilter,
+  parseStreamQuery,
+  parseStreamStateFilter,
+} from './streams/requests.ts';
+export type { StreamPartitionFilter, StreamStateFilter } from './streams/requests.ts';
 export { TRACE_RETENTION_SECONDS_DEFAULT } from './traces/feature.ts';
 export type { TraceEvent } from './traces/feature.ts';
 export { parseTrace } from './traces/request.ts';

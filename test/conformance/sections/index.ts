@@ -24,6 +24,7 @@ import { PUSH } from './push.ts';
 import { QUEUE_RESOURCES } from './queue-resources.ts';
 import { QUOTAS } from './quotas.ts';
 import { RETENTION } from './retention.ts';
+import { STREAMS } from './streams.ts';
 import { TIMERS } from './timers.ts';
 import { TRACES } from './traces.ts';
 import { TRANSACTION } from './transaction.ts';
@@ -56,4 +57,5 @@ export const SECTIONS: readonly Section[] = [
   KV,
   TIMERS,
   TRACES,
+  STREAMS,
 ];

@@ -7,6 +7,7 @@ import { partitionRowByNumber, queueByNumber } from '../state/invariants.ts';
 import type { QueueState } from '../state/queue-state.ts';
 import { forgetDeferral } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
+import { Streams } from '../streams/state.ts';
 import { forgetCursor } from './cursor.ts';
 import { forgetDeadLetter } from './dead-letter.ts';
 import { forgetQueue } from './queue.ts';
@@ -56,6 +57,7 @@ function removeRows(state: State, queue: QueueState, row: number): void {
   }
   while (deadLetters.newestOf(row) !== 0) forgetDeadLetter(state, deadLetters.newestOf(row));
   state.feature(Reservations).dropBelow(partitions.number.get(row), Infinity);
+  state.feature(Streams).dropPartition(partitions.number.get(row));
   forgetDeferral(state, row);
   queue.retainedMessages -= partitions.tail.get(row) - partitions.logStart.get(row);
   state.releasedBytes += partitions.retainedBytes.get(row);

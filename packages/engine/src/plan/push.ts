@@ -89,6 +89,7 @@ function storeGroups(context: PlanContext, command: PushCommand, isCharged: bool
 export function checkPush(
   context: PlanContext,
   command: PushCommand,
+  { allowsDuplicates = false } = {},
 ): { readonly reason: 'duplicate' | ErrorCode; readonly message: string } | undefined {
   const push = newPush(context, command);
   let refusal: ItemError | undefined = undefined;
@@ -103,7 +104,7 @@ export function checkPush(
     }
     refusal ??= refusalOf(context, command, { queue: known, sealing, survivors, count });
   }
-  const position = push.statuses.indexOf(PUSH_STATUS.DUPLICATE);
+  const position = allowsDuplicates ? -1 : push.statuses.indexOf(PUSH_STATUS.DUPLICATE);
   if (position >= 0) return { reason: 'duplicate', message: duplicateText(push, position) };
   return refusal === undefined ? undefined : { reason: refusal.code, message: refusal.message };
 }

@@ -4,6 +4,7 @@
 import { EFFECT } from '@queen-ts/protocol';
 import type { QueueState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
+import { Streams } from '../streams/state.ts';
 import type { LeftBlocks } from '../tables/block-index.ts';
 import type { PlanContext } from './context.ts';
 
@@ -54,7 +55,7 @@ export function planRetention(context: PlanContext, budget: number): boolean {
 }
 
 /**
- * Looks at up to `budget` partitions and removes those that are empty and were not used for
+ * Looks at up to `budget` partitions and removes those that are empty, have no streaming state and were not used for
  * `idleUs`. Returns whether the pass is complete.
  */
 export function planCleanup(
@@ -63,14 +64,16 @@ export function planCleanup(
 ): boolean {
   const { state } = context;
   const { partitions, deadLetters } = state;
+  const streams = state.feature(Streams);
   return context.cleanup.run(state, limits.budget, {
     wants: () => true,
     visit: (queue, row) => {
       const isEmpty = partitions.logStart.get(row) === partitions.tail.get(row);
       const isIdle = partitions.activeUs.get(row) + limits.idleUs <= state.nowUs;
       const isKept = !isEmpty || !isIdle || deadLetters.newestOf(row) !== 0;
-      if (!isKept && !hasLiveLease(state, queue, row)) {
-        context.emit({ kind: EFFECT.PARTITION_DELETE, partition: partitions.number.get(row) });
+      const partition = partitions.number.get(row);
+      if (!isKept && !hasLiveLease(state, queue, row) && !streams.hasState(partition)) {
+        context.emit({ kind: EFFECT.PARTITION_DELETE, partition });
       }
       return true;
     },

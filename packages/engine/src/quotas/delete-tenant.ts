@@ -7,6 +7,7 @@ import { EphemeralDeclarations } from '../ephemeral/state.ts';
 import { deleteKvOfTenant } from '../kv/feature.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { planHousekeeping } from '../plan/housekeeping.ts';
+import { deleteStreamsOf } from '../streams/registry.ts';
 import { deleteTimersOf } from '../timers/plan.ts';
 import { deleteTracesOf } from '../traces/feature.ts';
 import { Quotas } from './state.ts';
@@ -57,7 +58,7 @@ export function planDeleteTenant(
   }
   rowsLeft -= deleteKvOfTenant(context, tenant, rowsLeft);
   if (rowsLeft <= 0) return unfinished();
-  if (!deleteTracesOf(context, tenant)) return unfinished();
+  if (!deleteTracesOf(context, tenant) || !deleteStreamsOf(context, tenant)) return unfinished();
   if (state.feature(Quotas).byTenant.has(tenant)) {
     context.emit({ kind: 'quotaSet', tenant, quota: undefined });
   }

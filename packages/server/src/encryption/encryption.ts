@@ -12,6 +12,7 @@ import type {
   PushCommand,
   ReplayDeadLetterCommand,
   Sealing,
+  StreamCycleCommand,
   TimersCommand,
   TransactionCommand,
 } from '@queen-ts/protocol';
@@ -51,7 +52,7 @@ interface Keys {
 const NO_KEY_ID = new Uint8Array(0);
 
 /** A command that may bring messages. */
-type Pushing = PushCommand | TimersCommand | TransactionCommand;
+type Pushing = PushCommand | StreamCycleCommand | TimersCommand | TransactionCommand;
 
 /** A dead letter with the command that sends its copy away. */
 export interface Replay {
@@ -122,7 +123,7 @@ export class Encryption {
   }
 
   /**
-   * Submits a push, timers or a transaction, sealed for the queues that encrypt. A queue of which this node
+   * Submits a command that brings messages, sealed for the queues that encrypt. A queue of which this node
    * learns by the leader's refusal has begun to encrypt just now: then every payload is sealed.
    */
   async submit(command: Pushing, options: RequestOptions): Promise<Outcome> {
@@ -157,6 +158,7 @@ export class Encryption {
     const sealer = { encrypts, sealing: this.#sealing, cipher: this.#cipher };
     if (command.kind === 'timers') return paced(this.#clock, sealTimers(command, sealer));
     const push = command.push && (await this.#sealPush(command.push, encrypts));
+    if (command.kind === 'streamCycle') return { ...command, push };
     const timers = timersOf(command);
     if (timers === undefined) return { ...command, push };
     const sealed = await paced(this.#clock, sealTimers(timers, sealer));
@@ -178,7 +180,7 @@ function queuesOf(command: Pushing): readonly string[] {
   if (command.kind === 'push') return command.queues;
   if (command.kind === 'timers') return scheduledQueues(command);
   const pushed = command.push?.queues ?? [];
-  const timers = timersOf(command);
+  const timers = command.kind === 'transaction' ? timersOf(command) : undefined;
   return timers === undefined ? pushed : [...pushed, ...scheduledQueues(timers)];
 }
 

@@ -26,9 +26,9 @@ export interface InputRules {
   readonly reviewsBodyOnDemand?: true;
 }
 
-/** Probes, metrics and pages outside `/api` are not checked: the tools that call them add what they like. */
+/** Probes, metrics and pages outside `/api` and `/streams` are not checked: the tools that call them add what they like. */
 export function isChecked({ path }: Located): boolean {
-  return path.startsWith('/api/');
+  return path.startsWith('/api/') || path.startsWith('/streams/');
 }
 
 /** Whether a body is read only to be checked: some clients send the filters of a DELETE there. */

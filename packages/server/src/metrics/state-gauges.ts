@@ -1,6 +1,6 @@
 // Gauges whose value is read from the state of this node when it is scraped.
 
-import { readTraceBytes } from '@queen-ts/engine';
+import { readStreamBytes, readTraceBytes } from '@queen-ts/engine';
 import type { EngineView, Read } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import { Gauge } from 'prom-client';
@@ -13,6 +13,11 @@ const READ_TIMEOUT_MS = 2000;
 
 const GAUGES: readonly [name: string, help: string, read: (view: EngineView) => Read<number>][] = [
   ['queen_traces_bytes', 'What message traces take of the state budget.', readTraceBytes],
+  [
+    'queen_streams_bytes',
+    'What queries and their state take of the state budget.',
+    readStreamBytes,
+  ],
 ];
 
 /** Adds the gauges, which count all tenants. */

@@ -106,6 +106,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   partitionId: 'Id of the partition, as UUID or as decimal number.',
   timerKey: 'Key of the timer. It may contain slashes.',
   traceName: 'A name of trace events.',
+  query: 'Id or name of the stream query.',
   transactionId: 'Transaction id of the message.',
   ns: 'The KV namespace.',
   key: 'The key. It may contain slashes.',

@@ -107,6 +107,7 @@ describe.each(PAIRS.slice(0, caseCount(20)))('the outsider is %s', (_, owner, ou
       }
       await node.send({ tenant }, ['DELETE', '/ephemeral/queue/chat']);
       await node.send({ tenant }, ['DELETE', '/timers/orders/k']);
+      await node.send({ tenant }, ['DELETE', '/streams/v1/queries/totals']);
       for (const key of ['orders/k', 'queen-locks/jobs%230'])
         await node.send({ tenant }, ['DELETE', `/kv/${key}`]);
     }
@@ -129,7 +130,8 @@ describe.each(PAIRS.slice(0, caseCount(20)))('the outsider is %s', (_, owner, ou
 
     const outside = await node.send(outsider, call);
     expect(outside.text).not.toMatch(new RegExp(`${SECRET}|\\\\udc00|\uFFFD`));
-    expect(await storedRows()).toEqual(expect.arrayContaining(rows));
+    const rowsKept = new Set(await storedRows());
+    expect(rows.filter((row) => !rowsKept.has(row))).toEqual([]);
     expect(await ownerView()).toEqual(view);
     const namesQueue = /\b(orders|jobs|chat)\b/.test(JSON.stringify(call));
     expect(outside.status === 403).toBe(namesQueue && outsider.queues === NEAR_MISSES);

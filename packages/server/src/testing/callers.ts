@@ -22,7 +22,7 @@ export interface Caller {
   readonly queues?: readonly string[];
 }
 
-/** Method, path below `/api/v1`, JSON body and headers. */
+/** Method, path as {@link fullPath} takes it, JSON body and headers. */
 export type Call = readonly [string, string, (object | undefined)?, Record<string, string>?];
 
 /** Sends one request. */
@@ -30,6 +30,11 @@ export type Send = (caller: Caller, call: Call) => Promise<{ status: number; tex
 
 /** A node with an encryption key. */
 export const CALLER_CONFIG: Partial<EdgeConfig> = { encryptionKey: new Uint8Array(32).fill(7) };
+
+/** Puts `/api/v1` before a path, unless it is that of a stream route. */
+export function fullPath(path: string): string {
+  return path.startsWith('/streams/') ? path : `/api/v1${path}`;
+}
 
 /** Sends through the routes of `edge`. */
 export function senderOf(edge: Edge): Send {
@@ -46,7 +51,7 @@ export function senderOf(edge: Edge): Send {
   }));
   const app = routedApp(routes, edge);
   return async (caller, [method, path, body, headers]) => {
-    const response = await app.request(`/api/v1${path}`, {
+    const response = await app.request(fullPath(path), {
       method,
       headers: { ...headers, caller: JSON.stringify(caller) },
       body: body === undefined ? null : JSON.stringify(body),

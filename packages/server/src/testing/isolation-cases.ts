@@ -20,6 +20,8 @@ export interface OwnerIds {
   readonly dead: Delivered & { readonly id: string };
   /** Leased from the ephemeral queue `chat`. */
   readonly chatId: string;
+  /** Of a stream query on `orders`, with state in the partition of `leased`. */
+  readonly queryId: string;
 }
 
 /** The owner's durable queues; its ephemeral queue is `chat`. */
@@ -35,6 +37,7 @@ const NAMED_POP = '/pop?task=do-j&consumerGroup=w&attemptId=first';
 const EPOCH = '2000-01-01T00:00:00Z';
 const NEW_ITEM = { queue: 'orders', partition: 'waiting', transactionId: 'new', payload: 1 };
 const ENTRY = { queue: 'orders', partition: 'waiting' };
+const STREAM = { name: 'totals', source_queue: 'orders', config_hash: 'one' };
 const TIMER = { op: 'schedule', queue: 'orders', timerKey: 'k', delayMs: 1e9, payload: 'MQ==' };
 const ROW = { ns: 'orders', key: 'k' };
 const LOCK = { name: 'jobs', owner: SECRET, ttlSeconds: 3600 };
@@ -68,6 +71,15 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
   const { messages } = await ask<{ messages: { id: string }[] }>('GET', '/dlq');
   await ask('POST', '/timers', [{ ...TIMER, payload: btoa(`"${SECRET}"`) }]);
   await ask('POST', '/traces', { ...traceOf(leased), data: SECRET });
+  const { query_id: queryId } = await ask<{ query_id: string }>(
+    'POST',
+    '/streams/v1/queries',
+    STREAM,
+  );
+  await ask('POST', '/streams/v1/cycle', {
+    ...placeOf({ queryId, leased }),
+    state_ops: [{ key: 'k', value: SECRET }],
+  });
   await ask('PUT', '/kv/orders/k', { value: SECRET, forever: true });
   await ask('POST', '/locks', [{ op: 'acquire', ...LOCK }]);
   await ask('POST', '/ephemeral/configure', { queue: 'chat', options: { leaseSeconds: 3600 } });
@@ -77,7 +89,7 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
     await ask('POST', '/ephemeral/push', push);
   }
   const chat = await pop<{ id: string }>('/ephemeral/pop?queue=chat');
-  return { leased, job, dead: { ...dead, id: messages[0]!.id }, chatId: chat.id };
+  return { leased, job, dead: { ...dead, id: messages[0]!.id }, chatId: chat.id, queryId };
 }
 
 /** What the owner reads to notice a change. */
@@ -244,6 +256,25 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   ephemeralDepth: [get('/ephemeral/queues/chat/depth')],
   recordTrace: [({ leased }) => ['POST', '/traces', traceOf(leased)]],
   listTraceNames: [get('/traces/names')],
+  registerStreamQuery: [
+    post('/streams/v1/queries', { ...STREAM, config_hash: 'two', reset: true }),
+  ],
+  listStreamQueries: [get('/streams/v1/queries')],
+  deleteStreamQuery: [
+    ({ queryId }) => ['DELETE', `/streams/v1/queries/${queryId}`],
+    remove('/streams/v1/queries/totals'),
+  ],
+  getStreamState: [(ids) => ['POST', '/streams/v1/state/get', placeOf(ids)]],
+  listStreamPartitions: [
+    ({ queryId }) => ['POST', '/streams/v1/state/partitions', { query_id: queryId }],
+  ],
+  commitStreamCycle: [
+    (ids) => [
+      'POST',
+      '/streams/v1/cycle',
+      { ...placeOf(ids), state_ops: [{ type: 'delete', key: 'k' }] },
+    ],
+  ],
   listTracesByName: [get('/traces/by-name/checkout')],
   listMessageTraces: [({ leased }) => ['GET', pathOf(leased).replace('messages', 'traces')]],
 };
@@ -280,4 +311,8 @@ function pathOf({ partitionId, transactionId }: Delivered): string {
 
 function traceOf({ partitionId, transactionId }: Delivered): object {
   return { partitionId, transactionId, traceNames: ['checkout'] };
+}
+
+function placeOf({ queryId, leased }: Pick<OwnerIds, 'queryId' | 'leased'>): object {
+  return { query_id: queryId, partition_id: leased.partitionId };
 }

@@ -2,6 +2,7 @@
 
 import { onTestFinished } from 'vitest';
 import { createTestBroker } from '../test-broker/create-test-broker.ts';
+import { fullPath } from './callers.ts';
 
 /** A response with its body parsed; `body` is undefined when it is no JSON. */
 interface Reply {
@@ -40,7 +41,7 @@ export async function tenantBroker(
   const sender =
     (tenant: Readonly<Record<string, string>>): Send =>
     async (method, path, body, more) => {
-      const response = await broker.fetch(`/api/v1${path}`, {
+      const response = await broker.fetch(fullPath(path), {
         method,
         headers: { 'content-type': 'application/json', ...tenant, ...more },
         ...(body !== undefined && { body: JSON.stringify(body) }),
