@@ -134,3 +134,20 @@ export type {
   TransactionResult,
 } from './transaction.ts';
 export type { TraceNamePage, TracePage, TraceRecord } from './trace-types.ts';
+export { slidingWindowGate, tokenBucketGate } from './stream/gates.ts';
+export type { SlidingGateOptions, TokenBucketOptions } from './stream/gates.ts';
+export { Stream } from './stream/stream.ts';
+export type {
+  Gate,
+  GateContext,
+  GateVerdict,
+  SinkOptions,
+  StreamContext,
+  StreamErrorContext,
+  StreamHandle,
+  StreamMetrics,
+  StreamRunOptions,
+  WindowOptions,
+} from './stream/types.ts';
+export type { WhereOperator } from './stream/where.ts';
+export type { CronPeriod } from './stream/windows.ts';

@@ -34,6 +34,19 @@ export interface ClientParts {
   readonly consumers: Consumers;
 }
 
+/** What a stream takes from a builder. */
+interface BuilderInternals {
+  readonly consumers: Consumers;
+  readonly settings: BuilderSettings;
+}
+
+const INTERNALS = Symbol('internals');
+
+/** Undefined for anything but a builder. Not part of the package's surface. */
+export function internalsOf(builder: unknown): BuilderInternals | undefined {
+  return builder instanceof QueueBuilder ? builder[INTERNALS] : undefined;
+}
+
 /** What `create()` resolves with. */
 export interface ConfiguredQueue {
   readonly configured: true;
@@ -210,6 +223,11 @@ export class QueueBuilder<
   /** The partitions that were written to since `time`; with null, all. */
   async changedSince(time: string | Date | null = null): Promise<ChangedPartitions> {
     return changedPartitions(this.#parts.connection.http, this.#queue, time);
+  }
+
+  /** For {@link internalsOf}. */
+  get [INTERNALS](): BuilderInternals {
+    return { consumers: this.#parts.consumers, settings: this.settings };
   }
 
   get #queue(): string {

@@ -29,12 +29,17 @@ export const WORKER_SETTERS = {
   onAckError: (onAckError: WorkerSettings['onAckError']) => ({ onAckError }),
 } satisfies Record<string, (...args: never[]) => Partial<WorkerSettings>>;
 
+/** A worker, or the runner of a stream. */
+interface Stoppable extends Pick<Worker, 'stop' | 'abandon'> {
+  readonly ended: Promise<unknown>;
+}
+
 /** The workers and acks of one client. */
 export class Consumers {
   readonly connection: Connection;
   readonly acks: Acks;
   readonly claims = new Claims();
-  readonly #workers = new Set<Worker>();
+  readonly #workers = new Set<Stoppable>();
   #isClosing = false;
 
   constructor(connection: Connection) {
@@ -81,6 +86,13 @@ export class Consumers {
     });
     const methods = { ...Object.fromEntries(setters), close, [Symbol.asyncDispose]: close };
     return Object.assign(promise, methods) as Consumer<unknown, never>;
+  }
+
+  /** Stops the runner of a stream together with the workers. */
+  adopt(runner: Stoppable): void {
+    this.#workers.add(runner);
+    if (this.#isClosing) runner.stop();
+    void runner.ended.then(() => this.#workers.delete(runner));
   }
 
   /** Acks messages of one group together. */

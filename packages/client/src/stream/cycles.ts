@@ -1,0 +1,136 @@
+// The cycles of a stream: read a partition's state, compute, run the sink, and commit all of it at once.
+
+import { identifier } from '../arguments.ts';
+import type { Message } from '../consume/message.ts';
+import { compute } from './batch.ts';
+import type { Input, Output } from './batch.ts';
+import { transform } from './pipeline.ts';
+import type { Item, Pipeline } from './pipeline.ts';
+import type { RegisteredQuery, StoredState } from './query.ts';
+import type { StreamMetrics } from './types.ts';
+import type { PartitionState } from './window-state.ts';
+
+/** How often a cycle is computed again because another runner has flushed the partition meanwhile. */
+const RECOMPUTATIONS_MAX = 5;
+
+type Source = PartitionState['source'];
+
+/** What a cycle works on. Without inputs it is a flush, which closes windows up to `clockMs`. */
+interface Work {
+  readonly source: Source;
+  readonly inputs: readonly Input[];
+  /** Whether the inputs are all that is leased of the partition. */
+  readonly isWholeBatch: boolean;
+  readonly clockMs?: number;
+}
+
+/** Runs cycles, and counts those that commit. */
+export class Cycles {
+  readonly #pipeline: Pipeline;
+  readonly #query: RegisteredQuery;
+  readonly #metrics: StreamMetrics;
+
+  constructor(pipeline: Pipeline, query: RegisteredQuery, metrics: StreamMetrics) {
+    this.#pipeline = pipeline;
+    this.#query = query;
+    this.#metrics = metrics;
+  }
+
+  /** Processes the first leased messages of a partition. True when all of them are known to be committed. */
+  async process(inputs: readonly Input[], isWholeBatch: boolean): Promise<boolean> {
+    const { partition, partitionId } = inputs[0]!.message;
+    const source = { partition, partitionId };
+    const output = await this.#cycle({ source, inputs, isWholeBatch });
+    const windows = output?.windows;
+    if (windows !== undefined && windows.nextDueMs <= windows.clockMs) {
+      await this.flush(source, windows.clockMs);
+    }
+    return output?.doneCount === inputs.length;
+  }
+
+  /** Closes the windows that are due at `clockMs`. Returns when the next one is; 0 if that is unknown. */
+  async flush(source: Source, clockMs: number): Promise<number> {
+    for (;;) {
+      const output = await this.#cycle({ source, inputs: [], isWholeBatch: false, clockMs });
+      if (output?.windows === undefined) return 0;
+      if (output.windows.nextDueMs > output.windows.clockMs) return output.windows.nextDueMs;
+    }
+  }
+
+  /** Undefined when it was refused because it, or another runner's cycle, has done the work. */
+  async #cycle(work: Work): Promise<Output | undefined> {
+    const { source, inputs } = work;
+    for (let recomputations = 0; ; recomputations += 1) {
+      const stored = await this.#readState(work);
+      const rows = new Map(stored?.rows.map(({ key, value }) => [key, value]));
+      const state: PartitionState = { source, rows, changes: new Map() };
+      const nowMs = work.clockMs ?? stored?.now_ms ?? 0;
+      const output = await compute(this.#pipeline, inputs, { state, nowMs });
+      if (inputs.length === 0 && state.changes.size === 0) return output;
+      const items = await this.#sink(output.results);
+      const failure = await this.#query.commit({
+        partition_id: source.partitionId,
+        state_version: stored?.state_version,
+        state_ops: [...state.changes].map(([key, value]) =>
+          value === undefined ? { type: 'delete', key } : { type: 'upsert', key, value },
+        ),
+        push_items: items,
+        ...ackOf(work, output.doneCount),
+      });
+      if (failure === undefined) {
+        this.#count(work, output, { pushCount: items.length, opCount: state.changes.size });
+        return output;
+      }
+      const { error, wasInDoubt } = failure;
+      if (error.reason === 'rejected_ack' && wasInDoubt) return undefined;
+      if (error.reason !== 'state_changed' || recomputations === RECOMPUTATIONS_MAX) throw error;
+      if (inputs.length === 0) return undefined;
+    }
+  }
+
+  async #readState({ source, inputs }: Work): Promise<StoredState | undefined> {
+    const { window, gate } = this.#pipeline;
+    if (window !== undefined) return this.#query.readState(source.partitionId);
+    const keys = new Set(inputs.flatMap(({ items }) => items.map(({ context }) => context.key)));
+    if (gate === undefined || keys.size === 0) return undefined;
+    return this.#query.readState(source.partitionId, [...keys]);
+  }
+
+  /** Runs the last steps, and returns the items to push. */
+  async #sink(results: readonly Item[]): Promise<object[]> {
+    const { sink } = this.#pipeline;
+    const items: object[] = [];
+    for (const result of results) {
+      for (const { value, context } of await transform(this.#pipeline, 'after', result)) {
+        if (sink?.kind === 'foreach') await sink.run(value, context);
+        if (sink?.kind !== 'to') continue;
+        const named =
+          sink.partition === undefined ? context.partition : await sink.partition(value);
+        const payload = typeof value === 'object' && value !== null ? value : { value };
+        items.push({ queue: sink.queue, partition: identifier('partition', named), payload });
+      }
+    }
+    return items;
+  }
+
+  #count({ inputs }: Work, output: Output, sent: { pushCount: number; opCount: number }): void {
+    const metrics = this.#metrics;
+    const isFlush = inputs.length === 0;
+    metrics[isFlush ? 'flushCyclesTotal' : 'cyclesTotal'] += 1;
+    metrics[isFlush ? 'lastFlushAt' : 'lastCycleAt'] = Date.now();
+    metrics.messagesTotal += output.doneCount;
+    metrics.lateEventsTotal += output.lateCount ?? 0;
+    metrics.pushItemsTotal += sent.pushCount;
+    metrics.stateOpsTotal += sent.opCount;
+  }
+}
+
+/** A gate that admits nothing still acks, with a count of 0: then the lease's expiry is no failed delivery. */
+function ackOf({ inputs, isWholeBatch }: Work, count: number): object {
+  const last: Message | undefined = inputs[Math.max(0, count - 1)]?.message;
+  if (last === undefined) return { ack: null };
+  return {
+    ack: { transactionId: last.transactionId, leaseId: last.leaseId, status: 'completed', count },
+    release_lease: isWholeBatch && count === inputs.length,
+  };
+}
