@@ -10,6 +10,7 @@ import { KvWorkload } from '../workloads/kv-workload.ts';
 import { LogWorkload } from '../workloads/log-workload.ts';
 import { MemberClient } from '../workloads/member-client.ts';
 import { RegisterWorkload } from '../workloads/register-workload.ts';
+import { StreamWorkload } from '../workloads/stream-workload.ts';
 import { TimerWorkload } from '../workloads/timer-workload.ts';
 import { TransactionWorkload } from '../workloads/transaction-workload.ts';
 import type { NamedVerdict } from '../workloads/workload.ts';
@@ -66,6 +67,7 @@ export async function runChaos(plan: ChaosPlan): Promise<ChaosReport> {
     new TransactionWorkload(context),
     new DeadLetterWorkload(context),
     new TimerWorkload(context),
+    new StreamWorkload(context, cluster.urls),
     new KvWorkload(context),
   ];
   for (const workload of workloads) await workload.prepare();
