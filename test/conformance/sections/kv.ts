@@ -17,9 +17,9 @@ async function results(scene: Scene, path: string, body: object): Promise<Json[]
 
 /** KV and locks. */
 export const KV: Section = {
-  title: '21 KV and locks',
+  title: '19 KV and locks',
   rules: [
-    rule('§21 a key is written, read and deleted through its path', async (scene) => {
+    rule('§19 a key is written, read and deleted through its path', async (scene) => {
       const path = `/kv/${namespaceOf(scene)}/a%2Fb`;
       const put = expectJson<Json>(await scene.send('PUT', path, { value: [1], ...TTL }), 200);
       expect(put).toMatchObject({ index: 0, op: 'put', applied: true, key: 'a/b', value: [1] });
@@ -29,7 +29,7 @@ export const KV: Section = {
       expect(expectJson(await scene.send('DELETE', path), 200)).toMatchObject({ applied: true });
       expect(await scene.get(path)).toMatchObject({ found: false, key: 'a/b' });
     }),
-    rule('§21 a call has one result per operation, and its rows can be browsed', async (scene) => {
+    rule('§19 a call has one result per operation, and its rows can be browsed', async (scene) => {
       const ns = namespaceOf(scene);
       await results(scene, '/kv', [{ op: 'incr', ns, key: 'a', delta: 2, ...TTL }]);
       const operations = [
@@ -48,12 +48,12 @@ export const KV: Section = {
       const { namespaces } = await scene.get('/resources/kv/namespaces');
       expect(namespaces).toContainEqual({ namespace: ns, keys: 1 });
     }),
-    rule('§21 a write without an expiry is a 400 with a reason', async (scene) => {
+    rule('§19 a write without an expiry is a 400 with a reason', async (scene) => {
       const answer = await scene.send('PUT', `/kv/${namespaceOf(scene)}/k`, { value: 1 });
       const expected = { error: 'kv_bad_request', reason: 'kv_expiry_not_specified' };
       expect(expectError(answer, 400)).toMatchObject(expected);
     }),
-    rule('§21 the guard of a lock lets a transaction commit until the release', async (scene) => {
+    rule('§19 the guard of a lock lets a transaction commit until the release', async (scene) => {
       const name = scene.name('lock');
       const [permit] = await results(scene, '/locks', [{ op: 'acquire', name, ...TTL }]);
       const { guard, token } = permit!;
@@ -90,7 +90,7 @@ export const KV: Section = {
       ]);
       expect(payloads(await scene.pop({ consumerGroup, batch: 9 }))).toEqual(['b']);
     }),
-    rule('§21 the switches are shown and set', async (scene) => {
+    rule('§19 the switches are shown and set', async (scene) => {
       const shown = await scene.get('/system/kv-timers');
       expect(await scene.post('/system/kv-timers', { kv: shown['kvEnabled'] })).toEqual(shown);
     }),
