@@ -133,18 +133,25 @@ test('tail shows the newest of all partitions, follows, and consumes nothing', a
 });
 
 test('trace prints the events of a message, oldest first', async () => {
-  const { run, json, forward } = await startCli();
+  const { run, json, broker } = await startCli();
   await run('push q -p p -d 1');
-  const [{ partitionId }] = await json('pop q');
-  const traces = ['02', '01'].map((day) => ({
-    createdAt: `2026-01-${day}`,
-    eventType: `e${day}`,
-    names: [],
-  }));
-  const fetch = (url, init) =>
-    url.endsWith(`/traces/${partitionId}/t1`)
-      ? Response.json({ traces, total: 2 })
-      : forward(url, init);
-  expect((await run('trace q p t1', { fetch })).out).toMatch(/e01[^]*e02/);
+  const [{ partitionId, transactionId }] = await json('pop q');
+  const record = (eventType) =>
+    broker.fetch('/api/v1/traces', {
+      method: 'POST',
+      body: JSON.stringify({
+        partitionId,
+        transactionId,
+        eventType,
+        traceNames: ['a', 'b'],
+        data: { n: 7 },
+      }),
+    });
+  await record('first');
+  // These share an entry, and with it their time.
+  await Promise.all([record('second'), record('third')]);
+  const { out } = await run(`trace q p ${transactionId}`);
+  expect(out).toMatch(/first .* a,b +\{"n":7\}\n.*second.*\n.*third/);
+  expect(await json('trace q p untraced')).toEqual([]);
   expect((await run('trace q other t1')).error).toContain('no partition "other"');
 });

@@ -1,6 +1,6 @@
 // `queen-ts trace`: the events that consumers recorded about one message, oldest first.
 
-import type { Queen } from '@queen-ts/client';
+import type { Queen, TraceRecord } from '@queen-ts/client';
 import type { Command } from 'commander';
 import { brokerCommand, withBroker } from '../conventions/connection.ts';
 import type { ConnectionOptions } from '../conventions/connection.ts';
@@ -10,15 +10,7 @@ import type { Column } from '../conventions/output.ts';
 import { parseName } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
 
-interface TraceRow {
-  readonly createdAt: string;
-  readonly eventType: string;
-  readonly consumerGroup: string | null;
-  readonly names: readonly string[];
-  readonly data: unknown;
-}
-
-const COLUMNS: readonly Column<TraceRow>[] = [
+const COLUMNS: readonly Column<TraceRecord>[] = [
   { header: 'TIME', value: (row) => row.createdAt },
   { header: 'EVENT', value: (row) => row.eventType },
   { header: 'GROUP', value: (row) => row.consumerGroup },
@@ -35,13 +27,11 @@ export function addTrace(program: Command, context: CliContext): void {
     .action((queue: string, partition: string, id: string, options: ConnectionOptions) =>
       withBroker(context, options, async ({ queen, out }) => {
         const partitionId = await partitionIdOf(queen, { queue, partition });
-        const body = await queen.admin.getTracesForMessage(partitionId, id);
-        const rows = (body['traces'] as TraceRow[]).toSorted((a, b) =>
-          a.createdAt.localeCompare(b.createdAt),
-        );
+        const { traces, total } = await queen.admin.getTracesForMessage(partitionId, id);
+        const rows = traces.toReversed();
         out.list(rows, COLUMNS, 'No events were recorded about this message.');
-        if (Number(body['total']) > rows.length)
-          out.note(`The broker lists ${rows.length} of ${Number(body['total'])} events.`);
+        if (total > rows.length)
+          out.note(`These are the newest ${rows.length} of ${total} events.`);
         if (rows.length === 0) context.setExitCode(EXIT.NOTHING);
       }),
     );
