@@ -310,6 +310,7 @@ export class Admin {
   async getConsumers(params?: {
     queue?: string | undefined;
     group?: string | undefined;
+    search?: string | undefined;
     limit?: number;
     offset?: number;
   }): Promise<ConsumerList> {

@@ -11,6 +11,8 @@ export interface ConsumerQuery {
   /** Empty matches all. */
   readonly queue: string;
   readonly group: string;
+  /** Part of the group's or the queue's name, in any case. */
+  readonly search: string;
   readonly limit: number;
   readonly offset: number;
 }
@@ -50,10 +52,13 @@ export function* readConsumers(
   const top = new TopList<Candidate>(query.offset + query.limit, byLag);
   let total = 0;
   const filter = query.queue === '' ? {} : { queue: query.queue };
+  const search = query.search.toLowerCase();
+  const isFound = (name = ''): boolean => search === '' || name.toLowerCase().includes(search);
   for (const queue of yield* readTotals(view, filter)) {
     const groups = queue.groups.length === 0 && queue.pending > 0 ? [undefined] : queue.groups;
     for (const group of groups) {
       if (query.group !== '' && group?.group !== query.group) continue;
+      if (!isFound(queue.queue) && !isFound(group?.group)) continue;
       top.offer({ queue, group, totals: group ?? queue, position: total });
       total += 1;
     }

@@ -156,6 +156,10 @@ test('a group without a consumer differs from one that waits, also by a discover
     { queue: 'unread', group: null, pending: 1, lastPopAt: null, noConsumer: true },
     { queue: 'idle', group: 'here', waitingConsumers: 2, noConsumer: false },
   ]);
+  for (const search of ['GON', 'rder']) {
+    const found = await follower.get(`/analytics/consumers?search=${search}`);
+    expect(found).toMatchObject({ total: 1, groups: [{ queue: 'orders', group: 'gone' }] });
+  }
   expect(await leader.scrape()).toContain('waiting_consumers{queue="idle",group="here"} 2');
 });
 

@@ -84,6 +84,7 @@ export async function listConsumers(edge: Edge, exchange: Exchange): Promise<Res
     access: accessOf(edge),
     queue: readQueueName(edge, query),
     group: query.text('group') ?? '',
+    search: query.text('search') ?? '',
     ...queryPage(query, CONSUMER_PAGE),
   });
   const nowMs = wallMs(edge);

@@ -147,6 +147,7 @@ const RECENT: readonly RouteRecord[] = [
     query: [
       textFilter('queue', 'Only groups of this queue.'),
       textFilter('group', 'Only this group.'),
+      textFilter('search', 'Part of the group’s or the queue’s name, in any case.'),
       ...pageParameters(CONSUMER_PAGE),
     ],
     responses: {
