@@ -126,6 +126,9 @@ function isPrepared() {
 function fingerprint() {
   const files = ['package.json', 'package-lock.json', 'turbo.json'];
   files.push('packages/server/rolldown.config.ts');
+  for (const name of ['index.html', 'tsconfig.json', 'vite.config.ts']) {
+    files.push(join('packages/console', name));
+  }
   files.push('tsconfig.json', 'tsconfig.build.json', 'node_modules/.package-lock.json');
   for (const name of readdirSync(join(ROOT, 'packages'))) {
     const folder = join('packages', name);
@@ -145,7 +148,7 @@ function filesBelow(folder) {
     ? readdirSync(join(ROOT, folder), { recursive: true, encoding: 'utf8' })
     : [];
   return names
-    .filter((name) => /\.(ts|js)$/.test(name) && !name.endsWith('.test.ts'))
+    .filter((name) => /\.(tsx?|js|css|html)$/.test(name) && !name.endsWith('.test.ts'))
     .map((name) => join(folder, name));
 }
 

@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 
 const ROOT = dirname(import.meta.dirname);
 const SKIPPED_FOLDERS = new Set(['.git', '.turbo', 'data', 'dist', 'node_modules']);
-const TEXT_FILE = /(\.(ts|mjs|js|json|md|ya?ml|sh|txt|toml|html|css)|\.ci\/run|Dockerfile[^/]*)$/;
+const TEXT_FILE = /(\.(tsx?|mjs|js|json|md|ya?ml|sh|txt|toml|html|css)|\.ci\/run|Dockerfile[^/]*)$/;
 const HEAD_LINES_MAX = 5;
 
 /** What each package may name in its package.json; the transitive closure is turbo's business. */
@@ -22,7 +22,8 @@ const DIRECT_DEPENDENCIES: Readonly<Record<string, readonly string[]>> = {
   cluster: ['raft', 'engine', 'ephemeral', 'protocol', 'base'],
   client: [],
   cli: ['client'],
-  server: ['cluster', 'storage', 'engine', 'protocol', 'raft', 'base', 'client'],
+  console: ['client'],
+  server: ['cluster', 'storage', 'engine', 'protocol', 'raft', 'base', 'client', 'console'],
 };
 
 /** What a built package runs on; `npm start` brings a Node of its own, whatever starts it. */
@@ -45,7 +46,7 @@ describe('every source file', () => {
     const isBesideItsSubject = (file: string): boolean =>
       file.endsWith('.test.ts') && code.includes(file.replace(/(\.long)?\.test\.ts$/, '.ts'));
     const sources = code.filter(
-      (file) => /\.(ts|mjs)$/.test(file) && !isPlaceholder(file) && !isBesideItsSubject(file),
+      (file) => /\.(tsx?|mjs|css)$/.test(file) && !isPlaceholder(file) && !isBesideItsSubject(file),
     );
     expect(sources.filter((file) => !hasHead(read(file)))).toEqual([]);
   });

@@ -1,6 +1,6 @@
 // Builds `dist/` at the root, the content of the published package: the SDK as its own package ships
-// it, and bundles of the broker, the embedded broker, the test broker and the commands. The workspaces
-// must be built already. Prints nothing on standard output, which belongs to `npm pack`.
+// it, the console, and bundles of the broker, the embedded broker, the test broker and the commands. The
+// workspaces must be built already. Prints nothing on standard output, which belongs to `npm pack`.
 
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
@@ -14,6 +14,7 @@ import { thirdPartyLicenses } from './licenses.ts';
 
 const ROOT = dirname(dirname(import.meta.dirname));
 const DIST = join(ROOT, 'dist');
+const CONSOLE = join(ROOT, 'packages/console/dist');
 const CLIENT = '@queen-ts/client';
 
 rmSync(DIST, { recursive: true, force: true });
@@ -25,6 +26,8 @@ for (const part of ['dist', 'src']) {
     filter,
   });
 }
+// The broker finds it through `imports` in package.json.
+cpSync(join(CONSOLE, 'index.html'), join(DIST, 'console.html'));
 
 const { output } = await build({
   ...BUNDLE_OPTIONS,
@@ -51,7 +54,8 @@ copyDeclarations({
   packages: new Map([[CLIENT, join(DIST, 'client/dist/index.js')]]),
 });
 const modules = chunks.flatMap((chunk) => chunk.moduleIds);
-writeFileSync(join(DIST, 'THIRD-PARTY-LICENSES.txt'), thirdPartyLicenses(modules));
+const licenses = [thirdPartyLicenses(modules), readFileSync(join(CONSOLE, 'licenses.md'), 'utf8')];
+writeFileSync(join(DIST, 'THIRD-PARTY-LICENSES.txt'), licenses.join('\n'));
 
 const ownFiles = new Set([CLIENT, ...chunks.map((chunk) => chunk.fileName)]);
 const problems = dependencyProblems({

@@ -38,6 +38,7 @@ export function itWorksWhenInstalled(getProject: () => Project): void {
     const project = getProject();
     const broker = await project.serve(['npx', '--no', 'queen-ts', 'serve']);
     expect(await project.run(['node', 'orders.mjs', broker.url])).toBe('done\n');
+    expect(await (await fetch(broker.url)).text()).toContain('<title>Queen TS</title>');
     broker.child.kill('SIGTERM');
     await broker.ended;
     expect(broker.output.stdout).toMatch(/INFO +stopped\n$/);

@@ -8,17 +8,21 @@ import type { ErrorAnswering } from './http/error-answer.ts';
 import type { EdgeEnv } from './http/exchange.ts';
 import { pathReader } from './http/target.ts';
 import { mountRoutes } from './api/mount.ts';
-import type { Route } from './api/route.ts';
+import type { Handler, Route } from './api/route.ts';
 import { createUnknownHandler } from './api/unknown.ts';
 
-/** Builds an app of `routes`. Without `accessControl`, every caller may use all of them. */
+/**
+ * Builds an app of `routes`. Without `accessControl`, every caller may use all of them.
+ * @param unmatched responds to all other requests; by default with 404 or 405
+ */
 export function routedApp(
   routes: readonly Route[],
   errors: ErrorAnswering,
   accessControl?: AccessControl,
+  unmatched: Handler = createUnknownHandler(routes),
 ): Hono<EdgeEnv> {
   const app = new Hono<EdgeEnv>({ router: new RegExpRouter(), getPath: pathReader(routes) });
-  mountRoutes(app, routes, { unmatched: createUnknownHandler(routes), accessControl });
+  mountRoutes(app, routes, { unmatched, accessControl });
   app.onError(createErrorHandler(errors));
   return app;
 }

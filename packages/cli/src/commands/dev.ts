@@ -37,6 +37,7 @@ Next, save this as hello.mjs and run \`node hello.mjs\`:
   await queen.queue('hello').push([{ data: { text: 'Hello, Queen' } }]);
   await queen.queue('hello').each().consume(async (message) => console.log(message.data));
 
-The HTTP API is described at ${url}/docs. Ctrl-C stops the broker and keeps its data.
+The console is at ${url}, and the HTTP API is described at ${url}/docs.
+Ctrl-C stops the broker and keeps its data.
 `;
 }

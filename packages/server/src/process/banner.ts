@@ -27,6 +27,7 @@ export function banner(facts: BannerFacts): string {
     `Queen TS ${VERSION}, node ${nodeId}`,
     `  listening on  ${urlOf(facts, address.address)}`,
     `  data in       ${dataDirectory}${isNew ? ' (new)' : ''}`,
+    `  console at    ${local}`,
     `  try           curl -s -w '\\n' ${local}/api/v1/push -d ${body}`,
     '',
   ].join('\n');

@@ -9,6 +9,7 @@ import { ROUTES } from '../api/index.ts';
 import { bindRoutes, mountRoutes, routeOf } from '../api/mount.ts';
 import type { Route } from '../api/route.ts';
 import type { AccessControl } from '../auth/access-control.ts';
+import { withConsole } from '../console/serve-console.ts';
 import type { Edge } from '../edge.ts';
 import { createErrorHandler } from '../http/error-answer.ts';
 import type { ErrorAnswering } from '../http/error-answer.ts';
@@ -46,7 +47,7 @@ function startingApp(
   const others = ROUTES.filter((record) => !served.some((route) => route.record === record));
   const routes = [...served, ...others.map((record) => routeOf(record, refuseStarting))];
   const app = new Hono<EdgeEnv>({ getPath: pathReader(routes) });
-  mountRoutes(app, routes, { unmatched: refuseStarting, accessControl });
+  mountRoutes(app, routes, { unmatched: withConsole(refuseStarting), accessControl });
   app.onError(createErrorHandler(errors));
   return app;
 }

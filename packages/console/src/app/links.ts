@@ -1,0 +1,20 @@
+// The addresses of the views. routes.tsx reads them.
+
+import { href } from './location.ts';
+import type { Params } from './location.ts';
+
+/** One function for each view. */
+export const links = {
+  overview: () => href([]),
+  queues: (params?: Params) => href(['queues'], params),
+  queue: (queue: string, params?: Params) => href(['queues', queue], params),
+  partition: (queue: string, partition: string, params?: Params) =>
+    href(['queues', queue, 'partitions', partition], params),
+  groups: () => href(['groups']),
+  group: (group: string, queue: string) => href(['groups', group, 'queues', queue]),
+  deadLetterQueues: () => href(['dead-letters']),
+  deadLetters: (queue: string, params?: Params) => href(['dead-letters', queue], params),
+  ephemeralQueues: () => href(['ephemeral']),
+  ephemeralQueue: (queue: string) => href(['ephemeral', queue]),
+  cluster: () => href(['cluster']),
+};

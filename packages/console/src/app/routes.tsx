@@ -1,0 +1,64 @@
+// Chooses the page for an address. links.ts builds the addresses.
+
+import type { ReactNode } from 'react';
+import { ClusterPage } from '../pages/cluster/cluster-page.tsx';
+import { DeadLetterQueuesPage } from '../pages/dead-letters/dead-letter-queues-page.tsx';
+import { DeadLettersPage } from '../pages/dead-letters/dead-letters-page.tsx';
+import { EphemeralQueuePage, EphemeralQueuesPage } from '../pages/ephemeral/ephemeral-pages.tsx';
+import { GroupPage } from '../pages/groups/group-page.tsx';
+import { GroupsPage } from '../pages/groups/groups-page.tsx';
+import { OverviewPage } from '../pages/overview/overview-page.tsx';
+import { PartitionPage } from '../pages/partition/partition-page.tsx';
+import { PushAction } from '../pages/queues/push-action.tsx';
+import { QueuePage } from '../pages/queues/queue-page.tsx';
+import { QueuesPage } from '../pages/queues/queues-page.tsx';
+import { Card, Page } from '../ui/page.tsx';
+import { Empty } from '../ui/states.tsx';
+import { useAccess } from './access.ts';
+import { links } from './links.ts';
+import { SECTIONS } from './sections.ts';
+
+/** By pattern. Words and names alternate in an address, and `*` stands for a name. */
+const PAGES = new Map<string, (first: string, second: string) => ReactNode>([
+  ['', () => <OverviewPage />],
+  ['queues', () => <QueuesPage />],
+  ['queues/*', (queue) => <QueuePage queue={queue} />],
+  ['queues/*/partitions/*', (queue, name) => <PartitionPage queue={queue} partition={name} />],
+  ['groups', () => <GroupsPage />],
+  ['groups/*/queues/*', (group, queue) => <GroupPage group={group} queue={queue} />],
+  ['dead-letters', () => <DeadLetterQueuesPage />],
+  ['dead-letters/*', (queue) => <DeadLettersPage queue={queue} />],
+  ['ephemeral', () => <EphemeralQueuesPage />],
+  ['ephemeral/*', (queue) => <EphemeralQueuePage queue={queue} />],
+  ['cluster', () => <ClusterPage />],
+]);
+
+/** The page at `segments`. */
+export function Routes({ segments }: { readonly segments: readonly string[] }): ReactNode {
+  const { can } = useAccess();
+  const render = PAGES.get(segments.map((word, i) => (i % 2 === 0 ? word : '*')).join('/'));
+  const section = SECTIONS.find(({ segment }) => segment === (segments[0] ?? ''));
+  if (render === undefined || section === undefined) {
+    return (
+      <Page title="Not found">
+        <Card>
+          <Empty title="The console has no page at this address">
+            <a href={links.overview()}>Go to the overview</a>
+          </Empty>
+        </Card>
+      </Page>
+    );
+  }
+  if (can(section.needs)) return render(segments[1] ?? '', segments[3] ?? '');
+  return (
+    <Page title={section.label} actions={<PushAction />}>
+      <Card>
+        <Empty title="Your token does not allow this page">
+          {can('read')
+            ? 'It needs a token without a tenant or a list of queues.'
+            : 'It needs the role read-only, read-write or admin.'}
+        </Empty>
+      </Card>
+    </Page>
+  );
+}

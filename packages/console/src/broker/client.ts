@@ -1,0 +1,57 @@
+// The console's SDK clients. They talk to the node that served the page.
+
+import { Queen, QueenError } from '@queen-ts/client';
+import type { QueenOptions } from '@queen-ts/client';
+import { createSavedStore } from '../app/store.ts';
+import { wrapInexactNumbers } from '../text/exact-json.ts';
+
+const TIMEOUT_MS = 15_000;
+
+/** The page's own directory, so that a proxy can serve a node below a path prefix. */
+export const BROKER_URL = new URL('.', location.href).href.replace(/\/$/, '');
+
+/** The person's JWT. It stays in this browser tab, and ends with it. */
+export const token = createSavedStore('sessionStorage', 'queen-token');
+
+const OPTIONS: QueenOptions = {
+  url: BROKER_URL,
+  handleSignals: false,
+  bearerToken: token.get,
+  async fetch(url, init) {
+    const response = await fetch(url, init);
+    const { status, headers } = response;
+    return { status, headers, text: async () => wrapInexactNumbers(await response.text()) };
+  },
+};
+
+/** The client of views and single actions. It does not retry, so that a failure is seen at once. */
+export const queen = new Queen({
+  ...OPTIONS,
+  timeoutMillis: TIMEOUT_MS,
+  retryAttempts: 1,
+  retry429: { maxAttempts: 1 },
+});
+
+/** The client of work in many steps, which should outlast a change of leader. It retries. */
+export const bulkQueen = new Queen(OPTIONS);
+
+/** Whether `error` is a response with this status. */
+export function hasStatus(error: unknown, status: number): boolean {
+  return error instanceof QueenError && error.status === status;
+}
+
+/** Whether the node cannot be reached or has no leader, so that every request fails alike. */
+export function isOutage(error: unknown): boolean {
+  return error instanceof QueenError && (error.code === 'network' || error.code === 'no_leader');
+}
+
+/** Resolves with null if the broker says that the thing does not exist. */
+export async function orMissing<T>(response: Promise<T>): Promise<T | null> {
+  try {
+    return await response;
+  } catch (error) {
+    // A node of an older release has no such route, which says nothing about the thing.
+    if (hasStatus(error, 404) && (error as QueenError).code !== 'no_such_route') return null;
+    throw error;
+  }
+}

@@ -1,0 +1,79 @@
+// Decides what is wrong with the cluster and its members.
+
+import type { ClusterMembers } from '@queen-ts/client';
+import { links } from '../../app/links.ts';
+import { formatBytes, formatCount, formatDuration, formatPercent } from '../../text/format.ts';
+import type { Finding } from '../finding-list.tsx';
+
+/** How far below the watermark, as a share of the disk, the warning starts. */
+const DISK_MARGIN = 0.15;
+const LAG_ENTRIES_MAX = 1000;
+const CLOCK_SKEW_MS_MAX = 2000;
+
+/** One member. */
+export type Member = ClusterMembers['members'][number];
+
+/** Whether a disk is near the watermark at which pushes are refused, or beyond it. */
+export function isDiskFilling(disk: Member['disk']): boolean {
+  return disk !== null && (isDiskFull(disk) || disk.usedRatio >= disk.highWatermark - DISK_MARGIN);
+}
+
+/** Whether pushes are refused because of this disk. `full` alone is true on every member. */
+export function isDiskFull(disk: Member['disk']): boolean {
+  return disk !== null && disk.full && disk.usedRatio >= disk.lowWatermark;
+}
+
+/** The findings, the worst first. */
+export function clusterFindings({ leaderId, members }: ClusterMembers): Finding[] {
+  const findings: Finding[] = [];
+  const add = (tone: Finding['tone'], title: string, about: readonly Member[], detail: string) => {
+    const subject = `node${about.length > 1 ? 's' : ''} ${about.map((it) => it.nodeId).join(', ')}`;
+    if (about.length > 0) findings.push({ tone, title, subject, href: links.cluster(), detail });
+  };
+  if (leaderId === 0) {
+    const detail = 'Nothing can be pushed or popped until a majority of the voters elects one.';
+    add(
+      'bad',
+      'No leader',
+      members.filter(({ local }) => local),
+      detail,
+    );
+  }
+  for (const member of members.filter(({ reachable }) => !reachable)) {
+    add('bad', 'Unreachable', [member], member.error ?? 'It did not respond.');
+  }
+  const full = members.filter(({ disk }) => isDiskFull(disk));
+  add('bad', 'Disk is full', full, 'Pushes are refused while the disk of a voter is full.');
+  const filling = members.filter(({ disk }) => isDiskFilling(disk) && !isDiskFull(disk));
+  const [fullest] = filling
+    .flatMap(({ disk }) => disk ?? [])
+    .sort((a, b) => b.usedRatio - a.usedRatio);
+  if (fullest !== undefined) {
+    const { usedRatio, freeBytes, highWatermark } = fullest;
+    const detail = `${formatPercent(usedRatio)} used, ${formatBytes(freeBytes)} free. Pushes are refused from ${formatPercent(highWatermark)}.`;
+    add('warning', 'Disk is filling', filling, detail);
+  }
+  for (const member of members.filter(({ reachable }) => reachable)) {
+    const { lagEntries, clockSkewMs, roundTripMs } = member;
+    if (lagEntries !== null && lagEntries > LAG_ENTRIES_MAX) {
+      add(
+        'warning',
+        'Replication lags',
+        [member],
+        `${formatCount(lagEntries)} entries behind the leader.`,
+      );
+    }
+    const skewMs = Math.abs(clockSkewMs ?? 0);
+    if (skewMs > CLOCK_SKEW_MS_MAX + (roundTripMs ?? 0)) {
+      add(
+        'warning',
+        'Clock is off',
+        [member],
+        `It differs from this node's by ${formatDuration(skewMs / 1000)}.`,
+      );
+    }
+  }
+  const open = members.filter(({ exposure }) => exposure?.open);
+  add('warning', 'No authentication', open, 'Anyone who can reach the port has full access.');
+  return findings;
+}

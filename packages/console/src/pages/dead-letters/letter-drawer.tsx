@@ -1,0 +1,97 @@
+// One dead letter in full, and its replay.
+
+import type { DeadLetter } from '@queen-ts/client';
+import { useState } from 'react';
+import type { ReactNode } from 'react';
+import { links } from '../../app/links.ts';
+import { replaceParams } from '../../app/location.ts';
+import { queen } from '../../broker/client.ts';
+import { groupLabel } from '../../broker/group-names.ts';
+import { withVisibleControls } from '../../text/format.ts';
+import { Action, Confirm, Subject } from '../../ui/action.tsx';
+import { Code, Json } from '../../ui/code.tsx';
+import { Dialog } from '../../ui/dialog.tsx';
+import { Facts } from '../../ui/page.tsx';
+import { Empty } from '../../ui/states.tsx';
+import { Id, NameLink, Time } from '../../ui/values.tsx';
+import { AudienceChoice } from './bulk-dialog.tsx';
+import type { Audience } from './bulk-dialog.tsx';
+
+const close = (): void => replaceParams({ letter: undefined });
+
+/** The drawer. It keeps showing `listed` when newer dead letters push that off the page. */
+export function LetterDrawer({ listed }: { readonly listed: DeadLetter | undefined }): ReactNode {
+  const [letter, setLetter] = useState(listed);
+  if (letter === undefined && listed !== undefined) setLetter(listed);
+  return (
+    <Dialog title="Dead letter" isDrawer onClose={close}>
+      {letter === undefined ? (
+        <Empty title="This dead letter is no longer on this page">
+          It was replayed or purged, or newer ones took its place.
+        </Empty>
+      ) : (
+        <Letter letter={letter} />
+      )}
+    </Dialog>
+  );
+}
+
+function Letter({ letter }: { readonly letter: DeadLetter }): ReactNode {
+  const { queue, partition, consumerGroup: group, offset } = letter;
+  return (
+    <div className="stack">
+      <Facts
+        of={{
+          Partition: (
+            <NameLink href={links.partition(queue, partition, { group })}>{partition}</NameLink>
+          ),
+          Group: <NameLink href={links.group(group, queue)}>{groupLabel(group)}</NameLink>,
+          Offset: (
+            <a href={links.partition(queue, partition, { group, to: offset, message: offset })}>
+              {offset}
+            </a>
+          ),
+          'Transaction id': <Id>{letter.transactionId}</Id>,
+          Pushed: <Time value={letter.createdAt} />,
+          Failed: <Time value={letter.failedAt} />,
+          Retries: letter.retryCount,
+        }}
+      />
+      {letter.errorMessage && (
+        <>
+          <h3>Error</h3>
+          <Code text={withVisibleControls(letter.errorMessage)} />
+        </>
+      )}
+      <h3>Payload</h3>
+      <Json value={letter.data} />
+      <div className="dialog-actions">
+        <Action label="Replay" needs="write" look="primary">
+          <ReplayDialog letter={letter} />
+        </Action>
+      </div>
+    </div>
+  );
+}
+
+function ReplayDialog({ letter }: { readonly letter: DeadLetter }): ReactNode {
+  const [audience, setAudience] = useState<Audience>('failed');
+  const run = async (): Promise<string> => {
+    const { result } = await queen.deadLetters.replay(letter.id, {
+      onlyFailedGroup: audience === 'failed',
+    });
+    if (result === 'duplicate')
+      throw new Error('The partition already has a replayed copy of this message.');
+    close();
+    return `Replayed 1 dead letter of ${letter.queue}.`;
+  };
+  return (
+    <Confirm title="Replay dead letter" verb="Replay" run={run}>
+      <p>
+        This moves <Subject>{letter.transactionId}</Subject> to the end of the partition{' '}
+        <Subject>{letter.partition}</Subject> in <Subject>{letter.queue}</Subject>.
+      </p>
+      <AudienceChoice value={audience} onChange={setAudience} />
+    </Confirm>
+  );
+}

@@ -1,0 +1,97 @@
+// Decides what needs an operator's attention.
+
+import type { ClusterMembers, ConsumerList, QueueOptions, QueueRates } from '@queen-ts/client';
+import { links } from '../../app/links.ts';
+import { groupLabel } from '../../broker/group-names.ts';
+import type { QueueRow } from '../../broker/shapes.ts';
+import { formatBytes, formatCount, formatDuration, plural } from '../../text/format.ts';
+import { clusterFindings, isDiskFilling } from '../cluster/cluster-findings.ts';
+import type { Finding } from '../finding-list.tsx';
+
+/** A younger backlog is an ordinary burst. */
+const LAG_SECONDS_MIN = 10;
+const FINDINGS_PER_KIND_MAX = 3;
+
+/** What the findings are drawn from. A part that is not known gives none. */
+export interface Evidence {
+  readonly members: ClusterMembers | undefined;
+  readonly rates: QueueRates | undefined;
+  /** The largest lag first. */
+  readonly consumers: ConsumerList | undefined;
+  readonly mostDeadLetters: readonly QueueRow[];
+  readonly largest: readonly QueueRow[];
+}
+
+/** The findings: those about the cluster, then the worst few of each kind about queues. */
+export function findingsOf(evidence: Evidence): Finding[] {
+  const kinds = [keptForever, withoutConsumer, growingLag, deadLetters];
+  return [
+    ...(evidence.members === undefined ? [] : clusterFindings(evidence.members)),
+    ...kinds.flatMap((kind) => kind(evidence).slice(0, FINDINGS_PER_KIND_MAX)),
+  ];
+}
+
+/** Whether any option of a queue ever removes a message. */
+export function hasRetention(options: QueueOptions): boolean {
+  const { retentionEnabled, retentionSeconds, completedRetentionSeconds } = options;
+  const hasRule = retentionSeconds > 0 || completedRetentionSeconds > 0;
+  return (retentionEnabled && hasRule) || options.maxWaitTimeSeconds > 0;
+}
+
+function keptForever({ members, largest }: Evidence): Finding[] {
+  if (members?.members.some(({ disk }) => isDiskFilling(disk)) !== true) return [];
+  const [queue] = largest.filter((it) => it.retainedBytes > 0 && !hasRetention(it.options));
+  if (queue === undefined) return [];
+  return [
+    {
+      tone: 'warning',
+      title: 'Retention is off',
+      subject: queue.name,
+      href: links.queue(queue.name, { tab: 'options' }),
+      detail: `A disk is filling, and this is the largest queue that keeps its messages forever: ${formatBytes(queue.retainedBytes)}.`,
+    },
+  ];
+}
+
+function withoutConsumer({ consumers }: Evidence): Finding[] {
+  return (consumers?.groups ?? [])
+    .filter((it) => it.noConsumer || (it.group === null && it.lagSeconds >= LAG_SECONDS_MIN))
+    .map(({ queue, group, pending, lagSeconds }) => ({
+      tone: 'warning',
+      title: 'No consumer',
+      subject: group === null ? queue : `${groupLabel(group)} on ${queue}`,
+      href: group === null ? links.queue(queue) : links.group(group, queue),
+      detail: `${plural(pending, 'message')} pending, the oldest for ${formatDuration(lagSeconds)}.`,
+    }));
+}
+
+function growingLag({ rates }: Evidence): Finding[] {
+  return (rates?.queues ?? [])
+    .map((row) => ({
+      queue: row.queue,
+      pending: row.pending ?? 0,
+      pendingChange: row.pendingChange ?? 0,
+      lagSeconds: row.lagSeconds ?? 0,
+    }))
+    .filter(({ pendingChange, lagSeconds }) => pendingChange > 0 && lagSeconds >= LAG_SECONDS_MIN)
+    .toSorted((a, b) => b.pendingChange - a.pendingChange)
+    .map(({ queue, pending, pendingChange, lagSeconds }) => ({
+      tone: 'warning',
+      title: 'Lag is growing',
+      subject: queue,
+      href: links.queue(queue),
+      detail: `${formatCount(pending)} pending, up by ${formatCount(pendingChange)} in the last minute. The oldest has waited ${formatDuration(lagSeconds)}.`,
+    }));
+}
+
+function deadLetters({ mostDeadLetters }: Evidence): Finding[] {
+  return mostDeadLetters
+    .filter(({ messages }) => messages.deadLetter > 0)
+    .map(({ name, messages }) => ({
+      tone: 'bad',
+      title: 'Dead letters',
+      subject: name,
+      href: links.deadLetters(name),
+      detail: `${plural(messages.deadLetter, 'message')} to replay or purge.`,
+    }));
+}

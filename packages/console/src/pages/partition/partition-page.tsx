@@ -1,0 +1,195 @@
+// One partition: why a group is or is not moving in it, and its messages.
+
+import type { Explanation } from '@queen-ts/client';
+import { useQueries } from '@tanstack/react-query';
+import { useEffect } from 'react';
+import type { ReactNode } from 'react';
+import { links } from '../../app/links.ts';
+import { replaceParams, useAddress } from '../../app/location.ts';
+import { orMissing, queen } from '../../broker/client.ts';
+import { groupLabel, QUEUE_MODE } from '../../broker/group-names.ts';
+import { useGroups } from '../../broker/queries.ts';
+import { formatCount, literal, plural, withVisibleControls } from '../../text/format.ts';
+import { Action } from '../../ui/action.tsx';
+import { Card, Facts, Page } from '../../ui/page.tsx';
+import { Empty, Loaded, Notice } from '../../ui/states.tsx';
+import { Count, Lag, NameLink, RelativeTime, Text } from '../../ui/values.tsx';
+import { SeekDialog } from '../groups/group-dialogs.tsx';
+import { PushAction } from '../queues/push-action.tsx';
+import { Messages } from './messages.tsx';
+import { describeReason } from './wait-reasons.tsx';
+
+const EXPLAIN_MS = 1000;
+/** Without a group in the address, the page shows the one of these that lags most here. */
+const COMPARED_GROUPS_MAX = 8;
+
+interface Place {
+  readonly queue: string;
+  readonly partition: string;
+}
+
+/** The page. */
+export function PartitionPage({ queue, partition }: Place): ReactNode {
+  const crumbs = [
+    { label: 'Queues', href: links.queues() },
+    { label: queue, href: links.queue(queue) },
+    { label: 'Partitions', href: links.queue(queue, { tab: 'partitions' }) },
+  ];
+  return (
+    <Page
+      title={partition}
+      crumbs={crumbs}
+      actions={<PushAction queue={queue} partition={partition} />}
+    >
+      <Loaded query={useGroups(queue)}>
+        {(groups) => (
+          <Partition queue={queue} partition={partition} groups={groups.map(({ name }) => name)} />
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+function Partition({ queue, partition, groups }: Place & { groups: readonly string[] }): ReactNode {
+  const chosen = useAddress().params['group'];
+  const compared = chosen
+    ? [chosen]
+    : groups.length > 0
+      ? groups.slice(0, COMPARED_GROUPS_MAX)
+      : [QUEUE_MODE];
+  const explanations = useQueries({
+    queries: compared.map((group) => ({
+      queryKey: ['explain', queue, partition, group],
+      queryFn: () => orMissing(queen.admin.explain(queue, group, partition)),
+      refetchInterval: EXPLAIN_MS,
+    })),
+  });
+  const shown = explanations.toSorted(
+    (a, b) => (b.data?.pending ?? -1) - (a.data?.pending ?? -1),
+  )[0]!;
+  // The address gets the group once it is known, so that the page does not switch by itself.
+  const worst = explanations.every(({ isSuccess }) => isSuccess) ? shown.data?.group : undefined;
+  const toPin = !chosen && groups.length > 1 ? worst : undefined;
+  useEffect(() => {
+    if (toPin !== undefined) replaceParams({ group: toPin });
+  }, [toPin]);
+  const code = `await queen.queue(${literal(queue)}).partition(${literal(partition)}).push({ data: {} });`;
+  return (
+    <Loaded query={shown}>
+      {(explanation) =>
+        explanation === null ? (
+          <Card>
+            <Empty title="This partition does not exist" code={code}>
+              Its first push creates it.
+            </Empty>
+          </Card>
+        ) : (
+          <>
+            <Delivery explanation={explanation} groups={groups} />
+            <Messages explanation={explanation} />
+          </>
+        )
+      }
+    </Loaded>
+  );
+}
+
+function Delivery({
+  explanation,
+  groups,
+}: {
+  explanation: Explanation;
+  groups: readonly string[];
+}): ReactNode {
+  const { queue, group, partition, reason, pending } = explanation;
+  const [title, tone] = describeReason(reason);
+  const tools = groups.length > 0 && (
+    <>
+      <select
+        className="input inline"
+        aria-label="Consumer group"
+        value={group}
+        onChange={(event) => replaceParams({ group: event.target.value })}
+      >
+        {[...new Set([...groups, group])].map((name) => (
+          <option key={name} value={name}>
+            {withVisibleControls(groupLabel(name))}
+          </option>
+        ))}
+      </select>
+      <Action label="Seek" needs="write">
+        <SeekDialog group={group} queue={queue} partition={partition} pending={pending} />
+      </Action>
+    </>
+  );
+  return (
+    <Card title="Delivery" tools={tools}>
+      <div className="card-body stack">
+        <Notice tone={tone} title={title}>
+          <Text>{explanation.explanation}</Text>
+        </Notice>
+        <div className="columns narrow">
+          <Position explanation={explanation} hasGroup={groups.includes(group)} />
+          <Attempts explanation={explanation} />
+        </div>
+      </div>
+    </Card>
+  );
+}
+
+function Position({
+  explanation,
+  hasGroup,
+}: {
+  explanation: Explanation;
+  hasGroup: boolean;
+}): ReactNode {
+  const { queue, group, cursor, pending, inFlight, lagSeconds, receipts } = explanation;
+  return (
+    <Facts
+      of={{
+        Group: hasGroup ? (
+          <NameLink href={links.group(group, queue)}>{groupLabel(group)}</NameLink>
+        ) : (
+          'None yet'
+        ),
+        Cursor: cursor === null ? 'Nothing delivered yet' : `At offset ${cursor}`,
+        'Lag in messages': `${formatCount(pending)}, with ${formatCount(inFlight)} in flight`,
+        'Lag in time': <Lag seconds={lagSeconds} />,
+        Receipts:
+          receipts &&
+          `${receipts.leased} leased, ${receipts.waiting} waiting, ${receipts.ready} ready`,
+      }}
+    />
+  );
+}
+
+function Attempts({ explanation }: { readonly explanation: Explanation }): ReactNode {
+  const { queue, group, partition, lease, failures, until } = explanation;
+  const { deliveries, failed, expired, deadLetters, lastError } = failures;
+  return (
+    <Facts
+      of={{
+        Lease:
+          lease === null ? (
+            'None'
+          ) : (
+            <>
+              Offsets {lease.fromOffset} to {lease.toOffset},{' '}
+              {lease.expired ? 'expired' : 'expires'} <RelativeTime value={lease.expiresAt} />
+              <code className="line muted">{lease.id}</code>
+            </>
+          ),
+        'Next change': lease === null && until !== null && <RelativeTime value={until} />,
+        Attempts: `${formatCount(deliveries)} delivered, ${formatCount(failed)} failed, ${plural(expired, 'lease')} expired`,
+        'Last error': lastError ? <Text>{lastError}</Text> : null,
+        'Dead letters':
+          deadLetters === 0 ? (
+            <Count value={0} />
+          ) : (
+            <a href={links.deadLetters(queue, { group, partition })}>{formatCount(deadLetters)}</a>
+          ),
+      }}
+    />
+  );
+}

@@ -1,0 +1,124 @@
+// One queue: its figures, and tabs for its activity, partitions and options.
+
+import { useQuery } from '@tanstack/react-query';
+import type { ReactNode } from 'react';
+import { links } from '../../app/links.ts';
+import { navigate, useAddress } from '../../app/location.ts';
+import { orMissing, queen } from '../../broker/client.ts';
+import { shaped } from '../../broker/shapes.ts';
+import type { QueueDetail } from '../../broker/shapes.ts';
+import { formatBytes, formatCount, formatTime, literal, plural } from '../../text/format.ts';
+import { Action, Confirm, Subject } from '../../ui/action.tsx';
+import { Card, Page, Stat, Stats, Switcher } from '../../ui/page.tsx';
+import { Empty, Loaded } from '../../ui/states.tsx';
+import { Count } from '../../ui/values.tsx';
+import { QueueGroups } from '../groups/queue-groups.tsx';
+import { HistoryCharts } from '../history-charts.tsx';
+import { PartitionList } from '../partition/partition-list.tsx';
+import { PushAction } from './push-action.tsx';
+import { QueueOptionsTab } from './queue-options.tsx';
+
+const TABS = [
+  { tab: undefined, label: 'Summary' },
+  { tab: 'partitions', label: 'Partitions' },
+  { tab: 'options', label: 'Options' },
+] as const;
+
+/** The page. */
+export function QueuePage({ queue }: { readonly queue: string }): ReactNode {
+  const detail = useQuery({
+    queryKey: ['queue', queue],
+    queryFn: () =>
+      orMissing(shaped<QueueDetail>(queen.admin.getQueue(queue, { includePartitions: false }))),
+  });
+  const { data } = detail;
+  const actions = data && (
+    <>
+      <Action label="Delete queue" needs="admin" look="danger">
+        <DeleteDialog detail={data} />
+      </Action>
+      <PushAction queue={queue} />
+    </>
+  );
+  return (
+    <Page
+      title={queue}
+      crumbs={[{ label: 'Queues', href: links.queues() }]}
+      subtitle={data && `Created ${formatTime(data.createdAt)}`}
+      actions={actions}
+    >
+      <Loaded query={detail}>
+        {(loaded) =>
+          loaded === null ? (
+            <Card>
+              <Empty
+                title="This queue does not exist"
+                code={`await queen.queue(${literal(queue)}).create();`}
+              />
+            </Card>
+          ) : (
+            <Queue detail={loaded} />
+          )
+        }
+      </Loaded>
+    </Page>
+  );
+}
+
+function Queue({ detail }: { readonly detail: QueueDetail }): ReactNode {
+  const { name, totals, partitionCount, retainedBytes } = detail;
+  const { params } = useAddress();
+  const current = TABS.find(({ tab }) => tab === params['tab']) ?? TABS[0];
+  const choices = TABS.map(({ tab, label }) => ({ label, href: links.queue(name, { tab }) }));
+  return (
+    <>
+      <Stats>
+        <Stat label="Pending" note="For the slowest group">
+          {formatCount(totals.pending)}
+        </Stat>
+        <Stat label="In flight" note="Leased to consumers">
+          {formatCount(totals.processing)}
+        </Stat>
+        <Stat label="Dead letters" note={<a href={links.deadLetters(name)}>By error</a>}>
+          <Count value={totals.deadLetter} tone="bad" />
+        </Stat>
+        <Stat label="Retained" note={formatBytes(retainedBytes)}>
+          {formatCount(totals.total)}
+        </Stat>
+        <Stat
+          label="Partitions"
+          note={<a href={links.queue(name, { tab: 'partitions' })}>Find one</a>}
+        >
+          {formatCount(partitionCount)}
+        </Stat>
+      </Stats>
+      <Switcher look="tabs" label="Views of the queue" current={current.label} choices={choices} />
+      {current.tab === undefined && (
+        <>
+          <QueueGroups queue={name} />
+          <HistoryCharts queue={name} />
+        </>
+      )}
+      {current.tab === 'partitions' && <PartitionList queue={name} />}
+      {current.tab === 'options' && <QueueOptionsTab detail={detail} />}
+    </>
+  );
+}
+
+function DeleteDialog({ detail }: { readonly detail: QueueDetail }): ReactNode {
+  const { name, totals, partitionCount } = detail;
+  const run = async (): Promise<string> => {
+    await queen.queue(name).delete();
+    navigate(links.queues());
+    return `Deleted the queue ${name}.`;
+  };
+  return (
+    <Confirm title="Delete queue" verb="Delete" isDestructive typedName={name} run={run}>
+      <p>
+        This deletes <Subject>{name}</Subject> with {plural(totals.total, 'message')} in{' '}
+        {plural(partitionCount, 'partition')}, {plural(totals.deadLetter, 'dead letter')} and the
+        positions of its consumer groups. It cannot be undone.
+      </p>
+    </Confirm>
+  );
+}

@@ -1,0 +1,92 @@
+// Numbers, sizes, durations and times as people read them.
+
+const WHOLE = new Intl.NumberFormat('en-US', { maximumFractionDigits: 0 });
+const COMPACT = new Intl.NumberFormat('en-US', {
+  notation: 'compact',
+  maximumSignificantDigits: 3,
+});
+const SIZE_UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB'];
+const TIME_UNITS = [
+  ['d', 86_400],
+  ['h', 3600],
+  ['min', 60],
+  ['s', 1],
+] as const;
+
+/** Shown in place of a value that is unknown or does not apply. */
+export const NO_VALUE = '–';
+
+/** A whole number with thousands separators. */
+export function formatCount(count: number): string {
+  return WHOLE.format(count);
+}
+
+/** Three significant digits: `12.3K`. */
+export function formatCompact(value: number): string {
+  return COMPACT.format(Math.abs(value) < 1 ? Number(value.toFixed(2)) : value);
+}
+
+/** A rate per second. */
+export function formatRate(perSecond: number | null): string {
+  return perSecond === null ? NO_VALUE : `${formatCompact(perSecond)}/s`;
+}
+
+/** A share between 0 and 1. */
+export function formatPercent(share: number): string {
+  return `${Math.round(share * 100)}%`;
+}
+
+/** A count with its noun, which takes an `s` in the plural. */
+export function plural(count: number, noun: string): string {
+  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
+}
+
+/** A size in binary units. */
+export function formatBytes(bytes: number): string {
+  const power = Math.min(Math.floor(Math.log2(Math.max(bytes, 1)) / 10), SIZE_UNITS.length - 1);
+  const value = bytes / 1024 ** power;
+  return `${Number(value.toFixed(value < 100 && power > 0 ? 1 : 0))} ${SIZE_UNITS[power]}`;
+}
+
+/** The two largest units of a duration: `3 h 5 min`. Negative durations count as 0. */
+export function formatDuration(seconds: number): string {
+  if (seconds <= 0) return '0 s';
+  if (seconds < 1) return `${Math.ceil(seconds * 1000)} ms`;
+  const first = TIME_UNITS.findIndex(([, size]) => seconds >= size);
+  let rest = seconds;
+  const parts = TIME_UNITS.slice(first, first + 2).flatMap(([unit, size]) => {
+    const count = Math.floor(rest / size);
+    rest -= count * size;
+    return count === 0 ? [] : [`${count} ${unit}`];
+  });
+  return parts.join(' ');
+}
+
+/** `5 min ago` or `in 12 s`. */
+export function formatRelative(timeMs: number, nowMs: number): string {
+  const seconds = Math.round((timeMs - nowMs) / 1000);
+  if (seconds === 0) return 'now';
+  return seconds > 0 ? `in ${formatDuration(seconds)}` : `${formatDuration(-seconds)} ago`;
+}
+
+/** `2026-01-31 14:05:09` in the browser's time zone. */
+export function formatTime(time: string | number): string {
+  const date = new Date(time);
+  if (Number.isNaN(date.getTime())) return NO_VALUE;
+  const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000);
+  return local.toISOString().slice(0, 19).replace('T', ' ');
+}
+
+/** Escapes the characters that are invisible or that reorder the text around them. */
+export function withVisibleControls(text: string): string {
+  return text.replaceAll(
+    /(?![\n\t])[\p{Cc}\u200b\u200e\u200f\u202a-\u202e\u2066-\u2069\ufeff]/gu,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+/** A JavaScript string literal, for code that a person copies. */
+export function literal(text: string): string {
+  const escaped = JSON.stringify(text).slice(1, -1).replaceAll('\\"', '"').replaceAll("'", "\\'");
+  return `'${withVisibleControls(escaped)}'`;
+}

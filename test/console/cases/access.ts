@@ -1,0 +1,82 @@
+// Signing in, and what each role is offered.
+
+import { expect, test } from 'vitest';
+import { button, confirm, expectText, link, openDialog, stat } from '../browser.ts';
+import { at, hostile, tokenOf } from '../scene.ts';
+import type { Scene } from '../scene.ts';
+import { deadLetter } from './dead-letters.ts';
+
+const QUEUE = 'guarded';
+
+/** Declares the tests. */
+export function accessCases(scene: () => Scene): void {
+  test('asks for a token, keeps the address, and offers each role only its actions', async () => {
+    await deadLetter(scene().queen, QUEUE, ['refused']);
+    const page = await scene().open(at('queues', QUEUE), { token: undefined });
+    const signIn = async (token: string) => {
+      await page.getByLabel('Token').fill(token);
+      await page.keyboard.press('Enter');
+    };
+    await signIn(`${tokenOf({ role: 'admin' })}x`);
+    await expectText(page.getByRole('alert'), 'The token was not accepted');
+
+    const offered = async (address: string, loaded: string) => {
+      await page.evaluate(`location.hash = ${JSON.stringify(address)}`);
+      await expectText(page.getByRole('main'), loaded);
+      return page.locator('main button[aria-haspopup]').allInnerTexts();
+    };
+    const actions = async () => [
+      ...(await offered(at('queues', QUEUE), 'Retained')),
+      ...(await offered(at('groups', hostile('mailer'), 'queues', QUEUE), 'Lag in time')),
+      ...(await offered(at('dead-letters', QUEUE), 'Newest first')),
+      ...new Set(await offered(at('cluster'), 'Node 3')),
+    ];
+    const expected = {
+      'read-only': [],
+      'read-write': ['Push message', 'Seek', 'Replay matching'],
+      admin: [
+        ['Delete queue', 'Push message'],
+        ['Delete group', 'Switch mode', 'Seek'],
+        ['Purge matching', 'Replay matching', 'Make leader'],
+      ].flat(),
+    };
+    for (const [role, labels] of Object.entries(expected)) {
+      await signIn(tokenOf({ role, sub: hostile('who') }));
+      await expectText(page.getByRole('complementary'), `${hostile('who')} · ${role}`);
+      if (role === 'read-only') await stat(page, 'Retained').waitFor();
+      expect(await actions()).toEqual(labels);
+      await button(page, 'Sign out').click();
+    }
+
+    await signIn(`Bearer ${tokenOf({ role: 'write-only' })}`);
+    await expectText(page.getByRole('main'), 'Your token does not allow this page');
+    const push = await openDialog(page, 'Push message');
+    await push.getByLabel('Queue').fill(QUEUE);
+    await confirm(push, 'Push', `Pushed to Default in ${QUEUE}`);
+  });
+
+  test('shows a tenant its own empty states, and no cluster', async () => {
+    const page = await scene().open(at(), { token: tokenOf({ role: 'admin', tenant: 'new' }) });
+    const main = page.getByRole('main');
+    await expectText(
+      main,
+      /No queues yet.*new Queen\('http:\/\/127.*\.push\(.*Nothing needs attention/,
+    );
+    expect(await link(page, 'Cluster').count()).toBe(0);
+    await link(page, 'Consumer groups').click();
+    await expectText(main, /No consumer group yet.*\.consume\(/);
+    await link(page, 'Dead letters').click();
+    await expectText(main, /No dead letters.*'dlq'/);
+  });
+
+  test('asks again when the token stops being accepted', async () => {
+    const page = await scene().open(at('cluster'));
+    await stat(page, 'Leader').waitFor();
+    const authorization = `Bearer ${tokenOf({ role: 'admin', exp: 1 })}`;
+    await page.route('**/*', (route) =>
+      route.continue({ headers: { ...route.request().headers(), authorization } }),
+    );
+    await link(page, 'Queues').click();
+    await expectText(page.getByRole('alert'), /The token was not accepted.*expired/);
+  });
+}

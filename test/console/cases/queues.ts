@@ -1,0 +1,99 @@
+// The list of queues, one queue, and ephemeral queues.
+
+import { expect, test } from 'vitest';
+import { button, card, confirm, expectText, link, openDialog, rowsOf, stat } from '../browser.ts';
+import { at, hostile, pushItems, times, tokenOf } from '../scene.ts';
+import type { Scene } from '../scene.ts';
+
+/** Declares the tests. */
+export function queueCases(scene: () => Scene): void {
+  test('searches, sorts and pages 30,000 queues, and keeps the view in the URL', async () => {
+    const claims = { role: 'admin', tenant: 'many' };
+    const name = (i: number) => `q-${String(i).padStart(5, '0')}`;
+    await pushItems(
+      scene(),
+      claims,
+      times(30_000, (i) => ({ queue: name(i), payload: i })),
+    );
+    await pushItems(
+      scene(),
+      claims,
+      times(6, (payload) => ({ queue: name(17_123), payload })),
+    );
+    const page = await scene().open(at('queues'), { token: tokenOf(claims) });
+    const first = rowsOf(page, 'Queues').first();
+    await expectText(page.getByRole('navigation', { name: 'Pages' }), '1–50 of 30,000');
+    await button(page, 'Next').click();
+    await expectText(first, /^q-00050 /);
+    await link(page, 'Pending').click();
+    await expectText(first, /^q-17123 .* 7 /);
+    await page.getByLabel('Search queues').fill('q-2999');
+    await expectText(page.getByRole('heading', { level: 2 }), '10 queues');
+    await page.reload();
+    await expectText(first, /^q-2999\d /);
+    expect(await rowsOf(page, 'Queues').count()).toBe(10);
+    expect(await page.getByLabel('Search queues').inputValue()).toBe('q-2999');
+  });
+
+  test('opens a queue, pushes to it, changes an option and deletes it', async () => {
+    const { queen } = scene();
+    const [queue, group] = [hostile('orders'), hostile('billing')];
+    await queen.queue(queue).push({ data: 1 });
+    await queen.queue(queue).group(group).commitOnDelivery().pop();
+    const page = await scene().open(`${at('queues')}?search=orders`);
+    await link(page, queue).click();
+    await expectText(page.getByRole('heading', { level: 1 }), queue);
+    await expectText(rowsOf(page, 'Consumer groups'), `${group} Ordered 0`);
+    await card(page, 'Throughput').locator('canvas').waitFor();
+
+    const push = await openDialog(page, 'Push message');
+    await push.getByLabel('Payload').fill('{oops');
+    await button(push, 'Push').click();
+    await expectText(push.getByRole('alert'), 'The payload is not valid JSON');
+    await push.getByLabel('Partition').fill(hostile('c'));
+    await push.getByLabel('Payload').fill(JSON.stringify({ html: hostile('') }));
+    await confirm(push, 'Push', `Pushed to ${hostile('c')} in ${queue}, at offset 0.`);
+    await expectText(stat(page, 'Retained'), /^2 /);
+    const [pushed] = await queen.queue(queue).group(group).pop();
+    expect(pushed).toMatchObject({ partition: hostile('c'), data: { html: hostile('') } });
+
+    await link(page, 'Options').click();
+    const lease = rowsOf(page, 'Delivery').filter({ hasText: 'leaseTime' });
+    const edit = await openDialog(page, 'Edit', lease);
+    await edit.getByLabel('leaseTime').fill('soon');
+    await button(edit, 'Save').click();
+    await expectText(edit.getByRole('alert'), /leaseTime.*soon/);
+    await edit.getByLabel('leaseTime').fill('45');
+    await confirm(edit, 'Save', 'is 45.');
+    await expectText(lease, 'leaseTime 45');
+
+    const deletion = await openDialog(page, 'Delete queue');
+    await expectText(deletion, `${queue} with 2 messages in 2 partitions`);
+    expect(await button(deletion, 'Delete').isDisabled()).toBe(true);
+    await deletion.getByLabel('Type its name to confirm').fill(queue);
+    await confirm(deletion, 'Delete', `Deleted the queue ${queue}.`);
+    await expect(queen.admin.getQueue(queue)).rejects.toMatchObject({ status: 404 });
+    await page.goBack();
+    await expectText(page.getByRole('main'), 'This queue does not exist');
+  });
+
+  test('shows, resets and deletes an ephemeral queue', async () => {
+    const { ephemeral } = scene().queen;
+    const queue = hostile('presence');
+    await ephemeral.configure(queue, { maxLength: 500, ttlSeconds: 600 });
+    // Enough partitions that node 1 owns some.
+    await Promise.all(
+      times(60, (i) => ephemeral.push(queue, [i], { partition: hostile(`p${i}`) })),
+    );
+    const page = await scene().open(at('ephemeral'));
+    await link(page, queue).click();
+    await expectText(card(page, 'Options'), 'Time to live 10 min');
+    await expectText(rowsOf(page, 'Partitions').first(), `${hostile('')} 1`);
+    await confirm(await openDialog(page, 'Reset'), 'Reset', /Dropped [1-9]\d* message/);
+    await expectText(stat(page, 'Messages'), /^0 /);
+    const deletion = await openDialog(page, 'Delete queue');
+    await deletion.getByLabel('Type its name to confirm').fill(queue);
+    await confirm(deletion, 'Delete', 'Deleted the ephemeral queue');
+    await expectText(page.getByRole('main'), 'queen.ephemeral.push(');
+  });
+}

@@ -1,0 +1,74 @@
+// The console in a real browser, against one cluster of three nodes with authentication on.
+
+import { statfsSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { Queen } from '@queen-ts/client';
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, describe } from 'vitest';
+import { MemberCluster } from '../cluster/harness/member-cluster.ts';
+import { launchBrowser, visit } from './browser.ts';
+import { accessCases } from './cases/access.ts';
+import { clusterCases } from './cases/cluster.ts';
+import { deadLetterCases } from './cases/dead-letters.ts';
+import { frameCases } from './cases/frame.ts';
+import { groupCases } from './cases/groups.ts';
+import { overviewCases, startBacklog } from './cases/overview.ts';
+import { partitionCases } from './cases/partition.ts';
+import { queueCases } from './cases/queues.ts';
+import { JWT_SECRET, tokenOf } from './scene.ts';
+import type { Scene } from './scene.ts';
+
+let browser: Browser | undefined;
+let running: Scene | undefined;
+const clients: Queen[] = [];
+const scene = (): Scene => running!;
+
+/** A watermark a little above the disk's use, so that the console sees a disk that is filling. */
+function watermarkPercent(): number {
+  const { blocks, bavail, bfree } = statfsSync(tmpdir());
+  const used = blocks - bfree;
+  return Math.min(Math.ceil((100 * used) / (used + bavail)) + 8, 100);
+}
+
+beforeAll(async () => {
+  browser = await launchBrowser();
+  const environment = {
+    JWT_ENABLED: 'true',
+    JWT_SECRET,
+    JWT_TENANT_CLAIM: 'tenant',
+    QUEEN_RAFT_DISK_HIGH_PCT: String(watermarkPercent()),
+  };
+  const cluster = await MemberCluster.found({ size: 3, environment });
+  const connect = (claims: object): Queen => {
+    const bearerToken = tokenOf(claims);
+    clients.push(new Queen({ urls: cluster.urls, bearerToken, handleSignals: false }));
+    return clients.at(-1)!;
+  };
+  running = {
+    cluster,
+    queen: connect({ role: 'admin' }),
+    connect,
+    open: (address, options) =>
+      visit(browser!, `${cluster.urls[0]}/${address}`, {
+        token: tokenOf({ role: 'admin' }),
+        ...options,
+      }),
+  };
+  await startBacklog(running);
+});
+
+afterAll(async () => {
+  await Promise.allSettled(clients.map((client) => client.close({ timeoutMillis: 1000 })));
+  await browser?.close();
+  await running?.cluster.dispose();
+});
+
+describe('queues', () => queueCases(scene));
+describe('a partition', () => partitionCases(scene));
+describe('consumer groups', () => groupCases(scene));
+describe('dead letters', () => deadLetterCases(scene));
+describe('the overview', () => overviewCases(scene));
+describe('access', () => accessCases(scene));
+describe('every page', () => frameCases(scene, () => browser!));
+// Last, because it stops nodes.
+describe('the cluster', () => clusterCases(scene));
