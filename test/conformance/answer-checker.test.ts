@@ -82,6 +82,16 @@ describe('AnswerChecker', () => {
     expect(checker.unseen).toContain('showGroup');
   });
 
+  it.each([
+    ['DELETE', '/api/v1/kv/x//fz-1', /^\w+ 418/],
+    ['GET', '/api/v1/timers/q/some%20text/failed/', /^peekTimer /],
+    ['GET', '/api/v1/timers/q/', /^listTimers /],
+    ['GET', '/api/v1/timers/q//', /of no path/],
+    ['GET', '/api/v1/pop/queue/a/b', /of no path/],
+  ])('lets only a rest parameter span segments: %s %s', (method, path, operation) => {
+    expect(verdict(method, path, ackOf({}, { status: 418 }))).toMatch(operation);
+  });
+
   it('refuses 404 of a path that exists and 405 of one that does not', () => {
     const text = '{"error":"no","code":"method_not_allowed"}';
     const headers = { ...JSON_HEADERS, allow: 'GET' };

@@ -20,6 +20,7 @@ type Response = OpenApiDocument['components']['responses'][string];
 interface KnownOperation {
   readonly id: string;
   readonly method: string;
+  readonly path: string;
   readonly pattern: RegExp;
   readonly parameters: number;
   readonly responses: Readonly<Record<string, Response>>;
@@ -55,7 +56,7 @@ export class AnswerChecker {
   check(method: string, path: string, answer: Answer): string | undefined {
     const sent = path.split('?', 1)[0] ?? '';
     // A trailing slash is dropped unless an operation has it.
-    const isExact = this.#operations.some((it) => it.method === method && it.pattern.test(sent));
+    const isExact = this.#operations.some((it) => it.method === method && it.path === sent);
     const route = isExact ? sent : sent.replace(/(?<=.)\/$/, '');
     const matches = this.#operations.filter(({ pattern }) => pattern.test(route));
     // A literal segment wins over a parameter.
@@ -137,16 +138,23 @@ function parse(text: string): unknown {
 
 function operationsOf({ paths }: OpenApiDocument): KnownOperation[] {
   return Object.entries(paths).flatMap(([path, methods]) =>
-    Object.entries(methods).map(([method, { operationId, responses }]) => ({
+    Object.entries(methods).map(([method, { operationId, parameters = [], responses }]) => ({
       id: operationId,
       method: method.toUpperCase(),
-      pattern: new RegExp(
-        `^${path.replaceAll('.', String.raw`\.`).replaceAll(/\{\w+\}/g, '[^/]+')}$`,
-      ),
+      path,
+      pattern: patternOf(path, parameters.find((it) => it['x-rest-of-path'] === true)?.name),
       parameters: path.split('{').length,
       responses,
     })),
   );
+}
+
+/** Matches the paths of a template. The parameter named `rest` may span segments. */
+function patternOf(template: string, rest: string | undefined): RegExp {
+  const source = template
+    .replaceAll('.', String.raw`\.`)
+    .replaceAll(/\{(\w+)\}/g, (_, name) => (name === rest ? '.+' : '[^/]+'));
+  return new RegExp(`^${source}$`);
 }
 
 /** References of a schema that stands alone, made to point into the document. */

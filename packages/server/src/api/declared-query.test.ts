@@ -1,7 +1,9 @@
-// Every query parameter that a handler reads is declared in its route record.
+// Every query parameter that a handler reads is declared in its route record, and so is the
+// response to a malformed one.
 
 import { expect, test, vi } from 'vitest';
 import type * as Query from '../http/query.ts';
+import { buildDocument } from '../openapi/document.ts';
 import { engineEdge } from '../testing/engine-edge.ts';
 import { ROUTES } from './index.ts';
 
@@ -32,4 +34,30 @@ test.each(CHECKED)('$id', async ({ method, path, query = [], body }) => {
   );
   expect(query.map(({ name }) => name)).toEqual(expect.arrayContaining([...read]));
   expect(read.size > 0).toBe(query.length > 0);
+});
+
+test('the document has the content type of the 400 for every malformed parameter', async () => {
+  const { app, admin } = engineEdge();
+  admin.transfer = () => Promise.resolve({ ok: false, refusal: 'notVoter' });
+  const { paths } = buildDocument();
+  const missing: string[] = [];
+  let refusals = 0;
+  for (const { id, method, path, query = [], body } of ROUTES) {
+    const { responses } = paths[path.replaceAll(/:(\w+)/g, '{$1}')][method.toLowerCase()];
+    const required = query.filter(({ isRequired }) => isRequired).map(({ name }) => `${name}=q`);
+    const [example] = Object.values(body?.examples ?? {});
+    for (const { name } of query) {
+      const target = `${path.replaceAll(/:\w+/g, '1')}?${[`${name}=x`, ...required].join('&')}`;
+      const { status, headers } = await app.request(target, {
+        method,
+        body: JSON.stringify(example),
+      });
+      if (status !== 400) continue;
+      refusals += 1;
+      const type = headers.get('content-type');
+      if (responses[400]?.content?.[type] === undefined) missing.push(`${id} ${name}: ${type}`);
+    }
+  }
+  expect(missing).toEqual([]);
+  expect(refusals).toBeGreaterThan(50);
 });

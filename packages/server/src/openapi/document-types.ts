@@ -12,6 +12,8 @@ export interface ParameterObject {
   readonly required: boolean;
   readonly description: string;
   readonly schema: JsonSchema;
+  /** The parameter takes the rest of the path, slashes included. OpenAPI 3.1 has no keyword for that. */
+  readonly 'x-rest-of-path'?: true;
 }
 
 /** One content type of a body. */

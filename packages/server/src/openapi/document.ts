@@ -29,7 +29,8 @@ Unknown body fields and query parameters are ignored and named in the response h
 request header \`Queen-Strict: true\` they are a 400 instead, and nothing is changed. A route that deletes or skips
 data always refuses an unknown name that looks like a filter.
 
-Path segments are percent-encoded; an encoded slash stays inside its segment.
+Path segments are percent-encoded; an encoded slash stays inside its segment. A parameter marked
+\`x-rest-of-path\` also takes unencoded slashes.
 
 An error response is \`{"error", "code"}\`: the code is stable and the text is for people. 429, 503 and 507
 include \`Retry-After\`. After \`timeout\`, \`retry\` or \`outcome_unknown\`, a write may have been applied: retry it
@@ -209,13 +210,15 @@ function examplesOf(examples: Readonly<Record<string, unknown>>): Pick<MediaObje
   return { examples: Object.fromEntries(entries) };
 }
 
-function parametersOf({ path, query, scope, takesIdempotencyKey }: RouteRecord): ParameterObject[] {
+function parametersOf(record: RouteRecord): ParameterObject[] {
+  const { path, query, scope, takesIdempotencyKey, hasRestParameter } = record;
   const segments = [...path.matchAll(/:(\w+)/g)].map(([, name = '']): ParameterObject => ({
     name,
     in: 'path',
     required: true,
     description: PATH_PARAMETERS[name] ?? '',
     schema: { type: 'string' },
+    ...(hasRestParameter === true && path.endsWith(`:${name}`) ? { 'x-rest-of-path': true } : {}),
   }));
   const key: ParameterObject = {
     name: 'Idempotency-Key',

@@ -256,7 +256,8 @@ const BY_QUEUE: readonly RouteRecord[] = [
         },
       },
       400: {
-        description: 'No queue is named.',
+        description: 'No queue is named, or a query parameter is malformed (as text).',
+        contentType: 'text/plain; charset=utf-8',
         schema: PlainError,
         example: { error: 'queue required' },
       },
