@@ -7,6 +7,7 @@ import type { Schema, Schemas } from './body-text.ts';
 import { breakRequest } from './broken.ts';
 import { targetText } from './target-text.ts';
 import { headerLines } from './header-lines.ts';
+import { limitBody, limitTarget } from './limits.ts';
 
 /** What may come back. */
 export type Expectation =
@@ -42,9 +43,6 @@ export interface Draft extends CaseRequest {
 
 const METHODS = ['GET', 'POST', 'DELETE', 'PUT', 'PATCH', 'HEAD', 'OPTIONS', 'TRACE', 'QUERY'];
 const PIPELINED_MAX = 6;
-
-/** Answers that must not wait longer than this, whatever the request says, in milliseconds. */
-const WAIT_MS_MAX = 200;
 
 /** What makes, moves and settles messages: without it, most of the rest finds nothing. */
 const HOT = /\/(push|transaction|ack|ack\/batch|pop|pop\/queue\/\{queue\}|configure)$/;
@@ -129,9 +127,9 @@ export class CaseMaker {
     const text = this.#body(operation, random);
     return {
       method,
-      target: unforced(boundWait(target)),
+      target: limitTarget(target),
       headers: headerLines(random),
-      body: method === 'TRACE' ? undefined : text && unforced(boundBodyWait(text)),
+      body: method === 'TRACE' ? undefined : text && limitBody(text),
     };
   }
 
@@ -178,25 +176,4 @@ function chunks(body: string, random: Random): string {
 function cutsOf(wire: string, random: Random): number[] {
   const cuts = Array.from({ length: random.between(1, 5) }, () => random.below(wire.length + 1));
   return cuts.toSorted((a, b) => a - b);
-}
-
-/** A pop or a change of members must end soon: before a long timeout, or none, comes a short one. */
-function boundWait(target: string): string {
-  const isChange = target.includes('/system/raft/');
-  if (isChange && !/timeoutMs=(?:\d{0,3}|\D[^&]*)(?:&|$)/.test(target)) {
-    const [path, query] = target.split('?', 2);
-    return `${path}?timeoutMs=${WAIT_MS_MAX}${query === undefined ? '' : `&${query}`}`;
-  }
-  if (!/[?&]wait=true/.test(target)) return target;
-  // Of a repeated parameter the first counts.
-  return target.replace('?', `?timeout=${WAIT_MS_MAX}&`);
-}
-
-function boundBodyWait(text: string): string {
-  return text.replaceAll(/(W(?:ait|\\u0061it)Ms"\s*:\s*)\d{3,}/g, `$1${WAIT_MS_MAX}`);
-}
-
-/** Nobody may make an unreachable learner a voter by force: the node would lose its quorum. */
-function unforced(text: string): string {
-  return text.replaceAll(/((?:f|\\u0066)orce(?:"\s*:\s*|=))true/g, '$1false');
 }
