@@ -257,33 +257,31 @@ export class ByteReader {
 
   /** Reads a varint; its only accepted form is the shortest. */
   varint(): number {
-    // Up to four bytes, which nearly all are, it stays a small integer and needs no floats.
-    const bytes = this.#bytes;
-    const end = Math.min(this.#at + 4, this.#end);
-    let value = 0;
-    for (let at = this.#at, shift = 0; at < end; at++, shift += 7) {
-      const byte = bytes[at]!;
-      value |= (byte & 0x7f) << shift;
-      if (byte >= 0x80) continue;
-      if (byte === 0 && shift > 0) break;
-      this.#at = at + 1;
-      return value;
-    }
-    return this.#anyVarint();
+    // Most have one byte; this part is short enough to be inlined.
+    const at = this.#at;
+    if (at >= this.#end || this.#bytes[at]! >= 0x80) return this.#longVarint();
+    this.#at = at + 1;
+    return this.#bytes[at]!;
   }
 
-  #anyVarint(): number {
-    let value = 0;
-    let scale = 1;
-    for (let size = 1; size <= VARINT_SIZE_MAX; size++) {
-      const byte = this.u8();
-      value += (byte & 0x7f) * scale;
-      scale *= 0x80;
+  /** In two halves of 28 bits, so that only a value beyond them needs a float. */
+  #longVarint(): number {
+    const bytes = this.#bytes;
+    const from = this.#at;
+    const end = Math.min(from + VARINT_SIZE_MAX, this.#end);
+    let low = 0;
+    let high = 0;
+    for (let at = from, shift = 0; at < end; at++, shift += 7) {
+      const byte = bytes[at]!;
+      if (shift < 28) low |= (byte & 0x7f) << shift;
+      else high |= (byte & 0x7f) << (shift - 28);
       if (byte >= 0x80) continue;
-      if (byte === 0 && size > 1) throw new CodecError('varint is not in its shortest form');
-      if (value > Number.MAX_SAFE_INTEGER) break;
-      return value;
+      if (byte === 0) throw new CodecError('varint is not in its shortest form');
+      if (high >= 2 ** 25) break;
+      this.#at = at + 1;
+      return high === 0 ? low : high * 2 ** 28 + low;
     }
+    this.skip(VARINT_SIZE_MAX);
     throw new CodecError('varint exceeds 53 bits');
   }
 

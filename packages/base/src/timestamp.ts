@@ -32,8 +32,9 @@ export function writeTimestampUs(us: number, out: Uint8Array, at: number): void 
   if (!Number.isSafeInteger(us)) assert(false, `timestamp ${us} us`);
   const seconds = Math.floor(us / US_PER_SECOND);
   const days = Math.floor(seconds / SECONDS_PER_DAY);
-  const secondOfDay = seconds - days * SECONDS_PER_DAY;
-  const date = civilFromDays(days);
+  // `| 0` keeps the arithmetic below in integers.
+  const secondOfDay = (seconds - days * SECONDS_PER_DAY) | 0;
+  const date = civilFromDays(days | 0);
   writeDigits(date.year, 4, out, at);
   out[at + 4] = 0x2d;
   writeDigits(date.month, 2, out, at + 5);
@@ -125,9 +126,9 @@ function isLeapYear(year: number): boolean {
 }
 
 function writeDigits(value: number, width: number, out: Uint8Array, at: number): void {
-  let rest = value;
+  let rest = value | 0;
   for (let to = at + width - 1; to >= at; to--) {
-    const quotient = Math.floor(rest / 10);
+    const quotient = (rest / 10) | 0;
     out[to] = 0x30 + (rest - quotient * 10);
     rest = quotient;
   }

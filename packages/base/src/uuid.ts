@@ -54,15 +54,28 @@ export function writeUuidText(
   out: Uint8Array,
   at: number,
 ): void {
-  let to = at;
-  for (let word = 0; word < 4; word++) {
-    const value = words[wordsAt + word]!;
-    for (let shift = 28; shift >= 0; shift -= 4) {
-      out[to++] = HEX_DIGITS[(value >>> shift) & 15]!;
-      // Hyphens stand after hex digits 8, 12, 16 and 20.
-      if (shift === 16 ? word === 1 || word === 2 : shift === 0 && word < 2) out[to++] = HYPHEN;
-    }
-  }
+  const second = words[wordsAt + 1]!;
+  const third = words[wordsAt + 2]!;
+  writeHex4(words[wordsAt]! >>> 16, out, at);
+  writeHex4(words[wordsAt]!, out, at + 4);
+  out[at + 8] = HYPHEN;
+  writeHex4(second >>> 16, out, at + 9);
+  out[at + 13] = HYPHEN;
+  writeHex4(second, out, at + 14);
+  out[at + 18] = HYPHEN;
+  writeHex4(third >>> 16, out, at + 19);
+  out[at + 23] = HYPHEN;
+  writeHex4(third, out, at + 24);
+  writeHex4(words[wordsAt + 3]! >>> 16, out, at + 28);
+  writeHex4(words[wordsAt + 3]!, out, at + 32);
+}
+
+/** Writes the low 16 bits as four digits. */
+function writeHex4(value: number, out: Uint8Array, at: number): void {
+  out[at] = HEX_DIGITS[(value >>> 12) & 15]!;
+  out[at + 1] = HEX_DIGITS[(value >>> 8) & 15]!;
+  out[at + 2] = HEX_DIGITS[(value >>> 4) & 15]!;
+  out[at + 3] = HEX_DIGITS[value & 15]!;
 }
 
 /**

@@ -69,6 +69,9 @@ export class Activity {
   #byQueue = new Map<number, Row>();
   #byTenant = new Map<string, Row>();
   #request = 0;
+  /** The queue that was counted last, 0 = none, and its row. */
+  #lastQueue = 0;
+  #lastRow: Row | undefined;
 
   constructor(rowsMax = ROWS_MAX) {
     this.#rowsMax = rowsMax;
@@ -79,6 +82,7 @@ export class Activity {
     const rows = [...this.#byQueue.values(), ...this.#byTenant.values()];
     this.#byQueue = new Map();
     this.#byTenant = new Map();
+    this.#lastQueue = 0;
     return rows;
   }
 
@@ -194,6 +198,12 @@ export class Activity {
 
   #rowOf(queue: QueueState | undefined): Row | undefined {
     if (queue === undefined) return undefined;
+    if (queue.number !== this.#lastQueue) this.#lastRow = this.#findRow(queue);
+    this.#lastQueue = queue.number;
+    return this.#lastRow;
+  }
+
+  #findRow(queue: QueueState): Row | undefined {
     let row = this.#byQueue.get(queue.number);
     if (row !== undefined) return row;
     if (this.#byQueue.size >= this.#rowsMax) return this.#restOf(queue.tenant);

@@ -19,9 +19,8 @@ export class Digest {
   /** Mixes bytes, then their count. */
   bytes(bytes: Uint8Array): void {
     const words = bytes.length & ~3;
-    for (let i = 0; i < words; i += 4) {
-      this.#word(bytes[i]! | (bytes[i + 1]! << 8) | (bytes[i + 2]! << 16) | (bytes[i + 3]! << 24));
-    }
+    const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
+    for (let i = 0; i < words; i += 4) this.#word(view.getInt32(i, true));
     let rest = 0;
     for (let i = words; i < bytes.length; i += 1) rest = (rest << 8) | bytes[i]!;
     this.#word(rest);
@@ -48,10 +47,8 @@ export class Digest {
     const a = Math.imul(this.#a ^ word, PRIME_A);
     const b = Math.imul(this.#b + word, PRIME_B);
     // Each lane feeds the other, so neither collides alone.
-    this.#a = (a ^ (a >>> 15)) + b;
-    this.#b = (b ^ (b >>> 13)) + Math.imul(a, 5);
-    this.#a |= 0;
-    this.#b |= 0;
+    this.#a = ((a ^ (a >>> 15)) + b) | 0;
+    this.#b = ((b ^ (b >>> 13)) + Math.imul(a, 5)) | 0;
   }
 }
 

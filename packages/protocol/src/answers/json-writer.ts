@@ -3,7 +3,7 @@
 
 import { copyBytes, encodeUtf8, TIMESTAMP_US_SIZE, UUID_TEXT_SIZE } from '@queen-ts/base';
 import { parseUuid, writeTimestampUs, writeUtf8, writeUuidText } from '@queen-ts/base';
-import { BACKSLASH, IN_STRING, STRING_CLASS } from '../json/characters.ts';
+import { BACKSLASH, IN_STRING, QUOTE, STRING_CLASS } from '../json/characters.ts';
 import { partitionIdText } from '../partition-id.ts';
 
 /** Up to this size a loop beats `set`: commas and brackets are most of what is written. */
@@ -144,6 +144,23 @@ export class JsonWriter {
   /** Appends a value of any JSON type through JSON.stringify: names, texts of errors. */
   value(value: unknown): void {
     this.json(JSON.stringify(value));
+  }
+
+  /** Appends a text as a JSON string. Printable ASCII, which most names are, needs no encoder. */
+  string(text: string): void {
+    const start = this.#reserve(text.length + 2);
+    const bytes = this.#bytes;
+    let at = start;
+    bytes[at++] = QUOTE;
+    for (let i = 0; i < text.length; i++) {
+      const unit = text.charCodeAt(i);
+      if (unit >= 0x80 || STRING_CLASS[unit] !== IN_STRING.PLAIN) {
+        this.#at = start;
+        return this.value(text);
+      }
+      bytes[at++] = unit;
+    }
+    bytes[at] = QUOTE;
   }
 
   /** Returns the answer. The writer must not be used again. */

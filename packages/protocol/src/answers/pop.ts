@@ -127,7 +127,7 @@ function writePartition(writer: JsonWriter, { partitionNumber, partition }: Clai
   writer.raw(PARTITION_ID);
   writer.partitionId(partitionNumber);
   writer.raw(PARTITION);
-  writer.value(partition);
+  writer.string(partition);
 }
 
 function* openSpans(
