@@ -6,6 +6,7 @@
 import process from 'node:process';
 import { Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
 import { popCommand, pushCommand } from '@queen-ts/engine/testing';
+import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import type { Command, Id128 } from '@queen-ts/protocol';
 import { BenchPayloads } from './payloads.ts';
 
@@ -19,6 +20,7 @@ let nowUs = 1_800_000_000_000_000;
 let minted = 0;
 
 cycle(() => engine.planGenesis({ clusterId: [1, 2, 3, 4], hashKey: HASH_KEY }));
+cycle(() => engine.planClusterVersion(CLUSTER_VERSION_MAX));
 for (let from = 0; from < count; from += PER_CYCLE) push(from);
 while (pop() > 0) payloads.spill();
 const { partitions, cursors, blocks, rememberedIds, tableBytes } = engine.counters();

@@ -6,7 +6,7 @@ import { Engine, ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
 import type { EntryParts } from '@queen-ts/engine';
 import { ackCommand, popCommand } from '@queen-ts/engine/testing';
 import type { PopFields } from '@queen-ts/engine/testing';
-import { BlockReader } from '@queen-ts/protocol';
+import { BlockReader, CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import type {
   AckCommand,
   Claim,
@@ -42,6 +42,7 @@ export class Leader {
   constructor(options: { readonly keepsEntries: boolean } = { keepsEntries: false }) {
     this.keepsEntries = options.keepsEntries;
     this.cycle(() => this.engine.planGenesis({ clusterId: [1, 2, 3, 4], hashKey: HASH_KEY }));
+    this.cycle(() => this.engine.planClusterVersion(CLUSTER_VERSION_MAX));
   }
 
   /** Time of the newest cycle, in microseconds. */

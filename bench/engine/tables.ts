@@ -180,17 +180,17 @@ function names(): Subject {
 function cursors(): Subject {
   const index = new CursorIndex({ seed: 7 });
   return {
-    name: 'CursorIndex',
-    insert: (row) => index.insert(row, 1, row),
+    name: 'CursorIndex (hashed cursors, without their rows)',
+    insert: (row) => index.insert(1, row, row),
     bytes: () => index.bytes,
     operations: [
-      ['find, hit', (row) => index.find(row, 1)],
-      ['find, miss', (row) => index.find(row, 2)],
+      ['find, hit', (row) => index.find(1, row)],
+      ['find, miss', (row) => index.find(1, row + 2 ** 30)],
       [
         'remove and insert',
         (row) => {
           index.remove(row);
-          index.insert(row, 1, row);
+          index.insert(1, row, row);
         },
       ],
     ],

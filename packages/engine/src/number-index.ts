@@ -36,14 +36,14 @@ export class NumberIndex {
 
   /** Adds a number that is not present. */
   set(number: number, row: number): void {
-    assert(number >= 1 && row >= 1, () => `number ${number} row ${row}`);
+    if (number < 1 || row < 1) assert(false, `number ${number} row ${row}`);
     const position = number >>> PAGE_BITS;
     while (this.#pages.length <= position) {
       this.#pages.push(undefined);
       this.#writable.push(undefined);
     }
     const page = this.#writable[position] ?? this.#ownPage(position);
-    assert(page.rows[number & PAGE_MASK] === 0, () => `number ${number} is present already`);
+    if (page.rows[number & PAGE_MASK] !== 0) assert(false, `number ${number} is present already`);
     page.rows[number & PAGE_MASK] = row;
     page.live += 1;
     this.#size += 1;

@@ -16,14 +16,15 @@ const GROUPS = ['__QUEUE_MODE__', 'billing', 'audit', 'new-ones'];
 
 /** Random calls on a driver: everything that leaves rows of some kind behind. */
 class Workload {
-  readonly driver = new EngineDriver({ ackMessagesScannedMax: 500 });
+  readonly driver: EngineDriver;
   readonly #rng: SeededRng;
   readonly #held: { readonly group: string; readonly messages: readonly PoppedMessage[] }[] = [];
   /** Items with an id of the client, as they were pushed. */
   readonly named: PushItem[] = [];
   #ids = 0;
 
-  constructor(seed: number) {
+  constructor(seed: number, clusterVersion?: number) {
+    this.driver = new EngineDriver({ ackMessagesScannedMax: 500 }, clusterVersion);
     this.#rng = new SeededRng(seed);
     this.driver.checksRows = false;
   }
@@ -181,8 +182,9 @@ function* piecesWhile(frozen: FrozenState, workload: Workload): Generator<Uint8A
 
 describe('a restored engine', () => {
   for (const seed of [1, 2, 3, 4, 5, 6]) {
-    it(`equals the frozen one and replays what follows, seed ${seed}`, () => {
-      const workload = new Workload(seed);
+    const clusterVersion = seed <= 2 ? 1 : 2;
+    it(`equals the frozen one and replays what follows, seed ${seed}, version ${clusterVersion}`, () => {
+      const workload = new Workload(seed, clusterVersion);
       const { driver } = workload;
       for (let cut = 0; cut < 12; cut += 1) {
         workload.run(60);
@@ -211,6 +213,8 @@ describe('a restored engine', () => {
         if (counters.rememberedIds === 0) {
           expect(frozenBytes(engine).equals(Buffer.concat(pieces))).toBe(true);
         }
+        // A leader forgets old requests also in cycles that make no entry, so the last cycle must make one.
+        driver.push([{ queue: 'logs', partition: 'last' }]);
         for (const entry of driver.entries.slice(cutAt)) engine.apply(entry);
         expect(engine.digest()).toBe(driver.engine.digest());
         expect(dump(engine)).toEqual(dump(driver.engine));
@@ -220,6 +224,28 @@ describe('a restored engine', () => {
       expect(deadLetters + partitionsToRemove).toBeGreaterThan(0);
     });
   }
+
+  it('equals one whose batches span chunks, with pages, removed rows and several groups', () => {
+    const driver = new EngineDriver();
+    driver.checksRows = false;
+    const pushTo = (queue, count) =>
+      driver.push(Array.from({ length: count }, (_, i) => ({ queue, partition: `p${i}` })));
+    pushTo('gone', 700);
+    pushTo('a', 4500);
+    driver.deleteQueue('gone');
+    driver.cycle(() => driver.engine.planHousekeeping(300));
+    for (let i = 0; i < 40; i += 1) pushTo(i % 2 === 0 ? 'a' : 'b', 3);
+    for (let i = 0; i < 20; i += 1) pushTo('a', 2);
+    for (const group of ['x', 'y']) {
+      const pop = { queue: 'a', group, batch: 1000, partitions: 1000 };
+      for (let i = 0; i < 4; i += 1) driver.pop({ ...pop, autoAck: i > 0 });
+    }
+    const frozen = driver.engine.freeze();
+    const engine = restored(driver, [...frozen.pieces()]);
+    frozen.release();
+    expect(engine.counters().cursors).toBeGreaterThan(4096);
+    expect(dump(engine)).toEqual(dump(driver.engine));
+  });
 
   it('leads on like the other one: same duplicates, same messages for every group', () => {
     const workload = new Workload(21);

@@ -1,4 +1,4 @@
-// Cursors, after their partition and in the order of group numbers. Cursor rows lie in the order in
+// Cursors, by partition and then by group number. Cursor rows lie in the order in
 // which groups came to partitions, so they are linked by partition first.
 
 import { CodecError } from '@queen-ts/base';
@@ -100,16 +100,16 @@ export class CursorReader {
     this.#state = state;
   }
 
-  /** Reads the fields of a cursor after the kind byte into the partition read last. */
-  cursor(reader: ByteReader, partitionRow: number): void {
+  /** Reads the fields of a cursor after the kind byte. Its partition was read before. */
+  cursor(reader: ByteReader): void {
     const state = this.#state;
     const { cursors, partitions } = state;
     const effect = readEffect(reader, state.nowUs);
     if (effect.kind !== EFFECT.CURSOR_PUT) throw new CodecError(`cursor of kind ${effect.kind}`);
     const group = state.groups.get(effect.group);
+    const partitionRow = partitions.numbers.get(effect.partition);
     const isSound =
       partitionRow !== 0 &&
-      partitions.number.get(partitionRow) === effect.partition &&
       group?.queue.number === partitions.queue.get(partitionRow) &&
       (partitionRow !== this.#partitionRow || effect.group > this.#group);
     if (!isSound || group === undefined) {

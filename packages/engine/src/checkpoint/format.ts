@@ -36,6 +36,8 @@ export const RECORD = {
   HANDOUTS: 17,
   HANDOUT: 18,
   FEATURE: 19,
+  PARTITION_BATCH: 20,
+  CURSOR_BATCH: 21,
 } as const;
 
 /** Rows of each kind: what the first record promises and the reader counts. */

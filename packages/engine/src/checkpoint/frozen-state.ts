@@ -2,6 +2,7 @@
 // column chunks and the few objects; encoding happens afterwards, piece by piece.
 
 import { ByteWriter } from '@queen-ts/base';
+import { CursorBatchWriter } from './cursor-batches.ts';
 import { CursorLinks, writeCursor } from './cursor-records.ts';
 import { writeDeadLetter } from './dead-letter-records.ts';
 import {
@@ -15,16 +16,21 @@ import { writeFeatureRecord } from './feature-records.ts';
 import { PIECE_BYTES, RECORD, takePiece } from './format.ts';
 import type { RowCounts } from './format.ts';
 import { hasHandouts, writeHandouts, writeKeys } from './handout-records.ts';
+import { writePartitionBatches } from './partition-batches.ts';
 import { writePartition } from './partition-records.ts';
 import { freezeQueues, writeGroup, writeQueue } from './queue-records.ts';
 import { freezeRequests, writeRequests } from './request-records.ts';
 import { writeState } from './state-record.ts';
+import { clusterVersionIn } from '../cluster-version/feature.ts';
 import { EphemeralDeclarations } from '../ephemeral/state.ts';
 import type { FrozenEffects } from '../feature.ts';
 import type { State } from '../state/state.ts';
 
 /** Step of which nothing is to be written. */
 const NOTHING = new Uint8Array(0);
+
+/** Partition and cursor rows that one step looks at. */
+const STEP_ROWS = 2048;
 
 /** A consistent picture of a state. One at a time: the engine is told by {@link release}. */
 export class FrozenState {
@@ -33,6 +39,8 @@ export class FrozenState {
   /** Digest at that entry. */
   readonly digest: string;
   readonly #nowUs: number;
+  /** Whether all members can read partitions and cursors in batches. */
+  readonly #usesBatches: boolean;
   readonly #state: State;
   readonly #start: Uint8Array;
   readonly #queues: ReturnType<typeof freezeQueues>;
@@ -52,6 +60,7 @@ export class FrozenState {
     this.closedIndex = state.closedIndex;
     this.digest = state.digest.text();
     this.#nowUs = state.closedUs;
+    this.#usesBatches = clusterVersionIn(state) >= 2;
     this.#state = state;
     this.#onRelease = onRelease;
     this.#features = state.features.freeze();
@@ -78,7 +87,9 @@ export class FrozenState {
     const writer = new ByteWriter({ capacity: PIECE_BYTES * 2 });
     writer.raw(this.#start);
     yield* this.#queuePieces(writer);
-    yield* this.#partitionPieces(writer);
+    const links = new CursorLinks(this.#cursors, this.#partitions.number.rowCount);
+    for (const _ of links.build()) yield NOTHING;
+    yield* this.#usesBatches ? this.#batchPieces(writer, links) : this.#rowPieces(writer, links);
     yield* this.#deadLetterPieces(writer);
     yield* this.#dedupPieces(writer);
     yield* this.#requestPieces(writer);
@@ -109,27 +120,60 @@ export class FrozenState {
     }
   }
 
-  *#partitionPieces(writer: ByteWriter): Generator<Uint8Array> {
-    const partitions = this.#partitions;
-    const links = new CursorLinks(this.#cursors, partitions.number.rowCount);
-    for (const _ of links.build()) yield NOTHING;
-    const frozen = { partitions, blocks: this.#blocks };
+  /** Each partition is followed by its cursors. */
+  *#rowPieces(writer: ByteWriter, links: CursorLinks): Generator<Uint8Array> {
+    const frozen = { partitions: this.#partitions, blocks: this.#blocks };
     const before = { number: 0, createdUs: this.#nowUs };
-    const { numbers } = partitions;
+    const { numbers } = this.#partitions;
     for (let partition = numbers.next(0); partition !== 0; partition = numbers.next(partition)) {
       const row = numbers.get(partition);
       writePartition(writer, frozen, row, before);
-      for (const cursorRow of links.of(row)) {
-        const nowUs = this.#nowUs;
-        writeCursor(writer, this.#cursors, { row: cursorRow, partition, nowUs });
-        if (writer.length >= PIECE_BYTES) yield takePiece(writer);
-        if (!hasHandouts(this.#handouts, cursorRow)) continue;
-        const group = this.#cursors.keys.groups.get(cursorRow);
-        const at = { cursorRow, partition, group, nowUs };
-        for (const _ of writeHandouts(writer, this.#handouts, at)) yield takePiece(writer);
-      }
+      for (const cursorRow of links.of(row))
+        yield* this.#cursorPieces(writer, cursorRow, partition);
       if (writer.length >= PIECE_BYTES) yield takePiece(writer);
     }
+  }
+
+  /** All partitions, then all cursors. */
+  *#batchPieces(writer: ByteWriter, links: CursorLinks): Generator<Uint8Array> {
+    const frozen = { partitions: this.#partitions, blocks: this.#blocks };
+    for (const _ of writePartitionBatches(writer, frozen)) yield pieceIfFull(writer);
+    const batch = new CursorBatchWriter(this.#cursors);
+    const { numbers } = this.#partitions;
+    let rowCount = 0;
+    for (let partition = numbers.next(0); partition !== 0; partition = numbers.next(partition)) {
+      const cursorRows = links.of(numbers.get(partition));
+      for (const cursorRow of cursorRows) {
+        if (this.#isIdle(cursorRow)) batch.add(writer, cursorRow, partition);
+        else yield* this.#cursorPieces(writer, cursorRow, partition);
+        if (writer.length >= PIECE_BYTES) yield takePiece(writer);
+      }
+      rowCount += 1 + cursorRows.length;
+      if (rowCount < STEP_ROWS) continue;
+      rowCount = 0;
+      yield NOTHING;
+    }
+    batch.flush(writer);
+    yield pieceIfFull(writer);
+  }
+
+  #isIdle(cursorRow: number): boolean {
+    const { deliveries, retries } = this.#cursors;
+    return (
+      !deliveries.has(cursorRow) &&
+      retries(cursorRow) === undefined &&
+      !hasHandouts(this.#handouts, cursorRow)
+    );
+  }
+
+  *#cursorPieces(writer: ByteWriter, cursorRow: number, partition: number): Generator<Uint8Array> {
+    const nowUs = this.#nowUs;
+    writeCursor(writer, this.#cursors, { row: cursorRow, partition, nowUs });
+    if (writer.length >= PIECE_BYTES) yield takePiece(writer);
+    if (!hasHandouts(this.#handouts, cursorRow)) return;
+    const group = this.#cursors.keys.groups.get(cursorRow);
+    const at = { cursorRow, partition, group, nowUs };
+    for (const _ of writeHandouts(writer, this.#handouts, at)) yield takePiece(writer);
   }
 
   *#deadLetterPieces(writer: ByteWriter): Generator<Uint8Array> {
@@ -172,6 +216,10 @@ export class FrozenState {
       }
     }
   }
+}
+
+function pieceIfFull(writer: ByteWriter): Uint8Array {
+  return writer.length >= PIECE_BYTES ? takePiece(writer) : NOTHING;
 }
 
 function countRows(state: State, features: readonly FrozenEffects[]): RowCounts {

@@ -1,5 +1,5 @@
-// Partitions in the order of their wire numbers, each followed by its cursors. Numbers and times are
-// distances to what came before, so that a usual partition takes about 45 bytes.
+// One record for each partition, as cluster version 1 writes them. Numbers and times are distances to what
+// came before, so that a usual partition takes about 45 bytes.
 
 import { assert, CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
@@ -114,24 +114,13 @@ function readTail(
 export class PartitionReader {
   readonly #state: State;
   readonly #before: PartitionBefore;
-  /** The partition that cursors belong to. */
+  /** Row of the partition read last. */
   #row = 0;
-  #blockCount = 0;
 
   /** The state has its time already. */
   constructor(state: State) {
     this.#state = state;
     this.#before = { number: 0, createdUs: state.nowUs };
-  }
-
-  /** Blocks of the partitions read so far. */
-  get blockCount(): number {
-    return this.#blockCount;
-  }
-
-  /** Row of the partition read last, 0 before the first. */
-  get row(): number {
-    return this.#row;
   }
 
   /** Reads the fields of a partition after the kind byte; `bytes` is what the reader reads. */
@@ -192,6 +181,5 @@ export class PartitionReader {
     if (!isSound) throw new CodecError(`${retained} blocks of partition ${this.#before.number}`);
     blocks.tails.restore(row, tail);
     queue.retainedBlocks += retained;
-    this.#blockCount += retained;
   }
 }

@@ -7,6 +7,7 @@ import { Engine } from '../engine.ts';
 import type { EngineOptions } from '../engine.ts';
 import { advanceTimers } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
+import { CursorBatchReader } from './cursor-batches.ts';
 import { CursorReader } from './cursor-records.ts';
 import { readDeadLetter } from './dead-letter-records.ts';
 import { DedupReader } from './dedup-records.ts';
@@ -14,6 +15,7 @@ import { readFeatureRecord } from './feature-records.ts';
 import { NO_ROWS, RECORD, ROW_COUNT_NAMES } from './format.ts';
 import type { RowCounts } from './format.ts';
 import { HandoutReader, readKeys, readMode } from './handout-records.ts';
+import { PartitionBatchReader } from './partition-batches.ts';
 import { PartitionReader } from './partition-records.ts';
 import { QueueReader } from './queue-records.ts';
 import { readRequests } from './request-records.ts';
@@ -41,7 +43,7 @@ export class EngineRestorer {
   }
 
   /**
-   * Builds the hash tables and the totals once all pieces are in, in steps of bounded work. Optional: {@link finish}
+   * Builds the hash tables once all pieces are in, in steps of bounded work. Optional: {@link finish}
    * does what is left.
    */
   derive(): Generator<void> {
@@ -65,7 +67,7 @@ export class EngineRestorer {
     const { partitions, cursors, totals } = this.#engine.state;
     yield* partitions.names.indexRestored(partitions.count);
     yield* cursors.index.indexRestored(cursors.count);
-    yield* totals.rebuild();
+    yield* totals.afterRestore();
   }
 
   #acceptRecords(reader: ByteReader, piece: Uint8Array): void {
@@ -98,7 +100,9 @@ class RecordReader {
   readonly #state: State;
   readonly #queues: QueueReader;
   readonly #partitions: PartitionReader;
+  readonly #partitionBatches: PartitionBatchReader;
   readonly #cursors: CursorReader;
+  readonly #cursorBatches: CursorBatchReader;
   readonly #handouts: HandoutReader;
   readonly #dedup: DedupReader;
   readonly #promised: RowCounts;
@@ -109,7 +113,9 @@ class RecordReader {
     this.#promised = promised;
     this.#queues = new QueueReader(state);
     this.#partitions = new PartitionReader(state);
+    this.#partitionBatches = new PartitionBatchReader(state);
     this.#cursors = new CursorReader(state);
+    this.#cursorBatches = new CursorBatchReader(state);
     this.#handouts = new HandoutReader(state);
     this.#dedup = new DedupReader(state.dedup);
   }
@@ -124,11 +130,13 @@ class RecordReader {
         counts.groups += 1;
         return this.#queues.group(reader);
       case RECORD.PARTITION:
-        counts.partitions += 1;
         return this.#partitions.partition(reader, piece);
+      case RECORD.PARTITION_BATCH:
+        return this.#partitionBatches.read(reader, piece);
       case RECORD.CURSOR:
-        counts.cursors += 1;
-        return this.#cursors.cursor(reader, this.#partitions.row);
+        return this.#cursors.cursor(reader);
+      case RECORD.CURSOR_BATCH:
+        return this.#cursorBatches.read(reader);
       case RECORD.GROUP_MODE:
         return readMode(reader, this.#state);
       case RECORD.RECEIPT_KEYS:
@@ -166,7 +174,9 @@ class RecordReader {
 
   /** Checks and completes the state. */
   finish(): void {
-    this.#counts.blocks = this.#partitions.blockCount;
+    this.#counts.partitions = this.#state.partitions.count;
+    this.#counts.cursors = this.#state.cursors.count;
+    this.#counts.blocks = this.#state.blocks.blockCount;
     this.#counts.handouts = this.#handouts.count;
     this.#queues.finish();
     this.#dedup.finish();

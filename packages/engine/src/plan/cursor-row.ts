@@ -2,7 +2,10 @@
 
 import { CURSOR_RETRIES_FIELDS, cursorRetriesOf, EFFECT, ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, CursorRetries } from '@queen-ts/protocol';
+import type { CursorDraft } from '../state/deliveries.ts';
 import type { State } from '../state/state.ts';
+
+export { newCursor } from '../state/cursors.ts';
 
 /** The part of a row that describes no delivery. */
 export const NO_ATTEMPT = { attemptFrom: 0, attemptCount: 0 } as const;
@@ -15,50 +18,11 @@ const NO_FAILURE = { failedFrom: 0, failedToExclusive: 0, failedHash: 0, backoff
 /** A cursor row as it is, to be put again with changes. */
 export function readCursor(state: State, row: number): CursorPutEffect {
   const { cursors, partitions } = state;
-  return {
-    kind: EFFECT.CURSOR_PUT,
-    partition: partitions.number.get(cursors.index.partitionOf(row)),
-    group: cursors.index.groupOf(row),
-    next: cursors.next.get(row),
-    retryCount: cursors.deliveries.retryCount.get(row),
-    leaseId: cursors.leaseId(row),
-    leaseExpiresUs: cursors.deliveries.leaseExpiresUs.get(row),
-    leaseFrom: cursors.deliveries.leaseFrom.get(row),
-    leaseToExclusive: cursors.deliveries.leaseToExclusive.get(row),
-    attemptFrom: cursors.deliveries.attemptFrom.get(row),
-    attemptCount: cursors.deliveries.attemptCount.get(row),
-    settledLeaseId: cursors.settledLeaseId(row),
-    settledFrom: cursors.settledFrom.get(row),
-    settledToExclusive: cursors.settledToExclusive.get(row),
-    retries: cursors.retries.get(row),
-  };
-}
-
-/** The row of a cursor that does not exist yet. */
-export function newCursor(partition: number, group: number, next: number): CursorPutEffect {
-  return {
-    kind: EFFECT.CURSOR_PUT,
-    partition,
-    group,
-    next,
-    retryCount: 0,
-    leaseId: ZERO_ID,
-    leaseExpiresUs: 0,
-    leaseFrom: 0,
-    leaseToExclusive: 0,
-    attemptFrom: 0,
-    attemptCount: 0,
-    settledLeaseId: ZERO_ID,
-    settledFrom: 0,
-    settledToExclusive: 0,
-    retries: undefined,
-  };
+  return cursors.read(row, partitions.number.get(cursors.index.partitionOf(row)));
 }
 
 /** A copy to be changed. Several times as fast as a spread with overrides, and every claim and ack makes some. */
-export function copyOf(cursor: CursorPutEffect): {
-  -readonly [Field in keyof CursorPutEffect]: CursorPutEffect[Field];
-} {
+export function copyOf(cursor: CursorPutEffect): CursorDraft {
   return {
     kind: EFFECT.CURSOR_PUT,
     partition: cursor.partition,
@@ -88,8 +52,8 @@ export function withRetries(
   return { ...cursor, retries: isEmpty ? undefined : retries };
 }
 
-/** The row without its lease. */
-export function released(cursor: CursorPutEffect): CursorPutEffect {
+/** A copy of the row without its lease. */
+export function released(cursor: CursorPutEffect): CursorDraft {
   const free = copyOf(cursor);
   free.leaseId = ZERO_ID;
   free.leaseExpiresUs = 0;

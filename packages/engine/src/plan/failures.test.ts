@@ -41,7 +41,7 @@ describe('retryLimit counts the failures of one message', () => {
         return Array.from({ length: reader.effectCount }, () => reader.next());
       });
       // Older nodes cannot read the retry record.
-      expect(effects.some((effect) => 'retries' in effect)).toBe(version > 1);
+      expect(effects.some((effect) => effect.retries !== undefined)).toBe(version > 1);
     });
 
     test('a batch that keeps failing as a whole is given up as a whole', () => {

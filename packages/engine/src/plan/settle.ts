@@ -7,7 +7,7 @@ import type { AckCommand, CursorPutEffect } from '@queen-ts/protocol';
 import { passReserved } from '../dead-letters/pass-reserved.ts';
 import type { QueueState } from '../state/queue-state.ts';
 import type { PlanContext } from './context.ts';
-import { copyOf, movedTo, NO_ATTEMPT, readCursor, released } from './cursor-row.ts';
+import { movedTo, NO_ATTEMPT, readCursor, released } from './cursor-row.ts';
 import { deadLetterCostMax, fileDeadLetter } from './dead-letter.ts';
 import { Failures, failuresAt } from './failures.ts';
 
@@ -208,7 +208,7 @@ function errorTexts({ command, marks }: Settling): (item: number) => string {
 
 /** The row of a cursor whose lease ends where it stands now. It remembers the lease, for repeats of this ack. */
 function settled(cursor: CursorPutEffect): CursorPutEffect {
-  const row = copyOf(released(cursor));
+  const row = released(cursor);
   row.attemptFrom = 0;
   row.attemptCount = 0;
   row.settledLeaseId = cursor.leaseId;

@@ -3,16 +3,16 @@
 // a matter of time, not an effect. What only some rows have at a time is kept apart (`deliveries.ts`,
 // `retries.ts`).
 
-import { ZERO_ID } from '@queen-ts/protocol';
+import { EFFECT, ID_WORDS, ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, Id128 } from '@queen-ts/protocol';
 import { Deliveries } from './deliveries.ts';
-import type { FrozenDeliveries } from './deliveries.ts';
+import type { CursorDraft, FrozenDeliveries } from './deliveries.ts';
 import { Retries } from './retries.ts';
 import type { RetriesReader } from './retries.ts';
-import { U32Column, U48Column } from '../tables/chunked-columns.ts';
-import type { FrozenColumn } from '../tables/chunked-columns.ts';
 import { CursorIndex } from '../tables/cursor-index.ts';
 import type { FrozenCursorKeys } from '../tables/cursor-index.ts';
+import { PackedRows } from '../tables/packed-rows.ts';
+import type { PackedColumn } from '../tables/packed-rows.ts';
 import { RowAllocator } from '../tables/row-allocator.ts';
 
 /** The cursors at the moment they were frozen; columns by row. */
@@ -21,30 +21,53 @@ export interface FrozenCursors {
   readonly keys: FrozenCursorKeys;
   readonly deliveries: FrozenDeliveries;
   readonly retries: RetriesReader;
-  readonly next: FrozenColumn;
-  readonly settledFrom: FrozenColumn;
-  readonly settledToExclusive: FrozenColumn;
+  readonly next: PackedColumn;
+  readonly settledFrom: PackedColumn;
+  readonly settledToExclusive: PackedColumn;
   /** The four words of the id of the lease settled last. */
-  readonly settledWords: readonly FrozenColumn[];
+  readonly settledWords: readonly PackedColumn[];
+}
+
+/** The row of a cursor that does not exist yet. */
+export function newCursor(partition: number, group: number, next: number): CursorDraft {
+  return {
+    kind: EFFECT.CURSOR_PUT,
+    partition,
+    group,
+    next,
+    retryCount: 0,
+    leaseId: ZERO_ID,
+    leaseExpiresUs: 0,
+    leaseFrom: 0,
+    leaseToExclusive: 0,
+    attemptFrom: 0,
+    attemptCount: 0,
+    settledLeaseId: ZERO_ID,
+    settledFrom: 0,
+    settledToExclusive: 0,
+    retries: undefined,
+  };
 }
 
 /** Rows of all cursors, by (partition row, group number) and by lease id. */
 export class Cursors {
+  readonly #packed = new PackedRows();
   readonly index: CursorIndex;
   /** Lease, attempts and retries. */
   readonly deliveries: Deliveries;
   readonly retries = new Retries();
   /** First offset that is not acked. */
-  readonly next = new U48Column();
-  readonly settledFrom = new U48Column();
-  readonly settledToExclusive = new U48Column();
-  readonly #settledWords = [new U32Column(), new U32Column(), new U32Column(), new U32Column()];
-  readonly #leaseWords = new Uint32Array(4);
+  readonly next = this.#packed.u48();
+  readonly settledFrom = this.#packed.u48();
+  readonly settledToExclusive = this.#packed.u48();
+  /** The four words of the id of the lease settled last. */
+  readonly settledWords = Array.from({ length: ID_WORDS }, () => this.#packed.u32());
   readonly #rows = new RowAllocator();
 
-  constructor(seed: number) {
-    this.index = new CursorIndex({ seed });
-    this.deliveries = new Deliveries(seed);
+  /** @param partitionRows gets a column of the index. */
+  constructor(seed: number, partitionRows: PackedRows) {
+    this.index = new CursorIndex({ seed, partitionRows, cursorRows: this.#packed });
+    this.deliveries = new Deliveries(seed, this.#packed);
   }
 
   /** Live cursors. */
@@ -54,8 +77,7 @@ export class Cursors {
 
   /** Allocated size in bytes. */
   get bytes(): number {
-    const words = this.#settledWords.reduce((sum, column) => sum + column.bytes, 0);
-    const columns = this.next.bytes * 3 + words + this.retries.bytes;
+    const columns = this.#packed.bytes + this.retries.bytes;
     return columns + this.index.bytes + this.deliveries.bytes + this.#rows.bytes;
   }
 
@@ -80,14 +102,17 @@ export class Cursors {
 
   /** Replaces all columns of a row. */
   put(row: number, effect: CursorPutEffect): void {
-    this.next.set(row, effect.next);
-    this.settledFrom.set(row, effect.settledFrom);
-    this.settledToExclusive.set(row, effect.settledToExclusive);
-    for (let word = 0; word < 4; word += 1) {
-      this.#settledWords[word]!.set(row, effect.settledLeaseId[word]!);
+    const chunk = this.#packed.chunkToWrite(row);
+    const start = this.#packed.startOf(row);
+    this.next.put(chunk, start, effect.next);
+    this.settledFrom.put(chunk, start, effect.settledFrom);
+    this.settledToExclusive.put(chunk, start, effect.settledToExclusive);
+    for (let word = 0; word < ID_WORDS; word += 1) {
+      this.settledWords[word]!.put(chunk, start, effect.settledLeaseId[word]!);
     }
     this.deliveries.put(row, effect);
-    this.retries.put(row, effect.retries);
+    if (effect.retries !== undefined || this.retries.count > 0)
+      this.retries.put(row, effect.retries);
   }
 
   /** Removes a row. */
@@ -110,56 +135,56 @@ export class Cursors {
 
   /** End of the row's backoff in microseconds, which may have passed; 0 without one, and for row 0. */
   backoffUntilUs(row: number): number {
-    return this.retries.get(row)?.backoffUntilUs ?? 0;
+    return this.retries.count === 0 ? 0 : (this.retries.get(row)?.backoffUntilUs ?? 0);
+  }
+
+  /** A row as it is, to be put again with changes. */
+  read(row: number, partition: number): CursorPutEffect {
+    const cursor = newCursor(partition, this.index.groupOf(row), this.next.get(row));
+    cursor.settledLeaseId = this.settledLeaseId(row);
+    cursor.settledFrom = this.settledFrom.get(row);
+    cursor.settledToExclusive = this.settledToExclusive.get(row);
+    if (this.retries.count > 0) cursor.retries = this.retries.get(row);
+    this.deliveries.read(row, cursor);
+    return cursor;
   }
 
   /** Id of the row's lease, or {@link ZERO_ID}. */
   leaseId(row: number): Id128 {
-    const words = this.#leaseWords;
-    if (!this.deliveries.copyLease(row, words)) return ZERO_ID;
-    return [words[0]!, words[1]!, words[2]!, words[3]!];
+    return this.deliveries.leaseId(row);
   }
 
   /** Id of the lease settled last, or {@link ZERO_ID}. */
   settledLeaseId(row: number): Id128 {
-    const [a, b, c, d] = this.#settledWords;
-    return [a!.get(row), b!.get(row), c!.get(row), d!.get(row)];
+    const words = this.settledWords;
+    return [words[0]!.get(row), words[1]!.get(row), words[2]!.get(row), words[3]!.get(row)];
   }
 
   /** Returns the rows as they are now; they stay so until {@link thaw}. */
   freeze(): FrozenCursors {
+    const frozen = this.#packed.freeze();
     return {
       count: this.count,
       keys: this.index.freeze(),
       deliveries: this.deliveries.freeze(),
       retries: this.retries.freeze(),
-      next: this.next.freeze(),
-      settledFrom: this.settledFrom.freeze(),
-      settledToExclusive: this.settledToExclusive.freeze(),
-      settledWords: this.#settledWords.map((column) => column.freeze()),
+      next: this.next.of(frozen),
+      settledFrom: this.settledFrom.of(frozen),
+      settledToExclusive: this.settledToExclusive.of(frozen),
+      settledWords: this.settledWords.map((column) => column.of(frozen)),
     };
   }
 
   /** Ends {@link freeze}: nobody reads what was frozen any more. */
   thaw(): void {
-    const offsets = [this.next, this.settledFrom, this.settledToExclusive];
-    for (const column of [...offsets, ...this.#settledWords]) column.thaw();
-    this.index.thaw();
+    this.#packed.thaw();
     this.deliveries.thaw();
     this.retries.thaw();
   }
 
   #allocate(): number {
     const row = this.#rows.allocate();
-    if (row >= this.next.rowCount) this.#ensure(row + 1);
+    this.#packed.ensure(row + 1);
     return row;
-  }
-
-  #ensure(rowCount: number): void {
-    this.next.ensure(rowCount);
-    this.settledFrom.ensure(rowCount);
-    this.settledToExclusive.ensure(rowCount);
-    for (const column of this.#settledWords) column.ensure(rowCount);
-    this.deliveries.ensure(rowCount);
   }
 }

@@ -1,5 +1,6 @@
 import type { CursorPutEffect, Id128 } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
+import { PackedRows } from '../tables/packed-rows.ts';
 import { Deliveries } from './deliveries.ts';
 import { newCursor } from '../plan/cursor-row.ts';
 
@@ -17,8 +18,9 @@ const LEASED: CursorPutEffect = {
 };
 
 function withRows(rowCount: number): Deliveries {
-  const deliveries = new Deliveries(0);
-  deliveries.ensure(rowCount);
+  const cursorRows = new PackedRows();
+  const deliveries = new Deliveries(0, cursorRows);
+  cursorRows.ensure(rowCount);
   return deliveries;
 }
 
@@ -42,7 +44,7 @@ describe('a cursor', () => {
     expect(deliveries.rowOf(3)).toBe(0);
     expect(deliveries.leaseToExclusive.get(3)).toBe(0);
     expect(deliveries.holds(3, LEASE)).toBe(false);
-    expect(deliveries.copyLease(3, new Uint32Array(4))).toBe(false);
+    expect(deliveries.leaseId(3)).toEqual([0, 0, 0, 0]);
   });
 
   test.each([

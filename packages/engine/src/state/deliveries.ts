@@ -2,20 +2,37 @@
 // of attempts, a count of retries. Most cursors of a large cluster have none of it at any moment, so it
 // lies in rows of its own, which cursors take and give back: one without costs 4 bytes here.
 
-import type { CursorPutEffect } from '@queen-ts/protocol';
-import { F64Column, U32Column, U48Column } from '../tables/chunked-columns.ts';
-import type { FrozenColumn } from '../tables/chunked-columns.ts';
+import { ID_WORDS, ZERO_ID } from '@queen-ts/protocol';
+import type { CursorPutEffect, Id128 } from '@queen-ts/protocol';
 import { LeaseIndex } from '../tables/lease-index.ts';
 import type { FrozenLeases } from '../tables/lease-index.ts';
+import { PackedRows } from '../tables/packed-rows.ts';
+import type { PackedColumn, PackedU32 } from '../tables/packed-rows.ts';
 import { RowAllocator } from '../tables/row-allocator.ts';
 
+/** A cursor row that is being changed. */
+export type CursorDraft = { -readonly [Field in keyof CursorPutEffect]: CursorPutEffect[Field] };
+
 /** Values by cursor row; 0 for a cursor without a delivery. */
-interface ByCursor {
-  get(cursorRow: number): number;
+class ByCursor {
+  readonly #of: PackedU32;
+  readonly #column: PackedColumn;
+
+  constructor(of: PackedU32, column: PackedColumn) {
+    this.#of = of;
+    this.#column = column;
+  }
+
+  get(cursorRow: number): number {
+    const row = this.#of.get(cursorRow);
+    return row === 0 ? 0 : this.#column.get(row);
+  }
 }
 
 /** The deliveries at the moment they were frozen, by cursor row. */
 export interface FrozenDeliveries {
+  /** Whether the cursor row had a delivery. */
+  has(cursorRow: number): boolean;
   readonly leases: FrozenLeases;
   readonly retryCount: ByCursor;
   readonly leaseExpiresUs: ByCursor;
@@ -28,39 +45,43 @@ export interface FrozenDeliveries {
 /** Deliveries by cursor row, and by lease id. */
 export class Deliveries {
   readonly #rows = new RowAllocator();
+  readonly #packed = new PackedRows();
   /** Delivery of a cursor row, 0 = none, and back. */
-  readonly #of = new U32Column();
-  readonly #cursor = new U32Column();
+  readonly #of: PackedU32;
+  readonly #cursor = this.#packed.u32();
   /** Delivery rows by lease id. */
   readonly #leases: LeaseIndex;
-  readonly #retryCount = new U32Column();
-  readonly #leaseExpiresUs = new F64Column();
-  readonly #leaseFrom = new U48Column();
-  readonly #leaseToExclusive = new U48Column();
-  readonly #attemptFrom = new U48Column();
-  readonly #attemptCount = new U32Column();
-  readonly retryCount = byCursor(this.#of, this.#retryCount);
+  readonly #leaseWords = new Uint32Array(ID_WORDS);
+  readonly #retryCount = this.#packed.u32();
+  readonly #leaseExpiresUs = this.#packed.f64();
+  readonly #leaseFrom = this.#packed.u48();
+  readonly #leaseToExclusive = this.#packed.u48();
+  readonly #attemptFrom = this.#packed.u48();
+  readonly #attemptCount = this.#packed.u32();
+  readonly retryCount: ByCursor;
   /** End of the lease, 0 without one. */
-  readonly leaseExpiresUs = byCursor(this.#of, this.#leaseExpiresUs);
-  readonly leaseFrom = byCursor(this.#of, this.#leaseFrom);
-  readonly leaseToExclusive = byCursor(this.#of, this.#leaseToExclusive);
-  readonly attemptFrom = byCursor(this.#of, this.#attemptFrom);
-  readonly attemptCount = byCursor(this.#of, this.#attemptCount);
+  readonly leaseExpiresUs: ByCursor;
+  readonly leaseFrom: ByCursor;
+  readonly leaseToExclusive: ByCursor;
+  readonly attemptFrom: ByCursor;
+  readonly attemptCount: ByCursor;
 
-  constructor(seed: number) {
+  /** @param cursorRows gets a column; their owner grows them. */
+  constructor(seed: number, cursorRows: PackedRows) {
+    const of = cursorRows.u32();
+    this.#of = of;
     this.#leases = new LeaseIndex({ seed });
+    this.retryCount = new ByCursor(of, this.#retryCount);
+    this.leaseExpiresUs = new ByCursor(of, this.#leaseExpiresUs);
+    this.leaseFrom = new ByCursor(of, this.#leaseFrom);
+    this.leaseToExclusive = new ByCursor(of, this.#leaseToExclusive);
+    this.attemptFrom = new ByCursor(of, this.#attemptFrom);
+    this.attemptCount = new ByCursor(of, this.#attemptCount);
   }
 
-  /** Allocated size in bytes. */
+  /** Allocated size in bytes, without the cursor rows. */
   get bytes(): number {
-    const words = this.#cursor.bytes + this.#retryCount.bytes + this.#attemptCount.bytes;
-    const others = this.#leaseExpiresUs.bytes + this.#leaseFrom.bytes * 3;
-    return this.#of.bytes + words + others + this.#leases.bytes + this.#rows.bytes;
-  }
-
-  /** Makes cursor rows [0, rowCount) usable. */
-  ensure(rowCount: number): void {
-    this.#of.ensure(rowCount);
+    return this.#packed.bytes + this.#leases.bytes + this.#rows.bytes;
   }
 
   /** Row of a cursor's delivery, or 0. It stays the same as long as the cursor has one. */
@@ -81,12 +102,14 @@ export class Deliveries {
     }
     const known = this.#of.get(cursorRow);
     const row = known === 0 ? this.#add(cursorRow) : known;
-    this.#retryCount.set(row, effect.retryCount);
-    this.#leaseExpiresUs.set(row, effect.leaseExpiresUs);
-    this.#leaseFrom.set(row, effect.leaseFrom);
-    this.#leaseToExclusive.set(row, effect.leaseToExclusive);
-    this.#attemptFrom.set(row, effect.attemptFrom);
-    this.#attemptCount.set(row, effect.attemptCount);
+    const chunk = this.#packed.chunkToWrite(row);
+    const start = this.#packed.startOf(row);
+    this.#retryCount.put(chunk, start, effect.retryCount);
+    this.#leaseExpiresUs.put(chunk, start, effect.leaseExpiresUs);
+    this.#leaseFrom.put(chunk, start, effect.leaseFrom);
+    this.#leaseToExclusive.put(chunk, start, effect.leaseToExclusive);
+    this.#attemptFrom.put(chunk, start, effect.attemptFrom);
+    this.#attemptCount.put(chunk, start, effect.attemptCount);
     if (this.#leases.has(row)) {
       if (this.#leases.holds(row, effect.leaseId)) return;
       this.#leases.remove(row);
@@ -121,56 +144,61 @@ export class Deliveries {
     return this.#leases.holds(this.#of.get(cursorRow), leaseWords, at);
   }
 
-  /** Writes the lease id of a cursor row to `target`; false when it has none. */
-  copyLease(cursorRow: number, target: Uint32Array): boolean {
+  /** Id of a cursor row's lease, or {@link ZERO_ID}. */
+  leaseId(cursorRow: number): Id128 {
     const row = this.#of.get(cursorRow);
-    if (!this.#leases.has(row)) return false;
-    this.#leases.copyLease(row, target, 0);
-    return true;
+    if (!this.#leases.has(row)) return ZERO_ID;
+    const words = this.#leaseWords;
+    this.#leases.copyLease(row, words, 0);
+    return [words[0]!, words[1]!, words[2]!, words[3]!];
+  }
+
+  /** Sets the fields of a cursor row's delivery in `cursor`, if it has one. */
+  read(cursorRow: number, cursor: CursorDraft): void {
+    const row = this.#of.get(cursorRow);
+    if (row === 0) return;
+    cursor.retryCount = this.#retryCount.get(row);
+    cursor.leaseId = this.leaseId(cursorRow);
+    cursor.leaseExpiresUs = this.#leaseExpiresUs.get(row);
+    cursor.leaseFrom = this.#leaseFrom.get(row);
+    cursor.leaseToExclusive = this.#leaseToExclusive.get(row);
+    cursor.attemptFrom = this.#attemptFrom.get(row);
+    cursor.attemptCount = this.#attemptCount.get(row);
   }
 
   /** Returns the deliveries as they are now; they stay so until {@link thaw}. */
   freeze(): FrozenDeliveries {
-    const of = this.#of.freeze();
+    const of = this.#of.of(this.#of.rows.freeze());
+    const frozen = this.#packed.freeze();
     const leases = this.#leases.freeze();
     return {
+      has: (cursorRow) => of.get(cursorRow) !== 0,
       leases: {
         has: (cursorRow) => leases.has(of.get(cursorRow)),
         word: (cursorRow, position) => leases.word(of.get(cursorRow), position),
       },
-      retryCount: byCursor(of, this.#retryCount.freeze()),
-      leaseExpiresUs: byCursor(of, this.#leaseExpiresUs.freeze()),
-      leaseFrom: byCursor(of, this.#leaseFrom.freeze()),
-      leaseToExclusive: byCursor(of, this.#leaseToExclusive.freeze()),
-      attemptFrom: byCursor(of, this.#attemptFrom.freeze()),
-      attemptCount: byCursor(of, this.#attemptCount.freeze()),
+      retryCount: new ByCursor(of, this.#retryCount.of(frozen)),
+      leaseExpiresUs: new ByCursor(of, this.#leaseExpiresUs.of(frozen)),
+      leaseFrom: new ByCursor(of, this.#leaseFrom.of(frozen)),
+      leaseToExclusive: new ByCursor(of, this.#leaseToExclusive.of(frozen)),
+      attemptFrom: new ByCursor(of, this.#attemptFrom.of(frozen)),
+      attemptCount: new ByCursor(of, this.#attemptCount.of(frozen)),
     };
   }
 
   /** Ends {@link freeze}: nobody reads what was frozen any more. */
   thaw(): void {
-    const offsets = [this.#leaseFrom, this.#leaseToExclusive, this.#attemptFrom];
-    const others = [this.#of, this.#retryCount, this.#leaseExpiresUs, this.#attemptCount];
-    for (const column of [...offsets, ...others]) column.thaw();
+    this.#of.rows.thaw();
+    this.#packed.thaw();
     this.#leases.thaw();
   }
 
   #add(cursorRow: number): number {
     const row = this.#rows.allocate();
-    if (row >= this.#cursor.rowCount) this.#ensureRows(row + 1);
+    this.#packed.ensure(row + 1);
     this.#of.set(cursorRow, row);
     this.#cursor.set(row, cursorRow);
     return row;
-  }
-
-  #ensureRows(rowCount: number): void {
-    this.#cursor.ensure(rowCount);
-    this.#retryCount.ensure(rowCount);
-    this.#leaseExpiresUs.ensure(rowCount);
-    this.#leaseFrom.ensure(rowCount);
-    this.#leaseToExclusive.ensure(rowCount);
-    this.#attemptFrom.ensure(rowCount);
-    this.#attemptCount.ensure(rowCount);
   }
 }
 
@@ -184,13 +212,4 @@ function isDelivery(effect: CursorPutEffect): boolean {
     effect.leaseExpiresUs > 0 ||
     effect.leaseFrom > 0
   );
-}
-
-function byCursor(of: Pick<FrozenColumn, 'get'>, column: Pick<FrozenColumn, 'get'>): ByCursor {
-  return {
-    get(cursorRow) {
-      const row = of.get(cursorRow);
-      return row === 0 ? 0 : column.get(row);
-    },
-  };
 }

@@ -49,7 +49,7 @@ export class PartitionList {
   /** Puts a row at any ordinal that is free; {@link endRestore} follows when all rows are in. */
   restore(ordinal: number, row: number): void {
     const isFree = ordinal >= this.#end || this.row(ordinal) === 0;
-    assert(isFree, () => `two partitions at ordinal ${ordinal}`);
+    if (!isFree) assert(false, `two partitions at ordinal ${ordinal}`);
     this.#put(ordinal, row);
   }
 

@@ -2,10 +2,10 @@
 
 import { NumberIndex } from '../number-index.ts';
 import type { FrozenNumbers } from '../number-index.ts';
-import { F64Column, U32Column, U48Column } from '../tables/chunked-columns.ts';
-import type { FrozenColumn } from '../tables/chunked-columns.ts';
 import { NameIndex } from '../tables/name-index.ts';
 import type { FrozenNames } from '../tables/name-index.ts';
+import { PackedRows } from '../tables/packed-rows.ts';
+import type { PackedColumn } from '../tables/packed-rows.ts';
 import { RowAllocator } from '../tables/row-allocator.ts';
 
 /** What a partition row starts with. */
@@ -23,38 +23,40 @@ export interface NewPartition {
 export interface FrozenPartitions {
   readonly names: FrozenNames;
   readonly numbers: FrozenNumbers;
-  readonly number: FrozenColumn;
-  readonly queue: FrozenColumn;
-  readonly ordinal: FrozenColumn;
-  readonly tail: FrozenColumn;
-  readonly logStart: FrozenColumn;
-  readonly retainedBytes: FrozenColumn;
-  readonly lastAppendUs: FrozenColumn;
-  readonly createdUs: FrozenColumn;
-  readonly activeUs: FrozenColumn;
+  readonly number: PackedColumn;
+  readonly queue: PackedColumn;
+  readonly ordinal: PackedColumn;
+  readonly tail: PackedColumn;
+  readonly logStart: PackedColumn;
+  readonly retainedBytes: PackedColumn;
+  readonly lastAppendUs: PackedColumn;
+  readonly createdUs: PackedColumn;
+  readonly activeUs: PackedColumn;
 }
 
 /** Rows of all partitions, by name inside their queue and by wire number. */
 export class Partitions {
+  /** Other tables add their columns by partition row here; they are grown, frozen and counted with these. */
+  readonly packed = new PackedRows();
   readonly names: NameIndex;
   readonly numbers = new NumberIndex();
   /** Wire number of a row. */
-  readonly number = new U32Column();
+  readonly number = this.packed.u32();
   /** Number of the row's queue. */
-  readonly queue = new U32Column();
+  readonly queue = this.packed.u32();
   /** Position among the queue's partitions; may be used again after a removal. */
-  readonly ordinal = new U32Column();
+  readonly ordinal = this.packed.u32();
   /** Offset of the next message. */
-  readonly tail = new U48Column();
+  readonly tail = this.packed.u48();
   /** First retained offset; equals the tail when nothing is retained. */
-  readonly logStart = new U48Column();
+  readonly logStart = this.packed.u48();
   /** Size of the retained blocks in bytes. */
-  readonly retainedBytes = new U48Column();
+  readonly retainedBytes = this.packed.u48();
   /** Time of the newest append, 0 before the first. */
-  readonly lastAppendUs = new F64Column();
-  readonly createdUs = new F64Column();
+  readonly lastAppendUs = this.packed.f64();
+  readonly createdUs = this.packed.f64();
   /** Last write, claim or ack, for the cleanup of idle partitions. */
-  readonly activeUs = new F64Column();
+  readonly activeUs = this.packed.f64();
   readonly #rows = new RowAllocator();
 
   constructor(seed: number) {
@@ -68,8 +70,7 @@ export class Partitions {
 
   /** Allocated size in bytes. */
   get bytes(): number {
-    const columns = this.number.bytes * 3 + this.tail.bytes * 3 + this.createdUs.bytes * 3;
-    return columns + this.names.bytes + this.#rows.bytes + this.numbers.size * 4;
+    return this.packed.bytes + this.names.bytes + this.#rows.bytes + this.numbers.size * 4;
   }
 
   /** Adds a row and returns it. */
@@ -103,6 +104,13 @@ export class Partitions {
     return row;
   }
 
+  /** Adds consecutive rows while a checkpoint loads, and returns the first. The caller fills and indexes them. */
+  restoreRows(count: number): number {
+    const first = this.count + 1;
+    for (let i = 0; i < count; i += 1) this.#allocate();
+    return first;
+  }
+
   /** Removes a row. */
   remove(row: number): void {
     this.names.remove(row);
@@ -113,27 +121,25 @@ export class Partitions {
 
   /** Returns the rows as they are now; they stay so until {@link thaw}. */
   freeze(): FrozenPartitions {
+    const frozen = this.packed.freeze();
     return {
       names: this.names.freeze(),
       numbers: this.numbers.freeze(),
-      number: this.number.freeze(),
-      queue: this.queue.freeze(),
-      ordinal: this.ordinal.freeze(),
-      tail: this.tail.freeze(),
-      logStart: this.logStart.freeze(),
-      retainedBytes: this.retainedBytes.freeze(),
-      lastAppendUs: this.lastAppendUs.freeze(),
-      createdUs: this.createdUs.freeze(),
-      activeUs: this.activeUs.freeze(),
+      number: this.number.of(frozen),
+      queue: this.queue.of(frozen),
+      ordinal: this.ordinal.of(frozen),
+      tail: this.tail.of(frozen),
+      logStart: this.logStart.of(frozen),
+      retainedBytes: this.retainedBytes.of(frozen),
+      lastAppendUs: this.lastAppendUs.of(frozen),
+      createdUs: this.createdUs.of(frozen),
+      activeUs: this.activeUs.of(frozen),
     };
   }
 
   /** Ends {@link freeze}: nobody reads what was frozen any more. */
   thaw(): void {
-    const words = [this.number, this.queue, this.ordinal];
-    const offsets = [this.tail, this.logStart, this.retainedBytes];
-    const times = [this.lastAppendUs, this.createdUs, this.activeUs];
-    for (const column of [...words, ...offsets, ...times]) column.thaw();
+    this.packed.thaw();
     this.names.thaw();
     this.numbers.thaw();
   }
@@ -148,19 +154,7 @@ export class Partitions {
 
   #allocate(): number {
     const row = this.#rows.allocate();
-    if (row >= this.number.rowCount) this.#ensure(row + 1);
+    this.packed.ensure(row + 1);
     return row;
-  }
-
-  #ensure(rowCount: number): void {
-    this.number.ensure(rowCount);
-    this.queue.ensure(rowCount);
-    this.ordinal.ensure(rowCount);
-    this.tail.ensure(rowCount);
-    this.logStart.ensure(rowCount);
-    this.retainedBytes.ensure(rowCount);
-    this.lastAppendUs.ensure(rowCount);
-    this.createdUs.ensure(rowCount);
-    this.activeUs.ensure(rowCount);
   }
 }

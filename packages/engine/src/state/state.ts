@@ -151,7 +151,7 @@ export class State {
     this.partitions = new Partitions(tableSeed);
     this.blocks = new BlockIndex(payload, this.partitions, blockCache);
     this.openBlocks = new OpenBlocks(payload, this.blocks);
-    this.cursors = new Cursors(tableSeed);
+    this.cursors = new Cursors(tableSeed, this.partitions.packed);
     this.handouts = new Handouts(tableSeed);
     this.features = new FeatureSet(this, features);
   }

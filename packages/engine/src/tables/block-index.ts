@@ -8,6 +8,7 @@ import type { BlockRecord, PageLinks, PayloadReader } from '@queen-ts/protocol';
 import { BlockRuns } from './block-runs.ts';
 import type { ListedBlocks, RunTarget } from './block-runs.ts';
 import { BlockTails } from './block-tails.ts';
+import type { PackedRows } from './packed-rows.ts';
 import { emptyBlock, RecentBlocks } from './recent-blocks.ts';
 import type { MutableBlock } from './recent-blocks.ts';
 
@@ -29,6 +30,8 @@ const RECENT_STEPS_MAX = 64;
 
 /** What the index needs of a partition row. */
 export interface PartitionBounds {
+  /** Gets the columns of the index; absent: it has rows of its own. */
+  readonly packed?: PackedRows;
   readonly number: { get(row: number): number };
   readonly logStart: { get(row: number): number };
   readonly tail: { get(row: number): number };
@@ -56,7 +59,7 @@ export interface NewestBlocks {
  * throw CodecError when a link leads to anything but its block; `append`, `dropTo` and `clear` never read.
  */
 export class BlockIndex {
-  readonly tails = new BlockTails();
+  readonly tails: BlockTails;
   readonly #payloads: PayloadReader;
   readonly #partitions: PartitionBounds;
   readonly #recent: RecentBlocks;
@@ -67,7 +70,8 @@ export class BlockIndex {
   constructor(payloads: PayloadReader, partitions: PartitionBounds, sizes: BlockCacheSizes) {
     this.#payloads = payloads;
     this.#partitions = partitions;
-    this.#recent = new RecentBlocks(sizes.recentBytes);
+    this.tails = new BlockTails(partitions.packed);
+    this.#recent = new RecentBlocks(sizes.recentBytes, partitions.packed);
     this.#runs = new BlockRuns(sizes.lookedUpBytes);
   }
 

@@ -7,6 +7,8 @@ import { BLOCK_LINKS_MAX } from '@queen-ts/protocol';
 import type { BlockRecord } from '@queen-ts/protocol';
 import { F64Column, U32Column, U48Column } from './chunked-columns.ts';
 import type { FrozenColumn } from './chunked-columns.ts';
+import { PackedRows } from './packed-rows.ts';
+import type { PackedColumn, PackedF64, PackedU32, PackedU48 } from './packed-rows.ts';
 import { RowAllocator } from './row-allocator.ts';
 
 const NUMBER_MAX = 2 ** 32 - 1;
@@ -25,47 +27,75 @@ export interface BlockTail {
   readonly page: BlockRecord | undefined;
 }
 
+/** The columns of {@link BlockTail} but for the page; all zero for a partition without blocks. */
+export type TailColumns = Readonly<
+  Record<
+    | 'blockCount'
+    | 'newestNumber'
+    | 'oldestUs'
+    | 'entryIndex'
+    | 'blockStart'
+    | 'blockSize'
+    | 'newestCount',
+    PackedColumn
+  >
+>;
+
 /** The rows at the moment they were frozen. */
 export interface FrozenTails {
+  readonly columns: TailColumns;
+  /** The newest retained page. */
+  page(row: number): BlockRecord | undefined;
   /** Undefined when the partition has no retained block. */
   get(row: number): BlockTail | undefined;
 }
 
 /** Tails by partition row: 38 bytes each, and 32 more for one that has a page. */
 export class BlockTails {
-  readonly #entryIndex = new U48Column();
-  readonly #blockStart = new U32Column();
-  readonly #blockSize = new U32Column();
+  readonly #packed: PackedRows;
+  readonly #entryIndex: PackedU48;
+  readonly #blockStart: PackedU32;
+  readonly #blockSize: PackedU32;
   /** Messages of the newest block; 0 = no block is retained. */
-  readonly #count = new U32Column();
-  readonly #number = new U32Column();
-  readonly #retained = new U32Column();
-  readonly #oldestUs = new F64Column();
-  readonly #page = new U32Column();
+  readonly #count: PackedU32;
+  readonly #number: PackedU32;
+  readonly #retained: PackedU32;
+  readonly #oldestUs: PackedF64;
+  readonly #page: PackedU32;
   readonly #pages = new Pages();
   #blockCount = 0;
+
+  /** @param packed the partition rows that get the columns. */
+  constructor(packed: PackedRows = new PackedRows()) {
+    this.#packed = packed;
+    this.#entryIndex = packed.u48();
+    this.#blockStart = packed.u32();
+    this.#blockSize = packed.u32();
+    this.#count = packed.u32();
+    this.#number = packed.u32();
+    this.#retained = packed.u32();
+    this.#oldestUs = packed.f64();
+    this.#page = packed.u32();
+  }
+
+  /** For loading a checkpoint; {@link addRestored} and {@link restorePage} complete the rows. */
+  get columns(): TailColumns {
+    return this.#columnsOf(this.#packed);
+  }
 
   /** Retained blocks of all partitions. */
   get blockCount(): number {
     return this.#blockCount;
   }
 
-  /** Allocated size in bytes. */
+  /** Allocated size in bytes, without the partition rows. */
   get bytes(): number {
-    return (
-      this.#entryIndex.bytes + this.#count.bytes * 6 + this.#oldestUs.bytes + this.#pages.bytes
-    );
-  }
-
-  /** Makes the rows below usable. */
-  ensure(rowCount: number): void {
-    if (rowCount <= this.#count.rowCount) return;
-    for (const column of this.#columns()) column.ensure(rowCount);
+    return this.#pages.bytes;
   }
 
   /** Messages of the newest block; 0 when none is retained. */
   count(row: number): number {
-    return row < this.#count.rowCount ? this.#count.get(row) : 0;
+    return row < this.#packed.rowCount ? this.#count.get(row) : 0;
   }
 
   /** Index of the entry that holds the newest block. */
@@ -85,12 +115,12 @@ export class BlockTails {
 
   /** Retained blocks. */
   retained(row: number): number {
-    return row < this.#count.rowCount ? this.#retained.get(row) : 0;
+    return row < this.#packed.rowCount ? this.#retained.get(row) : 0;
   }
 
   /** Time of the oldest retained block, 0 without one. */
   oldestUs(row: number): number {
-    return row < this.#count.rowCount ? this.#oldestUs.get(row) : 0;
+    return row < this.#packed.rowCount ? this.#oldestUs.get(row) : 0;
   }
 
   /** The newest retained page. */
@@ -109,12 +139,15 @@ export class BlockTails {
 
   /** Makes a block the newest one. */
   append(row: number, block: BlockRecord): void {
-    this.ensure(row + 1);
+    this.#packed.ensure(row + 1);
     const number = this.nextNumber(row);
-    if (this.#count.get(row) === 0) this.#oldestUs.set(row, block.createdUs);
-    this.#setNewest(row, block);
-    this.#number.set(row, number);
-    this.#retained.set(row, this.#retained.get(row) + 1);
+    const chunk = this.#packed.chunkToWrite(row);
+    const start = this.#packed.startOf(row);
+    // Only the first block of an empty partition has the number 0.
+    if (number === 0) this.#oldestUs.put(chunk, start, block.createdUs);
+    this.#putNewest(chunk, start, block);
+    this.#number.put(chunk, start, number);
+    this.#retained.put(chunk, start, this.#retained.get(row) + 1);
     this.#blockCount += 1;
     if (isPage(number)) this.#setPage(row, block);
   }
@@ -138,46 +171,59 @@ export class BlockTails {
     if (this.count(row) === 0) return;
     this.#blockCount -= this.#retained.get(row);
     if (this.#page.get(row) !== 0) this.#pages.remove(this.#page.get(row));
-    for (const column of this.#columns()) column.set(row, 0);
+    const words = [this.#blockStart, this.#blockSize, this.#count, this.#number, this.#retained];
+    for (const column of [this.#entryIndex, ...words, this.#page, this.#oldestUs])
+      column.set(row, 0);
   }
 
   /** Sets a row that has no block. */
   restore(row: number, tail: BlockTail): void {
-    this.ensure(row + 1);
-    assert(this.#count.get(row) === 0, () => `blocks of row ${row} are restored twice`);
-    this.#setNewest(row, tail.newest);
-    this.#number.set(row, tail.number);
-    this.#retained.set(row, tail.retained);
-    this.#oldestUs.set(row, tail.oldestUs);
+    this.#packed.ensure(row + 1);
+    if (this.#count.get(row) !== 0) assert(false, `blocks of row ${row} are restored twice`);
+    const chunk = this.#packed.chunkToWrite(row);
+    const start = this.#packed.startOf(row);
+    this.#putNewest(chunk, start, tail.newest);
+    this.#number.put(chunk, start, tail.number);
+    this.#retained.put(chunk, start, tail.retained);
+    this.#oldestUs.put(chunk, start, tail.oldestUs);
     this.#blockCount += tail.retained;
     if (tail.page !== undefined) this.#setPage(row, tail.page);
   }
 
+  /** Counts blocks of rows that were filled through {@link columns}. */
+  addRestored(blockCount: number): void {
+    this.#blockCount += blockCount;
+  }
+
+  /** Sets the newest page of such a row. */
+  restorePage(row: number, page: BlockRecord): void {
+    this.#setPage(row, page);
+  }
+
   /** Returns the rows as they are now; they stay so until {@link thaw}. */
   freeze(): FrozenTails {
-    const entryIndex = this.#entryIndex.freeze();
-    const blockStart = this.#blockStart.freeze();
-    const blockSize = this.#blockSize.freeze();
-    const count = this.#count.freeze();
-    const number = this.#number.freeze();
-    const retained = this.#retained.freeze();
-    const oldestUs = this.#oldestUs.freeze();
-    const page = this.#page.freeze();
+    const frozen = this.#packed.freeze();
+    const columns = this.#columnsOf(frozen);
+    const pageRows = this.#page.of(frozen);
     const pages = this.#pages.freeze();
+    const page = (row: number): BlockRecord | undefined =>
+      pageRows.get(row) === 0 ? undefined : pages(pageRows.get(row));
     return {
+      columns,
+      page,
       get: (row) => {
-        if (row >= count.rowCount || count.get(row) === 0) return undefined;
+        if (row >= frozen.rowCount || columns.newestCount.get(row) === 0) return undefined;
         return {
           newest: {
-            entryIndex: entryIndex.get(row),
-            blockStart: blockStart.get(row),
-            blockSize: blockSize.get(row),
-            count: count.get(row),
+            entryIndex: columns.entryIndex.get(row),
+            blockStart: columns.blockStart.get(row),
+            blockSize: columns.blockSize.get(row),
+            count: columns.newestCount.get(row),
           },
-          number: number.get(row),
-          retained: retained.get(row),
-          oldestUs: oldestUs.get(row),
-          page: page.get(row) === 0 ? undefined : pages(page.get(row)),
+          number: columns.newestNumber.get(row),
+          retained: columns.blockCount.get(row),
+          oldestUs: columns.oldestUs.get(row),
+          page: page(row),
         };
       },
     };
@@ -185,21 +231,28 @@ export class BlockTails {
 
   /** Ends {@link freeze}: nobody reads what was frozen any more. */
   thaw(): void {
-    for (const column of this.#columns()) column.thaw();
+    this.#packed.thaw();
     this.#pages.thaw();
   }
 
-  #columns(): readonly (U48Column | U32Column | F64Column)[] {
-    const words = [this.#blockStart, this.#blockSize, this.#count, this.#number];
-    return [this.#entryIndex, ...words, this.#retained, this.#page, this.#oldestUs];
+  #columnsOf(rows: PackedRows): TailColumns {
+    return {
+      blockCount: this.#retained.of(rows),
+      newestNumber: this.#number.of(rows),
+      oldestUs: this.#oldestUs.of(rows),
+      entryIndex: this.#entryIndex.of(rows),
+      blockStart: this.#blockStart.of(rows),
+      blockSize: this.#blockSize.of(rows),
+      newestCount: this.#count.of(rows),
+    };
   }
 
-  #setNewest(row: number, newest: BlockTail['newest']): void {
-    if (newest.count < 1) assert(false, () => `a block of ${newest.count} messages`);
-    this.#entryIndex.set(row, newest.entryIndex);
-    this.#blockStart.set(row, newest.blockStart);
-    this.#blockSize.set(row, newest.blockSize);
-    this.#count.set(row, newest.count);
+  #putNewest(chunk: DataView, start: number, newest: BlockTail['newest']): void {
+    if (newest.count < 1) assert(false, `a block of ${newest.count} messages`);
+    this.#entryIndex.put(chunk, start, newest.entryIndex);
+    this.#blockStart.put(chunk, start, newest.blockStart);
+    this.#blockSize.put(chunk, start, newest.blockSize);
+    this.#count.put(chunk, start, newest.count);
   }
 
   #setPage(row: number, block: BlockRecord): void {

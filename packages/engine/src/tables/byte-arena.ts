@@ -74,7 +74,7 @@ export class ByteArena {
    */
   reserve(length: number): number {
     if (!(length >= 0 && length <= ARENA_RECORD_BYTES_MAX)) {
-      assert(false, () => `arena record of ${length} bytes`);
+      assert(false, `arena record of ${length} bytes`);
     }
     const units = unitsOf(length);
     if (this.#lateFreeCount > 0 && !this.#isFrozen) this.#freeLate();
@@ -111,7 +111,7 @@ export class ByteArena {
   /** Chunk that holds the record. Valid until the record is freed. */
   chunkOf(ref: number): Uint8Array {
     const chunk = this.#chunks[ref >>> REF_SHIFT];
-    if (chunk === undefined || ref === 0) assert(false, () => `no arena record ${ref}`);
+    if (chunk === undefined || ref === 0) assert(false, `no arena record ${ref}`);
     return chunk as Uint8Array;
   }
 

@@ -38,13 +38,14 @@ describe.each(HASHES)('with $name', ({ hash, rows }) => {
   });
 });
 
-test('keys reach the largest row numbers', () => {
+test('finds the other cursors of a partition after its first one is removed', () => {
   const index = new CursorIndex();
-  index.insert(0xffffffff, 0xffffffff, 1);
-  index.insert(0xffffffff, 1, 2);
-  expect(index.find(0xffffffff, 0xffffffff)).toBe(1);
-  expect(index.find(0xffffffff, 1)).toBe(2);
-  expect(index.find(1, 0xffffffff)).toBe(0);
+  index.insert(7, 0xffffffff, 1);
+  index.insert(7, 1, 2);
+  index.remove(1);
+  expect([index.find(7, 0xffffffff), index.find(7, 1)]).toEqual([0, 2]);
+  index.insert(7, 3, 1);
+  expect([index.find(7, 3), index.find(7, 1), index.find(0xffffffff, 1)]).toEqual([1, 2, 0]);
 });
 
 test('refuses a key with a missing part, a second key of a row, and removing none', () => {

@@ -1,11 +1,11 @@
-// Cursors by (partition row, group row). The index owns the two key columns by cursor row, so the
-// cursor table needs none of its own: 8 bytes of keys and about 10 of slot a cursor.
+// Cursors by (partition row, group row). The partition's row points to its first cursor, so a queue with one
+// group needs no hashing. Further cursors of a partition are in a hash table, at about 10 bytes each.
 
 import { assert } from '@queen-ts/base';
-import { U32Column } from './chunked-columns.ts';
-import type { FrozenColumn } from './chunked-columns.ts';
 import { hashPair } from './hash.ts';
 import { inSteps } from './in-steps.ts';
+import { PackedRows } from './packed-rows.ts';
+import type { PackedColumn, PackedU32 } from './packed-rows.ts';
 import { homeOf, RowTable } from './row-table.ts';
 
 /** Hash of a key: any 32-bit integer. */
@@ -13,35 +13,138 @@ export type CursorHash = (partitionRow: number, groupRow: number) => number;
 
 /** Keys by cursor row at the moment the index was frozen; 0 = no cursor. */
 export interface FrozenCursorKeys {
-  readonly partitions: FrozenColumn;
-  readonly groups: FrozenColumn;
+  readonly partitions: PackedColumn;
+  readonly groups: PackedColumn;
 }
 
-/** Unique (partition, group) keys of cursor rows. Row 0 is none in all three columns. */
+/** Settings of a {@link CursorIndex}. */
+export interface CursorIndexOptions {
+  readonly seed?: number;
+  /** Replaces the default hash, which is seeded with `seed`. */
+  readonly hash?: CursorHash;
+  /** The rows that get the index's columns; absent: it has its own. */
+  readonly partitionRows?: PackedRows;
+  readonly cursorRows?: PackedRows;
+}
+
+/** Unique (partition, group) keys of cursor rows. Row 0 is none in all columns. */
 export class CursorIndex {
   readonly #hash: CursorHash;
   readonly #table = new RowTable();
-  readonly #partitions = new U32Column();
-  readonly #groups = new U32Column();
+  /** By partition row: the cursor that is not in the table. It may be 0 while others are. */
+  readonly #first: PackedU32;
+  readonly #partitions: PackedU32;
+  readonly #groups: PackedU32;
+  #count = 0;
+  #firstCount = 0;
 
-  /** @param hash replaces the default hash, which is seeded with `seed`. */
-  constructor(options: { readonly seed?: number; readonly hash?: CursorHash } = {}) {
-    const seed = options.seed ?? 0;
+  constructor(options: CursorIndexOptions = {}) {
+    const { seed = 0, partitionRows = new PackedRows(), cursorRows = new PackedRows() } = options;
     this.#hash = options.hash ?? ((partition, group) => hashPair(seed, partition, group));
+    this.#first = partitionRows.u32();
+    this.#partitions = cursorRows.u32();
+    this.#groups = cursorRows.u32();
   }
 
   /** Cursors in the index. */
   get count(): number {
-    return this.#table.count;
+    return this.#count;
   }
 
-  /** Allocated size in bytes. */
+  /** Allocated size in bytes, without the rows. */
   get bytes(): number {
-    return this.#table.bytes + this.#partitions.bytes + this.#groups.bytes;
+    return this.#table.bytes;
   }
 
   /** Cursor row of a key, or 0. */
   find(partitionRow: number, groupRow: number): number {
+    if (partitionRow >= this.#first.rowCount) return 0;
+    const first = this.#first.get(partitionRow);
+    if (first !== 0 && this.#groups.get(first) === groupRow) return first;
+    return this.#count === this.#firstCount ? 0 : this.#findHashed(partitionRow, groupRow);
+  }
+
+  /** Adds a cursor row under a key that is not in the index. */
+  insert(partitionRow: number, groupRow: number, cursorRow: number): void {
+    this.restore(partitionRow, groupRow, cursorRow);
+    if (!this.#isFirst(cursorRow)) this.#table.insert(this.#hashOf(cursorRow), cursorRow);
+  }
+
+  /** As {@link insert}, but the cursor may not be found before {@link indexRestored}. */
+  restore(partitionRow: number, groupRow: number, cursorRow: number): void {
+    if (partitionRow === 0 || groupRow === 0) {
+      assert(false, `cursor ${cursorRow} of partition ${partitionRow}, group ${groupRow}`);
+    }
+    if (this.has(cursorRow)) assert(false, `cursor ${cursorRow} has a key already`);
+    this.#partitions.rows.ensure(cursorRow + 1);
+    this.#partitions.set(cursorRow, partitionRow);
+    this.#groups.set(cursorRow, groupRow);
+    this.#count += 1;
+    this.#first.rows.ensure(partitionRow + 1);
+    if (this.#first.get(partitionRow) !== 0) return;
+    this.#first.set(partitionRow, cursorRow);
+    this.#firstCount += 1;
+  }
+
+  /**
+   * Makes the restored cursors findable, in steps of bounded work. They are rows 1 to `count` and the
+   * only ones.
+   */
+  *indexRestored(count: number): Generator<void> {
+    const hashes = new Uint32Array(count - this.#firstCount);
+    const rows = new Uint32Array(hashes.length);
+    if (rows.length === 0) return;
+    let at = 0;
+    yield* inSteps(count, (from, toExclusive) => {
+      for (let row = from + 1; row <= toExclusive; row += 1) {
+        if (this.#isFirst(row)) continue;
+        rows[at] = row;
+        hashes[at] = this.#hashOf(row);
+        at += 1;
+      }
+    });
+    yield* this.#table.fill(hashes, rows);
+  }
+
+  /** Removes a cursor row that is in the index. */
+  remove(cursorRow: number): void {
+    if (!this.has(cursorRow)) assert(false, `cursor ${cursorRow} has no key`);
+    if (this.#isFirst(cursorRow)) {
+      this.#first.set(this.#partitions.get(cursorRow), 0);
+      this.#firstCount -= 1;
+    } else this.#table.remove(this.#hashOf(cursorRow), cursorRow);
+    this.#count -= 1;
+    this.#partitions.set(cursorRow, 0);
+    this.#groups.set(cursorRow, 0);
+  }
+
+  /** Whether the cursor row is in the index. */
+  has(cursorRow: number): boolean {
+    return this.partitionOf(cursorRow) !== 0;
+  }
+
+  /** Partition row of a cursor, 0 when it is not in the index. */
+  partitionOf(cursorRow: number): number {
+    return cursorRow < this.#partitions.rowCount ? this.#partitions.get(cursorRow) : 0;
+  }
+
+  /** Group row of a cursor, 0 when it is not in the index. */
+  groupOf(cursorRow: number): number {
+    return cursorRow < this.#groups.rowCount ? this.#groups.get(cursorRow) : 0;
+  }
+
+  /** Returns the keys as they are now; they stay so whatever changes here. */
+  freeze(): FrozenCursorKeys {
+    const frozen = this.#partitions.rows.freeze();
+    return { partitions: this.#partitions.of(frozen), groups: this.#groups.of(frozen) };
+  }
+
+  /** Ends {@link freeze}: nobody reads what was frozen any more. */
+  thaw(): void {
+    this.#partitions.rows.thaw();
+  }
+
+  #findHashed(partitionRow: number, groupRow: number): number {
     const hash = this.#hash(partitionRow, groupRow) >>> 0;
     const segment = this.#table.segmentOf(hash);
     const { slots, slotCount } = segment;
@@ -60,72 +163,11 @@ export class CursorIndex {
     }
   }
 
-  /** Adds a cursor row under a key that is not in the index. */
-  insert(partitionRow: number, groupRow: number, cursorRow: number): void {
-    this.restore(partitionRow, groupRow, cursorRow);
-    this.#table.insert(this.#hash(partitionRow, groupRow) >>> 0, cursorRow);
+  #isFirst(cursorRow: number): boolean {
+    return this.#first.get(this.#partitions.get(cursorRow)) === cursorRow;
   }
 
-  /** As {@link insert}, but the cursor cannot be found before {@link indexRestored}. */
-  restore(partitionRow: number, groupRow: number, cursorRow: number): void {
-    if (partitionRow === 0 || groupRow === 0) {
-      assert(false, () => `cursor ${cursorRow} of partition ${partitionRow}, group ${groupRow}`);
-    }
-    if (this.has(cursorRow)) assert(false, () => `cursor ${cursorRow} has a key already`);
-    this.#partitions.ensure(cursorRow + 1);
-    this.#groups.ensure(cursorRow + 1);
-    this.#partitions.set(cursorRow, partitionRow);
-    this.#groups.set(cursorRow, groupRow);
-  }
-
-  /**
-   * Makes the restored cursors findable, in steps of bounded work. They are rows 1 to `count` and the
-   * only ones.
-   */
-  *indexRestored(count: number): Generator<void> {
-    const hashes = new Uint32Array(count);
-    const rows = new Uint32Array(count);
-    yield* inSteps(count, (from, toExclusive) => {
-      for (let row = from + 1; row <= toExclusive; row += 1) {
-        rows[row - 1] = row;
-        hashes[row - 1] = this.#hash(this.#partitions.get(row), this.#groups.get(row)) >>> 0;
-      }
-    });
-    yield* this.#table.fill(hashes, rows);
-  }
-
-  /** Removes a cursor row that is in the index. */
-  remove(cursorRow: number): void {
-    if (!this.has(cursorRow)) assert(false, () => `cursor ${cursorRow} has no key`);
-    const hash = this.#hash(this.#partitions.get(cursorRow), this.#groups.get(cursorRow)) >>> 0;
-    this.#table.remove(hash, cursorRow);
-    this.#partitions.set(cursorRow, 0);
-    this.#groups.set(cursorRow, 0);
-  }
-
-  /** Whether the cursor row is in the index. */
-  has(cursorRow: number): boolean {
-    return cursorRow < this.#partitions.rowCount && this.#partitions.get(cursorRow) !== 0;
-  }
-
-  /** Partition row of a cursor, 0 when it is not in the index. */
-  partitionOf(cursorRow: number): number {
-    return this.has(cursorRow) ? this.#partitions.get(cursorRow) : 0;
-  }
-
-  /** Group row of a cursor, 0 when it is not in the index. */
-  groupOf(cursorRow: number): number {
-    return this.has(cursorRow) ? this.#groups.get(cursorRow) : 0;
-  }
-
-  /** Returns the keys as they are now; they stay so whatever changes here. */
-  freeze(): FrozenCursorKeys {
-    return { partitions: this.#partitions.freeze(), groups: this.#groups.freeze() };
-  }
-
-  /** Ends {@link freeze}: nobody reads what was frozen any more. */
-  thaw(): void {
-    this.#partitions.thaw();
-    this.#groups.thaw();
+  #hashOf(cursorRow: number): number {
+    return this.#hash(this.#partitions.get(cursorRow), this.#groups.get(cursorRow)) >>> 0;
   }
 }

@@ -75,7 +75,7 @@ export class LeaseIndex {
 
   /** Lets a cursor row that holds no lease hold this one. */
   add(leaseWords: ArrayLike<number>, row: number, at = 0): void {
-    if (row === 0 || this.has(row)) assert(false, () => `cursor ${row} cannot take a lease`);
+    if (row === 0 || this.has(row)) assert(false, `cursor ${row} cannot take a lease`);
     const hash = this.#hash(leaseWords, at) >>> 0;
     const head = this.#headOf(hash, leaseWords, at);
     const entry = this.#allocate();
@@ -124,7 +124,7 @@ export class LeaseIndex {
 
   /** Next cursor row that holds the same lease as this one, or 0 after the last. */
   next(row: number): number {
-    if (!this.has(row)) assert(false, () => `cursor ${row} holds no lease`);
+    if (!this.has(row)) assert(false, `cursor ${row} holds no lease`);
     const next = this.#next.get(this.#entryOf.get(row));
     return this.#isHead.get(next) === 1 ? 0 : this.#cursor.get(next);
   }
@@ -136,7 +136,7 @@ export class LeaseIndex {
 
   /** Writes the four words of the lease that a cursor row holds to `target` from `at` on. */
   copyLease(row: number, target: Uint32Array, at: number): void {
-    if (!this.has(row)) assert(false, () => `cursor ${row} holds no lease`);
+    if (!this.has(row)) assert(false, `cursor ${row} holds no lease`);
     const entry = this.#entryOf.get(row);
     target[at] = this.#word0.get(entry);
     target[at + 1] = this.#word1.get(entry);

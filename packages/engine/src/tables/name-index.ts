@@ -182,8 +182,8 @@ export class NameIndex {
   }
 
   #write(scope: number, bytes: Uint8Array, start: number, length: number, row: number): number {
-    if (length > NAME_INDEX_BYTES_MAX) assert(false, () => `name of ${length} bytes`);
-    if (this.has(row)) assert(false, () => `row ${row} has a name already`);
+    if (length > NAME_INDEX_BYTES_MAX) assert(false, `name of ${length} bytes`);
+    if (this.has(row)) assert(false, `row ${row} has a name already`);
     const ref = this.#arena.reserve(HEAD_SIZE + length);
     const chunk = this.#arena.chunkOf(ref);
     const at = this.#arena.startOf(ref);
@@ -210,7 +210,7 @@ export class NameIndex {
   }
 
   #refOf(row: number): number {
-    if (!this.has(row)) assert(false, () => `row ${row} has no name`);
+    if (!this.has(row)) assert(false, `row ${row} has no name`);
     return this.#refs.get(row);
   }
 }

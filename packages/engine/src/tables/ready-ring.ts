@@ -45,7 +45,7 @@ export class ReadyRing {
 
   /** Appends an ordinal; false when it is queued already. */
   push(ordinal: number): boolean {
-    if (ordinal !== ordinal >>> 0) assert(false, () => `ordinal ${ordinal}`);
+    if (ordinal !== ordinal >>> 0) assert(false, `ordinal ${ordinal}`);
     const bits = this.#bitsFor(ordinal);
     const word = (ordinal >>> 5) & (BIT_WORDS - 1);
     const mask = 1 << (ordinal & 31);

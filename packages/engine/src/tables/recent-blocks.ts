@@ -3,7 +3,8 @@
 // appending and never part of the state.
 
 import type { BlockRecord } from '@queen-ts/protocol';
-import { U32Column } from './chunked-columns.ts';
+import { PackedRows } from './packed-rows.ts';
+import type { PackedU32 } from './packed-rows.ts';
 
 /** Bytes of one record: half a cache line, as each step back through a partition reads another one. */
 const RECORD_SIZE = 32;
@@ -36,19 +37,23 @@ export class RecentBlocks {
   #numbers = new Float64Array(0);
   #words = new Uint32Array(0);
   /** By partition row: number of its newest record, modulo 2^32. */
-  readonly #newest = new U32Column();
+  readonly #newest: PackedU32;
   #sequence = 0;
 
-  /** @param bytesMax what the ring may take; a power of two of records fits, one at least. */
-  constructor(bytesMax: number) {
+  /**
+   * @param bytesMax what the ring may take; a power of two of records fits, one at least.
+   * @param packed the partition rows that get a column.
+   */
+  constructor(bytesMax: number, packed: PackedRows = new PackedRows()) {
+    this.#newest = packed.u32();
     const bits = Math.floor(Math.log2(Math.max(1, bytesMax / RECORD_SIZE)));
     this.#capacity = 2 ** Math.min(bits, CAPACITY_BITS_MAX);
     this.#mask = this.#capacity - 1;
   }
 
-  /** Allocated size in bytes. */
+  /** Allocated size in bytes, without the partition rows. */
   get bytes(): number {
-    return this.#words.byteLength + this.#newest.bytes;
+    return this.#words.byteLength;
   }
 
   /** Adds the newest block of a partition. @param newest the partition's newest before, or 0. */
@@ -67,7 +72,7 @@ export class RecentBlocks {
     words[word + WORD.BLOCK_SIZE] = block.blockSize;
     words[word + WORD.COUNT] = block.count;
     words[word + WORD.OLDER] = distance < U32_RANGE ? distance : 0;
-    this.#newest.ensure(partitionRow + 1);
+    this.#newest.rows.ensure(partitionRow + 1);
     this.#newest.set(partitionRow, this.#sequence >>> 0);
   }
 

@@ -7,10 +7,10 @@ import { U32Column } from './chunked-columns.ts';
 /** Largest row number. */
 const ROW_MAX = 2 ** 32 - 1;
 
-/** Hands out row numbers in [1, 2^32). Costs one bit a row and 4 bytes a free row. */
+/** Hands out row numbers in [1, 2^32). Costs 4 bytes a free row, and one bit a row up to the highest ever freed. */
 export class RowAllocator {
-  /** One bit a row: handed out and not freed. */
-  readonly #live = new U32Column();
+  /** One bit a row: it is on the stack. New rows need no write. */
+  readonly #isFree = new U32Column();
   /** Stack of freed rows. */
   readonly #free = new U32Column();
   #freeCount = 0;
@@ -28,29 +28,22 @@ export class RowAllocator {
 
   /** Allocated size in bytes. */
   get bytes(): number {
-    return this.#live.bytes + this.#free.bytes;
+    return this.#isFree.bytes + this.#free.bytes;
   }
 
   /** Returns a row that is not live. */
   allocate(): number {
-    let row: number;
-    if (this.#freeCount > 0) {
-      this.#freeCount -= 1;
-      row = this.#free.get(this.#freeCount);
-    } else {
-      assert(this.#highWater < ROW_MAX, 'all row numbers are in use');
-      this.#highWater += 1;
-      row = this.#highWater;
-      this.#live.ensure((row >>> 5) + 1);
-    }
-    this.#live.set(row >>> 5, (this.#live.get(row >>> 5) | (1 << (row & 31))) >>> 0);
-    return row;
+    if (this.#freeCount > 0) return this.#reuse();
+    assert(this.#highWater < ROW_MAX, 'all row numbers are in use');
+    this.#highWater += 1;
+    return this.#highWater;
   }
 
   /** Gives a live row back. */
   free(row: number): void {
-    if (!this.isLive(row)) assert(false, () => `row ${row} is freed but not live`);
-    this.#live.set(row >>> 5, (this.#live.get(row >>> 5) & ~(1 << (row & 31))) >>> 0);
+    if (!this.isLive(row)) assert(false, `row ${row} is freed but not live`);
+    this.#isFree.ensure((row >>> 5) + 1);
+    this.#flip(row);
     this.#free.ensure(this.#freeCount + 1);
     this.#free.set(this.#freeCount, row);
     this.#freeCount += 1;
@@ -59,6 +52,18 @@ export class RowAllocator {
   /** Whether the row is handed out. False for 0 and for rows never allocated. */
   isLive(row: number): boolean {
     if (row <= 0 || row > this.#highWater) return false;
-    return (this.#live.get(row >>> 5) & (1 << (row & 31))) !== 0;
+    const word = row >>> 5;
+    return word >= this.#isFree.rowCount || (this.#isFree.get(word) & (1 << (row & 31))) === 0;
+  }
+
+  #reuse(): number {
+    this.#freeCount -= 1;
+    const row = this.#free.get(this.#freeCount);
+    this.#flip(row);
+    return row;
+  }
+
+  #flip(row: number): void {
+    this.#isFree.set(row >>> 5, (this.#isFree.get(row >>> 5) ^ (1 << (row & 31))) >>> 0);
   }
 }

@@ -103,7 +103,7 @@ export class RowTable {
 
   /** Adds a row under a hash. The row must not be in the table under it. */
   insert(hash: number, row: number): void {
-    if (!(row > 0 && row <= 0xffffffff)) assert(false, () => `row ${row} in a table`);
+    if (!(row > 0 && row <= 0xffffffff)) assert(false, `row ${row} in a table`);
     let segment = this.segmentOf(hash);
     while (segment.count >= limitOf(segment.slotCount)) {
       this.#makeRoom(segment, hash);

@@ -73,14 +73,14 @@ export class TimingWheel {
 
   /** Deadline of a scheduled row in microseconds. */
   atUs(row: number): number {
-    if (!this.has(row)) assert(false, () => `row ${row} is not scheduled`);
+    if (!this.has(row)) assert(false, `row ${row} is not scheduled`);
     return this.#atUs.get(this.#entryOf.get(row));
   }
 
   /** Sets the row's deadline, which replaces an earlier one. A past one is due at once. */
   schedule(row: number, atUs: number): void {
     if (row === 0 || atUs < 0 || !Number.isSafeInteger(atUs)) {
-      assert(false, () => `row ${row} scheduled at ${atUs}`);
+      assert(false, `row ${row} scheduled at ${atUs}`);
     }
     this.#entryOf.ensure(row + 1);
     let entry = this.#entryOf.get(row);

@@ -13,22 +13,30 @@ import type { Changes } from './partition-tally.ts';
 /** Partitions that may be dirty at once; a power of two. */
 const SLOT_COUNT = 8192;
 
-/** Partitions that one step of a rebuild counts. */
-const REBUILD_ROWS = 4096;
+/** Takes the changes of partitions that are not counted yet; nothing reads it. */
+const SPARE_SLOT = SLOT_COUNT;
+
+/** Groups that one step of {@link Totals.afterRestore} looks at. */
+const GROUPS_PER_STEP = 1024;
 
 const ANY_CHANGE = CHANGE.CURSOR | CHANGE.TRIM | CHANGE.REWIND;
+
+const NEVER_COUNTED: Changes = { kinds: ANY_CHANGE, appended: 0, firstAppendUs: Infinity };
 
 /** The dirty partitions of one state, in a direct-mapped table by row. */
 export class Totals {
   readonly #state: State;
   /** By slot: the row, 0 = none, and its {@link Changes}. */
   readonly #rows = new Uint32Array(SLOT_COUNT);
-  readonly #kinds = new Uint8Array(SLOT_COUNT);
-  readonly #appended = new Float64Array(SLOT_COUNT);
-  readonly #firstAppendUs = new Float64Array(SLOT_COUNT);
+  readonly #kinds = new Uint8Array(SLOT_COUNT + 1);
+  readonly #appended = new Float64Array(SLOT_COUNT + 1);
+  readonly #firstAppendUs = new Float64Array(SLOT_COUNT + 1);
   /** The slots in use, as a stack. */
   readonly #used = new Uint16Array(SLOT_COUNT);
   #usedCount = 0;
+  /** Rows that came from a checkpoint and were never counted; they are dirty without a slot. */
+  #uncountedFrom = 0;
+  #uncountedToExclusive = 0;
   readonly #changes: Changes = { kinds: 0, appended: 0, firstAppendUs: Infinity };
 
   constructor(state: State) {
@@ -37,7 +45,7 @@ export class Totals {
 
   /** Partitions that the totals do not include. */
   get dirtyCount(): number {
-    return this.#usedCount;
+    return this.#usedCount + this.#uncountedToExclusive - this.#uncountedFrom;
   }
 
   /** Call before an append to a partition. */
@@ -76,6 +84,10 @@ export class Totals {
 
   /** Adds one dirty partition to the totals, if there is one. Returns how many groups its queue has. */
   flushOne(): number {
+    if (this.#uncountedFrom < this.#uncountedToExclusive) {
+      this.#uncountedFrom += 1;
+      return this.#add(this.#uncountedFrom - 1, NEVER_COUNTED);
+    }
     if (this.#usedCount === 0) return 0;
     this.#usedCount -= 1;
     return this.#flushSlot(this.#used[this.#usedCount]!);
@@ -83,29 +95,27 @@ export class Totals {
 
   /** Adds all dirty partitions: the totals are exact until the next effect. */
   flush(): void {
-    while (this.#usedCount > 0) this.flushOne();
+    while (this.dirtyCount > 0) this.flushOne();
   }
 
-  /** Counts a state that was loaded from a checkpoint, in steps of bounded work. */
-  *rebuild(): Generator<void> {
-    const state = this.#state;
-    const changes = { kinds: ANY_CHANGE, appended: 0, firstAppendUs: Infinity };
-    let work = 0;
-    for (const queue of state.queues.values()) {
-      if (queue.isDeleted) continue;
-      for (const group of queue.groups) this.afterSubscription(group);
-      for (let ordinal = 0; ordinal < queue.partitions.end; ordinal += 1) {
-        const row = queue.partitions.row(ordinal);
-        if (row !== 0) tallyPartition(state, queue, row, changes);
-        work += 1 + queue.groups.length;
-        if (work < REBUILD_ROWS) continue;
-        work = 0;
-        yield;
-      }
+  /**
+   * Call after a checkpoint was loaded; works in bounded steps. Its partitions are counted by the first reads
+   * that need the totals, so that the node serves messages sooner.
+   */
+  *afterRestore(): Generator<void> {
+    const { groups, partitions } = this.#state;
+    let count = 0;
+    for (const group of groups.values()) {
+      if (!group.queue.isDeleted) this.afterSubscription(group);
+      count += 1;
+      if (count % GROUPS_PER_STEP === 0) yield;
     }
+    this.#uncountedFrom = 1;
+    this.#uncountedToExclusive = partitions.count + 1;
   }
 
   #markDirty(row: number): number {
+    if (row < this.#uncountedToExclusive && row >= this.#uncountedFrom) return SPARE_SLOT;
     const slot = row & (SLOT_COUNT - 1);
     const occupant = this.#rows[slot]!;
     if (occupant === row) return slot;
@@ -123,15 +133,19 @@ export class Totals {
   }
 
   #flushSlot(slot: number): number {
-    const state = this.#state;
     const row = this.#rows[slot]!;
     this.#rows[slot] = 0;
-    const queue = state.partitions.number.get(row) === 0 ? undefined : state.queueOf(row);
-    if (queue === undefined) return 0;
     const changes = this.#changes;
     changes.kinds = this.#kinds[slot]!;
     changes.appended = this.#appended[slot]!;
     changes.firstAppendUs = this.#firstAppendUs[slot]!;
+    return this.#add(row, changes);
+  }
+
+  #add(row: number, changes: Changes): number {
+    const state = this.#state;
+    const queue = state.partitions.number.get(row) === 0 ? undefined : state.queueOf(row);
+    if (queue === undefined) return 0;
     tallyPartition(state, queue, row, changes);
     return queue.groups.length;
   }

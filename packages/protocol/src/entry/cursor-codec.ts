@@ -72,7 +72,7 @@ export function readCursorPut(reader: ByteReader, nowUs: number): CursorPutEffec
   const settledLeaseId = isSettled ? readId(reader) : ZERO_ID;
   const settledFrom = isSettled ? reader.varint() : 0;
   const settledToExclusive = isSettled ? settledFrom + reader.varint() : 0;
-  const cursor = {
+  return {
     kind: EFFECT.CURSOR_PUT,
     partition,
     group,
@@ -87,7 +87,10 @@ export function readCursorPut(reader: ByteReader, nowUs: number): CursorPutEffec
     settledLeaseId,
     settledFrom,
     settledToExclusive,
+    retries: flags & CURSOR_FLAG.RETRIES ? readRetries(reader) : undefined,
   };
-  if ((flags & CURSOR_FLAG.RETRIES) === 0) return cursor;
-  return { ...cursor, retries: cursorRetriesOf(() => reader.varint()) };
+}
+
+function readRetries(reader: ByteReader): CursorPutEffect['retries'] {
+  return cursorRetriesOf(() => reader.varint());
 }
