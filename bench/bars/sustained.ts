@@ -59,7 +59,10 @@ async function againstPeer(): Promise<Figure> {
     const { ours, peer } = await withNode(async (node) => {
       const streams = await startRedisStreams(redis, PARTITIONS);
       try {
-        const { ackedPerSecond } = await drive(streams, nodeLoad(node, loadFor(peerSeconds)));
+        const { ackedPerSecond } = await drive(streams, {
+          ...nodeLoad(node, loadFor(peerSeconds)),
+          shape: 'batch',
+        });
         return { peer: ackedPerSecond, ours: await run(node, peerSeconds) };
       } finally {
         await streams.end();

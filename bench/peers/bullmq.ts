@@ -2,6 +2,7 @@
 // nothing, and removed when they are complete.
 
 import { Queue, Worker } from 'bullmq';
+import { batchMaker } from './messages.ts';
 import type { Peer } from './peer.ts';
 import { startRedis } from './redis-server.ts';
 
@@ -16,17 +17,19 @@ export async function startBullMq(path: string): Promise<Peer> {
   return {
     pids: [pid],
     end,
-    queues: ({ batch, size }) => {
+    queues: (load) => {
       loads += 1;
       const name = `load${loads}`;
-      const job = { name: 'j', data: 'x'.repeat(size), opts: { removeOnComplete: true } };
-      const jobs = Array.from({ length: batch }, () => job);
+      const nextBatch = batchMaker(load);
+      const opts = { removeOnComplete: true };
+      const jobs = (): Parameters<Queue['addBulk']>[0] =>
+        nextBatch().map(({ payload }) => ({ name: 'j', data: payload, opts }));
       return Promise.resolve({
         producer: async () => {
           const queue = new Queue(name, { connection });
           await queue.waitUntilReady();
           return {
-            push: async () => void (await queue.addBulk(jobs)),
+            push: async () => void (await queue.addBulk(jobs())),
             close: () => queue.close(),
           };
         },

@@ -107,8 +107,9 @@ function ours({
       `--rate=${rate}`,
       `--warmup-seconds=${warmupSeconds}`,
       `--seconds=${seconds}`,
-      `--partitions=${PARTITIONS}`,
-      `--pop-partitions=${PARTITIONS}`,
+      ...(load.shape === 'entity'
+        ? ['--shape=entity']
+        : [`--partitions=${PARTITIONS}`, `--pop-partitions=${PARTITIONS}`]),
       // Its deletion is no part of the next load.
       '--keep=on',
     ]);

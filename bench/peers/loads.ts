@@ -12,7 +12,14 @@ export interface NamedLoad {
   readonly load: Omit<PeerLoad, 'warmupSeconds' | 'seconds'>;
 }
 
-const SHAPE = { consumers: 8, size: 256, rate: 0 };
+const SHAPE = { shape: 'batch', consumers: 8, size: 256, rate: 0 } as const;
+
+/** What the product is for: every message belongs to another entity. */
+const ENTITY: NamedLoad = {
+  key: 'entity',
+  name: 'entity load',
+  load: { ...SHAPE, shape: 'entity', producers: 16, batch: 100 },
+};
 
 /** Messages a push, as fast as they are answered. */
 export const SINGLES: NamedLoad = {
@@ -37,7 +44,7 @@ export const CALM: NamedLoad = {
   load: { ...SHAPE, producers: 8, batch: 1, rate: 500 },
 };
 
-export const LOADS: readonly NamedLoad[] = [SINGLES, TENS, HUNDREDS, CALM];
+export const LOADS: readonly NamedLoad[] = [ENTITY, SINGLES, TENS, HUNDREDS, CALM];
 
 /** What was measured: by contestant, then by load. */
 export type Results = ReadonlyMap<string, ReadonlyMap<NamedLoad, PeerRates>>;

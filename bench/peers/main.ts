@@ -31,7 +31,7 @@ const { chosen, chosenLoads, seconds, warmupSeconds, runs, json } = readToolOpti
     only: { type: 'string', what: `some of ${ALL.map(({ key }) => key).join(', ')}` },
     loads: {
       type: 'string',
-      what: `some of ${LOADS.map(({ key }) => key).join(', ')}: messages a push, or 500 msg/s`,
+      what: `some of ${LOADS.map(({ key }) => key).join(', ')}: the entity load, messages a push, or 500 msg/s`,
     },
     seconds: { type: 'string', default: '8', what: 'length of each load' },
     'warmup-seconds': { type: 'string', default: '3', what: 'load before each measurement' },

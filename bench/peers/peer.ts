@@ -3,6 +3,8 @@
 
 /** What all of them are loaded with. */
 export interface PeerLoad {
+  /** `batch`: a push goes to one stream. `entity`: each message is an event of a random entity. */
+  readonly shape: 'batch' | 'entity';
   /** Connections that push, each one batch at a time. */
   readonly producers: number;
   /** Connections that consume and acknowledge. */

@@ -3,7 +3,8 @@
 
 import { connect } from 'amqplib';
 import type { ChannelModel } from 'amqplib';
-import type { Peer, PeerConsumer, PeerProducer } from './peer.ts';
+import { batchMaker } from './messages.ts';
+import type { Peer, PeerConsumer, PeerLoad, PeerProducer } from './peer.ts';
 import { startRabbitNodes } from './rabbitmq-nodes.ts';
 import type { RabbitPrograms } from './rabbitmq-nodes.ts';
 
@@ -23,14 +24,13 @@ export async function startRabbitMq(
   return {
     pids,
     end,
-    queues: async ({ batch, size }) => {
+    queues: async (load) => {
       loads += 1;
       const names = Array.from({ length: queueCount }, (_, i) => `load${loads}-${i}`);
       await declare(dial, { names, nodeCount });
       const nameOf = (i: number): string => names[i % queueCount]!;
-      const payload = Buffer.alloc(size, 'x');
       return {
-        producer: async (i) => producer(await dial(i), { name: nameOf(i), batch, payload }),
+        producer: async (i) => producer(await dial(i), { nameOf, position: i, load }),
         consumer: async (i, onAcked) => consumer(await dial(i), nameOf(i), onAcked),
       };
     },
@@ -52,18 +52,24 @@ async function declare(
   }
 }
 
+/** The events of an entity go to one queue, which keeps their order. */
 async function producer(
   connection: ChannelModel,
   {
-    name,
-    batch,
-    payload,
-  }: { readonly name: string; readonly batch: number; readonly payload: Buffer },
+    nameOf,
+    position,
+    load,
+  }: { readonly nameOf: (i: number) => string; readonly position: number; readonly load: PeerLoad },
 ): Promise<PeerProducer> {
   const channel = await connection.createConfirmChannel();
+  const nextBatch = batchMaker(load);
+  const letters = Buffer.alloc(load.size, 'x');
   return {
     push: async () => {
-      for (let i = 0; i < batch; i += 1) channel.sendToQueue(name, payload, { persistent: true });
+      for (const { entity, payload } of nextBatch()) {
+        const content = entity === undefined ? letters : Buffer.from(payload);
+        channel.sendToQueue(nameOf(entity ?? position), content, { persistent: true });
+      }
       await channel.waitForConfirms();
     },
     close: () => connection.close(),

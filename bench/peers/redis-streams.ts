@@ -2,6 +2,7 @@
 // acks (XACK). The client is hand-written, as our load generator's is: ioredis costs clearly more CPU per
 // pipelined message, which would lower Redis' figures on a machine that it shares with its clients.
 
+import { batchMaker } from './messages.ts';
 import type { Peer, PeerConsumer, PeerLoad, PeerProducer } from './peer.ts';
 import { startRedis } from './redis-server.ts';
 import { command, RedisConnection } from './resp.ts';
@@ -32,7 +33,10 @@ export async function startRedisStreams(path: string, streams: number): Promise<
         return own.length === 0 ? [names[position % streams]!] : own;
       };
       return {
-        producer: (i) => Promise.resolve(producer(port, share(load.producers, i), load)),
+        producer: (i) =>
+          Promise.resolve(
+            producer(port, load.shape === 'entity' ? names : share(load.producers, i), load),
+          ),
         consumer: (i, onAcked) =>
           Promise.resolve(
             consumer(port, { names: share(load.consumers, i), name: `c${i}`, onAcked }),
@@ -42,15 +46,24 @@ export async function startRedisStreams(path: string, streams: number): Promise<
   };
 }
 
-function producer(port: number, names: readonly string[], { batch, size }: PeerLoad): PeerProducer {
+/** The events of an entity go to one stream, which keeps their order. */
+function producer(port: number, names: readonly string[], load: PeerLoad): PeerProducer {
   const connection = new RedisConnection(port);
-  const payload = 'x'.repeat(size);
+  const nextBatch = batchMaker(load);
   let turn = 0;
+  const commands = (): string => {
+    const messages = nextBatch();
+    if (load.shape === 'batch') {
+      const name = names[turn++ % names.length]!;
+      return command('XADD', name, '*', 'd', messages[0]!.payload).repeat(load.batch);
+    }
+    const adds = messages.map(({ entity = 0, payload }) =>
+      command('XADD', names[entity % names.length]!, '*', 'e', `${entity}`, 'd', payload),
+    );
+    return adds.join('');
+  };
   return {
-    push: async () => {
-      const add = command('XADD', names[turn++ % names.length]!, '*', 'd', payload);
-      await connection.send(add.repeat(batch), batch);
-    },
+    push: async () => void (await connection.send(commands(), load.batch)),
     close: () => Promise.resolve(connection.close()),
   };
 }

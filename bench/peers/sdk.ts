@@ -4,6 +4,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Queen } from '@queen-ts/client';
 import { partitionName, partitionPosition } from '../load/message.ts';
+import { batchMaker, ENTITIES } from './messages.ts';
 import type { Peer, PeerConsumer, PeerLoad, PeerQueues } from './peer.ts';
 
 const GROUP = 'g0';
@@ -34,7 +35,8 @@ export function connectSdk(
       loads += 1;
       const queue = `load${loads}`;
       await queen.queue(queue).create();
-      return queuesOf({ queen, queue, partitions }, load);
+      const count = load.shape === 'entity' ? ENTITIES : partitions;
+      return queuesOf({ queen, queue, partitions: count }, load);
     },
   };
 }
@@ -45,7 +47,8 @@ interface Target {
   readonly partitions: number;
 }
 
-function queuesOf(target: Target, { batch, size }: PeerLoad): PeerQueues {
+function queuesOf(target: Target, load: PeerLoad): PeerQueues {
+  const { batch, size } = load;
   const { queen, queue, partitions } = target;
   const filler = 'x'.repeat(size - JSON.stringify({ s: '', x: '' }).length - SEQUENCE_DIGITS);
   const item = (sequence: number): { data: Payload } => ({
@@ -53,7 +56,7 @@ function queuesOf(target: Target, { batch, size }: PeerLoad): PeerQueues {
   });
   let pushes = 0;
   // Partitions take turns. One client stores its pushes in call order, so no loop needs to own any.
-  const push = async (): Promise<void> => {
+  const pushBatch = async (): Promise<void> => {
     const partition = partitionName(pushes % partitions);
     const first = Math.floor(pushes / partitions) * batch;
     pushes += 1;
@@ -61,6 +64,19 @@ function queuesOf(target: Target, { batch, size }: PeerLoad): PeerQueues {
       batch === 1 ? item(first) : Array.from({ length: batch }, (_, i) => item(first + i));
     await queen.queue<Payload>(queue).partition(partition).push(items);
   };
+  const nextBatch = batchMaker(load);
+  const counts = new Float64Array(partitions);
+  const pushEvents = async (): Promise<void> => {
+    pushes += 1;
+    const calls = nextBatch().map(({ entity = 0, payload }) => {
+      const s = String(counts[entity]!++).padStart(SEQUENCE_DIGITS, '0');
+      const data = { ...(JSON.parse(payload) as Payload), s };
+      const partition = queen.queue<Payload>(queue).partition(partitionName(entity));
+      return partition.push({ data, transactionId: `${entity}-${s}` });
+    });
+    await Promise.all(calls);
+  };
+  const push = load.shape === 'entity' ? pushEvents : pushBatch;
   const close = (): Promise<void> => Promise.resolve();
   return {
     producer: () => Promise.resolve({ push, close }),
