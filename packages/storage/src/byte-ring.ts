@@ -22,8 +22,9 @@ export class ByteRing {
     assert(bytes.length <= this.#sizeBytes, 'more bytes than the ring has');
     const at = position % this.#sizeBytes;
     const room = this.#sizeBytes - at;
+    if (bytes.length <= room) return this.#bytes.set(bytes, at);
     this.#bytes.set(bytes.subarray(0, room), at);
-    if (bytes.length > room) this.#bytes.set(bytes.subarray(room));
+    this.#bytes.set(bytes.subarray(room));
   }
 
   /** A copy of the stream's bytes [from, toExclusive). */

@@ -6,36 +6,49 @@ import type { Slice } from './packing/slice.ts';
 /** Chunks kept: 2 MiB at most. */
 const CHUNKS_MAX = 32;
 
-interface KeptChunk {
-  readonly index: number;
-  readonly chunk: number;
-  readonly slice: Slice;
-}
+const NONE = -1;
 
-/** A few verified chunks. */
+/** A few verified chunks. Every cold read looks here first, so the search allocates nothing. */
 export class ChunkCache {
-  /**
-   * In the order of use, oldest first. Not a Map: the tables that it leaves behind would keep every chunk
-   * that passed through it until a full collection (ADR 0021).
-   */
-  #kept: KeptChunk[] = [];
+  readonly #indexes = new Float64Array(CHUNKS_MAX);
+  readonly #chunks = new Int32Array(CHUNKS_MAX).fill(NONE);
+  /** When each slot was used last, counted in uses; 0 for a free one. */
+  readonly #usedAt = new Float64Array(CHUNKS_MAX);
+  /** Not a Map: the tables that it leaves behind would keep every chunk until a full collection (ADR 0021). */
+  readonly #slices = Array.from<Slice | undefined>({ length: CHUNKS_MAX });
+  #uses = 0;
 
   get(index: number, chunk: number): Slice | undefined {
-    const kept = this.#kept;
-    const at = kept.findLastIndex((other) => other.index === index && other.chunk === chunk);
-    if (at === -1) return undefined;
-    if (at < kept.length - 1) kept.push(...kept.splice(at, 1));
-    return kept.at(-1)?.slice;
+    const indexes = this.#indexes;
+    const chunks = this.#chunks;
+    for (let slot = 0; slot < CHUNKS_MAX; slot += 1) {
+      if (chunks[slot] !== chunk || indexes[slot] !== index) continue;
+      this.#usedAt[slot] = ++this.#uses;
+      return this.#slices[slot];
+    }
+    return undefined;
   }
 
   /** Keeps a chunk that is not kept yet and never written again, and drops the least recently used one. */
   add(index: number, chunk: number, slice: Slice): void {
-    if (this.#kept.length === CHUNKS_MAX) this.#kept.shift();
-    this.#kept.push({ index, chunk, slice });
+    const usedAt = this.#usedAt;
+    let oldest = 0;
+    for (let slot = 1; slot < CHUNKS_MAX; slot += 1) {
+      if (usedAt[slot]! < usedAt[oldest]!) oldest = slot;
+    }
+    usedAt[oldest] = ++this.#uses;
+    this.#indexes[oldest] = index;
+    this.#chunks[oldest] = chunk;
+    this.#slices[oldest] = slice;
   }
 
   /** Drops the chunks of the records in [from, toExclusive). */
   forget(from: number, toExclusive: number): void {
-    this.#kept = this.#kept.filter(({ index }) => index < from || index >= toExclusive);
+    for (const [slot, index] of this.#indexes.entries()) {
+      if (index < from || index >= toExclusive) continue;
+      this.#chunks[slot] = NONE;
+      this.#usedAt[slot] = 0;
+      this.#slices[slot] = undefined;
+    }
   }
 }

@@ -1,7 +1,7 @@
 // Decides for each value whether compressing it pays, and stops trying for a while where it does not.
 
 import { createZstd } from './zstd.ts';
-import type { Zstd } from './zstd.ts';
+import type { Level, Zstd } from './zstd.ts';
 
 /** Smaller values are stored as they are. */
 const VALUE_BYTES_MIN = 512;
@@ -21,9 +21,14 @@ function zstd(): Zstd {
 
 /** Compresses one kind of values, with exponential backoff while they are incompressible. */
 export class Compressor {
+  readonly #level: Level;
   #scratch = new Uint8Array(0);
   #backoff = 0;
   #toSkip = 0;
+
+  constructor(level: Level) {
+    this.#level = level;
+  }
 
   /** The compressed value, valid until the next call; `undefined` if it is to be stored as it is. */
   compress(value: Uint8Array): Uint8Array | undefined {
@@ -35,7 +40,7 @@ export class Compressor {
     // More than any frame takes: running out of space would cost the context.
     const sizeMax = value.length + (value.length >> 7) + 512;
     if (this.#scratch.length < sizeMax) this.#scratch = new Uint8Array(sizeMax);
-    const size = zstd().compress(value, this.#scratch) ?? Infinity;
+    const size = zstd().compress(value, this.#scratch, this.#level) ?? Infinity;
     const isWorthIt = size <= value.length * SHARE_MAX;
     this.#backoff = isWorthIt ? 0 : Math.min(SKIPPED_MAX, this.#backoff * 2 + 1);
     this.#toSkip = this.#backoff >> 1;

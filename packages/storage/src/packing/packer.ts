@@ -8,6 +8,7 @@ import { Compressor } from './compressor.ts';
 import { encodePackedRecord } from './packed-record.ts';
 import { encodeSlice } from './slice.ts';
 import type { Slice } from './slice.ts';
+import { LEVEL } from './zstd.ts';
 
 /**
  * A head has some bytes for each item of the payload. With fewer payload bytes than this for each byte of the head,
@@ -38,8 +39,9 @@ export interface KeptRange {
 /** Packs the records of one log. */
 export class Packer {
   readonly #policy: PackingPolicy;
-  readonly #heads = new Compressor();
-  readonly #payloads = new Compressor();
+  readonly #heads = new Compressor(LEVEL.SMALL);
+  /** A cold read decompresses a whole slice for one message. */
+  readonly #payloads = new Compressor(LEVEL.FAST);
 
   constructor(policy: PackingPolicy) {
     this.#policy = policy;

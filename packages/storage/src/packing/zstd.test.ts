@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createZstd, DECODER_ONLY, ONE_SHOT } from './zstd.ts';
+import { createZstd, DECODER_ONLY, LEVEL, ONE_SHOT } from './zstd.ts';
 
 const TEXT = Buffer.from(
   JSON.stringify(Array.from({ length: 300 }, (_, n) => ({ n, of: 'item' }))),
@@ -7,7 +7,7 @@ const TEXT = Buffer.from(
 
 function frameOf(zstd, content = TEXT) {
   const target = Buffer.alloc(content.length + 100);
-  return target.subarray(0, zstd.compress(content, target));
+  return target.subarray(0, zstd.compress(content, target, LEVEL.FAST));
 }
 
 it('reuses its contexts in this version of Node', () => {
@@ -36,6 +36,6 @@ describe.each([
   });
 
   it('reports a frame that does not fit', () => {
-    expect(zstd.compress(TEXT, Buffer.alloc(10))).toBeUndefined();
+    expect(zstd.compress(TEXT, Buffer.alloc(10), LEVEL.SMALL)).toBeUndefined();
   });
 });

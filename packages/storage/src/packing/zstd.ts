@@ -5,10 +5,17 @@
 import zlib from 'node:zlib';
 import { decompress as decompressInJavaScript } from 'fzstd';
 
+/**
+ * How hard to compress. Negative levels leave literals without Huffman coding: a fifth more bytes, but half the time
+ * to compress and to decompress. Node takes -1 for "not set".
+ */
+export const LEVEL = { FAST: -2, SMALL: 1 } as const;
+export type Level = (typeof LEVEL)[keyof typeof LEVEL];
+
 /** Compresses and decompresses whole frames, synchronously. */
 export interface Zstd {
   /** Writes a frame to the start of `target` and returns its size; `undefined` if it does not fit. */
-  compress(source: Uint8Array, target: Uint8Array): number | undefined;
+  compress(source: Uint8Array, target: Uint8Array, level: Level): number | undefined;
   /** Writes the content of a frame to the start of `target` and returns its size. Throws if it does not fit. */
   decompress(frame: Uint8Array, target: Uint8Array): number;
 }
@@ -40,7 +47,8 @@ export const DECODER_ONLY: Zstd = {
 
 /** Through Node's documented functions. */
 export const ONE_SHOT: Zstd = {
-  compress: (source, target) => copyInto(zlib.zstdCompressSync(source, levelOne()), target),
+  compress: (source, target, level) =>
+    copyInto(zlib.zstdCompressSync(source, optionsOf(level)), target),
   decompress: (frame, target) => {
     const options = { maxOutputLength: Math.max(1, target.length) };
     return fitted(copyInto(zlib.zstdDecompressSync(frame, options), target));
@@ -48,11 +56,12 @@ export const ONE_SHOT: Zstd = {
 };
 
 function reusingContexts(): Zstd {
-  const compress = reusing(() => zlib.createZstdCompress(levelOne()));
+  const fast = reusing(() => zlib.createZstdCompress(optionsOf(LEVEL.FAST)));
+  const small = reusing(() => zlib.createZstdCompress(optionsOf(LEVEL.SMALL)));
   const decompress = reusing(() => zlib.createZstdDecompress());
   // An output that is filled to its last byte may be complete or not; the documented function can tell.
   return {
-    compress,
+    compress: (source, target, level) => (level === LEVEL.FAST ? fast : small)(source, target),
     decompress: (frame, target) => decompress(frame, target) ?? ONE_SHOT.decompress(frame, target),
   };
 }
@@ -80,7 +89,7 @@ function roundTrips(zstd: Zstd): boolean {
   const [frame, content] = [Buffer.alloc(256), Buffer.alloc(256)];
   try {
     return ['first value '.repeat(8), 'second '.repeat(16)].every((text) => {
-      const written = frame.subarray(0, zstd.compress(Buffer.from(text), frame) ?? 0);
+      const written = frame.subarray(0, zstd.compress(Buffer.from(text), frame, LEVEL.FAST) ?? 0);
       const read = content.toString('utf8', 0, zstd.decompress(written, content));
       return read === text && zlib.zstdDecompressSync(written).toString() === text;
     });
@@ -89,8 +98,8 @@ function roundTrips(zstd: Zstd): boolean {
   }
 }
 
-function levelOne(): zlib.ZstdOptions {
-  return { params: { [zlib.constants.ZSTD_c_compressionLevel]: 1 } };
+function optionsOf(level: Level): zlib.ZstdOptions {
+  return { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } };
 }
 
 function copyInto(bytes: Uint8Array, target: Uint8Array): number | undefined {
