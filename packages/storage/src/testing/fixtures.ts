@@ -94,7 +94,7 @@ export interface EntryShape {
   readonly headBytes?: number;
   readonly payloadBytes?: number;
   readonly seed?: number;
-  /** Four bits of each byte are random, not eight. */
+  /** Every other run of 32 bytes is zeros. */
   readonly isCompressible?: boolean;
 }
 
@@ -108,8 +108,8 @@ export function entryOf(shape: EntryShape): Entry {
   if (shape.isCompressible !== true) return entry;
   return {
     ...entry,
-    head: head.map((byte) => byte & 15),
-    payload: payload.map((byte) => byte & 15),
+    head: head.map((byte, at) => (at & 32 ? 0 : byte)),
+    payload: payload.map((byte, at) => (at & 32 ? 0 : byte)),
   };
 }
 
