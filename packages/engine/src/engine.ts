@@ -3,23 +3,24 @@
 // owns no clock, no randomness and no I/O: time and ids come with the calls.
 
 import { assert, ByteWriter, CodecError, InvariantError } from '@queen-ts/base';
-import { DEFAULT_TENANT, EFFECT, EntryHeadReader, writeOutcome } from '@queen-ts/protocol';
-import type {
-  Command,
-  Outcome,
-  PayloadReader,
-  PopCommand,
-  ReceiptKey,
-  RequestId,
-} from '@queen-ts/protocol';
-import { applyEffect } from './apply/apply.ts';
+import { DEFAULT_TENANT, EFFECT, writeOutcome } from '@queen-ts/protocol';
+import type { Command, Outcome, PopCommand, ReceiptKey, RequestId } from '@queen-ts/protocol';
+import { applyEntry, endEntry, startEntry } from './apply/entry.ts';
 import { FrozenState } from './checkpoint/frozen-state.ts';
 import { clusterVersionIn } from './cluster-version/feature.ts';
-import { EntryPayloads } from './entry-payloads.ts';
+import { countersOf, partitionCountOf } from './counters.ts';
+import type { EngineCounters } from './counters.ts';
+import { drainSignals } from './drain-signals.ts';
+import type {
+  CycleStart,
+  EngineOptions,
+  EntryParts,
+  QueueLabels,
+  SignalVisitor,
+} from './engine-types.ts';
+import { EntryPayloads, finished } from './entry-payloads.ts';
 import { EphemeralDeclarations } from './ephemeral/state.ts';
 import { FEATURES } from './features.ts';
-import type { EngineLimits } from './limits.ts';
-import type { Activity } from './monitoring/activity.ts';
 import { PlanContext } from './plan/context.ts';
 import { holdUs } from './plan/hold.ts';
 import { planHousekeeping } from './plan/housekeeping.ts';
@@ -34,105 +35,11 @@ import { readMessage } from './queries/messages.ts';
 import type { MessageAddress, MessageView } from './queries/messages.ts';
 import type { QueueFilter, QueueList } from './queries/queue-view.ts';
 import { completed, EngineView } from './queries/view.ts';
-import { forgetIds } from './memory.ts';
 import { DigestHistory } from './state/digest-history.ts';
 import { advanceTimers, nextTimerUs } from './state/readiness.ts';
 import { State } from './state/state.ts';
-import type { DedupMemory } from './tables/dedup-index.ts';
 import { BLOCK_CACHE_SIZES_DEFAULT } from './tables/block-index.ts';
-import type { BlockCacheSizes } from './tables/block-index.ts';
 import type { ClusterIdentity, Maintenance } from './state/state.ts';
-
-/** Timers that applying one entry fires, on top of those it sets. */
-const TIMERS_PER_ENTRY = 64;
-
-/** What an engine is built from. */
-export interface EngineOptions {
-  /**
-   * Reads payload bytes of entries that were applied or closed before. The entry being planned is
-   * read from the engine's own buffer and never asked for here.
-   */
-  readonly payloads: PayloadReader;
-  readonly limits: EngineLimits;
-  /**
-   * Seeds the hash tables, since clients choose names: any 32-bit integer, random in production. It
-   * never shows in entries, answers or digests. Default 0.
-   */
-  readonly tableSeed?: number;
-  /** What the places of blocks may take in memory besides the newest of each partition. */
-  readonly blockCache?: BlockCacheSizes;
-  /** What remembered transaction ids may take in memory, and where the others go; default: no bound. */
-  readonly dedupMemory?: DedupMemory;
-}
-
-/** Opens one planning cycle: everything planned until it is closed becomes one log entry. */
-export interface CycleStart {
-  /** Log index that the entry will have. */
-  readonly index: number;
-  /** Wall time of the entry in microseconds; greater than that of every entry before. */
-  readonly nowUs: number;
-  /** Expected payload size in bytes; the buffer grows when it is too small. */
-  readonly payloadSizeHint: number;
-  /** Whether groups in pop mode file no dead letters, for want of disk: their messages stay. Default false. */
-  readonly isDiskFull?: boolean;
-  /** Counts the effects of the cycle. */
-  readonly activity?: Activity | undefined;
-}
-
-/** What an entry carries; both buffers are handed over and never touched again. */
-export interface EntryParts {
-  readonly head: Uint8Array;
-  readonly payload: Uint8Array;
-}
-
-/** Receives what became claimable. Numbers are those of `queueName` and `partitionName`. */
-export interface SignalVisitor {
-  /**
-   * Messages were appended, or the delay or window that held them back is over: every group of the
-   * queue may find them. Partition 0 stands for all of them: the queue has other labels, or no delay
-   * any more.
-   */
-  appended(queueNumber: number, partitionNumber: number): void;
-  /**
-   * A (partition, group) became claimable otherwise: its lease ended, or a pop left messages behind.
-   * Partition 0 means that the group should look at the whole queue.
-   */
-  armed(queueNumber: number, group: string, partitionNumber: number): void;
-  /** Pops were resumed. A visitor without this method gets `appended` for every queue instead. */
-  everything?(): void;
-}
-
-/** Labels of a queue, for pops by label. */
-export interface QueueLabels {
-  readonly namespace: string;
-  readonly task: string;
-}
-
-/** Sizes for metrics. */
-export interface EngineCounters {
-  readonly queues: number;
-  readonly partitions: number;
-  readonly groups: number;
-  readonly cursors: number;
-  readonly liveLeases: number;
-  readonly deadLetters: number;
-  /** Dead letters that `dlqRetentionSeconds` removed while this engine led. */
-  readonly expiredDeadLetters: number;
-  /** Messages that groups in pop mode have taken and not settled. */
-  readonly handouts: number;
-  /** Partitions of deleted queues that `planHousekeeping` still has to remove. */
-  readonly partitionsToRemove: number;
-  /** Retained append blocks. */
-  readonly blocks: number;
-  /** Client transaction ids remembered for dedup. */
-  readonly rememberedIds: number;
-  /** Those of them that are outside of memory. */
-  readonly spilledIds: number;
-  /** Requests whose outcome a repeat gets. */
-  readonly recentRequests: number;
-  /** Allocated size of the tables in bytes. */
-  readonly tableBytes: number;
-}
 
 /** The state of all queues, and the rules that change it. */
 export class Engine {
@@ -190,7 +97,7 @@ export class Engine {
     this.#state.isSignalling = true;
     const timers = this.#context.limits.timersFiredMax;
     const afterUs = this.#state.nowUs;
-    this.#startEntry({ index: cycle.index, nowUs: cycle.nowUs, afterUs, timers });
+    startEntry(this.#state, { index: cycle.index, nowUs: cycle.nowUs, afterUs, timers });
     this.#context.payload = new ByteWriter({ capacity: cycle.payloadSizeHint });
     this.#context.isDiskFull = cycle.isDiskFull === true;
     this.#context.activity = cycle.activity;
@@ -335,7 +242,7 @@ export class Engine {
     let parts: EntryParts | undefined;
     if (!head.isEmpty || isWanted) {
       parts = { head: head.finish(), payload: finished(payload) };
-      this.#endEntry(parts.head);
+      endEntry(this.#state, this.#digests, parts.head);
     } else {
       assert(payload.length === 0, () => `${payload.length} bytes of payload without an effect`);
     }
@@ -349,7 +256,8 @@ export class Engine {
   apply(entry: { readonly index: number } & EntryParts): void {
     assert(!this.#isCycleOpen, () => `entry ${entry.index} applied inside a cycle`);
     try {
-      this.#applyEffects(entry);
+      applyEntry(this.#state, this.#payloads, entry);
+      endEntry(this.#state, this.#digests, entry.head);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       throw new InvariantError(`entry ${entry.index} cannot be decoded: ${error.message}`);
@@ -374,22 +282,7 @@ export class Engine {
 
   /** Reports and forgets what became claimable since the last call. */
   drainSignals(visitor: SignalVisitor): void {
-    this.#state.signals.drain((queue, groupNumber, partition) => {
-      if (queue === 0 && groupNumber === 0) {
-        if (visitor.everything !== undefined) return visitor.everything();
-        for (const { number, isDeleted } of this.#state.queues.values()) {
-          if (!isDeleted) visitor.appended(number, 0);
-        }
-        return;
-      }
-      if (groupNumber === 0) {
-        visitor.appended(queue, partition);
-        return;
-      }
-      const group = this.#state.groups.get(groupNumber);
-      if (group === undefined || group.queue.isDeleted) return;
-      visitor.armed(group.queue.number, group.name, partition);
-    });
+    drainSignals(this.#state, visitor);
   }
 
   /** Name of a queue; undefined once it is deleted. */
@@ -447,7 +340,7 @@ export class Engine {
 
   /** Number of partitions of queues that are not deleted. */
   partitionCount(): number {
-    return this.#state.partitions.count - this.#partitionsToRemove();
+    return partitionCountOf(this.#state);
   }
 
   /** Gives back what is outside of memory: nothing may be planned, applied or read any more. */
@@ -457,35 +350,7 @@ export class Engine {
 
   /** Sizes of the state. */
   counters(): EngineCounters {
-    const { partitions, groups, cursors, leaseEnds, deadLetters, blocks, dedup } = this.#state;
-    const { mintedRequests, clientRequests, handouts, deadLetterExpiry } = this.#state;
-    const tables = [
-      partitions,
-      cursors,
-      handouts,
-      deadLetters,
-      deadLetterExpiry,
-      blocks,
-      dedup,
-      mintedRequests,
-      clientRequests,
-    ];
-    return {
-      queues: this.queueCount(),
-      partitions: this.partitionCount(),
-      groups: groups.size,
-      cursors: cursors.count,
-      liveLeases: leaseEnds.size,
-      deadLetters: deadLetters.count,
-      expiredDeadLetters: deadLetterExpiry.removedCount,
-      handouts: handouts.count,
-      partitionsToRemove: this.#partitionsToRemove(),
-      blocks: blocks.blockCount,
-      rememberedIds: dedup.count,
-      spilledIds: dedup.spilledCount,
-      recentRequests: mintedRequests.count + clientRequests.count,
-      tableBytes: tables.reduce((sum, table) => sum + table.bytes, 0),
-    };
+    return countersOf(this.#state);
   }
 
   /**
@@ -517,30 +382,6 @@ export class Engine {
     });
   }
 
-  #applyEffects(entry: { readonly index: number } & EntryParts): void {
-    const state = this.#state;
-    const reader = new EntryHeadReader(entry.head);
-    // Followers have nobody to wake, but their wheels must not fill up.
-    state.isSignalling = false;
-    const timers = TIMERS_PER_ENTRY + reader.effectCount;
-    // Not `nowUs`: this node may have led, and its last cycles may have been without effect.
-    const afterUs = state.closedUs;
-    this.#startEntry({ index: entry.index, nowUs: reader.nowUs, afterUs, timers });
-    assert(
-      reader.firstPartition === state.nextPartition,
-      () => `entry ${entry.index} starts at partition ${reader.firstPartition}`,
-    );
-    this.#payloads.openApplied(entry.index, entry.payload);
-    for (let effect = reader.next(); effect !== undefined; effect = reader.next()) {
-      applyEffect(state, effect);
-    }
-    this.#payloads.close();
-    for (const { request, bytes } of reader.outcomes()) {
-      memoryOf(state, request).insert(request.words, bytes, state.nowUs);
-    }
-    this.#endEntry(entry.head);
-  }
-
   #remember(request: RequestId, outcome: Outcome, command: Command): void {
     const { state, head, outcomeBytes } = this.#context;
     outcomeBytes.clear();
@@ -550,60 +391,7 @@ export class Engine {
     memoryOf(state, request).insert(request.words, outcomeBytes.written(), state.nowUs);
   }
 
-  #startEntry(entry: {
-    readonly index: number;
-    readonly nowUs: number;
-    /** Time that it must be after. */
-    readonly afterUs: number;
-    readonly timers: number;
-  }): void {
-    const state = this.#state;
-    const { index, nowUs, afterUs } = entry;
-    // An index that was opened without an effect is opened again.
-    assert(index > state.closedIndex, () => `entry ${index} after entry ${state.closedIndex}`);
-    assert(
-      Number.isSafeInteger(nowUs) && nowUs > afterUs,
-      () => `entry ${index} at ${nowUs} us, the one before was at ${afterUs} us`,
-    );
-    state.entryIndex = index;
-    state.nowUs = nowUs;
-    advanceTimers(state, nowUs, entry.timers);
-    forgetIds(state);
-    state.mintedRequests.forget(nowUs);
-    state.clientRequests.forget(nowUs);
-  }
-
-  #endEntry(head: Uint8Array): void {
-    const { digest, entryIndex, partitions, cursors, deadLetters, groups, queues } = this.#state;
-    const { handouts } = this.#state;
-    this.#digests.add(this.#state.closedIndex, digest);
-    this.#state.closedIndex = entryIndex;
-    this.#state.closedUs = this.#state.nowUs;
-    digest.number(entryIndex);
-    digest.bytes(head);
-    // What the effects left behind, so that equal heads on unequal states are found as well.
-    digest.number(queues.size);
-    digest.number(groups.size);
-    digest.number(partitions.count);
-    digest.number(cursors.count);
-    digest.number(deadLetters.count);
-    if (handouts.count > 0) digest.number(handouts.count);
-    this.#state.features.updateDigest();
-  }
-
-  #partitionsToRemove(): number {
-    let count = 0;
-    for (const queue of this.#state.deletedQueues) count += queue.partitions.count;
-    return count;
-  }
-
   #assertOpen(): void {
     assert(this.#isCycleOpen, 'planning outside of a cycle');
   }
-}
-
-/** The written bytes; copied when the buffer is much larger, which the log would keep alive. */
-function finished(payload: ByteWriter): Uint8Array {
-  const written = payload.written();
-  return written.length * 2 < payload.bytes.length ? written.slice() : written;
 }

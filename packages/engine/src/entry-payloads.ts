@@ -61,3 +61,9 @@ export class EntryPayloads implements PayloadReader {
     return bytes.subarray(range.from, range.toExclusive);
   }
 }
+
+/** The written bytes; copied when the buffer is much larger, which the log would keep alive. */
+export function finished(payload: ByteWriter): Uint8Array {
+  const written = payload.written();
+  return written.length * 2 < payload.bytes.length ? written.slice() : written;
+}

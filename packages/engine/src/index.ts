@@ -5,12 +5,12 @@ export { EngineRestorer } from './checkpoint/restorer.ts';
 export { Engine } from './engine.ts';
 export type {
   CycleStart,
-  EngineCounters,
   EngineOptions,
   EntryParts,
   QueueLabels,
   SignalVisitor,
-} from './engine.ts';
+} from './engine-types.ts';
+export type { EngineCounters } from './counters.ts';
 export { RecentRequests } from './tables/recent-requests.ts';
 export type { EphemeralDeclarations } from './ephemeral/state.ts';
 export type { ClusterIdentity, Maintenance } from './state/state.ts';

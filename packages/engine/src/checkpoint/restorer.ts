@@ -4,7 +4,7 @@
 
 import { assert, ByteReader, CodecError, InvariantError } from '@queen-ts/base';
 import { Engine } from '../engine.ts';
-import type { EngineOptions } from '../engine.ts';
+import type { EngineOptions } from '../engine-types.ts';
 import { advanceTimers } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
 import { CursorBatchReader } from './cursor-batches.ts';

@@ -24,7 +24,7 @@ import type {
   QueueOptionsPatch,
 } from '@queen-ts/protocol';
 import { Engine } from '../engine.ts';
-import type { EntryParts } from '../engine.ts';
+import type { EntryParts } from '../engine-types.ts';
 import { ENGINE_LIMITS_DEFAULT } from '../limits.ts';
 import type { EngineLimits } from '../limits.ts';
 import type { QueueFilter, QueueList } from '../queries/queue-view.ts';
