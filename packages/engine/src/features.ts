@@ -11,8 +11,8 @@ import { DEAD_LETTER_RETENTION } from './plan/dead-letter-retention.ts';
 import { POSITIONS } from './positions/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
 import { STATE_SWITCHES } from './state-tables/switches.ts';
+import { TIMERS_WITHIN_QUOTA } from './quotas/timer-quota.ts';
 import { STREAMS } from './streams/feature.ts';
-import { TIMERS } from './timers/feature.ts';
 import { TRACES } from './traces/feature.ts';
 
 /** Everything that the engine does beside queues, messages and consumer groups. */
@@ -27,7 +27,7 @@ export const FEATURES: readonly EngineFeature[] = [
   LOCKS,
   POSITIONS,
   DEAD_LETTERS,
-  TIMERS,
+  TIMERS_WITHIN_QUOTA,
   TRACES,
   STREAMS,
 ];

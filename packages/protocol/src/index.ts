@@ -136,7 +136,7 @@ export type { LockHolder, LockOp, LockResult } from './locks/feature.ts';
 export { parseLocks } from './locks/requests.ts';
 export { lockResultOf } from './locks/responses.ts';
 export type { Position } from './positions/feature.ts';
-export type { Quota } from './quotas/feature.ts';
+export type { FeatureQuota, Quota, QuotaFeature } from './quotas/feature.ts';
 export type { Lane } from './feature.ts';
 export { FEATURE_KINDS } from './feature-records.ts';
 export type { FeatureCommand, FeatureEffect } from './feature-records.ts';

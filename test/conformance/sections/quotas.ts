@@ -26,8 +26,18 @@ export const QUOTAS: Section = {
         expect(await shown()).not.toMatchObject({ maxQueues: 5 });
       }),
     ),
-    rule('§18 a quota for a feature that is not served is refused', async (scene) => {
-      const body = { tenant: scene.name('tenant'), kind: 'kv', maxRows: 1 };
+    rule('§18 the quotas of KV and streams are set on their own', async (scene) => {
+      const tenant = scene.name('tenant');
+      const kv = { kind: 'kv', maxRows: 1, maxTimers: 2 };
+      const streams = { kind: 'streams', maxQueries: 3 };
+      for (const quota of [kv, streams]) {
+        expect(await scene.post('/resources/quota', { tenant, ...quota })).toMatchObject(quota);
+      }
+      expect(await scene.get(`/resources/quota?tenant=${tenant}`)).toMatchObject({ kv, streams });
+      expectJson(await scene.send('DELETE', `/resources/tenant?tenant=${tenant}`), 200);
+    }),
+    rule('§18 a quota of ephemeral queues is refused', async (scene) => {
+      const body = { tenant: scene.name('tenant'), kind: 'ephemeral', maxQueues: 1 };
       expectError(await scene.send('POST', '/resources/quota', body), 400, 'not_supported');
     }),
     rule('§0.6 without authentication a caller belongs to the default tenant', async (scene) => {

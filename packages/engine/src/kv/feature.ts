@@ -82,11 +82,11 @@ function checkpoint(state: State): FrozenEffects {
 }
 
 function* dump(state: State): Generator<string> {
-  const { table, lastVersion, bytesByTenant } = state.feature(KvState);
+  const { table, lastVersion, bytesByTenant, rowsByTenant } = state.feature(KvState);
   if (lastVersion > 0) yield `next kv version after ${lastVersion}`;
   yield* Array.from(
     bytesByTenant,
-    ([tenant, bytes]) => `KV bytes of ${tenant}: ${bytes}`,
+    ([tenant, bytes]) => `KV bytes of ${tenant}: ${bytes} in ${rowsByTenant.get(tenant)} rows`,
   ).toSorted();
   for (const row of table.rows()) {
     yield `kv ${JSON.stringify(kvRowOf(row, splitTableKey(row.key, 2).join('/'), true))}`;

@@ -15,6 +15,7 @@ import type { RiderDecision } from '../feature.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { commitAlone } from '../plan/riders.ts';
 import { refuseGrowthOverQuota, refuseSuspended } from '../quotas/enforce.ts';
+import { admitKvCall, refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { ROW_OVERHEAD_BYTES } from '../state-tables/page.ts';
 import { refuseDisabled, refuseUngranted } from './admission.ts';
 import { KvRows } from './rows.ts';
@@ -25,6 +26,8 @@ type Lost = NonNullable<KvResult['lost']>;
 /** One decided operation. */
 interface Step {
   readonly growthBytes: number;
+  /** 1 when it creates a row, -1 when it deletes one. */
+  readonly growthRows?: number;
   /** Set when its condition is lost; {@link run} then has no effect. */
   readonly lost?: Lost;
   run(): KvResult;
@@ -57,7 +60,7 @@ export function prepareKv(
   context: PlanContext,
   { ops }: { readonly ops: readonly KvOp[] },
 ): RiderDecision<KvOutcome> {
-  const refusal = refuseCall(context, ops);
+  const refusal = refuseCall(context, ops) ?? admitCall(context, ops);
   if (refusal !== undefined) return refusal;
   const rows = new KvRows(context);
   const steps: Step[] = [];
@@ -71,7 +74,10 @@ export function prepareKv(
     steps.push(step);
   }
   const growthBytes = steps.reduce((sum, step) => sum + step.growthBytes, 0);
-  const overQuota = refuseGrowthOverQuota(context, growthBytes);
+  const growthRows = steps.reduce((sum, step) => sum + (step.growthRows ?? 0), 0);
+  const overQuota =
+    refuseKvGrowth(context, { rows: growthRows, bytes: growthBytes }) ??
+    refuseGrowthOverQuota(context, growthBytes);
   if (overQuota !== undefined) return overQuota;
   return {
     kind: 'prepared',
@@ -100,6 +106,12 @@ function refuseCall(context: PlanContext, ops: readonly KvOp[]): Refused | undef
   return { kind: 'refused', code: 'too_large', message };
 }
 
+/** A call of deletes and checks alone counts against no rate. */
+function admitCall(context: PlanContext, ops: readonly KvOp[]): Refused | undefined {
+  if (ops.some(storesValue)) return admitKvCall(context, 'write');
+  return ops.every((op) => 'required' in op) ? undefined : admitKvCall(context, 'read');
+}
+
 function decideWrite(rows: KvRows, op: KvConditionalOp): Step {
   const key = rows.keyOf(op.ns, op.key);
   const old = rows.get(key);
@@ -107,9 +119,10 @@ function decideWrite(rows: KvRows, op: KvConditionalOp): Step {
   if (op.expect !== undefined && op.expect !== (old?.version ?? 0)) {
     return lose(old === undefined ? 'absent' : op.expect === 0 ? 'exists' : 'version');
   }
+  const growthRows = Number(old === undefined);
   if ('value' in op) {
     const put = rows.pendingPut(key, op.value, rows.expiryIn(op.ttlSeconds));
-    return { growthBytes: rows.growthOf(put), run: () => resultOf(rows.put(put)) };
+    return { growthBytes: rows.growthOf(put), growthRows, run: () => resultOf(rows.put(put)) };
   }
   if (op.op === 'incr') {
     const text = old?.value ?? '0';
@@ -119,7 +132,11 @@ function decideWrite(rows: KvRows, op: KvConditionalOp): Step {
     const value = String(sum);
     const expiresUs = old === undefined ? rows.expiryIn(op.ttlSeconds) : old.expiresUs;
     const put = rows.pendingPut(key, value, expiresUs);
-    return { growthBytes: rows.growthOf(put), run: () => resultOf({ ...rows.put(put), value }) };
+    return {
+      growthBytes: rows.growthOf(put),
+      growthRows,
+      run: () => resultOf({ ...rows.put(put), value }),
+    };
   }
   if (op.op === 'check') {
     return { growthBytes: 0, run: () => resultOf(old && { ...old, value: undefined }) };
@@ -127,6 +144,7 @@ function decideWrite(rows: KvRows, op: KvConditionalOp): Step {
   if (old === undefined) return lose('absent');
   return {
     growthBytes: -(ROW_OVERHEAD_BYTES + key.length + KV_HEADER_BYTES + utf8Size(old.value ?? '')),
+    growthRows: -1,
     run() {
       rows.delete(key);
       return resultOf(old);

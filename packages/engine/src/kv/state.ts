@@ -11,6 +11,7 @@ import { splitTableKey } from '../state-tables/keys.ts';
 import { OrderedTable } from '../state-tables/ordered-table.ts';
 import { readU56, ROW_OVERHEAD_BYTES, writeU56 } from '../state-tables/page.ts';
 import type { Row } from '../state-tables/page.ts';
+import { addTo } from '../state-tables/sums.ts';
 import type { State } from '../state/state.ts';
 
 const UPDATED_AT = 7;
@@ -23,6 +24,8 @@ export class KvState {
   readonly table: OrderedTable;
   /** Each tenant's share of the table's `usedBytes`. A tenant without rows has no entry. */
   readonly bytesByTenant = new Map<string, number>();
+  /** The same for its `count`. */
+  readonly rowsByTenant = new Map<string, number>();
   /** The highest version ever given out. One counter for all keys, so a key's versions outlive its deletion. */
   lastVersion = 0;
   /** Rows that this engine removed for their TTL while it led. */
@@ -40,31 +43,30 @@ export class KvState {
     writeU56(stored, 0, version);
     writeU56(stored, UPDATED_AT, updatedUs);
     stored.set(value, KV_HEADER_BYTES);
-    const before = this.table.usedBytes;
+    const { usedBytes, count } = this.table;
     this.table.set(key, stored, expiresUs);
-    this.#charge(key, this.table.usedBytes - before);
+    this.#charge(key, this.table.usedBytes - usedBytes, this.table.count - count);
     this.lastVersion = Math.max(this.lastVersion, version);
   }
 
   delete(key: Uint8Array): void {
     const before = this.table.usedBytes;
     assert(this.table.delete(key), 'a KV row to delete does not exist');
-    this.#charge(key, this.table.usedBytes - before);
+    this.#charge(key, this.table.usedBytes - before, -1);
   }
 
   /** Takes one page of a checkpoint. */
   load(rows: Uint8Array): void {
     this.table.load(rows, ({ key, value }) => {
-      this.#charge(key, ROW_OVERHEAD_BYTES + key.length + value.length);
+      this.#charge(key, ROW_OVERHEAD_BYTES + key.length + value.length, 1);
     });
   }
 
-  #charge(key: Uint8Array, bytes: number): void {
+  #charge(key: Uint8Array, bytes: number, rows: number): void {
     if (bytes === 0) return;
     const tenant = key[0] === 0 ? DEFAULT_TENANT : splitTableKey(key, 1)[0];
-    const sum = (this.bytesByTenant.get(tenant) ?? 0) + bytes;
-    if (sum === 0) this.bytesByTenant.delete(tenant);
-    else this.bytesByTenant.set(tenant, sum);
+    addTo(this.bytesByTenant, tenant, bytes);
+    addTo(this.rowsByTenant, tenant, rows);
   }
 }
 

@@ -17,6 +17,7 @@ import { refuseDisabled, refuseUngrantedLock } from '../kv/admission.ts';
 import { KvRows } from '../kv/rows.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { refuseGrowthOverQuota, refuseSuspended } from '../quotas/enforce.ts';
+import { admitKvCall, refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { refuseOverBudget } from '../state-tables/budget.ts';
 
 const SLOT = /^(?:0|[1-9]\d{0,3})$/;
@@ -28,6 +29,7 @@ type OpOf<Name> = Extract<LockOp, { op: Name }>;
 
 /** One decided operation. */
 interface Step {
+  /** Set when it creates a row. */
   readonly growthBytes?: number;
   run(): LockResult;
 }
@@ -51,15 +53,26 @@ function planLocks(
       (op === 'acquire' ? refuseSuspended(context) : undefined);
     if (refusal !== undefined) return refusal;
   }
+  const overRate = admitCall(context, ops);
+  if (overRate !== undefined) return overRate;
   const rows = new KvRows(context);
   const steps = ops.map((op): Step => {
     if (op.op === 'acquire') return acquire(rows, op);
     return { run: () => (op.op === 'get' ? holdersOf(rows, op.name) : settle(rows, op)) };
   });
   const growthBytes = steps.reduce((sum, step) => sum + (step.growthBytes ?? 0), 0);
+  const growthRows = steps.filter((step) => step.growthBytes !== undefined).length;
   const refusal =
-    refuseGrowthOverQuota(context, growthBytes) ?? refuseOverBudget(context, growthBytes);
+    refuseKvGrowth(context, { rows: growthRows, bytes: growthBytes }) ??
+    refuseGrowthOverQuota(context, growthBytes) ??
+    refuseOverBudget(context, growthBytes);
   return refusal ?? { kind: 'locks', results: steps.map((step) => step.run()) };
+}
+
+/** A call of renewals and releases alone counts against no rate. */
+function admitCall(context: PlanContext, ops: readonly LockOp[]): Refused | undefined {
+  if (ops.some(({ op }) => op === 'acquire')) return admitKvCall(context, 'write');
+  return ops.some(({ op }) => op === 'get') ? admitKvCall(context, 'read') : undefined;
 }
 
 /** Takes the lowest free slot. An owner that has a permit keeps it and its token, with at least the full TTL. */

@@ -10,7 +10,7 @@ import { planHousekeeping } from '../plan/housekeeping.ts';
 import { deleteStreamsOf } from '../streams/registry.ts';
 import { deleteTimersOf } from '../timers/plan.ts';
 import { deleteTracesOf } from '../traces/feature.ts';
-import { Quotas } from './state.ts';
+import { QUOTA_FEATURES, Quotas } from './state.ts';
 
 /**
  * Plans one step. Queues that are created after the first step stay, so that a tenant that keeps writing
@@ -59,8 +59,15 @@ export function planDeleteTenant(
   rowsLeft -= deleteKvOfTenant(context, tenant, rowsLeft);
   if (rowsLeft <= 0) return unfinished();
   if (!deleteTracesOf(context, tenant) || !deleteStreamsOf(context, tenant)) return unfinished();
-  if (state.feature(Quotas).byTenant.has(tenant)) {
-    context.emit({ kind: 'quotaSet', tenant, quota: undefined });
-  }
+  removeQuotas(context, tenant);
   return { kind: 'deleteTenant', ...counts, next: undefined };
+}
+
+function removeQuotas(context: PlanContext, tenant: string): void {
+  const { byTenant, ofFeature } = context.state.feature(Quotas);
+  if (byTenant.has(tenant)) context.emit({ kind: 'quotaSet', tenant, quota: undefined });
+  for (const feature of QUOTA_FEATURES) {
+    if (ofFeature[feature].has(tenant))
+      context.emit({ kind: 'featureQuotaSet', tenant, feature, quota: undefined });
+  }
 }

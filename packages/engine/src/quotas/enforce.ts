@@ -13,6 +13,7 @@ import type { ErrorCode, PushCommand, Quota, Refused } from '@queen-ts/protocol'
 import { KvState } from '../kv/state.ts';
 import type { PlanContext } from '../plan/context.ts';
 import type { State } from '../state/state.ts';
+import { Streams } from '../streams/state.ts';
 import { Timers } from '../timers/state.ts';
 import { Quotas } from './state.ts';
 import type { QuotaLimit } from './state.ts';
@@ -31,6 +32,10 @@ const CODES = {
   queues: 'quota_exceeded',
   bytes: 'storage_quota_exceeded',
   rate: 'rate_limited',
+  rows: 'quota_exceeded',
+  timers: 'quota_exceeded',
+  horizon: 'timer_horizon_exceeded',
+  queries: 'quota_exceeded',
 } as const satisfies Record<QuotaLimit, ErrorCode>;
 
 /** The limit that a request would exceed. */
@@ -86,14 +91,15 @@ export function refuseDemandOverQuota(
   return excess && refuse(context, excess);
 }
 
-/** What counts against a tenant's `maxBytes`: retained messages, dead letters, pending timers and KV rows. */
+/** What counts against a tenant's `maxBytes`: retained messages, dead letters, pending timers, KV rows and the state of streams. */
 export function storedBytesOf(state: State, tenant: string): number {
   const timerBytes = state.feature(Timers).usage.get(tenant)?.bytes ?? 0;
   const kvBytes = state.feature(KvState).bytesByTenant.get(tenant) ?? 0;
-  return state.tenants.storedBytesOf(tenant) + timerBytes + kvBytes;
+  const streamBytes = state.feature(Streams).usage.bytesByTenant.get(tenant) ?? 0;
+  return state.tenants.storedBytesOf(tenant) + timerBytes + kvBytes + streamBytes;
 }
 
-/** Refuses KV writes that would add `growthBytes` beyond the caller's `maxBytes`. */
+/** Refuses writes of state that would add `growthBytes` beyond the caller's `maxBytes`. */
 export function refuseGrowthOverQuota(
   context: PlanContext,
   growthBytes: number,
@@ -189,7 +195,8 @@ function rateExcess(context: PlanContext, { maxMessagesPerSecond }: Quota): Exce
   return { limit: 'rate', message, retryAfterSeconds: seconds };
 }
 
-function refuse({ state }: PlanContext, { limit, ...details }: Excess): Refused {
+/** Counts a refusal, and gives it the code of its limit. */
+export function refuse({ state }: PlanContext, { limit, ...details }: Excess): Refused {
   state.feature(Quotas).refusals[limit] += 1;
   return { kind: 'refused', code: CODES[limit], ...details };
 }

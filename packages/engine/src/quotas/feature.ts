@@ -4,17 +4,32 @@ import type { EffectOf } from '@queen-ts/protocol';
 import type { EngineFeature } from '../feature.ts';
 import type { State } from '../state/state.ts';
 import { planDeleteTenant } from './delete-tenant.ts';
-import { planSetQuota, quotaText } from './plan.ts';
-import { Quotas } from './state.ts';
+import { featureQuotaText, planSetFeatureQuota, planSetQuota, quotaText } from './plan.ts';
+import { QUOTA_FEATURES, Quotas } from './state.ts';
 
-/** Stores the quotas. The planners of queues and messages enforce them through `enforce.ts`. */
+/** Stores the quotas. Other planners enforce them through `enforce.ts` and `feature-limits.ts`. */
 export const QUOTAS: EngineFeature = {
-  commands: { setQuota: planSetQuota, deleteTenant: planDeleteTenant },
-  effects: { quotaSet: { apply: applyQuota, livePayload: null } },
-  checkpoint: quotaEffects,
-  dump: (state) =>
-    quotaEffects(state).map(({ tenant, quota }) => `quota of ${tenant} ${quotaText(quota)}`),
-  digest: (state) => state.feature(Quotas).byTenant.size,
+  commands: {
+    setQuota: planSetQuota,
+    setFeatureQuota: planSetFeatureQuota,
+    deleteTenant: planDeleteTenant,
+  },
+  effects: {
+    quotaSet: { apply: applyQuota, livePayload: null },
+    featureQuotaSet: { apply: applyFeatureQuota, livePayload: null },
+  },
+  checkpoint: (state) => [...quotaEffects(state), ...featureQuotaEffects(state)],
+  *dump(state) {
+    for (const { tenant, quota } of quotaEffects(state))
+      yield `quota of ${tenant} ${quotaText(quota)}`;
+    for (const { tenant, feature, quota } of featureQuotaEffects(state)) {
+      yield `${feature} quota of ${tenant} ${featureQuotaText(quota)}`;
+    }
+  },
+  digest(state) {
+    const { byTenant, ofFeature } = state.feature(Quotas);
+    return byTenant.size + ofFeature.kv.size + ofFeature.streams.size;
+  },
 };
 
 function applyQuota(state: State, { tenant, quota }: EffectOf<'quotaSet'>): void {
@@ -27,4 +42,28 @@ function applyQuota(state: State, { tenant, quota }: EffectOf<'quotaSet'>): void
 function quotaEffects(state: State): EffectOf<'quotaSet'>[] {
   const { byTenant } = state.feature(Quotas);
   return Array.from(byTenant, ([tenant, quota]) => ({ kind: 'quotaSet', tenant, quota }));
+}
+
+function applyFeatureQuota(
+  state: State,
+  { tenant, feature, quota }: EffectOf<'featureQuotaSet'>,
+): void {
+  const { ofFeature, kvBuckets } = state.feature(Quotas);
+  if (quota === undefined) ofFeature[feature].delete(tenant);
+  else ofFeature[feature].set(tenant, quota);
+  if (feature !== 'kv') return;
+  kvBuckets.read.delete(tenant);
+  kvBuckets.write.delete(tenant);
+}
+
+function featureQuotaEffects(state: State): EffectOf<'featureQuotaSet'>[] {
+  const { ofFeature } = state.feature(Quotas);
+  return QUOTA_FEATURES.flatMap((feature) =>
+    Array.from(ofFeature[feature], ([tenant, quota]) => ({
+      kind: 'featureQuotaSet' as const,
+      tenant,
+      feature,
+      quota,
+    })),
+  );
 }

@@ -1,16 +1,17 @@
 // Reads of tenants with their quotas and usage. They ignore the view's scope: only cluster-wide routes call them.
 
 import { splitTenantKey } from '@queen-ts/protocol';
-import type { Quota } from '@queen-ts/protocol';
+import type { FeatureQuota, Quota } from '@queen-ts/protocol';
 import { EphemeralDeclarations } from '../ephemeral/state.ts';
 import { KvState } from '../kv/state.ts';
 import type { PageFilter } from '../queries/queue-view.ts';
 import { TopList } from '../queries/top-list.ts';
 import type { EngineView, Read } from '../queries/view.ts';
 import type { State } from '../state/state.ts';
+import { Streams } from '../streams/state.ts';
 import { Timers } from '../timers/state.ts';
 import { storedBytesOf } from './enforce.ts';
-import { Quotas } from './state.ts';
+import { QUOTA_FEATURES, Quotas } from './state.ts';
 import type { QuotaLimit } from './state.ts';
 
 /** What looking at one tenant's name costs, in units of work. */
@@ -21,6 +22,14 @@ export interface TenantView {
   readonly tenant: string;
   readonly quota: Quota | undefined;
   readonly usage: { readonly queues: number; readonly bytes: number };
+  /** The quotas of features, where the tenant has them. */
+  readonly kv: WithUsage<'rows' | 'bytes' | 'timers'> | undefined;
+  readonly streams: WithUsage<'queries'> | undefined;
+}
+
+interface WithUsage<Name extends string> {
+  readonly quota: FeatureQuota;
+  readonly usage: Readonly<Record<Name, number>>;
 }
 
 /** Reads one tenant. An unknown one has no quota and uses nothing. */
@@ -29,7 +38,8 @@ export function* readTenant(view: EngineView, tenant: string): Read<TenantView> 
   const { state } = view;
   const quota = state.feature(Quotas).byTenant.get(tenant);
   const queues = state.tenants.queuesOf(tenant).size;
-  return { tenant, quota, usage: { queues, bytes: storedBytesOf(state, tenant) } };
+  const usage = { queues, bytes: storedBytesOf(state, tenant) };
+  return { tenant, quota, usage, ...featureQuotasOf(state, tenant) };
 }
 
 /** Reads a page, by name, of the default tenant and those that have stored data or a quota. */
@@ -56,12 +66,31 @@ export function* readQuotaRefusals(view: EngineView): Read<Record<QuotaLimit, nu
   return { ...view.state.feature(Quotas).refusals };
 }
 
+function featureQuotasOf(state: State, tenant: string): Pick<TenantView, 'kv' | 'streams'> {
+  const { ofFeature } = state.feature(Quotas);
+  const [kv, streams] = [ofFeature.kv.get(tenant), ofFeature.streams.get(tenant)];
+  const { rowsByTenant, bytesByTenant } = state.feature(KvState);
+  const usage = {
+    rows: rowsByTenant.get(tenant) ?? 0,
+    bytes: bytesByTenant.get(tenant) ?? 0,
+    timers: state.feature(Timers).usage.get(tenant)?.count ?? 0,
+  };
+  return {
+    kv: kv && { quota: kv, usage },
+    streams: streams && {
+      quota: streams,
+      usage: { queries: state.feature(Streams).queryCountOf(tenant) },
+    },
+  };
+}
+
 /** May yield a name more than once. */
 function* tenantNames(state: State): Generator<string> {
   yield* state.tenants.names();
   yield* state.feature(Timers).usage.keys();
   yield* state.feature(KvState).bytesByTenant.keys();
   yield* state.feature(Quotas).byTenant.keys();
+  for (const feature of QUOTA_FEATURES) yield* state.feature(Quotas).ofFeature[feature].keys();
   for (const key of state.feature(EphemeralDeclarations).queues.keys()) {
     yield splitTenantKey(key).tenant;
   }

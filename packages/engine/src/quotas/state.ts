@@ -1,16 +1,38 @@
 // The quotas of tenants, and what the leader keeps to enforce them. Usage is in `tenancy/tenants.ts`.
 
-import type { Quota } from '@queen-ts/protocol';
+import type { FeatureQuota, Quota, QuotaFeature } from '@queen-ts/protocol';
 import type { TokenBucket } from './token-bucket.ts';
 
 /** The part of a quota that refused a request. */
-export type QuotaLimit = 'suspended' | 'queues' | 'bytes' | 'rate';
+export type QuotaLimit =
+  'suspended' | 'queues' | 'bytes' | 'rate' | 'rows' | 'timers' | 'horizon' | 'queries';
+
+/** The features that have a quota of their own. */
+export const QUOTA_FEATURES: readonly QuotaFeature[] = ['kv', 'streams'];
 
 /** Quotas by tenant. */
 export class Quotas {
   readonly byTenant: Map<string, Quota> = new Map();
+  readonly ofFeature: Record<QuotaFeature, Map<string, FeatureQuota>> = {
+    kv: new Map(),
+    streams: new Map(),
+  };
   /** Rate limiters by tenant. Not replicated: a new leader starts with full buckets. */
   readonly buckets = new Map<string, TokenBucket>();
+  /** The same for KV calls. */
+  readonly kvBuckets = {
+    read: new Map<string, TokenBucket>(),
+    write: new Map<string, TokenBucket>(),
+  };
   /** Commands that this engine refused while it led. Not replicated. */
-  readonly refusals: Record<QuotaLimit, number> = { suspended: 0, queues: 0, bytes: 0, rate: 0 };
+  readonly refusals: Record<QuotaLimit, number> = {
+    suspended: 0,
+    queues: 0,
+    bytes: 0,
+    rate: 0,
+    rows: 0,
+    timers: 0,
+    horizon: 0,
+    queries: 0,
+  };
 }

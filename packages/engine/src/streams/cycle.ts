@@ -8,7 +8,7 @@ import { refusePaused } from '../maintenance/plan.ts';
 import type { PlanContext } from '../plan/context.ts';
 import { checkPush, demandOf, planAdmittedPush } from '../plan/push.ts';
 import { refuseUnsealed } from '../plan/sealing.ts';
-import { refusePushOverQuota, refuseSuspended } from '../quotas/enforce.ts';
+import { refuseGrowthOverQuota, refusePushOverQuota, refuseSuspended } from '../quotas/enforce.ts';
 import { refuseOverBudget } from '../state-tables/budget.ts';
 import { prepareBatchAck } from './batch-ack.ts';
 import { queryIn } from './registry.ts';
@@ -80,7 +80,11 @@ function refuseGrowth(context: PlanContext, place: Place, { ops }: Cycle): Refus
   const growthBytes = streams.growthOf(place, sizes);
   if (growthBytes <= 0) return undefined;
   if (streams.summaryOf(place).bytes + growthBytes <= STREAM_LIMITS.partitionBytes) {
-    return refuseSuspended(context) ?? refuseOverBudget(context, growthBytes);
+    return (
+      refuseSuspended(context) ??
+      refuseGrowthOverQuota(context, growthBytes) ??
+      refuseOverBudget(context, growthBytes)
+    );
   }
   const message =
     `a query may keep ${STREAM_LIMITS.partitionBytes} bytes of state in one partition: ` +

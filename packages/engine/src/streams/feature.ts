@@ -27,13 +27,15 @@ export const STREAMS: EngineFeature = {
       livePayload: null,
     },
     streamRows: {
-      apply: (state, { rows }) => state.feature(Streams).table.load(rows),
+      apply: (state, { rows }) => state.feature(Streams).load(rows),
       livePayload: null,
     },
   },
   checkpoint: (state) =>
     frozenRows(state.feature(Streams).table, (rows) => ({ kind: 'streamRows', rows })),
   *dump(state) {
+    const { bytesByTenant } = state.feature(Streams).usage;
+    yield* Array.from(bytesByTenant, (sum) => `streaming bytes of ${sum.join(': ')}`).toSorted();
     for (const { key, value } of state.feature(Streams).table.rows()) {
       yield `stream ${key.join()} ${value.join()}`;
     }

@@ -5,6 +5,7 @@ import { isGranted, notGranted, STREAM_LIMITS } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
+import { refuseQueryOverQuota } from '../quotas/feature-limits.ts';
 import { refuseOverBudget } from '../state-tables/budget.ts';
 import { firstKeys } from '../state-tables/scans.ts';
 import type { Scope } from '../tenancy/scope.ts';
@@ -121,9 +122,13 @@ function placeOf(key: Uint8Array): Place {
 
 function refuseNewQuery(context: PlanContext, bytes: number): Refused | undefined {
   const { queriesPerTenant } = STREAM_LIMITS;
-  const { table } = context.state.feature(Streams);
-  if (table.countOf(queryKey(context.scope.tenant, '')) < queriesPerTenant) {
-    return refuseSuspended(context) ?? refuseOverBudget(context, bytes);
+  const count = context.state.feature(Streams).queryCountOf(context.scope.tenant);
+  if (count < queriesPerTenant) {
+    return (
+      refuseSuspended(context) ??
+      refuseQueryOverQuota(context, count) ??
+      refuseOverBudget(context, bytes)
+    );
   }
   const message = `a tenant may have ${queriesPerTenant} queries: delete those that no longer run`;
   return { kind: 'refused', code: 'quota_exceeded', message };

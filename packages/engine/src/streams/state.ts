@@ -9,13 +9,14 @@
 //
 // A partition is a big-endian u32. A generation is an id: a query gets a new one when it is reset.
 
-import { decodeUtf8, encodeUtf8, writeIdBytes } from '@queen-ts/base';
+import { decodeUtf8, encodeUtf8, readIdBytes, writeIdBytes } from '@queen-ts/base';
 import type { EffectOf, Id128, StreamStateOp } from '@queen-ts/protocol';
 import { StateBudget } from '../state-tables/budget.ts';
-import { tableKey } from '../state-tables/keys.ts';
+import { splitTableKey, tableKey } from '../state-tables/keys.ts';
 import { OrderedTable } from '../state-tables/ordered-table.ts';
 import { readU56, ROW_OVERHEAD_BYTES, writeU56 } from '../state-tables/page.ts';
 import type { State } from '../state/state.ts';
+import { StreamUsage } from './usage.ts';
 
 /** The first bytes of keys. */
 export const STREAM_ROW = { QUERY: 0x71, ID: 0x69, STATE: 0x73, PLACE: 0x70, SWEEP: 0x78 } as const;
@@ -58,6 +59,7 @@ export interface PlaceSummary {
 /** The replicated state of streams. */
 export class Streams {
   readonly table: OrderedTable;
+  readonly usage = new StreamUsage();
 
   constructor(state: State) {
     this.table = new OrderedTable(state.feature(StateBudget));
@@ -71,6 +73,10 @@ export class Streams {
   queryWithId(tenant: string, id: string): StreamQuery | undefined {
     const row = this.table.get(idKey(tenant, id));
     return row && this.queryNamed(tenant, textOf(row.value));
+  }
+
+  queryCountOf(tenant: string): number {
+    return this.table.countOf(queryKey(tenant, ''));
   }
 
   summaryOf(place: Place): PlaceSummary {
@@ -106,10 +112,12 @@ export class Streams {
     const query = text === undefined ? undefined : (JSON.parse(text) as StreamQuery);
     if (old !== undefined && old.generation.join() !== query?.generation.join()) {
       this.#sweepLater(generationPrefix(old.generation));
+      this.usage.assign(old.generation, undefined);
     }
     if (query !== undefined) {
       this.table.set(queryKey(tenant, name), encodeUtf8(text!));
       this.table.set(idKey(tenant, query.id), encodeUtf8(name));
+      this.usage.assign(query.generation, tenant);
     } else if (old !== undefined) {
       this.table.delete(queryKey(tenant, name));
       this.table.delete(idKey(tenant, old.id));
@@ -119,14 +127,25 @@ export class Streams {
   write(effect: EffectOf<'streamState'>): void {
     const { table } = this;
     const prefix = statePrefix(effect);
-    const before = table.usedBytes - this.summaryOf(effect).bytes;
+    const oldBytes = this.summaryOf(effect).bytes;
+    const before = table.usedBytes - oldBytes;
     for (const op of effect.ops) this.#writeRow(prefix, op, effect.version);
     const bytes = table.usedBytes - before;
+    this.usage.grow(effect.generation, bytes - oldBytes);
     const value = new Uint8Array(PLACE_VALUE_BYTES);
     writeU56(value, 0, effect.version);
     writeU56(value, STATE_HEADER_BYTES, bytes);
     if (bytes === 0) table.delete(placeKey(effect));
     else table.set(placeKey(effect), value);
+  }
+
+  /** Takes one page of a checkpoint. */
+  load(rows: Uint8Array): void {
+    this.table.load(rows, ({ key, value }) => {
+      if (key[0] === STREAM_ROW.PLACE) this.usage.grow(readIdBytes(key, 1), summaryIn(value).bytes);
+      if (key[0] !== STREAM_ROW.QUERY) return;
+      this.usage.assign(queryOf(value).generation, splitTableKey(key.subarray(1), 1)[0]);
+    });
   }
 
   /** Marks the state of a removed partition. The leader removes it later, in bounded steps. */

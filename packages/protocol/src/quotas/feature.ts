@@ -24,6 +24,35 @@ export interface SetQuotaCommand {
   readonly quota: Quota | undefined;
 }
 
+const FEATURE = field.oneOf('kv', 'streams');
+
+const FEATURE_QUOTA = field.struct({
+  /** False refuses what stores a KV row or a timer, or what registers a new query. */
+  enabled: field.boolean,
+  maxRows: field.optional(field.uint),
+  maxBytes: field.optional(field.uint),
+  maxTimers: field.optional(field.uint),
+  maxTimerHorizonSeconds: field.optional(field.uint),
+  /** Rates are at least 1. */
+  maxReadsPerSecond: field.optional(field.uint),
+  maxWritesPerSecond: field.optional(field.uint),
+  maxQueries: field.optional(field.uint),
+});
+
+/** What has a quota of its own. `kv` includes locks and timers. */
+export type QuotaFeature = ReturnType<typeof FEATURE.load>;
+
+/** A tenant's limits of one feature. `maxQueries` belongs to streams, the others to KV. */
+export type FeatureQuota = ReturnType<typeof FEATURE_QUOTA.load>;
+
+/** Replaces a tenant's quota of one feature, or removes it. */
+export interface SetFeatureQuotaCommand {
+  readonly kind: 'setFeatureQuota';
+  readonly tenant: string;
+  readonly feature: QuotaFeature;
+  readonly quota: FeatureQuota | undefined;
+}
+
 /** Deletes everything that a tenant has in the replicated state, in steps. */
 export interface DeleteTenantCommand {
   readonly kind: 'deleteTenant';
@@ -40,6 +69,25 @@ const SET_QUOTA: FeatureCommandTraits<SetQuotaCommand, RecordOf<typeof SET_QUOTA
   kind: 'setQuota',
   outcome: SET_QUOTA_OUTCOME,
   // An operator must be able to throttle a tenant whose pushes fill the `store` lane.
+  lane: 'settle',
+  growsDisk: false,
+  clusterVersion: 2,
+};
+
+const FEATURE_QUOTA_SET = storedRecord('featureQuotaSet', {
+  tenant: field.text,
+  feature: FEATURE,
+  quota: field.optional(FEATURE_QUOTA),
+});
+
+const SET_FEATURE_QUOTA_OUTCOME = storedRecord('setFeatureQuota', {});
+
+const SET_FEATURE_QUOTA: FeatureCommandTraits<
+  SetFeatureQuotaCommand,
+  RecordOf<typeof SET_FEATURE_QUOTA_OUTCOME>
+> = {
+  kind: 'setFeatureQuota',
+  outcome: SET_FEATURE_QUOTA_OUTCOME,
   lane: 'settle',
   growsDisk: false,
   clusterVersion: 2,
@@ -68,6 +116,6 @@ const DELETE_TENANT: FeatureCommandTraits<
 
 /** The commands and effects of quotas. */
 export const QUOTAS = {
-  commands: [SET_QUOTA, DELETE_TENANT],
-  effects: [QUOTA_SET],
+  commands: [SET_QUOTA, SET_FEATURE_QUOTA, DELETE_TENANT],
+  effects: [QUOTA_SET, FEATURE_QUOTA_SET],
 } as const satisfies ProtocolFeature;

@@ -26,7 +26,9 @@ export const KV_STORE_ERRORS: readonly ErrorCode[] = [
   'cluster_version',
   'kv_disabled',
   'feature_gated',
+  'quota_exceeded',
   'storage_quota_exceeded',
+  'rate_limited',
   'storage_full',
   'state_full',
 ];
@@ -37,6 +39,7 @@ const KV_READ_ERRORS: readonly ErrorCode[] = [
   ...INPUT_ERRORS,
   'cluster_version',
   'outcome_unknown',
+  'rate_limited',
 ];
 
 const KV = { scope: 'tenant', section: 'KV' } as const;
@@ -130,6 +133,7 @@ const ROUTES: readonly RouteRecord[] = [
       'outcome_unknown',
       'cluster_version',
       'kv_disabled',
+      'rate_limited',
     ],
     handler: (edge) => pathHandler(edge, 'get'),
   },

@@ -1,29 +1,42 @@
-// Reads the body that sets a quota: its aliases, and the kinds and limits that are not supported.
+// Reads the body that sets a quota: its aliases, its kind, and the limits of that kind.
 
 import { BrokerError, parseTenant, shown, TENANT_BYTES_MAX } from '@queen-ts/protocol';
-import type { Quota } from '@queen-ts/protocol';
+import type { CommandOf } from '@queen-ts/protocol';
 import { readJsonBody } from '../../http/json-body.ts';
-import { DURABLE, QuotaBody, UNSUPPORTED_FIELDS } from './schemas.ts';
+import { DURABLE, LIMITS_OF, QuotaBody } from './schemas.ts';
+import type { QuotaKind } from './schemas.ts';
 
-/** Queen MQ's kinds of quota. */
-const UNSUPPORTED_KINDS = new Set(['kv', 'ephemeral', 'streams']);
-
-/** The tenant and its quota, which is undefined when it limits nothing. Throws BrokerError. */
-export function readQuotaBody(bytes: Uint8Array): {
-  readonly tenant: string;
-  readonly quota: Quota | undefined;
-} {
+/** The command; its quota is undefined when it limits nothing. Throws BrokerError. */
+export function readQuotaBody(bytes: Uint8Array): CommandOf<'setQuota' | 'setFeatureQuota'> {
   const body = readJsonBody(QuotaBody, bytes);
-  refuseUnsupported(body.kind ?? DURABLE, body);
+  const kind = kindNamed(body.kind ?? DURABLE);
   const tenant = tenantNamed(oneOf(body, 'tenant', 'tenantId', 'tenant_id'));
   const enabled = body.enabled ?? true;
-  const limits = {
+  const maxBytes = oneOf(body, 'maxBytes', 'max_bytes');
+  const ofQueues = {
     maxQueues: oneOf(body, 'maxQueues', 'max_queues'),
-    maxBytes: oneOf(body, 'maxBytes', 'max_bytes'),
+    maxBytes,
     maxMessagesPerSecond: oneOf(body, 'maxMessagesPerSecond', 'max_messages_per_second'),
   };
-  const isUnlimited = enabled && Object.values(limits).every((limit) => limit === undefined);
-  return { tenant, quota: isUnlimited ? undefined : { enabled, ...limits } };
+  const ofFeatures = {
+    maxRows: oneOf(body, 'maxRows', 'max_rows'),
+    maxBytes,
+    maxTimers: oneOf(body, 'maxTimers', 'max_timers'),
+    maxTimerHorizonSeconds: oneOf(body, 'maxTimerHorizonSeconds', 'max_timer_horizon_seconds'),
+    maxReadsPerSecond: oneOf(body, 'maxReadsPerSecond', 'max_reads_per_second'),
+    maxWritesPerSecond: oneOf(body, 'maxWritesPerSecond', 'max_writes_per_second'),
+    maxQueries: oneOf(body, 'maxQueries', 'max_queries'),
+  };
+  const given = Object.entries({ ...ofQueues, ...ofFeatures }).filter(
+    ([, limit]) => limit !== undefined,
+  );
+  for (const [name] of given) refuseForeignLimit(kind, name);
+  const isUnlimited = enabled && given.length === 0;
+  if (kind === DURABLE) {
+    return { kind: 'setQuota', tenant, quota: isUnlimited ? undefined : { enabled, ...ofQueues } };
+  }
+  const quota = isUnlimited ? undefined : { enabled, ...ofFeatures };
+  return { kind: 'setFeatureQuota', tenant, feature: kind, quota };
 }
 
 /** The tenant that a request names. Throws `bad_request` when it names none. */
@@ -34,16 +47,23 @@ export function tenantNamed(text: string | undefined): string {
   throw new BrokerError('bad_request', message);
 }
 
-function refuseUnsupported(kind: string, body: Readonly<Record<string, unknown>>): void {
-  if (kind !== DURABLE) {
-    const code = UNSUPPORTED_KINDS.has(kind) ? 'not_supported' : 'bad_request';
-    const message = `there are no quotas of kind ${shown(kind)}: send "${DURABLE}", or omit kind`;
-    throw new BrokerError(code, message);
-  }
-  const name = UNSUPPORTED_FIELDS.find((field) => (body[field] ?? null) !== null);
-  if (name === undefined) return;
-  const message = `${name} is not supported: the limits are maxQueues, maxBytes and maxMessagesPerSecond`;
-  throw new BrokerError('not_supported', message);
+function kindNamed(text: string): QuotaKind {
+  if (Object.hasOwn(LIMITS_OF, text)) return text as QuotaKind;
+  // Queen MQ has that kind.
+  const code = text === 'ephemeral' ? 'not_supported' : 'bad_request';
+  throw new BrokerError(
+    code,
+    `there are no quotas of kind ${shown(text)}: send "${DURABLE}", "kv" or "streams"`,
+  );
+}
+
+function refuseForeignLimit(kind: QuotaKind, name: string): void {
+  const kinds = Object.entries<readonly string[]>(LIMITS_OF)
+    .filter(([, names]) => names.includes(name))
+    .map(([it]) => it);
+  if (kinds.includes(kind)) return;
+  const message = `a quota of kind "${kind}" has no ${name}: set it in a request with "kind":"${kinds[0]}"`;
+  throw new BrokerError('bad_request', message);
 }
 
 /** The value of a field that has several names; undefined for null. Throws when they disagree. */

@@ -68,11 +68,11 @@ describe('setting a quota', () => {
   test('refuses what it cannot honour, and keeps the quota', async () => {
     const { operator } = await withQuota({ maxQueues: 7 });
     for (const [fields, code, named] of [
-      [{ kind: 'kv' }, 'not_supported', 'kv'],
-      [{ kind: 'streams' }, 'not_supported', 'streams'],
+      [{ kind: 'kv', maxQueues: 1 }, 'bad_request', '"kind":"durable"'],
+      [{ kind: 'streams', maxBytes: 1 }, 'bad_request', 'maxBytes'],
       [{ kind: 'ephemeral' }, 'not_supported', 'ephemeral'],
-      [{ maxRows: 1 }, 'not_supported', 'maxRows'],
-      [{ max_timer_horizon_seconds: 0 }, 'not_supported', 'max_timer_horizon_seconds'],
+      [{ maxRows: 1 }, 'bad_request', '"kind":"kv"'],
+      [{ max_timer_horizon_seconds: 0 }, 'bad_request', 'maxTimerHorizonSeconds'],
       [{ kind: 'durabel' }, 'bad_request', 'durabel'],
       [{ maxQueus: 1 }, 'bad_request', 'maxQueus'],
       [{ maxQueues: -1 }, 'bad_request', 'maxQueues'],

@@ -2,7 +2,7 @@
 
 import { readTenant, readTenants } from '@queen-ts/engine';
 import type { TenantView } from '@queen-ts/engine';
-import type { Quota } from '@queen-ts/protocol';
+import type { FeatureQuota, Quota } from '@queen-ts/protocol';
 import { auditChange } from '../../auth/audit.ts';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
@@ -12,7 +12,8 @@ import { queryPage } from '../../http/query-parameters.ts';
 import { requestIds } from '../../http/request-options.ts';
 import type { Handler } from '../route.ts';
 import { readQuotaBody, tenantNamed } from './quota-body.ts';
-import { DURABLE } from './schemas.ts';
+import { DURABLE, LIMITS_OF } from './schemas.ts';
+import type { QuotaKind } from './schemas.ts';
 
 /** Tenants on a page. */
 export const TENANT_PAGE = { limitDefault: 100, limitMax: 1000 };
@@ -20,10 +21,11 @@ export const TENANT_PAGE = { limitDefault: 100, limitMax: 1000 };
 /** Creates the handler that replaces a tenant's quota. */
 export function setQuotaHandler(edge: Edge): Handler {
   return bodyHandler(edge, async (exchange, body) => {
-    const { tenant, quota } = readQuotaBody(body);
-    const rendered = renderQuota(tenant, quota);
+    const command = readQuotaBody(body);
+    const kind = command.kind === 'setQuota' ? DURABLE : command.feature;
+    const rendered = { tenant: command.tenant, ...renderQuota(kind, command.quota) };
     auditChange(exchange, rendered);
-    await submitCommand(edge, { exchange, body }, { kind: 'setQuota', tenant, quota });
+    await submitCommand(edge, { exchange, body }, command);
     return json({ success: true, ...rendered });
   });
 }
@@ -50,17 +52,17 @@ export async function deleteTenant(edge: Edge, exchange: Exchange): Promise<Resp
   return json({ success: true, tenant, queuesDeleted, partitionsDeleted, done: true });
 }
 
-function renderTenant({ tenant, quota, usage }: TenantView): object {
-  return { ...renderQuota(tenant, quota), usage };
-}
-
-function renderQuota(tenant: string, quota: Quota | undefined): object {
+function renderTenant({ tenant, quota, usage, kv, streams }: TenantView): object {
   return {
     tenant,
-    kind: DURABLE,
-    enabled: quota?.enabled ?? true,
-    maxQueues: quota?.maxQueues ?? null,
-    maxBytes: quota?.maxBytes ?? null,
-    maxMessagesPerSecond: quota?.maxMessagesPerSecond ?? null,
+    ...renderQuota(DURABLE, quota),
+    usage,
+    kv: kv && { ...renderQuota('kv', kv.quota), usage: kv.usage },
+    streams: streams && { ...renderQuota('streams', streams.quota), usage: streams.usage },
   };
+}
+
+function renderQuota(kind: QuotaKind, quota: Partial<Quota & FeatureQuota> | undefined): object {
+  const limits = Object.fromEntries(LIMITS_OF[kind].map((name) => [name, quota?.[name] ?? null]));
+  return { kind, enabled: quota?.enabled ?? true, ...limits };
 }

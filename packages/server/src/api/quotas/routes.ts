@@ -34,7 +34,7 @@ const SET_QUOTA: RouteRecord = {
   method: 'POST',
   path: QUOTA_PATH,
   id: 'setQuota',
-  summary: 'Replaces the quota of a tenant.',
+  summary: 'Replaces one kind of quota of a tenant.',
   description: 'A limit that is absent or null is removed. Nothing that is stored is deleted.',
   takesIdempotencyKey: true,
   body: {
@@ -42,6 +42,7 @@ const SET_QUOTA: RouteRecord = {
     isRequired: true,
     examples: {
       limit: LIMITS,
+      kv: { tenant: 'acme', kind: 'kv', maxRows: 100_000, maxTimers: 10_000 },
       suspend: { tenant: 'acme', enabled: false },
       remove: { tenant: 'acme' },
     },
@@ -104,7 +105,7 @@ const ROUTES: readonly RouteRecord[] = [
     method: 'DELETE',
     path: '/api/v1/resources/tenant',
     id: 'deleteTenant',
-    summary: 'Deletes the queues, groups, dead letters, ephemeral queues and quota of a tenant.',
+    summary: 'Deletes all data and the quotas of a tenant.',
     description: 'Repeat it after a 503. The default tenant cannot be deleted.',
     takesIdempotencyKey: true,
     query: [TENANT],

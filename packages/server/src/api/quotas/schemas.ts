@@ -4,56 +4,82 @@ import { z } from 'zod';
 import { Count } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
 
-/** The kind of quota that limits durable queues: the default, and the only one that is served. */
+/** The kind of quota that limits durable queues, and the default. */
 export const DURABLE = 'durable';
 
-/** Queen MQ's limits of features that this broker does not serve, in both spellings. */
-export const UNSUPPORTED_FIELDS = [
-  'maxRows',
-  'maxTimers',
-  'maxTimerHorizonSeconds',
-  'maxReadsPerSecond',
-  'maxWritesPerSecond',
-  'maxQueries',
-].flatMap((name) => [name, name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)]);
+/** The limits of each kind of quota. */
+export const LIMITS_OF = {
+  durable: ['maxQueues', 'maxBytes', 'maxMessagesPerSecond'],
+  kv: [
+    'maxRows',
+    'maxBytes',
+    'maxTimers',
+    'maxTimerHorizonSeconds',
+    'maxReadsPerSecond',
+    'maxWritesPerSecond',
+  ],
+  streams: ['maxQueries'],
+} as const;
+
+/** A kind of quota that is served. */
+export type QuotaKind = keyof typeof LIMITS_OF;
 
 const Tenant = z.string().min(1);
 const Limit = Count.nullish();
 const Rate = z.int().min(1).max(1_000_000_000).nullish();
-const Unsupported = z.unknown().optional().describe('Refused with `not_supported` unless null.');
 
 /** `POST /resources/quota`. Strict, because a misspelled limit would otherwise remove that limit. */
 export const QuotaBody = z.strictObject({
   tenant: Tenant.optional().describe('Required, under this name or as `tenantId`.'),
   tenantId: Tenant.optional(),
   tenant_id: Tenant.optional(),
-  kind: z.string().nullish().describe('`durable`, the default. Other kinds are not supported.'),
-  enabled: z.boolean().nullish().describe('False suspends the tenant. Default true.'),
+  kind: z.string().nullish().describe('`durable`, the default, `kv` or `streams`.'),
+  enabled: z
+    .boolean()
+    .nullish()
+    .describe('False suspends the tenant, or its use of the kind. Default true.'),
   maxQueues: Limit.describe('Durable queues. Absent or null means unlimited.'),
   max_queues: Limit,
-  maxBytes: Limit.describe('Stored size of retained messages and dead letters.'),
+  maxBytes: Limit.describe('Stored size of everything but traces; with `kv`, of KV rows alone.'),
   max_bytes: Limit,
   maxMessagesPerSecond: Rate.describe('Messages stored per second in the whole cluster.'),
   max_messages_per_second: Rate,
-  ...Object.fromEntries(UNSUPPORTED_FIELDS.map((name) => [name, Unsupported])),
+  maxRows: Limit.describe('`kv`: KV rows and permits of locks.'),
+  max_rows: Limit,
+  maxTimers: Limit.describe('`kv`: pending timers.'),
+  max_timers: Limit,
+  maxTimerHorizonSeconds: Limit.describe('`kv`: the longest delay of a timer.'),
+  max_timer_horizon_seconds: Limit,
+  maxReadsPerSecond: Rate.describe('`kv`: requests that read rows or locks.'),
+  max_reads_per_second: Rate,
+  maxWritesPerSecond: Rate.describe('`kv`: requests that store a row, a permit or a timer.'),
+  max_writes_per_second: Rate,
+  maxQueries: Limit.describe('`streams`: registered queries.'),
+  max_queries: Limit,
 });
 
-const QUOTA_FIELDS = {
-  tenant: Tenant,
-  kind: z.literal(DURABLE),
-  enabled: z.boolean(),
-  maxQueues: Count.nullable(),
-  maxBytes: Count.nullable(),
-  maxMessagesPerSecond: Count.nullable(),
-};
+function quotaOf(kind: QuotaKind): z.ZodObject {
+  const limits = Object.fromEntries(LIMITS_OF[kind].map((name) => [name, Count.nullable()]));
+  return z.object({ kind: z.literal(kind), enabled: z.boolean(), ...limits });
+}
 
 /** The quota as it was set. */
-export const QuotaAnswer = z.object({ success: z.literal(true), ...QUOTA_FIELDS });
+export const QuotaAnswer = z.union(
+  ([DURABLE, 'kv', 'streams'] as const).map((kind) =>
+    quotaOf(kind).extend({ success: z.literal(true), tenant: Tenant }),
+  ),
+);
 
-/** A tenant's quota and usage. */
-export const TenantAnswer = z.object({
-  ...QUOTA_FIELDS,
+/** A tenant's quotas and usage. */
+export const TenantAnswer = quotaOf(DURABLE).extend({
+  tenant: Tenant,
   usage: z.object({ queues: Count, bytes: Count }),
+  kv: quotaOf('kv')
+    .extend({ usage: z.object({ rows: Count, bytes: Count, timers: Count }) })
+    .optional(),
+  streams: quotaOf('streams')
+    .extend({ usage: z.object({ queries: Count }) })
+    .optional(),
 });
 
 /** A page of tenants. */

@@ -72,7 +72,7 @@ const ROUTES: readonly RouteRecord[] = [
         },
       },
       403: {
-        description: 'A new name, of a tenant that is suspended or has 10,000 queries.',
+        description: 'A new name, of a tenant that is suspended or may have no more queries.',
         schema: StreamDenied,
         example: {
           success: false,

@@ -87,6 +87,7 @@ const ROUTES: readonly HotRouteRecord[] = [
       'cluster_version',
       'kv_disabled',
       'timers_disabled',
+      'timer_horizon_exceeded',
       'encryption_key_missing',
       'state_full',
     ],
