@@ -6,7 +6,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
 import { dump, MemoryPayloads } from '@queen-ts/engine/testing';
-import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
+import { EFFECT, EntryHeadReader, FEATURE_KINDS } from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
 import { parseHistory } from './history-file.ts';
 import type { History } from './history-file.ts';
@@ -58,7 +58,7 @@ it('a state that uses no newer feature has the checkpoint of version 0.1, byte f
 });
 
 it('every kind of effect is in some history: record one before a new kind is released', () => {
-  const found = new Set<number>();
+  const found = new Set<number | string>();
   for (const { head } of NAMES.flatMap((name) => readHistory(name).entries)) {
     const reader = new EntryHeadReader(head);
     for (let effect = reader.next(); effect !== undefined; effect = reader.next()) {
@@ -67,4 +67,9 @@ it('every kind of effect is in some history: record one before a new kind is rel
   }
   const missing = Object.entries(EFFECT).filter(([, kind]) => !found.has(kind));
   expect(missing).toEqual([]);
+  // A feature's record begins with its kind as text. Some occur only in checkpoints.
+  const checkpoints = Buffer.concat(NAMES.flatMap((name) => readHistory(name).pieces));
+  expect(
+    FEATURE_KINDS.effects.filter((kind) => !found.has(kind) && !checkpoints.includes(kind)),
+  ).toEqual([]);
 });
