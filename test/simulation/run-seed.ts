@@ -1,6 +1,7 @@
 // One run: found the cluster, let clients work under faults, heal, and demand that everything comes to
 // a good end. Equal seeds give equal runs.
 
+import { StreamRunners } from './clients/stream-runners.ts';
 import { TimerClient } from './clients/timer-client.ts';
 import type { CheckCounts } from './invariants/suite.ts';
 import { Client } from './clients/client.ts';
@@ -105,6 +106,11 @@ function hasKv(seed: number): boolean {
   return seed >= 1_000_000 && seed % 4 === 3;
 }
 
+/** Half of the seeds with timers also have the runners of a stream. */
+function hasStream(seed: number): boolean {
+  return hasTimers(seed) && seed % 8 === 5;
+}
+
 class Run {
   readonly #world: World;
   readonly #cluster: Cluster;
@@ -112,6 +118,7 @@ class Run {
   readonly #sharers: readonly Sharer[];
   readonly #timers: TimerClient | undefined;
   readonly #kv: KvClients | undefined;
+  readonly #stream: StreamRunners | undefined;
   #value = 0;
 
   constructor(world: World, cluster: Cluster) {
@@ -127,6 +134,7 @@ class Run {
     });
     this.#timers = hasTimers(world.seed) ? new TimerClient(cluster, this) : undefined;
     this.#kv = hasKv(world.seed) ? new KvClients(cluster) : undefined;
+    this.#stream = hasStream(world.seed) ? new StreamRunners(cluster, this) : undefined;
   }
 
   nextValue(): number {
@@ -146,10 +154,12 @@ class Run {
     for (const sharer of this.#sharers) sharer.start();
     this.#timers?.start();
     this.#kv?.start();
+    this.#stream?.start();
     await cluster.run(world.time.nowUs + safetyUs);
     if (world.violation !== undefined) return;
     this.#timers?.stop();
     this.#kv?.stop();
+    this.#stream?.stop();
     nemesis.heal();
     await this.#recover();
     for (const sharer of this.#sharers) sharer.stop();
@@ -161,6 +171,10 @@ class Run {
     if (this.#kv !== undefined) {
       await this.#until('every KV request ends', DRAIN_US, () => this.#kv!.isDone);
       this.#kv.judge();
+    }
+    if (this.#stream !== undefined) {
+      await this.#until('every stream request ends', DRAIN_US, () => this.#stream!.isDone);
+      this.#stream.judge();
     }
     await this.#agree();
     if (world.violation === undefined) cluster.observer.suite.tell('finished');
