@@ -7,6 +7,8 @@ import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import { eventually } from '../support/eventually.ts';
+import { storeSample, untilStateIsServed } from '../support/state-sample.ts';
+import type { SampleCheck } from '../support/state-sample.ts';
 import { logStatus, untilPurged } from './harness/log-start.ts';
 import { MemberCluster } from './harness/member-cluster.ts';
 
@@ -22,6 +24,7 @@ const dataOf = (number: number): string =>
 const CATCH_UP_MS = 60_000;
 
 let cluster: MemberCluster;
+let expectSample: SampleCheck;
 
 afterEach(() => cluster.dispose());
 
@@ -32,6 +35,7 @@ async function push(id: number, from: number, toExclusive: number): Promise<void
       queue: 'kept',
       partition: `p-${(number + i) % 7}`,
       transactionId: `m-${number + i}`,
+      headers: { number: String(number + i) },
       payload: { number: number + i, data: dataOf(number + i) },
     }));
     const body = JSON.stringify({ items });
@@ -57,9 +61,10 @@ async function popAll(id: number, group: string): Promise<number[]> {
     if (code === 204) return numbers.toSorted((a, b) => a - b);
     expect(code).toBe(200);
     const { messages } = JSON.parse(text) as {
-      messages: { data: { number: number; data: string } }[];
+      messages: { data: { number: number; data: string }; headers: unknown }[];
     };
-    for (const { data } of messages) {
+    for (const { data, headers } of messages) {
+      expect(headers).toEqual({ number: String(data.number) });
       expect(data.data).toBe(dataOf(data.number));
       numbers.push(data.number);
     }
@@ -70,10 +75,13 @@ async function popAll(id: number, group: string): Promise<number[]> {
 async function leaveBehind(): Promise<{ leader: number; away: number; count: number }> {
   cluster = await MemberCluster.found({ size: 3, environment: ENVIRONMENT });
   const leader = await cluster.electedLeader();
+  await untilStateIsServed(cluster.member(leader).client);
   await push(leader, 0, 20);
   const away = cluster.members.find((id) => id !== leader) ?? 0;
-  const { lastLogIndex } = await logStatus(cluster.member(away));
   await cluster.kill(away);
+  expectSample = await storeSample(cluster.member(leader).client);
+  // The sample too must be gone from the log, so that only the snapshot can bring it.
+  const { lastLogIndex } = await logStatus(cluster.member(leader));
   let count = 20;
   await untilPurged(cluster.member(leader), lastLogIndex, async () => {
     await push(leader, count, count + 100);
@@ -99,6 +107,7 @@ async function expectEverything(away: number, count: number): Promise<void> {
   await cluster.lead(away);
   const expected = Array.from({ length: count }, (_, number) => number);
   expect(await popAll(away, 'after')).toEqual(expected);
+  await expectSample(cluster.member(away).client);
 }
 
 describe('a member that was away for too long', () => {

@@ -64,6 +64,16 @@ describe.skipIf(obstacle !== undefined)(nameOrSkip('a disk that is nearly full',
     await client.post('/api/v1/ack', { ...first, status: 'dlq' });
     const { text } = await client.request('GET', '/api/v1/dlq');
     const [letter] = (JSON.parse(text) as { messages: { id: string }[] }).messages;
+    const query = { name: 'n', source_queue: 'q', config_hash: 'a' };
+    const { query_id } = JSON.parse((await client.post('/streams/v1/queries', query)).text);
+    const cycle = (op: object) =>
+      client.post('/streams/v1/cycle', {
+        query_id,
+        partition_id: first?.partitionId,
+        state_ops: [op],
+      });
+    const row = { ns: 'n', key: 'k' };
+    const timer = { queue: 'q', timerKey: 'k' };
 
     await fillFile(filler, DISK_BYTES * 0.6);
     await untilPushIs(process, 507);
@@ -72,12 +82,31 @@ describe.skipIf(obstacle !== undefined)(nameOrSkip('a disk that is nearly full',
       await client.post('/api/v1/push', { items: [item] }),
       await client.post('/api/v1/transaction', { operations: [{ type: 'push', items: [item] }] }),
       await client.post(`/api/v1/dlq/${letter?.id}/replay`, {}),
+      await client.post('/api/v1/kv', [{ op: 'put', ...row, value: 1, forever: true }]),
+      await client.post('/api/v1/transaction', {
+        operations: [],
+        kv: [{ op: 'incr', ...row, delta: 1, forever: true }],
+      }),
+      await client.post('/api/v1/locks', [{ op: 'acquire', name: 'l', ttlSeconds: 9 }]),
+      await client.post('/api/v1/timers', [
+        { op: 'schedule', ...timer, delayMs: 1, txn: 't', payload: 'MQ==' },
+      ]),
+      await client.post('/api/v1/traces', { transactionId: 't' }),
+      await cycle({ type: 'upsert', key: 'k', value: 1 }),
     ];
     for (const { status, headers, text: body } of refused) {
       expect(status).toBe(507);
       expect(headers['retry-after']).toBe('5');
       expect(JSON.parse(body)).toMatchObject({ code: 'storage_full' });
     }
+    const served = [
+      await client.request('GET', '/api/v1/kv/n/k'),
+      await client.post('/api/v1/kv', [{ op: 'delete', ...row }]),
+      await client.post('/api/v1/locks', [{ op: 'release', name: 'l', token: 1 }]),
+      await client.post('/api/v1/timers', [{ op: 'cancel', ...timer }]),
+      await cycle({ type: 'delete', key: 'k' }),
+    ];
+    expect(served.map(({ status }) => status)).toEqual([200, 200, 200, 200, 200]);
     expect(await client.push([])).toEqual([]);
     const second = (await client.pop('q', { batch: 1 }))?.messages[0];
     const acked = await client.post('/api/v1/ack', { ...second, status: 'completed' });

@@ -7,6 +7,8 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { makeDataDir } from '../../support/broker-process.ts';
 import { eventually } from '../../support/eventually.ts';
+import { storeSample, untilStateIsServed } from '../../support/state-sample.ts';
+import type { SampleCheck } from '../../support/state-sample.ts';
 import { MemberCluster } from '../harness/member-cluster.ts';
 import type { MemberProcess } from '../harness/member-process.ts';
 import { JOIN, MembershipRoutes } from '../harness/membership.ts';
@@ -24,6 +26,7 @@ let folder: string;
 let file: string;
 let orders: string[];
 let acknowledged: string[];
+let expectSample: SampleCheck;
 
 beforeAll(async () => {
   folder = await makeDataDir();
@@ -32,6 +35,8 @@ beforeAll(async () => {
   cluster = await MemberCluster.found({ size: 3, environment });
   follower = cluster.member(((await cluster.electedLeader()) % 3) + 1);
   orders = await pushSome(follower.client, { name: 'order', count: 40, sizeBytes: 100_000 });
+  await untilStateIsServed(follower.client);
+  expectSample = await storeSample(follower.client);
 }, TEST_MS);
 
 afterAll(async () => {
@@ -149,6 +154,7 @@ it(
     expect(JSON.parse(status.text)).toMatchObject({ clusterId: newClusterId });
     expect(await stored(second.client)).toEqual(orders);
     expect((await storedAt(second, 'steady')).slice(0, acknowledged.length)).toEqual(acknowledged);
+    await expectSample(second.client);
     const [repeated] = await second.client.push([
       { queue: 'orders', transactionId: 'order-0', payload: 1 },
     ]);
