@@ -2,7 +2,7 @@
 
 import { identifier, knownKeys, nonEmpty } from '../arguments.ts';
 import type { Message } from '../consume/message.ts';
-import { invalidArgument } from '../errors.ts';
+import { invalidArgument, QueenError } from '../errors.ts';
 import { internalsOf } from '../queue-builder.ts';
 import type { QueueBuilder } from '../queue-builder.ts';
 import { callback, withStep } from './pipeline.ts';
@@ -58,6 +58,14 @@ export class Stream<T = unknown, Value = T, IsReduced extends boolean = false> {
     }
     const source = { ...internals, settings: { ...internals.settings, queue: name } };
     return new Stream(source, { before: [], after: [] });
+  }
+
+  /** Always throws: the broker has no feed. */
+  static fromFeed(_queen?: unknown, _options?: unknown): never {
+    throw new QueenError(
+      'not_supported',
+      'the broker has no feed: read one queue with Stream.from(queen.queue(name))',
+    );
   }
 
   /** Replaces the value. */

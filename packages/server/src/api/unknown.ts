@@ -9,6 +9,14 @@ import type { Route } from './route.ts';
 const NO_SUCH_ROUTE =
   'no route matches this path: see GET /docs or GET /api/v1/openapi.json for all routes';
 
+/** Routes of Queen MQ that stay a 404: its clients do without them on a broker that lacks them. */
+const NOT_SERVED = new Map([
+  [
+    '/streams/v1/claim',
+    'this broker has no empty leases: flush with a cycle that has "ack":null and the state_version that was read',
+  ],
+]);
+
 /** The pattern under which the router knows `route`. */
 export function mountPathOf({ path, record }: Route): string {
   return record?.hasRestParameter === true ? `${path}{.+}` : (record?.mountPath ?? path);
@@ -38,7 +46,10 @@ export function createUnknownHandler(routes: readonly Route[]): (exchange: Excha
 /** Answers 404. */
 export function noSuchRoute(exchange: Exchange): Response {
   const path = rawPath(exchange.req.raw, { env: exchange.env });
-  return json({ code: 'no_such_route', error: NO_SUCH_ROUTE, path }, 404);
+  return json(
+    { code: 'no_such_route', error: NOT_SERVED.get(exchange.req.path) ?? NO_SUCH_ROUTE, path },
+    404,
+  );
 }
 
 /** Answers 405. `allow` lists the methods that the path has. */

@@ -185,6 +185,7 @@ test('changed steps need a reset, and impossible ones are refused at once', asyn
   const changed = count(source.windowTumbling({ seconds: 1 }));
   await expect(run(changed)).rejects.toMatchObject({ code: 'STREAMS_CONFIG_HASH_MISMATCH' });
   await run(changed, { reset: true });
+  expect(() => Stream.fromFeed()).toThrow('with Stream.from(');
   expect(() => count(source)).toThrow('need a window');
   expect(() => changed.gate(() => true)).toThrow('a gate or a window');
   expect(() => source.to('out').map(() => 1)).toThrow('last step');

@@ -164,3 +164,9 @@ test('a cycle that cannot store everything changes nothing', async () => {
   expect(await state()).toEqual([]);
   expect((await cycle({ ack })).body.ack_result.count).toBe(4);
 });
+
+test('/claim is a 404 that says what to send instead', async () => {
+  const { acme } = await tenantBroker();
+  const { status, body } = await acme('POST', '/streams/v1/claim', {});
+  expect([status, body.error]).toEqual([404, expect.stringContaining('state_version')]);
+});
