@@ -28,6 +28,7 @@ type Drive = (load: LoadOptions, onSecond: (second: Second) => void) => Promise<
 const LOADS: Readonly<Record<string, Drive>> = {
   push: (load, onSecond) => runLoad({ ...load, consumers: 0 }, onSecond),
   pop: (load, onSecond) => drainBacklog(load, load.seconds * BACKLOG_PER_SECOND, onSecond),
+  all: runLoad,
 };
 
 const { file, loads, rows, seconds, workers, batch } = readToolOptions(
