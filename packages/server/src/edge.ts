@@ -15,11 +15,11 @@ import type { Logger } from 'pino';
 import { AccessControl } from './auth/access-control.ts';
 import type { AccessSettings } from './auth/access-control.ts';
 import type { Config } from './config/config.ts';
+import type { SharedLimits } from './edge-threads/shared-limits.ts';
 import { Encryption } from './encryption/encryption.ts';
 import type { EncryptionSettings } from './encryption/encryption.ts';
 import { ByteBudget } from './http/byte-budget.ts';
 import { LongAnswers } from './http/long-answers.ts';
-import type { SharedUsage } from './http/shared-usage.ts';
 import { EdgeCounters } from './metrics/edge-counters.ts';
 import { Monitor } from './metrics/monitor.ts';
 import type { MonitoredNode } from './metrics/monitor.ts';
@@ -31,7 +31,7 @@ import type { KeyReader } from './receipts/receipts.ts';
 const CONTROL_BYTES_MAX = 64 * 1024 * 1024;
 
 /** Pops in hand at once, parked ones included; more are refused. */
-export const POPS_MAX = 50_000;
+const POPS_MAX = 50_000;
 
 /** The settings that the routes look at. */
 export type EdgeConfig = Pick<
@@ -55,9 +55,6 @@ export type EdgeConfig = Pick<
   AccessSettings &
   EncryptionSettings;
 
-/** One thread's views of the memory budgets that all threads of a node share. */
-export type SharedBudgets = Readonly<Record<'push' | 'control', SharedUsage>>;
-
 /** The part of the broker that every thread has: commands, but no reads of the state. */
 export type HotBroker = Pick<
   Broker,
@@ -78,7 +75,7 @@ export interface HotEdgeParts {
   /** Default: {@link POPS_MAX}. */
   readonly popsMax?: number;
   /** Undefined for a node without worker threads. */
-  readonly sharedBudgets?: SharedBudgets | undefined;
+  readonly sharedLimits?: SharedLimits | undefined;
 }
 
 /** What the edge of the core thread is built from. */
@@ -148,7 +145,7 @@ export function createEdge(parts: EdgeParts): Edge {
 
 /** Builds the edge of a worker thread. */
 export function createHotEdge(parts: HotEdgeParts, { admin, newestKeys }: ClusterSources): HotEdge {
-  const { broker, clock, config, sharedBudgets: shared } = parts;
+  const { broker, clock, config, sharedLimits: shared } = parts;
   const { admitBytesMax, admitHoldMs: holdMs } = config;
   return {
     ...parts,
@@ -158,9 +155,13 @@ export function createHotEdge(parts: HotEdgeParts, { admin, newestKeys }: Cluste
     counters: new EdgeCounters(),
     encryption: new Encryption({ broker, admin, clock }, config),
     receipts: new Receipts({ broker, clock, newestKeys }),
-    pushBudget: new ByteBudget({ bytesMax: admitBytesMax, holdMs, shared: shared?.push }),
-    controlBudget: new ByteBudget({ bytesMax: CONTROL_BYTES_MAX, holdMs, shared: shared?.control }),
-    pops: new LongAnswers(parts.popsMax ?? POPS_MAX),
+    pushBudget: new ByteBudget({ bytesMax: admitBytesMax, holdMs, shared: shared?.pushBytes }),
+    controlBudget: new ByteBudget({
+      bytesMax: CONTROL_BYTES_MAX,
+      holdMs,
+      shared: shared?.controlBytes,
+    }),
+    pops: new LongAnswers(parts.popsMax ?? POPS_MAX, shared?.pops),
     scratch: { push: new PushItems(), ack: new AckItems() },
   };
 }

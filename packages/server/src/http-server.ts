@@ -17,6 +17,7 @@ import {
 import { normalizeHostHeader } from './http/host-header.ts';
 import { LongWaits } from './http/long-waits.ts';
 import type { LongWaitLimits } from './http/long-waits.ts';
+import type { SharedCount } from './http/shared-count.ts';
 import { TlsListener } from './tls/tls-listener.ts';
 
 /** Bounds of the server; durations in milliseconds. */
@@ -67,8 +68,8 @@ export interface ListenOptions {
   readonly tls?: CredentialSource | undefined;
   /** Called for each connection beyond the limit. */
   readonly onRefused?: () => void;
-  /** Shares the port with other listeners that do the same. */
-  readonly reusePort?: boolean;
+  /** With it the port, and `connectionsMax`, are shared with the listeners of other threads. */
+  readonly shared?: SharedCount;
 }
 
 /** An HTTP server that listens. */
@@ -79,6 +80,7 @@ export class HttpServer {
   #fetch: FetchCallback;
   #tls: TlsListener | undefined;
   #onRefused: (() => void) | undefined;
+  #shared: SharedCount | undefined;
   #connectionCount = 0;
   #isClosing = false;
   /** A worker has checked the request, and passes one of HTTP/1.0 on as HTTP/1.1. */
@@ -134,7 +136,7 @@ export class HttpServer {
     this.#fetch = fetch;
   }
 
-  /** Serves a connection from a worker thread. Such a server does not listen, and leaves timeouts to the worker. */
+  /** Serves a connection from a worker thread. Such a server does not listen, and leaves timeouts and limits to the worker. */
   accept(tunnel: Duplex): void {
     this.#isBehindWorkers = true;
     this.#server.emit('connection', tunnel);
@@ -151,9 +153,10 @@ export class HttpServer {
   }
 
   /** Starts to listen; rejects when the address is not available. Returns where it listens. */
-  listen({ tls, host, port, onRefused, reusePort = false }: ListenOptions): Promise<AddressInfo> {
+  listen({ tls, host, port, onRefused, shared }: ListenOptions): Promise<AddressInfo> {
     const server = this.#server;
     this.#onRefused = onRefused;
+    this.#shared = shared;
     if (tls !== undefined) {
       this.#tls = new TlsListener(server, tls, {
         handshakeTimeoutMs: this.#limits.headersTimeoutMs,
@@ -163,7 +166,7 @@ export class HttpServer {
       server.once('error', reject);
       // Without a host Node takes `::` too, but falls back to 0.0.0.0 on a system without IPv6.
       const address = { host: host === '::' ? undefined : host, port };
-      server.listen({ ...address, reusePort, backlog: BACKLOG }, () => {
+      server.listen({ ...address, reusePort: shared !== undefined, backlog: BACKLOG }, () => {
         server.off('error', reject);
         resolve(server.address() as AddressInfo);
       });
@@ -194,16 +197,22 @@ export class HttpServer {
 
   #admit(socket: Socket): void {
     // It was admitted before it slept.
-    if (this.#waits.isWaking) return;
-    if (this.#connectionCount >= this.#limits.connectionsMax) {
+    if (this.#waits.isWaking || this.#isBehindWorkers) return;
+    const { connectionsMax, overflowMax } = this.#limits;
+    const ownMax = Math.max(0, connectionsMax - (this.#shared?.others() ?? 0));
+    this.#server.maxConnections = Math.max(ownMax, this.#connectionCount) + overflowMax;
+    if (this.#connectionCount >= ownMax) {
       refuseConnection(socket);
       this.#onRefused?.();
       return;
     }
-    this.#connectionCount += 1;
-    socket.once('close', () => {
-      this.#connectionCount -= 1;
-    });
+    this.#count(1);
+    socket.once('close', () => this.#count(-1));
+  }
+
+  #count(change: number): void {
+    this.#connectionCount += change;
+    this.#shared?.publish(this.#connectionCount);
   }
 }
 

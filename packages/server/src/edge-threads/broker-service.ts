@@ -12,7 +12,6 @@ import { NewestKeys } from '../receipts/newest-keys.ts';
 import { ScopedBroker } from '../tenancy/scoped-broker.ts';
 import type { Sender } from './channel.ts';
 import { readClaimed } from './claimed-payloads.ts';
-import { THREAD_ORIGIN_US } from './messages.ts';
 import type { BrokerCall, BrokerReply, CallError } from './messages.ts';
 
 type ServiceParts = Pick<Edge, 'broker' | 'clock' | 'encryption' | 'counters' | 'log' | 'crash'>;
@@ -34,7 +33,7 @@ export class BrokerService {
     const { broker } = this.#edge;
     switch (call.kind) {
       case 'submit':
-        return this.#reply(call.id, this.#submit(call.command, optionsOf(call)));
+        return this.#reply(call.id, this.#submit(call.command, this.#optionsOf(call)));
       case 'pop':
         return void this.#pop(call);
       case 'cancel':
@@ -42,7 +41,7 @@ export class BrokerService {
       case 'release':
         return broker.release(call.leaseId);
       case 'readReceiptKeys':
-        return this.#reply(call.id, this.#newestKeys.read(optionsOf(call).deadlineUs));
+        return this.#reply(call.id, this.#newestKeys.read(this.#optionsOf(call).deadlineUs));
       default:
         return unreachable(call);
     }
@@ -51,6 +50,11 @@ export class BrokerService {
   /** The worker has exited. */
   close(): void {
     for (const client of this.#pops.values()) client.leave();
+  }
+
+  #optionsOf(call: Extract<BrokerCall, { timeoutUs: number }>): RequestOptions {
+    const deadlineUs = this.#edge.clock.monotonicUs() + call.timeoutUs;
+    return { deadlineUs, requestId: call.requestId };
   }
 
   #submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
@@ -73,7 +77,7 @@ export class BrokerService {
 
   async #pop(call: Extract<BrokerCall, { kind: 'pop' }>): Promise<void> {
     const { id, command, wait } = call;
-    const { deadlineUs, requestId } = optionsOf(call);
+    const { deadlineUs, requestId } = this.#optionsOf(call);
     const signal = new ClientPresence();
     this.#pops.set(id, signal);
     try {
@@ -118,8 +122,4 @@ export class BrokerService {
     else this.#edge.log.error({ err: error }, 'request failed');
     return { code: 'internal', message: 'internal error' };
   }
-}
-
-function optionsOf({ deadlineUs, requestId }: RequestOptions): RequestOptions {
-  return { deadlineUs: deadlineUs - THREAD_ORIGIN_US, requestId };
 }

@@ -1,7 +1,6 @@
 // The log bytes that rendering a pop needs: read on the core thread, which owns the log, and served again
 // as a PayloadReader in the worker.
 
-import { InvariantError } from '@queen-ts/base';
 import { BlockReader } from '@queen-ts/protocol';
 import type { PayloadReader, PopOutcome } from '@queen-ts/protocol';
 
@@ -51,6 +50,7 @@ export class ClaimedPayloads implements PayloadReader {
       }
       this.#position = (this.#position + 1) % pieces.length;
     }
-    throw new InvariantError(`bytes ${from} to ${toExclusive} of entry ${index} were not claimed`);
+    // A bug, but no sign of damage: the request fails and its claim is released.
+    throw new Error(`bytes ${from} to ${toExclusive} of entry ${index} were not claimed`);
   }
 }

@@ -6,12 +6,12 @@ import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { Config } from '../config/config.ts';
-import type { Edge, SharedBudgets } from '../edge.ts';
-import { SharedUsage } from '../http/shared-usage.ts';
+import type { Edge } from '../edge.ts';
 import { HttpServer } from '../http-server.ts';
 import type { FetchCallback, HttpLimits, ListenOptions } from '../http-server.ts';
-import { budgetsOf } from './messages.ts';
 import type { ClusterFacts } from './messages.ts';
+import { allocateLimits, limitsOf } from './shared-limits.ts';
+import type { SharedLimits } from './shared-limits.ts';
 import { findUnusedAddress } from './shared-port.ts';
 import { WorkerLink } from './worker-link.ts';
 import type { LinkHost } from './worker-link.ts';
@@ -41,7 +41,8 @@ export interface EdgeThreadsParts {
 /** Takes the place of {@link HttpServer} in a node. */
 export class EdgeThreads {
   /** For the edge of the core thread. */
-  readonly sharedBudgets: SharedBudgets;
+  readonly sharedLimits: SharedLimits;
+  readonly #workerCount: number;
   readonly #server: HttpServer;
   readonly #host: LinkHost;
   readonly #links = new Set<WorkerLink>();
@@ -56,18 +57,12 @@ export class EdgeThreads {
 
   constructor(fetch: FetchCallback, { config, workerCount, limits, log, crash }: EdgeThreadsParts) {
     this.#server = new HttpServer(fetch, limits);
-    const share = {
-      ...limits,
-      connectionsMax: Math.max(1, Math.floor(limits.connectionsMax / workerCount)),
-      overflowMax: Math.ceil(limits.overflowMax / workerCount),
-    };
-    const budgets = {
-      push: SharedUsage.allocate(workerCount + 1),
-      control: SharedUsage.allocate(workerCount + 1),
-    };
-    this.sharedBudgets = budgetsOf({ budgets, thread: 0 });
+    this.#workerCount = workerCount;
+    const overflowMax = Math.ceil(limits.overflowMax / workerCount);
+    const limitMemory = allocateLimits(workerCount + 1);
+    this.sharedLimits = limitsOf(limitMemory, 0);
     this.#host = {
-      settings: { config, limits: share, workerCount, budgets },
+      settings: { config, limits: { ...limits, overflowMax }, limitMemory },
       log,
       crash,
       accept: (tunnel) => this.#server.accept(tunnel),
@@ -101,8 +96,7 @@ export class EdgeThreads {
     this.#onRefused = onRefused;
     this.#tls = tls;
     this.#credentials = tls?.current;
-    const { workerCount } = this.#host.settings;
-    const links = Array.from({ length: workerCount }, (_, i) => this.#spawn(i + 1));
+    const links = Array.from({ length: this.#workerCount }, (_, i) => this.#spawn(i + 1));
     // First, so that the port is unguarded only for a moment between the check and the listeners.
     await Promise.all(links.map((link) => link.loaded()));
     const address = await findUnusedAddress(host, port);

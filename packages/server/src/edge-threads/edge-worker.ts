@@ -13,6 +13,7 @@ import { Channel } from './channel.ts';
 import { CoreProxy } from './core-proxy.ts';
 import type { ClusterFacts, ToCore, ToWorker, WorkerSettings } from './messages.ts';
 import { RemoteBroker } from './remote-broker.ts';
+import { limitsOf } from './shared-limits.ts';
 import { EMPTY_REPORT, reportOf } from './thread-counters.ts';
 import { Tunnels } from './tunnel.ts';
 import { createWorkerApp, createWorkerEdge } from './worker-app.ts';
@@ -20,13 +21,23 @@ import { createWorkerApp, createWorkerEdge } from './worker-app.ts';
 /** Also the most counting that a worker's death can lose. */
 const REPORT_INTERVAL_MS = 1000;
 
-const settings = workerData as WorkerSettings;
+/**
+ * V8 collects the whole heap when buffers have grown by half of what is alive, which in a worker's small heap
+ * is every few dozen requests. This buffer moves that limit beyond the young buffers that a minor collection
+ * frees anyway, as the log's cache does on the core thread (ADR 0021). It is never written, so it is not resident.
+ */
+const BALLAST_BYTES = 96 * 1024 * 1024;
+
+Object.defineProperty(globalThis, Symbol('ballast'), { value: new ArrayBuffer(BALLAST_BYTES) });
+
+const { config, limits, limitMemory, thread } = workerData as WorkerSettings;
+const sharedLimits = limitsOf(limitMemory, thread);
 const core = new Channel<ToCore, ToWorker>(parentPort!, { receive, defer: setImmediate });
 const tunnels = new Tunnels(core);
 const proxy = new CoreProxy(tunnels);
-const server = new HttpServer((_request, sides) => pass(sides as Sides), settings.limits);
+const server = new HttpServer((_request, sides) => pass(sides as Sides), limits);
 const log = pino(
-  { level: settings.config.logLevel, base: null, timestamp: false },
+  { level: config.logLevel, base: null, timestamp: false },
   { write: (line) => core.send({ kind: 'log', line }) },
 );
 let tls: { current: TlsCredentials } | undefined;
@@ -63,13 +74,13 @@ function receive(message: ToWorker): void {
 
 async function listen({ host, port }: { host: string; port: number }): Promise<void> {
   const onRefused = (): void => core.send({ kind: 'connectionRefused' });
-  await server.listen({ host, port, tls, onRefused, reusePort: true });
+  await server.listen({ host, port, tls, onRefused, shared: sharedLimits.connections });
   core.send({ kind: 'listening' });
 }
 
 function serve(facts: ClusterFacts): void {
   const broker = new RemoteBroker(core, facts);
-  const edge = createWorkerEdge(settings, { broker, log, crash });
+  const edge = createWorkerEdge({ broker, config, log, crash, sharedLimits });
   const app = createWorkerApp(edge, (exchange) => pass(exchange.env as Sides));
   serving = { broker, edge };
   // Hono would serve HEAD through GET and write a second response.

@@ -3,38 +3,20 @@
 import type { TlsCredentials, WriteCommand } from '@queen-ts/cluster';
 import type { ErrorCode, Id128, PopCommand, ReceiptKey, RequestId } from '@queen-ts/protocol';
 import type { Config } from '../config/config.ts';
-import type { SharedBudgets } from '../edge.ts';
-import { SharedUsage } from '../http/shared-usage.ts';
 import type { HttpLimits } from '../http-server.ts';
-import { SYSTEM_CLOCK } from '../process/system.ts';
 import type { PayloadPiece } from './claimed-payloads.ts';
+import type { LimitMemory } from './shared-limits.ts';
 import type { ThreadReport } from './thread-counters.ts';
 import type { TunnelMessage } from './tunnel.ts';
-
-/** Zero of this thread's monotonic clock on the clock of the process, which deadlines in calls use. */
-export const THREAD_ORIGIN_US =
-  Number(process.hrtime.bigint() / 1000n) - SYSTEM_CLOCK.monotonicUs();
 
 /** The `workerData` of a worker. */
 export interface WorkerSettings {
   readonly config: Config;
-  /** Its own share of the connection limits. */
+  /** Of the node, but with the worker's own share of `overflowMax`. */
   readonly limits: HttpLimits;
-  readonly workerCount: number;
-  readonly budgets: Readonly<Record<keyof SharedBudgets, SharedArrayBuffer>>;
+  readonly limitMemory: LimitMemory;
   /** From 1; the core thread is 0. A replacement takes the number of the dead worker. */
   readonly thread: number;
-}
-
-/** The budgets as the given thread sees them. */
-export function budgetsOf({
-  budgets,
-  thread,
-}: Pick<WorkerSettings, 'budgets' | 'thread'>): SharedBudgets {
-  return {
-    push: new SharedUsage(budgets.push, thread),
-    control: new SharedUsage(budgets.control, thread),
-  };
 }
 
 /** The replicated state that a worker's routes look at. */
@@ -54,7 +36,8 @@ export interface CallError {
 
 interface Call {
   readonly id: number;
-  readonly deadlineUs: number;
+  /** Counted from its arrival at the core thread, so the hand-over does not use up a short timeout. */
+  readonly timeoutUs: number;
   readonly requestId?: RequestId | undefined;
 }
 

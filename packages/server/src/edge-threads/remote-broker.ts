@@ -12,9 +12,9 @@ import type {
   ReceiptKey,
 } from '@queen-ts/protocol';
 import type { HotBroker } from '../edge.ts';
+import { SYSTEM_CLOCK } from '../process/system.ts';
 import type { Sender } from './channel.ts';
 import { ClaimedPayloads } from './claimed-payloads.ts';
-import { THREAD_ORIGIN_US } from './messages.ts';
 import type { BrokerCall, BrokerReply, ClusterFacts } from './messages.ts';
 
 const NO_PAYLOADS = new ClaimedPayloads([]);
@@ -43,16 +43,16 @@ export class RemoteBroker implements HotBroker {
 
   submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
     const id = ++this.#lastId;
-    const deadlineUs = options.deadlineUs + THREAD_ORIGIN_US;
-    this.#core.send({ kind: 'submit', id, deadlineUs, requestId: options.requestId, command });
+    const timeoutUs = timeUntil(options.deadlineUs);
+    this.#core.send({ kind: 'submit', id, timeoutUs, requestId: options.requestId, command });
     return this.#replyTo(id);
   }
 
   async pop(command: PopCommand, options: PopOptions): Promise<Outcome> {
     const { requestId, signal, wait } = options;
     const id = ++this.#lastId;
-    const deadlineUs = options.deadlineUs + THREAD_ORIGIN_US;
-    this.#core.send({ kind: 'pop', id, deadlineUs, requestId, command, wait }, wait);
+    const timeoutUs = timeUntil(options.deadlineUs);
+    this.#core.send({ kind: 'pop', id, timeoutUs, requestId, command, wait }, wait);
     // A claim may cross the cancellation. It then arrives as usual, and the route releases it.
     const cancel = (): void => this.#core.send({ kind: 'cancel', id });
     if (signal.aborted) cancel();
@@ -71,7 +71,7 @@ export class RemoteBroker implements HotBroker {
   /** The keys that the leader has now. */
   readReceiptKeys(deadlineUs: number): Promise<readonly ReceiptKey[]> {
     const id = ++this.#lastId;
-    this.#core.send({ kind: 'readReceiptKeys', id, deadlineUs: deadlineUs + THREAD_ORIGIN_US });
+    this.#core.send({ kind: 'readReceiptKeys', id, timeoutUs: timeUntil(deadlineUs) });
     return this.#replyTo(id);
   }
 
@@ -107,4 +107,8 @@ export class RemoteBroker implements HotBroker {
     this.#pending.set(id, call);
     return call.promise as Promise<T>;
   }
+}
+
+function timeUntil(deadlineUs: number): number {
+  return deadlineUs - SYSTEM_CLOCK.monotonicUs();
 }

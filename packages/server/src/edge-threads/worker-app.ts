@@ -2,43 +2,31 @@
 // broker is remote.
 
 import type { Hono } from 'hono';
-import type { Logger } from 'pino';
 import { ACK_API } from '../api/ack/routes.ts';
 import { bindHotRoutes } from '../api/mount.ts';
 import { POP_API } from '../api/pop/routes.ts';
 import { PUSH_API } from '../api/push/routes.ts';
 import type { Handler } from '../api/route.ts';
 import { TRANSACTION_API } from '../api/transaction/routes.ts';
-import { createHotEdge, POPS_MAX } from '../edge.ts';
-import type { HotEdge } from '../edge.ts';
+import { createHotEdge } from '../edge.ts';
+import type { HotEdge, HotEdgeParts } from '../edge.ts';
 import type { EdgeEnv } from '../http/exchange.ts';
 import { SYSTEM_CLOCK, SystemRng } from '../process/system.ts';
 import { routedApp } from '../routed-app.ts';
-import { budgetsOf } from './messages.ts';
-import type { WorkerSettings } from './messages.ts';
 import type { RemoteBroker } from './remote-broker.ts';
 
 const WORKER_ROUTES = [PUSH_API, POP_API, ACK_API, TRANSACTION_API].flatMap(({ routes }) => routes);
 
 /** What a worker's edge is built from. */
-export interface WorkerEdgeParts {
+export interface WorkerEdgeParts extends Omit<HotEdgeParts, 'clock' | 'rng'> {
   readonly broker: RemoteBroker;
-  readonly log: Logger;
-  readonly crash: (error: unknown) => void;
 }
 
 /** Builds the edge of a worker. */
-export function createWorkerEdge(settings: WorkerSettings, parts: WorkerEdgeParts): HotEdge {
+export function createWorkerEdge(parts: WorkerEdgeParts): HotEdge {
   const { broker } = parts;
   return createHotEdge(
-    {
-      ...parts,
-      config: settings.config,
-      clock: SYSTEM_CLOCK,
-      rng: new SystemRng(),
-      sharedBudgets: budgetsOf(settings),
-      popsMax: Math.ceil(POPS_MAX / settings.workerCount),
-    },
+    { ...parts, clock: SYSTEM_CLOCK, rng: new SystemRng() },
     {
       admin: { view: () => broker.facts },
       newestKeys: { read: (deadlineUs) => broker.readReceiptKeys(deadlineUs) },

@@ -8,8 +8,8 @@ import type { Level, Logger } from 'pino';
 import type { Edge } from '../edge.ts';
 import { BrokerService } from './broker-service.ts';
 import { Channel } from './channel.ts';
-import { budgetsOf } from './messages.ts';
 import type { ClusterFacts, ToCore, ToWorker, WorkerSettings } from './messages.ts';
+import { releaseLimits } from './shared-limits.ts';
 import { addReport, EMPTY_REPORT } from './thread-counters.ts';
 import { Tunnels } from './tunnel.ts';
 
@@ -64,7 +64,7 @@ export class WorkerLink {
     this.#worker.on('error', (error: Error) => (failure = error));
     this.exited = new Promise((resolve) => {
       this.#worker.once('exit', (code) => {
-        for (const usage of Object.values(budgetsOf(settings))) usage.clear();
+        releaseLimits(settings.limitMemory, thread);
         this.#serving?.service.close();
         this.#tunnels.destroyAll();
         this.#requested?.resolve(undefined);

@@ -5,6 +5,7 @@ import type { ServerResponse } from 'node:http';
 import { socketSides } from './exchange.ts';
 import type { Exchange } from './exchange.ts';
 import type { LongWork } from './long-waits.ts';
+import type { SharedCount } from './shared-count.ts';
 
 /** Work that can also be answered where no socket is behind the request. */
 export interface AnyLongWork extends LongWork {
@@ -14,21 +15,22 @@ export interface AnyLongWork extends LongWork {
 /** Limits the number of long-running responses, and lets idle ones sleep. */
 export class LongAnswers {
   readonly #max: number;
+  readonly #shared: SharedCount | undefined;
   /** Those that have no answer yet. */
   #inHand = 0;
 
-  constructor(max: number) {
+  /** @param shared makes `max` a limit of all threads together. */
+  constructor(max: number, shared?: SharedCount) {
+    this.#shared = shared;
     this.#max = max;
   }
 
   /** Begins the work and answers when it is due. Throws `overloaded` when too much is in hand. */
   async answer(exchange: Exchange, isLong: boolean, begin: () => AnyLongWork): Promise<Response> {
-    if (this.#inHand >= this.#max) throw tooManyPops();
-    this.#inHand += 1;
+    if (this.#inHand + (this.#shared?.others() ?? 0) >= this.#max) throw tooManyPops();
     const work = begin();
-    void work.due.then(() => {
-      this.#inHand -= 1;
-    });
+    this.#count(1);
+    void work.due.then(() => this.#count(-1));
     const sides = socketSides(exchange);
     const { waits } = exchange.env ?? {};
     if (isLong && sides !== undefined && waits !== undefined) return waits.answer(sides, work);
@@ -36,6 +38,11 @@ export class LongAnswers {
     else work.client.watch(sides.outgoing);
     await work.due;
     return work.answer(sides?.outgoing);
+  }
+
+  #count(change: number): void {
+    this.#inHand += change;
+    this.#shared?.publish(this.#inHand);
   }
 }
 

@@ -184,7 +184,7 @@ async function serve(
     log,
     crash,
     accessControl: parts.accessControl,
-    sharedBudgets: workers?.sharedBudgets,
+    sharedLimits: workers?.sharedLimits,
     monitored: monitoredNode(config, member, parts),
   });
   const { recorder } = edge.monitor;
