@@ -25,7 +25,8 @@ it(
   async () => {
     const seed = commitSeed();
     const rng = new SeededRng(seed);
-    const members = await foundChaosCluster();
+    // One member has two HTTP worker threads, so that the run covers both kinds of node.
+    const members = await foundChaosCluster(0, 2);
     cluster = members;
     onTestFailed(() => {
       for (const id of members.members) {

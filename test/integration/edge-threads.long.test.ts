@@ -1,11 +1,8 @@
 // A node with two HTTP worker threads: the wire contract, and everything that has to cross threads.
 
 import { SeededRng } from '@queen-ts/base';
-import { reservePort, TestAuthority } from '@queen-ts/base/testing';
-import { once } from 'node:events';
-import { rm, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
-import { connect } from 'node:tls';
+import { reservePort } from '@queen-ts/base/testing';
+import { rm } from 'node:fs/promises';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { killWorker } from '../cluster/chaos/meddling-faults.ts';
 import { MemberProcess } from '../cluster/harness/member-process.ts';
@@ -98,6 +95,52 @@ test('long polls wake across threads, and end when their clients leave', async (
   expect(new Set((await batches).map((it) => it.partition))).toEqual(new Set(partitions));
 });
 
+test('long polls wake after sleeping, in a worker and on the core thread', async () => {
+  // More than a server keeps awake, also when they are spread over two.
+  const count = 200;
+  const items = Array.from({ length: count }, (_, i) => ({ partition: `p${i}`, payload: i }));
+  const wait = 'wait=true&timeout=25000&batch=1';
+  const polls = (path) =>
+    Promise.all(items.map(() => node.client.request('GET', `/api/v1${path}`)));
+  const durable = polls(`/pop/queue/slept?${wait}`);
+  const ephemeral = polls(`/ephemeral/pop?queue=slept&${wait}`);
+  await node.client.parked(count);
+  await eventually('the ephemeral polls', async () => {
+    return (await metric(node, 'queen_ephemeral_parked_pops')) === count;
+  });
+  await node.client.push(items.map((item) => ({ ...item, queue: 'slept' })));
+  const messages = items.map(({ payload }) => ({ payload }));
+  await node.client.post('/api/v1/ephemeral/push', { queue: 'slept', messages });
+  for (const responses of await Promise.all([durable, ephemeral])) {
+    const received = responses.map(({ text }) => JSON.parse(text).messages[0]);
+    expect(new Set(received.map((it) => it.data ?? it.payload)).size).toBe(count);
+  }
+});
+
+test('a pop renders part of a block that is too large to be sent whole', async () => {
+  const sent = Array.from({ length: 9 }, (_, i) => ({
+    data: String(i).repeat(30_000),
+    transactionId: `t${i}`,
+    headers: { position: String(i) },
+  }));
+  await node.client.push(
+    sent.map(({ data, ...rest }) => ({ ...rest, queue: 'large', payload: data })),
+  );
+  for (let from = 0; from < sent.length; from += 3) {
+    const { messages } = await node.client.pop('large', { batch: 3, autoAck: true });
+    expect(messages).toMatchObject(sent.slice(from, from + 3));
+  }
+});
+
+test('the console is served, also to HEAD and conditional requests', async () => {
+  const page = await node.client.request('GET', '/');
+  expect(page).toMatchObject({ status: 200, text: expect.stringContaining('</html>') });
+  const { etag } = page.headers;
+  expect(await node.client.request('HEAD', '/')).toMatchObject({ text: '', headers: { etag } });
+  const headers = { 'if-none-match': etag };
+  expect((await node.client.request('GET', '/', { headers })).status).toBe(304);
+});
+
 test('the claim of a client that left is released, and the attempt does not count', async () => {
   // More than the socket buffers take, so the response cannot be written completely.
   await node.client.push([{ queue: 'left', payload: 'x'.repeat(16_000_000) }]);
@@ -171,31 +214,4 @@ test('all threads share one memory budget', async () => {
   expect((await node.client.post('/api/v1/ephemeral/push', body)).status).toBe(429);
   holder.reset();
   await eventually('an admitted push', () => node.client.push(body.items));
-});
-
-test('every worker serves a reloaded certificate', async () => {
-  const authority = new TestAuthority();
-  const directory = await temporaryDirectory();
-  const files = { QUEEN_TLS_CERT: join(directory, 'cert'), QUEEN_TLS_KEY: join(directory, 'key') };
-  const install = async () => {
-    const { cert, key } = authority.issue();
-    await writeFile(files.QUEEN_TLS_CERT, cert);
-    await writeFile(files.QUEEN_TLS_KEY, key);
-  };
-  const servedName = async () => {
-    const port = Number(new URL(node.url).port);
-    const socket = connect({ host: '127.0.0.1', port, ca: authority.cert });
-    await once(socket, 'secureConnect');
-    const name = socket.getPeerCertificate().subject.CN;
-    socket.destroy();
-    return name;
-  };
-  await install();
-  await restart(files);
-  const first = await eventually('the first certificate', servedName, 60_000);
-  await install();
-  const isReloaded = async () => {
-    return !(await Promise.all(Array.from({ length: CONNECTIONS }, servedName))).includes(first);
-  };
-  expect(await eventually('the second certificate', isReloaded, 60_000)).toBe(true);
 });

@@ -11,8 +11,15 @@ const ENVIRONMENT = {
   RETENTION_INTERVAL: '1000',
 };
 
-/** Three members and a spare one; resolves once the three are healthy. */
-export async function foundChaosCluster(workers = 0): Promise<MemberCluster> {
+/**
+ * Three members and a spare one; resolves once the three are healthy.
+ * @param workers HTTP worker threads of each member, and `firstWorkers` those of member 1.
+ */
+export async function foundChaosCluster(
+  workers = 0,
+  firstWorkers = workers,
+): Promise<MemberCluster> {
   const environment = { ...ENVIRONMENT, QUEEN_HTTP_WORKERS: String(workers) };
-  return MemberCluster.found({ size: SIZE, environment, hasSpare: true });
+  const environmentOf = { 1: { QUEEN_HTTP_WORKERS: String(firstWorkers) } };
+  return MemberCluster.found({ size: SIZE, environment, environmentOf, hasSpare: true });
 }

@@ -1,6 +1,7 @@
 // Loaded into a member before its own code (`node --import`): moves the wall clock that it sees, slows its
-// syncs and kills a worker thread, as told over the process's channel. The product itself knows nothing of it.
+// syncs, and blocks or kills a thread, as told over the process's channel. The product itself knows nothing of it.
 
+import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
@@ -14,6 +15,8 @@ export interface Meddling {
   readonly syncDelayMs?: number;
   /** Ends its oldest worker thread, wherever that is in its work. */
   readonly killsWorker?: boolean;
+  /** Blocks its main thread until this file exists. */
+  readonly blocksUntil?: string;
 }
 
 /** What a member says once it did so. */
@@ -49,10 +52,13 @@ prototype._batch = async function delayedBatch(this: SyncedWriter, operations, o
 const workers: Worker[] = [];
 process.on('worker', (worker) => workers.push(worker));
 
-process.on('message', ({ killsWorker, ...meddling }: Meddling) => {
+process.on('message', ({ killsWorker, blocksUntil, ...meddling }: Meddling) => {
   if (killsWorker === true) void workers.shift()?.terminate();
   Object.assign(state, meddling);
   process.send?.({ delayedSyncs } satisfies Meddled);
+  if (blocksUntil === undefined) return;
+  const unchanging = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+  while (!existsSync(blocksUntil)) Atomics.wait(unchanging, 0, 0, 10);
 });
 // The channel must not keep a stopping member alive.
 if (isMainThread) process.channel?.unref();

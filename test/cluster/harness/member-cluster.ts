@@ -17,6 +17,8 @@ export interface MemberClusterOptions {
   readonly size: number;
   /** Environment of every member, on top of what makes it one. */
   readonly environment?: Readonly<Record<string, string>>;
+  /** Further environment of single founders, by id. */
+  readonly environmentOf?: Readonly<Record<number, Readonly<Record<string, string>>>>;
   /** Whether there is one more member, which is not started and nobody knows. */
   readonly hasSpare?: boolean;
   /** Another built checkout that the founders start from. See {@link MemberProcess.checkout}. */
@@ -65,7 +67,7 @@ export class MemberCluster {
       const known = places.map((peer) => {
         return peer.id === id ? peer : { ...peer, raft: links.address(id, peer.id) };
       });
-      const member = memberAt(place, known, environment);
+      const member = memberAt(place, known, { ...environment, ...options.environmentOf?.[id] });
       member.checkout = checkout;
       processes.set(id, member);
     }
