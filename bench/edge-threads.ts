@@ -1,29 +1,36 @@
-// CPU time per message of a node with one HTTP worker thread: that of its core thread against another build,
-// and that of all its threads against this build without workers.
+// CPU time per message of each kind of thread: one node with one HTTP worker against another build and against
+// no worker, and the leader and followers of three nodes with one worker each.
 //
 //   npm run bench:edge -- --against CHECKOUT [--batches 1,100] [--rounds 3] [--load all]
 
 import { conclude } from './bars/conclude.ts';
-import { requireSound } from './bars/load-run.ts';
 import { nodeLoad, withNode } from './bars/single-node.ts';
+import { BrokerCluster } from './broker-cluster.ts';
 import type { BrokerProcess } from './broker-process.ts';
 import type { Figure } from './figure.ts';
 import { entryOf } from './launcher.ts';
-import { runLoad } from './load/run.ts';
-import { mainThreadSeconds, processUse } from './process-use.ts';
+import type { LoadOptions } from './load/options.ts';
 import { median } from './statistics.ts';
+import { textTable } from './text-table.ts';
+import { measureCosts } from './thread-cost.ts';
+import type { Cost } from './thread-cost.ts';
 import { readToolOptions, wholeNumber } from './tool-options.ts';
 
 const CORE_RATIO_MAX = 0.4;
 const TOTAL_RATIO_MAX = 1.3;
 
-/** Microseconds of CPU per message. */
-interface Cost {
-  readonly core: number;
-  readonly total: number;
-}
+/** Each thread compiles its own code, which takes seconds when the cores are busy. */
+const WARMUP_SECONDS = { firstRound: 7, laterRound: 1, cluster: 11 };
 
-type Round = Record<'other build' | 'no worker' | 'one worker', Cost>;
+const ONE_WORKER = { QUEEN_HTTP_WORKERS: '1' };
+const PARTS = ['core', 'workers', 'storage', 'runtime', 'total'] as const;
+
+/** The measurements of one node. */
+interface Row {
+  readonly name: string;
+  readonly batch: number;
+  readonly rounds: (Cost & { readonly messagesPerSecond: number })[];
+}
 
 const options = readToolOptions(
   'npm run bench:edge -- --against CHECKOUT [options]',
@@ -31,8 +38,12 @@ const options = readToolOptions(
     against: { type: 'string', what: 'a built checkout to compare this one with' },
     batches: { type: 'string', default: '1,100', what: 'messages per push' },
     load: { type: 'string', default: 'all', what: 'all: push, pop and ack; push: pushes only' },
-    rounds: { type: 'string', default: '3', what: 'rounds with new nodes; figures are medians' },
-    seconds: { type: 'string', default: '8', what: 'length of one measurement' },
+    rounds: {
+      type: 'string',
+      default: '3',
+      what: 'rounds on the single nodes; figures are medians',
+    },
+    seconds: { type: 'string', default: '4', what: 'length of one measurement' },
     json: { type: 'string', what: 'file for the figures' },
   },
   ({ against, batches, load, rounds, seconds, json }) => {
@@ -43,82 +54,105 @@ const options = readToolOptions(
       batches: batches.split(',').map((text) => wholeNumber('batches', text, 1)),
       isPushOnly: load === 'push',
       rounds: wholeNumber('rounds', rounds, 1),
-      seconds: wholeNumber('seconds', seconds, 3),
+      seconds: wholeNumber('seconds', seconds, 1),
       json,
     };
   },
 );
 
-const NODES = [
-  ['other build', { entry: entryOf(options.against) }],
-  ['no worker', {}],
-  ['one worker', { environment: { QUEEN_HTTP_WORKERS: '1' } }],
-] as const;
-
+const rows: Row[] = [];
 const figures: Figure[] = [];
 for (const batch of options.batches) {
-  const rounds: Round[] = [];
-  for (let round = 0; round < options.rounds; round += 1) {
-    console.error(`${batch} per push, round ${round + 1} of ${options.rounds}`);
-    const costs: Partial<Round> = {};
-    // In alternating order, so that a drift in the machine's speed favours none.
-    for (const [name, start] of round % 2 === 0 ? NODES : NODES.toReversed()) {
-      costs[name] = await withNode((node) => measure(node, batch), start);
-    }
-    rounds.push(costs as Round);
-  }
-  figures.push(...figuresOf(batch, rounds));
+  const [other, none, one] = (await withNodes((nodes) => measureNodes(nodes, batch))) as [
+    Row,
+    Row,
+    Row,
+  ];
+  rows.push(other, none, one, ...(await measureCluster(batch)));
+  figures.push(
+    ratio('core', [one, other], CORE_RATIO_MAX),
+    ratio('total', [one, none], TOTAL_RATIO_MAX),
+  );
 }
-conclude({ figures }, options.json);
+console.log('Microseconds of CPU per message, by thread:\n');
+console.log(
+  `${textTable(['per push', 'node', ...PARTS, 'messages/s'], rows.map(cellsOf)).join('\n')}\n`,
+);
+conclude({ figures, details: rows }, options.json);
 
-/** From the end of the first measured second to the end of the last. */
-async function measure(node: BrokerProcess, batch: number): Promise<Cost> {
-  const { seconds, isPushOnly } = options;
-  const load = {
-    ...nodeLoad(node, { partitions: 1000, seconds, prefill: false }),
+/** The nodes live through all rounds, so that they warm up only once. */
+function withNodes<T>(use: (nodes: Record<string, BrokerProcess>) => Promise<T>): Promise<T> {
+  const withOwn = (other: BrokerProcess): Promise<T> =>
+    withNode((none) =>
+      withNode((one) => use({ 'other build': other, 'no worker': none, 'one worker': one }), {
+        environment: ONE_WORKER,
+      }),
+    );
+  return withNode(withOwn, { entry: entryOf(options.against) });
+}
+
+async function measureNodes(nodes: Record<string, BrokerProcess>, batch: number): Promise<Row[]> {
+  const measured = Object.keys(nodes).map((name): Row => ({ name, batch, rounds: [] }));
+  for (let round = 0; round < options.rounds; round += 1) {
+    console.error(`${batch} per push: round ${round + 1} of ${options.rounds}`);
+    const warmupSeconds = round === 0 ? WARMUP_SECONDS.firstRound : WARMUP_SECONDS.laterRound;
+    // In alternating order, so that a drift in the machine's speed favours none.
+    for (const { name, rounds } of round % 2 === 0 ? measured : measured.toReversed()) {
+      const costs = await measureCosts({ ...loadOf(nodes[name]!, batch), warmupSeconds });
+      rounds.push({ ...costs.nodes[0]!, messagesPerSecond: costs.messagesPerSecond });
+    }
+  }
+  return measured;
+}
+
+/** One longer run, with the clients spread over all members. Costs are per message of the whole cluster. */
+async function measureCluster(batch: number): Promise<Row[]> {
+  console.error(`${batch} per push: three nodes`);
+  const cluster = await BrokerCluster.found(ONE_WORKER);
+  try {
+    const { urls, pids } = cluster;
+    const leader = await cluster.leader();
+    const { nodes, messagesPerSecond } = await measureCosts({
+      ...loadOf({ url: urls[0]!, pid: pids[0]! }, batch),
+      urls,
+      pids,
+      seconds: 2 * options.seconds,
+      warmupSeconds: WARMUP_SECONDS.cluster,
+    });
+    if ((await cluster.leader()) !== leader) throw new Error('the leader changed during the run');
+    const members = nodes.map((cost, i) => ({
+      name: i + 1 === leader ? 'leader of three' : 'follower',
+      batch,
+      rounds: [{ ...cost, messagesPerSecond }],
+    }));
+    return members.toSorted((a, b) => b.name.localeCompare(a.name));
+  } finally {
+    await cluster.end();
+  }
+}
+
+function loadOf(node: Pick<BrokerProcess, 'url' | 'pid'>, batch: number): LoadOptions {
+  return {
+    ...nodeLoad(node, { partitions: 1000, seconds: options.seconds, prefill: false }),
     batch,
     producers: batch === 1 ? 64 : 8,
-    // Each thread compiles its own code, which takes seconds when the cores are busy.
-    warmupSeconds: 8,
-    ...(isPushOnly && { consumers: 0 }),
+    ...(options.isPushOnly && { consumers: 0 }),
   };
-  const samples: (Cost & { readonly at: number; readonly messages: number })[] = [];
-  const result = await runLoad(load, ({ isMeasured, at, pushed }) => {
-    if (!isMeasured) return;
-    const previous = samples.at(-1);
-    const messages = previous === undefined ? 0 : previous.messages + pushed * (at - previous.at);
-    const total = processUse([node.pid]).cpuSeconds;
-    samples.push({ at, messages, core: mainThreadSeconds(node.pid), total });
-  });
-  requireSound(result);
-  const [first, last] = [samples[0]!, samples.at(-1)!];
-  const perMessage = (part: keyof Cost): number =>
-    ((last[part] - first[part]) * 1e6) / last.messages;
-  return { core: perMessage('core'), total: perMessage('total') };
 }
 
-function figuresOf(batch: number, rounds: readonly Round[]): Figure[] {
-  const figure = (name: string, of: (round: Round) => number, most?: number): Figure => ({
-    name: `${batch} per push: ${name}`,
-    measured: median(rounds.map(of)),
-    unit: most === undefined ? 'µs' : '×',
-    bar: most === undefined ? undefined : { kind: 'atMost', value: most },
-    note: rounds.map((round) => Number(of(round).toPrecision(3))).join(', '),
-  });
-  return [
-    ...NODES.flatMap(([name]) => [
-      figure(`core thread, ${name}`, (round) => round[name].core),
-      figure(`all threads, ${name}`, (round) => round[name].total),
-    ]),
-    figure(
-      'core thread, one worker ÷ other build',
-      (round) => round['one worker'].core / round['other build'].core,
-      CORE_RATIO_MAX,
-    ),
-    figure(
-      'all threads, one worker ÷ none',
-      (round) => round['one worker'].total / round['no worker'].total,
-      TOTAL_RATIO_MAX,
-    ),
-  ];
+function cellsOf({ name, batch, rounds }: Row): string[] {
+  const of = (part: keyof Row['rounds'][number]): number => median(rounds.map((it) => it[part]));
+  const costs = PARTS.map((part) => of(part).toFixed(batch < 10 ? 1 : 2));
+  return [String(batch), name, ...costs, of('messagesPerSecond').toFixed(0)];
+}
+
+function ratio(part: keyof Cost, [row, base]: readonly [Row, Row], most: number): Figure {
+  const ratios = row.rounds.map((cost, round) => cost[part] / base.rounds[round]![part]);
+  return {
+    name: `${row.batch} per push: ${part}, ${row.name} ÷ ${base.name}`,
+    measured: median(ratios),
+    unit: '×',
+    bar: { kind: 'atMost', value: most },
+    note: ratios.map((it) => it.toFixed(2)).join(', '),
+  };
 }

@@ -1,6 +1,6 @@
 // What other processes of this machine have used, as the system tells.
 
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync } from 'node:fs';
 
 /** Kernel clock ticks a second, as /proc counts. */
 const TICKS_PER_SECOND = 100;
@@ -28,9 +28,15 @@ export function processUse(pids: readonly number[]): {
   return { cpuSeconds: ticks / TICKS_PER_SECOND, memoryBytes: pages * PAGE_BYTES };
 }
 
-/** CPU seconds so far of the main thread of a process. */
-export function mainThreadSeconds(pid: number): number {
-  return ticksOf(read(pid, `task/${pid}/stat`)) / TICKS_PER_SECOND;
+/** CPU seconds so far of each thread of a process. The main thread's id is `pid`. */
+export function threadSeconds(
+  pid: number,
+): { readonly id: number; readonly name: string; readonly seconds: number }[] {
+  return readdirSync(`/proc/${pid}/task`).map((id) => {
+    const stat = read(pid, `task/${id}/stat`);
+    const name = stat.slice(stat.indexOf('(') + 1, stat.lastIndexOf(')'));
+    return { id: Number(id), name, seconds: ticksOf(stat) / TICKS_PER_SECOND };
+  });
 }
 
 function ticksOf(stat: string): number {

@@ -22,7 +22,7 @@ const PARTITIONS = 1000;
 /** About what a node stores in a second. */
 const BACKLOG_PER_SECOND = 100_000;
 
-/** A load that does one thing only. */
+/** A load. */
 type Drive = (load: LoadOptions, onSecond: (second: Second) => void) => Promise<LoadResult>;
 
 const LOADS: Readonly<Record<string, Drive>> = {
@@ -34,7 +34,11 @@ const LOADS: Readonly<Record<string, Drive>> = {
 const { file, loads, rows, seconds, workers, batch } = readToolOptions(
   'npm run bench:profile -- [options]',
   {
-    load: { type: 'string', default: 'push,pop', what: 'what to profile; pop: pops and acks' },
+    load: {
+      type: 'string',
+      default: 'push,pop',
+      what: 'what to profile; pop: pops and acks; all: pushes too',
+    },
     seconds: { type: 'string', default: '15', what: 'length of the load' },
     workers: { type: 'string', default: '0', what: 'HTTP worker threads of the node' },
     batch: { type: 'string', default: '100', what: 'messages per push' },
@@ -62,7 +66,7 @@ else {
       preload: PROBE,
       environment: { QUEEN_HTTP_WORKERS: String(workers) },
     });
-    const what = name === 'push' ? 'pushes' : 'pops and acks of what came in pushes';
+    const what = name === 'pop' ? 'pops and acks of what came in pushes' : 'pushes';
     console.log(`\n${name}: ${what} of ${batch} messages of 256 B, ${PARTITIONS} partitions`);
     print(profile);
   }

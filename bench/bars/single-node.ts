@@ -28,7 +28,7 @@ export async function withNode<T>(
 
 /** The load. Its queues stay: what they cost is measured as well, and the node goes with them. */
 export function nodeLoad(
-  node: BrokerProcess,
+  node: Pick<BrokerProcess, 'url' | 'pid'>,
   shape: { readonly partitions: number; readonly seconds: number; readonly prefill: boolean },
 ): LoadOptions {
   return readOptions([
