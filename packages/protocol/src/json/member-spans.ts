@@ -144,7 +144,8 @@ export class MemberSpans {
     if (before === ABSENT || this.#hasRepeats) return ABSENT;
     const pivotStart = this.starts[this.#pivot]!;
     const isShared = pivotStart !== ABSENT && scanner.isRepeated(before, pivotStart, start);
-    return isShared ? pivotStart + start - before : ABSENT;
+    // This object may have more white space before the value than the other.
+    return isShared ? scanner.skipSpace(pivotStart + start - before) : ABSENT;
   }
 
   /**

@@ -88,6 +88,12 @@ function itemsOf(command: PushCommand): Item[] {
 }
 
 describe('parsePush', () => {
+  it('reads an item that is like the one before but for white space before its payload', () => {
+    const items = ['1', ' 2', '3', '\n\t4 ', ' 5'].map((it) => `{"queue":"q","payload":${it}}`);
+    const payloads = itemsOf(push(`{"items":[${items.join(',')}]}`)).map(({ payload }) => payload);
+    expect(payloads).toEqual(['1', '2', '3', '4', '5']);
+  });
+
   it('keeps payloads as they were spelled', () => {
     const payloads = [
       '{"n":9007199254740993,"x":1.0}',
