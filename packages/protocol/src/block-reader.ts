@@ -8,6 +8,7 @@ import {
   BLOCK_FRAME_SIZE,
   BLOCK_HEADER_SIZE,
   BLOCK_KEY_SIZE,
+  BLOCK_MESSAGE_ID_SIZE,
   BLOCK_TRACE_ID_SIZE,
 } from './block.ts';
 import type { PayloadReader } from './block.ts';
@@ -26,7 +27,11 @@ const MESSAGE_ID_AT = 32;
 
 const NO_BYTES = new Uint8Array(0);
 
-const KNOWN_FLAGS = BLOCK_FLAG.ALL_MINTED | BLOCK_FLAG.HAS_TRACE_IDS | BLOCK_FLAG.ENCRYPTED;
+const KNOWN_FLAGS =
+  BLOCK_FLAG.ALL_MINTED |
+  BLOCK_FLAG.HAS_TRACE_IDS |
+  BLOCK_FLAG.ENCRYPTED |
+  BLOCK_FLAG.HAS_CLIENT_IDS;
 
 /** Bytes that {@link BlockReader.frame} reads at once: as many as a chunk of the log store has. */
 const READ_AHEAD_SIZE = 64 * 1024;
@@ -80,6 +85,7 @@ export class BlockReader {
   readonly #keysStart: number;
   readonly #frameTableStart: number;
   readonly #traceIdsStart: number;
+  readonly #messageIdsStart: number;
   readonly #framesStart: number;
   /** An ordinal whose frame was looked up before, and where it starts. */
   #knownOrdinal = 0;
@@ -120,7 +126,9 @@ export class BlockReader {
     this.#keysStart = BLOCK_HEADER_SIZE + u32At(head, 12);
     this.#frameTableStart = this.#keysStart + keysSize;
     this.#traceIdsStart = this.#frameTableStart + this.count * BLOCK_FRAME_SIZE;
-    const subStart = this.#traceIdsStart + traceIdsSize;
+    this.#messageIdsStart = this.#traceIdsStart + traceIdsSize;
+    const idsSize = this.flags & BLOCK_FLAG.HAS_CLIENT_IDS ? this.count * BLOCK_MESSAGE_ID_SIZE : 0;
+    const subStart = this.#messageIdsStart + idsSize;
     this.#framesStart = subStart + subSize;
     this.#knownStart = this.#framesStart;
     check(this.#framesStart <= blockSize, address, 'has tables larger than itself');
@@ -135,20 +143,27 @@ export class BlockReader {
 
   /** Id of a message. */
   messageId(ordinal: number): Id128 {
+    if (this.flags & BLOCK_FLAG.HAS_CLIENT_IDS) {
+      return readIdBytes(this.#tables, this.#messageIdsStart + ordinal * BLOCK_MESSAGE_ID_SIZE);
+    }
     return idPlus(readIdBytes(this.#tables, MESSAGE_ID_AT), ordinal);
   }
 
   /** Stores the id of a message as four words at `out[at]`. */
   writeMessageId(ordinal: number, out: Uint32Array, at: number): void {
     const tables = this.#tables;
-    for (let word = 0, from = MESSAGE_ID_AT; word < 4; word++, from += 4) {
+    const isListed = (this.flags & BLOCK_FLAG.HAS_CLIENT_IDS) !== 0;
+    const start = isListed
+      ? this.#messageIdsStart + ordinal * BLOCK_MESSAGE_ID_SIZE
+      : MESSAGE_ID_AT;
+    for (let word = 0, from = start; word < 4; word++, from += 4) {
       out[at + word] =
         (tables[from]! << 24) |
         (tables[from + 1]! << 16) |
         (tables[from + 2]! << 8) |
         tables[from + 3]!;
     }
-    out[at + 3]! += ordinal;
+    if (!isListed) out[at + 3]! += ordinal;
   }
 
   /** True when the message has a client's transaction id and not its message id for one. */

@@ -1,7 +1,7 @@
 // Writes append blocks (`block.ts`) from the columns of a push command. The size is known before the
 // first byte is written, and each message costs two copies: its transaction id and its payload.
 
-import { assert, copyBytes, encodeUtf8, readIdWords, writeIdBytes } from '@queen-ts/base';
+import { assert, copyBytes, encodeUtf8, idPlus, readIdWords, writeIdBytes } from '@queen-ts/base';
 import type { ByteWriter } from '@queen-ts/base';
 import {
   BLOCK_FLAG,
@@ -9,8 +9,10 @@ import {
   BLOCK_FRAME_SIZE,
   BLOCK_HEADER_SIZE,
   BLOCK_KEY_SIZE,
+  BLOCK_MESSAGE_ID_SIZE,
   BLOCK_TRACE_ID_SIZE,
 } from './block.ts';
+import { hasClientId } from './client-ids.ts';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from './commands.ts';
 import type { PushCommand } from './commands.ts';
 import type { Id128 } from './ids.ts';
@@ -27,7 +29,7 @@ export interface BlockSource {
   readonly baseOffset: number;
   /** Microseconds of wall time. */
   readonly createdUs: number;
-  /** Id of the first message; the others count up from it. */
+  /** Id of the first message; the others count up from it. An id of the client's takes the place of either. */
   readonly messageId: Id128;
   /** Its links (`block-links.ts`); default none. */
   readonly links?: EncodedLinks;
@@ -68,6 +70,8 @@ export function writeBlock(writer: ByteWriter, source: BlockSource): number {
   if ((layout.flags & BLOCK_FLAG.ALL_MINTED) === 0) at = writeKeys(writer.view, at, source);
   at = writeFrameTable(writer.view, at, source);
   if ((layout.flags & BLOCK_FLAG.HAS_TRACE_IDS) !== 0) at = writeTraceIds(writer.bytes, at, source);
+  if ((layout.flags & BLOCK_FLAG.HAS_CLIENT_IDS) !== 0)
+    at = writeMessageIds(writer.view, at, source);
   copyBytes(layout.sub, 0, layout.sub.length, writer.bytes, at);
   const end = writeFrames(writer.bytes, at + layout.sub.length, source);
   assert(
@@ -79,7 +83,7 @@ export function writeBlock(writer: ByteWriter, source: BlockSource): number {
 }
 
 function layOut(source: BlockSource): BlockLayout {
-  const { itemColumns, producerSub } = source.command;
+  const { clientIds, itemColumns, producerSub } = source.command;
   const count = source.toExclusive - source.from;
   assert(count >= 1, () => `block of ${count} messages`);
   let frames = 0;
@@ -97,12 +101,14 @@ function layOut(source: BlockSource): BlockLayout {
   const hasTraceIds = isTraced(source);
   const { links = NO_LINKS } = source;
   const keySize = isAllMinted ? 0 : BLOCK_KEY_SIZE;
-  const perMessage = BLOCK_FRAME_SIZE + keySize + (hasTraceIds ? BLOCK_TRACE_ID_SIZE : 0);
+  const idSize = clientIds === undefined ? 0 : BLOCK_MESSAGE_ID_SIZE;
+  const perMessage = BLOCK_FRAME_SIZE + keySize + idSize + (hasTraceIds ? BLOCK_TRACE_ID_SIZE : 0);
   return {
     count,
     flags:
       (isAllMinted ? BLOCK_FLAG.ALL_MINTED : 0) |
       (hasTraceIds ? BLOCK_FLAG.HAS_TRACE_IDS : 0) |
+      (clientIds === undefined ? 0 : BLOCK_FLAG.HAS_CLIENT_IDS) |
       (source.isSealed === true ? BLOCK_FLAG.ENCRYPTED : 0),
     sub,
     links,
@@ -172,6 +178,20 @@ function writeTraceIds(target: Uint8Array, start: number, source: BlockSource): 
   for (let i = source.from; i < source.toExclusive; i++) {
     writeIdBytes(readIdWords(traceIds, source.positions[i]! * ID_WORDS), target, at);
     at += BLOCK_TRACE_ID_SIZE;
+  }
+  return at;
+}
+
+function writeMessageIds(view: DataView, start: number, source: BlockSource): number {
+  const { command, messageId } = source;
+  let at = start;
+  for (let i = source.from; i < source.toExclusive; i++) {
+    const position = source.positions[i]!;
+    const isOwn = hasClientId(command, position);
+    const words = isOwn ? command.clientIds! : idPlus(messageId, i - source.from);
+    const from = isOwn ? position * ID_WORDS : 0;
+    for (let word = 0; word < ID_WORDS; word++) view.setUint32(at + word * 4, words[from + word]!);
+    at += BLOCK_MESSAGE_ID_SIZE;
   }
   return at;
 }

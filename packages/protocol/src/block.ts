@@ -16,6 +16,7 @@
 //   ..     8*n   frame table: u32 size of the transaction id (MINTED_TXN = it is the message id),
 //                u32 size of the payload
 //   ..     16*n  trace ids, only with HAS_TRACE_IDS (all zero = none)
+//   ..     16*n  message ids, only with HAS_CLIENT_IDS; they replace the one in the header
 //   ..     s     producerSub, UTF-8
 //   ..           frames: transaction id bytes, payload bytes, ordinal after ordinal
 //
@@ -35,6 +36,8 @@ export const BLOCK_FLAG = {
   HAS_TRACE_IDS: 2,
   /** Payloads are encryption envelopes. */
   ENCRYPTED: 4,
+  /** Each message has its own id, because a client chose some. From cluster version 2 on. */
+  HAS_CLIENT_IDS: 8,
 } as const;
 
 /** Size of one key in bytes. */
@@ -42,6 +45,9 @@ export const BLOCK_KEY_SIZE = 16;
 
 /** Size of one trace id in bytes. */
 export const BLOCK_TRACE_ID_SIZE = 16;
+
+/** Size of one message id in bytes. */
+export const BLOCK_MESSAGE_ID_SIZE = 16;
 
 /** Size of one frame-table row in bytes. */
 export const BLOCK_FRAME_SIZE = 8;

@@ -5,6 +5,7 @@ import { assert, InvariantError } from '@queen-ts/base';
 import type { CommandTraits, Lane, Trait } from './feature.ts';
 import { FEATURE_COMMANDS } from './feature-records.ts';
 import type { FeatureCommand, FeatureTraits } from './feature-records.ts';
+import { CLIENT_IDS_CLUSTER_VERSION } from './client-ids.ts';
 import { HEADERS_CLUSTER_VERSION } from './message-headers.ts';
 import { hasOptInOption } from './queue-options.ts';
 import type { Command, CommandOf, Outcome, OutcomeOf } from './unions.ts';
@@ -39,7 +40,11 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     namedQueues: ({ queues }) => queues,
     growsDisk: true,
     payloadBytes: ({ body }) => body.length,
-    clusterVersion: ({ hasHeaders }) => (hasHeaders ? HEADERS_CLUSTER_VERSION : 1),
+    clusterVersion: ({ clientIds, hasHeaders }) =>
+      Math.max(
+        hasHeaders ? HEADERS_CLUSTER_VERSION : 1,
+        clientIds ? CLIENT_IDS_CLUSTER_VERSION : 1,
+      ),
   },
   pop: {
     outcome: { kind: 'pop' },

@@ -72,6 +72,8 @@ export interface PushCommand {
   readonly producerSub: string | null;
   /** `ID_WORDS` words an item, zeros for none; absent when no item has a trace id to keep. */
   readonly traceIds?: Uint32Array;
+  /** `ID_WORDS` words an item, zeros for none: message ids that the client chose (`client-ids.ts`). */
+  readonly clientIds?: Uint32Array;
   /** Some payload spans start with stored headers (`message-headers.ts`). */
   readonly hasHeaders?: true;
   /** `SEALING` a queue, in the order of `queues`; absent means that nothing was done for any. */

@@ -24,7 +24,7 @@ export type {
   SeekOutcome,
   SubscribeOutcome,
 } from './admin-outcomes.ts';
-export { EMPTY_ACK_ANSWER, renderAck } from './answers/ack.ts';
+export { EMPTY_ACK_ANSWER, EMPTY_ACK_COUNTS, renderAck } from './answers/ack.ts';
 export { renderConfigure, showQueueOptions } from './answers/configure.ts';
 export type { ShownQueueOptions } from './answers/configure.ts';
 export { openDeadLetter, renderDeadLetterRows, renderDeadLetters } from './answers/dead-letters.ts';
@@ -47,16 +47,31 @@ export { ackSummary, codeWithoutReceipt, lacksReceipt, renderMixedAck } from './
 export type { MixedVerdicts, VerdictPlace } from './answers/settle.ts';
 export { renderPop, renderPopRefusal } from './answers/pop.ts';
 export type { PopSource } from './answers/pop.ts';
-export { EMPTY_PUSH_ANSWER, renderPush, renderPushInSteps } from './answers/push.ts';
-export { renderRolledBack, renderTransaction } from './answers/transaction.ts';
+export {
+  EMPTY_PUSH_ANSWER,
+  renderPush,
+  renderPushCounts,
+  renderPushInSteps,
+} from './answers/push.ts';
+export {
+  renderRolledBack,
+  renderTransaction,
+  renderTransactionCounts,
+} from './answers/transaction.ts';
 export { renderReplay, REPLAY_GONE } from './answers/replay.ts';
 export type { ReplayAnswer } from './answers/replay.ts';
+export { asksForCounts, BINARY_PUSH_TYPE, FRAMED_POP_TYPE } from './binary/format.ts';
+export { renderFramedPop } from './binary/framed-pop.ts';
+export type { BinarySettings } from './binary/groups.ts';
+export { inflationBytes } from './binary/outline.ts';
+export { applyClientIds } from './client-ids.ts';
 export {
   BLOCK_FLAG,
   BLOCK_FORMAT_VERSION,
   BLOCK_FRAME_SIZE,
   BLOCK_HEADER_SIZE,
   BLOCK_KEY_SIZE,
+  BLOCK_MESSAGE_ID_SIZE,
   BLOCK_TRACE_ID_SIZE,
 } from './block.ts';
 export type { PayloadReader } from './block.ts';

@@ -52,6 +52,9 @@ export const JSON_DEPTH_MAX = 20_000;
 /** Default of `QUEEN_MAX_BODY_BYTES`. */
 export const BODY_BYTES_MAX_DEFAULT = 64 * 1024 * 1024;
 
+/** Most that a binary body may inflate to, in bytes, even where `QUEEN_MAX_BODY_BYTES` is higher. */
+export const INFLATED_BYTES_MAX = 256 * 1024 * 1024;
+
 /** Default of `QUEEN_RAFT_ENTRY_MAX_BYTES`: the largest planned command. */
 export const ENTRY_BYTES_MAX_DEFAULT = 96 * 1024 * 1024;
 

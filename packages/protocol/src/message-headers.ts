@@ -44,7 +44,14 @@ export function parseHeaders(json: Uint8Array, limits: HeaderLimits): Uint8Array
   if (typeof value !== 'object' || Array.isArray(value)) {
     return 'must be an object of strings, such as {"tenant":"acme"}';
   }
-  const pairs = Object.entries(value);
+  return storedHeaders(Object.entries(value), limits);
+}
+
+/** As {@link parseHeaders}, for pairs with distinct names. */
+export function storedHeaders(
+  pairs: readonly (readonly [name: string, value: unknown])[],
+  limits: HeaderLimits,
+): Uint8Array | string {
   if (pairs.length === 0) return NONE;
   if (pairs.length > limits.countMax) {
     return `has ${pairs.length} names: at most ${limits.countMax} are allowed`;
@@ -58,7 +65,7 @@ export function parseHeaders(json: Uint8Array, limits: HeaderLimits): Uint8Array
   if (bytes > limits.bytesMax) {
     return `has ${bytes} bytes of names and values: at most ${limits.bytesMax} are allowed`;
   }
-  const stored = encodeUtf8(' '.repeat(PREFIX_SIZE) + JSON.stringify(value));
+  const stored = encodeUtf8(' '.repeat(PREFIX_SIZE) + JSON.stringify(Object.fromEntries(pairs)));
   const size = stored.length - PREFIX_SIZE;
   stored.set([MARK, size & 0xff, (size >> 8) & 0xff, size >> 16]);
   return stored;

@@ -14,6 +14,7 @@ export { StorageError } from './errors.ts';
 export type { StorageErrorCode, StorageErrorOptions } from './errors.ts';
 export type { NodeIdentity } from './identity.ts';
 export { WRITE_BUFFER_BYTES } from './log-database.ts';
+export { createInflater } from './packing/inflater.ts';
 export type { OnEntry } from './recover.ts';
 export { beginRecovery, finishRecovery, openForRecovery } from './recovery/recovery.ts';
 export { ENTRY_BYTES_MAX } from './record-fields.ts';

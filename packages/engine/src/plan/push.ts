@@ -3,10 +3,12 @@
 
 import { decodeUtf8 } from '@queen-ts/base';
 import {
+  applyClientIds,
   blockSize,
   BLOCK_FRAME_SIZE,
   BLOCK_HEADER_SIZE,
   BLOCK_KEY_SIZE,
+  BLOCK_MESSAGE_ID_SIZE,
   BLOCK_TRACE_ID_SIZE,
   EFFECT,
   ID_WORDS,
@@ -77,6 +79,7 @@ function storeGroups(context: PlanContext, command: PushCommand, isCharged: bool
   const groupsEnd = command.groupColumns.length;
   for (let group = 0; group < groupsEnd; group += PUSH_GROUP.WIDTH) planGroup(context, push, group);
   if (isCharged) chargeMessages(context, push.stored);
+  applyClientIds(command, push);
   if (push.hasRepeats) answerRepeats(push);
   const { statuses, offsets, messageIds, errors } = push;
   return { kind: 'push', statuses, offsets, messageIds, errors };
@@ -302,7 +305,8 @@ function isTooLarge(
   const { entryBytesMax } = context.limits;
   // Nearly every push is far below the limit by this bound alone.
   const traceIdSize = command.traceIds === undefined ? 0 : BLOCK_TRACE_ID_SIZE;
-  const perMessage = BLOCK_FRAME_SIZE + BLOCK_KEY_SIZE + traceIdSize;
+  const idSize = command.clientIds === undefined ? 0 : BLOCK_MESSAGE_ID_SIZE;
+  const perMessage = BLOCK_FRAME_SIZE + BLOCK_KEY_SIZE + traceIdSize + idSize;
   const subSizeMax = (command.producerSub?.length ?? 0) * 3;
   const bound =
     BLOCK_HEADER_SIZE + count * perMessage + command.body.length + command.text.length + subSizeMax;

@@ -6,6 +6,7 @@ import {
   BLOCK_HEADER_SIZE,
   BLOCK_KEY_SIZE,
   BLOCK_LINKS_SIZE_MAX,
+  BLOCK_MESSAGE_ID_SIZE,
   BLOCK_TRACE_ID_SIZE,
   PUSH_GROUP,
 } from '@queen-ts/protocol';
@@ -138,7 +139,8 @@ function bucketOf({ state, scope }: PlanContext, perSecond: number): TokenBucket
 
 /** No push stores more bytes than this. */
 function sizeBound({ itemCount, groupColumns, body, text, producerSub }: PushCommand): number {
-  const perMessage = BLOCK_FRAME_SIZE + BLOCK_KEY_SIZE + BLOCK_TRACE_ID_SIZE;
+  const perMessage =
+    BLOCK_FRAME_SIZE + BLOCK_KEY_SIZE + BLOCK_TRACE_ID_SIZE + BLOCK_MESSAGE_ID_SIZE;
   const perBlock = BLOCK_HEADER_SIZE + BLOCK_LINKS_SIZE_MAX + (producerSub?.length ?? 0) * 3;
   const blockCount = groupColumns.length / PUSH_GROUP.WIDTH;
   return blockCount * perBlock + itemCount * perMessage + body.length + text.length;

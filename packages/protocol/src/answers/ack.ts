@@ -45,8 +45,12 @@ const ELEMENT_SIZE_HINT = 200;
 /** Answer to an ack without items. */
 export const EMPTY_ACK_ANSWER = fragment('[]');
 
+/** The same when it asked for counts. */
+export const EMPTY_ACK_COUNTS = renderCounts(0, () => undefined);
+
 /** Returns the body of the answer. `echo` comes from the request that `outcome` belongs to. */
 export function renderAck(outcome: AckOutcome, echo: AckEcho): Uint8Array {
+  if (echo.asksForCounts) return renderAckCounts(outcome, echo);
   const count = outcome.errors.length;
   const writer = new JsonWriter(2 + count * ELEMENT_SIZE_HINT);
   writer.raw(OPEN_ARRAY);
@@ -63,6 +67,38 @@ export function renderAck(outcome: AckOutcome, echo: AckEcho): Uint8Array {
   }
   writer.raw(CLOSE_ARRAY);
   return writer.finish();
+}
+
+/** Returns the body of the response to an ack that asked for counts. */
+function renderAckCounts({ errors }: AckOutcome, echo: AckEcho): Uint8Array {
+  return renderCounts(errors.length, (position) => failureText(errors[position]!, echo, position));
+}
+
+/** Counts the results of `count` items. `failureOf` returns an item's error as JSON, or undefined. */
+export function renderCounts(
+  count: number,
+  failureOf: (position: number) => Uint8Array | undefined,
+): Uint8Array {
+  let failed = 0;
+  let first: Uint8Array | undefined;
+  for (let position = 0; position < count; position++) {
+    const failure = failureOf(position);
+    if (failure === undefined) continue;
+    failed += 1;
+    first ??= failure;
+  }
+  const head = `{"count":${count},"success":${count - failed},"failed":${failed},"error":`;
+  if (first === undefined) return fragment(`${head}null}`);
+  return Uint8Array.of(...fragment(head), ...first, ...CLOSE_OBJECT);
+}
+
+/** JSON text of an {@link ACK_ERROR}; undefined for none. */
+export function failureText(
+  error: number,
+  echo: AckEcho,
+  position: number,
+): Uint8Array | undefined {
+  return error === ACK_ERROR.NONE ? undefined : errorText(error, echo, position);
 }
 
 /**

@@ -33,6 +33,24 @@ export function renderPush(outcome: PushOutcome, command: PushCommand): Uint8Arr
   return allSteps(renderPushInSteps(outcome, command));
 }
 
+/** Returns the body of the response to a push that asked for counts. */
+export function renderPushCounts({ statuses }: PushOutcome): Uint8Array {
+  return fragment(JSON.stringify({ count: statuses.length, ...countPush(statuses) }));
+}
+
+/** How many items have each {@link PUSH_STATUS}. */
+export function countPush(
+  statuses: ArrayLike<number>,
+): Record<'queued' | 'duplicate' | 'error', number> {
+  let duplicate = 0;
+  let error = 0;
+  for (let i = 0; i < statuses.length; i++) {
+    if (statuses[i] === PUSH_STATUS.DUPLICATE) duplicate += 1;
+    else if (statuses[i] === PUSH_STATUS.ERROR) error += 1;
+  }
+  return { queued: statuses.length - duplicate - error, duplicate, error };
+}
+
 /** As {@link renderPush}, but yields after every few thousand items. */
 export function* renderPushInSteps(
   outcome: PushOutcome,

@@ -10,7 +10,7 @@ import { RECEIPT_CODE, receiptCodeName, receiptCodeText } from '../receipt-codes
 import { endReasonName, SETTLED_AS } from '../receipt-outcomes.ts';
 import type { SettleOutcome } from '../receipt-outcomes.ts';
 import type { AckEcho } from '../requests/ack.ts';
-import { writeIndex, writeVerdict } from './ack.ts';
+import { failureText, renderCounts, writeIndex, writeVerdict } from './ack.ts';
 import { fragment, JsonWriter } from './json-writer.ts';
 
 const ELEMENT_SIZE_HINT = 400;
@@ -47,7 +47,11 @@ export interface MixedVerdicts {
 }
 
 /** Returns the body of the answer. */
-export function renderMixedAck({ places, ack, settle }: MixedVerdicts, echo: AckEcho): Uint8Array {
+export function renderMixedAck(verdicts: MixedVerdicts, echo: AckEcho): Uint8Array {
+  const { places, ack, settle } = verdicts;
+  if (echo.asksForCounts) {
+    return renderCounts(places.length, (position) => failureOf(verdicts, echo, position));
+  }
   const writer = new JsonWriter(2 + places.length * ELEMENT_SIZE_HINT);
   writer.raw(fragment('['));
   for (const [position, place] of places.entries()) {
@@ -62,6 +66,19 @@ export function renderMixedAck({ places, ack, settle }: MixedVerdicts, echo: Ack
   }
   writer.raw(fragment(']'));
   return writer.finish();
+}
+
+/** The error of an item as JSON; undefined when it succeeded. */
+function failureOf(
+  { places, ack, settle }: MixedVerdicts,
+  echo: AckEcho,
+  position: number,
+): Uint8Array | undefined {
+  const place = places[position]!;
+  if (place.kind === 'ack') return failureText(ack!.errors[place.item]!, echo, position);
+  if (place.kind === 'settle' && isSuccess(settle!, place.item)) return undefined;
+  const code = place.kind === 'refused' ? place.code : settle!.codes[place.item]!;
+  return fragment(JSON.stringify(receiptCodeText(code)));
 }
 
 /** How many items went well, and how many got each code: the value of `Queen-Ack-Summary`. */

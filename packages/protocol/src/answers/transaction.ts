@@ -11,7 +11,7 @@ import { PUSH_PART } from '../requests/transaction.ts';
 import type { TransactionRequest } from '../requests/transaction.ts';
 import { RIDERS } from '../transaction/riders.ts';
 import { fragment, JsonWriter } from './json-writer.ts';
-import { queueOfItems } from './push.ts';
+import { countPush, queueOfItems } from './push.ts';
 
 const TRANSACTION_ID = fragment('{"transactionId":"');
 const RESULTS = fragment('","success":true,"results":[');
@@ -62,8 +62,27 @@ export function renderTransaction(
     }
     writer.raw(CLOSE_OBJECT);
   }
-  writeRiders(writer, { command, outcome }, sources.length);
+  writeRiders(writer, { command, outcome, hasResults: sources.length > 0 }, sources.length);
   writer.raw(END);
+  return writer.finish();
+}
+
+/** As {@link renderTransaction}, with counts in place of the results of acks and pushes. */
+export function renderTransactionCounts(
+  outcome: TransactionOutcome,
+  { command, echo }: TransactionRequest,
+): Uint8Array {
+  const { queued, duplicate } = countPush(outcome.push?.statuses ?? []);
+  let acked = 0;
+  for (const { errors } of outcome.acks) {
+    for (const error of errors) if (error === ACK_ERROR.NONE) acked += 1;
+  }
+  const writer = new JsonWriter(ELEMENT_SIZE_HINT);
+  writer.raw(TRANSACTION_ID);
+  writer.uuid(outcome.transactionId, 0);
+  writer.raw(RESULTS);
+  writeRiders(writer, { command, outcome, hasResults: false }, echo.sources.length);
+  writer.json(`],"pushed":${queued},"duplicate":${duplicate},"acked":${acked}}`);
   return writer.finish();
 }
 
@@ -87,7 +106,11 @@ export function renderRolledBack(outcome: RolledBack, partCount = 0): Uint8Array
 
 function writeRiders(
   writer: JsonWriter,
-  transaction: { readonly command: TransactionCommand; readonly outcome: TransactionOutcome },
+  transaction: {
+    readonly command: TransactionCommand;
+    readonly outcome: TransactionOutcome;
+    readonly hasResults: boolean;
+  },
   firstIndex: number,
 ): void {
   let index = firstIndex;
@@ -96,7 +119,8 @@ function writeRiders(
     const outcome = transaction.outcome.riders![i]!;
     for (let opIndex = 0; opIndex < rider.count(command); opIndex += 1, index += 1) {
       const head = `"index":${index},"opIndex":${opIndex},"type":"${rider.resultType}"`;
-      writer.json(`${index > 0 ? ',' : ''}{${head},${rider.render(command, outcome, opIndex)}}`);
+      if (transaction.hasResults || index > firstIndex) writer.raw(COMMA);
+      writer.json(`{${head},${rider.render(command, outcome, opIndex)}}`);
     }
   }
 }

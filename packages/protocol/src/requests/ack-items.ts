@@ -43,7 +43,7 @@ export const ACK_FIELD_NAMES = [
 ];
 const ITEM_NAMES = new NameSet(ACK_FIELD_NAMES);
 /** With those that stand beside an item in a single ack and in a transaction. */
-const NAMES_AROUND_ITEM = new NameSet([...ACK_FIELD_NAMES, 'consumerGroup', 'type']);
+const NAMES_AROUND_ITEM = new NameSet([...ACK_FIELD_NAMES, 'consumerGroup', 'type', 'answer']);
 
 /** Spellings of a status, and what each means. */
 const STATUS_NAMES = new NameSet(['completed', 'failed', 'retry', 'dlq', 'success', 'acked', 'ok']);

@@ -23,7 +23,11 @@ import { refuse, refuseMalformed } from './refusal.ts';
 
 const CONSUMER_GROUP = ACK_FIELD_NAMES.length;
 const ACKNOWLEDGMENTS = CONSUMER_GROUP + 1;
-const TOP_NAMES = new NameSet([...ACK_FIELD_NAMES, 'consumerGroup', 'acknowledgments']);
+const ANSWER = ACKNOWLEDGMENTS + 1;
+const TOP_NAMES = new NameSet([...ACK_FIELD_NAMES, 'consumerGroup', 'acknowledgments', 'answer']);
+const UNKNOWN_ANSWER = ignoredValue(
+  'answer is ignored: send "counts", or omit it for a result per item',
+);
 const NO_GROUP_NAME = ignoredValue('consumerGroup is ignored: it must be a string');
 const FORM = 'send {"acknowledgments":[{"transactionId":"…","partitionId":"…"}]}';
 
@@ -46,6 +50,8 @@ export interface AckEcho {
   readonly partitions: Uint32Array;
   /** Whether the items came as `acknowledgments`; else the body itself is the one item. */
   readonly isBatch: boolean;
+  /** Whether it has `"answer":"counts"`. */
+  readonly asksForCounts?: boolean;
 }
 
 /** A parsed ack. */
@@ -62,6 +68,8 @@ export interface AckRequest {
 /** An empty `acknowledgments`: the answer is 200 `[]`, and nobody needs to be asked. */
 export interface NothingToAck {
   readonly kind: 'nothing';
+  /** Then the response is counts of zero instead. */
+  readonly asksForCounts?: true;
 }
 
 /**
@@ -118,13 +126,15 @@ function read(
     items.add(top, scanner.skipSpace(0), hashKey);
     if (items.problem !== undefined) return items.problem;
   }
-  if (items.count === 0) return { kind: 'nothing' };
+  const asksForCounts = top.name(body, ANSWER) === 'counts';
+  if (!asksForCounts && !top.isNone(body, ANSWER)) findings?.warn(UNKNOWN_ANSWER);
+  if (items.count === 0) return { kind: 'nothing', ...(asksForCounts && { asksForCounts }) };
   const columns = items.columns();
   const spans = items.echoSpans.slice(0, items.count * 2);
   return {
     kind: 'request',
     command: { kind: 'ack', group, ...columns },
-    echo: { body, spans, partitions: columns.partitions, isBatch },
+    echo: { body, spans, partitions: columns.partitions, isBatch, asksForCounts },
     receipts: items.receipts,
     namedGroup,
   };

@@ -7,34 +7,43 @@ import type { JsonScanner } from '../json/scanner.ts';
 import { parseHeaders } from '../message-headers.ts';
 import type { HeaderLimits } from '../message-headers.ts';
 
+/** Turns headers as they were sent into their stored form, or says what is wrong. */
+type HeaderParser = typeof parseHeaders;
+
 /** Collects the headers of one request. */
 export class ItemHeaders {
   /** Stored form by item position; sparse. */
   readonly #stored: (Uint8Array | undefined)[] = [];
   #size = 0;
   /** The headers read last: the items of a batch often share them. */
-  #last: { start: number; end: number; stored: Uint8Array } | undefined;
+  #last: { start: number; end: number; parse: HeaderParser; stored: Uint8Array } | undefined;
 
   /** True when no item has headers, though some may have had null or `{}`. */
   get isEmpty(): boolean {
     return this.#size === 0;
   }
 
-  /** Reads the scanned JSON value at [start, end) as an item's headers. Returns what is wrong, if anything. */
+  /** Bytes of all stored headers. */
+  get size(): number {
+    return this.#size;
+  }
+
+  /** Reads [start, end) of the scanner's bytes, by default valid JSON, as an item's headers. Returns what is wrong, if anything. */
   add(
     scanner: JsonScanner,
     { position, start, end }: { position: number; start: number; end: number },
     limits: HeaderLimits,
+    parse: HeaderParser = parseHeaders,
   ): string | undefined {
     let last = this.#last;
     if (
-      last === undefined ||
+      last?.parse !== parse ||
       last.end - last.start !== end - start ||
       !scanner.isRepeated(last.start, last.end, start)
     ) {
-      const stored = parseHeaders(scanner.bytes.subarray(start, end), limits);
+      const stored = parse(scanner.bytes.subarray(start, end), limits);
       if (typeof stored === 'string') return stored;
-      last = this.#last = { start, end, stored };
+      last = this.#last = { start, end, parse, stored };
     }
     this.#stored[position] = last.stored;
     this.#size += last.stored.length;

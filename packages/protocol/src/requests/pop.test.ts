@@ -36,6 +36,7 @@ describe('parsePop', () => {
   it('has the defaults of the wire contract', () => {
     expect(request(QUEUE, {})).toEqual({
       kind: 'request',
+      acceptsFrames: false,
       wait: false,
       timeoutMs: 30_000,
       command: {

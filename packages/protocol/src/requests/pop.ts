@@ -6,6 +6,7 @@ import type { HashKey } from '@queen-ts/base';
 import type { PopCommand, PopScope, Subscription } from '../commands.ts';
 import type { Id128 } from '../ids.ts';
 import { readInstant, TIME_WORDS } from '../input/time.ts';
+import { readBoolean } from '../input/values.ts';
 import { ignoredValue, quoted } from '../input/warning.ts';
 import type { Findings } from '../input/warning.ts';
 import {
@@ -54,6 +55,8 @@ export interface PopRequest {
   readonly wait: boolean;
   /** How long it may park, and the request's deadline, in milliseconds; in [1, 600000]. */
   readonly timeoutMs: number;
+  /** Whether the client can read `QPF1`. */
+  readonly acceptsFrames: boolean;
 }
 
 /** A query parameter that cannot be read: 400 with this text as `text/plain`. */
@@ -127,7 +130,16 @@ function readPop(
     ...readSharedPop(query, { scope, group, hashKey: context.hashKey }),
   };
   const boundedMs = Math.min(Math.max(1, timeoutMs), POP_TIMEOUT_MS_MAX);
-  return { kind: 'request', command, wait, timeoutMs: boundedMs };
+  const acceptsFrames = readFrames(query, findings);
+  return { kind: 'request', command, wait, timeoutMs: boundedMs, acceptsFrames };
+}
+
+/** JSON is always a valid response, so a value that is no boolean is only reported. */
+function readFrames(query: QueryReader, findings: Findings | undefined): boolean {
+  const text = query.text('frames');
+  const isOn = text === undefined ? false : readBoolean(text);
+  if (isOn === undefined) findings?.warn(ignoredValue('frames is ignored: send true or false'));
+  return isOn === true;
 }
 
 function conflationError(group: string, autoAck: boolean): string | undefined {

@@ -112,11 +112,13 @@ function partOf(
   const queues = takeGroups(push, groupColumns, text);
   const itemColumns = new Uint32Array(positions.length * PUSH_ITEM.WIDTH);
   const txnHashes = new Uint32Array(positions.length * ID_WORDS);
+  const clientIds = push.clientIds && new Uint32Array(positions.length * ID_WORDS);
   for (const [i, position] of positions.entries()) {
     const row = i * PUSH_ITEM.WIDTH;
     const old = position * PUSH_ITEM.WIDTH;
     itemColumns.set(push.itemColumns.subarray(old, old + PUSH_ITEM.WIDTH), row);
     copyWords(push.txnHashes, position, txnHashes, i);
+    if (clientIds !== undefined) copyWords(push.clientIds!, position, clientIds, i);
     if (itemColumns[row + PUSH_ITEM.TXN_LENGTH] !== MINTED_TXN) {
       takeSpan(itemColumns, row + PUSH_ITEM.TXN_START, push.text, text);
     }
@@ -136,6 +138,7 @@ function partOf(
     order: Uint32Array.from(positions, (_, i) => i),
     idBase: idPlus(push.idBase, firstPlace),
     producerSub: push.producerSub,
+    ...(clientIds !== undefined && { clientIds }),
     ...(push.hasHeaders && { hasHeaders: true }),
   };
   return { command, positions };

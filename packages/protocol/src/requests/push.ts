@@ -3,8 +3,13 @@
 
 import { utf8Size } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
+import { hasMagic, MAGIC } from '../binary/format.ts';
+import { readGroups } from '../binary/groups.ts';
+import type { BinarySettings } from '../binary/groups.ts';
+import { readOutline } from '../binary/outline.ts';
 import { ID_WORDS, PUSH_GROUP, PUSH_ITEM } from '../commands.ts';
 import type { PushCommand } from '../commands.ts';
+import { BrokerError } from '../errors.ts';
 import type { Id128 } from '../ids.ts';
 import type { Findings } from '../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT } from '../json/characters.ts';
@@ -31,6 +36,8 @@ export interface PushContext {
   readonly producerSub: string | null;
   readonly tenant: string;
   readonly headerLimits?: HeaderLimits | undefined;
+  /** Without it every body is read as JSON. */
+  readonly binary?: BinarySettings | undefined;
   /** Working memory to use again from one request to the next; made anew when absent. */
   readonly scratch?: PushItems | undefined;
 }
@@ -44,7 +51,7 @@ export interface NothingToPush {
 export type ParsedPush = PushCommand | Refused | NothingToPush;
 
 /**
- * Reads a push. The command's `body` is the given buffer, lent until the outcome is released.
+ * Reads a push in JSON or `QPB1`. The command's `body` is the given buffer, lent until the outcome is released.
  * Unknown members are ignored; of repeated ones the last counts. `findings` is told of both.
  */
 export function parsePush(body: Uint8Array, context: PushContext, findings?: Findings): ParsedPush {
@@ -58,14 +65,37 @@ export function* parsePushInSteps(
   findings?: Findings,
 ): Generator<void, ParsedPush> {
   const items = context.scratch ?? new PushItems();
-  const refusal = yield* readBody(items, body, context);
+  const { binary } = context;
+  const isBinary = binary !== undefined && hasMagic(body, MAGIC.PUSH);
+  const refusal =
+    refuseSub(context.producerSub) ??
+    (yield* isBinary
+      ? readBinaryBody(items, body, { ...context, binary }, findings)
+      : readBody(items, body, context));
   const result: ParsedPush =
     refusal ?? (items.count === 0 ? { kind: 'nothing' } : pushCommandOf(items, context));
-  if (findings !== undefined) findings.needsReview = items.scanner.needsReview;
+  if (findings !== undefined) findings.needsReview = !isBinary && items.scanner.needsReview;
   // Working memory must not keep a request's body alive.
   items.scanner.reset();
   items.clear();
   return result;
+}
+
+function* readBinaryBody(
+  items: PushItems,
+  body: Uint8Array,
+  { binary, hashKey, headerLimits, tenant }: PushContext & { readonly binary: BinarySettings },
+  findings: Findings | undefined,
+): Generator<void, Refused | undefined> {
+  items.clear();
+  try {
+    const context = { binary, findings, hashKey, headerLimits, tenantSize: utf8Size(tenant) };
+    yield* readGroups(items, readOutline(body, binary.bytesMax), context);
+    return undefined;
+  } catch (error) {
+    if (error instanceof BrokerError) return refuse(error.code, error.message);
+    throw error;
+  }
 }
 
 function* readBody(
@@ -73,8 +103,6 @@ function* readBody(
   body: Uint8Array,
   context: PushContext,
 ): Generator<void, Refused | undefined> {
-  const refusal = refuseSub(context.producerSub);
-  if (refusal !== undefined) return refusal;
   const { scanner } = items;
   scanner.reset(body);
   items.clear();
@@ -117,7 +145,7 @@ export function pushCommandOf(
   items: PushItems,
   { mintIds, producerSub }: Pick<PushContext, 'mintIds' | 'producerSub'>,
 ): PushCommand {
-  const { count, headers, queues, scanner, slab, traceIds } = items;
+  const { clientIds, count, headers, queues, scanner, slab, traceIds } = items;
   const { groupColumns, order } = orderByGroup(items);
   const command: PushCommand = {
     kind: 'push',
@@ -131,6 +159,7 @@ export function pushCommandOf(
     order,
     idBase: mintIds(count),
     producerSub,
+    ...(clientIds !== undefined && { clientIds }),
     ...(traceIds !== undefined && { traceIds: traceIds.slice(0, count * ID_WORDS) }),
   };
   if (headers === undefined || headers.isEmpty) return command;

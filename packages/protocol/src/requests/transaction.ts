@@ -1,7 +1,11 @@
 // `POST /api/v1/transaction` (wire contract §5): body to command. Operations are looked at twice:
 // once to see what each of them is, once to read it the way the push and ack routes do.
 
-import { utf8Size } from '@queen-ts/base';
+import { encodeUtf8, utf8Size } from '@queen-ts/base';
+import { hasMagic, MAGIC } from '../binary/format.ts';
+import { readGroups } from '../binary/groups.ts';
+import { readOutline } from '../binary/outline.ts';
+import type { Outline } from '../binary/outline.ts';
 import { ACK_LEASE, NO_PARTITION } from '../commands.ts';
 import type { AckCommand, TransactionCommand } from '../commands.ts';
 import { BrokerError, ERRORS } from '../errors.ts';
@@ -17,6 +21,7 @@ import { ACK_ITEMS_MAX, QUEUE_MODE_GROUP } from '../limits.ts';
 import { nameBudgetError } from '../names.ts';
 import type { Refused, RolledBack } from '../outcomes.ts';
 import { RECEIPT_PREFIX } from '../receipt.ts';
+import { allSteps } from '../steps.ts';
 import type { Rider, TransactionContext } from '../transaction/rider.ts';
 import { RIDERS } from '../transaction/riders.ts';
 import { AckItems, tooManyAcks } from './ack-items.ts';
@@ -37,9 +42,11 @@ const OPERATION_SET = new NameSet(['type', 'items', 'consumerGroup', 'headers'])
 
 const FORM = 'send {"operations":[{"type":"push",…},{"type":"ack",…}]}';
 
+const EMPTY_HEAD = encodeUtf8('{}');
+
 /** Where the results of a transaction come from: one number for each part, in request order. */
 export interface TransactionEcho {
-  /** The request body, lent until the answer is rendered. */
+  /** The request body, or the JSON head of a binary one, lent until the answer is rendered. */
   readonly body: Uint8Array;
   /** Position in the command's `acks` of the part's ack, or {@link PUSH_PART} for a push. */
   readonly sources: Int32Array;
@@ -76,7 +83,7 @@ class Rejection extends Error {
   }
 }
 
-/** Reads a transaction. The command's payloads point into `body`, lent until the outcome is released. */
+/** Reads a transaction in JSON or `QTB1`. The command's payloads point into `body`, lent until the outcome is released. */
 export function parseTransaction(
   body: Uint8Array,
   context: TransactionContext,
@@ -108,7 +115,9 @@ interface AckGroup {
 
 /** One request. */
 class TransactionParser {
+  /** The JSON of the request: its body, or the head of a binary one. */
   readonly #body: Uint8Array;
+  readonly #outline: Outline | undefined;
   readonly #context: TransactionContext;
   readonly #findings: Findings | undefined;
   readonly #push = new PushItems();
@@ -119,8 +128,13 @@ class TransactionParser {
 
   constructor(body: Uint8Array, context: TransactionContext, findings: Findings | undefined) {
     this.#findings = findings;
-    this.#body = body;
     this.#context = context;
+    const { binary } = context;
+    if (binary !== undefined && hasMagic(body, MAGIC.TRANSACTION)) {
+      this.#outline = rejecting(() => readOutline(body, binary.bytesMax));
+    }
+    const head = this.#outline?.head;
+    this.#body = head?.length === 0 ? EMPTY_HEAD : (head ?? body);
   }
 
   parse(transactionId: Id128): TransactionRequest {
@@ -129,6 +143,7 @@ class TransactionParser {
     const top = this.#readTop();
     if (top.starts[FIELD.OPERATIONS]! >= 0) this.#readOperations(top.starts[FIELD.OPERATIONS]!);
     const riders = RIDERS.flatMap((rider) => this.#readRider(top, rider) ?? []);
+    if (this.#outline !== undefined) this.#readGroups(this.#outline);
     if (this.#sources.length + riders.length === 0) {
       throw rolledBack(`nothing to do, operations is empty: ${FORM}`);
     }
@@ -225,7 +240,26 @@ class TransactionParser {
       push.append(spans.starts[OPERATION.ITEMS]!, items);
     } else throw bad(`${place}.items must be an array; leave it out for one inline item`);
     if (push.problem !== undefined) throw ofItem(push.problem);
-    for (let position = before; position < push.count; position += 1) {
+    this.#notePushes(before);
+  }
+
+  /** The messages of a binary body follow the operations of its head. */
+  #readGroups(outline: Outline): void {
+    const { binary, hashKey, headerLimits, tenant } = this.#context;
+    const context = {
+      hashKey,
+      headerLimits,
+      tenantSize: utf8Size(tenant),
+      binary: binary!,
+      findings: this.#findings,
+    };
+    const before = this.#push.count;
+    rejecting(() => allSteps(readGroups(this.#push, outline, context)));
+    this.#notePushes(before);
+  }
+
+  #notePushes(from: number): void {
+    for (let position = from; position < this.#push.count; position += 1) {
       this.#sources.push(PUSH_PART);
       this.#positions.push(position);
     }
@@ -305,6 +339,17 @@ class TransactionParser {
 /** The request as such is wrong: 400. */
 function bad(message: string): Rejection {
   return new Rejection({ status: 400, reason: 'bad_request', message });
+}
+
+/** Reads a part of a binary body. A malformed one is answered as malformed JSON is. */
+function rejecting<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    const { code, message } = error;
+    throw code === 'bad_body' ? bad(message) : new Rejection(refuse(code, message));
+  }
 }
 
 function notSupported(message: string): Rejection {

@@ -2,6 +2,7 @@
 // traits, its stored outcome and its forwarding are those of that command.
 
 import type { HashKey } from '@queen-ts/base';
+import type { BinarySettings } from '../binary/groups.ts';
 import type { Kinded } from '../feature.ts';
 import type { Id128 } from '../ids.ts';
 import type { JsonSource } from '../input/sent-object.ts';
@@ -16,6 +17,8 @@ export interface TransactionContext extends TimerSettings {
   /** The `sub` of the validated token, else null. */
   readonly producerSub: string | null;
   readonly tenant: string;
+  /** Without it every body is read as JSON. */
+  readonly binary?: BinarySettings | undefined;
   /** For groups that a position registers. Default `all`. */
   readonly defaultSubscriptionMode?: 'all' | 'new';
 }

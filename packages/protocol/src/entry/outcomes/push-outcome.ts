@@ -7,9 +7,12 @@
 //            queued     varint offset, varint position of its id behind the first
 //            duplicate  varint offset, id
 //            error      code, text, varint position of its id behind the first
+//
+// An id that the client chose is in the repeated command too. Its position is written as 0.
 
 import { idPlus } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
+import { applyClientIds, hasClientId } from '../../client-ids.ts';
 import { ID_WORDS, PUSH_GROUP, PUSH_ITEM } from '../../commands.ts';
 import type { PushCommand } from '../../commands.ts';
 import { ERRORS } from '../../errors.ts';
@@ -57,6 +60,7 @@ export function readPushOutcome(reader: ByteReader, command: PushCommand): PushO
   const idBase = (form & HAS_ID) === 0 ? command.idBase : readId(reader);
   if ((form & ~HAS_ID) === FORM.WHOLE) readWhole(reader, outcome, { ...command, idBase });
   else readItems(reader, outcome, { ...command, idBase });
+  applyClientIds(command, outcome);
   answerRepeats(outcome, command);
   return { ...outcome, errors: outcome.errors.size === 0 ? undefined : outcome.errors };
 }
@@ -98,16 +102,17 @@ function writeItems(writer: ByteWriter, outcome: PushOutcome, command: PushComma
     if (!isFirst(command, position)) continue;
     const status = statuses[position]!;
     const at = position * ID_WORDS;
+    const idPosition = hasClientId(command, position) ? 0 : messageIds[at + 3]! - command.idBase[3];
     writer.u8(status);
     if (status === PUSH_STATUS.ERROR) {
       const error = errors?.get(position);
       writer.string(error?.code ?? 'internal');
       writer.string(error?.message ?? '');
-      writer.varint(messageIds[at + 3]! - command.idBase[3]);
+      writer.varint(idPosition);
       continue;
     }
     writer.varint(offsets[position]!);
-    if (status === PUSH_STATUS.QUEUED) writer.varint(messageIds[at + 3]! - command.idBase[3]);
+    if (status === PUSH_STATUS.QUEUED) writer.varint(idPosition);
     else for (let word = 0; word < ID_WORDS; word += 1) writer.u32(messageIds[at + word]!);
   }
 }
