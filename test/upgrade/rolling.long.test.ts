@@ -1,10 +1,12 @@
 // A live three-node cluster of each release is upgraded to the current build one member at a time,
 // under load. Old and new members lead in turn, and send each other snapshots.
 
+import { randomUUID } from 'node:crypto';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { logStatus, untilPurged } from '../cluster/harness/log-start.ts';
 import { MemberCluster } from '../cluster/harness/member-cluster.ts';
+import { messageId, pushBody, readFramedPop } from '../support/binary-forms.ts';
 import { eventually } from '../support/eventually.ts';
 import { metric } from './metric.ts';
 import { buildRelease, CURRENT, RELEASES } from './releases.ts';
@@ -71,6 +73,23 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
     await traffic.throughEveryMember();
   }
 
+  /** Plain pushes and framed pops work under any leader. Packed pushes wait for the cluster version. */
+  async function expectBinaryForms(id: number, { isPackedStored }: { isPackedStored: boolean }) {
+    const { client } = cluster.member(id);
+    const queue = `binary-${randomUUID()}`;
+    const push = (flags: number) => {
+      const messages = [{ id: messageId(flags), transactionId: `t${flags}`, payload: `${flags}` }];
+      const body = pushBody(flags, [{ queue, partition: 'p', messages }]);
+      return client.request('POST', '/api/v1/push', { body });
+    };
+    await eventually('a plain push', async () => (await push(4)).status === 201);
+    const expected = isPackedStored ? messageId(8) : 'cluster_version';
+    await eventually('a packed push', async () => (await push(8)).text.includes(expected));
+    const { bytes } = await client.request('GET', `/api/v1/pop/queue/${queue}?frames=true`);
+    const payloads = readFramedPop(bytes!).messages.map(({ data }) => data);
+    expect(payloads).toEqual(isPackedStored ? [4, 8] : [4]);
+  }
+
   const versionAt = (id: number) => metric(cluster.member(id), 'queen_cluster_version');
 
   async function lead(id: number) {
@@ -92,11 +111,13 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
       await lead(1);
       const releasedVersion = await versionAt(1);
       expect(releasedVersion).toBeLessThan(CLUSTER_VERSION_MAX);
+      await expectBinaryForms(1, { isPackedStored: false });
 
       // An old member installs the snapshot of a new leader, then leads the new members.
       await restart(2, CURRENT);
       await restartWithSnapshot(3, released, [1, 2]);
       await lead(3);
+      await expectBinaryForms(1, { isPackedStored: false });
 
       // The last old member is upgraded while it leads, and holds the cluster version back.
       await restartHeld(3, releasedVersion);
@@ -113,6 +134,7 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
         await eventually('the raise', async () => (await versionAt(id)) === CLUSTER_VERSION_MAX);
       }
       await traffic.throughEveryMember();
+      await expectBinaryForms(1, { isPackedStored: true });
 
       // From now on the release refuses the directory, and leaves it usable.
       await restart(1, CURRENT, async () => {

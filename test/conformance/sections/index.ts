@@ -3,6 +3,7 @@
 import type { Section } from '../rule.ts';
 import { ACK } from './ack.ts';
 import { ADDITIONS } from './additions.ts';
+import { BINARY_FORMS } from './binary-forms.ts';
 import { CONFIGURE } from './configure.ts';
 import { CONSUMER_GROUPS } from './consumer-groups.ts';
 import { CONVENTIONS } from './conventions.ts';
@@ -58,4 +59,5 @@ export const SECTIONS: readonly Section[] = [
   TIMERS,
   TRACES,
   STREAMS,
+  BINARY_FORMS,
 ];

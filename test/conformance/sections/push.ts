@@ -256,7 +256,6 @@ const response: readonly Rule[] = [
     const { messages } = await scene.claim();
     expect(messages.map(({ offset }) => offset)).toEqual(verdicts.map(({ offset }) => offset));
   }),
-  uncheckedRule('§1.3 alternative encodings', 'there are none'),
 ];
 
 /** §1. */

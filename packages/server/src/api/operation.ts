@@ -23,6 +23,12 @@ export interface QueryParameter {
   readonly isRequired?: boolean;
 }
 
+/** A binary alternative to a JSON body (docs/reference/binary-forms.md). */
+export interface BinaryForm {
+  readonly contentType: string;
+  readonly description: string;
+}
+
 /** A request body in JSON. */
 export interface RequestBody {
   readonly schema: z.ZodType;
@@ -30,6 +36,7 @@ export interface RequestBody {
   readonly isRequired: boolean;
   /** At least one, by a few words each. */
   readonly examples: Readonly<Record<string, unknown>>;
+  readonly binary?: BinaryForm;
 }
 
 /** Response headers that the document describes. */
@@ -41,6 +48,7 @@ export interface ResponseShape {
   readonly schema?: z.ZodType;
   /** Content type of a body that is no JSON. */
   readonly contentType?: string;
+  readonly binary?: BinaryForm;
   readonly headers?: readonly ResponseHeader[];
   readonly example?: unknown;
 }

@@ -6,7 +6,7 @@ import type { CredentialSource } from '@queen-ts/cluster';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
 import { Readable } from 'node:stream';
-import { text } from 'node:stream/consumers';
+import { arrayBuffer, text } from 'node:stream/consumers';
 
 /** Well below the time after which the broker closes an idle connection. */
 const IDLE_TIMEOUT_MS = 4000;
@@ -28,6 +28,7 @@ export function ownFetch(credentials: CredentialSource): NonNullable<QueenOption
       status: response.statusCode ?? 0,
       headers: { get: (name) => response.headers[name]?.toString() ?? null },
       text: () => text(response),
+      arrayBuffer: () => arrayBuffer(response),
       get body() {
         return Readable.toWeb(response);
       },

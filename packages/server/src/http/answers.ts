@@ -1,6 +1,8 @@
 // Answers in the form that costs least under @hono/node-server: a body of bytes with a constant
 // header object is written in one piece, with its Content-Length, and without a web stream.
 
+import { FRAMED_POP_TYPE } from '@queen-ts/protocol';
+
 /** Content type of every JSON answer. */
 export const JSON_TYPE = 'application/json';
 
@@ -10,6 +12,10 @@ export const NO_STORE = { 'Cache-Control': 'no-store' } as const;
 const JSON_HEADERS: Readonly<Record<string, string>> = { 'Content-Type': JSON_TYPE, ...NO_STORE };
 const TEXT_HEADERS: Readonly<Record<string, string>> = {
   'Content-Type': 'text/plain; charset=utf-8',
+  ...NO_STORE,
+};
+const FRAMED_HEADERS: Readonly<Record<string, string>> = {
+  'Content-Type': FRAMED_POP_TYPE,
   ...NO_STORE,
 };
 const encoder = new TextEncoder();
@@ -22,6 +28,11 @@ export function jsonBytes(
 ): Response {
   const allHeaders = headers === undefined ? JSON_HEADERS : { ...JSON_HEADERS, ...headers };
   return new Response(asBody(bytes), { status, headers: allHeaders });
+}
+
+/** Responds with a pop in the binary form. The bytes must not change afterwards. */
+export function framedPop(bytes: Uint8Array): Response {
+  return new Response(asBody(bytes), { status: 200, headers: FRAMED_HEADERS });
 }
 
 /** Answers with a value as JSON. For everything but the hot routes. */

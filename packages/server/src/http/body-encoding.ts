@@ -12,6 +12,8 @@ import { requestHeader } from './exchange.ts';
 import type { Exchange } from './exchange.ts';
 
 const OPEN_OBJECT = 0x7b;
+/** The first byte of the binary forms. */
+const LETTER_Q = 0x51;
 const INFLATE_CHUNK_BYTES = 64 * 1024;
 
 const GZIP = /^(?:x-)?gzip$/;
@@ -26,8 +28,8 @@ interface Limits {
 /** True for what nearly every request has: a body that needs no decoding. */
 export function isPlainBody(exchange: Exchange, body: Uint8Array): boolean {
   if (body.length === 0 || !hasInput(exchange)) return true;
-  const isUtf8 = body[0] === OPEN_OBJECT && body[1] !== 0;
-  return isUtf8 && requestHeader(exchange, 'content-encoding') === undefined;
+  const isReadable = (body[0] === OPEN_OBJECT || body[0] === LETTER_Q) && body[1] !== 0;
+  return isReadable && requestHeader(exchange, 'content-encoding') === undefined;
 }
 
 /** Decodes a body. Throws `unsupported_encoding`, `bad_body`, `body_too_large` or `overloaded`. */

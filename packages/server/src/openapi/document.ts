@@ -7,7 +7,12 @@ import { ErrorEnvelope, NoSuchRoute } from '../api/error-schemas.ts';
 import { inputErrors, isChecked } from '../input/rules.ts';
 import { VERSION } from '../version.ts';
 import { componentSchemas, referTo } from './components.ts';
-import type { ResponseHeader, ResponseShape, QueryParameter } from '../api/operation.ts';
+import type {
+  BinaryForm,
+  ResponseHeader,
+  ResponseShape,
+  QueryParameter,
+} from '../api/operation.ts';
 import { FEATURES, ROUTES } from '../api/index.ts';
 import type { RouteRecord } from '../api/route.ts';
 import type {
@@ -198,11 +203,18 @@ function operationObject(operation: RouteRecord): OperationObject {
             required: body.isRequired,
             content: {
               [JSON_TYPE]: { schema: referTo(body.schema), ...examplesOf(body.examples) },
+              ...binaryContent(body.binary),
             },
           },
         }),
     responses: responsesOf({ ...operation, errors }),
   };
+}
+
+function binaryContent(form: BinaryForm | undefined): Record<string, MediaObject> {
+  if (form === undefined) return {};
+  const { contentType, description } = form;
+  return { [contentType]: { schema: { type: 'string', format: 'binary', description } } };
 }
 
 function examplesOf(examples: Readonly<Record<string, unknown>>): Pick<MediaObject, 'examples'> {
@@ -284,6 +296,7 @@ function responseObject(
   const content = {
     ...(schemas.length === 0 ? {} : { [JSON_TYPE]: jsonMedia(schemas, { schema, example }) }),
     ...(contentType === undefined ? {} : { [contentType]: textMedia(schema, example) }),
+    ...binaryContent(shape?.binary),
   };
   return {
     description: description.filter((part) => part !== undefined).join(' '),

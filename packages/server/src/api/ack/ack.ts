@@ -4,6 +4,7 @@ import { assert } from '@queen-ts/base';
 import {
   DEFAULT_TENANT,
   EMPTY_ACK_ANSWER,
+  EMPTY_ACK_COUNTS,
   Findings,
   lacksReceipt,
   parseAck,
@@ -47,7 +48,9 @@ async function ack(
   const request = parseAck(body, context, findings);
   reportFindings(exchange, findings, body);
   if (request.kind === 'refused') return refusedAnswer(request, counters);
-  if (request.kind === 'nothing') return jsonBytes(EMPTY_ACK_ANSWER);
+  if (request.kind === 'nothing') {
+    return jsonBytes(request.asksForCounts ? EMPTY_ACK_COUNTS : EMPTY_ACK_ANSWER);
+  }
   const { receipts } = request;
   if (receipts !== undefined) return settle(edge, { exchange, body }, { ...request, receipts });
   const outcome = await broker.submit(

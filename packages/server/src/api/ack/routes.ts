@@ -44,7 +44,7 @@ const ack = {
   },
   responses: {
     200: {
-      description: 'One result per item, in request order.',
+      description: 'One result per item, in request order, or counts with `"answer":"counts"`.',
       schema: AckAnswer,
       example: [
         {

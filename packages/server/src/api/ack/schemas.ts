@@ -40,13 +40,19 @@ export const AckItem = z.object({
 
 const ConsumerGroup = z.string().nullish().describe('Absent or null: queue mode.');
 
+const Answer = z
+  .string()
+  .nullish()
+  .describe('`counts`: respond with counts instead of one result per item.');
+
 /** One acknowledgement alone. */
-const SingleAckBody = AckItem.extend({ consumerGroup: ConsumerGroup });
+const SingleAckBody = AckItem.extend({ consumerGroup: ConsumerGroup, answer: Answer });
 
 /** Acknowledgements in the batch form, of one group. */
 const BatchAckBody = z.object({
   acknowledgments: z.array(AckItem),
   consumerGroup: ConsumerGroup,
+  answer: Answer,
 });
 
 /** Either path takes either form. */
@@ -74,11 +80,19 @@ const AckVerdict = z.object({
   late: z.literal(true).optional(),
 });
 
-/** One verdict an item, in the order of the request. */
-export const AckAnswer = z.array(AckVerdict);
+/** How many items succeeded and failed. */
+const AckCounts = z.object({
+  count: Count,
+  success: Count,
+  failed: Count,
+  error: z.string().nullable().describe('The error of the first item that failed.'),
+});
+
+/** One verdict an item, in the order of the request, or counts. */
+export const AckAnswer = z.union([z.array(AckVerdict), AckCounts]);
 
 /** The schemas that the OpenAPI document names. */
 export const SCHEMAS: NamedSchemas = {
   requests: { AckBody, BatchAckBody, SingleAckBody, AckItem },
-  responses: { AckAnswer, AckVerdict },
+  responses: { AckAnswer, AckVerdict, AckCounts },
 };

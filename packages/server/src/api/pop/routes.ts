@@ -1,6 +1,7 @@
 // Taking messages: the three pop routes.
 
 import {
+  FRAMED_POP_TYPE,
   INVISIBLE_MS_MIN,
   POP_BATCH_DEFAULT,
   POP_DURATION_MS_MAX,
@@ -89,6 +90,11 @@ const QUERY: readonly QueryParameter[] = [
     schema: { type: 'string' },
   },
   {
+    name: 'frames',
+    description: 'Allows a response in the binary form `QPF1`. The response may still be JSON.',
+    schema: { type: 'boolean', default: false },
+  },
+  {
     name: 'autopilot',
     description: 'Accepted for compatibility; has no effect.',
     schema: { type: 'boolean', default: false },
@@ -111,6 +117,7 @@ const DELIVERED: ResponseShape = {
   description:
     'The messages, leased until acknowledged. A group with conflation also gets 200 for an empty pop.',
   schema: PopAnswer,
+  binary: { contentType: FRAMED_POP_TYPE, description: '`QPF1`, only with `frames=true`.' },
   example: {
     success: true,
     queue: 'orders',
@@ -177,7 +184,7 @@ const ROUTES: readonly HotRouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'popQueue',
-    input: { createsNames: true, unsupported: ['where'], tolerated: ['frames'] },
+    input: { createsNames: true, unsupported: ['where'] },
     summary: 'Pops messages from any ready partitions of a queue.',
     description: 'Creates the queue when it does not exist, and registers a new group.',
     query: [PARTITIONS, ...QUERY, ...IGNORED_LABELS],
@@ -190,7 +197,7 @@ const ROUTES: readonly HotRouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'popPartition',
-    input: { createsNames: true, unsupported: ['where'], tolerated: ['frames'] },
+    input: { createsNames: true, unsupported: ['where'] },
     summary: 'Pops messages from one partition.',
     description: 'Does not create the queue or the partition.',
     query: [ignoredParameter('partitions', 'integer'), ...QUERY, ...IGNORED_LABELS],
@@ -202,7 +209,7 @@ const ROUTES: readonly HotRouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'popLabels',
-    input: { createsNames: true, unsupported: ['where'], tolerated: ['frames'] },
+    input: { createsNames: true, unsupported: ['where'] },
     summary: 'Pops messages from all queues that match a namespace or task.',
     description: 'At least one of `namespace` and `task` must be given.',
     query: [

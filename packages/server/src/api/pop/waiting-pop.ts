@@ -2,7 +2,7 @@
 // request that brought it. What it has claimed goes back when nobody is there to receive it.
 
 import { assert } from '@queen-ts/base';
-import { renderPop } from '@queen-ts/protocol';
+import { renderFramedPop, renderPop } from '@queen-ts/protocol';
 import type {
   EmptyReason,
   Outcome,
@@ -14,7 +14,7 @@ import type {
 import type { ServerResponse } from 'node:http';
 import { deadlineIn } from '../../edge.ts';
 import type { HotEdge } from '../../edge.ts';
-import { empty, jsonBytes } from '../../http/answers.ts';
+import { empty, framedPop, jsonBytes } from '../../http/answers.ts';
 import { ClientPresence, pendingEndsSeen, watchDelivery } from '../../http/delivery.ts';
 import { errorAnswer, refusedAnswer } from '../../http/error-answer.ts';
 import type { AnyLongWork } from '../../http/long-answers.ts';
@@ -34,12 +34,19 @@ const REASON_HEADERS: Readonly<Record<EmptyReason, Readonly<Record<string, strin
   share_limit: { 'Queen-Pop-Reason': 'share_limit' },
 };
 
+/** The body of a 200, and whether it is `QPF1`. */
+interface Rendered {
+  readonly body: Uint8Array | undefined;
+  readonly isFramed: boolean;
+}
+
 /** A pop that was handed to the broker. */
 export class WaitingPop implements AnyLongWork {
   readonly client = new ClientPresence();
   readonly due: Promise<void>;
   readonly #edge: HotEdge;
   readonly #path: PopPath;
+  readonly #acceptsFrames: boolean;
   #outcome: Outcome | undefined;
   #error: unknown;
 
@@ -48,6 +55,7 @@ export class WaitingPop implements AnyLongWork {
     edge: HotEdge,
     path: PopPath,
     {
+      acceptsFrames,
       command,
       wait,
       timeoutMs,
@@ -56,6 +64,7 @@ export class WaitingPop implements AnyLongWork {
   ) {
     this.#edge = edge;
     this.#path = path;
+    this.#acceptsFrames = acceptsFrames;
     const deadlineUs = deadlineIn(edge, timeoutMs);
     const options = { deadlineUs, wait, signal: this.client, requestId };
     this.due = edge.broker.pop(command, options).then(
@@ -78,7 +87,7 @@ export class WaitingPop implements AnyLongWork {
     if (outcome === undefined) throw this.#error;
     if (outcome.kind === 'refused') return refusedAnswer(outcome, counters);
     assert(outcome.kind === 'pop', () => `a pop came to ${outcome.kind}`);
-    const body = await this.#render(outcome);
+    const { body, isFramed } = await this.#render(outcome);
     if (outcome.claims.length === 0) counters.popEmpty += 1;
     if (body === undefined) return empty(204, REASON_HEADERS[outcome.emptyReason ?? 'empty']);
     counters.popMessages += outcome.messageCount;
@@ -86,7 +95,7 @@ export class WaitingPop implements AnyLongWork {
       await pendingEndsSeen();
       watchDelivery(outgoing, () => this.#takeBack(outcome));
     }
-    return jsonBytes(body);
+    return isFramed ? framedPop(body) : jsonBytes(body);
   }
 
   refuse(error: Error): Response {
@@ -98,13 +107,15 @@ export class WaitingPop implements AnyLongWork {
     if (outcome?.kind === 'pop' && isLeased(outcome)) this.#takeBack(outcome);
   }
 
-  async #render(outcome: PopOutcome): Promise<Uint8Array | undefined> {
+  async #render(outcome: PopOutcome): Promise<Rendered> {
     const { broker, clock, encryption, receipts } = this.#edge;
     const queue = this.#path.kind === 'labels' ? '' : this.#path.queue;
     const payloads = broker.payloadsOf(outcome);
     const source = { payloads, opener: encryption.opener, signer: receipts, queue };
     try {
-      return await paced(clock, renderPop(outcome, source));
+      const framed = this.#acceptsFrames ? renderFramedPop(outcome, source) : undefined;
+      const body = framed ?? (await paced(clock, renderPop(outcome, source)));
+      return { body, isFramed: framed !== undefined };
     } catch (error) {
       if (isLeased(outcome)) broker.release(outcome.leaseId);
       throw error;

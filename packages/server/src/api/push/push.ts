@@ -2,18 +2,22 @@
 
 import { assert } from '@queen-ts/base';
 import {
+  asksForCounts,
   DEFAULT_TENANT,
   EMPTY_PUSH_ANSWER,
   Findings,
+  inflationBytes,
   parsePush,
   parsePushInSteps,
   renderPush,
+  renderPushCounts,
   renderPushInSteps,
 } from '@queen-ts/protocol';
 import type { PushContext } from '@queen-ts/protocol';
 import { withProducer } from '../../auth/producer.ts';
 import type { HotEdge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
+import { binarySettings } from '../../http/binary-body.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Grant } from '../../http/byte-budget.ts';
 import type { Exchange } from '../../http/exchange.ts';
@@ -38,6 +42,7 @@ export function pushHandler(edge: HotEdge): Handler {
     producerSub: null,
     tenant: DEFAULT_TENANT,
     headerLimits: edge.config.headerLimits,
+    binary: binarySettings(edge.config.bodyBytesMax),
     scratch: edge.scratch.push,
   };
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
@@ -54,7 +59,9 @@ async function push(
   const { exchange, body, grant } = request;
   const { counters } = edge;
   counters.pushRequests += 1;
-  const isLarge = body.length > AT_ONCE_BYTES_MAX;
+  const inflatedBytes = inflationBytes(body, edge.config.bodyBytesMax);
+  if (inflatedBytes > 0) await grant.widen(grant.bytes + inflatedBytes);
+  const isLarge = body.length + inflatedBytes > AT_ONCE_BYTES_MAX;
   const findings = isLarge ? new Findings() : sharedFindings;
   const own = withProducer(context, exchange);
   const command = isLarge
@@ -68,6 +75,7 @@ async function push(
   if (outcome.kind === 'refused') return refusedAnswer(outcome, counters);
   assert(outcome.kind === 'push', () => `a push came to ${outcome.kind}`);
   counters.pushMessages += command.itemCount;
+  if (asksForCounts(body)) return jsonBytes(renderPushCounts(outcome), 201);
   if (!isLarge) return jsonBytes(renderPush(outcome, command), 201);
   return jsonBytes(await paced(edge.clock, renderPushInSteps(outcome, command)), 201);
 }

@@ -1,5 +1,6 @@
 // The push route.
 
+import { BINARY_PUSH_TYPE } from '@queen-ts/protocol';
 import { MESSAGE_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../operation.ts';
 import type { HotFeature, HotRouteRecord } from '../route.ts';
@@ -25,6 +26,10 @@ const ROUTES: readonly HotRouteRecord[] = [
     body: {
       schema: PushBody,
       isRequired: true,
+      binary: {
+        contentType: BINARY_PUSH_TYPE,
+        description: '`QPB1`, recognised by its first four bytes under any content type.',
+      },
       examples: {
         'one message': {
           items: [{ queue: 'orders', partition: 'cust-42', payload: { total: 9.5 } }],
@@ -36,7 +41,8 @@ const ROUTES: readonly HotRouteRecord[] = [
     },
     responses: {
       201: {
-        description: 'One result per item. An item whose `status` is `error` was not stored.',
+        description:
+          'One result per item, or counts if a binary body asks for them. An item whose `status` is `error` was not stored.',
         schema: PushAnswer,
         example: [
           {
@@ -50,7 +56,7 @@ const ROUTES: readonly HotRouteRecord[] = [
         ],
       },
     },
-    errors: [...STORE_ERRORS, 'maintenance'],
+    errors: [...STORE_ERRORS, 'maintenance', 'cluster_version'],
     handler: pushHandler,
   },
 ];

@@ -4,7 +4,7 @@
 import { ERRORS } from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
 import { z } from 'zod';
-import { Offset, SentHeaders, Uuid } from '../fields.ts';
+import { Count, Offset, SentHeaders, Uuid } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
 
 /** A value that may be anything but must be there. */
@@ -53,11 +53,14 @@ const PushVerdict = z.union([
   }),
 ]);
 
-/** One verdict an item, in the order of the request. */
-export const PushAnswer = z.array(PushVerdict);
+/** How many items there were, and how many have each status. */
+const PushCounts = z.object({ count: Count, queued: Count, duplicate: Count, error: Count });
+
+/** One verdict an item, in the order of the request, or counts. */
+export const PushAnswer = z.union([z.array(PushVerdict), PushCounts]);
 
 /** The schemas that the OpenAPI document names. */
 export const SCHEMAS: NamedSchemas = {
   requests: { PushBody, PushItem },
-  responses: { PushAnswer, PushVerdict },
+  responses: { PushAnswer, PushVerdict, PushCounts },
 };

@@ -1,5 +1,6 @@
 // The transaction route.
 
+import { BINARY_PUSH_TYPE } from '@queen-ts/protocol';
 import { LEASE_ID, MESSAGE_ID, PARTITION_ID } from '../examples.ts';
 import { STORE_ERRORS } from '../operation.ts';
 import type { HotFeature, HotRouteRecord } from '../route.ts';
@@ -24,6 +25,10 @@ const ROUTES: readonly HotRouteRecord[] = [
     body: {
       schema: TransactionBody,
       isRequired: true,
+      binary: {
+        contentType: BINARY_PUSH_TYPE,
+        description: '`QTB1`, recognised by its first four bytes under any content type.',
+      },
       examples: {
         'ack one message and push another': {
           operations: [

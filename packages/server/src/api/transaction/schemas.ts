@@ -2,7 +2,7 @@
 
 import { z } from 'zod';
 import { AckItem } from '../ack/schemas.ts';
-import { Uuid } from '../fields.ts';
+import { Count, Uuid } from '../fields.ts';
 import { KV_PRECONDITION, KvOperation, KvResult } from '../kv/schemas.ts';
 import { PushItem } from '../push/schemas.ts';
 import type { NamedSchemas } from '../route.ts';
@@ -90,6 +90,11 @@ const Committed = z.object({
     .describe(
       'One result per ack and per pushed item, then those of `kv`, `timers` and `positions`.',
     ),
+  pushed: Count.optional().describe(
+    'Only if a binary body asks for counts, like `duplicate` and `acked`. They replace the results of pushes and acks.',
+  ),
+  duplicate: Count.optional(),
+  acked: Count.optional(),
 });
 
 /** Nothing was done. */

@@ -2,13 +2,16 @@
 
 import { assert } from '@queen-ts/base';
 import {
+  asksForCounts,
   BrokerError,
   DEFAULT_TENANT,
   Findings,
+  inflationBytes,
   parseTransaction,
   RECEIPTS_MAX,
   renderRolledBack,
   renderTransaction,
+  renderTransactionCounts,
   splitTransaction,
   tokensOf,
 } from '@queen-ts/protocol';
@@ -22,6 +25,7 @@ import { deadlineIn } from '../../edge.ts';
 import { withProducer } from '../../auth/producer.ts';
 import type { HotEdge } from '../../edge.ts';
 import { jsonBytes } from '../../http/answers.ts';
+import { binarySettings } from '../../http/binary-body.ts';
 import { refusedAnswer } from '../../http/error-answer.ts';
 import type { Grant } from '../../http/byte-budget.ts';
 import type { Exchange } from '../../http/exchange.ts';
@@ -40,6 +44,7 @@ export function transactionHandler(edge: HotEdge): Handler {
     producerSub: null,
     tenant: DEFAULT_TENANT,
     defaultSubscriptionMode: edge.config.defaultSubscriptionMode,
+    binary: binarySettings(edge.config.bodyBytesMax),
     ...timerSettings(edge),
   };
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
@@ -55,9 +60,11 @@ async function commit(
 ): Promise<Response> {
   const { exchange, body, grant } = from;
   const { config, counters, encryption } = edge;
+  const inflatedBytes = inflationBytes(body, config.bodyBytesMax);
+  if (inflatedBytes > 0) await grant.widen(grant.bytes + inflatedBytes);
   const findings = new Findings();
   const request = parseTransaction(body, withProducer(context, exchange), findings);
-  reportFindings(exchange, findings, body);
+  reportFindings(exchange, findings, request.kind === 'request' ? request.echo.body : body);
   if (request.kind === 'refused') return refusedAnswer(request, counters);
   if (request.kind === 'rolledBack') {
     counters.countError('bad_request');
@@ -79,7 +86,8 @@ async function commit(
   assert(outcome.kind === 'transaction', () => `a transaction came to ${outcome.kind}`);
   counters.pushMessages += command.push?.itemCount ?? 0;
   counters.ackMessages += request.command.acks.reduce((sum, { itemCount }) => sum + itemCount, 0);
-  return jsonBytes(renderTransaction(split.join(outcome), request));
+  const render = asksForCounts(body) ? renderTransactionCounts : renderTransaction;
+  return jsonBytes(render(split.join(outcome), request));
 }
 
 /** Opens the receipts of a transaction, if it has any. */
