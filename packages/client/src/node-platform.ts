@@ -1,5 +1,6 @@
 // The platform on Node: keep-alive connections, and graceful shutdown on signals.
 
+import zlib from 'node:zlib';
 import { messageOf } from './errors.ts';
 import { nodeTransport } from './http/node-transport.ts';
 import type { Platform } from './platform.ts';
@@ -17,6 +18,7 @@ let isShuttingDown = false;
 export const NODE_PLATFORM: Platform = {
   createTransport: nodeTransport,
   defer: (callback) => void immediate(callback),
+  compress: 'zstdCompressSync' in zlib ? compress : undefined,
   onShutdown(close) {
     if (closers.size === 0) for (const signal of SIGNALS) process.on(signal, shutDown);
     closers.add(close);
@@ -26,6 +28,11 @@ export const NODE_PLATFORM: Platform = {
     };
   },
 };
+
+function compress(bytes: Uint8Array): Uint8Array {
+  const params = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };
+  return zlib.zstdCompressSync(bytes, { params });
+}
 
 function shutDown(): void {
   if (isShuttingDown) process.exit(1);

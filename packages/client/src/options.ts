@@ -53,6 +53,12 @@ interface Options {
   onBufferError: ((items: PushedItem[], error: QueenError) => unknown) | null;
   /** The module `@opentelemetry/api`. With it, pushes and handlers get spans, joined through message headers. */
   openTelemetry: OpenTelemetryApi | null;
+  /** Sends pushes in the binary form, which costs the broker less. */
+  binaryPush: boolean;
+  /** With `binaryPush`, on Node from 22.15: compresses the messages of pushes and transactions. */
+  pushCompression: boolean;
+  /** Asks for pop responses in the binary form. */
+  framedPop: boolean;
   /** Replaces `JSON.parse` for successful responses, for example to keep large integers exact. */
   parseJson: (text: string) => unknown;
   /** Replaces the HTTP transport. */
@@ -62,7 +68,7 @@ interface Options {
 }
 
 /** Options of Queen MQ's client that tune mechanisms which this client does not have. */
-const WITHOUT_EFFECT = ['affinityHashRing', 'binaryPush', 'pushCompression', 'framedPop'] as const;
+const WITHOUT_EFFECT = ['affinityHashRing'] as const;
 
 /** What `new Queen()` takes. An option that is undefined has its default. */
 export type QueenOptions = { readonly [Name in keyof Options]?: Options[Name] | undefined } & {
@@ -95,6 +101,9 @@ export const CLIENT_DEFAULTS = Object.freeze({
   maxPendingBytes: 256 * 1024 * 1024,
   onBufferError: null,
   openTelemetry: null,
+  binaryPush: false,
+  pushCompression: false,
+  framedPop: false,
 });
 
 const KNOWN = ['url', 'urls', 'fetch', 'parseJson', 'timers', ...Object.keys(CLIENT_DEFAULTS)];

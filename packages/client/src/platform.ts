@@ -4,6 +4,9 @@ import { fetchTransport } from './http/fetch-transport.ts';
 import type { Transport } from './http/transport.ts';
 import type { Settings } from './options.ts';
 
+/** Returns one zstd frame that states its content size. */
+export type Compress = (bytes: Uint8Array) => Uint8Array;
+
 /** The services of the runtime. */
 export interface Platform {
   /** The transport of a client that was given no `fetch`. */
@@ -12,6 +15,8 @@ export interface Platform {
   defer(callback: () => void): void;
   /** Has `close` called on SIGINT and SIGTERM. Returns a function that undoes this. */
   onShutdown(close: () => Promise<void>): () => void;
+  /** Undefined where the runtime has no Zstandard. */
+  readonly compress?: Compress | undefined;
 }
 
 /** Promise continuations that may run before a deferred callback where there is no `setImmediate`. */

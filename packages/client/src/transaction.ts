@@ -1,6 +1,8 @@
 // Transactions: acks, pushes and changes of state that take effect together or not at all.
 
 import { identifier, knownKeys, listOf, nonEmpty } from './arguments.ts';
+import { binaryTransactionBody } from './binary/push-body.ts';
+import type { EncodedItem } from './binary/push-body.ts';
 import { ackItem, groupName } from './consume/acks.ts';
 import type { AckItem } from './consume/acks.ts';
 import type { AckOptions, AckStatus, AckTarget } from './consume/message.ts';
@@ -89,7 +91,9 @@ export class Transaction {
   readonly #guarded: Tenure[] = [];
   /** The guards of a request without a response. Only the same body is recognised as its repeat. */
   #guardsInDoubt: readonly KvOperation[] | undefined;
-  #pushedCount = 0;
+  readonly #pushed: EncodedItem[] = [];
+  /** `QTB1` puts all pushes last, which would change the order of the results. */
+  #hasAckAfterPush = false;
 
   constructor(parts: ClientParts) {
     this.#parts = parts;
@@ -109,6 +113,7 @@ export class Transaction {
         options.consumerGroup ?? options.group ?? message.consumerGroup,
       );
       this.#acks.push(item);
+      this.#hasAckAfterPush ||= this.#pushed.length > 0;
       this.#operations.push(() => JSON.stringify({ type: 'ack', ...item, consumerGroup }));
     }
     return this;
@@ -132,9 +137,10 @@ export class Transaction {
         const context = this.#parts.connection.telemetry?.activeHeaders();
         const texts = items.map((item, i) => {
           const trace = item.traceId ? `,"traceId":${JSON.stringify(item.traceId)}` : '';
-          return encodeItem(withTraceContext(item, context), payloads[i]!, trace);
+          const encoded = { item: withTraceContext(item, context), payload: payloads[i]! };
+          this.#pushed.push(encoded);
+          return encodeItem(encoded.item, encoded.payload, trace);
         });
-        this.#pushedCount += texts.length;
         if (schema !== undefined) this.#validations.push(() => validatePayloads(schema, payloads));
         if (texts.length > 0)
           this.#operations.push(() => `{"type":"push","items":[${texts.join(',')}]}`);
@@ -197,7 +203,7 @@ export class Transaction {
       const body = await this.#send(guards);
       this.#guardsInDoubt = undefined;
       if (body.success) return body;
-      const position = body.failedIndex - this.#acks.length - this.#pushedCount;
+      const position = body.failedIndex - this.#acks.length - this.#pushed.length;
       const tenure = this.#guarded[position];
       const isRenewed = await tenure?.recoverGuard(guards[position]?.['expect'], body.value);
       if (isRenewed !== true || resends === GUARD_RESENDS_MAX) return body;
@@ -205,16 +211,24 @@ export class Transaction {
   }
 
   async #send(guards: readonly KvOperation[]): Promise<Committed> {
-    const operations = this.#operations.map((encode) => encode()).join(',');
+    const { connection } = this.#parts;
     const leases = [...new Set(this.#acks.flatMap((item) => item.leaseId ?? []))];
     const lists = new Map(this.#riders);
     if (guards.length > 0)
       lists.set('kv', [...guards.map(encodeOperation), ...(lists.get('kv') ?? [])]);
     const riders = Array.from(lists, ([name, texts]) => `,"${name}":[${texts.join(',')}]`);
-    const body = await this.#parts.connection.http.send<Committed | RolledBack>({
+    const json = (encoders: readonly (() => string)[]): string => {
+      const operations = encoders.map((encode) => encode()).join(',');
+      return `{"operations":[${operations}],"requiredLeases":${JSON.stringify(leases)}${riders.join('')}}`;
+    };
+    const head = (): string => json(this.#operations.slice(0, this.#acks.length));
+    const binary = this.#hasAckAfterPush
+      ? undefined
+      : binaryTransactionBody(connection, this.#pushed, head);
+    const body = await connection.http.send<Committed | RolledBack>({
       method: 'POST',
       path: api`/transaction`,
-      body: `{"operations":[${operations}],"requiredLeases":${JSON.stringify(leases)}${riders.join('')}}`,
+      body: binary ?? json(this.#operations),
       repeat: 'keyed',
       key: this.#key,
     });

@@ -1,8 +1,9 @@
 // Builds and sends one pop.
 
+import { decodeFramedPop, isFramedPop } from '../binary/framed-pop.ts';
 import type { Connection } from '../connection.ts';
-import { invalidArgument } from '../errors.ts';
-import { unexpectedResponse } from '../http/failures.ts';
+import { invalidArgument, messageOf } from '../errors.ts';
+import { parseOrText, unexpectedResponse } from '../http/failures.ts';
 import { api, queryString } from '../http/paths.ts';
 import { mintId } from '../ids.ts';
 import type { Message } from './message.ts';
@@ -49,9 +50,11 @@ export interface PopResult<T = unknown> {
   readonly autopilot: { partitions: number; batch: number; waitMillis: number } | null;
 }
 
+type PopBody = Partial<PopResult> | undefined;
+
 /** Pops once. An empty pop has no messages; a failed one rejects. */
 export async function pop(
-  { http }: Connection,
+  { http, settings: { framedPop, parseJson } }: Connection,
   settings: PopSettings,
   signal?: AbortSignal,
 ): Promise<PopResult> {
@@ -74,20 +77,34 @@ export async function pop(
     conflation: settings.conflation,
     commitOnDelivery: settings.commitOnDelivery || undefined,
     workerId: settings.workerId,
+    frames: framedPop || undefined,
     // In pop mode, a retry under the same id gets the messages of a response that was lost.
     attemptId: settings.commitOnDelivery ? undefined : mintId(),
   });
-  const body = await http.send<Partial<PopResult> | undefined>({
+  const sent = await http.send<PopBody | Uint8Array>({
     method: 'GET',
     path: path + query,
     repeat: settings.commitOnDelivery ? 'keyed' : 'safe',
     affinityKey: `${path}:${settings.group}`,
     signal,
+    wantsBytes: framedPop,
     ...(wait && { timeoutMs: timeout + RESPONSE_MARGIN_MS }),
   });
+  const body = sent instanceof Uint8Array ? decodePop(sent, parseJson) : sent;
   if (body === undefined) return { messages: [], autopilot: null };
   if (!Array.isArray(body?.messages)) throw unexpectedResponse('that of a pop', body);
   return { messages: body.messages, autopilot: body.autopilot ?? null };
+}
+
+/** The broker may answer a request for frames with JSON. */
+function decodePop(bytes: Uint8Array, parseJson: (text: string) => unknown): PopBody {
+  if (!isFramedPop(bytes))
+    return parseOrText(new TextDecoder().decode(bytes), parseJson) as PopBody;
+  try {
+    return decodeFramedPop(bytes, parseJson);
+  } catch (cause) {
+    throw unexpectedResponse(`a framed pop (${messageOf(cause)})`, bytes);
+  }
 }
 
 function popPath({ queue, partition, namespace, task }: PopSettings): string {

@@ -9,7 +9,8 @@ export type Fetch = (
   init: {
     method: string;
     headers: Record<string, string>;
-    body?: string;
+    /** Bytes only with `binaryPush`. */
+    body?: string | Uint8Array<ArrayBuffer>;
     signal: AbortSignal;
     redirect: 'manual';
   },
@@ -19,6 +20,8 @@ interface FetchResponse {
   readonly status: number;
   readonly headers: { get(name: string): string | null };
   text(): Promise<string>;
+  /** Needed only for `framedPop`. */
+  arrayBuffer?(): Promise<ArrayBuffer>;
   /** Needed only for backups. */
   readonly body?: { getReader(): { read(): Promise<{ value?: Uint8Array | undefined }> } } | null;
 }
@@ -37,7 +40,7 @@ export function fetchTransport(
     throw invalidArgument('hostHeader needs the Node transport: fetch cannot set the Host header');
   }
   return {
-    send({ baseUrl, path, method, headers, body, isStreamed }) {
+    send({ baseUrl, path, method, headers, body, isStreamed, wantsBytes }) {
       const controller = new AbortController();
       const cancel = (): void => controller.abort();
       const init = { method, headers, signal: controller.signal, redirect: 'manual' as const };
@@ -48,6 +51,10 @@ export function fetchTransport(
         if (reader) {
           const stream = { next: async () => (await reader.read()).value, cancel };
           return { status: 200, retryAfter, text: '', stream };
+        }
+        if (wantsBytes && response.status === 200 && response.arrayBuffer !== undefined) {
+          const bytes = new Uint8Array(await response.arrayBuffer());
+          return { status: 200, retryAfter, text: '', bytes };
         }
         return { status: response.status, retryAfter, text: await response.text() };
       };

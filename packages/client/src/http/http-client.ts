@@ -15,8 +15,10 @@ import type { BodyStream, Transport, TransportRequest, TransportResponse } from 
 export interface Request {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
-  /** JSON text. */
-  readonly body?: string | undefined;
+  /** JSON text, or the bytes of a binary push or transaction. */
+  readonly body?: string | Uint8Array<ArrayBuffer> | undefined;
+  /** Resolves with the bytes of a 200 response instead of its parsed JSON. */
+  readonly wantsBytes?: boolean;
   /**
    * What to do when an attempt may have taken effect. `safe`: repeat it. `keyed`: repeat it under
    * an `Idempotency-Key`. `unsafe`: fail.
@@ -153,9 +155,11 @@ export class HttpClient {
   }
 
   async #attempt(request: Request, baseUrl: string, key: string | undefined): Promise<unknown> {
-    const { method, path, body, isStreamed } = request;
+    const { method, path, body, isStreamed, wantsBytes } = request;
     const headers = { ...this.#headers };
-    if (body !== undefined) headers['content-type'] = 'application/json';
+    if (body !== undefined)
+      headers['content-type'] =
+        typeof body === 'string' ? 'application/json' : 'application/x-queen-push';
     if (request.isLenient === true) delete headers['queen-strict'];
     if (key !== undefined) headers['idempotency-key'] = key;
     const { bearerToken } = this.#settings;
@@ -168,10 +172,12 @@ export class HttpClient {
       headers,
       body,
       isStreamed,
+      wantsBytes,
     });
     if (response.status < 200 || response.status > 299) throw responseError(response);
     this.#nodes.markHealthy(baseUrl);
     if (response.stream !== undefined) return response.stream;
+    if (response.bytes !== undefined) return response.bytes;
     if (isStreamed === true) throw unexpectedResponse('a stream', response.text);
     return response.text === '' ? undefined : parseOrText(response.text, this.#settings.parseJson);
   }

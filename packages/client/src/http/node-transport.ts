@@ -15,7 +15,7 @@ export function nodeTransport({ urls, hostHeader, ca }: Settings): Transport {
   const trust = ca === null ? {} : { ca: readAuthorities(ca) };
   const nodes = new Map(urls.map((url) => [url, connectionPool(new URL(url), trust)]));
   return {
-    send({ baseUrl, path, method, headers, body, isStreamed }) {
+    send({ baseUrl, path, method, headers, body, isStreamed, wantsBytes }) {
       const { module, agent, hostname, port, prefix } = nodes.get(baseUrl)!;
       if (hostHeader !== null) headers['host'] = hostHeader;
       const options = { agent, hostname, port, path: prefix + path, method, headers };
@@ -25,7 +25,7 @@ export function nodeTransport({ urls, hostHeader, ca }: Settings): Transport {
         request.on('response', (incoming) => {
           if (isStreamed === true && incoming.statusCode === 200)
             resolve(streamedResponse(incoming));
-          else readResponse(incoming, resolve, reject);
+          else readResponse(incoming, wantsBytes === true, { resolve, reject });
         });
       });
       request.end(body);
@@ -66,15 +66,23 @@ function streamedResponse(incoming: http.IncomingMessage): TransportResponse {
 
 function readResponse(
   incoming: http.IncomingMessage,
-  resolve: (response: TransportResponse) => void,
-  reject: (error: Error) => void,
+  wantsBytes: boolean,
+  {
+    resolve,
+    reject,
+  }: {
+    resolve(this: void, response: TransportResponse): void;
+    reject(this: void, error: Error): void;
+  },
 ): void {
   const chunks: Buffer[] = [];
   incoming.on('data', (chunk: Buffer) => chunks.push(chunk));
   incoming.on('error', reject);
   incoming.on('end', () => {
-    const text = (chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks)).toString();
+    const bytes = chunks.length === 1 ? chunks[0]! : Buffer.concat(chunks);
+    const status = incoming.statusCode ?? 0;
     const retryAfter = incoming.headers['retry-after'];
-    resolve({ status: incoming.statusCode ?? 0, retryAfter, text });
+    if (wantsBytes && status === 200) resolve({ status, retryAfter, text: '', bytes });
+    else resolve({ status, retryAfter, text: bytes.toString() });
   });
 }

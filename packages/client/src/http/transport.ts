@@ -8,7 +8,9 @@ export interface TransportRequest {
   readonly path: string;
   readonly method: string;
   readonly headers: Record<string, string>;
-  readonly body: string | undefined;
+  readonly body: string | Uint8Array<ArrayBuffer> | undefined;
+  /** The body of a 200 response is returned as `bytes`. */
+  readonly wantsBytes?: boolean | undefined;
   /** The body of a 200 response is returned as `stream`. */
   readonly isStreamed?: boolean | undefined;
 }
@@ -26,6 +28,7 @@ export interface TransportResponse {
   readonly status: number;
   readonly retryAfter: string | undefined;
   readonly text: string;
+  readonly bytes?: Uint8Array;
   readonly stream?: BodyStream;
 }
 

@@ -1,6 +1,7 @@
 // The push side of a client: validates and encodes calls, bounds their memory, and hands them to
 // the shared batcher or to a buffer, in the order of the calls.
 
+import { binaryPushBody } from '../binary/push-body.ts';
 import { messageOf, QueenError, toQueenError } from '../errors.ts';
 import { Batcher } from '../http/batcher.ts';
 import { clientClosed } from '../http/http-client.ts';
@@ -57,9 +58,11 @@ export class Producer {
     const call = new PushCall(items, span);
     try {
       const payloads = items.map((item) => encodePayload(item.payload));
-      call.text = items
-        .map((item, i) => encodeItem(withTraceContext(item, span?.headers), payloads[i]!))
-        .join(',');
+      const sent = items.map((item) => withTraceContext(item, span?.headers));
+      call.text = sent.map((item, i) => encodeItem(item, payloads[i]!)).join(',');
+      if (this.#connection.settings.binaryPush) {
+        call.encoded = sent.map((item, i) => ({ item, payload: payloads[i]! }));
+      }
       this.checkOpen();
       const validation = settings.schema && validatePayloads(settings.schema, payloads);
       const earlier = this.#validating.size > 0 ? this.#validating.get(settings.queue) : undefined;
@@ -145,7 +148,7 @@ export class Producer {
 
   #enqueue(call: PushCall, { queue, buffer }: PushSettings): void {
     if (call.count === 0) return buffer ? call.resolveBuffered() : call.resolve([], 0);
-    const { text, count, items } = call;
+    const { text, count, items, encoded } = call;
     this.reserve(text.length);
     if (buffer !== undefined) {
       const send = (calls: BufferedPush[], settings: BufferSettings) =>
@@ -157,6 +160,7 @@ export class Producer {
       text,
       count,
       items,
+      encoded,
       resolve: (results, from) => {
         this.release(text.length);
         call.resolve(results, from);
@@ -175,7 +179,7 @@ export class Producer {
       this.#send(entries, text, settings.retryDelayMillis),
     );
     for (const { call } of calls) {
-      const { text, count, items } = call;
+      const { text, count, items, encoded } = call;
       const resolve = (all: readonly PushResult[], from: number): void => {
         const results = all.slice(from, from + count);
         const error = refusalOf(results);
@@ -185,7 +189,7 @@ export class Producer {
       };
       const reject = (error: QueenError): void =>
         void dropped.push(this.reportDropped(pushedItems(items), error));
-      batcher.add({ text, count, items, resolve, reject });
+      batcher.add({ text, count, items, encoded, resolve, reject });
     }
     await batcher.running;
     for (const { call } of calls) this.release(call.text.length);
@@ -198,7 +202,7 @@ export class Producer {
     const request: Request = {
       method: 'POST',
       path: PUSH_PATH,
-      body: `{"items":[${text}]}`,
+      body: this.#binaryBody(entries) ?? `{"items":[${text}]}`,
       ...(this.#needsKey(entries) ? { repeat: 'keyed', key: mintId() } : { repeat: 'safe' }),
       onUnknownOutcome: () => (wasInDoubt = true),
     };
@@ -207,6 +211,14 @@ export class Producer {
       : sendPersistently(http, request, retryMs));
     if (wasInDoubt && Array.isArray(body)) claimOwnDuplicates(entries, body as PushResult[]);
     return body;
+  }
+
+  #binaryBody(entries: readonly PushEntry[]): Request['body'] {
+    if (!this.#connection.settings.binaryPush) return undefined;
+    return binaryPushBody(
+      this.#connection,
+      entries.flatMap(({ encoded }) => encoded!),
+    );
   }
 
   #needsKey(entries: readonly PushEntry[]): boolean {

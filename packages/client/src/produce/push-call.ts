@@ -1,5 +1,6 @@
 // One call of push(): its promise, its callbacks, and its share of a request's results.
 
+import type { EncodedItem } from '../binary/push-body.ts';
 import { QueenError } from '../errors.ts';
 import type { BatchEntry } from '../http/batcher.ts';
 import type { SendSpan } from '../telemetry.ts';
@@ -14,6 +15,8 @@ type Callbacks = Partial<Record<'onSuccess' | 'onDuplicate' | 'onError', Callbac
 /** Items on their way to the broker. */
 export interface PushEntry extends BatchEntry<PushResult> {
   readonly items: readonly Item[];
+  /** Only with `binaryPush`. */
+  readonly encoded: readonly EncodedItem[] | undefined;
 }
 
 /** The state behind a {@link PushPromise}. */
@@ -22,6 +25,7 @@ export class PushCall implements PushEntry {
   readonly count: number;
   readonly promise: PushPromise<unknown, unknown>;
   text = '';
+  encoded: readonly EncodedItem[] | undefined;
   callbacks: Callbacks | undefined;
   readonly #span: SendSpan | undefined;
   #resolve!: (value: unknown) => void;
