@@ -12,6 +12,7 @@ export const DURABLE: Wire = {
   pushPath: '/api/v1/push',
   pushBody: (load, queue, messages) =>
     `{"items":[${messages.map((message) => itemText(load, queue, message)).join(',')}]}`,
+  isPushRefused: (body) => body.includes('"status":"error"'),
   popPath: ({ load, queue, group }, waitMs) => {
     const { popBatch, popPartitions } = load;
     const query = `batch=${popBatch}&partitions=${popPartitions}&wait=true&timeout=${waitMs}`;

@@ -16,6 +16,7 @@ export const EPHEMERAL: Wire = {
     const texts = messages.map(({ payload }) => `{"payload":${payload}}`);
     return `{"queue":"${queue}","partition":"${partition}","messages":[${texts.join(',')}]}`;
   },
+  isPushRefused: (body) => body.includes('"status":"error"'),
   popPath: ({ load, queue, group }, waitMs) => {
     const query = `batch=${load.popBatch}&wait=true&timeout=${waitMs}`;
     return `/api/v1/ephemeral/pop?queue=${queue}&group=${groupName(group)}&${query}`;

@@ -1,6 +1,7 @@
 // A connection that sends one request and waits for its answer, over a bare socket: a generator that
 // shares the machine with the broker must cost little.
 
+import { BINARY_PUSH_TYPE } from '@queen-ts/protocol';
 import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
@@ -60,12 +61,19 @@ export class HttpConnection {
   }
 
   /** Sends a request and resolves with its answer. Calls must not overlap. */
-  async send(head: string, body?: string): Promise<RawAnswer> {
+  async send(head: string, body?: string | Uint8Array): Promise<RawAnswer> {
     const socket = this.#socket ?? this.#dial();
     const { promise, resolve } = Promise.withResolvers<RawAnswer>();
     this.#resolve = resolve;
     if (body === undefined) socket.write(`${head}\r\n`);
-    else {
+    else if (typeof body !== 'string') {
+      socket.cork();
+      socket.write(
+        `${head}Content-Type: ${BINARY_PUSH_TYPE}\r\nContent-Length: ${body.length}\r\n\r\n`,
+      );
+      socket.write(body);
+      socket.uncork();
+    } else {
       const length = Buffer.byteLength(body);
       socket.write(
         `${head}Content-Type: application/json\r\nContent-Length: ${length}\r\n\r\n${body}`,

@@ -10,6 +10,8 @@ import type { ToolValues } from '../tool-options.ts';
 export interface LoadOptions {
   /** The kind of queue. */
   readonly mode: 'durable' | 'ephemeral';
+  /** The form of requests and responses. */
+  readonly wire: 'json' | 'binary' | 'packed';
   /** Members, used in turn. */
   readonly urls: readonly string[];
   readonly queue: string;
@@ -69,6 +71,11 @@ export const LOAD_OPTIONS = {
   },
   ca: { type: 'string', default: '', what: 'PEM file of the CA to trust for https members' },
   mode: { type: 'string', default: 'durable', what: 'kind of queue: durable or ephemeral' },
+  wire: {
+    type: 'string',
+    default: 'json',
+    what: 'json; binary: binary pushes, framed pops and counted acks; packed: the same with compressed pushes',
+  },
   shape: {
     type: 'string',
     default: 'batch',
@@ -170,6 +177,7 @@ function loadOptions(values: ToolValues<typeof LOAD_OPTIONS>): LoadOptions {
   const cores = Math.max(1, Math.floor(availableParallelism() / 2));
   const load: LoadOptions = {
     mode: choice('mode', ['durable', 'ephemeral']),
+    wire: choice('wire', ['json', 'binary', 'packed']),
     urls: memberUrls(list('url')),
     queue: text('queue'),
     producers: whole('producers', 1),
@@ -230,6 +238,10 @@ function refuseContradictions(load: LoadOptions): void {
     ],
     [load.ack === 'transaction' && load.consumers === 0, '--ack=transaction wants consumers'],
     [load.slowConsumers > load.consumers, '--slow-consumers are some of the --consumers'],
+    [
+      load.wire === 'packed' && !load.dedup,
+      '--wire=packed wants --dedup=on: each frame has a transaction id',
+    ],
     ...ephemeralContradictions(load),
   ];
   const found = reasons.find(([isWrong]) => isWrong);
@@ -247,6 +259,7 @@ function ephemeralContradictions(
   return [
     [isEphemeral && isElsewhere, '--mode=ephemeral wants one queue, and one partition a push'],
     [isEphemeral && isDurable, '--mode=ephemeral has no --dedup, --prefill and --ack=transaction'],
+    [isEphemeral && load.wire !== 'json', '--mode=ephemeral has only --wire=json'],
     [isEphemeral && isNarrow, '--mode=ephemeral has no --pop-partitions: a pop takes from all'],
   ];
 }

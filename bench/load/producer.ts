@@ -96,7 +96,7 @@ async function push(
   attempt: ProducerOptions & {
     readonly connection: HttpConnection;
     readonly head: string;
-    readonly body: string;
+    readonly body: string | Uint8Array;
     readonly scheduledUs: number;
   },
 ): Promise<'accepted' | 'lost' | 'given up'> {
@@ -104,7 +104,7 @@ async function push(
   let isLost = false;
   for (let tries = 0; tries < RETRIES_MAX; tries += 1) {
     const { status, body: answer } = await connection.send(head, body);
-    const isRefused = status >= 200 && status < 300 && answer.includes('"status":"error"');
+    const isRefused = status >= 200 && status < 300 && wireOf(load).isPushRefused(answer);
     const isGood = recorder.answer('push', isRefused ? 422 : status, nowUs() - scheduledUs, answer);
     if (isGood) {
       recorder.pushedMessages += load.batch;

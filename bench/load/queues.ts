@@ -5,7 +5,11 @@ import type { PushedMessage } from './message.ts';
 import type { LoadOptions } from './options.ts';
 
 /** The queue of partition `position`, of a load whose queue has this name. */
-function queueOf(load: Pick<LoadOptions, 'queues'>, queue: string, position: number): string {
+export function queueOf(
+  load: Pick<LoadOptions, 'queues'>,
+  queue: string,
+  position: number,
+): string {
   return load.queues === 1 ? queue : `${queue}-${position % load.queues}`;
 }
 

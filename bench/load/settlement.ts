@@ -1,7 +1,7 @@
 // The requests with which a consumer settles what it has popped.
 
 import { groupName, partitionPosition } from './message.ts';
-import type { ReceivedMessage } from './message.ts';
+import type { PushedMessage, ReceivedMessage } from './message.ts';
 import type { LoadOptions } from './options.ts';
 import { itemText } from './queues.ts';
 
@@ -9,7 +9,7 @@ import { itemText } from './queues.ts';
 export interface Settlement {
   readonly path: string;
   readonly bodies: readonly {
-    readonly text: string;
+    readonly text: string | Uint8Array;
     /** Messages that it settles. */
     readonly count: number;
   }[];
@@ -24,7 +24,7 @@ export interface DurableMessage extends ReceivedMessage {
 
 /** What a consumer of a load works on. */
 interface Place {
-  readonly load: Pick<LoadOptions, 'ack' | 'queues'>;
+  readonly load: Pick<LoadOptions, 'ack' | 'queues'> & Partial<Pick<LoadOptions, 'wire'>>;
   readonly queue: string;
   readonly group: number;
 }
@@ -38,12 +38,13 @@ export function movedQueue(queue: string): string {
 export function settlementOf(messages: readonly DurableMessage[], place: Place): Settlement {
   if (place.load.ack === 'transaction') return transactionOf(messages, place);
   const consumerGroup = `"consumerGroup":"${groupName(place.group)}"`;
+  const answer = (place.load.wire ?? 'json') === 'json' ? '' : ',"answer":"counts"';
   return {
     path: '/api/v1/ack/batch',
     bodies: settlementBodies(
       place.load,
       messages.map(ackText),
-      (acks) => `{"acknowledgments":[${acks}],${consumerGroup}}`,
+      (acks) => `{"acknowledgments":[${acks}],${consumerGroup}${answer}}`,
     ),
   };
 }
@@ -64,19 +65,26 @@ function transactionOf(
   messages: readonly DurableMessage[],
   { load, queue, group }: Place,
 ): Settlement {
-  const acks = messages.map((message) => {
-    return `{"type":"ack","consumerGroup":"${groupName(group)}",${ackText(message).slice(1)}`;
-  });
-  const copies = messages.map(({ partition, data }) => {
-    const position = partitionPosition(partition);
-    const payload = JSON.stringify(data);
-    return itemText(load, movedQueue(queue), { position, id: `${position}-${data.s}`, payload });
-  });
-  const text = `{"operations":[${acks.join(',')},{"type":"push","items":[${copies.join(',')}]}]}`;
+  const copies = movedCopies(messages).map((copy) => itemText(load, movedQueue(queue), copy));
+  const text = `{"operations":[${transactionAcks(messages, group)},{"type":"push","items":[${copies.join(',')}]}]}`;
   return {
     path: '/api/v1/transaction',
     bodies: [{ text, count: messages.length }],
   };
+}
+
+/** The ack operations of a transaction, separated by commas. */
+export function transactionAcks(messages: readonly DurableMessage[], group: number): string {
+  const head = `{"type":"ack","consumerGroup":"${groupName(group)}",`;
+  return messages.map((message) => head + ackText(message).slice(1)).join(',');
+}
+
+/** What a transaction pushes for the messages that it acks. */
+export function movedCopies(messages: readonly DurableMessage[]): PushedMessage[] {
+  return messages.map(({ partition, data }) => {
+    const position = partitionPosition(partition);
+    return { position, id: `${position}-${data.s}`, payload: JSON.stringify(data) };
+  });
 }
 
 function ackText({ transactionId, partitionId, leaseId }: DurableMessage): string {

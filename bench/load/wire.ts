@@ -1,6 +1,7 @@
 // What the requests of a load look like: durable and ephemeral queues have routes of their own.
 
 import type { RawAnswer } from './answer-reader.ts';
+import { BINARY } from './binary-wire.ts';
 import { DURABLE } from './durable-wire.ts';
 import { EPHEMERAL } from './ephemeral-wire.ts';
 import type { PushedMessage, ReceivedMessage } from './message.ts';
@@ -28,7 +29,9 @@ export interface Wire {
     load: LoadOptions,
     queue: string,
     messages: readonly PushedMessage[],
-  ) => string;
+  ) => string | Uint8Array;
+  /** Whether a push that was answered 2xx left something unstored. */
+  readonly isPushRefused: (body: Buffer) => boolean;
   /** Path of a pop that takes messages of any partition, and waits up to `waitMs` for some. */
   readonly popPath: (place: Place, waitMs: number) => string;
   /** Whether a pop was answered with nothing. */
@@ -40,6 +43,7 @@ export interface Wire {
 }
 
 /** The requests of a load. */
-export function wireOf({ mode }: Pick<LoadOptions, 'mode'>): Wire {
-  return mode === 'durable' ? DURABLE : EPHEMERAL;
+export function wireOf({ mode, wire }: Pick<LoadOptions, 'mode' | 'wire'>): Wire {
+  if (mode === 'ephemeral') return EPHEMERAL;
+  return wire === 'json' ? DURABLE : BINARY;
 }
