@@ -32,6 +32,14 @@ describe('AnswerParser', () => {
     expect(parser.rest).toBe('');
   });
 
+  it.each(['', '{}'])(
+    'takes the body %j of a last 400, whose HEAD may not have been parsed',
+    (text) => {
+      const head = 'HTTP/1.1 400 Bad Request\r\nConnection: close\r\nContent-Length: 2\r\n\r\n';
+      expect(parserOf(head + text, 'HEAD').next(false)).toMatchObject({ status: 400, text });
+    },
+  );
+
   it('expects no body after HEAD and with 204', () => {
     const parser = parserOf('HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\n', 'HEAD', 'GET');
     expect(parser.next(false)?.text).toBe('');

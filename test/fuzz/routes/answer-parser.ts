@@ -62,8 +62,10 @@ export class AnswerParser {
     const { status, headers, start, method, hasEnded } = answer;
     const length = headers['content-length'];
     if (status === 204 && length !== undefined) throw new Error('a 204 has a Content-Length');
-    // The server does not know the method of a request whose head is too large.
-    const isHead = method === 'HEAD' && status !== 431;
+    // The server does not know the method of a request whose head is too large or not valid HTTP.
+    const isUnparsed =
+      status === 400 && headers['connection'] === 'close' && this.#text.length > start;
+    const isHead = method === 'HEAD' && status !== 431 && !isUnparsed;
     if (isHead || status === 204 || status === 304) return { bytes: '', end: start };
     if (headers['transfer-encoding'] === 'chunked') return this.#chunks(start);
     if (length !== undefined) {

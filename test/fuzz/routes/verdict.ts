@@ -83,11 +83,11 @@ function describedProblem(
   { method, target }: CaseRequest,
   checker: AnswerChecker,
 ): string | undefined {
-  // The server does not know the method of a request whose head is too large.
-  if (method === 'HEAD' && answer.status !== 431)
-    return answer.text === '' ? undefined : 'HEAD was answered with a body';
+  // The server knows neither the method nor the route of a request that it cannot parse.
   const isBroken = BROKEN_STATUSES.has(answer.status) && answer.headers['connection'] === 'close';
-  return isBroken ? undefined : checker.check(method, target, answer);
+  if (isBroken) return undefined;
+  if (method === 'HEAD') return answer.text === '' ? undefined : 'HEAD was answered with a body';
+  return checker.check(method, target, answer);
 }
 
 const INVALID = Symbol('invalid');
