@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
 import { parseSuite, PROJECTS, testFiles } from './scripts/test-files.ts';
+import { SlowFirstSequencer } from './scripts/test-order.ts';
 import { TotalsReporter } from './scripts/totals-reporter.ts';
 
 const files = testFiles(import.meta.dirname, parseSuite(process.env['QUEEN_TEST_SUITE']));
@@ -12,8 +13,11 @@ const files = testFiles(import.meta.dirname, parseSuite(process.env['QUEEN_TEST_
 /** More than the cores, because tests with real processes spend much of their time waiting. */
 const PARALLEL = { maxWorkers: availableParallelism() + 2, sequence: { groupOrder: 1 } };
 
-/** Real elections depend on timing, so these files run after all others, one at a time. */
-const ALONE = { maxWorkers: 1, sequence: { groupOrder: 2 } };
+/**
+ * A saturated machine causes elections, so these files run after all others, and at most two at a
+ * time: one cluster alone leaves the cores idle for much of its time.
+ */
+const LAST = { maxWorkers: Math.min(2, availableParallelism()), sequence: { groupOrder: 2 } };
 
 /**
  * Node loads the modules itself. Vite's module runner turns every use of an import into a getter call, which slows
@@ -24,7 +28,7 @@ const NATIVE = {
   execArgv: ['--conditions=source'],
 };
 
-// Workers then share their type-stripped and compiled modules.
+// Workers and the brokers that they start then share their type-stripped and compiled modules.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
 
 export default defineConfig({
@@ -32,12 +36,13 @@ export default defineConfig({
   ssr: { resolve: { conditions: ['source'] } },
   test: {
     reporters: ['default', new TotalsReporter()],
+    sequence: { sequencer: SlowFirstSequencer },
     projects: PROJECTS.map((name) => ({
       extends: true as const,
       test: {
         name,
         include: files.filter(({ project }) => project === name).map(({ path }) => path),
-        ...(name === 'cluster' ? ALONE : PARALLEL),
+        ...(name === 'cluster' ? LAST : PARALLEL),
         ...(name !== 'unit-isolated' && NATIVE),
         // Unit test files share their workers, which load each module once.
         isolate: name !== 'unit',

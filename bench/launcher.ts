@@ -24,7 +24,10 @@ export interface Launch {
   /** The module to run; see {@link entryOf}. */
   readonly entry: string;
   readonly args?: readonly string[];
-  /** Added to `PATH`, a loopback bind address and no worker threads, whatever the machine. No other variable is inherited. */
+  /**
+   * Added to a loopback bind address and no worker threads, whatever the machine. Only `PATH` and
+   * `NODE_COMPILE_CACHE` are inherited.
+   */
   readonly environment: Readonly<Record<string, string>>;
   /** A module that Node loads before the broker. */
   readonly preload?: string | undefined;
@@ -39,6 +42,8 @@ export function launchBroker(launch: Launch): ChildProcess {
   return spawn(process.execPath, [...BROKER_NODE_FLAGS, ...preloads, entry, ...args], {
     env: {
       PATH: process.env['PATH'] ?? '',
+      // Vitest sets it: the suites start hundreds of brokers.
+      NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
       QUEEN_BIND_ADDR: '127.0.0.1',
       QUEEN_HTTP_WORKERS: '0',
       ...environment,

@@ -1,17 +1,23 @@
 // Members that wait for their cluster, perhaps for ever: what they say meanwhile, and how they end.
 
-import { readdir } from 'node:fs/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import type { MemberProcess } from './harness/member-process.ts';
 import { findPlaces, memberAt, memberSettings } from './harness/places.ts';
 import type { Place } from './harness/places.ts';
 
-/** Loaded before the program: says when it begins to listen for SIGTERM. */
-const TELLS = `process.on("newListener",(name)=>{if(name==="SIGTERM")queueMicrotask(()=>process.stdout.write("listens for SIGTERM\\n"))})`;
+/** Loaded before the program: says when it begins to listen for SIGTERM, and what its data directory holds then. */
+const TELLS = `
+  import { readdirSync } from 'node:fs';
+  process.on('newListener', (name) => {
+    if (name !== 'SIGTERM') return;
+    const files = readdirSync(process.env.QUEEN_RAFT_DIR);
+    queueMicrotask(() => process.stdout.write('listens for SIGTERM, files: [' + files + ']\\n'));
+  });`;
 const NODE_OPTIONS = `--import data:text/javascript,${encodeURIComponent(TELLS)}`;
 
 const IN_ORDER = { code: 0, signal: null };
+const START_MS_MAX = 60_000;
 const STOP_MS_MAX = 10_000;
 
 const members: MemberProcess[] = [];
@@ -34,9 +40,8 @@ async function loneFounder(count = 3): Promise<MemberProcess> {
 /** Starts the program; resolves once it handles SIGTERM itself, which until then would end it at once. */
 async function spawnListening(member: MemberProcess): Promise<void> {
   await member.spawn({ NODE_OPTIONS });
-  await eventually('the process to listen for SIGTERM', () =>
-    member.log.includes('listens for SIGTERM'),
-  );
+  const isListening = () => member.log.includes('listens for SIGTERM');
+  await eventually('the process to listen for SIGTERM', isListening, START_MS_MAX);
 }
 
 async function endsInOrder(member: MemberProcess): Promise<void> {
@@ -50,7 +55,7 @@ describe('SIGTERM while a member starts', () => {
     const member = await loneFounder();
     await spawnListening(member);
     // So a supervisor whose signals are ignored otherwise (process 1 of a container) can stop it.
-    expect(await readdir(member.dataDirectory)).toEqual([]);
+    expect(/listens for SIGTERM, files: (.*)/.exec(member.log)?.[1]).toBe('[]');
     await endsInOrder(member);
     expect(member.log).not.toContain('this node is exiting');
   });

@@ -1,7 +1,7 @@
 // The released commits that the current build must stay compatible with, and how to build one.
 
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { mkdtemp, rename, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
@@ -26,10 +26,18 @@ export function recordingsOf(commit: string): string {
  */
 export async function buildRelease(commit: string): Promise<string> {
   const root = join(tmpdir(), `queen-ts-release-${commit}-${userInfo().uid}`);
-  if (!existsSync(join(root, 'scripts/setup.mjs'))) await extract(commit, root);
+  if (!isExtracted(root)) {
+    // At once, and not after extracting: by then another test file may be building there.
+    rmSync(root, { recursive: true, force: true });
+    await extract(commit, root);
+  }
   // The release's own setup takes a lock, and returns at once when its build is complete.
   await run(process.execPath, ['scripts/setup.mjs'], { cwd: root });
   return root;
+}
+
+function isExtracted(root: string): boolean {
+  return existsSync(join(root, 'scripts/setup.mjs'));
 }
 
 async function extract(commit: string, root: string): Promise<void> {
@@ -43,8 +51,10 @@ async function extract(commit: string, root: string): Promise<void> {
       throw new Error(`cannot read release ${commit} from the git history: ${fix}`, { cause });
     });
     await run('tar', ['-xf', archive, '-C', staging]);
-    await rm(root, { recursive: true, force: true });
-    await rename(join(staging, 'source'), root);
+    await rename(join(staging, 'source'), root).catch((error: unknown) => {
+      // Another process may have been faster.
+      if (!isExtracted(root)) throw error;
+    });
   } finally {
     await rm(staging, { recursive: true, force: true });
   }

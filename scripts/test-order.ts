@@ -1,0 +1,36 @@
+// The order in which test files start. Vitest goes project by project, and in a fresh clone it knows
+// no durations, so a slow file could start last and run while the other workers are idle.
+
+import { BaseSequencer } from 'vitest/node';
+import type { TestSpecification } from 'vitest/node';
+
+/** Files that start before the others of their group, in this order. */
+export const FIRST_FILES: readonly string[] = [
+  'test/package/fresh-clone.long.test.ts',
+  'test/simulation/new-seeds.test.ts',
+  'test/model.test.ts',
+
+  // The chaos run takes one of the two cluster workers for four minutes. The files that run beside it
+  // mostly wait, and assert neither a pause in service nor a stable leader.
+  'test/cluster/chaos.long.test.ts',
+  'test/upgrade/rolling.long.test.ts',
+  'test/cluster/starting.long.test.ts',
+  'test/cluster/ephemeral.long.test.ts',
+  'test/cluster/cli.long.test.ts',
+  'test/cluster/tls.long.test.ts',
+  'test/cluster/disk-gate.long.test.ts',
+  // The longest of the rest.
+  'test/cluster/snapshot.long.test.ts',
+];
+
+/** Vitest's order, with {@link FIRST_FILES} moved to the front. Groups still run one after the other. */
+export class SlowFirstSequencer extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    return (await super.sort(files)).toSorted((a, b) => rankOf(a) - rankOf(b));
+  }
+}
+
+function rankOf({ moduleId }: TestSpecification): number {
+  const position = FIRST_FILES.findIndex((path) => moduleId.endsWith(`/${path}`));
+  return position < 0 ? FIRST_FILES.length : position;
+}
