@@ -2,8 +2,8 @@
 // member that has just installed a snapshot: one checkpoint, and a log that starts after it. The
 // checkpoint has a new cluster id, and the entries with the old one are only archive from then on.
 
-import { assert } from '@queen-ts/base';
-import type { Id128 } from '@queen-ts/base';
+import { assert, UuidMinter, uuidTimeMs } from '@queen-ts/base';
+import type { Clock, Id128, Rng } from '@queen-ts/base';
 import type { Engine } from '@queen-ts/engine';
 import { decodeMembership, encodeMembership, membershipOf } from '@queen-ts/raft';
 import type { CheckpointStore, LogStore, Membership } from '@queen-ts/raft';
@@ -11,6 +11,12 @@ import { clusterIdOf } from '../load-state.ts';
 import type { BrokerOptions } from '../start-broker.ts';
 import { loadOffline } from './offline-state.ts';
 import type { OfflineParts } from './offline-state.ts';
+
+/**
+ * An empty node may have followed the old cluster before the new one was reachable. It keeps that
+ * term, which would depose the new leader unless the new cluster is further on than the old one gets.
+ */
+const TERM_STEP = 1_000_000;
 
 /** The stores of a member that is not running. */
 export interface StoppedMemberParts
@@ -45,16 +51,17 @@ export async function loadStoppedMember(parts: StoppedMemberParts): Promise<Stop
 }
 
 /**
- * Makes the member the only voter of the cluster `clusterId`. Not atomic: the caller keeps nodes from
- * starting on the data until this has resolved. After a crash, load the data and call it again.
+ * Makes the member the only voter of a new cluster, and returns its id. Not atomic: the caller keeps nodes
+ * from starting on the data until this has resolved. After a crash, load the data and call it again.
  */
 export async function refound(
   { engine, log }: StoppedMember,
-  { nodeId: id, incarnation, hardState, checkpoints }: StoppedMemberParts,
-  clusterId: Id128,
-): Promise<void> {
+  { nodeId: id, incarnation, hardState, checkpoints, clock, rng }: StoppedMemberParts,
+): Promise<Id128> {
+  assert(engine.identity !== undefined, 'a member without a cluster');
+  const clusterId = clusterIdAfter(engine.identity.clusterId, clock, rng);
   assert(log.compact !== undefined, 'a log whose start cannot move');
-  const term = hardState.current.term + 1;
+  const term = hardState.current.term + TERM_STEP;
   const index = log.lastIndex + 1;
   const head = encodeMembership(membershipOf([{ id, role: 'voter', incarnation, address: '' }]));
   await hardState.save({ term, votedFor: id, commitIndex: index - 1 });
@@ -68,4 +75,15 @@ export async function refound(
   await writer.finish({ index, clusterId: clusterIdOf(engine), digest, membership: head });
   // A node that joins must get the checkpoint as a snapshot: replaying the log would give it the old id.
   await log.compact(index);
+  return clusterId;
+}
+
+/** An id that sorts after `previous` even if the clock is behind: empty nodes join the newer cluster. */
+export function clusterIdAfter(previous: Id128, clock: Clock, rng: Rng): Id128 {
+  const earliestUs = ((uuidTimeMs(previous, 0) ?? 0) + 1) * 1000;
+  const later: Clock = {
+    wallUs: () => Math.max(clock.wallUs(), earliestUs),
+    monotonicUs: () => clock.monotonicUs(),
+  };
+  return new UuidMinter(later, rng).mint(1);
 }

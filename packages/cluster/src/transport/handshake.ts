@@ -40,6 +40,8 @@ export interface HandshakeParts {
   readonly token: string;
   /** Unpredictable bytes. */
   readonly randomBytes: (size: number) => Uint8Array;
+  /** Asked about a peer's cluster while this node has none; false refuses the peer. Default: true. */
+  readonly meetCluster?: (clusterId: Id128) => boolean;
 }
 
 /** Whom a connection is for. */
@@ -125,7 +127,7 @@ export class DialerHandshake {
   #finish({ from, version }: Challenge, body: Uint8Array): HandshakeStep {
     if (!proofsEqual(this.#proof('acceptor'), body)) return { kind: 'refused', reason: 'token' };
     if (from.nodeId !== this.#to) return { kind: 'refused', reason: 'node' };
-    if (isOtherCluster(this.#parts.self, from)) return { kind: 'refused', reason: 'cluster' };
+    if (isOtherCluster(this.#parts, from)) return { kind: 'refused', reason: 'cluster' };
     // The cluster version may have been raised since the challenge.
     if (!speaks(this.#parts.self, version)) return { kind: 'refused', reason: 'version' };
     return { kind: 'done', peer: from, version };
@@ -184,7 +186,7 @@ export class AcceptorHandshake {
     if (!speaks(self, this.#version)) return refuse('version');
     if (hello.to !== self.nodeId) return refuse('node');
     if (hello.from.nodeId === self.nodeId) return refuse('duplicate');
-    if (isOtherCluster(self, hello.from)) return refuse('cluster');
+    if (isOtherCluster(this.#parts, hello.from)) return refuse('cluster');
     const reason = this.#admit(hello);
     if (reason !== undefined) return refuse(reason);
     const frame = encodeFrame(FRAME_KIND.ready, this.#proof('acceptor'));
@@ -211,9 +213,10 @@ function speaks({ versions }: LocalIdentity, version: number): boolean {
   return version >= versions.min && version <= versions.max;
 }
 
-/** Two clusters that are both known and differ. A node without one may yet join either. */
-function isOtherCluster(self: LocalIdentity, peer: PeerIdentity): boolean {
-  if (self.clusterId === undefined || peer.clusterId === undefined) return false;
+/** Only for an authenticated peer. A peer without a cluster may yet join this one. */
+function isOtherCluster({ self, meetCluster }: HandshakeParts, peer: PeerIdentity): boolean {
+  if (peer.clusterId === undefined) return false;
+  if (self.clusterId === undefined) return meetCluster?.(peer.clusterId) === false;
   return !idsEqual(self.clusterId, peer.clusterId);
 }
 

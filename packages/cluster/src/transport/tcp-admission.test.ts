@@ -11,6 +11,7 @@ import { DialerHandshake } from './handshake.ts';
 import { randomBytesOf } from './testing/random-bytes.ts';
 import { eventually, TcpNode, TcpNodes } from './testing/tcp-nodes.ts';
 import type { TcpNodeOptions } from './testing/tcp-nodes.ts';
+import { TcpProxy } from './testing/tcp-proxy.ts';
 import { append, heartbeat } from './testing/transport-contract.ts';
 
 const CLUSTER: Id128 = [1, 2, 3, 4];
@@ -157,6 +158,39 @@ describe('clusters', () => {
       expect(linkOf(two, 1)?.problem).toBe('belongs to another cluster');
       expect(one.transport.peers()[0]?.inbound).toEqual([]);
     });
+  });
+
+  it('are chosen by age by a node that has none, also if the older one came first', async () => {
+    const empty = await startNode({ id: 2, clusterId: undefined });
+    const older = await startNode({ id: 1, clusterId: CLUSTER, peers: [empty.peerAddress] });
+    await expectOpen(older, 2);
+    const peers = [empty.peerAddress];
+    const newer = await startNode({ id: 1, seed: 99, clusterId: [9, 9, 9, 9], peers });
+    await eventually(() => expect(linkOf(older, 2)?.problem).toBe('belongs to another cluster'));
+    await eventually(() => {
+      older.transport.send([heartbeat(older.id, empty.id, 1)]);
+      newer.transport.send([heartbeat(newer.id, empty.id, 2)]);
+      expect([...new Set(empty.handler.order)]).toEqual(['heartbeat:2']);
+    });
+    expect(empty.linesOf('refused')).toContainEqual(expect.stringContaining('two clusters'));
+  });
+
+  it('are not heard by a node that has none before it has dialed all its peers', async () => {
+    const newer = await startNode({ id: 3, clusterId: [9, 9, 9, 9] });
+    const slow = await TcpProxy.start();
+    closing.push(() => slow.close());
+    slow.targetPort = newer.transport.port;
+    for (const connectionClass of ['control', 'bulk'] as const) slow.hold(connectionClass);
+    const peers = [{ id: newer.id, address: slow.address }];
+    const limits = { handshakeUs: 600_000_000 };
+    const empty = await startNode({ id: 2, clusterId: undefined, peers, limits });
+    const older = await startNode({ id: 1, clusterId: CLUSTER, peers: [empty.peerAddress] });
+    await expectOpen(older, 2);
+    older.transport.send([append({ from: older.id, to: empty.id, number: 1 })]);
+    // The request follows the append on the same connection.
+    const deadlineUs = older.time.monotonicUs() + 60_000_000;
+    await older.transport.request(empty.id, { kind: 1, bytes: new Uint8Array(1) }, { deadlineUs });
+    expect(empty.handler.messages).toEqual([]);
   });
 
   it('stay together when everybody learns the same id', async () => {

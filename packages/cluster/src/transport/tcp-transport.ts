@@ -10,6 +10,7 @@ import { Acceptor } from './acceptor.ts';
 import type { RefusedPeer } from './acceptor.ts';
 import { isLoopbackAddress, peerSecurityProblem } from './addresses.ts';
 import type { HostPort, PeerAddress } from './addresses.ts';
+import { ClusterChoice } from './cluster-choice.ts';
 import { DeferredReports } from './deferred-reports.ts';
 import type { FramedSocket, SocketEnd } from './framed-socket.ts';
 import type { LocalIdentity } from './handshake.ts';
@@ -82,6 +83,7 @@ export class TcpTransport implements Transport {
   readonly #reaches = new Set<Reach>();
   readonly #counters: TransportCounters;
   readonly #unreachable: DeferredReports;
+  readonly #choice: ClusterChoice;
   #handler: TransportHandler | undefined;
   #cancelTick: () => void = () => {};
   #stopping: Promise<void> | undefined;
@@ -103,6 +105,11 @@ export class TcpTransport implements Transport {
     this.#counters = new TransportCounters({ clock, limits, onEvent });
     this.#unreachable = new DeferredReports(scheduler, (id) => this.#handler?.unreachable(id));
     this.#resolver = new NameResolver(options);
+    this.#choice = new ClusterChoice({
+      peers: () => this.peers(),
+      // Deferred, since it is called within a handshake.
+      replaced: (text) => scheduler.defer(() => this.#leaveOlderCluster(text)),
+    });
     this.#acceptor = new Acceptor({
       handshake: this.#handshakeParts,
       scheduler,
@@ -253,6 +260,7 @@ export class TcpTransport implements Transport {
       self: this.#self,
       token: this.#options.token,
       randomBytes: this.#options.randomBytes,
+      meetCluster: (clusterId: Id128) => this.#choice.meet(clusterId),
     };
   }
 
@@ -260,6 +268,11 @@ export class TcpTransport implements Transport {
     const { clock, scheduler, rng, limits, tls } = this.#options;
     const resolver = this.#resolver;
     return { handshake: this.#handshakeParts, clock, scheduler, rng, limits, tls, resolver };
+  }
+
+  #leaveOlderCluster(text: string): void {
+    this.#tell('refused', { id: 0, connectionClass: undefined }, text);
+    for (const peer of this.#peers.values()) peer.reconnect('a newer cluster was found');
   }
 
   #armTick(): void {
@@ -338,7 +351,7 @@ export class TcpTransport implements Transport {
       clock: this.#options.clock,
       limits: this.#options.limits,
       load: peer.load,
-      handler,
+      handler: this.#self.clusterId ? handler : this.#choice.filter(handler, hello.from.clusterId),
       overloaded: () => this.#counters.overloaded(),
       failed: (error) =>
         this.#tell(
@@ -367,7 +380,7 @@ export class TcpTransport implements Transport {
 
   #tell(
     kind: TransportEvent['kind'],
-    about: { readonly id: NodeId; readonly connectionClass: ConnectionClass | undefined },
+    about: { readonly id: NodeId | 0; readonly connectionClass: ConnectionClass | undefined },
     message: string,
   ): void {
     const { id: peer, connectionClass } = about;

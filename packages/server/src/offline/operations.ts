@@ -17,7 +17,6 @@ import {
 import type { DataDirectory } from '@queen-ts/storage';
 import { open } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { newClusterIdentity } from '../process/genesis.ts';
 import { StartRefusal } from '../process/refusal.ts';
 import { runAfter, SYSTEM_CLOCK, SYSTEM_SCHEDULER, SystemRng } from '../process/system.ts';
 
@@ -120,9 +119,8 @@ interface OpenedMember {
 
 /** Returns the id of the new cluster. */
 async function foundCluster({ directory, parts, member }: OpenedMember): Promise<string> {
-  const { clusterId } = newClusterIdentity(RUNTIME.clock, RUNTIME.rng);
   await beginRecovery(directory);
-  await refound(member, parts, clusterId);
+  const clusterId = await refound(member, parts);
   await finishRecovery(directory);
   return formatUuid(clusterId);
 }
