@@ -7,7 +7,7 @@ import { popCommand, pushCommand } from '@queen-ts/engine/testing';
 import type { EntryType } from '@queen-ts/raft';
 import type { MemoryLogStore } from '@queen-ts/raft/testing';
 import { describe, expect, it, vi } from 'vitest';
-import { historyFor } from '../member/history-check.ts';
+import { LogMarks } from '../member/log-marks.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
 
 const EAGER = {
@@ -141,7 +141,7 @@ describe('a quiet cluster with the default hold and no checkpoint due', () => {
     const { log } = cluster.disks.get(1)!;
     const { index } = log.keptUpTo(log.lastIndex).find(({ kept }) => kept !== undefined)!.entry;
     const local = { log, raftStatus: cluster.brokers.get(1)!.raftStatus };
-    expect(historyFor(local, { indexes: [index] }).found).toEqual([undefined]);
+    expect(new LogMarks(local).at(index)).toBeUndefined();
     // What was rewritten is not rewritten again.
     const purge = vi.spyOn(cluster.disks.get(1)!.log.archive, 'purge');
     cluster.brokers.get(1)!.replica.engine.state.releases += 1;

@@ -2,16 +2,18 @@
 // started from older copies reuse indexes and even terms, which Raft cannot see. So before a member
 // takes entries or a snapshot from a leader, the two compare entries by content.
 
-import { crc32 } from '@node-rs/crc32';
 import type { Clock } from '@queen-ts/base';
 import { HistoryConflictError } from '@queen-ts/raft';
-import type { LogStore, Message, NodeId, RaftStatus } from '@queen-ts/raft';
+import type { Message, NodeId } from '@queen-ts/raft';
 import type { NodeBroker } from '../node-broker.ts';
 import type { Scheduler } from '../scheduler.ts';
 import { CALL, callPeer } from '../transport/peer-calls.ts';
 import type { CallTransport, HistoryCall } from '../transport/peer-calls.ts';
+import { LogMarks } from './log-marks.ts';
+import type { Mark } from './log-marks.ts';
+import type { NodeView } from './membership-view.ts';
 
-/** The first peer protocol version that has the call. */
+/** Every peer with this protocol version has the call. Below it, all but the first release do. */
 const PROTOCOL_VERSION_MIN = 2;
 
 const CALL_US = 2_000_000;
@@ -22,20 +24,8 @@ const SAVE_US = 500_000;
 /** Messages of one peer that wait for the comparison. Later ones are dropped, and Raft sends them again. */
 const HELD_MAX = 8;
 
-/** Entries read in a search for commands. */
-const SEARCH_MAX = 64;
-
-/** One entry, identified by content. The head of a command holds its time in microseconds. */
-interface Mark {
-  readonly index: number;
-  /** Undefined in the archive. */
-  readonly term: number | undefined;
-  readonly headChecksum: number;
-  readonly isCommand: boolean;
-}
-
 /** The response to a {@link HistoryCall}. */
-export interface PeerHistory {
+interface PeerHistory {
   /** 0 unless it leads. */
   readonly leaderTerm: number;
   readonly lastIndex: number;
@@ -44,6 +34,8 @@ export interface PeerHistory {
   readonly committed: Mark | undefined;
   /** Its entries at the indexes that were asked for. */
   readonly found: readonly (Mark | undefined)[];
+  /** Older committed commands, which stand in for entries that it has purged. */
+  readonly earlier: readonly Mark[];
 }
 
 /** What this node's log says when it asks. */
@@ -71,12 +63,21 @@ export class HistoryCheck {
   /** The term of each peer's messages when its log was last found to agree. */
   readonly #agreed = new Map<NodeId, number>();
   readonly #held = new Map<NodeId, Message[]>();
+  /** The term of the last entry when the process started. */
+  readonly #startTerm: number;
+  /**
+   * The first command of a later term. If this node was started from a copy, the histories differ from
+   * there on, and the mark outlives a purge of the entry.
+   */
+  #firstCommand: Mark | undefined;
   #savedIndex = 0;
   #cancelTimer: () => void = () => {};
   #isStopped = false;
 
   constructor(parts: HistoryCheckParts) {
     this.#parts = parts;
+    const { log } = parts.local;
+    this.#startTerm = log.term(log.lastIndex) ?? 0;
   }
 
   /** Starts saving the commit index; a stopped check stays stopped. */
@@ -87,6 +88,7 @@ export class HistoryCheck {
       const { durableCommitIndex } = local.raftStatus;
       if (durableCommitIndex === this.#savedIndex) return this.start();
       this.#savedIndex = durableCommitIndex;
+      this.#firstCommand ??= new LogMarks(local).firstCommandAfterTerm(this.#startTerm);
       // A failed save has failed the node.
       local.saveCommitIndex().then(
         () => this.start(),
@@ -106,7 +108,7 @@ export class HistoryCheck {
     const { kind, from, term } = message;
     const isFromLeader = kind === 'append' || kind === 'heartbeat';
     if (!isFromLeader || this.#agreed.get(from) === term) return this.#deliver(message);
-    if (this.#isExempt(from)) return this.#deliver(message);
+    if (this.#isEmpty) return this.#deliver(message);
     // A heartbeat changes no entry, but the response to one of an older term would depose its sender.
     const isHarmless = kind === 'heartbeat' && term >= this.#parts.local.raftStatus.term;
     if (isHarmless) this.#deliver(message);
@@ -117,7 +119,7 @@ export class HistoryCheck {
   /** Resolves with whether a snapshot may be taken from `peer`. */
   async admitsSnapshot(peer: NodeId): Promise<boolean> {
     const { term } = this.#parts.local.raftStatus;
-    return this.#agreed.get(peer) === term || this.#isExempt(peer) || this.#compare(peer);
+    return this.#agreed.get(peer) === term || this.#isEmpty || this.#compare(peer);
   }
 
   /** The leader was lost. It may come back from a copy, in the same term. */
@@ -125,11 +127,22 @@ export class HistoryCheck {
     this.#agreed.clear();
   }
 
-  /** An empty log has nothing to lose, and the first release cannot be asked. */
-  #isExempt(peer: NodeId): boolean {
-    const { local, transport } = this.#parts;
-    const version = transport.requestVersion(peer) ?? PROTOCOL_VERSION_MIN;
-    return version < PROTOCOL_VERSION_MIN || local.raftStatus.lastIndex === 0;
+  /** The response to a peer's {@link HistoryCall}. */
+  respond({ indexes }: HistoryCall): PeerHistory {
+    const marks = new LogMarks(this.#parts.local);
+    const found = indexes.map((index) => marks.at(index));
+    const archived = found[0] === undefined ? marks.archivedAtOrBefore(indexes[0] ?? 0) : undefined;
+    return {
+      ...extentOf(marks.status),
+      committed: marks.commandAtOrBefore(marks.status.commitIndex),
+      found,
+      earlier: [archived, this.#firstCommand].filter((mark) => mark !== undefined),
+    };
+  }
+
+  /** An empty log has nothing to lose. */
+  get #isEmpty(): boolean {
+    return this.#parts.local.raftStatus.lastIndex === 0;
   }
 
   #beginHolding(peer: NodeId, term: number): Message[] {
@@ -158,33 +171,38 @@ export class HistoryCheck {
 
   /** False if the peer did not respond, or contradicts this node. */
   async #compare(peer: NodeId): Promise<boolean> {
-    const { local, transport, clock } = this.#parts;
+    const { local, transport } = this.#parts;
     if (this.#isStopped || transport.requestVersion(peer) === undefined) return false;
     const own = ownHistory(new LogMarks(local), this.#parts.entriesInFlightMax);
     const body: HistoryCall = { indexes: own.marks.map(({ index }) => index) };
-    const call = { kind: CALL.HISTORY, body, deadlineUs: clock.monotonicUs() + CALL_US };
-    const response = await callPeer(transport, peer, call).catch(() => undefined);
-    if (response === undefined || this.#isStopped) return false;
-    const evidence = contradiction(own, response.value as PeerHistory, new LogMarks(local));
+    const history = await this.#ask(peer, body).catch(() => undefined);
+    if (history === undefined || this.#isStopped) return false;
+    const evidence = contradiction(own, history, new LogMarks(local));
     if (evidence !== undefined) local.fail(new HistoryConflictError(peer, evidence));
     return evidence === undefined;
   }
+
+  async #ask(peer: NodeId, body: HistoryCall): Promise<PeerHistory> {
+    const { transport, clock } = this.#parts;
+    const deadlineUs = clock.monotonicUs() + CALL_US;
+    if ((transport.requestVersion(peer) ?? 0) < PROTOCOL_VERSION_MIN) {
+      const call = { kind: CALL.NODE_VIEW, body: {}, deadlineUs };
+      const view = (await callPeer(transport, peer, call)).value as NodeView;
+      // The first release, whose view has no cluster version, can only tell where its log ends.
+      if (!Object.hasOwn(view, 'clusterVersion')) {
+        return { ...extentOf(view), committed: undefined, found: [], earlier: [] };
+      }
+    }
+    const call = { kind: CALL.HISTORY, body, deadlineUs };
+    return (await callPeer(transport, peer, call)).value as PeerHistory;
+  }
 }
 
-/** The response to a peer's {@link HistoryCall}. */
-export function historyFor(
-  local: Pick<NodeBroker, 'raftStatus' | 'log'>,
-  { indexes }: HistoryCall,
-): PeerHistory {
-  const marks = new LogMarks(local);
-  const { role, term, lastIndex, commitIndex } = marks.status;
-  return {
-    leaderTerm: role === 'leader' ? term : 0,
-    lastIndex,
-    commitIndex,
-    committed: marks.commandAtOrBefore(commitIndex),
-    found: indexes.map((index) => marks.at(index)),
-  };
+function extentOf(
+  status: Pick<NodeView, 'role' | 'term' | 'lastIndex' | 'commitIndex'>,
+): Pick<PeerHistory, 'leaderTerm' | 'lastIndex' | 'commitIndex'> {
+  const { role, term, lastIndex, commitIndex } = status;
+  return { leaderTerm: role === 'leader' ? term : 0, lastIndex, commitIndex };
 }
 
 function ownHistory(marks: LogMarks, entriesInFlightMax: number): OwnHistory {
@@ -221,43 +239,11 @@ function contradiction(own: OwnHistory, peer: PeerHistory, marks: LogMarks): str
       return `it has another entry at index ${index} than the one that was committed here`;
     }
   }
-  const { committed } = peer;
-  if (committed === undefined || committed.index > own.commitIndex) return undefined;
-  const mine = marks.at(committed.index);
-  if (mine === undefined || mine.headChecksum === committed.headChecksum) return undefined;
-  return `the two have committed different entries at index ${committed.index}`;
-}
-
-/** Reads marks from the durable part of a node's log, within one turn. */
-class LogMarks {
-  readonly status: RaftStatus;
-  readonly #log: LogStore;
-
-  constructor({ raftStatus, log }: Pick<NodeBroker, 'raftStatus' | 'log'>) {
-    this.status = raftStatus;
-    this.#log = log;
+  for (const other of [peer.committed, ...peer.earlier]) {
+    if (other === undefined || other.index > own.commitIndex) continue;
+    const mine = marks.at(other.index);
+    if (mine === undefined || mine.headChecksum === other.headChecksum) continue;
+    return `the two have committed different entries at index ${other.index}`;
   }
-
-  /** Undefined if the entry is not durable, was purged or rewritten, or a snapshot is replacing the log. */
-  at(index: number): Mark | undefined {
-    const log = this.#log;
-    const { persistedIndex, firstIndex } = this.status;
-    if (index < 1 || index > persistedIndex || firstIndex !== log.firstIndex) return undefined;
-    const entry =
-      index < firstIndex
-        ? log.archive?.next(index, index + 1)
-        : log.entries({ from: index, toExclusive: index + 1, maxBytes: 0 })[0];
-    if (entry === undefined || ('isRewritten' in entry && entry.isRewritten)) return undefined;
-    const isCommand = entry.type === 'command';
-    return { index, term: log.term(index), headChecksum: crc32(entry.head), isCommand };
-  }
-
-  commandAtOrBefore(index: number): Mark | undefined {
-    const from = Math.min(index, this.status.persistedIndex);
-    for (let at = from; at > Math.max(0, from - SEARCH_MAX); at--) {
-      const mark = this.at(at);
-      if (mark?.isCommand === true) return mark;
-    }
-    return undefined;
-  }
+  return undefined;
 }

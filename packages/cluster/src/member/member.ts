@@ -120,6 +120,7 @@ export class Member {
       successor: () => admin.successor(),
       change: (change, deadlineUs) => admin.changeHere(change, deadlineUs),
       nodeView: () => admin.view(),
+      history: (call) => this.#history?.respond(call),
       counters: this.forwards,
       reports: this.reports,
     });

@@ -16,7 +16,6 @@ import type { PeerRequest } from '../transport/transport.ts';
 import type { ClusterAdmin } from './cluster-admin.ts';
 import { CALL, decodeCall, encodeAnswer, encodeError } from '../transport/peer-calls.ts';
 import { digestFor } from './digest-check.ts';
-import { historyFor } from './history-check.ts';
 import type { DiskReports } from './disk-reports.ts';
 import { forwardCallOf } from './forward-counters.ts';
 import type { ForwardCounters } from './forward-counters.ts';
@@ -54,6 +53,8 @@ export interface PeerServiceParts {
   readonly change: ClusterAdmin['changeHere'];
   /** What this node tells of itself. */
   readonly nodeView: () => unknown;
+  /** Which entries this node's log has. */
+  readonly history: (call: HistoryCall) => unknown;
   readonly counters: ForwardCounters;
   readonly reports: Pick<MemberReports, 'serve'>;
 }
@@ -107,7 +108,7 @@ export class PeerService {
       case CALL.DIGEST:
         return digestFor(local, decodeCall<DigestCall>(request), deadlineUs);
       case CALL.HISTORY:
-        return Promise.resolve(historyFor(local, decodeCall<HistoryCall>(request)));
+        return Promise.resolve(this.#parts.history(decodeCall<HistoryCall>(request)));
       case CALL.REPORT:
         return this.#parts.reports.serve(decodeCall<object>(request));
       case CALL.NODE_VIEW:

@@ -34,7 +34,7 @@ export const CALL = {
   DIGEST: 10,
   /** A monitoring query, which the server defines and responds to. From peer protocol 2 on. */
   REPORT: 11,
-  /** Entries of the log by content: {@link HistoryCall}. From peer protocol 2 on. */
+  /** Entries of the log by content: {@link HistoryCall}. The first release does not have it. */
   HISTORY: 15,
 } as const;
 
