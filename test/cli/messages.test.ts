@@ -90,6 +90,17 @@ test.each(['ordered', 'pop'])('the output of pop is the input of ack, in %s mode
   expect(await json('group lag')).toEqual([]);
 });
 
+test('ack does not claim to have completed a dead letter', async () => {
+  const { run } = await startCli();
+  await run('push q -d 1');
+  const { out: input } = await run('pop q -g g -o ndjson');
+  await run('ack -s dlq', { input });
+  expect(await run('ack', { input })).toMatchObject({
+    out: 'Acknowledged 0 messages as completed; 1 already settled.\n',
+    code: 4,
+  });
+});
+
 test('ack takes one message by its ids, and reports a rejection', async () => {
   const { run, json } = await startCli();
   await run('push q -d 1');

@@ -84,9 +84,10 @@ async function ack(
   batches: Batches,
   { status, group, error }: AckOptions,
 ): Promise<void> {
-  const totals = { status, acknowledged: 0, rejected: 0 };
+  const totals = { status, acknowledged: 0, alreadySettled: 0, rejected: 0 };
   const count = (result: AckResult): void => {
-    totals[result.success ? 'acknowledged' : 'rejected'] += 1;
+    const accepted = result.noop ? 'alreadySettled' : 'acknowledged';
+    totals[result.success ? accepted : 'rejected'] += 1;
     if (!result.success) out.note(`${result.transactionId}: ${result.error}`);
   };
   const held: AckTarget[] = [];
@@ -103,10 +104,11 @@ async function ack(
     if (status === 'completed' || held.length >= HELD_MAX) await flush();
   }
   await flush();
+  const settled = totals.alreadySettled === 0 ? '' : `; ${totals.alreadySettled} already settled`;
   const rejected = totals.rejected === 0 ? '' : `; ${totals.rejected} rejected`;
   out.result(
     totals,
-    `Acknowledged ${plural(totals.acknowledged, 'message')} as ${status}${rejected}.`,
+    `Acknowledged ${plural(totals.acknowledged, 'message')} as ${status}${settled}${rejected}.`,
   );
   if (totals.rejected > 0) context.setExitCode(EXIT.USAGE);
   else if (totals.acknowledged === 0) context.setExitCode(EXIT.NOTHING);
