@@ -3,7 +3,7 @@
 
 import { z } from 'zod';
 import { readConfig } from '../config/config.ts';
-import { refusalText } from '../process/refusal.ts';
+import { refusalText, StartRefusal } from '../process/refusal.ts';
 import { recoverMember, restoreBackup, verifyBackup } from './operations.ts';
 
 const Request = z.discriminatedUnion('operation', [
@@ -23,7 +23,8 @@ export async function runOffline(json: string): Promise<number> {
     return 0;
   } catch (error) {
     const isSystemError = error instanceof Error && 'syscall' in error;
-    process.stderr.write(`queen-ts: ${isSystemError ? error.message : refusalText(error)}\n`);
+    const text = refusalText(isSystemError ? new StartRefusal(error.message) : error);
+    process.stderr.write(`queen-ts: ${text}\n`);
     return 1;
   }
 }

@@ -13,6 +13,9 @@ interface SettingNames {
 
 const VARIABLES: SettingNames = { port: 'PORT', dir: 'QUEEN_RAFT_DIR', host: 'QUEEN_BIND_ADDR' };
 
+/** What a terminal would act on, except for the line feeds of a stack. */
+const CONTROL = /(?!\n)[\p{Cc}\p{Bidi_Control}]/gu;
+
 const HISTORY_REMEDY =
   'Members were probably started from older copies of their data, and acknowledged messages may exist on one side only. ' +
   'This node has stopped with its log unchanged. To keep its history: stop all other members, run `queen-ts recover --dir <its data directory>`, and add the others again with empty directories. ' +
@@ -41,8 +44,15 @@ interface ListenError extends Error {
   readonly port?: number;
 }
 
-/** Returns the text to show. */
+/** Returns the text to show. Control characters, which a path may contain, are escaped. */
 export function refusalText(error: unknown, names: SettingNames = VARIABLES): string {
+  return describe(error, names).replace(
+    CONTROL,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  );
+}
+
+function describe(error: unknown, names: SettingNames): string {
   if (error instanceof ConfigError || error instanceof StorageError) return error.message;
   if (error instanceof StartRefusal) return error.message;
   if (error instanceof HistoryConflictError) return `${error.message}. ${HISTORY_REMEDY}`;
