@@ -89,6 +89,22 @@ test('a group is explained, moved, switched and deleted', async () => {
   ]);
 });
 
+test('a group that has only been given a mode is listed and can be deleted', async () => {
+  const { run, json } = await startCli();
+  await run('push q -d 1');
+  await run('group mode g q pop');
+  expect(await json('group list')).toMatchObject([{ group: 'g', mode: 'pop' }]);
+  expect((await run('group delete g q -y')).code).toBe(0);
+  expect(await json('group list')).toEqual([]);
+  expect(await json('group mode g q')).toMatchObject({ mode: 'ordered' });
+});
+
+test('a refused transfer says why', async () => {
+  const { run } = await startCli();
+  expect((await run('cluster transfer 9')).error).toContain('node 9 is not a voter');
+  expect((await run('cluster transfer')).error).toContain('no other voter');
+});
+
 test('dlq filters, and a redrive reaches the failed group alone', async () => {
   const { run, json } = await withDeadLetters();
   expect(await json('dlq list q --signature timeout-<n> -p p1')).toMatchObject([{ data: 1 }]);

@@ -51,7 +51,7 @@ export interface GroupFilter {
   /** Most rows; absent means all. */
   readonly limit?: number | undefined;
   readonly offset?: number | undefined;
-  /** Whether the rows have `totals`, and registered groups are listed even without a cursor. */
+  /** Whether the rows have `totals`, and registered or pop-mode groups are listed without a cursor. */
   readonly withTotals?: boolean;
 }
 
@@ -67,7 +67,7 @@ export function* readGroups(
   );
   for (const queue of yield* visibleQueues(view, filter.queue)) {
     for (const group of queue.groups) {
-      const isListed = group.cursors > 0 || (withTotals && group.isRegistered);
+      const isListed = group.cursors > 0 || (withTotals && (group.isRegistered || group.isShared));
       if (isListed && (name === '' || group.name === name)) page.offer(group);
     }
     if (view.spend(2 + queue.groups.length * 8)) yield;

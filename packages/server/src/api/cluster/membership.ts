@@ -83,8 +83,13 @@ async function transfer(edge: Edge, exchange: Exchange, body: Uint8Array): Promi
   if (to === before.nodeId) return json({ ok: true, leader: to });
   const result = await admin.transfer(to, deadlineUs);
   if (!result.ok) {
-    const message = `leadership transfer failed (${result.refusal})`;
-    throw new ChangeRefused(result.refusal === 'notVoter' ? 'not_a_voter' : 'in_flight', message);
+    const failed = `leadership transfer failed (${result.refusal})`;
+    if (result.refusal !== 'notVoter') {
+      throw new ChangeRefused('in_flight', `${failed}: the leader is changing; try again`);
+    }
+    const cause =
+      to === 0 ? 'no other voter is up to date' : `node ${to} is not a voter with its data`;
+    throw new ChangeRefused('not_a_voter', `${failed}: ${cause}`);
   }
   // The new leader is known here a moment later.
   for (;;) {
