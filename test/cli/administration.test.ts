@@ -99,6 +99,19 @@ test('a group that has only been given a mode is listed and can be deleted', asy
   expect(await json('group mode g q')).toMatchObject({ mode: 'ordered' });
 });
 
+test('a backup without a leader gives up within --timeout, and names the way out', async () => {
+  const { run, home, forward } = await startCli();
+  const fetch = async (url, init) => {
+    const text = await (await forward(url, init)).text();
+    const body = text.replace('"source":"leader"', '"source":"follower"');
+    return new Response(body, { status: url.includes('/backup') ? 500 : 200 });
+  };
+  expect(await run(`backup create ${home}/backup --timeout 1s`, { fetch })).toMatchObject({
+    code: 2,
+    error: expect.stringMatching(/reaches no leader.*queen-ts recover/),
+  });
+});
+
 test('a refused transfer says why', async () => {
   const { run } = await startCli();
   expect((await run('cluster transfer 9')).error).toContain('node 9 is not a voter');

@@ -11,6 +11,7 @@ import { Progress } from '../../conventions/progress.ts';
 import { formatBytes } from '../../conventions/text.ts';
 import { parseName } from '../../conventions/values.ts';
 import type { CliContext } from '../../host.ts';
+import { awaitLeader } from './await-leader.ts';
 import { copyBackup, openDestination } from './download.ts';
 import type { SavedBackup } from './download.ts';
 import { printAdvice, printReport, runOffline, serveCommand } from './offline.ts';
@@ -54,15 +55,18 @@ function addCreate(parent: Command, context: CliContext): void {
     'queen-ts backup create queen.backup --url http://queen-1:6632',
     'queen-ts backup create - | gzip > queen.backup.gz',
   ]).action((file: string, options: ConnectionOptions & { readonly rate?: number }) =>
-    withBroker(context, options, async ({ queen, out }) => {
+    withBroker(context, options, async (session) => {
+      const { queen, out } = session;
+      const signal = context.interrupts();
       const destination = await openDestination(context, file);
       const progress = new Progress(context);
       const chunks = queen.admin.backup({
         bytesPerSecond: options.rate && Math.round(options.rate * MEBIBYTE),
-        signal: context.interrupts(),
+        signal,
       });
       let saved: SavedBackup;
       try {
+        await awaitLeader(session, { timeoutMs: options.timeout, signal });
         saved = await copyBackup(chunks, destination, (size) => progress.update(formatBytes(size)));
       } finally {
         progress.clear();
