@@ -1,4 +1,4 @@
-// The console in a real browser, against one cluster of three nodes with authentication on.
+// The console in a real browser, against real nodes with authentication on.
 
 import { statfsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -15,13 +15,74 @@ import { groupCases } from './cases/groups.ts';
 import { overviewCases, startBacklog } from './cases/overview.ts';
 import { partitionCases } from './cases/partition.ts';
 import { queueCases } from './cases/queues.ts';
+import { scaleCases } from './cases/scale.ts';
+import { stateCases } from './cases/state.ts';
+import { traceCases } from './cases/traces.ts';
 import { JWT_SECRET, tokenOf } from './scene.ts';
 import type { Scene } from './scene.ts';
 
 let browser: Browser | undefined;
-let running: Scene | undefined;
-const clients: Queen[] = [];
-const scene = (): Scene => running!;
+
+beforeAll(async () => {
+  browser = await launchBrowser();
+});
+afterAll(() => browser?.close());
+
+// On a node of their own: their data would slow down every later test, and cost three times as much.
+describe('with many names', () => scaleCases(useCluster(1)));
+
+describe('on three nodes', () => {
+  const scene = useCluster(3);
+  beforeAll(() => startBacklog(scene()));
+  describe('queues', () => queueCases(scene));
+  describe('a partition', () => partitionCases(scene));
+  describe('consumer groups', () => groupCases(scene));
+  describe('dead letters', () => deadLetterCases(scene));
+  describe('state', () => stateCases(scene));
+  describe('headers and traces', () => traceCases(scene));
+  describe('the overview', () => overviewCases(scene));
+  describe('access', () => accessCases(scene));
+  describe('every page', () => frameCases(scene, () => browser!));
+  // Last, because it stops nodes.
+  describe('the cluster', () => clusterCases(scene));
+});
+
+/** Runs a cluster for the tests of the current suite. */
+function useCluster(size: number): () => Scene {
+  let running: Scene | undefined;
+  const clients: Queen[] = [];
+  beforeAll(async () => {
+    const environment = {
+      // A node that the browser starves of CPU should not lose its leadership in the middle of an action.
+      ...(size > 1 && { QUEEN_RAFT_ELECTION_MS: '2000' }),
+      JWT_ENABLED: 'true',
+      JWT_SECRET,
+      JWT_TENANT_CLAIM: 'tenant',
+      QUEEN_RAFT_DISK_HIGH_PCT: String(watermarkPercent()),
+    };
+    const cluster = await MemberCluster.found({ size, environment });
+    const connect = (claims: object): Queen => {
+      const bearerToken = tokenOf(claims);
+      clients.push(new Queen({ urls: cluster.urls, bearerToken, handleSignals: false }));
+      return clients.at(-1)!;
+    };
+    running = {
+      cluster,
+      queen: connect({ role: 'admin' }),
+      connect,
+      open: (address, options) =>
+        visit(browser!, `${cluster.urls[0]}/${address}`, {
+          token: tokenOf({ role: 'admin' }),
+          ...options,
+        }),
+    };
+  });
+  afterAll(async () => {
+    await Promise.allSettled(clients.map((client) => client.close({ timeoutMillis: 1000 })));
+    await running?.cluster.dispose();
+  });
+  return () => running!;
+}
 
 /** A watermark a little above the disk's use, so that the console sees a disk that is filling. */
 function watermarkPercent(): number {
@@ -29,46 +90,3 @@ function watermarkPercent(): number {
   const used = blocks - bfree;
   return Math.min(Math.ceil((100 * used) / (used + bavail)) + 8, 100);
 }
-
-beforeAll(async () => {
-  browser = await launchBrowser();
-  const environment = {
-    JWT_ENABLED: 'true',
-    JWT_SECRET,
-    JWT_TENANT_CLAIM: 'tenant',
-    QUEEN_RAFT_DISK_HIGH_PCT: String(watermarkPercent()),
-  };
-  const cluster = await MemberCluster.found({ size: 3, environment });
-  const connect = (claims: object): Queen => {
-    const bearerToken = tokenOf(claims);
-    clients.push(new Queen({ urls: cluster.urls, bearerToken, handleSignals: false }));
-    return clients.at(-1)!;
-  };
-  running = {
-    cluster,
-    queen: connect({ role: 'admin' }),
-    connect,
-    open: (address, options) =>
-      visit(browser!, `${cluster.urls[0]}/${address}`, {
-        token: tokenOf({ role: 'admin' }),
-        ...options,
-      }),
-  };
-  await startBacklog(running);
-});
-
-afterAll(async () => {
-  await Promise.allSettled(clients.map((client) => client.close({ timeoutMillis: 1000 })));
-  await browser?.close();
-  await running?.cluster.dispose();
-});
-
-describe('queues', () => queueCases(scene));
-describe('a partition', () => partitionCases(scene));
-describe('consumer groups', () => groupCases(scene));
-describe('dead letters', () => deadLetterCases(scene));
-describe('the overview', () => overviewCases(scene));
-describe('access', () => accessCases(scene));
-describe('every page', () => frameCases(scene, () => browser!));
-// Last, because it stops nodes.
-describe('the cluster', () => clusterCases(scene));

@@ -8,6 +8,7 @@ import './styles/theme.css';
 import './styles/layout.css';
 import './styles/controls.css';
 import './styles/content.css';
+import './styles/timeline.css';
 
 followTheme();
 createRoot(document.querySelector('#root')!).render(<App />);

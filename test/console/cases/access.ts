@@ -67,6 +67,16 @@ export function accessCases(scene: () => Scene): void {
     await expectText(main, /No consumer group yet.*\.consume\(/);
     await link(page, 'Dead letters').click();
     await expectText(main, /No dead letters.*'dlq'/);
+    const examples = {
+      Traces: /No traces yet.*message\.trace\(/,
+      KV: /No keys yet.*queen\.kv\.put\(/,
+      Locks: /No lock is held.*queen\.locks\.acquire\(/,
+      Timers: /No timers are pending.*\.schedule\(/,
+    };
+    for (const [section, example] of Object.entries(examples)) {
+      await link(page, section).click();
+      await expectText(main, example);
+    }
   });
 
   test('asks again when the token stops being accepted', async () => {

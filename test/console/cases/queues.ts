@@ -1,40 +1,12 @@
-// The list of queues, one queue, and ephemeral queues.
+// One queue, and ephemeral queues.
 
 import { expect, test } from 'vitest';
 import { button, card, confirm, expectText, link, openDialog, rowsOf, stat } from '../browser.ts';
-import { at, hostile, pushItems, times, tokenOf } from '../scene.ts';
+import { at, hostile, times } from '../scene.ts';
 import type { Scene } from '../scene.ts';
 
 /** Declares the tests. */
 export function queueCases(scene: () => Scene): void {
-  test('searches, sorts and pages 30,000 queues, and keeps the view in the URL', async () => {
-    const claims = { role: 'admin', tenant: 'many' };
-    const name = (i: number) => `q-${String(i).padStart(5, '0')}`;
-    await pushItems(
-      scene(),
-      claims,
-      times(30_000, (i) => ({ queue: name(i), payload: i })),
-    );
-    await pushItems(
-      scene(),
-      claims,
-      times(6, (payload) => ({ queue: name(17_123), payload })),
-    );
-    const page = await scene().open(at('queues'), { token: tokenOf(claims) });
-    const first = rowsOf(page, 'Queues').first();
-    await expectText(page.getByRole('navigation', { name: 'Pages' }), '1–50 of 30,000');
-    await button(page, 'Next').click();
-    await expectText(first, /^q-00050 /);
-    await link(page, 'Pending').click();
-    await expectText(first, /^q-17123 .* 7 /);
-    await page.getByLabel('Search queues').fill('q-2999');
-    await expectText(page.getByRole('heading', { level: 2 }), '10 queues');
-    await page.reload();
-    await expectText(first, /^q-2999\d /);
-    expect(await rowsOf(page, 'Queues').count()).toBe(10);
-    expect(await page.getByLabel('Search queues').inputValue()).toBe('q-2999');
-  });
-
   test('opens a queue, pushes to it, changes an option and deletes it', async () => {
     const { queen } = scene();
     const [queue, group] = [hostile('orders'), hostile('billing')];

@@ -16,5 +16,11 @@ export const links = {
   deadLetters: (queue: string, params?: Params) => href(['dead-letters', queue], params),
   ephemeralQueues: () => href(['ephemeral']),
   ephemeralQueue: (queue: string) => href(['ephemeral', queue]),
+  traceNames: () => href(['traces']),
+  trace: (name: string) => href(['traces', name]),
+  kvNamespaces: () => href(['kv']),
+  kvNamespace: (namespace: string) => href(['kv', namespace]),
+  timerQueues: () => href(['timers']),
+  timers: (queue: string) => href(['timers', queue]),
   cluster: () => href(['cluster']),
 };

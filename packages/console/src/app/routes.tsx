@@ -12,6 +12,10 @@ import { PartitionPage } from '../pages/partition/partition-page.tsx';
 import { PushAction } from '../pages/queues/push-action.tsx';
 import { QueuePage } from '../pages/queues/queue-page.tsx';
 import { QueuesPage } from '../pages/queues/queues-page.tsx';
+import { KvNamespacePage, KvNamespacesPage } from '../pages/state/kv-pages.tsx';
+import { LocksPage } from '../pages/state/locks-page.tsx';
+import { TimerQueuesPage, TimersPage } from '../pages/state/timer-pages.tsx';
+import { TraceNamesPage, TracePage } from '../pages/traces/trace-pages.tsx';
 import { Card, Page } from '../ui/page.tsx';
 import { Empty } from '../ui/states.tsx';
 import { useAccess } from './access.ts';
@@ -30,6 +34,13 @@ const PAGES = new Map<string, (first: string, second: string) => ReactNode>([
   ['dead-letters/*', (queue) => <DeadLettersPage queue={queue} />],
   ['ephemeral', () => <EphemeralQueuesPage />],
   ['ephemeral/*', (queue) => <EphemeralQueuePage queue={queue} />],
+  ['traces', () => <TraceNamesPage />],
+  ['traces/*', (name) => <TracePage name={name} />],
+  ['kv', () => <KvNamespacesPage />],
+  ['kv/*', (namespace) => <KvNamespacePage namespace={namespace} />],
+  ['locks', () => <LocksPage />],
+  ['timers', () => <TimerQueuesPage />],
+  ['timers/*', (queue) => <TimersPage queue={queue} />],
   ['cluster', () => <ClusterPage />],
 ]);
 

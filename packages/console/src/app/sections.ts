@@ -11,16 +11,22 @@ export interface Section {
   readonly label: string;
   readonly icon: IconName;
   readonly needs: Permission;
+  /** The heading of the group of entries that starts with this one. */
+  readonly heading?: string;
 }
 
 /** Every section, in the order of the navigation. */
 export const SECTIONS: readonly Section[] = [
   { segment: '', label: 'Overview', icon: 'overview', needs: 'read' },
-  { segment: 'queues', label: 'Queues', icon: 'queues', needs: 'read' },
+  { segment: 'cluster', label: 'Cluster', icon: 'cluster', needs: 'readCluster' },
+  { segment: 'queues', label: 'Queues', icon: 'queues', needs: 'read', heading: 'Messaging' },
   { segment: 'groups', label: 'Consumer groups', icon: 'groups', needs: 'read' },
   { segment: 'dead-letters', label: 'Dead letters', icon: 'deadLetters', needs: 'read' },
   { segment: 'ephemeral', label: 'Ephemeral queues', icon: 'ephemeral', needs: 'read' },
-  { segment: 'cluster', label: 'Cluster', icon: 'cluster', needs: 'readCluster' },
+  { segment: 'traces', label: 'Traces', icon: 'traces', needs: 'read' },
+  { segment: 'kv', label: 'KV', icon: 'key', needs: 'read', heading: 'State' },
+  { segment: 'locks', label: 'Locks', icon: 'lock', needs: 'read' },
+  { segment: 'timers', label: 'Timers', icon: 'clock', needs: 'read' },
 ];
 
 /** The sections that the token allows. */

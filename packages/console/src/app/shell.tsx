@@ -1,6 +1,6 @@
 // The frame of the console: navigation, the current page, and what floats above it.
 
-import { useEffect, useRef, useState } from 'react';
+import { Fragment, useEffect, useRef, useState } from 'react';
 import type { ReactNode } from 'react';
 import { BROKER_URL, token } from '../broker/client.ts';
 import { ActionOutlet, closeAction } from '../ui/action.tsx';
@@ -78,16 +78,18 @@ function Sidebar({ path, current }: { path: string; current: string }): ReactNod
       <div className="sidebar-body">
         {sections.length > 0 && <Jump />}
         <nav aria-label="Main">
-          {sections.map(({ segment, label, icon }) => (
-            <a
-              key={segment}
-              className="nav-item"
-              href={href([segment])}
-              aria-current={segment === current ? 'page' : undefined}
-            >
-              <Icon name={icon} />
-              {label}
-            </a>
+          {sections.map(({ segment, label, icon, heading }) => (
+            <Fragment key={segment}>
+              {heading && <p className="nav-heading">{heading}</p>}
+              <a
+                className="nav-item"
+                href={href([segment])}
+                aria-current={segment === current ? 'page' : undefined}
+              >
+                <Icon name={icon} />
+                {label}
+              </a>
+            </Fragment>
           ))}
         </nav>
         <SidebarFoot />

@@ -21,6 +21,7 @@ test('a duration has its two largest units', () => {
     '1 d 1 h',
   ]);
   expect([formatRelative(0, 5000), formatRelative(65_000, 0)]).toEqual(['5 s ago', 'in 1 min 5 s']);
+  expect(formatRelative(0, 330_000)).toBe('5 min ago');
 });
 
 test('sizes and rates have about three digits', () => {

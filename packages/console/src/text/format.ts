@@ -62,11 +62,13 @@ export function formatDuration(seconds: number): string {
   return parts.join(' ');
 }
 
-/** `5 min ago` or `in 12 s`. */
+/** `5 min ago` or `in 12 s`. Seconds are shown only for the first two minutes, so that tables stay still. */
 export function formatRelative(timeMs: number, nowMs: number): string {
   const seconds = Math.round((timeMs - nowMs) / 1000);
   if (seconds === 0) return 'now';
-  return seconds > 0 ? `in ${formatDuration(seconds)}` : `${formatDuration(-seconds)} ago`;
+  const distance = Math.abs(seconds);
+  const text = formatDuration(distance < 120 ? distance : distance - (distance % 60));
+  return seconds > 0 ? `in ${text}` : `${text} ago`;
 }
 
 /** `2026-01-31 14:05:09` in the browser's time zone. */
@@ -75,6 +77,11 @@ export function formatTime(time: string | number): string {
   if (Number.isNaN(date.getTime())) return NO_VALUE;
   const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000);
   return local.toISOString().slice(0, 19).replace('T', ' ');
+}
+
+/** Rewrites the UTC times in a sentence of the broker as {@link formatTime} shows them. */
+export function withLocalTimes(sentence: string): string {
+  return sentence.replaceAll(/\d{4}-\d\d-\d\dT[\d:.]+Z/g, (time) => formatTime(time));
 }
 
 /** Escapes the characters that are invisible or that reorder the text around them. */

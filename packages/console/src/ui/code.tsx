@@ -51,7 +51,7 @@ export function Json({ value }: { readonly value: unknown }): ReactNode {
 /** The start of a value on one line, for a table cell. */
 export function JsonPreview({ value }: { readonly value: unknown }): ReactNode {
   const text = useMemo(() => stringifyExact(value).slice(0, PREVIEW_LENGTH_MAX), [value]);
-  return <code>{withVisibleControls(text)}</code>;
+  return <code className="preview">{highlighted(withVisibleControls(text))}</code>;
 }
 
 function highlighted(json: string): ReactNode {

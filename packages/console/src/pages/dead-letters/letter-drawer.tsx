@@ -14,6 +14,8 @@ import { Dialog } from '../../ui/dialog.tsx';
 import { Facts } from '../../ui/page.tsx';
 import { Empty } from '../../ui/states.tsx';
 import { Id, NameLink, Time } from '../../ui/values.tsx';
+import { Headers } from '../headers.tsx';
+import { MessageTrace } from '../traces/message-trace.tsx';
 import { AudienceChoice } from './bulk-dialog.tsx';
 import type { Audience } from './bulk-dialog.tsx';
 
@@ -63,8 +65,10 @@ function Letter({ letter }: { readonly letter: DeadLetter }): ReactNode {
           <Code text={withVisibleControls(letter.errorMessage)} />
         </>
       )}
+      <Headers headers={letter.headers} />
       <h3>Payload</h3>
       <Json value={letter.data} />
+      <MessageTrace partitionId={letter.partitionId} transactionId={letter.transactionId} />
       <div className="dialog-actions">
         <Action label="Replay" needs="write" look="primary">
           <ReplayDialog letter={letter} />

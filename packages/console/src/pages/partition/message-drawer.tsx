@@ -12,6 +12,8 @@ import { Dialog } from '../../ui/dialog.tsx';
 import { Facts } from '../../ui/page.tsx';
 import { Empty, Loaded } from '../../ui/states.tsx';
 import { Id, Text, Time } from '../../ui/values.tsx';
+import { Headers } from '../headers.tsx';
+import { MessageTrace } from '../traces/message-trace.tsx';
 import { readRecords } from './records.ts';
 
 const ONCE = { refetchInterval: false, refetchOnWindowFocus: false } as const;
@@ -64,8 +66,10 @@ export function MessageDrawer({
                   Encrypted: detail?.isEncrypted && 'At rest',
                 }}
               />
+              <Headers headers={record.headers} />
               <h3>Payload</h3>
               <Json value={record.payload} />
+              <MessageTrace partitionId={partitionId} transactionId={record.transactionId} />
             </div>
           )
         }

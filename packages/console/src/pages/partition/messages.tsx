@@ -126,6 +126,8 @@ function stateOf(offset: number, explanation: Explanation): ReactNode {
   if (lease !== null && !lease.expired && offset >= lease.fromOffset && offset <= lease.toOffset) {
     return <Badge tone="info">Leased</Badge>;
   }
+  if (mode !== 'pop' && offset === positionOf(explanation))
+    return <Badge tone="warning">Next</Badge>;
   // In pop mode, messages beyond the cursor are settled one by one.
   return <Badge tone="neutral">{mode === 'pop' ? 'After cursor' : 'Pending'}</Badge>;
 }

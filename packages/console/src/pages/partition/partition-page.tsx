@@ -9,7 +9,13 @@ import { replaceParams, useAddress } from '../../app/location.ts';
 import { orMissing, queen } from '../../broker/client.ts';
 import { groupLabel, QUEUE_MODE } from '../../broker/group-names.ts';
 import { useGroups } from '../../broker/queries.ts';
-import { formatCount, literal, plural, withVisibleControls } from '../../text/format.ts';
+import {
+  formatCount,
+  literal,
+  plural,
+  withLocalTimes,
+  withVisibleControls,
+} from '../../text/format.ts';
 import { Action } from '../../ui/action.tsx';
 import { Card, Facts, Page } from '../../ui/page.tsx';
 import { Empty, Loaded, Notice } from '../../ui/states.tsx';
@@ -126,7 +132,7 @@ function Delivery({
     <Card title="Delivery" tools={tools}>
       <div className="card-body stack">
         <Notice tone={tone} title={title}>
-          <Text>{explanation.explanation}</Text>
+          <Text>{withLocalTimes(explanation.explanation)}</Text>
         </Notice>
         <div className="columns narrow">
           <Position explanation={explanation} hasGroup={groups.includes(group)} />

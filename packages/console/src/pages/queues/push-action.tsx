@@ -29,6 +29,7 @@ function PushDialog(target: Target): ReactNode {
   const [queue, setQueue] = useState(target.queue ?? '');
   const [partition, setPartition] = useState(target.partition ?? '');
   const [transactionId, setTransactionId] = useState('');
+  const [headers, setHeaders] = useState('');
   const [payload, setPayload] = useState('{\n  "test": true\n}');
   const run = async (): Promise<string> => {
     const data = parsePayload(payload);
@@ -37,7 +38,11 @@ function PushDialog(target: Target): ReactNode {
       await queen.ephemeral.push(queue, [{ data }], { partition: name });
       return `Pushed to ${name} in ${queue}.`;
     }
-    const item = { data, transactionId: transactionId || undefined };
+    const item = {
+      data,
+      transactionId: transactionId || undefined,
+      headers: parseHeaders(headers),
+    };
     const [result] = await queen.queue(queue).partition(name).push([item]);
     if (result?.status === 'duplicate') {
       throw new Error(
@@ -75,6 +80,7 @@ function PushDialog(target: Target): ReactNode {
         value={payload}
         onChange={setPayload}
       />
+      {!target.isEphemeral && <HeadersField value={headers} onChange={setHeaders} />}
       {!target.isEphemeral && (
         <Field
           label="Transaction id"
@@ -87,10 +93,29 @@ function PushDialog(target: Target): ReactNode {
   );
 }
 
+function HeadersField(props: { value: string; onChange: (value: string) => void }): ReactNode {
+  return (
+    <Field {...props} label="Headers" placeholder="name: value" hint="One on each line." rows={2} />
+  );
+}
+
 function parsePayload(text: string): unknown {
   try {
     return parseExact(text);
   } catch (cause) {
     throw new Error(`The payload is not valid JSON: ${(cause as Error).message}`, { cause });
   }
+}
+
+function parseHeaders(text: string): Record<string, string> | undefined {
+  const lines = text.split('\n').filter((line) => line.trim() !== '');
+  const headers = new Map<string, string>();
+  for (const line of lines) {
+    const colon = line.indexOf(':');
+    const name = line.slice(0, Math.max(colon, 0)).trim();
+    if (name === '') throw new Error(`Write a header as "name: value", not "${line}".`);
+    if (headers.has(name)) throw new Error(`The header ${name} is given twice.`);
+    headers.set(name, line.slice(colon + 1).trim());
+  }
+  return headers.size === 0 ? undefined : Object.fromEntries(headers);
 }
