@@ -53,12 +53,7 @@ export function messageId(n: number): string {
 }
 
 /** A message frame as a client sends it. */
-export function frame({
-  id = messageId(1),
-  transactionId = '',
-  headers,
-  payload,
-}: SentMessage): Buffer {
+function frame({ id = messageId(1), transactionId = '', headers, payload }: SentMessage): Buffer {
   const pairs = headers?.map(([name, value]) => join(sized(1, name), sized(2, value)));
   const block = pairs === undefined ? '' : sized(2, uint(2, pairs.length), ...pairs);
   return sized(
