@@ -39,6 +39,8 @@ export interface BrokerStart {
   readonly environment?: Readonly<Record<string, string>>;
   /** A module that Node loads before the broker. */
   readonly preload?: string;
+  /** How long it may take to become healthy; default one minute. */
+  readonly startMsMax?: number;
 }
 
 /** A running broker. Whoever starts it ends it. */
@@ -55,7 +57,7 @@ export class BrokerProcess {
   static async start(options: BrokerStart): Promise<BrokerProcess> {
     const node = BrokerProcess.spawn(options, options.port ?? (await reservePort()));
     try {
-      await node.healthy();
+      await node.healthy(options.startMsMax);
       return node;
     } catch (error) {
       await node.end('SIGKILL');
@@ -94,8 +96,8 @@ export class BrokerProcess {
   }
 
   /** Resolves once it says that it is healthy. */
-  async healthy(): Promise<void> {
-    const giveUpMs = performance.now() + START_MS_MAX;
+  async healthy(startMsMax = START_MS_MAX): Promise<void> {
+    const giveUpMs = performance.now() + startMsMax;
     for (;;) {
       const answer = await fetch(`${this.url}/health`).catch(() => undefined);
       await answer?.arrayBuffer();
