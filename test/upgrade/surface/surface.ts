@@ -13,7 +13,7 @@ export type Surface = Record<string, string[]>;
 interface Manifest {
   readonly name: string;
   readonly scripts: Record<string, string>;
-  readonly exports?: Record<string, { types: string; default: string }>;
+  readonly exports?: Record<string, string | { types: string; default: string }>;
 }
 
 const require = createRequire(import.meta.url);
@@ -48,7 +48,8 @@ export function packageSurface(root: string): Surface {
     const folder = join(root, 'packages', name);
     const manifest = readManifest(folder);
     for (const [subpath, target] of Object.entries(manifest.exports ?? {})) {
-      if (!existsSync(join(folder, target.default))) continue;
+      // A plain path is no module: the console exports its page.
+      if (typeof target === 'string' || !existsSync(join(folder, target.default))) continue;
       const specifier = manifest.name + subpath.slice(1);
       entryPoints.push(specifier);
       const exported = exportsOf(readFileSync(join(folder, target.types), 'utf8'));
