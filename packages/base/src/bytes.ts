@@ -2,7 +2,7 @@
 // every bound. Formats built on them are described at the heads of their own files.
 
 import { assert, InvariantError } from './assert.ts';
-import { decodeUtf8, encodeUtf8 } from './utf8.ts';
+import { decodeUtf8, putUtf8, utf8Size } from './utf8.ts';
 
 /**
  * Bytes do not have the expected form: too short, too long, out of range, not UTF-8. The caller
@@ -169,9 +169,10 @@ export class ByteWriter {
   /** Writes a varint size and the UTF-8 of `text`, which must be well formed. */
   string(text: string): void {
     assert(text.isWellFormed(), 'string with an unpaired surrogate');
-    const bytes = encodeUtf8(text);
-    this.varint(bytes.length);
-    this.raw(bytes);
+    const size = utf8Size(text);
+    this.varint(size);
+    const at = this.reserve(size);
+    putUtf8(this.#bytes, at, text);
   }
 
   /** Returns what was written, without a copy: it changes if the writer goes on. */
@@ -204,7 +205,8 @@ export class ByteWriter {
 /** Reads values one after the other from [from, toExclusive) of a buffer it does not own. */
 export class ByteReader {
   readonly #bytes: Uint8Array;
-  readonly #view: DataView;
+  /** Made when it is needed: many readers only read varints and strings. */
+  #dataView: DataView | undefined;
   readonly #end: number;
   #at: number;
 
@@ -215,7 +217,6 @@ export class ByteReader {
       () => `range [${from}, ${toExclusive}) of ${bytes.length} bytes`,
     );
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
     this.#at = from;
     this.#end = toExclusive;
   }
@@ -228,6 +229,11 @@ export class ByteReader {
   /** Bytes not read yet. */
   get remaining(): number {
     return this.#end - this.#at;
+  }
+
+  get #view(): DataView {
+    const bytes = this.#bytes;
+    return (this.#dataView ??= new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength));
   }
 
   /** Reads one byte. */

@@ -17,7 +17,7 @@ export {
   TIMESTAMP_US_SIZE,
   writeTimestampUs,
 } from './timestamp.ts';
-export { decodeUtf8, encodeUtf8, skipNonAscii, utf8Size, writeUtf8 } from './utf8.ts';
+export { decodeUtf8, encodeUtf8, skipNonAscii, putUtf8, utf8Size, writeUtf8 } from './utf8.ts';
 export {
   formatUuid,
   idPlus,

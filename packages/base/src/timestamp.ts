@@ -2,6 +2,7 @@
 // the proleptic Gregorian calendar. No `Date`: that would be a clock, and milliseconds only.
 
 import { assert } from './assert.ts';
+import { asciiText } from './utf8.ts';
 
 /** Size of `2026-07-30T11:02:44.512873Z`. */
 export const TIMESTAMP_US_SIZE = 27;
@@ -19,7 +20,7 @@ const ISO_8601 =
 export function formatTimestampUs(us: number): string {
   const bytes = new Uint8Array(TIMESTAMP_US_SIZE);
   writeTimestampUs(us, bytes, 0);
-  return String.fromCharCode(...bytes);
+  return asciiText(bytes);
 }
 
 /** Returns e.g. `2026-07-30T11:02:44.512Z`: the instant cut, not rounded, to milliseconds. */

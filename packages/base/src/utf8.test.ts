@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { SeededRng } from './rng.ts';
-import { decodeUtf8, encodeUtf8, skipNonAscii, utf8Size } from './utf8.ts';
+import { decodeUtf8, encodeUtf8, putUtf8, skipNonAscii, utf8Size } from './utf8.ts';
 
 const STRICT = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
@@ -86,4 +86,16 @@ describe('utf8', () => {
       expect(utf8Size(text)).toBe(encodeUtf8(text).length);
     }
   });
+});
+
+describe('putUtf8', () => {
+  it.each(['', 'ascii', 'aé😀', 'a\ud800', 'x'.repeat(100)])(
+    'writes %j and nothing else',
+    (text) => {
+      const bytes = encodeUtf8(text);
+      const target = new Uint8Array(bytes.length + 3).fill(7);
+      expect(putUtf8(target, 2, text)).toBe(2 + bytes.length);
+      expect([...target]).toEqual([7, 7, ...bytes, 7]);
+    },
+  );
 });

@@ -29,6 +29,11 @@ export function decodeUtf8(
   }
 }
 
+/** Returns a few ASCII bytes as one flat string. Spreading them instead would run an iterator. */
+export function asciiText(bytes: Uint8Array): string {
+  return Reflect.apply(String.fromCharCode, undefined, bytes) as string;
+}
+
 /** Returns the UTF-8 of `text`. Unpaired surrogates become U+FFFD: check `isWellFormed` first. */
 export function encodeUtf8(text: string): Uint8Array {
   if (text.length > SHORT_LENGTH) return ENCODER.encode(text);
@@ -44,6 +49,17 @@ export function encodeUtf8(text: string): Uint8Array {
 /** Writes what {@link encodeUtf8} returns to `target`, which has room for three bytes a UTF-16 unit; returns its size. */
 export function writeUtf8(text: string, target: Uint8Array): number {
   return ENCODER.encodeInto(text, target).written;
+}
+
+/** Writes what {@link encodeUtf8} returns to `target[at]`, which has space for it. Returns the position behind it. */
+export function putUtf8(target: Uint8Array, at: number, text: string): number {
+  let i = 0;
+  for (; text.length <= SHORT_LENGTH && i < text.length; i++) {
+    const unit = text.charCodeAt(i);
+    if (unit >= 0x80) break;
+    target[at + i] = unit;
+  }
+  return at + (i === text.length ? i : writeUtf8(text, target.subarray(at)));
 }
 
 /** Returns the size in bytes of `text` in UTF-8, unpaired surrogates counted as U+FFFD. */
@@ -109,7 +125,17 @@ function decodeShortAscii(
   toExclusive: number,
 ): string | undefined {
   let text = '';
-  for (let at = from; at < toExclusive; at++) {
+  let at = from;
+  // Each concatenation allocates a string, so there is one for every four bytes.
+  for (; at + 4 <= toExclusive; at += 4) {
+    const a = bytes[at]!;
+    const b = bytes[at + 1]!;
+    const c = bytes[at + 2]!;
+    const d = bytes[at + 3]!;
+    if ((a | b | c | d) >= 0x80) return undefined;
+    text += String.fromCharCode(a, b, c, d);
+  }
+  for (; at < toExclusive; at++) {
     const byte = bytes[at]!;
     if (byte >= 0x80) return undefined;
     text += String.fromCharCode(byte);

@@ -4,6 +4,7 @@
 import { assert } from './assert.ts';
 import type { Clock } from './clock.ts';
 import type { Rng } from './rng.ts';
+import { asciiText } from './utf8.ts';
 
 /** 16 bytes as four big-endian 32-bit words, each in [0, 2^32), so that order is word order. */
 export type Id128 = readonly [number, number, number, number];
@@ -21,14 +22,9 @@ const HEX_VALUES = hexValues();
 
 /** Returns the 36-character lower-case text of `id`. */
 export function formatUuid(id: Id128): string {
-  const hex = id.map((word) => word.toString(16).padStart(8, '0')).join('');
-  return [
-    hex.slice(0, 8),
-    hex.slice(8, 12),
-    hex.slice(12, 16),
-    hex.slice(16, 20),
-    hex.slice(20),
-  ].join('-');
+  const bytes = new Uint8Array(UUID_TEXT_SIZE);
+  writeUuidText(id, 0, bytes, 0);
+  return asciiText(bytes);
 }
 
 /** Reads a UUID of any version, in either case; undefined unless `text` is exactly one. */
