@@ -101,19 +101,37 @@ function oneOf<const T extends string>(...names: readonly T[]): Field<T> {
 }
 
 function struct<F extends Fields>(fields: F): Field<ValuesOf<F>> {
-  const entries = Object.entries(fields);
+  const names = Object.keys(fields);
+  const types = Object.values(fields);
+  // Plain loops without a closure per field: every effect of a feature passes here.
   return {
-    store: (values) => entries.map(([name, type]) => named(name, () => type.store(values[name]))),
+    store(values) {
+      const items: unknown[] = names.slice();
+      let i = 0;
+      try {
+        for (; i < names.length; i += 1) items[i] = types[i]!.store(values[names[i]!]);
+      } catch (error) {
+        throw withName(names[i]!, error);
+      }
+      return items;
+    },
     load(stored) {
       const items = asArray(stored);
-      if (items.length !== entries.length) invalid(`${entries.length} fields, not ${items.length}`);
+      if (items.length !== names.length) invalid(`${names.length} fields, not ${items.length}`);
       const values: Record<string, unknown> = {};
-      entries.forEach(([name, type], i) => {
-        values[name] = named(name, () => type.load(items[i]));
-      });
+      let i = 0;
+      try {
+        for (; i < names.length; i += 1) values[names[i]!] = types[i]!.load(items[i]);
+      } catch (error) {
+        throw withName(names[i]!, error);
+      }
       return values as ValuesOf<F>;
     },
   };
+}
+
+function withName(name: string, error: unknown): unknown {
+  return error instanceof CodecError ? new CodecError(`${name}: ${error.message}`) : error;
 }
 
 /** Runs `convert` and puts `name` in front of the message of its CodecError. */
@@ -121,7 +139,7 @@ export function named<T>(name: string, convert: () => T): T {
   try {
     return convert();
   } catch (error) {
-    throw error instanceof CodecError ? new CodecError(`${name}: ${error.message}`) : error;
+    throw withName(name, error);
   }
 }
 

@@ -53,15 +53,17 @@ export function storedRecord<
   }
   assert(!Object.hasOwn(all, 'kind'), () => `record ${kind} has a field named kind`);
   const addedNames = added.map((more) => Object.keys(more));
+  const label = `record ${kind}`;
+  const heads = versions.map((_, position): unknown[] => [kind, position + 1]);
   type Values = { readonly kind: K } & ValuesOf<F> & Added<Later>;
   return {
     kind: kind as Values['kind'],
     store(record) {
       const values: ValuesOf<Fields> = record;
-      const isUsed = (name: string): boolean => values[name] !== undefined;
-      const position = addedNames.findLastIndex((names) => names.some(isUsed)) + 1;
-      const stored = named(`record ${kind}`, () => versions[position]!.store(values));
-      return [kind, position + 1, ...(stored as unknown[])];
+      let position = addedNames.length;
+      while (position > 0 && !usesAny(values, addedNames[position - 1]!)) position -= 1;
+      const layout = versions[position]!;
+      return heads[position]!.concat(named(label, () => layout.store(values)));
     },
     load([, version, ...stored]) {
       const layout = typeof version === 'number' ? versions[version - 1] : undefined;
@@ -70,10 +72,14 @@ export function storedRecord<
           `record ${kind} has version ${String(version)}, this program reads 1 to ${versions.length}`,
         );
       }
-      const values = named(`record ${kind}`, () => layout.load(stored));
+      const values = named(label, () => layout.load(stored));
       return { kind, ...values } as Values;
     },
   };
+}
+
+function usesAny(values: ValuesOf<Fields>, names: readonly string[]): boolean {
+  return names.some((name) => values[name] !== undefined);
 }
 
 /** Writes and reads the records of a fixed set of kinds. */
