@@ -1,7 +1,8 @@
 // The keys of ordered tables: a tenant and further parts, joined by NUL bytes. They sort by tenant and
 // then part by part. The default tenant is spelled as the empty string.
 
-import { assert, decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import { assert, decodeUtf8, putUtf8, utf8Size } from '@queen-ts/base';
+import type { Slab } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 
 /**
@@ -9,13 +10,31 @@ import { DEFAULT_TENANT } from '@queen-ts/protocol';
  * part it is the prefix of all keys that share the parts before it.
  */
 export function tableKey(tenant: string, ...parts: readonly (string | Uint8Array)[]): Uint8Array {
+  return buildKey(tenant, parts, undefined);
+}
+
+/** A {@link tableKey} that is cut from a slab: cheaper, for keys that are not kept. */
+export function slabKey(slab: Slab, tenant: string, parts: readonly string[]): Uint8Array {
+  return buildKey(tenant, parts, slab);
+}
+
+function buildKey(
+  tenant: string,
+  parts: readonly (string | Uint8Array)[],
+  slab: Slab | undefined,
+): Uint8Array {
   const owner = tenant === DEFAULT_TENANT ? '' : tenant;
-  const encoded = [owner, ...parts].map((it) => (typeof it === 'string' ? encodeUtf8(it) : it));
-  const key = new Uint8Array(encoded.reduce((sum, { length }) => sum + length, parts.length));
-  let at = 0;
-  for (const part of encoded) {
-    key.set(part, at);
-    at += part.length + 1;
+  let size = utf8Size(owner) + parts.length;
+  for (const part of parts) size += typeof part === 'string' ? utf8Size(part) : part.length;
+  const key = slab?.bytes(size) ?? new Uint8Array(size);
+  let at = putUtf8(key, 0, owner);
+  for (const part of parts) {
+    at += 1;
+    if (typeof part === 'string') at = putUtf8(key, at, part);
+    else {
+      key.set(part, at);
+      at += part.length;
+    }
   }
   return key;
 }

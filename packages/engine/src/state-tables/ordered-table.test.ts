@@ -76,11 +76,42 @@ describe('OrderedTable', () => {
   ])('allocates little more than it holds after %s inserts, and after deletes', (_, numberOf) => {
     const table = newTable();
     const keyOf = (i: number) => encodeUtf8(String(numberOf(i)).padStart(12, '0'));
-    for (let i = 0; i < 20_000; i += 1) table.set(keyOf(i), new Uint8Array(30));
-    expect(table.allocatedBytes()).toBeLessThan(table.usedBytes * 1.16);
-    for (let i = 0; i < 20_000; i += 1) if (i % 50 !== 0) table.delete(keyOf(i));
-    expect(table.allocatedBytes()).toBeLessThan(table.usedBytes * 1.7);
-    expect(table.freeze().length).toBeLessThan(8);
+    // Each size class may have a segment that is nearly empty.
+    const unusedBytesMax = 3 * 2 ** 20;
+    const value = new Uint8Array(1000);
+    for (let i = 0; i < 30_000; i += 1) table.set(keyOf(i), value);
+    expect(table.allocatedBytes()).toBeLessThan(table.usedBytes * 1.1 + unusedBytesMax);
+    for (let i = 0; i < 30_000; i += 1) if (i % 50 !== 0) table.delete(keyOf(i));
+    expect(table.allocatedBytes()).toBeLessThan(table.usedBytes * 1.7 + unusedBytesMax);
+    expect(table.freeze().length).toBeLessThan(160);
+  });
+
+  it('needs no segment for a few rows', () => {
+    const table = newTable();
+    for (let i = 0; i < 40; i += 1) table.set(encodeUtf8(`k${i}`), new Uint8Array(50));
+    expect(table.allocatedBytes()).toBeLessThan(4096);
+  });
+
+  it('keeps a snapshot whole while it is read between writes, and frees its copies', () => {
+    const table = newTable();
+    const keyOf = (i: number) => encodeUtf8(`k${(i * 7919) % 2003}`);
+    for (let i = 0; i < 2000; i += 1) table.set(keyOf(i), new Uint8Array(200).fill(i));
+    const before = linesOf(table);
+    const frozen = table.freeze();
+    const copy = newTable();
+    let step = 0;
+    let lastPage;
+    for (const page of frozen) {
+      copy.load(page);
+      lastPage = page;
+      for (const end = step + 60; step < end; step += 1) {
+        if (step % 3 === 0) table.set(keyOf(step), new Uint8Array(900));
+        else table.delete(keyOf(step));
+      }
+    }
+    expect(linesOf(copy)).toEqual(before);
+    frozen.release();
+    expect(lastPage!.buffer.byteLength).toBe(0);
   });
 
   it('refuses to load a page that is cut short or out of order', () => {

@@ -5,6 +5,8 @@
 import { assert, CodecError } from '@queen-ts/base';
 import { equalBytes } from '../tables/bytes.ts';
 import { DeadlineOrder } from './deadline-order.ts';
+import { FrozenPages } from './frozen-pages.ts';
+import { PagePool } from './page-pool.ts';
 import { Page, PAGE_BYTES_MAX, ROW_OVERHEAD_BYTES, rowSize } from './page.ts';
 import type { Row } from './page.ts';
 
@@ -15,13 +17,6 @@ const VALUE_BYTES_MAX = 0xff_ffff;
 const MERGED_BYTES_MAX = PAGE_BYTES_MAX / 2;
 
 const NO_BYTES = new Uint8Array(0);
-
-/** The rows of a table at one moment, page by page, whatever is written afterwards. */
-export interface FrozenPages extends Iterable<Uint8Array> {
-  readonly length: number;
-  /** Lets the table write in place again. */
-  release(): void;
-}
 
 /** Which rows to walk. */
 export interface KeyRange {
@@ -36,6 +31,9 @@ export class OrderedTable {
   /** In key order; none is empty. */
   readonly #pages: Page[] = [];
   readonly #deadlines = new DeadlineOrder();
+  readonly #pool = new PagePool();
+  /** Where the last search ended: a write mostly follows a read of its key. */
+  #lastIndex = 0;
   #count = 0;
   #usedBytes = 0;
 
@@ -132,7 +130,7 @@ export class OrderedTable {
     for (;;) {
       const index = this.#pageOf(key);
       const page = this.#pages[index];
-      if (page === undefined) return this.#insert(this.#addPage(0, new Page()), 0, row);
+      if (page === undefined) return this.#insert(this.#addPage(0, new Page(this.#pool)), 0, row);
       const position = page.search(key);
       const growth = position < 0 ? size : size - page.sizeOf(position);
       const fits = page.size + growth <= PAGE_BYTES_MAX;
@@ -159,26 +157,14 @@ export class OrderedTable {
     const bytes = ROW_OVERHEAD_BYTES + page.sizeOf(position) - rowSize(0, 0);
     page.remove(position);
     this.#changed(page, -1, -bytes);
-    if (page.count === 0) this.#pages.splice(index, 1);
+    if (page.count === 0) this.#removePage(index);
     this.#mergeAround(index);
     return true;
   }
 
   /** Takes a copy-on-write snapshot, in time proportional to the number of pages. One at a time. */
   freeze(): FrozenPages {
-    const snapshot = { isOpen: true };
-    const buffers = this.#pages.map(({ bytes }) => bytes);
-    const sizes = this.#pages.map(({ size }) => size);
-    for (const page of this.#pages) page.snapshot = snapshot;
-    return {
-      length: buffers.length,
-      *[Symbol.iterator]() {
-        for (const [i, bytes] of buffers.entries()) yield bytes.subarray(0, sizes[i]);
-      },
-      release() {
-        snapshot.isOpen = false;
-      },
-    };
+    return new FrozenPages(this.#pages);
   }
 
   /**
@@ -186,7 +172,8 @@ export class OrderedTable {
    * @param visit gets each row, to rebuild what the owner derives from them.
    */
   load(rows: Uint8Array, visit?: (row: Row) => void): void {
-    const page = Page.of(rows);
+    const page = new Page(this.#pool);
+    page.append(rows);
     const last = this.#pages.at(-1);
     if (last !== undefined && page.compareFirst(last.row(last.count - 1).key) <= 0) {
       throw new CodecError('the pages of a table are out of order');
@@ -198,18 +185,23 @@ export class OrderedTable {
 
   /** Allocated size in bytes. It looks at every page. */
   allocatedBytes(): number {
-    return this.#pages.reduce((sum, page) => sum + page.allocatedBytes, 0);
+    return this.#pages.reduce((sum, page) => sum + page.allocatedBytes, this.#pool.freeBytes);
   }
 
   /** The last page whose first key is at most `key`, or 0. */
   #pageOf(key: Uint8Array): number {
     let low = 0;
     let high = this.#pages.length - 1;
+    const last = this.#lastIndex;
+    if (last <= high && this.#pages[last]!.compareFirst(key) <= 0) {
+      if (last === high || this.#pages[last + 1]!.compareFirst(key) > 0) return last;
+    }
     while (low < high) {
       const middle = (low + high + 1) >>> 1;
       if (this.#pages[middle]!.compareFirst(key) <= 0) low = middle;
       else high = middle - 1;
     }
+    this.#lastIndex = low;
     return low;
   }
 
@@ -224,12 +216,16 @@ export class OrderedTable {
     const next = this.#pages[index];
     const size = rowSize(row.key.length, row.value.length);
     const fits = next !== undefined && next.size + size <= PAGE_BYTES_MAX;
-    return this.#insert(fits ? next : this.#addPage(index, new Page()), 0, row);
+    return this.#insert(fits ? next : this.#addPage(index, new Page(this.#pool)), 0, row);
   }
 
   #addPage(index: number, page: Page): Page {
     this.#pages.splice(index, 0, page);
     return page;
+  }
+
+  #removePage(index: number): void {
+    this.#pages.splice(index, 1)[0]!.dispose();
   }
 
   #mergeAround(index: number): void {
@@ -243,8 +239,8 @@ export class OrderedTable {
     if (page === undefined || next === undefined || page.size + next.size > MERGED_BYTES_MAX)
       return;
     this.#deadlines.remove(next);
-    this.#pages.splice(index + 1, 1);
-    page.append(next.bytes.subarray(0, next.size));
+    page.merge(next);
+    this.#removePage(index + 1);
     this.#deadlines.update(page);
   }
 
