@@ -10,6 +10,20 @@ import { entryOf } from './testing/fixtures.ts';
 const entryAt = (index: number) => entryOf({ index, headBytes: 44, payloadBytes: 700 });
 
 describe('EntryCache', () => {
+  it('lets go of the buffers of an entry sooner when large heads follow it', () => {
+    const isKeptBehind = (sizes) => {
+      const cache = new EntryCache(8 * 2 ** 20);
+      const first = entryAt(1);
+      cache.push(first);
+      cache.push(entryOf({ index: 2, ...sizes }));
+      cache.trim(2);
+      expect([...cache.get(1)!.payload]).toEqual([...first.payload]);
+      return cache.get(1) === first;
+    };
+    expect(isKeptBehind({ headBytes: 44, payloadBytes: 70_000 })).toBe(true);
+    expect(isKeptBehind({ headBytes: 70_000, payloadBytes: 44 })).toBe(false);
+  });
+
   it('keeps the newest entries within the bound, over random appends and truncations', () => {
     const rng = new SeededRng(4);
     const cache = new EntryCache(20_000);

@@ -16,6 +16,12 @@ const ENTRY_OVERHEAD_BYTES = 256;
 /** An entry moves to the ring when so many bytes follow it: consumers that keep up are done with it by then. */
 const FRESH_BYTES = 1_048_576;
 
+/**
+ * Or so many bytes of heads. Planning an effect makes far more garbage than it has bytes, so entries with many
+ * effects would see two young collections before {@link FRESH_BYTES} follow them.
+ */
+const FRESH_HEAD_BYTES = 65_536;
+
 /** A larger entry stays as it came: copying it would hold up the thread. */
 const MOVED_BYTES_MAX = 4_194_304;
 
@@ -27,6 +33,8 @@ interface Slot {
   readonly headAt: number;
   readonly payloadAt: number;
   readonly endAt: number;
+  /** Where it ends in the stream of the heads alone. */
+  readonly headsEndAt: number;
   /** Undefined once its bytes are in the ring. */
   entry: Entry | undefined;
 }
@@ -96,7 +104,9 @@ export class EntryCache {
     );
     const headAt = this.#endAt;
     const payloadAt = headAt + head.length;
-    const slot = { term, type, headAt, payloadAt, endAt: payloadAt + payload.length, entry };
+    const endAt = payloadAt + payload.length;
+    const headsEndAt = this.#headsEndAt + head.length;
+    const slot = { term, type, headAt, payloadAt, endAt, headsEndAt, entry };
     this.#slots.push(slot);
     this.#sizeBytes += costOf(slot);
   }
@@ -132,6 +142,10 @@ export class EntryCache {
     return this.#slots.at(-1)?.endAt ?? 0;
   }
 
+  get #headsEndAt(): number {
+    return this.#slots.at(-1)?.headsEndAt ?? 0;
+  }
+
   #slot(index: number): Slot | undefined {
     if (index < this.#firstIndex) return undefined;
     return this.#slots[index - this.#firstIndex + this.#start];
@@ -139,10 +153,12 @@ export class EntryCache {
 
   #moveToRing(): void {
     const freshAt = this.#endAt - this.#freshBytes;
+    const freshHeadsAt = this.#headsEndAt - FRESH_HEAD_BYTES;
     this.#freshIndex = Math.max(this.#freshIndex, this.#firstIndex);
     for (; ; this.#freshIndex++) {
       const slot = this.#slot(this.#freshIndex);
-      if (slot?.entry === undefined || slot.endAt > freshAt) return;
+      if (slot?.entry === undefined) return;
+      if (slot.endAt > freshAt && slot.headsEndAt > freshHeadsAt) return;
       if (slot.endAt - slot.headAt > MOVED_BYTES_MAX) continue;
       this.#ring.write(slot.headAt, slot.entry.head);
       this.#ring.write(slot.payloadAt, slot.entry.payload);
