@@ -4,11 +4,15 @@
 import { randomBelow, SeededRng, UuidMinter } from '@queen-ts/base';
 import { liveRanges } from '@queen-ts/engine';
 import { popCommand, pushCommand } from '@queen-ts/engine/testing';
+import { EntryWriter } from '@queen-ts/protocol';
 import type { EntryType } from '@queen-ts/raft';
 import type { MemoryLogStore } from '@queen-ts/raft/testing';
 import { describe, expect, it, vi } from 'vitest';
 import { LogMarks } from '../member/log-marks.ts';
+import { ManualTime } from '../testing/manual-scheduler.ts';
 import { TestCluster } from '../testing/test-cluster.ts';
+import { ArchiveSweeper } from './archive-sweeper.ts';
+import { LOG_LIMITS_DEFAULT } from './limits.ts';
 
 const EAGER = {
   checkpointLogBytesMin: 4000,
@@ -231,5 +235,40 @@ describe('the archive', () => {
     await cluster.time.pass(500_000);
     await deleted;
     expect(Math.min(...next.mock.calls.map(([from]) => from))).toBe(1);
+  });
+});
+
+describe('the share of time that a pass takes', () => {
+  it.each([
+    ['an idle node', 0.01, {}],
+    ['a node whose log grows', 0.05, { growth: 1 }],
+    ['a node on which much has died', 0.05, { releasedBytes: LOG_LIMITS_DEFAULT.coverBytesMin }],
+    ['a full disk', 0.05, { isDiskFull: true }],
+  ])('on %s is %d', async (_, share, { growth = 0, releasedBytes = 0, isDiskFull = false }) => {
+    const time = new ManualTime();
+    // An endless archive of live records. Judging one takes a slice.
+    const writer = new EntryWriter();
+    writer.open({ nowUs: 1, firstPartition: 1 });
+    writer.effect({ kind: 'timerDelete', key: Uint8Array.of(1) });
+    const head = writer.finish();
+    let busyUs = 0;
+    const next = (index) => {
+      busyUs += LOG_LIMITS_DEFAULT.sweepSliceUs;
+      return { index, type: 'command', head, payloadBytes: 1 };
+    };
+    const features = { livePayload: () => [{ from: 0, toExclusive: 1 }] };
+    const engine = { state: { releases: 0, releasedBytes, features } };
+    let index = 1e6;
+    new ArchiveSweeper({
+      log: { firstIndex: 1e6, archive: { next } },
+      clock: { monotonicUs: () => time.monotonicUs() + busyUs },
+      scheduler: time,
+      limits: { ...LOG_LIMITS_DEFAULT, sweepPauseUs: 0 },
+      isDiskFull: () => isDiskFull,
+      state: () => ({ engine, index: (index += growth) }),
+      onFailure: (error) => expect.fail(String(error)),
+    }).start();
+    await time.pass(10_000_000);
+    expect(busyUs / (10_000_000 + busyUs)).toBeCloseTo(share, 2);
   });
 });

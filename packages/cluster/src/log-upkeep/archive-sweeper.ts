@@ -51,6 +51,10 @@ export class ArchiveSweeper {
   #next = 1;
   /** `releases` of the state when the pass over all records began that was begun last. */
   #releases = 0;
+  /** `releasedBytes` of the state when that pass began, and when the one before it did. */
+  #releasedBytes = { thisPass: 0, passBefore: 0 };
+  /** Index of the state at the last slice. */
+  #sliceIndex = 0;
   /** The archive has been judged up to its end. */
   #isPassOver = false;
   /** What was judged last, and not yet found worth purging or not. */
@@ -94,6 +98,7 @@ export class ArchiveSweeper {
     this.#judgedIndex = 0;
     this.#isWaiting = false;
     this.#next = 1;
+    this.#releasedBytes = { thisPass: 0, passBefore: 0 };
     this.#partlyPurged.clear();
   }
 
@@ -143,12 +148,24 @@ export class ArchiveSweeper {
       this.#isWaiting = this.#found.length > 0 && (isWhole || this.#isFull);
       // Also with nothing found: the store may have put off giving space back.
       if (this.#isWaiting || (isWhole && this.#isReclaimDue)) return this.#purgeWhenCovered();
-      const factor = this.#stretch.isWorthIt() ? limits.purgingRestFactor : limits.sweepRestFactor;
-      const restUs = (clock.monotonicUs() - startUs) * factor;
+      const restUs = (clock.monotonicUs() - startUs) * this.#restFactor();
       this.#later(isWhole ? this.#pauseUs : Math.max(1000, restUs));
     } catch (error) {
       onFailure(error);
     }
+  }
+
+  /** A pass is slow when it is not urgent: the log does not grow, and little has died since the pass before. */
+  #restFactor(): number {
+    const { limits, state, isDiskFull } = this.#parts;
+    if (this.#stretch.isWorthIt()) return limits.purgingRestFactor;
+    const judged = state();
+    if (judged === undefined || isDiskFull()) return limits.sweepRestFactor;
+    const hasGrown = judged.index !== this.#sliceIndex;
+    this.#sliceIndex = judged.index;
+    const deadBytes = judged.engine.state.releasedBytes - this.#releasedBytes.passBefore;
+    const isUrgent = hasGrown || deadBytes >= limits.coverBytesMin;
+    return isUrgent ? limits.sweepRestFactor : limits.idleRestFactor;
   }
 
   /** Judges records until `untilUs`; returns whether the pass has come to the end of the archive. */
@@ -156,11 +173,12 @@ export class ArchiveSweeper {
     const { log, clock, limits, state, isDiskFull } = this.#parts;
     const judged = state();
     if (judged === undefined || log.archive === undefined) return true;
-    const { releases } = judged.engine.state;
+    const { releases, releasedBytes } = judged.engine.state;
     // What was alive is looked at again only if something has died since.
     if (this.#isPassOver && releases !== this.#releases) this.#next = 1;
     if (this.#next === 1) {
       this.#releases = releases;
+      this.#releasedBytes = { thisPass: releasedBytes, passBefore: this.#releasedBytes.thisPass };
       this.#stretch = new SweepStretch();
     }
     // Records beyond it are in the log's way to the archive, but not in the state's past.

@@ -26,6 +26,8 @@ export interface LogLimits {
   readonly sweepRestFactor: number;
   /** The same while it finds enough to purge. */
   readonly purgingRestFactor: number;
+  /** The same while the log stands still and too little has died to expect a purge. */
+  readonly idleRestFactor: number;
   /** Pause between two passes over the archive. */
   readonly sweepPauseUs: number;
   /** Records are purged by stretches of about this size, as LevelDB's tables have, and only where it is worth it. */
@@ -64,6 +66,7 @@ export const LOG_LIMITS_DEFAULT: LogLimits = {
   sweepSliceUs: 2000,
   sweepRestFactor: 19,
   purgingRestFactor: 3,
+  idleRestFactor: 99,
   sweepPauseUs: 30_000_000,
   stretchBytes: 32 * 1024 * 1024,
   sweepRecordsMax: 65_536,
