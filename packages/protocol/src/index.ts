@@ -393,7 +393,7 @@ export {
   timerNameProblem,
 } from './timers/request.ts';
 export type { TimerLimits, TimersContext, TimerSettings } from './timers/request.ts';
-export { timerResults } from './timers/response.ts';
+export { renderTimerResult, renderTimerResults } from './timers/response.ts';
 export type { TimerResult } from './timers/response.ts';
 export { parseStreamCycle } from './streams/cycle-request.ts';
 export { streamCycleBody } from './streams/cycle-response.ts';

@@ -3,8 +3,14 @@
 
 import { encodeUtf8, UuidMinter } from '@queen-ts/base';
 import { readTimerTotals } from '@queen-ts/engine';
-import { SEALING, timerResults } from '@queen-ts/protocol';
-import type { ConfigureCommand, Outcome, TimerOperation, TimersCommand } from '@queen-ts/protocol';
+import { renderTimerResults, SEALING } from '@queen-ts/protocol';
+import type {
+  ConfigureCommand,
+  Outcome,
+  TimerOperation,
+  TimerResult,
+  TimersCommand,
+} from '@queen-ts/protocol';
 import { payloadWith, transactionIdOf } from '../facts/message-value.ts';
 import { KEPT_KEY_PREFIX, TIMER_QUEUE } from '../invariants/timers.ts';
 import type { Cluster } from '../nodes/cluster.ts';
@@ -99,7 +105,9 @@ export class TimerClient {
       answered: (_process, outcome: Outcome) => {
         if (outcome.kind === 'configure') this.#hasQueue = true;
         if (command.kind !== 'timers' || outcome.kind !== 'timers') return;
-        observer.suite.tell('timersAnswered', timerResults(command, outcome));
+        const json = new TextDecoder().decode(renderTimerResults(command, outcome));
+        const { results } = JSON.parse(json) as { results: TimerResult[] };
+        observer.suite.tell('timersAnswered', results);
       },
       done: () => {
         this.#isBusy = false;

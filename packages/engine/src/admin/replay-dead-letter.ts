@@ -36,7 +36,7 @@ export function planReplayDeadLetter(
   // What a dead letter holds sealed is bound to where it came from: its copy must be sealed anew.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
   const content = joinContent({ ...record, payload: command.payload ?? record.payload });
-  const copy = singlePush(state, {
+  const copy = singlePush(context, {
     queue,
     partition,
     transactionId: `dlq:${formatUuid(command.id)}`,

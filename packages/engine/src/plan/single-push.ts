@@ -1,9 +1,9 @@
 // A push of one message that the engine itself makes, for a replayed dead letter or a fired timer.
 
-import { assert, encodeUtf8, hash128 } from '@queen-ts/base';
-import { ID_WORDS } from '@queen-ts/protocol';
+import { assert, hash128, putUtf8, utf8Size } from '@queen-ts/base';
+import { ID_WORDS, PUSH_GROUP, PUSH_ITEM } from '@queen-ts/protocol';
 import type { Id128, PushCommand } from '@queen-ts/protocol';
-import type { State } from '../state/state.ts';
+import type { PlanContext } from './context.ts';
 
 /** A message and its destination. */
 export interface SingleMessage {
@@ -19,28 +19,37 @@ export interface SingleMessage {
 }
 
 /** The command that the receiving node would have prepared for the message. */
-export function singlePush({ identity }: State, message: SingleMessage): PushCommand {
+export function singlePush({ state, slab }: PlanContext, message: SingleMessage): PushCommand {
+  const { identity } = state;
   assert(identity !== undefined, 'a message before the genesis');
-  const id = encodeUtf8(message.transactionId);
-  const name = encodeUtf8(message.partition);
-  const text = new Uint8Array(id.length + name.length);
-  text.set(id);
-  text.set(name, id.length);
+  const { transactionId, partition, content } = message;
+  const text = slab.bytes(utf8Size(transactionId) + utf8Size(partition));
+  const idSize = putUtf8(text, 0, transactionId);
+  putUtf8(text, idSize, partition);
   const txnHashes = new Uint32Array(ID_WORDS);
-  hash128(identity.hashKey, id, 0, id.length, txnHashes, 0);
+  hash128(identity.hashKey, text, 0, idSize, txnHashes, 0);
+  // All other columns are 0.
+  const itemColumns = new Uint32Array(PUSH_ITEM.WIDTH);
+  itemColumns[PUSH_ITEM.TXN_LENGTH] = idSize;
+  itemColumns[PUSH_ITEM.PAYLOAD_LENGTH] = content.length;
+  const groupColumns = new Uint32Array(PUSH_GROUP.WIDTH);
+  groupColumns[PUSH_GROUP.NAME_START] = idSize;
+  groupColumns[PUSH_GROUP.NAME_LENGTH] = text.length - idSize;
+  groupColumns[PUSH_GROUP.ORDER_COUNT] = 1;
+  const sealings = new Uint8Array(1);
+  sealings[0] = message.sealing;
   return {
     kind: 'push',
     itemCount: 1,
     queues: [message.queue],
-    body: message.content,
+    body: content,
     text,
-    // Columns in the order of PUSH_ITEM and PUSH_GROUP.
-    itemColumns: Uint32Array.of(0, id.length, 0, message.content.length, 0),
+    itemColumns,
     txnHashes,
-    groupColumns: Uint32Array.of(0, id.length, name.length, 0, 1),
-    order: Uint32Array.of(0),
+    groupColumns,
+    order: new Uint32Array(1),
     idBase: message.messageId,
     producerSub: message.producerSub,
-    sealings: Uint8Array.of(message.sealing),
+    sealings,
   };
 }

@@ -101,7 +101,7 @@ export class State {
    * log holds is needed as before.
    */
   releases = 0;
-  /** Bytes of the blocks that were released since this state was loaded; not replicated. */
+  /** Bytes of the blocks and timer records that were released since this state was loaded; not replicated. */
   releasedBytes = 0;
 
   /** Numbers to give out next. */

@@ -30,13 +30,19 @@ export const TIMERS: EngineFeature = {
 
 function applyPut(state: State, effect: EffectOf<'timerPut'>): void {
   const old = state.feature(Timers).put(effect);
-  if (old !== undefined && !isSameRecord(old, effect)) state.releases += 1;
+  if (old !== undefined && !isSameRecord(old, effect)) release(state, old);
 }
 
 function applyDelete(state: State, { key }: EffectOf<'timerDelete'>): void {
-  const wasThere = state.feature(Timers).delete(key);
-  assert(wasThere, 'a timer that is not pending is removed');
+  const old = state.feature(Timers).delete(key);
+  assert(old !== undefined, 'a timer that is not pending is removed');
+  release(state, old);
+}
+
+/** Tells the upkeep of the log that a record is no longer needed. */
+function release(state: State, { headSize, payloadSize }: TimerRow): void {
   state.releases += 1;
+  state.releasedBytes += headSize + payloadSize;
 }
 
 function liveRecord(state: State, effect: EffectOf<'timerPut'>, entryIndex: number): LiveRange[] {

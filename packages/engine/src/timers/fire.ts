@@ -2,6 +2,7 @@
 // So a timer fires exactly once, whichever leader commits that entry.
 
 import { joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
+import type { EffectOf } from '@queen-ts/protocol';
 import type { PlanContext } from '../plan/context.ts';
 import { planUnchargedPush } from '../plan/push.ts';
 import { refuseNewQueue } from '../plan/queues.ts';
@@ -45,7 +46,7 @@ export function fireDue(context: PlanContext): void {
       appendMessage(context, queue, () => readRecord(state, row)),
     );
     if (error === undefined) context.emit({ kind: 'timerDelete', key: row.key });
-    else context.emit({ kind: 'timerPut', ...postponed(state, row, error) });
+    else context.emit(postponed(state, row, error));
     bytes += row.headSize + row.payloadSize;
   }
 }
@@ -66,7 +67,7 @@ export function appendMessage(
     return refusal.code === 'bad_request' ? 'queue_limit' : refusal.code;
   }
   const record = read();
-  const push = singlePush(context.state, {
+  const push = singlePush(context, {
     queue,
     partition: record.partition,
     transactionId: record.txn,
@@ -85,9 +86,15 @@ export function appendMessage(
 }
 
 /** The row after a failed attempt: it is tried again with exponential backoff, and never dropped. */
-export function postponed(state: State, row: TimerRow, lastError: string): TimerRow {
+export function postponed(state: State, row: TimerRow, lastError: string): EffectOf<'timerPut'> {
   const backoffUs = Math.min(BACKOFF_US_MAX, BACKOFF_US_MIN << Math.min(row.attempts, 6));
-  return { ...row, dueUs: state.nowUs + backoffUs, attempts: row.attempts + 1, lastError };
+  return {
+    ...row,
+    kind: 'timerPut',
+    dueUs: state.nowUs + backoffUs,
+    attempts: row.attempts + 1,
+    lastError,
+  };
 }
 
 function isHeld(state: State): boolean {

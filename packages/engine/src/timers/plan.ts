@@ -4,6 +4,7 @@
 import { idPlus, utf8Size, UUID_TEXT_SIZE } from '@queen-ts/base';
 import { SEALING, TIMER_STATUS, timerTxn } from '@queen-ts/protocol';
 import type {
+  EffectOf,
   OutcomeFor,
   Refused,
   ScheduleOperation,
@@ -17,7 +18,7 @@ import { refuseOverQueueLimit } from '../plan/queues.ts';
 import { commitAlone } from '../plan/riders.ts';
 import { encryptionRequired, missingKey } from '../plan/sealing.ts';
 import { chargeMessages, refuseDemandOverQuota } from '../quotas/enforce.ts';
-import { tableKey } from '../state-tables/keys.ts';
+import { slabKey, tableKey } from '../state-tables/keys.ts';
 import { ROW_OVERHEAD_BYTES } from '../state-tables/page.ts';
 import { StateSwitches } from '../state-tables/switches.ts';
 import { appendMessage, mayFire, postponed } from './fire.ts';
@@ -52,7 +53,7 @@ export function prepareTimers(
 ): PreparedRider<OutcomeFor<'timers'>> | Refused {
   const timers = context.state.feature(Timers);
   const targets = command.operations.map((operation): Target => {
-    const key = tableKey(context.scope.tenant, operation.queue, operation.timerKey);
+    const key = slabKey(context.slab, context.scope.tenant, [operation.queue, operation.timerKey]);
     return { operation, key, old: timers.get(key) };
   });
   const schedules = targets.filter(
@@ -145,7 +146,8 @@ function commitTimers(
   const { idBase } = command;
   const statuses = new Uint8Array(targets.length);
   const cancelledTxns: string[] = [];
-  for (const [position, { operation, key, old }] of targets.entries()) {
+  for (let position = 0; position < targets.length; position += 1) {
+    const { operation, key, old } = targets[position]!;
     if (operation.op === 'schedule') {
       statuses[position] = old === undefined ? TIMER_STATUS.scheduled : TIMER_STATUS.rescheduled;
       const record = recordOf(context, command, { operation, position });
@@ -180,16 +182,20 @@ function schedule(
     if (old !== undefined) context.emit({ kind: 'timerDelete', key });
     return;
   }
-  const row: TimerRow = {
+  const { recordStart, headSize, payloadSize } = writeRecord(context.payload, record);
+  const put: EffectOf<'timerPut'> = {
+    kind: 'timerPut',
     key,
     dueUs: record.deliverUs,
     createdUs: old?.createdUs ?? state.nowUs,
     entryIndex: state.entryIndex,
-    ...writeRecord(context.payload, record),
+    recordStart,
+    headSize,
+    payloadSize,
     attempts: 0,
     lastError: '',
   };
-  context.emit({ kind: 'timerPut', ...(error === undefined ? row : postponed(state, row, error)) });
+  context.emit(error === undefined ? put : postponed(state, put, error));
 }
 
 function recordOf(

@@ -61,13 +61,12 @@ export function writeRecord(
 
 /** Reads the head of a row's record, and not its payload. Throws CodecError on damage. */
 export function readHead(state: State, row: TimerRow): TimerHead {
-  return decodeHead(bytesOf(state, row, row.headSize));
+  return decodeRecord(bytesOf(state, row, row.headSize), row.headSize);
 }
 
 /** Reads a row's record. Throws CodecError on damage. */
 export function readRecord(state: State, row: TimerRow): TimerRecord {
-  const bytes = bytesOf(state, row, row.headSize + row.payloadSize);
-  return { ...decodeHead(bytes.subarray(0, row.headSize)), payload: bytes.subarray(row.headSize) };
+  return decodeRecord(bytesOf(state, row, row.headSize + row.payloadSize), row.headSize);
 }
 
 function bytesOf(state: State, { entryIndex, recordStart }: TimerRow, size: number): Uint8Array {
@@ -79,8 +78,9 @@ function bytesOf(state: State, { entryIndex, recordStart }: TimerRow, size: numb
   );
 }
 
-function decodeHead(bytes: Uint8Array): TimerHead {
-  const reader = new ByteReader(bytes);
+/** The payload is what `bytes` has behind the head. */
+function decodeRecord(bytes: Uint8Array, headSize: number): TimerRecord {
+  const reader = new ByteReader(bytes, 0, headSize);
   const version = reader.u8();
   const flags = reader.u8();
   if (version !== VERSION || flags > (FLAG.SEALED | FLAG.HAS_PRODUCER)) {
@@ -95,5 +95,6 @@ function decodeHead(bytes: Uint8Array): TimerHead {
     producerSub: (flags & FLAG.HAS_PRODUCER) === 0 ? null : reader.string(),
     isSealed: (flags & FLAG.SEALED) !== 0,
     headers: reader.raw(reader.remaining),
+    payload: bytes.subarray(headSize),
   };
 }

@@ -61,9 +61,10 @@ export class Timers {
     return this.#queueCount;
   }
 
+  /** The row has `key` itself as its key. */
   get(key: Uint8Array): TimerRow | undefined {
     const row = this.table.get(key);
-    return row && decodeRow(row);
+    return row && decodeValue(key, row);
   }
 
   /** The tenant and queue of a key. */
@@ -97,16 +98,18 @@ export class Timers {
     return old;
   }
 
-  /** Removes a row; false when there is none. */
-  delete(key: Uint8Array): boolean {
+  /** Removes a row and returns it; undefined when there is none. */
+  delete(key: Uint8Array): TimerRow | undefined {
     const old = this.get(key);
-    if (old !== undefined) this.#count(old, -1);
-    return this.table.delete(key);
+    if (old === undefined) return undefined;
+    this.#count(old, -1);
+    this.table.delete(key);
+    return old;
   }
 
   /** Appends a page of a checkpoint. */
   load(rows: Uint8Array): void {
-    this.table.load(rows, (row) => this.#count(decodeRow(row), 1));
+    this.table.load(rows, (row) => this.#count(decodeValue(row.key, row), 1));
   }
 
   #count({ key, headSize, payloadSize }: TimerRow, sign: 1 | -1): void {
@@ -122,10 +125,11 @@ export class Timers {
       ofTenant.queues.set(queue, ofQueue);
       this.#queueCount += 1;
     }
-    for (const usage of [ofTenant, ofQueue]) {
-      usage.count += sign;
-      usage.bytes += sign * (headSize + payloadSize);
-    }
+    const bytes = sign * (headSize + payloadSize);
+    ofTenant.count += sign;
+    ofTenant.bytes += bytes;
+    ofQueue.count += sign;
+    ofQueue.bytes += bytes;
     if (ofQueue.count > 0) return;
     this.#queueCount -= 1;
     ofTenant.queues.delete(queue);
@@ -134,7 +138,11 @@ export class Timers {
 }
 
 /** Decodes a row of the table. */
-export function decodeRow({ key, value, deadlineUs }: Row): TimerRow {
+export function decodeRow(row: Row): TimerRow {
+  return decodeValue(row.key.slice(), row);
+}
+
+function decodeValue(key: Uint8Array, { value, deadlineUs }: Row): TimerRow {
   const reader = new ByteReader(value);
   const createdUs = reader.varint();
   const entryIndex = reader.varint();
@@ -144,7 +152,7 @@ export function decodeRow({ key, value, deadlineUs }: Row): TimerRow {
   const attempts = reader.varint();
   const lastError = attempts > 0 ? reader.string() : '';
   return {
-    key: key.slice(),
+    key,
     dueUs: deadlineUs,
     createdUs,
     entryIndex,

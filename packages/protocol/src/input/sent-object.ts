@@ -47,9 +47,13 @@ export function elementsOf(
 
 /** A scalar as `readDocument` gives it. An array or an object is returned empty. */
 export function scalarOf({ scanner, start }: JsonSource): unknown {
-  const first = scanner.bytes[start];
+  return scalarAt(scanner.bytes, start, scanner.skipValue(start));
+}
+
+function scalarAt(bytes: Uint8Array, start: number, end: number): unknown {
+  const first = bytes[start];
   if (first === OPEN_ARRAY) return [];
-  return first === OPEN_OBJECT ? {} : readScalar(scanner.bytes, start, scanner.skipValue(start));
+  return first === OPEN_OBJECT ? {} : readScalar(bytes, start, end);
 }
 
 /** One object. A field that is null counts as absent, except in {@link source} and {@link json}. */
@@ -74,6 +78,13 @@ export class SentObject<Name extends string> {
     return isObject ? new SentObject(source, fields) : undefined;
   }
 
+  /** Goes on to another object of the same body, which costs less than a new reader. False when it is no object. */
+  moveTo(start: number): boolean {
+    if (this.#scanner.bytes[start] !== OPEN_OBJECT) return false;
+    this.#spans.read(this.#scanner, start);
+    return true;
+  }
+
   has(name: Name): boolean {
     return !this.#spans.isNone(this.#scanner.bytes, this.#names.indexOf(name));
   }
@@ -86,8 +97,22 @@ export class SentObject<Name extends string> {
 
   /** The field as {@link scalarOf} gives it. */
   get(name: Name): unknown {
-    const source = this.source(name);
-    return source === undefined ? undefined : (scalarOf(source) ?? undefined);
+    const field = this.#names.indexOf(name);
+    const start = this.#spans.starts[field]!;
+    if (start === ABSENT) return undefined;
+    const { bytes } = this.#scanner;
+    const end = this.#spans.ends[field]!;
+    if (this.#isPlainString(field)) return decodeUtf8(bytes, start + 1, end - 1);
+    return scalarAt(bytes, start, end) ?? undefined;
+  }
+
+  /** The UTF-8 of a string that has no escapes, as a view of the body; undefined for any other value. */
+  plainString(name: Name): Uint8Array | undefined {
+    const { bytes } = this.#scanner;
+    const spans = this.#spans;
+    const field = this.#names.indexOf(name);
+    if (!this.#isPlainString(field)) return undefined;
+    return bytes.subarray(spans.starts[field]! + 1, spans.ends[field]! - 1);
   }
 
   source(name: Name): JsonSource | undefined {
@@ -115,5 +140,9 @@ export class SentObject<Name extends string> {
       }
     }
     return size + end - from > bytesMax ? undefined : text + decodeUtf8(bytes, from, end);
+  }
+
+  #isPlainString(field: number): boolean {
+    return this.#spans.isString(this.#scanner.bytes, field) && this.#spans.hasEscape[field] === 0;
   }
 }

@@ -1,13 +1,15 @@
 // Reads timer operations: the body of `POST /api/v1/timers`, and the `timers` of a transaction.
 
-import { utf8Size } from '@queen-ts/base';
+import { ByteWriter, encodeUtf8, utf8Size } from '@queen-ts/base';
 import { BrokerError } from '../errors.ts';
 import type { Id128 } from '../ids.ts';
 import { InputError } from '../input/input-error.ts';
+import { nameWarning } from '../input/odd-names.ts';
 import { operationsOf, scanBody } from '../input/operation-list.ts';
 import { elementsOf, FieldNames, SentObject } from '../input/sent-object.ts';
 import type { JsonSource } from '../input/sent-object.ts';
 import { readBoolean, readName, readNumber } from '../input/values.ts';
+import type { Findings } from '../input/warning.ts';
 import { JsonScanner } from '../json/scanner.ts';
 import { shown } from '../json/shown.ts';
 import { stringAt } from '../json/strings.ts';
@@ -40,6 +42,9 @@ export const TIMER_REQUEST_BYTES_MAX = 16 * 1024 * 1024;
 
 const KEY_BYTES_MAX = 512;
 const TXN_BYTES_MAX = 1024;
+
+const LINE_BREAKS = /[\r\n]/g;
+const NO_HEADERS = new Uint8Array(0);
 
 const FIELDS = new FieldNames([
   'op',
@@ -81,9 +86,18 @@ export function badTimers(reason: string, detail: string): InputError {
 }
 
 /** Reads a body: an array of operations, or an object with `operations`. Throws BrokerError. */
-export function parseTimers(body: Uint8Array, context: TimersContext): TimersCommand {
+export function parseTimers(
+  body: Uint8Array,
+  context: TimersContext,
+  findings?: Findings,
+): TimersCommand {
   const fail = (detail: string): InputError => badTimers('timers_bad_body', detail);
-  return readTimerOperations(operationsOf(scanBody(body, fail), fail), 'operations', context);
+  const array = operationsOf(scanBody(body, fail), fail);
+  const command = readTimerOperations(array, 'operations', context);
+  if (findings !== undefined) {
+    findings.needsReview = array.scanner.needsReview || command.operations.some(hasOddName);
+  }
+  return command;
 }
 
 /** Reads an array of operations that errors call `field`. Keeps nothing of the body. Throws BrokerError. */
@@ -100,20 +114,28 @@ export function readTimerOperations(
     const detail = `${field} may have at most ${timerLimits.operationsMax} elements: split the request`;
     throw badTimers('timers_too_many_ops', detail);
   }
-  const payloadScanner = new JsonScanner();
-  const addresses = new Set<string>();
+  const shared: OperationContext = {
+    tenantBytes: utf8Size(context.tenant),
+    headerLimits: context.headerLimits ?? HEADER_LIMITS_DEFAULT,
+    timerLimits,
+    unzstd: context.unzstd,
+    payloadScanner: new JsonScanner(),
+    payloads: new ByteWriter({
+      capacity: Math.ceil((array.scanner.position - array.start) * 0.75),
+    }),
+  };
+  const reader = new OperationReader(field, shared);
+  const keysByQueue = new Map<string, Set<string>>();
   let payloadBytes = 0;
   const operations = elements.map((source, i) => {
-    const place = `${field}[${i}]`;
-    const operation = new SentOperation(source, place, {
-      ...context,
-      timerLimits,
-      payloadScanner,
-    }).read();
-    if (addresses.add(`${operation.queue}\0${operation.timerKey}`).size === i) {
-      const detail = `${place} repeats a queue and timerKey: send only one operation for each`;
+    const operation = reader.read(source, i);
+    const keys = keysByQueue.get(operation.queue) ?? new Set<string>();
+    if (keys.size === 0) keysByQueue.set(operation.queue, keys);
+    if (keys.has(operation.timerKey)) {
+      const detail = `${field}[${i}] repeats a queue and timerKey: send only one operation for each`;
       throw badTimers('timers_duplicate_key', detail);
     }
+    keys.add(operation.timerKey);
     if (operation.op === 'schedule') payloadBytes += operation.payload.length;
     if (payloadBytes <= TIMER_REQUEST_BYTES_MAX) return operation;
     const detail = `the payloads of ${field} may total ${TIMER_REQUEST_BYTES_MAX} bytes: split the request`;
@@ -133,27 +155,41 @@ export function timerNameProblem(name: string): string | undefined {
     : undefined;
 }
 
-interface OperationContext extends TimersContext {
+/** What the operations of one request share. */
+interface OperationContext extends Pick<TimerSettings, 'unzstd'> {
+  readonly tenantBytes: number;
+  readonly headerLimits: HeaderLimits;
   readonly timerLimits: TimerLimits;
   readonly payloadScanner: JsonScanner;
+  /** One buffer for the decoded payloads, which are at most three quarters of the array. */
+  readonly payloads: ByteWriter;
 }
 
-/** One operation. The constructor and every method throw InputError. */
-class SentOperation {
-  readonly #sent: SentObject<Field>;
-  readonly #place: string;
+/** Reads the operations of one array, one after the other. Every method throws InputError. */
+class OperationReader {
+  readonly #field: string;
   readonly #context: OperationContext;
+  /** The operation that is being read. */
+  #sent!: SentObject<Field>;
+  #position = 0;
 
-  constructor(source: JsonSource, place: string, context: OperationContext) {
-    const sent = SentObject.at(source, FIELDS);
-    if (sent === undefined) throw badTimers('timers_bad_op', `${place} must be an object`);
-    if (source.scanner.needsReview) refuseServerOwned(source, place);
-    this.#sent = sent;
-    this.#place = place;
+  constructor(field: string, context: OperationContext) {
+    this.#field = field;
     this.#context = context;
   }
 
-  read(): TimerOperation {
+  get #place(): string {
+    return `${this.#field}[${this.#position}]`;
+  }
+
+  /** To be called with positions 0, 1, 2, … */
+  read(source: JsonSource, position: number): TimerOperation {
+    this.#position = position;
+    const isMoved = position > 0 && this.#sent.moveTo(source.start);
+    const sent = isMoved ? this.#sent : SentObject.at(source, FIELDS);
+    if (sent === undefined) throw badTimers('timers_bad_op', `${this.#place} must be an object`);
+    this.#sent = sent;
+    if (source.scanner.needsReview) refuseServerOwned(source, this.#place);
     const op = readName(this.#sent.get('op'))?.trim().toLowerCase();
     if (op !== 'schedule' && op !== 'reschedule' && op !== 'cancel') {
       throw this.#invalid('timers_bad_op', 'op', 'must be "schedule", "reschedule" or "cancel"');
@@ -172,7 +208,7 @@ class SentOperation {
   #schedule({ queue, timerKey }: TimerAddress, txn: string | undefined): ScheduleOperation {
     const partition = this.#optionalText('partition') ?? DEFAULT_PARTITION;
     const tooLong = nameBudgetError({
-      tenant: utf8Size(this.#context.tenant),
+      tenant: this.#context.tenantBytes,
       queue: utf8Size(queue),
       partition: utf8Size(partition),
       group: 0,
@@ -211,22 +247,24 @@ class SentOperation {
 
   #headers(): Uint8Array {
     const source = this.#sent.source('headers');
-    if (source === undefined) return new Uint8Array(0);
+    if (source === undefined) return NO_HEADERS;
     const { scanner, start } = source;
     const json = scanner.bytes.subarray(start, scanner.skipValue(start));
-    const stored = parseHeaders(json, this.#context.headerLimits ?? HEADER_LIMITS_DEFAULT);
+    const stored = parseHeaders(json, this.#context.headerLimits);
     if (typeof stored === 'string') throw this.#invalid('timers_bad_op', 'headers', stored);
     return stored;
   }
 
   /** A pop splices the payload into its response, so it must be JSON. */
   #payload(): Uint8Array {
-    const text = this.#sent.get('payload');
-    if (text === undefined || text === '') {
+    const text = this.#sent.plainString('payload') ?? this.#sent.get('payload');
+    if (text === undefined || (text instanceof Uint8Array && text.length === 0)) {
       const what = 'is missing: send the JSON of the message in base64';
       throw this.#invalid('timers_payload_required', 'payload', what);
     }
-    const sent = typeof text === 'string' ? decodeBase64(text) : undefined;
+    const base64 = typeof text === 'string' ? encodeUtf8(text.replace(LINE_BREAKS, '')) : text;
+    const sent =
+      base64 instanceof Uint8Array ? decodeBase64(base64, this.#context.payloads) : undefined;
     if (sent === undefined) {
       const what = 'must be a string: the JSON of the message in base64';
       throw this.#invalid('timers_payload_not_base64', 'payload', what);
@@ -237,7 +275,9 @@ class SentOperation {
     scanner.reset(payload);
     const start = scanner.skipSpace(0);
     const end = scanner.skipValue(start);
-    if (end >= 0 && scanner.expectEnd(end)) return payload.subarray(start, end);
+    if (end >= 0 && scanner.expectEnd(end)) {
+      return end - start === payload.length ? payload : payload.subarray(start, end);
+    }
     const what = `must decode to JSON, like the payload of a push: ${scanner.problem}`;
     throw this.#invalid('timers_payload_not_json', 'payload', what);
   }
@@ -286,6 +326,11 @@ class SentOperation {
   #invalid(reason: string, field: Field, text: string): InputError {
     return badTimers(reason, `${this.#place}.${field} ${text}`);
   }
+}
+
+function hasOddName(operation: TimerOperation): boolean {
+  if (nameWarning('queue', operation.queue) !== undefined) return true;
+  return operation.op === 'schedule' && nameWarning('partition', operation.partition) !== undefined;
 }
 
 function refuseServerOwned({ scanner, start }: JsonSource, place: string): void {

@@ -1,9 +1,10 @@
 // The `timers` array of a transaction.
 
+import { decodeUtf8 } from '@queen-ts/base';
 import type { Rider } from '../transaction/rider.ts';
 import type { TimersCommand, TimersOutcome } from './feature.ts';
 import { readTimerOperations } from './request.ts';
-import { timerResult } from './response.ts';
+import { renderTimerResult } from './response.ts';
 
 /** The operations of `POST /api/v1/timers`, with the same limits. */
 export const TIMERS_RIDER: Rider<TimersCommand, TimersOutcome> = {
@@ -12,5 +13,8 @@ export const TIMERS_RIDER: Rider<TimersCommand, TimersOutcome> = {
   inputErrorStatus: 400,
   parse: (array, context) => readTimerOperations(array, 'timers', context),
   count: ({ operations }) => operations.length,
-  render: (command, outcome, i) => JSON.stringify(timerResult(command, outcome, i)).slice(1, -1),
+  render(command, outcome, i) {
+    const json = renderTimerResult(command, outcome, i);
+    return decodeUtf8(json, 1, json.length - 1)!;
+  },
 };

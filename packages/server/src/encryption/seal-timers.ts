@@ -16,7 +16,7 @@ export interface Sealer {
 
 /** The queues to which a command's timers will append. */
 export function scheduledQueues({ operations }: TimersCommand): string[] {
-  return operations.flatMap(({ op, queue }) => (op === 'schedule' ? [queue] : []));
+  return operations.filter(({ op }) => op === 'schedule').map(({ queue }) => queue);
 }
 
 /** Returns a copy of the command with sealed payloads. Yields after each one. */

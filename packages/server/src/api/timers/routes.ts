@@ -62,7 +62,7 @@ const ROUTES: readonly RouteRecord[] = [
     method: 'POST',
     path: PATH,
     role: 'write-only',
-    input: { createsNames: true },
+    input: { createsNames: true, reviewsBodyOnDemand: true },
     id: 'writeTimers',
     summary: 'Schedules, reschedules and cancels timers, all of them or none.',
     description:

@@ -245,6 +245,16 @@ test('ordinary spellings are read', async () => {
   expect(await fired(send)).toEqual([7, '?>?>~', { z: 1 }]);
 });
 
+test('unknown fields and odd names get a warning', async () => {
+  const { operator: send } = await tenantBroker();
+  const warningOf = async (fields) =>
+    (await write(send, schedule('plain'), schedule('a', fields))).headers.get('queen-warning');
+  expect(await warningOf({})).toBeNull();
+  expect(await warningOf({ colour: 'red' })).toContain('colour');
+  expect(await warningOf({ queue: 'q ' })).toContain('white space');
+  expect(await warningOf({ partition: '..' })).toContain('URL path');
+});
+
 test('invalid operations refuse the whole request and name the cause', async () => {
   const env = {
     QUEEN_TIMERS_MAX_HORIZON_S: 60,

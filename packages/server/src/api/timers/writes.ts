@@ -4,21 +4,24 @@ import { assert } from '@queen-ts/base';
 import {
   BrokerError,
   DEFAULT_TENANT,
+  Findings,
   InputError,
   parseTimers,
-  timerResults,
+  renderTimerResult,
+  renderTimerResults,
   ZERO_ID,
 } from '@queen-ts/protocol';
-import type { TimerResult, TimersCommand, TimersContext } from '@queen-ts/protocol';
+import type { OutcomeFor, TimersCommand, TimersContext } from '@queen-ts/protocol';
 import { withProducer } from '../../auth/producer.ts';
 import type { Edge } from '../../edge.ts';
-import { json } from '../../http/answers.ts';
+import { json, jsonBytes } from '../../http/answers.ts';
 import { queryOf } from '../../http/control.ts';
 import { errorAnswer } from '../../http/error-answer.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { requestOptions } from '../../http/request-options.ts';
 import type { Write } from '../../http/request-options.ts';
 import { withBody } from '../../http/with-body.ts';
+import { reportFindings } from '../../input/warn.ts';
 import type { Handler } from '../route.ts';
 import { addressOf, timerSettings } from './request.ts';
 
@@ -34,9 +37,11 @@ export function timersHandler(edge: Edge): Handler {
   };
   const admission = { budget: edge.pushBudget, bytesMax: edge.config.bodyBytesMax };
   const handle = async (exchange: Exchange, body: Uint8Array): Promise<Response> => {
-    const command = parseTimers(body, withProducer(context, exchange));
+    const command = parseAndReview(exchange, body, withProducer(context, exchange));
     if (command.operations.length === 0) return json({ results: [] });
-    return submit(edge, { exchange, body, command }, (results) => ({ results }));
+    return submit(edge, { exchange, body, command }, (outcome) =>
+      renderTimerResults(command, outcome),
+    );
   };
   return (exchange) => withBody(exchange, admission, handle);
 }
@@ -54,18 +59,33 @@ export async function cancelTimer(edge: Edge, exchange: Exchange): Promise<Respo
     idBase: ZERO_ID,
     producerSub: null,
   };
-  return submit(edge, { exchange, command }, ([result]) => result!);
+  return submit(edge, { exchange, command }, (outcome) => renderTimerResult(command, outcome, 0));
 }
 
-/** Submits a command, and responds with what `render` makes of its results. */
+/** A body that does not parse is reviewed too: a misspelled field may be the cause. */
+function parseAndReview(
+  exchange: Exchange,
+  body: Uint8Array,
+  context: TimersContext,
+): TimersCommand {
+  const findings = new Findings();
+  findings.needsReview = true;
+  try {
+    return parseTimers(body, context, findings);
+  } finally {
+    reportFindings(exchange, findings, body);
+  }
+}
+
+/** Submits a command, and responds with what `render` makes of its outcome. */
 async function submit(
   edge: Edge,
   { command, ...write }: Write & { readonly command: TimersCommand },
-  render: (results: TimerResult[]) => object,
+  render: (outcome: OutcomeFor<'timers'>) => Uint8Array,
 ): Promise<Response> {
   const options = requestOptions(edge, { ...write, timeoutMs: edge.config.statementTimeoutMs });
   const outcome = await edge.encryption.submit(command, options);
-  if (outcome.kind === 'timers') return json(render(timerResults(command, outcome)));
+  if (outcome.kind === 'timers') return jsonBytes(render(outcome));
   assert(outcome.kind === 'refused', () => `timer operations came to ${outcome.kind}`);
   const { code, message, retryAfterSeconds } = outcome;
   const error =
