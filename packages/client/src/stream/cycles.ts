@@ -41,6 +41,12 @@ export class Cycles {
     const { partition, partitionId } = inputs[0]!.message;
     const source = { partition, partitionId };
     const output = await this.#cycle({ source, inputs, isWholeBatch });
+    if (output === 'split') {
+      // Otherwise the same batch would come back and be refused for ever.
+      const half = Math.ceil(inputs.length / 2);
+      const isDone = await this.process(inputs.slice(0, half), false);
+      return isDone && this.process(inputs.slice(half), isWholeBatch);
+    }
     const windows = output?.windows;
     if (windows !== undefined && windows.nextDueMs <= windows.clockMs) {
       await this.flush(source, windows.clockMs);
@@ -52,13 +58,16 @@ export class Cycles {
   async flush(source: Source, clockMs: number): Promise<number> {
     for (;;) {
       const output = await this.#cycle({ source, inputs: [], isWholeBatch: false, clockMs });
-      if (output?.windows === undefined) return 0;
+      if (output === 'split' || output?.windows === undefined) return 0;
       if (output.windows.nextDueMs > output.windows.clockMs) return output.windows.nextDueMs;
     }
   }
 
-  /** Undefined when it was refused because it, or another runner's cycle, has done the work. */
-  async #cycle(work: Work): Promise<Output | undefined> {
+  /**
+   * Undefined when it was refused because it, or another runner's cycle, has done the work; `split` when fewer
+   * inputs may pass.
+   */
+  async #cycle(work: Work): Promise<Output | 'split' | undefined> {
     const { source, inputs } = work;
     for (let recomputations = 0; ; recomputations += 1) {
       const stored = await this.#readState(work);
@@ -81,7 +90,8 @@ export class Cycles {
         this.#count(work, output, { pushCount: items.length, opCount: state.changes.size });
         return output;
       }
-      const { error, wasInDoubt } = failure;
+      const { error, wasInDoubt, isContentRefused } = failure;
+      if (isContentRefused && inputs.length > 1) return 'split';
       if (error.reason === 'rejected_ack' && wasInDoubt) return undefined;
       if (error.reason !== 'state_changed' || recomputations === RECOMPUTATIONS_MAX) throw error;
       if (inputs.length === 0) return undefined;

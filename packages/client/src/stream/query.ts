@@ -38,6 +38,8 @@ export interface PartitionPage {
 export interface CycleFailure {
   readonly error: QueenError;
   readonly wasInDoubt: boolean;
+  /** It exceeds a limit or holds something invalid, so a part of it may pass. */
+  readonly isContentRefused: boolean;
 }
 
 /** Registers a query and returns its id. The codes of the errors are those of Queen MQ's client. */
@@ -90,15 +92,21 @@ export class RegisteredQuery {
   async commit(cycle: object): Promise<CycleFailure | undefined> {
     const { group, configHash } = this.#query;
     let wasInDoubt = false;
-    const body = await this.#post<{ success: boolean; error: string; reason: string }>(
-      'cycle',
-      { ...cycle, consumer_group: group, config_hash: configHash },
-      () => void (wasInDoubt = true),
-    );
-    if (body.success) return undefined;
-    const { reason } = body;
-    const error = new QueenError('cycle_refused', body.error, { status: 200, body, reason });
-    return { error, wasInDoubt };
+    try {
+      const body = await this.#post<{ success: boolean; error: string; reason: string }>(
+        'cycle',
+        { ...cycle, consumer_group: group, config_hash: configHash },
+        () => void (wasInDoubt = true),
+      );
+      if (body.success) return undefined;
+      const { reason } = body;
+      const error = new QueenError('cycle_refused', body.error, { status: 200, body, reason });
+      return { error, wasInDoubt, isContentRefused: reason === 'too_large' };
+    } catch (error) {
+      if (!(error instanceof QueenError) || (error.status !== 400 && error.status !== 413))
+        throw error;
+      return { error, wasInDoubt, isContentRefused: true };
+    }
   }
 
   #post<T>(route: string, fields: object, onUnknownOutcome = (): void => {}): Promise<T> {

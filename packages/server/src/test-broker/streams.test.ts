@@ -9,8 +9,8 @@ const START_MS = Date.parse('2030-01-07T00:00:00Z');
 const eventTime = ({ data }) => (data.at === undefined ? null : START_MS + data.at * 1000);
 const eventually = (check) => vi.waitFor(check, { timeout: 20_000, interval: 2 });
 
-async function setUp() {
-  const broker = await createTestBroker({ now: new Date(START_MS) });
+async function setUp(env = {}) {
+  const broker = await createTestBroker({ now: new Date(START_MS), env });
   onTestFinished(() => broker.close());
   const queen = broker.client;
   await queen.queue('in').config({ leaseTime: 10 }).create();
@@ -207,4 +207,28 @@ test('a consumed message records events that the admin methods find', async () =
     traces,
   );
   expect((await queen.admin.getTraceNames()).total).toBe(1);
+});
+
+test.each(['QUEEN_MAX_BODY_BYTES', 'QUEEN_RAFT_ENTRY_MAX_BYTES'])(
+  'a batch whose results exceed %s is committed in parts',
+  async (limit) => {
+    const { queen, source, run, feed } = await setUp({ [limit]: '4096' });
+    const numbers = [1, 2, 3, 4, 5, 6, 7];
+    const stream = source.map(({ data }) => ({ n: data, text: 'x'.repeat(1500) })).to('out');
+    await feed(await run(stream), ...numbers);
+    const results = await queen.queue('out').batch(20).pop();
+    expect(results.map(({ data }) => data.n)).toEqual(numbers);
+    expect(await queen.admin.getQueueDepth('in', 'streams.q')).toMatchObject({
+      pending: 0,
+      processing: 0,
+    });
+  },
+);
+
+test('a result that is too large by itself is reported, after those before it', async () => {
+  const { source, run, push, errors } = await setUp({ QUEEN_MAX_BODY_BYTES: '4096' });
+  await push(1, 1, 5000, 1);
+  const running = await run(source.map(({ data }) => 'x'.repeat(data)).to('out'));
+  await eventually(() => expect(errors).toMatchObject([{ status: 413 }]));
+  expect(running.metrics().messagesTotal).toBe(2);
 });
