@@ -1,7 +1,8 @@
 // The SDK's timers, on a test broker whose clock drives them.
 
+import { Queen } from '@queen-ts/client';
 import { createTestBroker } from '@queen-ts/server/test-broker';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 
 test('a timer is scheduled, shown, and reaches a waiting worker when its delay is over', async () => {
   await using broker = await createTestBroker();
@@ -77,4 +78,35 @@ test('mistakes are named', async () => {
     code: 'timer_horizon_exceeded',
     message: expect.stringContaining('QUEEN_TIMERS_MAX_HORIZON_S'),
   });
+});
+
+test('a timer whose key no URL can hold is cancelled', async () => {
+  await using broker = await createTestBroker();
+  const timer = broker.client.timer('q').key('..');
+  await timer.delay('1s').payload(1).schedule();
+  expect((await timer.cancel()).status).toBe('cancelled');
+});
+
+test('the retry of a schedule does not revive a cancelled timer, also on a busy queue', async () => {
+  await using broker = await createTestBroker();
+  const timer = (client) => client.timer('q').key('k');
+  const cancels = [];
+  const queen = new Queen({
+    url: 'http://broker',
+    handleSignals: false,
+    retryDelayMillis: 1,
+    async fetch(url, init) {
+      const response = await broker.fetch(url, init);
+      if (!String(url).endsWith('/timers') || cancels.length > 0) return response;
+      cancels.push((await timer(broker.client).cancel()).status);
+      throw new Error('the response is lost');
+    },
+  });
+  onTestFinished(() => queen.close());
+  // After so many messages the client looks up that the queue deduplicates.
+  await queen.queue('q').push({ data: 0 });
+  await queen.queue('q').push(Array.from({ length: 2001 }, (_, data) => ({ data })));
+  await broker.clock.advance();
+  await timer(queen).delay('1h').payload(1).schedule();
+  expect([cancels, await timer(queen).peek()]).toEqual([['cancelled'], { found: false }]);
 });

@@ -167,20 +167,15 @@ export class TimerBuilder<T = unknown> extends TimerFields<T> {
 
   /** Creates the timer, or replaces the one with its key. Needs a key, a delay and a payload. */
   async schedule(): Promise<TimerResult> {
-    const { connection, producer } = this.#parts;
-    const { results } = await connection.http.send<{ results: [TimerResult] }>({
-      method: 'POST',
-      path: api`/timers`,
-      body: JSON.stringify({ operations: [this.scheduleOperation()] }),
-      // As for a push: where the queue deduplicates, the transaction id makes a retry harmless.
-      repeat: producer.keys.needsKey(this.queue, 1) ? 'keyed' : 'safe',
-    });
-    return results[0];
+    return this.#write(this.scheduleOperation());
   }
 
   /** Removes the timer. With the status `cancelled` it never fires. */
   async cancel(): Promise<TimerResult> {
     const { queue, timerKey, txn } = this.address;
+    // No URL path can hold these two keys.
+    if (timerKey === '.' || timerKey === '..')
+      return this.#write({ op: 'cancel', ...this.address });
     const path = api`/timers/${queue}/${timerKey}` + queryString({ txn });
     return this.#parts.connection.http.write('DELETE', path);
   }
@@ -207,6 +202,13 @@ export class TimerBuilder<T = unknown> extends TimerFields<T> {
   async count(prefix?: string): Promise<number> {
     const path = api`/timers/${this.queue}` + queryString({ mode: 'count', prefix });
     return (await this.#parts.connection.http.get<{ count: number }>(path)).count;
+  }
+
+  /** Always has an idempotency key. Deduplication would not keep a retry from undoing a later cancel. */
+  async #write(operation: object): Promise<TimerResult> {
+    const { http } = this.#parts.connection;
+    const body = { operations: [operation] };
+    return (await http.write<{ results: [TimerResult] }>('POST', api`/timers`, body)).results[0];
   }
 }
 
