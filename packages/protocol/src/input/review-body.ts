@@ -127,6 +127,6 @@ class Walk {
   #sent(name: string, fields: KnownFields, start: number, end: number): SentField {
     const steps = this.#path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`));
     const value = this.scanner.bytes.subarray(start, end);
-    return { name, place: steps.join('').slice(1), known: fields.names, value };
+    return { name, place: steps.join('').replace(/^\./, ''), known: fields.names, value };
   }
 }
