@@ -25,6 +25,8 @@ export function refuseUngranted(context: PlanContext, op: KvOp): Refused | undef
   if (op.ns !== LOCKS_NAMESPACE) {
     return isGranted(grants, op.ns) ? undefined : forbidden(`KV namespace "${op.ns}"`);
   }
+  // A listing leaves out the other locks.
+  if (op.op === 'list') return undefined;
   if ('prefix' in op && !op.prefix.includes('#')) {
     const wildcards = grants.filter((grant) => grant.endsWith('*'));
     if (isGranted(wildcards, op.prefix)) return undefined;

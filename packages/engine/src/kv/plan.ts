@@ -2,7 +2,7 @@
 // so a read sees the writes that precede it.
 
 import { utf8Size } from '@queen-ts/base';
-import { KV_LIMITS, storesValue } from '@queen-ts/protocol';
+import { KV_LIMITS, LOCKS_NAMESPACE, storesValue } from '@queen-ts/protocol';
 import type {
   KvConditionalOp,
   KvOp,
@@ -18,6 +18,7 @@ import { refuseGrowthOverQuota, refuseSuspended } from '../quotas/enforce.ts';
 import { admitKvCall, refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { ROW_OVERHEAD_BYTES } from '../state-tables/page.ts';
 import { refuseDisabled, refuseUngranted } from './admission.ts';
+import { listGrantedPermits } from './granted-permits.ts';
 import { KvRows } from './rows.ts';
 import { KV_HEADER_BYTES } from './state.ts';
 
@@ -65,7 +66,7 @@ export function prepareKv(
   const rows = new KvRows(context);
   const steps: Step[] = [];
   for (const [opIndex, op] of ops.entries()) {
-    const step = 'required' in op ? decideWrite(rows, op) : readStep(rows, op);
+    const step = 'required' in op ? decideWrite(rows, op) : readStep(context, rows, op);
     if (step.lost !== undefined && 'required' in op && op.required) {
       const precondition = { opIndex, lost: step.lost, row: step.run().rows[0] };
       const message = `the required ${op.op} of ${op.ns}/${op.key} failed: ${LOST_TEXT[step.lost]}`;
@@ -152,9 +153,12 @@ function decideWrite(rows: KvRows, op: KvConditionalOp): Step {
   };
 }
 
-function readStep(rows: KvRows, op: Exclude<KvOp, KvConditionalOp>): Step {
+function readStep({ scope }: PlanContext, rows: KvRows, op: Exclude<KvOp, KvConditionalOp>): Step {
   const run = (): KvResult => {
     if (op.op === 'get') return resultOf(rows.get(rows.keyOf(op.ns, op.key)));
+    if (op.op === 'list' && op.ns === LOCKS_NAMESPACE && scope.grants !== undefined) {
+      return listGrantedPermits(rows, op, scope.grants);
+    }
     return op.op === 'getMany' ? getMany(rows, op) : rows.scan(op, KV_LIMITS.readBytes);
   };
   return { growthBytes: 0, run };

@@ -211,6 +211,31 @@ it.each<[object, number]>([
   expect(response.status).toBe(status);
 });
 
+it.each([1, 2, 100])('lists the locks that grants cover, in pages of %i', async (limit) => {
+  const { as, ask } = start();
+  const names = ['a', 'job', 'jobs', 'q1', 'q2', 'qq', 'x', 'y', 'z'];
+  await ask(
+    'POST',
+    '/locks',
+    names.map((name) => ({ ...ACQUIRE, name })),
+  );
+  const queues = ['z', 'qq', 'job', 'y*', 'q*', 'a#*'];
+  const list = async (prefix: string, after?: string): Promise<string[]> => {
+    const body = { namespace: 'queen-locks', prefix, after, limit };
+    const { status, rows, nextAfter } = await as({ queues }, 'POST', '/resources/kv/list', body);
+    expect([status, rows?.length <= limit]).toEqual([200, true]);
+    const rest = nextAfter === null ? [] : await list(prefix, nextAfter);
+    return [...rows.map(({ key }) => key.slice(0, -2)), ...rest];
+  };
+  expect(await list('')).toEqual(['job', 'q1', 'q2', 'qq', 'y', 'z']);
+  expect([await list('j'), await list('q2'), await list('x')]).toEqual([['job'], ['q2'], []]);
+});
+
+it('names the place of an unknown field in a body that is an array', async () => {
+  const call: Call = ['POST', '/locks', [{ ...ACQUIRE, limt: 2 }], { 'queen-strict': 'true' }];
+  expect((await start().ask(...call)).error).toContain('"limt" in [0]: did you mean');
+});
+
 it("obeys a tenant's quota, and deletes its rows in steps", async () => {
   const { as, ask, driver } = start({ stepRowsMax: 4 });
   for (const tenant of ['a', 'ab'])
