@@ -3,6 +3,7 @@
 
 import type { GroupState, QueueState } from '../state/queue-state.ts';
 import { countGroup, countQueue, knownCounts } from '../totals/backlog.ts';
+import { flushTotals } from '../totals/flush.ts';
 import { ageSeconds, cursorLag, findOldestUs, queueLag, unreadLag } from '../totals/lag.ts';
 import { visibleQueues } from './view.ts';
 import type { EngineView, Read } from './view.ts';
@@ -116,6 +117,7 @@ export function* readGroupTotals(view: EngineView, group: GroupState): Read<Grou
 
 /** Reads the age of a queue's oldest pending message. */
 export function* readQueueLag(view: EngineView, queue: QueueState): Read<Lag> {
+  if (view.state.totals.dirtyCount > 0) yield* flushTotals(view);
   return lagOf(view, yield* findOldestUs(view, queueLag(view, queue)));
 }
 

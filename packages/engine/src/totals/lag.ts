@@ -20,7 +20,10 @@ interface LagSource {
   readonly timeAt: (row: number) => number;
 }
 
-/** What the slowest cursor of each partition has pending. */
+/**
+ * What the slowest cursor of each partition has pending. The totals must be flushed: after a restore, that
+ * creates the queue's summaries.
+ */
 export function queueLag(view: EngineView, queue: QueueState): LagSource {
   const timeAt = (row: number): number => {
     const { pending, from } = countPartition(view, queue, row);

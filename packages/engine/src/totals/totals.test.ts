@@ -174,6 +174,24 @@ describe('the totals', () => {
     expect(() => checkTotals(driver.engine, driver.nowUs)).not.toThrow();
   });
 
+  test.each([
+    ['totals', readTotals],
+    ['queue list', (view: EngineView) => readQueues(view, { withLag: true })],
+    ['most lagging queue', (view: EngineView) => readQueues(view, { sort: 'lag', limit: 1 })],
+    ['overview', readOverview],
+  ])('have the lag in the first read after a restore: %s', (_, read) => {
+    const driver = new EngineDriver();
+    for (const queue of ['older', 'newer']) {
+      driver.push(items(queue, 2));
+      driver.wait(10);
+    }
+    driver.engine.advanceTo(driver.nowUs);
+    const [first, expected] = [restored(driver), driver.engine].map((engine) =>
+      completed<unknown>(read(engine.view(driver.nowUs))),
+    );
+    expect(first).toEqual(expected);
+  });
+
   test('are read in one slice, however many partitions there are', () => {
     const driver = new EngineDriver();
     driver.checksRows = false;
