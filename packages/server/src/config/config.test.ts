@@ -267,6 +267,27 @@ describe('settings that this build does not have', () => {
     expect(refusal({ QUEEN_RAFT_REPLICATOR: 'paxos' })).toContain('local');
   });
 
+  test('no variable that the configuration reads is reported as without effect', () => {
+    const names = new Set<string>();
+    const recording = new Proxy(
+      {},
+      { get: (_, name) => void (typeof name === 'string' && names.add(name)) },
+    );
+    readConfig(recording);
+    expect(names).toContain('QUEEN_METRICS_MAX_SERIES');
+    const reported = settingsWithoutEffect(
+      Object.fromEntries([...names].map((name) => [name, '1'])),
+    );
+    const isAccepted = (name: string) => {
+      try {
+        return readConfig({ [name]: '1' }) !== undefined;
+      } catch (error) {
+        return !String(error).includes('this build does not have');
+      }
+    };
+    expect(reported.filter(isAccepted)).toEqual([]);
+  });
+
   test('tuning without effect and misspelt names are reported', () => {
     const environment = {
       PORT: '1',
