@@ -10,6 +10,8 @@ import type { Finding } from '../finding-list.tsx';
 
 /** A younger backlog is an ordinary burst. */
 const LAG_SECONDS_MIN = 10;
+/** The threshold of the alert `QueenConsumerLagging`. */
+const FAR_BEHIND_SECONDS = 300;
 const FINDINGS_PER_KIND_MAX = 3;
 
 /** What the findings are drawn from. A part that is not known gives none. */
@@ -24,7 +26,7 @@ export interface Evidence {
 
 /** The findings: those about the cluster, then the worst few of each kind about queues. */
 export function findingsOf(evidence: Evidence): Finding[] {
-  const kinds = [keptForever, withoutConsumer, growingLag, deadLetters];
+  const kinds = [keptForever, withoutConsumer, farBehind, growingLag, deadLetters];
   return [
     ...(evidence.members === undefined ? [] : clusterFindings(evidence.members)),
     ...kinds.flatMap((kind) => kind(evidence).slice(0, FINDINGS_PER_KIND_MAX)),
@@ -61,8 +63,27 @@ function withoutConsumer({ consumers }: Evidence): Finding[] {
       title: 'No consumer',
       subject: group === null ? queue : `${groupLabel(group)} on ${queue}`,
       href: group === null ? links.queue(queue) : links.group(group, queue),
-      detail: `${plural(pending, 'message')} pending, the oldest for ${formatDuration(lagSeconds)}.`,
+      detail: describeBacklog(pending, lagSeconds),
     }));
+}
+
+/** A stuck consumer is neither absent nor, while nothing is pushed, behind a growing backlog. */
+function farBehind({ consumers }: Evidence): Finding[] {
+  return (consumers?.groups ?? []).flatMap(({ queue, group, pending, lagSeconds, noConsumer }) =>
+    group === null || noConsumer || lagSeconds < FAR_BEHIND_SECONDS
+      ? []
+      : {
+          tone: 'warning',
+          title: 'Far behind',
+          subject: `${groupLabel(group)} on ${queue}`,
+          href: links.group(group, queue),
+          detail: describeBacklog(pending, lagSeconds),
+        },
+  );
+}
+
+function describeBacklog(pending: number, lagSeconds: number): string {
+  return `${plural(pending, 'message')} pending, the oldest for ${formatDuration(lagSeconds)}.`;
 }
 
 function growingLag({ rates }: Evidence): Finding[] {

@@ -1,0 +1,38 @@
+// Which groups the overview reports.
+
+import type { ConsumerList } from '@queen-ts/client';
+import { expect, test } from 'vitest';
+import { findingsOf } from './findings.ts';
+
+function titlesFor(group: Partial<ConsumerList['groups'][number]>) {
+  const row = {
+    queue: 'orders',
+    group: 'billing',
+    pending: 2400,
+    processing: 4,
+    lagSeconds: 0,
+    waitingConsumers: 0,
+    lastPopAt: null,
+    noConsumer: false,
+    ...group,
+  };
+  return findingsOf({
+    members: undefined,
+    rates: undefined,
+    consumers: { total: 1, observedSeconds: 900, groups: [row] },
+    mostDeadLetters: [],
+    largest: [],
+  }).map(({ title, subject }) => `${title}: ${subject}`);
+}
+
+test('reports a group that is stuck while it holds a lease and nothing is pushed', () => {
+  expect(titlesFor({ lagSeconds: 299 })).toEqual([]);
+  expect(titlesFor({ lagSeconds: 300 })).toEqual(['Far behind: billing on orders']);
+});
+
+test('reports a backlog without a consumer once', () => {
+  expect(titlesFor({ lagSeconds: 300, noConsumer: true })).toEqual([
+    'No consumer: billing on orders',
+  ]);
+  expect(titlesFor({ lagSeconds: 300, group: null })).toEqual(['No consumer: orders']);
+});
