@@ -20,6 +20,25 @@ export async function deadLetter(queen: Queen, queue: string, errors: string[]):
 
 /** Declares the tests. */
 export function deadLetterCases(scene: () => Scene): void {
+  test('accounts for rare errors, and a link to one outlasts newer ones', async () => {
+    const { queen } = scene();
+    const queue = hostile('varied');
+    await deadLetter(queen, queue, ['the first']);
+    const page = await scene().open(at('dead-letters', queue));
+    await rowsOf(page, 'Dead letters').first().getByRole('link').first().click();
+    const drawer = page.getByRole('dialog', { name: 'Dead letter', exact: true });
+    await expectText(drawer, 'Error the first');
+    await deadLetter(
+      queen,
+      queue,
+      times(30, (i) => `kind ${'x'.repeat(1 + (i % 10))}`),
+    );
+    await page.reload();
+    await expectText(drawer, 'Error the first');
+    await expectText(rowsOf(page, 'Errors'), / 3 \(other errors\) 23% 7$/);
+    await queen.deadLetters.purge({ queue });
+  });
+
   test('groups them by error, then replays and purges by filter, with a count and progress', async () => {
     const { queen } = scene();
     const queue = hostile('mail');

@@ -18,7 +18,7 @@ import type { Column } from '../../ui/table.tsx';
 import { Meter, NameLink, Text, Time } from '../../ui/values.tsx';
 import { BulkDialog } from './bulk-dialog.tsx';
 import { NoDeadLetters } from './dead-letter-queues-page.tsx';
-import { LetterDrawer } from './letter-drawer.tsx';
+import { LetterDrawer, letterHref } from './letter-drawer.tsx';
 
 const SAMPLE_SIZE = 1000;
 const LETTERS_SHOWN = 25;
@@ -64,12 +64,17 @@ export function DeadLettersPage({ queue }: { readonly queue: string }): ReactNod
 function ByError({ found }: { readonly found: DlqSignatures }): ReactNode {
   const { signatures, sample, rowsNow } = found;
   if (signatures.length === 0) return null;
-  const columns: Column<DlqSignatures['signatures'][number]>[] = [
+  // Only the most frequent signatures are named.
+  const others = signatures.reduce((left, { n }) => left - n, sample);
+  const rows = others > 0 ? [...signatures, { text: null, n: others }] : signatures;
+  const columns: Column<{ text: string | null; n: number }>[] = [
     {
       header: 'Error',
       kind: 'name',
       cell: ({ text }) =>
-        text === '' ? (
+        text === null ? (
+          '(other errors)'
+        ) : text === '' ? (
           NO_ERROR
         ) : (
           <NameLink href={hrefWith({ signature: text, after: undefined })}>{text}</NameLink>
@@ -90,7 +95,7 @@ function ByError({ found }: { readonly found: DlqSignatures }): ReactNode {
   const scope = sample < rowsNow && <small>Among the newest {formatCount(sample)}</small>;
   return (
     <Card title="By error" tools={scope}>
-      <Table label="Errors" columns={columns} rows={signatures} rowKey={({ text }) => text} />
+      <Table label="Errors" columns={columns} rows={rows} rowKey={({ text }) => text ?? -1} />
     </Card>
   );
 }
@@ -98,9 +103,9 @@ function ByError({ found }: { readonly found: DlqSignatures }): ReactNode {
 const COLUMNS: readonly Column<DeadLetter>[] = [
   {
     header: 'Failed',
-    cell: ({ id, failedAt }) => (
-      <a href={hrefWith({ letter: id })}>
-        <Time value={failedAt} />
+    cell: (letter) => (
+      <a href={letterHref(letter)}>
+        <Time value={letter.failedAt} />
       </a>
     ),
   },
@@ -176,7 +181,11 @@ function Letters({ filter }: { readonly filter: DeadLetterFilter & { queue: stri
             )}
             <CursorPager summary={plural(messages.length, 'dead letter')} next={next} />
             {letter && (
-              <LetterDrawer key={letter} listed={messages.find(({ id }) => id === letter)} />
+              <LetterDrawer
+                key={letter}
+                queue={filter.queue}
+                listed={messages.find(({ id }) => id === letter)}
+              />
             )}
           </>
         )}

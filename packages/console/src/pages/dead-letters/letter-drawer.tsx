@@ -1,10 +1,11 @@
 // One dead letter in full, and its replay.
 
 import type { DeadLetter } from '@queen-ts/client';
+import { useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
 import { links } from '../../app/links.ts';
-import { replaceParams } from '../../app/location.ts';
+import { hrefWith, replaceParams, useAddress } from '../../app/location.ts';
 import { queen } from '../../broker/client.ts';
 import { groupLabel } from '../../broker/group-names.ts';
 import { withVisibleControls } from '../../text/format.ts';
@@ -12,28 +13,54 @@ import { Action, Confirm, Subject } from '../../ui/action.tsx';
 import { Code, Json } from '../../ui/code.tsx';
 import { Dialog } from '../../ui/dialog.tsx';
 import { Facts } from '../../ui/page.tsx';
-import { Empty } from '../../ui/states.tsx';
+import { Empty, Loaded } from '../../ui/states.tsx';
 import { Id, NameLink, Time } from '../../ui/values.tsx';
 import { Headers } from '../headers.tsx';
 import { MessageTrace } from '../traces/message-trace.tsx';
 import { AudienceChoice } from './bulk-dialog.tsx';
 import type { Audience } from './bulk-dialog.tsx';
 
-const close = (): void => replaceParams({ letter: undefined });
+/** Most dead letters of one partition and instant that are searched for the one in the address. */
+const SIMULTANEOUS_MAX = 10_000;
 
-/** The drawer. It keeps showing `listed` when newer dead letters push that off the page. */
-export function LetterDrawer({ listed }: { readonly listed: DeadLetter | undefined }): ReactNode {
-  const [letter, setLetter] = useState(listed);
-  if (letter === undefined && listed !== undefined) setLetter(listed);
+const close = (): void => replaceParams({ letter: undefined, in: undefined, at: undefined });
+
+/** The address of a dead letter's drawer. Its partition and time find it when it is not listed. */
+export function letterHref({ id, partition, failedAt }: DeadLetter): string {
+  return hrefWith({ letter: id, in: partition, at: failedAt });
+}
+
+/** The drawer of the dead letter that the address names. `listed` saves the search for it. */
+export function LetterDrawer(props: {
+  readonly queue: string;
+  readonly listed: DeadLetter | undefined;
+}): ReactNode {
+  const { queue, listed } = props;
+  const { letter: id, in: partition, at } = useAddress().params;
+  const found = useQuery<DeadLetter | null>({
+    queryKey: ['dead-letter', queue, id],
+    async queryFn() {
+      if (partition === undefined || at === undefined) return null;
+      const filter = { queue, partition, from: at, to: at };
+      const { messages } = await queen.deadLetters.search(filter, { limit: SIMULTANEOUS_MAX });
+      return messages.find((letter) => letter.id === id) ?? null;
+    },
+    ...(listed && { initialData: listed }),
+    staleTime: 'static',
+    refetchInterval: false,
+    gcTime: 0,
+  });
   return (
     <Dialog title="Dead letter" isDrawer onClose={close}>
-      {letter === undefined ? (
-        <Empty title="This dead letter is no longer on this page">
-          It was replayed or purged, or newer ones took its place.
-        </Empty>
-      ) : (
-        <Letter letter={letter} />
-      )}
+      <Loaded query={found}>
+        {(letter) =>
+          letter === null ? (
+            <Empty title="This dead letter is gone">It was replayed, purged or has expired.</Empty>
+          ) : (
+            <Letter letter={letter} />
+          )
+        }
+      </Loaded>
     </Dialog>
   );
 }
