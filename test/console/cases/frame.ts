@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { startBroker } from '@queen-ts/server/embed';
 import type { Browser } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
-import { button, confirm, expectText, link, openDialog, stat, visit } from '../browser.ts';
-import { at, hostile } from '../scene.ts';
+import { button, confirm, expectText, link, openDialog, rowsOf, stat, visit } from '../browser.ts';
+import { at, hostile, times } from '../scene.ts';
 import type { Scene } from '../scene.ts';
 import { deadLetter } from './dead-letters.ts';
 
@@ -54,6 +54,15 @@ export function frameCases(scene: () => Scene, browser: () => Browser): void {
     await page.getByRole('dialog').waitFor();
     await page.keyboard.type('by-keyboard\n');
     await expectText(page.getByRole('log'), 'Pushed to by-keyboard in typed');
+  });
+
+  test('keeps the focus on the button that turns a page', async () => {
+    const items = times(101, (i) => ({ partition: `p${i}`, data: i }));
+    await scene().queen.queue('paged').push(items);
+    const page = await scene().open(`${at('queues', 'paged')}?tab=partitions`);
+    await button(page, 'Next').press('Enter');
+    await expectText(rowsOf(page, 'Partitions'), /^p50 /);
+    expect(await page.evaluate('document.activeElement.textContent')).toBe('Next');
   });
 
   test('fits a phone', async () => {

@@ -31,6 +31,8 @@ export function PartitionList({ queue }: { readonly queue: string }): ReactNode 
   const scan = useQuery({
     queryKey: ['partitions', queue, search, after],
     queryFn: ({ signal }) => scanPartitions({ queue, search, after }, signal),
+    // The previous page stays, so that the pager keeps the focus. The rows of another search do not.
+    placeholderData: (previous, query) => (query?.queryKey[2] === search ? previous : undefined),
     // A search can read millions of names, so it is not repeated.
     ...(search && { refetchInterval: false, refetchOnWindowFocus: false }),
   });

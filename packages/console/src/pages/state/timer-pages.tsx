@@ -64,6 +64,7 @@ export function TimerQueuesPage(): ReactNode {
   const list = useQuery({
     queryKey: ['timer-queues', after],
     queryFn: () => queen.admin.timerQueues({ after, limit: PAGE_SIZE }),
+    placeholderData: keepPreviousData,
   });
   return (
     <Page
