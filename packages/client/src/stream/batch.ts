@@ -54,7 +54,11 @@ export async function readInputs(
 export async function compute(
   { window, reducer, gate }: Pipeline,
   inputs: readonly Input[],
-  { state, nowMs }: { readonly state: PartitionState; readonly nowMs: number },
+  {
+    state,
+    nowMs,
+    closedMax,
+  }: { readonly state: PartitionState; readonly nowMs: number; readonly closedMax: number },
 ): Promise<Output> {
   if (gate !== undefined) return admit(gate, inputs, { state, nowMs });
   if (window === undefined || reducer === undefined) {
@@ -77,7 +81,7 @@ export async function compute(
     if (timed.length > 0) windows.observe(clockMs);
     clockMs = windows.watermarkMs;
   }
-  const { results, nextDueMs } = windows.close(clockMs);
+  const { results, nextDueMs } = windows.close(clockMs, { closedMax });
   return { results, doneCount: inputs.length, lateCount, windows: { clockMs, nextDueMs } };
 }
 

@@ -13,6 +13,9 @@ import type { PartitionState } from './window-state.ts';
 /** How often a cycle is computed again because another runner has flushed the partition meanwhile. */
 const RECOMPUTATIONS_MAX = 5;
 
+/** Windows that one cycle closes, unless the broker refuses so many. */
+const CLOSED_MAX = 10_000;
+
 type Source = PartitionState['source'];
 
 /** What a cycle works on. Without inputs it is a flush, which closes windows up to `clockMs`. */
@@ -67,14 +70,14 @@ export class Cycles {
    * Undefined when it was refused because it, or another runner's cycle, has done the work; `split` when fewer
    * inputs may pass.
    */
-  async #cycle(work: Work): Promise<Output | 'split' | undefined> {
+  async #cycle(work: Work, closedMax = CLOSED_MAX): Promise<Output | 'split' | undefined> {
     const { source, inputs } = work;
     for (let recomputations = 0; ; recomputations += 1) {
       const stored = await this.#readState(work);
       const rows = new Map(stored?.rows.map(({ key, value }) => [key, value]));
       const state: PartitionState = { source, rows, changes: new Map() };
       const nowMs = work.clockMs ?? stored?.now_ms ?? 0;
-      const output = await compute(this.#pipeline, inputs, { state, nowMs });
+      const output = await compute(this.#pipeline, inputs, { state, nowMs, closedMax });
       if (inputs.length === 0 && state.changes.size === 0) return output;
       const items = await this.#sink(output.results);
       const failure = await this.#query.commit({
@@ -92,6 +95,8 @@ export class Cycles {
       }
       const { error, wasInDoubt, isContentRefused } = failure;
       if (isContentRefused && inputs.length > 1) return 'split';
+      const closedCount = output.windows ? Math.min(closedMax, output.results.length) : 0;
+      if (isContentRefused && closedCount > 1) return this.#cycle(work, Math.ceil(closedCount / 2));
       if (error.reason === 'rejected_ack' && wasInDoubt) return undefined;
       if (error.reason !== 'state_changed' || recomputations === RECOMPUTATIONS_MAX) throw error;
       if (inputs.length === 0) return undefined;

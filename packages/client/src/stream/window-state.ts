@@ -8,9 +8,6 @@ import type { Window } from './windows.ts';
 const SEPARATOR = '\u001f';
 const WATERMARK_KEY = '__wm__';
 
-/** Windows that one cycle closes, which keeps its request within the broker's limits. */
-const CLOSED_MAX = 10_000;
-
 /** A window as the broker stores it. */
 type Row =
   | { acc: unknown; windowStart: number; windowEnd: number }
@@ -64,14 +61,17 @@ export class OpenWindows {
     }
   }
 
-  /** Closes the windows that are due at `clockMs`, oldest first. `nextDueMs` is that of the rest. */
-  close(clockMs: number): { readonly results: Item[]; readonly nextDueMs: number } {
+  /** Closes up to `closedMax` windows that are due at `clockMs`, oldest first. `nextDueMs` is that of the rest. */
+  close(
+    clockMs: number,
+    { closedMax }: { readonly closedMax: number },
+  ): { readonly results: Item[]; readonly nextDueMs: number } {
     const { tag, graceMs } = this.#window;
     const open = [...(this.#state.rows as Map<string, Row>)]
       .filter(([key]) => key.startsWith(tag + SEPARATOR))
       .map(([key, row]) => ({ key, row, dueMs: this.#boundsOf(row).windowEnd + graceMs }))
       .toSorted((a, b) => a.dueMs - b.dueMs);
-    const due = open.filter(({ dueMs }) => dueMs <= clockMs).slice(0, CLOSED_MAX);
+    const due = open.filter(({ dueMs }) => dueMs <= clockMs).slice(0, closedMax);
     for (const { key, row } of due) {
       this.#closed.push(this.#resultOf(key, row));
       this.#set(key, undefined);

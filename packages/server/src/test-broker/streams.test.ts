@@ -232,3 +232,19 @@ test('a result that is too large by itself is reported, after those before it', 
   await eventually(() => expect(errors).toMatchObject([{ status: 413 }]));
   expect(running.metrics().messagesTotal).toBe(2);
 });
+
+test('windows whose results together exceed a limit are closed in parts', async () => {
+  const { queen, clock, source, run, feed, errors } = await setUp({ QUEEN_MAX_BODY_BYTES: '4096' });
+  const users = ['a', 'b', 'c', 'd', 'e', 'f', 'g'];
+  const stream = count(source.keyBy(({ data }) => data).windowTumbling({ seconds: 1 }))
+    .map((n, { key }) => ({ key, n, text: 'x'.repeat(1500) }))
+    .to('out');
+  const running = await run(stream);
+  await feed(running, ...users);
+  await clock.advance(5000);
+  await eventually(() => expect(errors.length + running.metrics().pushItemsTotal).not.toBe(0));
+  expect(errors).toEqual([]);
+  await eventually(() => expect(running.metrics().pushItemsTotal).toBe(users.length));
+  const results = await queen.queue('out').batch(20).pop();
+  expect(results.map(({ data }) => data.key + data.n)).toEqual(users.map((user) => `${user}1`));
+});
