@@ -93,7 +93,8 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
       const listed = await send(client, { path: `/api/v1/dlq?queue=${queue}` });
       const [{ id }] = (listed as { messages: [{ id: string }] }).messages;
       await send(client, { path: `/api/v1/dlq/${id}/replay`, body: { partition: 'replayed' } });
-      const batch = await client.popPartition(queue, 'replayed');
+      // The lease must outlast the tests below, which compare what is in flight.
+      const batch = await client.popPartition(queue, 'replayed', { leaseSeconds: 3600 });
       expect(batch?.messages).toMatchObject([{ data: { queue, n: 0 } }]);
     });
 

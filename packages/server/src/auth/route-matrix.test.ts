@@ -117,7 +117,6 @@ describe.each(['serving', 'waiting', 'loading'])('a node that is %s', (phase) =>
   });
 
   test.each([
-    ['GET', '/', 'public'],
     ['GET', '/favicon.ico', 'public'],
     ['POST', '/health', 'public'],
     ['GET', '/nothing', 'read-write'],

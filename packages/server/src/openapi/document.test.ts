@@ -64,10 +64,12 @@ test('only tenant routes list the tenant header, and they list the errors that a
 test('a full disk refuses what brings payloads, and nothing else', () => {
   const refused = ROUTES.filter(({ errors }) => errors.includes('storage_full'));
   expect(refused.map(({ id }) => id).toSorted()).toEqual([
+    'commitStreamCycle',
     'kvCall',
     'kvPut',
     'locks',
     'push',
+    'recordTrace',
     'redriveDeadLetters',
     'replayDeadLetter',
     'retryMessage',

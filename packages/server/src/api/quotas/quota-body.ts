@@ -62,7 +62,7 @@ function refuseForeignLimit(kind: QuotaKind, name: string): void {
     .filter(([, names]) => names.includes(name))
     .map(([it]) => it);
   if (kinds.includes(kind)) return;
-  const message = `a quota of kind "${kind}" has no ${name}: set it in a request with "kind":"${kinds[0]}"`;
+  const message = `a quota of kind "${kind}" has no ${name}: send it in a request with "kind":"${kinds[0]}"`;
   throw new BrokerError('bad_request', message);
 }
 
