@@ -83,15 +83,14 @@ function dispatcher(sharing: readonly Route[], all: readonly Route[], protect: P
   const literals = new Map(
     special.map(({ path, handler }) => [segmentsOf(path)[position], handler]),
   );
-  const general = sharing.find(({ path }) => path === pattern)?.handler;
+  const allow = all.flatMap(({ path, method }) => (path === pattern ? [method] : [])).join(', ');
+  const general =
+    allow === '' ? protect(noSuchRoute) : sharing.find(({ path }) => path === pattern)?.handler;
   if (general !== undefined) {
     // Compared undecoded, so that a name equal to a literal stays reachable: `%6Cagging`.
     return (exchange) => (literals.get(rawSegment(exchange, position)) ?? general)(exchange);
   }
-  const allow = all.flatMap(({ path, method }) => (path === pattern ? [method] : [])).join(', ');
-  const otherwise = protect((exchange) =>
-    allow === '' ? noSuchRoute(exchange) : methodNotAllowed(exchange, allow),
-  );
+  const otherwise = protect((exchange) => methodNotAllowed(exchange, allow));
   return (exchange) => {
     let segment: string;
     try {

@@ -25,8 +25,11 @@ export function mountPathOf({ path, record }: Route): string {
 /** Builds Hono's `notFound` for the given routes. */
 export function createUnknownHandler(routes: readonly Route[]): (exchange: Exchange) => Response {
   const methodsByPath = new Map<string, Set<string>>();
+  const paths = new Set(routes.map(({ path }) => path));
   for (const route of routes) {
-    const path = mountPathOf(route);
+    // A pattern that serves only a literal segment is no path of its own.
+    const { mountPath } = route.record ?? {};
+    const path = mountPath === undefined || paths.has(mountPath) ? mountPathOf(route) : route.path;
     methodsByPath.set(path, (methodsByPath.get(path) ?? new Set<string>()).add(route.method));
   }
   const known = [...methodsByPath].map(([path, methods]) => ({

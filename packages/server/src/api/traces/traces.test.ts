@@ -42,6 +42,16 @@ test('events are listed by message and by name, newest first, until their retent
   expect(await metrics()).toMatch(/^queen_traces_bytes 0$/m);
 });
 
+test('a path beside /traces/names has no route, whatever the method', async () => {
+  const { acme } = await tenantBroker();
+  for (const method of ['GET', 'POST', 'PUT']) {
+    for (const path of ['/traces/other', '/traces/by-name/', '/traces/%zz']) {
+      expect((await acme(method, path)).status, `${method} ${path}`).toBe(404);
+    }
+  }
+  expect((await acme('PUT', '/traces/names')).status).toBe(405);
+});
+
 test('bad events and unknown paths are refused, and a deleted tenant leaves no event', async () => {
   const { acme, operator } = await tenantBroker();
   const status = async (fields) =>
