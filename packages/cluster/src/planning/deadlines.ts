@@ -39,6 +39,8 @@ export interface DeadlineParts {
 export class Deadlines {
   readonly #parts: DeadlineParts;
   #cancelTimer: () => void = () => {};
+  /** When the timer fires, in monotonic time; Infinity without one. */
+  #timerUs = Infinity;
 
   constructor(parts: DeadlineParts) {
     this.#parts = parts;
@@ -66,17 +68,22 @@ export class Deadlines {
 
   /**
    * Sets the one timer: for `engineUs` (monotonic), when the engine has work, or for the next deadline
-   * of a parked pop if that comes first.
+   * of a parked pop if that comes first. An earlier timer stays: it finds nothing to do and is set again, which
+   * costs less than a new timer for each entry.
    */
   arm(engineUs: number): void {
-    this.cancel();
     const { clock, limits, lot, scheduler, onTimer } = this.#parts;
-    if (lot.size === 0 && engineUs === Infinity) return;
     // Half the resolution late on average: one sweep answers all pops that are due by then.
     const deadlineUs =
       lot.size === 0 ? Infinity : lot.nextDeadlineUs + limits.deadlineResolutionUs / 2;
-    const delayUs = Math.max(0, Math.min(engineUs, deadlineUs) - clock.monotonicUs());
-    this.#cancelTimer = scheduler.after(Math.min(delayUs, TIMER_DELAY_US_MAX), () => {
+    const dueUs = Math.min(engineUs, deadlineUs);
+    if (this.#timerUs <= dueUs) return;
+    this.#cancelTimer();
+    const nowUs = clock.monotonicUs();
+    const delayUs = Math.min(Math.max(0, dueUs - nowUs), TIMER_DELAY_US_MAX);
+    this.#timerUs = Math.min(dueUs, nowUs + delayUs);
+    this.#cancelTimer = scheduler.after(delayUs, () => {
+      this.#timerUs = Infinity;
       this.#expireParked();
       onTimer();
     });
@@ -85,7 +92,7 @@ export class Deadlines {
   /** Cancels the timer. */
   cancel(): void {
     this.#cancelTimer();
-    this.#cancelTimer = () => {};
+    this.#timerUs = Infinity;
   }
 
   #expireParked(): void {

@@ -50,6 +50,6 @@ test('a feature that is due and blocked does not keep the leader busy', async ()
 test('a deadline months ahead sets no timer that Node would overflow', async () => {
   const node = await leaderWithAlarm(90 * 86_400_000_000);
   const after = vi.spyOn(node.time, 'after');
-  await node.time.pass(1_000_000);
+  await node.time.pass(601_000_000);
   expect(Math.max(...after.mock.calls.map(([delayUs]) => delayUs))).toBe(600_000_000);
 });
