@@ -34,6 +34,8 @@ const PING: OutgoingMessage = {
 
 const SILENT = 'the peer is silent';
 
+type OfferResult = 'queued' | 'unreachable' | 'overloaded';
+
 /** What a link is built from. */
 export interface OutboundLinkParts {
   readonly handshake: HandshakeParts;
@@ -92,6 +94,7 @@ export class OutboundLink {
   #pingedAtUs: number | undefined;
   #roundTripUs: number | undefined;
   #version = 0;
+  #isPumpDeferred = false;
 
   constructor(target: OutboundLinkTarget, parts: OutboundLinkParts, events: OutboundLinkEvents) {
     this.#target = target;
@@ -157,18 +160,27 @@ export class OutboundLink {
     this.#socket?.pump();
   }
 
+  /** Queues a message if there is a connection and room, and starts to send it. */
+  offer(message: OutgoingMessage): OfferResult {
+    const result = this.#enqueue(message);
+    if (result === 'queued') this.#socket?.pump();
+    return result;
+  }
+
   /**
-   * Queues a message if there is a connection and room.
+   * As {@link offer}, but sends after the I/O events at hand. Each client's request is an event of its own, and
+   * a system call for each would cost more than the rest of forwarding it.
    * @param begin as in {@link SendQueue.offer}.
    */
-  offer(message: OutgoingMessage, begin?: () => boolean): 'queued' | 'unreachable' | 'overloaded' {
-    const isQueued = this.isOpen && this.#queue.offer(message, begin);
-    if (!isQueued) {
-      this.#dropped += 1;
-      return this.isOpen ? 'overloaded' : 'unreachable';
-    }
-    this.#socket?.pump();
-    return 'queued';
+  offerBatched(message: OutgoingMessage, begin: () => boolean): OfferResult {
+    const result = this.#enqueue(message, begin);
+    if (result !== 'queued' || this.#isPumpDeferred) return result;
+    this.#isPumpDeferred = true;
+    this.#parts.scheduler.defer(() => {
+      this.#isPumpDeferred = false;
+      this.#socket?.pump();
+    });
+    return result;
   }
 
   /** Probes the connection; called once a probe interval. */
@@ -195,6 +207,12 @@ export class OutboundLink {
     socket?.end('closed');
     this.#queue.clear();
     if (wasOpen) this.#events.lost({ wasSilent: false });
+  }
+
+  #enqueue(message: OutgoingMessage, begin?: () => boolean): OfferResult {
+    if (this.isOpen && this.#queue.offer(message, begin)) return 'queued';
+    this.#dropped += 1;
+    return this.isOpen ? 'overloaded' : 'unreachable';
   }
 
   #connect(): void {

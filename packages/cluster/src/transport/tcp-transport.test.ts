@@ -251,6 +251,19 @@ describe('a peer that does not read bulk data', () => {
   });
 });
 
+it('sends the requests of one turn of the event loop together', async () => {
+  const { one, two } = await startTwo();
+  const bulkLink = () => one.transport.peers()[0].bulk;
+  const { sentBytesTotal } = bulkLink();
+  const options = { deadlineUs: one.time.monotonicUs() + 60_000_000 };
+  for (let kind = 1; kind <= 3; kind += 1) {
+    one.transport.request(TWO, { kind, bytes: new Uint8Array(1) }, options).catch(() => {});
+    await new Promise((resolve) => process.nextTick(resolve));
+  }
+  expect(bulkLink().sentBytesTotal).toBe(sentBytesTotal);
+  await eventually(() => expect(two.handler.requests).toHaveLength(3));
+});
+
 describe('a large message', () => {
   it('of 96 MiB arrives intact, and heartbeats sent after it arrive before it', async () => {
     const { one, two } = await startTwo();

@@ -210,7 +210,7 @@ export class TcpTransport implements Transport {
     const timeoutUs = Math.max(0, Math.min(remainingUs, Number.MAX_SAFE_INTEGER));
     const { id, answer } = peer.requests.open(options);
     const frame = encodeRequest({ id, ...request, timeoutUs });
-    const verdict = peer.bulk.offer(frame, () => peer.requests.begin(id));
+    const verdict = peer.bulk.offerBatched(frame, () => peer.requests.begin(id));
     if (verdict !== 'queued') peer.requests.fail(id, verdict);
     return answer;
   }
