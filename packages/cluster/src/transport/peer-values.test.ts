@@ -3,6 +3,7 @@
 import { CodecError } from '@queen-ts/base';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { PREDEFINED_RECORDS } from './peer-records.ts';
 import { decodeValue, encodeValue } from './peer-values.ts';
 
 const roundTrip = (value) => decodeValue(encodeValue(value));
@@ -61,9 +62,26 @@ describe('a value of a peer call', () => {
   test('has the documented bytes', () => {
     const value = { a: [Uint32Array.of(1), Float64Array.of(1), '\ud800', undefined, { __: 1 }] };
     expect(hex(encodeValue(value))).toBe(
-      'd4724091a161' + '95d65101000000d752000000000000f03fd55300d8d40000d454009192a25f5f01',
+      'd4724e91a161' + '95d65101000000d752000000000000f03fd55300d8d40000d454009192a25f5f01',
     );
   });
+
+  test('of a predefined record is its id and its values', () => {
+    const values = PREDEFINED_RECORDS.map((names) =>
+      Object.fromEntries(names.map((it) => [it, 1])),
+    );
+    expect(values.map((value) => hex(encodeValue(value)))).toEqual(
+      PREDEFINED_RECORDS.map((names, i) => hex([0x40 + i]) + '01'.repeat(names.length)),
+    );
+    expect(roundTrip(values)).toStrictEqual(values);
+  });
+
+  test.each([{ index: 1 }, { value: 1, index: 2 }, { index: 1, value: 2, newField: 3 }])(
+    'that resembles a predefined record arrives as it was sent: %j',
+    (value) => {
+      expect(Object.entries(roundTrip(value))).toEqual(Object.entries(value));
+    },
+  );
 
   test('with a large payload is copied once into a buffer of its size, and not at all out of it', () => {
     const body = new Uint8Array(8 * 1024 * 1024).fill(7);
@@ -116,6 +134,18 @@ describe('malformed bytes', () => {
   ])('are refused: %s', (_name, text) => {
     expect(() => decodeValue(Buffer.from(text, 'hex'))).toThrow(CodecError);
   });
+
+  test.each(['d4724391a16101', 'd4724391a161'])(
+    'cannot replace a predefined record: %s',
+    (text) => {
+      try {
+        decodeValue(Buffer.from(text, 'hex'));
+      } catch (error) {
+        expect(error).toBeInstanceOf(CodecError);
+      }
+      expect(roundTrip({ index: 1, value: 2 })).toStrictEqual({ index: 1, value: 2 });
+    },
+  );
 
   test('give a value or CodecError, and do not affect the next call', () => {
     const expected = decodeValue(bytes);

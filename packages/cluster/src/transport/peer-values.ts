@@ -5,6 +5,7 @@
 import { CodecError, Slab } from '@queen-ts/base';
 import { addExtension, Packr } from 'msgpackr/pack';
 import { Buffer } from 'node:buffer';
+import { PREDEFINED_RECORDS } from './peer-records.ts';
 
 /** Maximum nesting of a value; also what stops a cyclic one. */
 const DEPTH_MAX = 64;
@@ -44,8 +45,21 @@ addExtension({ type: 0x52, Class: Floats, pack: dataOf, unpack: readFloats });
 addExtension({ type: 0x53, Class: Utf16Text, pack: dataOf, unpack: readUtf16 });
 addExtension({ type: 0x54, Class: Entries, write: dataOf, read: Object.fromEntries });
 
-/** Objects are records that each message defines for itself, which leaves MessagePack maps to `Map`. */
-const PACKR = new Packr({ useRecords: true, mapsAsObjects: false, useToJSON: false });
+/** Record ids of one byte. */
+const RECORD_IDS = 64;
+
+/** Objects are records, which leaves MessagePack maps to `Map`. */
+const PACKR = new Packr({
+  useRecords: true,
+  // With `isShared`, a message that defines one of these ids again affects no later message.
+  structures: PREDEFINED_RECORDS.map((names) => Object.assign([...names], { isShared: true })),
+  maxSharedStructures: PREDEFINED_RECORDS.length,
+  maxOwnStructures: RECORD_IDS - PREDEFINED_RECORDS.length,
+  mapsAsObjects: false,
+  useToJSON: false,
+});
+
+const PREDEFINED_NAMES = new Set(PREDEFINED_RECORDS.flat());
 
 /** An upper bound on the packed size of what was visited so far. */
 interface SizeBound {
@@ -143,7 +157,7 @@ function isPlainText(text: string): boolean {
 
 /** msgpackr renames `__proto__`, and uses `__keys__` itself. */
 function isPlainName(name: string): boolean {
-  return isPlainText(name) && !name.startsWith('__');
+  return PREDEFINED_NAMES.has(name) || (isPlainText(name) && !name.startsWith('__'));
 }
 
 function readWords(bytes: Uint8Array): Uint32Array {
