@@ -3,7 +3,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { PlanContext } from '../plan/context.ts';
-import { newCursor } from '../plan/cursor-row.ts';
+import { newCursor } from '../state/cursors.ts';
 import { ensureKnown, isCrowded, tooManyGroups } from '../plan/groups.ts';
 import { stepOf } from '../plan/step.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';

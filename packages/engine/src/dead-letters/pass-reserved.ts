@@ -5,7 +5,8 @@ import { EFFECT, EXIT } from '@queen-ts/protocol';
 import { seedOfTarget } from '../plan/claiming.ts';
 import type { ClaimTarget } from '../plan/claiming.ts';
 import type { PlanContext } from '../plan/context.ts';
-import { movedTo, newCursor, NO_ATTEMPT, readCursor, released } from '../plan/cursor-row.ts';
+import { movedTo, NO_ATTEMPT, readCursor, released } from '../plan/cursor-row.ts';
+import { newCursor } from '../state/cursors.ts';
 import type { State } from '../state/state.ts';
 import { Reservations } from './reservations.ts';
 

@@ -12,15 +12,8 @@ import type { State } from '../state/state.ts';
 import { seedOfTarget, visibleEnd } from './claiming.ts';
 import type { Claiming, ClaimTarget } from './claiming.ts';
 import type { PlanContext } from './context.ts';
-import {
-  copyOf,
-  movedTo,
-  newCursor,
-  NO_ATTEMPT,
-  readCursor,
-  released,
-  withRetries,
-} from './cursor-row.ts';
+import { copyOf, movedTo, NO_ATTEMPT, readCursor, released, withRetries } from './cursor-row.ts';
+import { newCursor } from '../state/cursors.ts';
 import { countExpiry, mustBeAlone } from './expiries.ts';
 import { holdsForeignKey } from './foreign-key.ts';
 import { reserveSolo } from './solo.ts';

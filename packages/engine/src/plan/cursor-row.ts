@@ -5,8 +5,6 @@ import type { CursorPutEffect, CursorRetries } from '@queen-ts/protocol';
 import type { CursorDraft } from '../state/deliveries.ts';
 import type { State } from '../state/state.ts';
 
-export { newCursor } from '../state/cursors.ts';
-
 /** The part of a row that describes no delivery. */
 export const NO_ATTEMPT = { attemptFrom: 0, attemptCount: 0 } as const;
 

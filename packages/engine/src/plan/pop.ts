@@ -9,7 +9,7 @@ import type { GroupState } from '../state/queue-state.ts';
 import { answeredLeaseId, claimPartition } from './claim.ts';
 import type { Claiming } from './claiming.ts';
 import type { PlanContext } from './context.ts';
-import { newCursor } from './cursor-row.ts';
+import { newCursor } from '../state/cursors.ts';
 import { foreignKey } from './foreign-key.ts';
 import { ensureKnown, ensureRegistered, isCrowded, seedOfCall, tooManyGroups } from './groups.ts';
 import { admitGroup, claimQueue, countBlocked, isUnfit, noteConflation } from './pop-queue.ts';

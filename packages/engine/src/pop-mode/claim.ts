@@ -14,7 +14,7 @@ import { HANDED_OUT_MAX } from '../limits.ts';
 import { seedOfTarget, visibleEnd } from '../plan/claiming.ts';
 import type { Claiming, ClaimTarget } from '../plan/claiming.ts';
 import type { PlanContext } from '../plan/context.ts';
-import { newCursor } from '../plan/cursor-row.ts';
+import { newCursor } from '../state/cursors.ts';
 import { holdsForeignKey } from '../plan/foreign-key.ts';
 import { reserveSolo } from '../plan/solo.ts';
 import { takeSpans } from '../plan/spans.ts';

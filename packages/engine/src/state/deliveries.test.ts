@@ -2,7 +2,7 @@ import type { CursorPutEffect, Id128 } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { PackedRows } from '../tables/packed-rows.ts';
 import { Deliveries } from './deliveries.ts';
-import { newCursor } from '../plan/cursor-row.ts';
+import { newCursor } from './cursors.ts';
 
 const IDLE = newCursor(1, 1, 5);
 
