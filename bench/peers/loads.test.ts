@@ -53,6 +53,17 @@ it('compares the SDK with one request a message, and with Redis only as a goal',
   expect(sdkGoalText(results)).toBe('sdk ÷ redis, batch 1: 0.80 (goal: above 1)');
 });
 
+it('compares the latency of three nodes', () => {
+  const results = new Map([
+    ['queen-3', new Map([[CALM, { ...rates(500, 3), pushP99Ms: 12 }]])],
+    ['rabbitmq-3', new Map([[CALM, rates(500, 4)]])],
+  ]);
+  expect(wantedFigures(results).map((it) => [it.measured, passes(it)])).toEqual([
+    [0.75, true],
+    [1.5, false],
+  ]);
+});
+
 it('wants nothing of a broker that was not measured', () => {
   expect(wantedFigures(new Map([['redis', new Map([[HUNDREDS, rates(1)]])]]))).toEqual([]);
 });

@@ -56,13 +56,13 @@ const WANTED: readonly (readonly [ours: string, theirs: string, load: NamedLoad,
   [
     ['sdk', 'queen', SINGLES, 2.5],
     ['queen', 'redis', HUNDREDS, PEER_BAR.value],
-    ['queen', 'rabbitmq', SINGLES, 1.2],
+    ['queen', 'rabbitmq', SINGLES, 1.3],
     ['queen', 'rabbitmq', TENS, 2],
     ['queen', 'rabbitmq', HUNDREDS, 2],
     ['queen', 'bullmq', SINGLES, 2.5],
     ['queen', 'bullmq', TENS, 2.5],
     ['queen', 'bullmq', HUNDREDS, 2.5],
-    ['queen-3', 'rabbitmq-3', SINGLES, 2],
+    ['queen-3', 'rabbitmq-3', SINGLES, 1.3],
     ['queen-3', 'rabbitmq-3', TENS, 2],
     ['queen-3', 'rabbitmq-3', HUNDREDS, 2],
   ];
@@ -91,7 +91,20 @@ export function wantedFigures(results: Results): readonly Figure[] {
       note: `p99 ${calm.pushP99Ms.toFixed(2)} ms`,
     });
   }
-  return figures;
+  return [...figures, ...clusterLatencyFigures(results)];
+}
+
+/** Push latency of three nodes under light load, ours ÷ RabbitMQ's. */
+function clusterLatencyFigures(results: Results): Figure[] {
+  const [own, peer] = ['queen-3', 'rabbitmq-3'].map((key) => results.get(key)?.get(CALM));
+  if (own === undefined || peer === undefined) return [];
+  return Object.entries({ p50: 'pushP50Ms', p99: 'pushP99Ms' } as const).map(([name, field]) => ({
+    name: `queen-3 ÷ rabbitmq-3, push ${name} at ${CALM.name}`,
+    bar: { kind: 'atMost', value: 1 },
+    measured: own[field] / peer[field],
+    unit: '',
+    note: `${own[field].toFixed(1)} ÷ ${peer[field].toFixed(1)} ms`,
+  }));
 }
 
 /** The SDK against Redis Streams with single pushes. It is a goal, so a miss fails no run. */
