@@ -9,8 +9,8 @@ import { formatReport } from './chaos/report.ts';
 import { isGreen, runChaos } from './chaos/run.ts';
 import type { MemberCluster } from './harness/member-cluster.ts';
 
-/** Five minutes in all, with the founding and the end of the members. */
-const LIMIT_MS = 280_000;
+/** The faults take over four minutes on two slow cores. */
+const LIMIT_MS = 400_000;
 const DEADLINE_MS = 600_000;
 const LOG_TAIL_CHARACTERS = 4000;
 
