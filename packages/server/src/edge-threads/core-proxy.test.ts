@@ -58,6 +58,13 @@ test('a client that leaves ends its requests on the core thread, pipelined ones 
   await eventually(() => expect(responses.map(({ closed }) => closed)).toEqual([true, true]));
 });
 
+test('passes on a request that announces trailers and has no body', async () => {
+  const { port } = await proxyTo((_incoming, outgoing) => outgoing.end());
+  const socket = connect(port, '127.0.0.1');
+  socket.write('GET / HTTP/1.1\r\nHost: a\r\nTrailer: x\r\nConnection: close\r\n\r\n');
+  expect(await text(socket)).toMatch(/^HTTP\/1.1 200 /);
+});
+
 test('a response that is cut short is cut short for the client', async () => {
   const { send, accepted } = await proxyTo((_incoming, outgoing) => outgoing.write('begun'));
   const [response] = await once(send().end(), 'response');

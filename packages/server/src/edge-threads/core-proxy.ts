@@ -13,8 +13,14 @@ import type { Tunnels } from './tunnel.ts';
 /** Idle tunnels that are kept for later requests. */
 const IDLE_TUNNELS_MAX = 256;
 
-/** Headers about one connection. A request keeps its `Transfer-Encoding`, which Node's client applies again. */
-const REQUEST_HOP_HEADERS = /^(connection|keep-alive)$/i;
+/** Paths that scripts probe with tools such as `nc`, which end their side of the connection after the request. */
+const PROBE_PATHS = /^\/(health|metrics)/;
+
+/**
+ * Headers about one connection. A request keeps its `Transfer-Encoding`, which Node's client applies again,
+ * but trailers are not passed on.
+ */
+const REQUEST_HOP_HEADERS = /^(connection|keep-alive|trailer)$/i;
 const RESPONSE_HOP_HEADERS = /^(connection|keep-alive|transfer-encoding)$/i;
 
 /** The reverse proxy of one worker. */
@@ -60,6 +66,7 @@ export class CoreProxy {
       );
     });
     sendBody(incoming, upstream);
+    if (PROBE_PATHS.test(incoming.url!) && !hasBody(incoming)) pauseUntilResponded(sides);
   }
 
   #takeTunnel(): Duplex {
@@ -77,6 +84,15 @@ export class CoreProxy {
 
 function hasBody({ headers }: IncomingMessage): boolean {
   return headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
+}
+
+/** Node closes a connection as soon as it reads the client's FIN, which would be before the core thread responds. */
+function pauseUntilResponded({ incoming: { socket }, outgoing }: Sides): void {
+  // A long poll ahead of it in a pipeline must still notice that its client has left.
+  if (outgoing.socket === null) return;
+  // The parser resumes the socket at the end of the request, later in this tick.
+  process.nextTick(() => socket.pause());
+  outgoing.once('finish', () => socket.resume());
 }
 
 function requestHeaders(incoming: IncomingMessage): string[] {
