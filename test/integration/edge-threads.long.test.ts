@@ -2,7 +2,10 @@
 
 import { SeededRng } from '@queen-ts/base';
 import { reservePort } from '@queen-ts/base/testing';
+import { generateKeyPairSync, sign } from 'node:crypto';
+import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
+import { createServer, request } from 'node:http';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { killWorker } from '../cluster/chaos/meddling-faults.ts';
 import { MemberProcess } from '../cluster/harness/member-process.ts';
@@ -141,6 +144,17 @@ test('the console is served, also to HEAD and conditional requests', async () =>
   expect((await node.client.request('GET', '/', { headers })).status).toBe(304);
 });
 
+test.each(['/health', '/health/live', '/metrics/prometheus'])(
+  'a probe that ends its side of the connection gets %s',
+  async (path) => {
+    const probe = await RawConnection.open(node.url);
+    probe.send(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+    probe.end();
+    await probe.closed();
+    expect(probe.received).toMatch(/^HTTP\/1.1 200 /);
+  },
+);
+
 test('the claim of a client that left is released, and the attempt does not count', async () => {
   // More than the socket buffers take, so the response cannot be written completely.
   await node.client.push([{ queue: 'left', payload: 'x'.repeat(16_000_000) }]);
@@ -215,3 +229,49 @@ test('all threads share one memory budget', async () => {
   holder.reset();
   await eventually('an admitted push', () => node.client.push(body.items));
 });
+
+test('a JWKS that one thread has fetched applies in every thread, also in a later one', async () => {
+  const [old, current] = ['old', 'current'].map(signingKey);
+  // The provider responds once for each set, and is down otherwise.
+  const sets = [old];
+  const provider = createServer((_request, response) => {
+    const set = sets.shift();
+    response.writeHead(set === undefined ? 500 : 200).end(JSON.stringify({ keys: [set?.jwk] }));
+  });
+  await once(provider.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => provider.close().closeAllConnections());
+  await restart({
+    JWT_ENABLED: 'true',
+    JWT_ALGORITHM: 'EdDSA',
+    JWT_JWKS_URL: `http://127.0.0.1:${provider.address().port}/`,
+  });
+  await node.healthy();
+  const [inCore, inWorker] = ['/api/v1/resources/queues', '/api/v1/pop/queue/none'];
+  const statusOf = async (path, { token }) => {
+    const options = { agent: false, headers: { authorization: `Bearer ${token}` } };
+    const [response] = await once(request(node.url + path, options).end(), 'response');
+    return response.resume().statusCode;
+  };
+  const statusesOf = async (key) => {
+    const paths = [inCore, ...Array(CONNECTIONS).fill(inWorker)];
+    return new Set(await Promise.all(paths.map((path) => statusOf(path, key))));
+  };
+  expect(await statusOf(inCore, old)).toBe(200);
+
+  sets.push(current);
+  expect(await statusOf(inWorker, current)).toBe(204);
+  expect(await statusesOf(current)).toEqual(new Set([200, 204]));
+  expect(await statusesOf(old)).toEqual(new Set([401]));
+  await killWorker(node);
+  expect(await statusesOf(current)).toEqual(new Set([200, 204]));
+});
+
+function signingKey(kid) {
+  const { publicKey, privateKey } = generateKeyPairSync('ed25519');
+  const claims = { role: 'admin', exp: Math.floor(Date.now() / 1000) + 3600 };
+  const signed = [{ alg: 'EdDSA', kid }, claims]
+    .map((part) => Buffer.from(JSON.stringify(part)).toString('base64url'))
+    .join('.');
+  const signature = sign(null, Buffer.from(signed), privateKey).toString('base64url');
+  return { jwk: { ...publicKey.export({ format: 'jwk' }), kid }, token: `${signed}.${signature}` };
+}

@@ -24,6 +24,8 @@ export class RemoteKeySet {
   generation = 0;
   /** Fetches that failed. */
   failureCount = 0;
+  /** Called when a fetch of this instance has changed the keys. */
+  onFetched: ((text: string) => void) | undefined;
   readonly #settings: JwksSettings;
   readonly #clock: Clock;
   readonly #log: Logger;
@@ -39,6 +41,11 @@ export class RemoteKeySet {
     this.#settings = settings;
     this.#clock = clock;
     this.#log = log;
+  }
+
+  /** The set as it was fetched; undefined while there is none. */
+  get text(): string | undefined {
+    return this.generation === 0 ? undefined : this.#text;
   }
 
   /**
@@ -74,9 +81,23 @@ export class RemoteKeySet {
     }
   }
 
+  /** Takes the set that this or another thread has fetched. Returns whether the keys changed. */
+  adopt(text: string): boolean {
+    if (text === this.#text) return false;
+    try {
+      this.#select = createLocalJWKSet(JSON.parse(text) as JSONWebKeySet);
+    } catch {
+      throw new FetchProblem('the response is not a JSON Web Key Set');
+    }
+    this.#text = text;
+    this.generation += 1;
+    return true;
+  }
+
   async #refresh(): Promise<void> {
     try {
-      this.#adopt(await download(this.#settings));
+      const text = await download(this.#settings);
+      if (this.adopt(text)) this.onFetched?.(text);
       if (this.#isFailing) this.#log.info('the JWKS endpoint works again');
       this.#isFailing = false;
     } catch (error) {
@@ -90,17 +111,6 @@ export class RemoteKeySet {
     this.#dueUs = nowUs + (this.#isFailing ? COOLDOWN_US : this.#settings.refreshIntervalMs * 1000);
     this.#isOverdue = false;
     this.#fetching = undefined;
-  }
-
-  #adopt(text: string): void {
-    if (text === this.#text) return;
-    try {
-      this.#select = createLocalJWKSet(JSON.parse(text) as JSONWebKeySet);
-    } catch {
-      throw new FetchProblem('the response is not a JSON Web Key Set');
-    }
-    this.#text = text;
-    this.generation += 1;
   }
 }
 

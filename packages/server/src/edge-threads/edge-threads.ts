@@ -67,6 +67,7 @@ export class EdgeThreads {
       crash,
       accept: (tunnel) => this.#server.accept(tunnel),
       onRefused: () => this.#onRefused?.(),
+      onKeySet: (text) => this.#shareKeySet(text),
       beforeFlush: () => this.#refreshReceiptKeys(),
     };
   }
@@ -118,6 +119,8 @@ export class EdgeThreads {
   /** The node serves: from now on workers run their own routes. */
   attach(edge: Edge): void {
     this.#publish(edge);
+    const keySet = edge.accessControl.authenticator?.keySet;
+    if (keySet !== undefined) keySet.onFetched = (text) => this.#shareKeySet(text);
   }
 
   /** As {@link HttpServer.close}. Resolves when every worker has exited. */
@@ -194,6 +197,12 @@ export class EdgeThreads {
     if (this.#serving === undefined) return;
     const { edge, facts } = this.#serving;
     if (edge.broker.receiptKeys !== facts.receiptKeys) this.#publish(edge);
+  }
+
+  /** Also to the worker that fetched it, so that all threads end with the same set when fetches overlap. */
+  #shareKeySet(text: string): void {
+    this.#serving!.edge.accessControl.authenticator!.keySet!.adopt(text);
+    for (const link of this.#links) link.sendNow({ kind: 'keySet', text });
   }
 
   #publish(edge: Edge): void {

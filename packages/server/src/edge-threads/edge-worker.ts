@@ -60,6 +60,8 @@ function receive(message: ToWorker): void {
       if (serving === undefined) serve(message.facts);
       else serving.broker.facts = message.facts;
       return;
+    case 'keySet':
+      return void serving!.edge.accessControl.authenticator!.keySet!.adopt(message.text);
     case 'requestReport':
       return report(true);
     // A rejection of either ends this thread, and reaches the core thread as its error.
@@ -82,6 +84,8 @@ function serve(facts: ClusterFacts): void {
   const broker = new RemoteBroker(core, facts);
   const edge = createWorkerEdge({ broker, config, log, crash, sharedLimits });
   const app = createWorkerApp(edge, (exchange) => pass(exchange.env as Sides));
+  const keySet = edge.accessControl.authenticator?.keySet;
+  if (keySet !== undefined) keySet.onFetched = (text) => core.send({ kind: 'keySet', text });
   serving = { broker, edge };
   // Hono would serve HEAD through GET and write a second response.
   server.serve((request, bindings) =>

@@ -60,8 +60,15 @@ export type BrokerReply =
     }
   | { readonly kind: 'error'; readonly id: number; readonly error: CallError };
 
+/** A JWKS that one thread has fetched. The core thread passes it to every worker. */
+interface KeySetMessage {
+  readonly kind: 'keySet';
+  readonly text: string;
+}
+
 /** From a worker to the core thread. */
 export type ToCore =
+  | KeySetMessage
   | BrokerCall
   | TunnelMessage
   | { readonly kind: 'loaded' | 'listening' | 'closed' | 'connectionRefused' }
@@ -71,6 +78,7 @@ export type ToCore =
 
 /** From the core thread to a worker. */
 export type ToWorker =
+  | KeySetMessage
   | BrokerReply
   | TunnelMessage
   | { readonly kind: 'credentials'; readonly credentials: TlsCredentials }

@@ -24,6 +24,8 @@ export interface LinkHost {
   /** Serves HTTP on a tunnel. */
   readonly accept: (tunnel: Duplex) => void;
   readonly onRefused: () => void;
+  /** The worker has fetched a changed JWKS. */
+  readonly onKeySet: (text: string) => void;
   /** Called before responses leave, so that changed facts can reach the other workers first. */
   readonly beforeFlush: () => void;
 }
@@ -92,7 +94,11 @@ export class WorkerLink {
   /** Lets the worker run its own routes against `edge`, with these facts. */
   serve(edge: Edge, facts: ClusterFacts): void {
     this.#serving ??= { edge, service: new BrokerService(edge, this.#channel) };
-    this.sendNow({ kind: 'facts', facts });
+    // In one batch, so that no request finds the worker serving without the keys.
+    this.#channel.send({ kind: 'facts', facts }, true);
+    const text = edge.accessControl.authenticator?.keySet?.text;
+    if (text !== undefined) this.#channel.send({ kind: 'keySet', text });
+    this.#channel.flush();
   }
 
   /** Sends a message that the worker keeps, without waiting for the end of the turn. */
@@ -141,6 +147,8 @@ export class WorkerLink {
         return this.#writeLog(message.line);
       case 'connectionRefused':
         return this.#host.onRefused();
+      case 'keySet':
+        return this.#host.onKeySet(message.text);
       case 'loaded':
         return this.#loaded.resolve(undefined);
       case 'listening':
