@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { SeededRng } from '@queen-ts/base';
-import type { Entry, HardState, LogStore, NodeId } from '@queen-ts/raft';
+import type { Entry, HardState, LogStore, NodeId, PayloadRange } from '@queen-ts/raft';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 import { openDataDirectory, type DataDirectory } from './data-directory.ts';
@@ -37,6 +37,8 @@ const ARCHIVED_TO = 60;
 const PURGED = { from: 5, toExclusive: 41 };
 /** Every image is that of an upgraded node: its records are plain before this one, and packed from it on. */
 const PACKED_FROM = 50;
+/** Archived records, plain and packed, that were rewritten with only some ranges of their payload. */
+const SPARSE = { from: 45, toExclusive: 56 };
 
 const VOTE: HardState = { term: 4, votedFor: 3 as NodeId, commitIndex: 12 };
 
@@ -99,6 +101,9 @@ const outcomes = new Map<string, string>();
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'queen-storage-'));
   entries = entriesOf(1, ENTRY_COUNT + 1, { term: 4, isCompressible: true });
+  // A sparse record of several small slices.
+  const shape = { term: 4, headBytes: 400, payloadBytes: 20_000, isCompressible: true };
+  entries[PACKED_FROM] = entryOf({ index: PACKED_FROM + 1, ...shape });
   entries[60] = entryOf({ index: 61, term: 4, payloadBytes: 200_000 });
   // Fills a write buffer, so that the write-ahead file at the end holds the last entries only.
   entries[ENTRY_COUNT - 31] = entryOf({ index: ENTRY_COUNT - 30, term: 4, payloadBytes: 70_000 });
@@ -205,17 +210,33 @@ async function fill(
   const { copyTo, nodeId } = options;
   if (copyTo !== undefined) await vi.waitUntil(() => copyLive(path, copyTo), { timeout: 10_000 });
   if (options.hasCheckpoints === true) await writeCheckpoints(directory, nodeId);
-  if (options.isArchived === true) await archive(log);
+  if (options.isArchived === true) await archive(log, options.entries);
   await directory.close();
 }
 
 /** Moves the log's start, purges, and lets LevelDB rewrite the archive. */
-async function archive(log: LogStore): Promise<void> {
+async function archive(log: LogStore, appended: readonly Entry[]): Promise<void> {
   await log.compact?.(ARCHIVED_TO);
   const { from, toExclusive } = PURGED;
   const indexes = Array.from({ length: toExclusive - from }, (_, i) => from + i);
   await log.archive?.purge(indexes.map((index) => ({ index, kept: [] })));
+  const sparse = appended.filter(({ index }) => isSparse(index));
+  await log.archive?.purge(sparse.map((entry) => ({ index: entry.index, kept: keptOf(entry) })));
   expect(await log.archive?.reclaim()).toBe(true);
+}
+
+function isSparse(index: number): boolean {
+  return index >= SPARSE.from && index < SPARSE.toExclusive;
+}
+
+/** What the archive keeps of a payload: of a sparse record, the first and the last third. */
+function keptOf({ index, payload: { length } }: Entry): PayloadRange[] {
+  if (!isSparse(index)) return [{ from: 0, toExclusive: length }];
+  const third = Math.floor(length / 3);
+  return [
+    { from: 0, toExclusive: third },
+    { from: length - third, toExclusive: length },
+  ];
 }
 
 /** The last index as the durable file stores it. */
@@ -282,16 +303,21 @@ async function tryOpen(path: string, name: Image['name']): Promise<string> {
   }
 }
 
-/** Indexes of all archived records, each of which is read completely. */
+/** Indexes of all archived records, of each of which all that is kept is read. */
 function readArchive(log: LogStore): number[] {
   const found: number[] = [];
   for (let from = 1; from < log.firstIndex;) {
     const record = log.archive?.next(from, log.firstIndex);
     if (record === undefined) break;
-    const { index, payloadBytes, head } = record;
-    const payload = log.payload({ index, from: 0, toExclusive: payloadBytes });
-    const { term, type } = entries[index - 1] ?? { term: 0, type: 'noop' };
-    expect(sameEntry({ index, term, type, head, payload }, entries[index - 1])).toBe(true);
+    const { index, type, head, payloadBytes, isRewritten } = record;
+    const entry = entries[index - 1]!;
+    expect([type, payloadBytes]).toEqual([entry.type, entry.payload.length]);
+    expect(isRewritten).toBe(isSparse(index));
+    expect(Buffer.compare(head, entry.head)).toBe(0);
+    for (const range of keptOf(entry)) {
+      const expected = entry.payload.subarray(range.from, range.toExclusive);
+      expect(Buffer.compare(log.payload({ index, ...range }), expected)).toBe(0);
+    }
     found.push(index);
     from = index + 1;
   }
@@ -391,12 +417,13 @@ const INTRODUCTION = `# Damage matrix
 Written by \`packages/storage/src/damage-matrix.long.test.ts\` (\`vitest -u\`); do not edit.
 
 Each cell damages one file of a data directory with ${ENTRY_COUNT} acknowledged entries and a saved vote, then opens the
-directory twice. The states of the directory are:
+directory twice. Records are plain up to entry ${PACKED_FROM - 1} and [packed](log.md#packed-records) after it. The states of the directory are:
 
 - \`closed\`: shut down gracefully.
 - \`killed\`: left by a killed process.
 - \`checkpoints\`: closed, with checkpoints at entries ${CHECKPOINTS.join(' and ')}.
-- \`archive\`: the same, with the log compacted up to entry ${ARCHIVED_TO}, records ${PURGED.from} to ${PURGED.toExclusive - 1} purged, and the tables rewritten since.
+- \`archive\`: the same, with the log compacted up to entry ${ARCHIVED_TO}, records ${PURGED.from} to ${PURGED.toExclusive - 1} purged, records ${SPARSE.from} to ${SPARSE.toExclusive - 1} made sparse, and the
+  tables rewritten since.
 
 The results are:
 
