@@ -118,29 +118,48 @@ describe('a quiet cluster with the default hold and no checkpoint due', () => {
   const TWO_MINUTES_US = 120_000_000;
 
   async function interleaved() {
-    const cluster = await TestCluster.start({}, SMALL);
+    const cluster = await TestCluster.start({ checkpointStopBytesMin: 1000 }, SMALL);
     for (const { log } of cluster.disks.values()) log.isRewriting = true;
     const history = new History();
     await work(cluster, new SeededRng(3), 150, history);
     return { cluster, history };
   }
 
-  async function deleteShort(cluster: TestCluster): Promise<void> {
+  async function deleteShort(cluster: TestCluster, waitUs = TWO_MINUTES_US): Promise<void> {
     const command = { kind: 'deleteQueue', queue: 'short' } as const;
     const answer = cluster.leader().broker.submit(command, { deadlineUs: HOUR_US });
-    await cluster.time.pass(TWO_MINUTES_US);
+    await cluster.time.pass(waitUs);
     await answer;
   }
 
-  it('keeps little more than what is retained two minutes after a deletion', async () => {
-    const { cluster, history } = await interleaved();
-    await deleteShort(cluster);
+  function expectReclaimed(cluster: TestCluster, history: History): void {
     for (const [id, { log }] of cluster.disks) {
       const { state } = cluster.brokers.get(id)!.replica.engine;
       const retained = [...state.queues.values()].reduce((sum, it) => sum + it.retainedBytes, 0);
       expect(history.readAll(cluster, id).live).toBeGreaterThan(20);
       expect(storedBytes(log), `node ${id}`).toBeLessThan(2 * retained);
     }
+  }
+
+  it('frees what was deleted just before a graceful restart', async () => {
+    const { cluster, history } = await interleaved();
+    await deleteShort(cluster, 1_000_000);
+    for (const id of [1, 2, 3]) {
+      const stopped = cluster.brokers.get(id)!.stop();
+      await cluster.time.pass(1_000_000);
+      await stopped;
+      cluster.crash(id);
+      await cluster.restart(id);
+      cluster.disks.get(id)!.log.isRewriting = true;
+    }
+    await cluster.time.pass(TWO_MINUTES_US);
+    expectReclaimed(cluster, history);
+  });
+
+  it('keeps little more than what is retained two minutes after a deletion', async () => {
+    const { cluster, history } = await interleaved();
+    await deleteShort(cluster);
+    expectReclaimed(cluster, history);
     // Members rewrite a record at different times, so its head is no evidence of another history.
     const { log } = cluster.disks.get(1)!;
     const { index } = log.keptUpTo(log.lastIndex).find(({ kept }) => kept !== undefined)!.entry;

@@ -23,6 +23,11 @@ export class Coverage {
 
   constructor(parts: CoverageParts) {
     this.#parts = parts;
+    // A replay counts only what died after the newest checkpoint. What died before it is found by the sweep of the
+    // archive, once a copy of that checkpoint has let the log's start move up to it.
+    const { checkpoints, clock } = parts;
+    const index = checkpoints.newest?.index ?? 0;
+    if (index > checkpoints.coveredIndex) this.#wanted = { index, sinceUs: clock.monotonicUs() };
   }
 
   /** So many more bytes are dead in the state at `index`. */

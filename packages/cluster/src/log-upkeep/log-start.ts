@@ -51,6 +51,9 @@ export class LogStart {
   constructor(parts: LogStartParts, committedIndex: number) {
     this.#parts = parts;
     this.#newest = { index: committedIndex, atUs: parts.clock.monotonicUs(), totalBytes: 0 };
+    // On a quiet node, no checkpoint may ever cover the entries that were replayed.
+    const index = parts.checkpoints.newest?.index ?? committedIndex;
+    if (index < committedIndex) this.#marks.push({ ...this.#newest, index });
     this.#marks.push(this.#newest);
   }
 
