@@ -37,6 +37,23 @@ describe('retention', () => {
     expect(popped.messages.map((message) => message.offset)).toEqual([3, 4]);
   });
 
+  test.each([{ retentionSeconds: 5 }, { completedRetentionSeconds: 5 }])(
+    'by %o empties an expired partition without looking at its appends',
+    (rule) => {
+      const driver = new EngineDriver();
+      driver.configure('q', { retentionEnabled: true, ...rule });
+      pushEach(driver, 5);
+      driver.pop({ queue: 'q', batch: 5, autoAck: true });
+      const { openBlocks } = driver.engine.state;
+      const costBytes = driver.cycle(() => {
+        const before = openBlocks.costBytes;
+        driver.engine.planRetention(1000);
+        return openBlocks.costBytes - before;
+      });
+      expect([total(driver), costBytes]).toEqual([0, 0]);
+    },
+  );
+
   test('by completedRetentionSeconds stops at the lowest cursor, queue mode included', () => {
     const driver = new EngineDriver();
     driver.configure('q', { retentionEnabled: true, completedRetentionSeconds: 5 });
@@ -179,8 +196,10 @@ describe('retention', () => {
       for (let i = 0; i < 2500; i += 1) driver.push({ queue: 'q' });
     });
     driver.wait(10);
+    // With an append that stays, the old ones are looked at one by one.
+    driver.push({ queue: 'q' });
     expect([1, 2, 3].map(() => retain(driver, 5))).toEqual([false, false, true]);
-    expect(driver.engine.counters().blocks).toBe(0);
+    expect(driver.engine.counters().blocks).toBe(1);
   });
 });
 

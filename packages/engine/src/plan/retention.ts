@@ -124,6 +124,10 @@ function removalOf(state: State, queue: QueueState, row: number): Removal {
   // Without looking the oldest block up, which may have to be read.
   if (oldestUs >= cutoffs.anyUs && (completedTo <= logStart || oldestUs >= completedUs))
     return NOTHING;
+  // Finding each append of an entity takes a read from the log; none is needed if even the newest may go.
+  const [tail, newestUs] = [partitions.tail.get(row), partitions.lastAppendUs.get(row)];
+  if (newestUs < cutoffs.anyUs || (newestUs < completedUs && tail <= completedTo))
+    return { left: { offset: tail, blocks: 0, oldestUs: 0 }, leftBytes: 0, isAll: true };
   const costEnd = openBlocks.costBytes + COST_BYTES_PER_VISIT;
   let block = blocks.oldest(row);
   let count = 0;
@@ -141,7 +145,7 @@ function removalOf(state: State, queue: QueueState, row: number): Removal {
   }
   if (count === 0) return { ...NOTHING, isAll };
   const left = {
-    offset: block?.baseOffset ?? partitions.tail.get(row),
+    offset: block?.baseOffset ?? tail,
     blocks: blocks.tails.retained(row) - count,
     oldestUs: block?.createdUs ?? 0,
   };
