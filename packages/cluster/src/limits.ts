@@ -35,7 +35,7 @@ export interface BrokerLimits {
   readonly cleanupIntervalUs: number;
   /** How long a partition is empty and unused before it is removed (`PARTITION_CLEANUP_DAYS`). */
   readonly partitionIdleUs: number;
-  /** Partitions that one step of either pass looks at, and the shortest time between two steps. */
+  /** Partitions that one step of either pass looks at, and the usual time between two steps. */
   readonly upkeepVisitsMax: number;
   readonly upkeepStepUs: number;
   /** Time between two sweeps of what groups in pop mode have handed out. */

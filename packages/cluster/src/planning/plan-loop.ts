@@ -352,6 +352,6 @@ export class PlanLoop {
         this.#planner.nextHoldEndUs,
       );
     }
-    this.#deadlines.arm(dueUs);
+    this.#deadlines.arm(Math.min(dueUs, this.#planner.urgentUpkeepUs));
   }
 }

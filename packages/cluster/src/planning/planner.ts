@@ -90,6 +90,11 @@ export class Planner {
     return this.#nextHoldEndUs;
   }
 
+  /** When upkeep needs a cycle sooner than a tick would bring one, in monotonic time; else Infinity. */
+  get urgentUpkeepUs(): number {
+    return this.#upkeep.urgentUs;
+  }
+
   /**
    * Commands that wait for their next step. A step may turn out to have no effect, so cycles for them
    * alone must leave room for other events.

@@ -52,6 +52,20 @@ describe('upkeep', () => {
     expect(await popCount(node)).toBe(0);
   });
 
+  it('does not wait for the next tick while retention has many appends to look at', async () => {
+    const node = await nodeWithRule();
+    await node.finish(
+      Promise.all(Array.from({ length: 4500 }, () => node.push([{ queue: 'orders' }]))),
+    );
+    await node.time.pass(9 * SECOND_US);
+    await node.finish(node.push([{ queue: 'orders' }]));
+    const before = node.log.appends.length;
+    while (node.log.appends.length === before) await node.time.pass(10_000);
+    await node.time.pass(50_000);
+    expect(node.log.appends.length).toBe(before + 5);
+    expect(await popCount(node)).toBe(1);
+  });
+
   it('removes partitions that were empty and unused for long, not before', async () => {
     const limits = { partitionIdleUs: 60 * SECOND_US, cleanupIntervalUs: 5 * SECOND_US };
     const node = await nodeWithRule(limits);

@@ -6,6 +6,13 @@
 import type { Engine } from '@queen-ts/engine';
 import type { BrokerLimits } from '../limits.ts';
 
+/**
+ * A step of retention that costs this much has had to find old appends in the log. A few milliseconds of that every
+ * `upkeepStepUs` remove less than a node can store, so the next step follows after a fraction of that time.
+ */
+const BUSY_STEP_COST_BYTES = 256 * 1024;
+const BUSY_STEP_SPEEDUP = 10;
+
 /** A pass over all partitions that starts at intervals and runs in steps. */
 interface Pass {
   /** Monotonic time at which the next step may run. */
@@ -22,6 +29,7 @@ export class Upkeep {
   readonly #cleanup: Pass = { dueUs: 0, startedUs: 0 };
   readonly #isDiskFull: () => boolean;
   #nextEntryUs = 0;
+  #isRetentionBusy = false;
   /** When to sweep next what groups in pop mode have handed out. */
   #sweepUs = 0;
 
@@ -41,18 +49,23 @@ export class Upkeep {
     return this.#hasHousekeeping || passUs <= nowUs || this.#isEntryDue(nowUs);
   }
 
+  /** When a step is due that must not wait for the next tick; Infinity when none is. */
+  get urgentUs(): number {
+    return this.#isRetentionBusy ? this.#retention.dueUs : Infinity;
+  }
+
   /** Does the steps that are due. Inside a cycle. Returns whether the cycle must make an entry. */
   run(engine: Engine, nowUs: number): boolean {
     const limits = this.#limits;
     const partitions = limits.housekeepingPartitionsMax;
     this.#hasHousekeeping = engine.planHousekeeping(partitions) === partitions;
-    this.#step(this.#retention, nowUs, limits.retentionIntervalUs, (budget) =>
-      engine.planRetention(budget),
-    );
+    this.#stepRetention(engine, nowUs);
     const idleUs = limits.partitionIdleUs;
-    this.#step(this.#cleanup, nowUs, limits.cleanupIntervalUs, (budget) =>
-      engine.planCleanup({ budget, idleUs }),
-    );
+    if (this.#cleanup.dueUs <= nowUs) {
+      const isComplete = engine.planCleanup({ budget: limits.upkeepVisitsMax, idleUs });
+      if (isComplete) this.#endPass(this.#cleanup, nowUs, limits.cleanupIntervalUs);
+      else this.#cleanup.dueUs = nowUs + limits.upkeepStepUs;
+    }
     const isSwept = this.#sweepUs > nowUs || engine.planSweep();
     // Any cycle may hand something out: then the next sweep is due.
     if (!engine.needsSweep) this.#sweepUs = Infinity;
@@ -68,14 +81,20 @@ export class Upkeep {
     return this.#nextEntryUs <= nowUs && this.#isDiskFull();
   }
 
-  #step(pass: Pass, nowUs: number, intervalUs: number, step: (budget: number) => boolean): void {
+  #stepRetention(engine: Engine, nowUs: number): void {
+    const pass = this.#retention;
     if (pass.dueUs > nowUs) return;
-    const isComplete = step(this.#limits.upkeepVisitsMax);
-    if (isComplete) {
-      pass.dueUs = Math.max(pass.startedUs + intervalUs, nowUs + this.#limits.upkeepStepUs);
-      pass.startedUs = pass.dueUs;
-    } else {
-      pass.dueUs = nowUs + this.#limits.upkeepStepUs;
-    }
+    const { upkeepVisitsMax, upkeepStepUs, retentionIntervalUs } = this.#limits;
+    const costBefore = engine.cycleCostBytes;
+    const isComplete = engine.planRetention(upkeepVisitsMax);
+    this.#isRetentionBusy =
+      !isComplete && engine.cycleCostBytes - costBefore >= BUSY_STEP_COST_BYTES;
+    if (isComplete) this.#endPass(pass, nowUs, retentionIntervalUs);
+    else pass.dueUs = nowUs + upkeepStepUs / (this.#isRetentionBusy ? BUSY_STEP_SPEEDUP : 1);
+  }
+
+  #endPass(pass: Pass, nowUs: number, intervalUs: number): void {
+    pass.dueUs = Math.max(pass.startedUs + intervalUs, nowUs + this.#limits.upkeepStepUs);
+    pass.startedUs = pass.dueUs;
   }
 }
