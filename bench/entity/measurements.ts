@@ -10,8 +10,11 @@ import { MeasuredNode } from './node.ts';
 import { consumeAll, pushAndConsume, pushUntil } from './traffic.ts';
 
 const ENTITY = '--shape=entity';
-/** Another client, whose latency is watched: 200 single messages a second. */
-const BYSTANDER = '--queue=bystander --batch=1 --rate=200 --producers=4 --partitions=4';
+/**
+ * Another client, whose latency is watched: 200 single messages a second. With too few connections it would fall
+ * behind its schedule, and measure its own queue.
+ */
+const BYSTANDER = '--queue=bystander --batch=1 --rate=200 --producers=64 --partitions=64';
 const MEBIBYTE = 1024 * 1024;
 const RECLAIM_MS = 120_000;
 
