@@ -1,12 +1,17 @@
 // The case count of randomized tests, for the tests of every package.
 
-const SHORT_RUN_DIVISOR = 10;
+const SHORT_RUN_PERCENT = 10;
 
 /**
- * Returns `full` in `npm run test:long`, and a tenth of it (rounded up) in every other run.
+ * Returns `full` in `npm run test:long`, or `QUEEN_TEST_CASES_PERCENT` of it, and a tenth in every other run; rounded up.
  * `test:long` selects the test files that contain a call, so call it in the test file itself.
  */
 export function caseCount(full: number): number {
   const isLongRun = process.env['QUEEN_TEST_SUITE'] === 'long';
-  return isLongRun ? full : Math.ceil(full / SHORT_RUN_DIVISOR);
+  const percent = isLongRun
+    ? Number(process.env['QUEEN_TEST_CASES_PERCENT'] ?? 100)
+    : SHORT_RUN_PERCENT;
+  if (Number.isNaN(percent) || percent <= 0)
+    throw new Error('QUEEN_TEST_CASES_PERCENT must be a number above 0');
+  return Math.ceil((full * percent) / 100);
 }
