@@ -7,8 +7,8 @@ import type { Engine } from '@queen-ts/engine';
 import type { BrokerLimits } from '../limits.ts';
 
 /**
- * A step of retention that costs this much has had to find old appends in the log. A few milliseconds of that every
- * `upkeepStepUs` remove less than a node can store, so the next step follows after a fraction of that time.
+ * A retention step that costs this much has searched for old appends. At the usual interval, such steps would remove
+ * messages more slowly than a node stores them, so the interval is divided by `BUSY_STEP_SPEEDUP`.
  */
 const BUSY_STEP_COST_BYTES = 256 * 1024;
 const BUSY_STEP_SPEEDUP = 10;
