@@ -144,16 +144,32 @@ test('the console is served, also to HEAD and conditional requests', async () =>
   expect((await node.client.request('GET', '/', { headers })).status).toBe(304);
 });
 
-test.each(['/health', '/health/live', '/metrics/prometheus'])(
-  'a probe that ends its side of the connection gets %s',
+const HEAD_BYTES_MAX = 16_384;
+const OFFSETS = JSON.stringify({ entries: [] });
+
+async function rawResponse(text) {
+  const connection = await RawConnection.open(node.url);
+  connection.send(text);
+  connection.end();
+  await connection.closed();
+  return connection.received;
+}
+
+test.each(['/health', '/metrics/prometheus', '/api/v1/status', '/api/v1/resources/queues'])(
+  'a client that ends its side of the connection gets %s',
   async (path) => {
-    const probe = await RawConnection.open(node.url);
-    probe.send(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
-    probe.end();
-    await probe.closed();
-    expect(probe.received).toMatch(/^HTTP\/1.1 200 /);
+    const sent = `GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`;
+    expect(await rawResponse(sent)).toMatch(/^HTTP\/1.1 200 /);
   },
 );
+
+test.each([
+  ['a body', `POST /api/v1/fetch/offsets HTTP/1.0\r\nContent-Length: ${OFFSETS.length}`, OFFSETS],
+  ['an expectation that HTTP/1.0 ignores', 'GET /health HTTP/1.0\r\nExpect: more', ''],
+  ['the largest head', `GET /health HTTP/1.0\r\nA: ${'a'.repeat(HEAD_BYTES_MAX - 9)}`, ''],
+])('the core thread serves a request with %s', async (_name, head, body) => {
+  expect(await rawResponse(`${head}\r\n\r\n${body}`)).toMatch(/^HTTP\/1.1 200 /);
+});
 
 test('the claim of a client that left is released, and the attempt does not count', async () => {
   // More than the socket buffers take, so the response cannot be written completely.

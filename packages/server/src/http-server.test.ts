@@ -428,6 +428,13 @@ describe.each(PROTOCOLS)('connections ($name)', (it) => {
     await client.ended();
   });
 
+  test('get no interim response in HTTP/1.0', async () => {
+    const { connect } = await serve();
+    const client = await connect();
+    await client.send('POST /echo HTTP/1.0\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\nab');
+    expect((await client.answer()).status).toBe(200);
+  });
+
   test('may send the absolute form of the target', async () => {
     const { connect } = await serve();
     const client = await connect();
@@ -488,6 +495,18 @@ describe.each(PROTOCOLS)('close ($name)', (it) => {
     gate.resolve();
     expect((await busy.answer()).body).toBe('"waited"');
     await busy.ended();
+    await closed;
+  });
+
+  test('does not wait for a connection that sends nothing, but serves one that is about to', async () => {
+    const { server, connect } = await serve();
+    const [unused, slow] = [await connect(), await connect()];
+    await eventually(() => expect(server.connectionCount).toBe(2));
+    const closed = server.close(600_000);
+    await slow.send('POST /echo HTTP/1.1\r\nHost: test\r\nContent-Length: 2\r\n\r\na');
+    await unused.ended();
+    await slow.send('b');
+    expect((await slow.answer()).json).toEqual(describeBody(Buffer.from('ab')));
     await closed;
   });
 

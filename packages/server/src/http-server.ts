@@ -3,7 +3,7 @@
 
 import { getRequestListener } from '@hono/node-server';
 import type { CredentialSource } from '@queen-ts/cluster';
-import { createServer } from 'node:http';
+import { createServer, maxHeaderSize } from 'node:http';
 import type { IncomingMessage, Server, ServerResponse } from 'node:http';
 import type { AddressInfo, Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
@@ -22,6 +22,8 @@ import { TlsListener } from './tls/tls-listener.ts';
 
 /** Bounds of the server; durations in milliseconds. */
 export interface HttpLimits {
+  /** Bytes of a request's target and headers. */
+  readonly headBytesMax: number;
   /** A request's head must arrive within this time, and so must a TLS handshake before it. */
   readonly headersTimeoutMs: number;
   /** A whole request, body included, must arrive within this time. */
@@ -40,6 +42,7 @@ export interface HttpLimits {
 
 /** What a node runs with. */
 export const HTTP_LIMITS_DEFAULT: HttpLimits = {
+  headBytesMax: maxHeaderSize,
   headersTimeoutMs: 15_000,
   requestTimeoutMs: 60_000,
   keepAliveTimeoutMs: 75_000,
@@ -54,6 +57,9 @@ const BACKLOG = 4096;
 
 /** How often idle connections are looked for while closing. */
 const CLOSE_POLL_MS = 20;
+
+/** While closing, a connection gets this long to begin its first request. Node does not count it as idle. */
+const FIRST_REQUEST_MS = 1000;
 
 /** What answers requests: a Hono app's `fetch`. */
 export type FetchCallback = Parameters<typeof getRequestListener>[0];
@@ -77,11 +83,11 @@ export class HttpServer {
   readonly #server: Server;
   readonly #limits: HttpLimits;
   readonly #waits: LongWaits;
+  readonly #connections = new Set<Socket>();
   #fetch: FetchCallback;
   #tls: TlsListener | undefined;
   #onRefused: (() => void) | undefined;
   #shared: SharedCount | undefined;
-  #connectionCount = 0;
   #isClosing = false;
   /** A worker has checked the request, and passes one of HTTP/1.0 on as HTTP/1.1. */
   #isBehindWorkers = false;
@@ -106,11 +112,14 @@ export class HttpServer {
       else if (!incoming.socket.writable) return;
       else if (this.#isBehindWorkers || !refuseWithoutHost(incoming, outgoing)) {
         normalizeHostHeader(incoming.headers);
+        // HTTP/1.0 has no interim responses.
+        if (incoming.httpVersionMinor === 0) delete incoming.headers.expect;
         void listener(incoming, outgoing);
       }
     };
     this.#server = createServer(
       {
+        maxHeaderSize: limits.headBytesMax,
         headersTimeout: limits.headersTimeoutMs,
         requestTimeout: limits.requestTimeoutMs,
         keepAliveTimeout: limits.keepAliveTimeoutMs,
@@ -144,7 +153,7 @@ export class HttpServer {
 
   /** Connections that are open now. */
   get connectionCount(): number {
-    return this.#connectionCount;
+    return this.#connections.size;
   }
 
   /** Exchanges that sleep until their answer is due. */
@@ -186,12 +195,16 @@ export class HttpServer {
     this.#tls?.dropHandshakes();
     // A connection becomes idle when its answer is out; Node looks for those only once by itself.
     const poll = setInterval(() => server.closeIdleConnections(), CLOSE_POLL_MS);
+    const unused = setTimeout(() => {
+      for (const socket of this.#connections) if (socket.bytesRead === 0) socket.destroy();
+    }, FIRST_REQUEST_MS);
     const force = setTimeout(() => {
       server.closeAllConnections();
       this.#waits.destroyAll();
     }, graceMs);
     await closed;
     clearInterval(poll);
+    clearTimeout(unused);
     clearTimeout(force);
   }
 
@@ -200,19 +213,18 @@ export class HttpServer {
     if (this.#waits.isWaking || this.#isBehindWorkers) return;
     const { connectionsMax, overflowMax } = this.#limits;
     const ownMax = Math.max(0, connectionsMax - (this.#shared?.others() ?? 0));
-    this.#server.maxConnections = Math.max(ownMax, this.#connectionCount) + overflowMax;
-    if (this.#connectionCount >= ownMax) {
+    this.#server.maxConnections = Math.max(ownMax, this.connectionCount) + overflowMax;
+    if (this.connectionCount >= ownMax) {
       refuseConnection(socket);
       this.#onRefused?.();
       return;
     }
-    this.#count(1);
-    socket.once('close', () => this.#count(-1));
-  }
-
-  #count(change: number): void {
-    this.#connectionCount += change;
-    this.#shared?.publish(this.#connectionCount);
+    this.#connections.add(socket);
+    this.#shared?.publish(this.connectionCount);
+    socket.once('close', () => {
+      this.#connections.delete(socket);
+      this.#shared?.publish(this.connectionCount);
+    });
   }
 }
 

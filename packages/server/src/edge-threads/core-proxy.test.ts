@@ -48,11 +48,11 @@ test('streams bodies larger than the window both ways, and reuses the tunnel', a
   expect(accepted).toHaveLength(1);
 });
 
-test('a client that leaves ends its requests on the core thread, pipelined ones too', async () => {
+test('a client that leaves ends its long polls on the core thread, pipelined ones too', async () => {
   const responses = [];
   const { port } = await proxyTo((_incoming, outgoing) => responses.push(outgoing));
   const socket = connect(port, '127.0.0.1');
-  socket.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(2));
+  socket.write('GET /api/v1/ephemeral/pop HTTP/1.1\r\nHost: a\r\n\r\n'.repeat(2));
   await eventually(() => expect(responses).toHaveLength(2));
   socket.destroy();
   await eventually(() => expect(responses.map(({ closed }) => closed)).toEqual([true, true]));

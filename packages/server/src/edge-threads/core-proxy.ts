@@ -13,8 +13,11 @@ import type { Tunnels } from './tunnel.ts';
 /** Idle tunnels that are kept for later requests. */
 const IDLE_TUNNELS_MAX = 256;
 
-/** Paths that scripts probe with tools such as `nc`, which end their side of the connection after the request. */
-const PROBE_PATHS = /^\/(health|metrics)/;
+/** The most that the proxy adds to the head of a request. */
+export const ADDED_HEADER_BYTES = 64;
+
+/** The core thread's routes that wait or stream, and so must notice at once that their client has left. */
+const WAITING_ROUTES = /\/api\/v1\/(ephemeral\/pop|fetch|system\/backup)\/?(\?|#|$)/;
 
 /**
  * Headers about one connection. A request keeps its `Transfer-Encoding`, which Node's client applies again,
@@ -66,7 +69,7 @@ export class CoreProxy {
       );
     });
     sendBody(incoming, upstream);
-    if (PROBE_PATHS.test(incoming.url!) && !hasBody(incoming)) pauseUntilResponded(sides);
+    if (!WAITING_ROUTES.test(incoming.url!)) pauseUntilResponded(sides);
   }
 
   #takeTunnel(): Duplex {
@@ -86,17 +89,28 @@ function hasBody({ headers }: IncomingMessage): boolean {
   return headers['content-length'] !== undefined || headers['transfer-encoding'] !== undefined;
 }
 
-/** Node closes a connection as soon as it reads the client's FIN, which would be before the core thread responds. */
-function pauseUntilResponded({ incoming: { socket }, outgoing }: Sides): void {
+/**
+ * Tools such as `nc` end their side of the connection right after the request. Node closes a connection as soon as it
+ * reads that, which would be before the core thread responds.
+ */
+function pauseUntilResponded({ incoming, outgoing }: Sides): void {
   // A long poll ahead of it in a pipeline must still notice that its client has left.
   if (outgoing.socket === null) return;
-  // The parser resumes the socket at the end of the request, later in this tick.
-  process.nextTick(() => socket.pause());
-  outgoing.once('finish', () => socket.resume());
+  const { socket } = incoming;
+  const pause = (): void => {
+    if (outgoing.writableEnded) return;
+    socket.pause();
+    outgoing.once('finish', () => socket.resume());
+  };
+  // The parser resumes the socket at the end of the request, which without a body is later in this tick.
+  if (hasBody(incoming)) incoming.once('end', pause);
+  else process.nextTick(pause);
 }
 
 function requestHeaders(incoming: IncomingMessage): string[] {
-  const headers = without(REQUEST_HOP_HEADERS, incoming.rawHeaders);
+  let headers = without(REQUEST_HOP_HEADERS, incoming.rawHeaders);
+  // HTTP/1.0 ignores it, but the request goes on as HTTP/1.1.
+  if (incoming.httpVersionMinor === 0) headers = without(/^expect$/i, headers);
   headers.push('Connection', 'keep-alive');
   if (!hasBody(incoming)) headers.push('Content-Length', '0');
   return headers;

@@ -10,6 +10,7 @@ import type { Edge } from '../edge.ts';
 import { HttpServer } from '../http-server.ts';
 import type { FetchCallback, HttpLimits, ListenOptions } from '../http-server.ts';
 import type { ClusterFacts } from './messages.ts';
+import { ADDED_HEADER_BYTES } from './core-proxy.ts';
 import { allocateLimits, limitsOf } from './shared-limits.ts';
 import type { SharedLimits } from './shared-limits.ts';
 import { findUnusedAddress } from './shared-port.ts';
@@ -56,7 +57,8 @@ export class EdgeThreads {
   #isClosing = false;
 
   constructor(fetch: FetchCallback, { config, workerCount, limits, log, crash }: EdgeThreadsParts) {
-    this.#server = new HttpServer(fetch, limits);
+    const headBytesMax = limits.headBytesMax + ADDED_HEADER_BYTES;
+    this.#server = new HttpServer(fetch, { ...limits, headBytesMax });
     this.#workerCount = workerCount;
     const overflowMax = Math.ceil(limits.overflowMax / workerCount);
     const limitMemory = allocateLimits(workerCount + 1);
