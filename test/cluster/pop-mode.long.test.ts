@@ -99,7 +99,8 @@ test('ten thousand receipts settle at the next leader', async () => {
   expect(verdicts.filter(({ success }) => !success)).toEqual([]);
   expect(verdicts).toHaveLength(MESSAGES);
   const path = `/api/v1/consumer-groups/${GROUP}/queues/${QUEUE}/mode`;
-  const left = await answered(() => other.client.request('GET', path));
+  // Through the member that took the last ack: the other one may not have applied it yet.
+  const left = await answered(() => third.client.request('GET', path));
   expect(expectJson(left, 200)).toMatchObject({ inFlight: { leased: 0, waiting: 0, holes: 0 } });
   await cluster.start(leader);
   await cluster.healthy();
