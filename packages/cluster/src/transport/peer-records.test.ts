@@ -1,0 +1,54 @@
+// A changed command or outcome would still be forwarded correctly, but slower: only this test notices.
+
+import { SeededRng, UuidMinter } from '@queen-ts/base';
+import { DEFAULT_TENANT, parseAck, parsePop, parsePush, partitionIdText } from '@queen-ts/protocol';
+import { expect, test } from 'vitest';
+import { TestMembers } from '../testing/test-members.ts';
+import { PREDEFINED_RECORDS } from './peer-records.ts';
+import { decodeValue } from './peer-values.ts';
+
+const jsonOf = (value) => new TextEncoder().encode(JSON.stringify(value));
+
+/** The field names of every object in a value. */
+function recordsOf(value) {
+  if (typeof value !== 'object' || value === null || ArrayBuffer.isView(value)) return [];
+  if (Array.isArray(value)) return value.flatMap(recordsOf);
+  if (value instanceof Map) return [...value.values()].flatMap(recordsOf);
+  return [Object.keys(value).join(' '), ...Object.values(value).flatMap(recordsOf)];
+}
+
+test('a forwarded push, pop and ack use exactly the predefined records', async () => {
+  const cluster = await TestMembers.start();
+  const { broker, transport } = cluster.followers[0];
+  const sent = [];
+  const request = transport.request.bind(transport);
+  transport.request = async (to, call, options) => {
+    const response = await request(to, call, options);
+    sent.push([decodeValue(call.bytes), decodeValue(response)]);
+    return response;
+  };
+  const ids = new UuidMinter(cluster.time, new SeededRng(1));
+  const context = {
+    hashKey: broker.hashKey,
+    mintIds: (count) => ids.mint(count),
+    tenant: DEFAULT_TENANT,
+    producerSub: null,
+    defaultTimeoutMs: 1000,
+    defaultSubscriptionMode: 'all',
+    keyId: new Uint8Array(0),
+  };
+  const options = { deadlineUs: Infinity, wait: false, signal: new AbortController().signal };
+
+  const items = [{ queue: 'q', partition: 'p', transactionId: 't', payload: 1 }];
+  await cluster.finish(broker.submit(parsePush(jsonOf({ items }), context), options));
+  const pop = parsePop({ kind: 'queue', queue: 'q' }, () => undefined, context);
+  const { claims } = await cluster.finish(broker.pop(pop.command, options));
+  const ack = { transactionId: 't', partitionId: partitionIdText(claims[0].partitionNumber) };
+  await cluster.finish(broker.submit(parseAck(jsonOf(ack), context).command, options));
+
+  const forwarded = sent.filter(([call]) => 'command' in call);
+  expect(forwarded).toHaveLength(3);
+  expect(new Set(recordsOf(forwarded))).toEqual(
+    new Set(PREDEFINED_RECORDS.map((names) => names.join(' '))),
+  );
+});
