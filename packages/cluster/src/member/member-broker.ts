@@ -61,6 +61,17 @@ import { attemptFailure } from './attempt-failure.ts';
 /** How long an answer of the leader waits for this node to have applied it, in microseconds. */
 const CATCH_UP_US = 250_000;
 
+/**
+ * Their response does not wait for this node's own disk. They change nothing that a route uses without a read, as it
+ * does a queue's encryption or the receipt keys, and reads wait by themselves.
+ */
+const MESSAGE_WRITES: ReadonlySet<Command['kind']> = new Set([
+  'push',
+  'ack',
+  'settle',
+  'transaction',
+]);
+
 /** How long a claim that nobody received is offered back, in microseconds. */
 const RELEASE_US = 5_000_000;
 
@@ -143,7 +154,8 @@ export class MemberBroker implements Broker {
         const body: SubmitCall = { command, requestId };
         const request = { kind: CALL.SUBMIT, body, sizeHint: sizeHintOf(command) };
         const answer = await this.#ask(leader, request, { lane: laneOf(command.kind), deadlineUs });
-        await this.#catchUp(answer.index, deadlineUs);
+        this.#noteAcknowledged(answer.index);
+        if (!MESSAGE_WRITES.has(command.kind)) await this.#catchUp(answer.index, deadlineUs);
         return answer.value as Outcome;
       },
     });
@@ -212,7 +224,7 @@ export class MemberBroker implements Broker {
     // Every response carries the commit index of its sender.
     const call = { kind: CALL.NODE_VIEW, body: {}, deadlineUs: clock.monotonicUs() + CATCH_UP_US };
     const response = await callPeer(transport, local.leaderId, call).catch(() => undefined);
-    this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, response?.index ?? 0);
+    this.#noteAcknowledged(response?.index ?? 0);
   }
 
   waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
@@ -252,6 +264,7 @@ export class MemberBroker implements Broker {
           const answer = await this.#ask(leader, request, { lane: 'pop', deadlineUs, signal });
           const value = answer.value as Outcome;
           // Also an empty pop may have done something: created its queue.
+          this.#noteAcknowledged(answer.index);
           await this.#catchUp(answer.index, deadlineUs);
           if (value.kind === 'pop') await this.#fetchPayloads(value, { leader, deadlineUs });
           return value;
@@ -321,10 +334,14 @@ export class MemberBroker implements Broker {
     this.#fetched.set(outcome, overlay);
   }
 
+  /** Makes later reads through this node wait until it has applied `index`. */
+  #noteAcknowledged(index: number): void {
+    this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, index);
+  }
+
   /** Waits a little for this node to have applied `index`. When that is not enough, reads wait instead. */
   #catchUp(index: number, deadlineUs: number): Promise<boolean> {
     const { local, clock } = this.#parts;
-    this.#acknowledgedIndex = Math.max(this.#acknowledgedIndex, index);
     return local.applied(index, Math.min(deadlineUs, clock.monotonicUs() + CATCH_UP_US));
   }
 

@@ -56,7 +56,15 @@ describe('a member that does not lead', () => {
   test('shows its clients what they wrote', async () => {
     const cluster = await TestMembers.start();
     const [follower] = cluster.followers as [Member];
-    const pushed = cluster.push(follower, 'a').then(() => follower.local.replica.appliedIndex);
+    const pushed = cluster.push(follower, 'a').then(() =>
+      follower.broker.read(
+        function* () {
+          yield;
+          return follower.local.replica.appliedIndex;
+        },
+        { from: 'node', deadlineUs: Infinity },
+      ),
+    );
     const appliedIndex = await cluster.finish(pushed);
     expect(appliedIndex).toBe(cluster.leader.local.replica.appliedIndex);
   });

@@ -9,7 +9,11 @@ async function laggingFollower() {
   const { local, broker } = cluster.followers[0];
   const receive = local.receive.bind(local);
   local.receive = (message) => (message.kind === 'append' ? undefined : receive(message));
-  await cluster.finish(cluster.push(cluster.followers[0], 'a'), 400_000);
+  let isAcknowledged = false;
+  void cluster.push(cluster.followers[0], 'a').then(() => (isAcknowledged = true));
+  // The response needs a quorum, but not this node's own log.
+  await cluster.time.pass(20_000);
+  expect(isAcknowledged).toBe(true);
   expect(local.replica.engine.queueCount()).toBe(0);
   const countQueues = (waitUs) =>
     broker.read(
