@@ -37,6 +37,8 @@ export type EphemeralCall =
     }
   /** All owners have removed a queue: none of them knows its groups any more. */
   | { readonly op: 'forget'; readonly queue: string }
+  /** Answered once the receiver has applied the log up to `index`. The first release answers at once. */
+  | { readonly op: 'catchUp'; readonly index: number }
   /** Messages that the receiver owns now; answered with how many had no room. */
   | { readonly op: 'adopt'; readonly shipments: readonly Shipment[] }
   /** The leader tells who owns; answered with {@link Presence}. */

@@ -83,6 +83,8 @@ export class EphemeralMember {
       onLost: (member) => this.#lost(member, undefined),
     });
     peers.term = () => local.raftStatus.term;
+    peers.commitIndex = () => local.knownCommitIndex;
+    peers.applied = (index, deadlineUs) => local.applied(index, deadlineUs);
     peers.onLeave = (member) => this.#publisher.leave(member);
     peers.onMisplaced = () => void this.#mover.move();
     ownership.onChange.push(() => void this.#mover.move());

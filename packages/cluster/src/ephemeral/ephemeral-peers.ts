@@ -29,6 +29,9 @@ export interface EphemeralPeersParts {
   readonly transport: CallTransport | undefined;
 }
 
+/** How long a declaration waits for an owner that is behind, in microseconds. */
+const CATCH_UP_US = 500_000;
+
 const NO_RESULT = new Uint8Array(0);
 
 /** Waits for nobody. */
@@ -52,6 +55,10 @@ export class EphemeralPeers {
   onDelete: (queue: string) => void = () => {};
   /** Called when queues of a tenant were removed. */
   onDeleteTenant: () => void = () => {};
+  /** The highest index that this node knows to be committed. */
+  commitIndex: () => number = () => 0;
+  /** Resolves when this node has applied `index`, or at the deadline. */
+  applied: (index: number, deadlineUs: number) => Promise<boolean> | undefined = () => undefined;
   /** Settles when this node may take pushes; undefined when it may. */
   pushGate: () => Promise<void> | undefined = () => undefined;
   readonly #parts: EphemeralPeersParts;
@@ -96,6 +103,14 @@ export class EphemeralPeers {
     }
   }
 
+  /** Waits a little for every owner to apply what this node knows to be committed. Never rejects. */
+  async catchUpOwners(): Promise<void> {
+    const { ownership, clock } = this.#parts;
+    const call = { op: 'catchUp', index: this.commitIndex() } as const;
+    const deadlineUs = clock.monotonicUs() + CATCH_UP_US;
+    await Promise.allSettled(ownership.members.map((id) => this.at(id, call, { deadlineUs })));
+  }
+
   /** The owner of a partition. Throws `owner_moved` when none is known. */
   ownerOf(place: PartitionPlace): NodeId {
     const owner = this.#parts.ownership.ownerOf(place);
@@ -126,7 +141,7 @@ export class EphemeralPeers {
   }
 
   #serve(call: EphemeralCall, signal: CancelSignal): unknown {
-    const { local, repeats } = this.#parts;
+    const { local, repeats, clock } = this.#parts;
     switch (call.op) {
       case 'push':
         return this.#push(call.push, call.requestId);
@@ -155,6 +170,8 @@ export class EphemeralPeers {
         return repeats.once(call.requestId, () => local.deleteSomeOf(call.tenant));
       case 'forget':
         return this.onDelete(call.queue);
+      case 'catchUp':
+        return this.applied(call.index, clock.monotonicUs() + CATCH_UP_US);
       case 'adopt':
         return this.#adopt(call.shipments);
       case 'view':

@@ -101,6 +101,8 @@ export async function configure(
       options: JSON.stringify(options),
     },
   );
+  // The next push may go to any owner, which applies the options from its own copy of the log.
+  await edge.allEphemeral.peers.catchUpOwners();
   return json({ queue, options, declared: true }, 201);
 }
 
@@ -109,6 +111,7 @@ export async function remove(edge: Edge, exchange: Exchange): Promise<Response> 
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
   const command = { kind: 'declareEphemeral', queue, options: undefined } as const;
   const { wasDeclared } = await submitCommand(edge, { exchange }, command);
+  await edge.allEphemeral.peers.catchUpOwners();
   const wasThere = await edge.ephemeral.delete(queue, requestIdOf(edge, { exchange }));
   return json({ queue, deleted: wasThere || wasDeclared, declared: wasDeclared });
 }
