@@ -2,11 +2,14 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { BatchReader, BatchWriter } from './batch-codec.ts';
 
+const readers = new WeakMap();
+
 function readAll(writer) {
+  if (!readers.has(writer)) readers.set(writer, new BatchReader());
   const batch = writer.finish();
-  const reader = new BatchReader(structuredClone(batch, { transfer: [batch.buffer] }));
   const values = [];
-  while (reader.hasNext) values.push(reader.next());
+  const received = structuredClone(batch, { transfer: [batch[0]] });
+  readers.get(writer).read(received, (value) => values.push(value));
   return values;
 }
 
@@ -45,6 +48,25 @@ test('a batch grows, and a field named __proto__ stays a field', () => {
   const [numbers, object] = readAll(writer);
   expect(numbers.join()).toBe(long.join());
   expect(JSON.stringify(object)).toBe('{"__proto__":{"a":1}}');
+});
+
+test('names travel once, and their number is bounded', () => {
+  const writer = new BatchWriter();
+  const stringsOf = (value) => (writer.add(value), writer.finish().slice(2));
+  expect(stringsOf({ kind: 'push', queue: 'q' })).toEqual([['q'], ['kind', 'push', 'queue']]);
+  expect(stringsOf({ kind: 'push', queue: 'q' })).toEqual([['q'], []]);
+  const wide = Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`field${i}`, i]));
+  expect(stringsOf(wide).map(({ length }) => length)).toEqual([491, 509]);
+});
+
+test('names of a refused value and beyond the bound arrive too', () => {
+  const writer = new BatchWriter();
+  expect(() => writer.add({ first: 1n })).toThrow('another thread');
+  const wide = Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [`field${i}`, i]));
+  for (const value of [{ first: 1 }, wide, wide]) {
+    writer.add(value);
+    expect(readAll(writer)).toEqual([value]);
+  }
 });
 
 test('a long-lived value does not keep its batch alive', () => {

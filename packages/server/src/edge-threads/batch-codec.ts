@@ -2,7 +2,8 @@
 // values as peer calls do, and the receiver's typed arrays are views of the buffer (ADR 0040).
 //
 // The buffer holds the typed arrays, each aligned to 8 bytes, and then a tape of float64 pairs: a tag and its
-// operand. Strings travel beside it, each once.
+// operand. Strings travel beside it, each once. Field names and kinds travel once for all batches of a writer:
+// V8 would have to look up each new copy before it could use it as a key.
 
 import { assert, InvariantError } from '@queen-ts/base';
 
@@ -13,7 +14,7 @@ const TAG = {
   /** Read back as a small integer, which V8 does not box. */
   INTEGER: 3,
   FLOAT: 4,
-  /** The operand is a position in `strings`. */
+  /** The operand is a position in `strings`, or the complement of one among the names. */
   STRING: 5,
   /** From here on the operand is the number of elements. */
   ARRAY: 6,
@@ -29,15 +30,22 @@ const TAG = {
 const ALIGNMENT = Float64Array.BYTES_PER_ELEMENT;
 const TAPE_LENGTH_MIN = 8192;
 
+/** Further and longer names travel as other strings do. */
+const NAMES_MAX = 512;
+const NAME_LENGTH_MAX = 32;
+
+const NO_TAPE = new Float64Array(0);
+
 type Column = Uint8Array | Uint32Array | Float64Array;
 
 /** What `postMessage` carries. */
-export interface Batch {
-  readonly buffer: ArrayBuffer;
+export type Batch = readonly [
+  buffer: ArrayBuffer,
   /** Byte offset of the tape, which ends with the buffer. */
-  readonly tapeStart: number;
-  readonly strings: readonly string[];
-}
+  tapeStart: number,
+  strings: readonly string[],
+  newNames: readonly string[],
+];
 
 /** Collects values. Their typed arrays are read by {@link finish}, and must not change before. */
 export class BatchWriter {
@@ -46,6 +54,8 @@ export class BatchWriter {
   #columns: Column[] = [];
   #columnBytes = 0;
   #strings = new Map<string, number>();
+  readonly #names = new Map<string, number>();
+  #newNames: string[] = [];
 
   get isEmpty(): boolean {
     return this.#length === 0;
@@ -90,13 +100,14 @@ export class BatchWriter {
       at += aligned(column.byteLength);
     }
     floats.set(this.#tape.subarray(0, this.#length), tapeStart / ALIGNMENT);
-    const strings = [...this.#strings.keys()];
+    const batch = [buffer, tapeStart, [...this.#strings.keys()], this.#newNames] as const;
     if (this.#length > 16 * TAPE_LENGTH_MIN) this.#tape = new Float64Array(TAPE_LENGTH_MIN);
     this.#length = 0;
     this.#columns = [];
     this.#columnBytes = 0;
     this.#strings = new Map();
-    return { buffer, tapeStart, strings };
+    this.#newNames = [];
+    return batch;
   }
 
   #write(value: unknown): void {
@@ -119,6 +130,17 @@ export class BatchWriter {
     this.#put(TAG.STRING, position);
   }
 
+  #writeName(name: string): void {
+    let position = this.#names.get(name);
+    if (position === undefined) {
+      position = this.#names.size;
+      if (position === NAMES_MAX || name.length > NAME_LENGTH_MAX) return this.#writeString(name);
+      this.#names.set(name, position);
+      this.#newNames.push(name);
+    }
+    this.#put(TAG.STRING, ~position);
+  }
+
   #writeObject(value: object): void {
     if (Array.isArray(value)) {
       this.#put(TAG.ARRAY, value.length);
@@ -139,8 +161,10 @@ export class BatchWriter {
       const names = Object.keys(value);
       this.#put(TAG.OBJECT, names.length);
       for (const name of names) {
-        this.#writeString(name);
-        this.#write((value as Record<string, unknown>)[name]);
+        const item = (value as Record<string, unknown>)[name];
+        this.#writeName(name);
+        if (name === 'kind' && typeof item === 'string') this.#writeName(item);
+        else this.#write(item);
       }
     }
   }
@@ -157,26 +181,32 @@ export class BatchWriter {
   }
 }
 
-/** Reads the values of a batch in order. */
+/** Reads the values of all batches of one writer, in order. */
 export class BatchReader {
-  readonly #buffer: ArrayBuffer;
-  readonly #strings: readonly string[];
-  readonly #tape: Float64Array;
+  readonly #names: string[] = [];
+  #buffer = NO_TAPE.buffer;
+  #strings: readonly string[] = [];
+  #tape = NO_TAPE;
   #position = 0;
   #columnStart = 0;
   #isDetaching = false;
 
-  constructor({ buffer, tapeStart, strings }: Batch) {
+  /** Passes each value of the next batch to `receive`. */
+  read([buffer, tapeStart, strings, newNames]: Batch, receive: (value: unknown) => void): void {
+    for (const name of newNames) this.#names.push(internalized(name));
     this.#buffer = buffer;
     this.#strings = strings;
     this.#tape = new Float64Array(buffer, tapeStart);
+    this.#position = 0;
+    this.#columnStart = 0;
+    while (this.#position < this.#tape.length) receive(this.#next());
+    // An idle channel must not keep a large batch alive.
+    this.#buffer = NO_TAPE.buffer;
+    this.#strings = [];
+    this.#tape = NO_TAPE;
   }
 
-  get hasNext(): boolean {
-    return this.#position < this.#tape.length;
-  }
-
-  next(): unknown {
+  #next(): unknown {
     const tag = this.#tape[this.#position]! | 0;
     const operand = this.#tape[this.#position + 1]!;
     this.#position += 2;
@@ -184,7 +214,7 @@ export class BatchReader {
       case TAG.INTEGER:
         return operand | 0;
       case TAG.STRING:
-        return this.#strings[operand | 0];
+        return this.#stringAt(operand | 0);
       case TAG.FLOAT:
         return operand;
       case TAG.OBJECT:
@@ -204,7 +234,7 @@ export class BatchReader {
       case TAG.BOOLEAN:
         return operand === 1;
       case TAG.MAP:
-        return new Map(Array.from({ length: operand }, () => [this.next(), this.next()]));
+        return new Map(Array.from({ length: operand }, () => [this.#next(), this.#next()]));
       case TAG.DETACHED:
         return this.#readDetached();
       default:
@@ -212,27 +242,31 @@ export class BatchReader {
     }
   }
 
+  #stringAt(position: number): string {
+    return position < 0 ? this.#names[~position]! : this.#strings[position]!;
+  }
+
   #readArray(length: number): unknown[] {
     const items: unknown[] = [];
-    for (let i = 0; i < length; i += 1) items.push(this.next());
+    for (let i = 0; i < length; i += 1) items.push(this.#next());
     return items;
   }
 
   #readObject(size: number): object {
     let object: Record<string, unknown> = {};
     for (let i = 0; i < size; i += 1) {
-      const name = this.#strings[this.#tape[this.#position + 1]! | 0]!;
+      const name = this.#stringAt(this.#tape[this.#position + 1]! | 0);
       this.#position += 2;
       // An assignment would set the prototype.
-      if (name === '__proto__') object = { ...object, [name]: this.next() };
-      else object[name] = this.next();
+      if (name === '__proto__') object = { ...object, [name]: this.#next() };
+      else object[name] = this.#next();
     }
     return object;
   }
 
   #readDetached(): unknown {
     this.#isDetaching = true;
-    const value = this.next();
+    const value = this.#next();
     this.#isDetaching = false;
     return value;
   }
@@ -241,6 +275,11 @@ export class BatchReader {
     this.#columnStart += aligned(column.byteLength);
     return this.#isDetaching ? column.slice() : column;
   }
+}
+
+/** The copy of `name` that V8 compares by identity. */
+function internalized(name: string): string {
+  return Object.keys({ [name]: true })[0]!;
 }
 
 function tagOf(column: Column): number {

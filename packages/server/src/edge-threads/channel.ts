@@ -39,10 +39,8 @@ export class Channel<Out, In> implements Sender<Out> {
   constructor(port: Port, { receive, defer }: ChannelOptions<In>) {
     this.#port = port;
     this.#defer = defer;
-    port.on('message', (batch) => {
-      const reader = new BatchReader(batch);
-      while (reader.hasNext) receive(reader.next() as In);
-    });
+    const reader = new BatchReader();
+    port.on('message', (batch) => reader.read(batch, receive as (value: unknown) => void));
   }
 
   send(message: Out, isLongLived = false): void {
@@ -61,6 +59,6 @@ export class Channel<Out, In> implements Sender<Out> {
   flush(): void {
     if (this.#writer.isEmpty) return;
     const batch = this.#writer.finish();
-    this.#port.postMessage(batch, [batch.buffer]);
+    this.#port.postMessage(batch, [batch[0]]);
   }
 }
