@@ -209,3 +209,23 @@ describe('a member that is lost', () => {
     expect(members.losses).toEqual([{ member: id, messageCount: undefined }]);
   });
 });
+
+test.each(['delete', 'deleteTenant', 'ack'])(
+  'a %s that reaches only some owners does not say that nothing was changed',
+  async (write) => {
+    const cluster = await Cluster.start();
+    const { members } = cluster;
+    const { leader } = members;
+    await cluster.pushAll(leader);
+    const ids = (await cluster.drain(leader, 'g')).map(({ id }) => id);
+    members.isolate(members.followers[0]);
+    const sent =
+      write === 'ack'
+        ? cluster.ack(leader, 'g', ids)
+        : members.finish(leader.ephemeral.queues[write]('q'), 10_000);
+    await expect(sent).rejects.toMatchObject({
+      code: 'ephemeral_forward_failed',
+      message: expect.stringMatching(/did not respond \(\w+\); other nodes may have done/),
+    });
+  },
+);

@@ -207,7 +207,8 @@ export class EphemeralQueues {
         if (outcome === ACKED && isCompleted) this.counters.ackedTotal += 1;
       });
     };
-    await Promise.all([...this.#ownersOfIds(ack)].map(settle));
+    const parts = [...this.#ownersOfIds(ack)].map(settle);
+    await (parts.length === 1 ? parts[0] : allOwners(parts));
     return outcomes;
   }
 
@@ -230,7 +231,7 @@ export class EphemeralQueues {
   async delete(queue: string, requestId?: RequestId): Promise<boolean> {
     const { members } = this.ownership;
     const tell = (op: 'delete' | 'forget'): Promise<unknown[]> =>
-      Promise.all(
+      allOwners(
         members.map((member) => this.peers.at(member, { op, queue, requestId }, this.#hop())),
       );
     const wereThere = await tell('delete');
@@ -261,7 +262,7 @@ export class EphemeralQueues {
         await step(number);
       }
     };
-    await Promise.all(this.ownership.members.map(deleteAt));
+    await allOwners(this.ownership.members.map(deleteAt));
   }
 
   /** What this node has of the queues that a caller may see. */
@@ -435,6 +436,18 @@ export class EphemeralQueues {
       'ephemeral_disabled',
       'ephemeral queues are switched off; try again later',
     );
+  }
+}
+
+/** Awaits a write at several owners. The failure of one must not say that nothing was changed. */
+async function allOwners<T>(writes: readonly Promise<T>[]): Promise<T[]> {
+  try {
+    return await Promise.all(writes);
+  } catch (cause) {
+    if (!(cause instanceof BrokerError)) throw cause;
+    const [reason] = cause.message.split(';');
+    const message = `${reason}; other nodes may have done their part: send the request again`;
+    throw new BrokerError(cause.code, message, { cause });
   }
 }
 
