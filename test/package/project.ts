@@ -66,7 +66,8 @@ export class Project {
   start([command, ...args]: readonly [string, ...string[]], options: RunOptions = {}): Started {
     const child = spawn(command, args, {
       cwd: options.cwd ?? this.path,
-      env: { ...MACHINE_ENV, ...options.env },
+      // Only the first build of a project compiles.
+      env: { ...MACHINE_ENV, TURBO_CACHE_DIR: join(this.scratch, 'turbo'), ...options.env },
       stdio: ['ignore', 'pipe', 'pipe'],
       detached: true,
     });
