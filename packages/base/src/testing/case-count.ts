@@ -3,7 +3,7 @@
 const SHORT_RUN_PERCENT = 10;
 
 /**
- * Returns `full` in `npm run test:long`, or `QUEEN_TEST_CASES_PERCENT` of it, and a tenth in every other run; rounded up.
+ * Returns a share of `full`, rounded up: `QUEEN_TEST_CASES_PERCENT` (default 100) in `npm run test:long`, else a tenth.
  * `test:long` selects the test files that contain a call, so call it in the test file itself.
  */
 export function caseCount(full: number): number {

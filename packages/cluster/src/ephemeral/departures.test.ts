@@ -225,7 +225,7 @@ test.each(['delete', 'deleteTenant', 'ack'])(
         : members.finish(leader.ephemeral.queues[write]('q'), 10_000);
     await expect(sent).rejects.toMatchObject({
       code: 'ephemeral_forward_failed',
-      message: expect.stringMatching(/did not respond \(\w+\); other nodes may have done/),
+      message: expect.stringMatching(/did not respond \(\w+\); other nodes may have applied/),
     });
   },
 );

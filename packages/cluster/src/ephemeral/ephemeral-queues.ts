@@ -207,8 +207,7 @@ export class EphemeralQueues {
         if (outcome === ACKED && isCompleted) this.counters.ackedTotal += 1;
       });
     };
-    const parts = [...this.#ownersOfIds(ack)].map(settle);
-    await (parts.length === 1 ? parts[0] : allOwners(parts));
+    await allOwners([...this.#ownersOfIds(ack)].map(settle));
     return outcomes;
   }
 
@@ -439,14 +438,14 @@ export class EphemeralQueues {
   }
 }
 
-/** Awaits a write at several owners. The failure of one must not say that nothing was changed. */
+/** Awaits one write per owner. If one of several fails, the error says that the others may have been applied. */
 async function allOwners<T>(writes: readonly Promise<T>[]): Promise<T[]> {
   try {
     return await Promise.all(writes);
   } catch (cause) {
-    if (!(cause instanceof BrokerError)) throw cause;
+    if (writes.length === 1 || !(cause instanceof BrokerError)) throw cause;
     const [reason] = cause.message.split(';');
-    const message = `${reason}; other nodes may have done their part: send the request again`;
+    const message = `${reason}; other nodes may have applied the request: send it again`;
     throw new BrokerError(cause.code, message, { cause });
   }
 }

@@ -62,8 +62,8 @@ import { attemptFailure } from './attempt-failure.ts';
 const CATCH_UP_US = 250_000;
 
 /**
- * Their response does not wait for this node's own disk. They change nothing that a route uses without a read, as it
- * does a queue's encryption or the receipt keys, and reads wait by themselves.
+ * Writes whose response does not wait until this node has applied them: later reads wait instead. Other writes do wait,
+ * because they may change a setting that routes use without a read, such as a queue's encryption or the receipt keys.
  */
 const MESSAGE_WRITES: ReadonlySet<Command['kind']> = new Set([
   'push',

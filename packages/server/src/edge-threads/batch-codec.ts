@@ -2,8 +2,8 @@
 // values as peer calls do, and the receiver's typed arrays are views of the buffer (ADR 0040).
 //
 // The buffer holds the typed arrays, each aligned to 8 bytes, and then a tape of float64 pairs: a tag and its
-// operand. Strings travel beside it, each once. Field names and kinds travel once for all batches of a writer:
-// V8 would have to look up each new copy before it could use it as a key.
+// operand. Strings travel beside it, each once. Field names and `kind` values are sent only in the first batch
+// that uses them, because V8 must intern every new copy of a string before it can be a key.
 
 import { assert, InvariantError } from '@queen-ts/base';
 
@@ -14,7 +14,7 @@ const TAG = {
   /** Read back as a small integer, which V8 does not box. */
   INTEGER: 3,
   FLOAT: 4,
-  /** The operand is a position in `strings`, or the complement of one among the names. */
+  /** The operand is a position in `strings`, or `~position` in the table of names. */
   STRING: 5,
   /** From here on the operand is the number of elements. */
   ARRAY: 6,
