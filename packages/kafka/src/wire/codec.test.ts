@@ -6,9 +6,18 @@ import { expect, test } from 'vitest';
 import { METADATA } from './apis/cluster.ts';
 import { API_VERSIONS } from './apis/connection.ts';
 import { HEARTBEAT } from './apis/membership.ts';
+import { FETCH } from './apis/records.ts';
 import { Decoder, ELEMENTS_MAX } from './decode.ts';
 import { encode } from './encode.ts';
-import { APIS, FIXED, readRequest, REQUEST_HEADER, responseFrame, versionOf } from './frames.ts';
+import {
+  APIS,
+  FIXED,
+  readRequest,
+  REQUEST_HEADER,
+  responseFrame,
+  responsePieces,
+  versionOf,
+} from './frames.ts';
 import { array, INT8, INT64, STRING } from './schema.ts';
 
 const bytesOf = (hex) => Buffer.from(hex.replaceAll(' ', ''), 'hex');
@@ -105,4 +114,15 @@ test('a damaged request is decoded or refused with a CodecError', () => {
     }
   });
   fc.assert(property, { numRuns: 3000 });
+});
+
+test('puts large chunks into a response without copying them', () => {
+  const chunks = [Buffer.alloc(4096, 1), Buffer.alloc(3, 2), Buffer.alloc(4096, 3)];
+  const response = (records) => ({ responses: [{ topic: 't', partitions: [{ records }] }] });
+  const pieces = responsePieces(FETCH, { version: 12, correlationId: 9 }, response(chunks));
+  expect(pieces[1]).toBe(chunks[0]);
+  const frame = Buffer.concat(pieces);
+  expect(frame.readInt32BE(0)).toBe(frame.length - 4);
+  const whole = encoded(FETCH.response, response(Buffer.concat(chunks)), versionOf(FETCH, 12));
+  expect(hexOf(frame.subarray(9))).toBe(hexOf(whole));
 });

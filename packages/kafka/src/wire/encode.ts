@@ -42,9 +42,13 @@ function writeValue(
       return writer.raw(value as Uint8Array);
     case 'string':
     case 'bytes': {
-      const bytes = typeof value === 'string' ? Buffer.from(value) : (value as Uint8Array);
-      writeLength(writer, type, bytes.length, version);
-      return writer.raw(bytes);
+      const chunks = [
+        typeof value === 'string' ? Buffer.from(value) : value,
+      ].flat() as Uint8Array[];
+      const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+      writeLength(writer, type, length, version);
+      for (const chunk of chunks) writer.raw(chunk);
+      return;
     }
     case 'array':
       writeLength(writer, type, (value as unknown[]).length, version);

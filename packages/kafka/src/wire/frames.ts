@@ -13,6 +13,9 @@ import { encode } from './encode.ts';
 import { INT16, INT32, nullable, STRING, struct } from './schema.ts';
 import type { Api, Decoded, Encodable, MessageVersion } from './schema.ts';
 
+/** Copying up to this many bytes costs less than writing one more piece to the socket. */
+const COPIED_BYTES_MAX = 512;
+
 /** The APIs that we offer, by key. */
 export const APIS: ReadonlyMap<number, Api> = new Map(
   [cluster, configs, connection, membership, offsets, records, topics]
@@ -50,19 +53,52 @@ export function readRequest<Request>(
   return decoder.read(api.request, encoding);
 }
 
-/** A whole response frame, with its size in front. */
-export function responseFrame<Response>(
+/** Writes a frame, but keeps large byte strings as pieces of their own instead of copying them. */
+class FrameWriter extends ByteWriter {
+  readonly #large: { readonly at: number; readonly bytes: Uint8Array }[] = [];
+
+  override raw(bytes: Uint8Array): void {
+    if (bytes.length <= COPIED_BYTES_MAX) super.raw(bytes);
+    else this.#large.push({ at: this.length, bytes });
+  }
+
+  /** Fills in the size, for which the first four bytes are reserved. */
+  pieces(): Uint8Array[] {
+    const size = this.#large.reduce((sum, { bytes }) => sum + bytes.length, this.length - 4);
+    this.view.setInt32(0, size);
+    const pieces: Uint8Array[] = [];
+    let from = 0;
+    for (const { at, bytes } of this.#large) {
+      if (at > from) pieces.push(this.bytes.subarray(from, at));
+      pieces.push(bytes);
+      from = at;
+    }
+    if (this.length > from) pieces.push(this.bytes.subarray(from, this.length));
+    return pieces;
+  }
+}
+
+/** A response frame with its size in front, in pieces. Large values of `response` are among them, not copied. */
+export function responsePieces<Response>(
   api: Api<unknown, Response>,
   { version, correlationId }: Pick<RequestHeader, 'version' | 'correlationId'>,
   response: Encodable<Response>,
-): Uint8Array {
+): Uint8Array[] {
   const encoding = versionOf(api, version);
-  const writer = new ByteWriter({ capacity: 256 });
+  const writer = new FrameWriter({ capacity: 256 });
   writer.reserve(4);
   encode(writer, INT32, correlationId, FIXED);
   // A client reads the header of ApiVersions before it knows which versions we have.
   if (encoding.isFlexible && api.key !== connection.API_VERSIONS.key) writer.varint(0);
   encode(writer, api.response, response, encoding);
-  writer.view.setInt32(0, writer.length - 4);
-  return writer.written();
+  return writer.pieces();
+}
+
+/** {@link responsePieces} in one piece. */
+export function responseFrame<Response>(
+  api: Api<unknown, Response>,
+  header: Pick<RequestHeader, 'version' | 'correlationId'>,
+  response: Encodable<Response>,
+): Uint8Array {
+  return Buffer.concat(responsePieces(api, header, response));
 }

@@ -26,9 +26,9 @@ export interface FieldOptions {
 /** The decoded type of a wire type. */
 export type Decoded<W> = W extends WireType<infer T> ? T : never;
 
-/** What can be encoded as a `T`. A field that is left out gets its default. */
+/** What can be encoded as a `T`. A field that is left out gets its default, and bytes may come in chunks. */
 export type Encodable<T> = T extends Uint8Array
-  ? T
+  ? T | readonly T[]
   : T extends readonly (infer E)[]
     ? readonly Encodable<E>[]
     : T extends object
