@@ -6,6 +6,7 @@ import type { Command, Effect, Outcome } from '@queen-ts/protocol';
 import type { EffectHandler, EngineFeature, FeatureDeadlines, PartitionHooks } from './feature.ts';
 import type { FrozenEffects, LiveRange, RiderDecision } from './feature-types.ts';
 import type { FeaturePlanner, PlanContext } from './plan-context.ts';
+import type { QueueState } from './queue-state.ts';
 import type { FeatureHooks, State } from './state.ts';
 
 /**
@@ -80,6 +81,10 @@ export class FeatureSet implements FeatureHooks, FeaturePlanner {
 
   partitionRemoved(state: State, partition: number): void {
     for (const { removed } of this.#partitionHooks) removed(state, partition);
+  }
+
+  queueDeleted(state: State, queue: QueueState): void {
+    for (const { queueDeleted } of this.#features) queueDeleted?.(state, queue);
   }
 
   entryEnded(state: State): void {

@@ -4,6 +4,7 @@
 import type { Command, CommandOf, Effect, EffectOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import type { FrozenEffects, LiveRange, RiderDecision } from './feature-types.ts';
 import type { PlanContext } from './plan-context.ts';
+import type { QueueState } from './queue-state.ts';
 import type { State } from './state.ts';
 
 /** What the engine does with one kind of effect. */
@@ -74,6 +75,8 @@ export interface EngineFeature {
   readonly digest?: (state: State) => number;
   readonly deadlines?: FeatureDeadlines;
   readonly partitions?: PartitionHooks;
+  /** Called on every node when a queue is deleted. It must do little: leave large removals to a deadline. */
+  readonly queueDeleted?: (state: State, queue: QueueState) => void;
   /** Called on every node when an entry is complete, after its outcomes were remembered. */
   readonly entryEnded?: (state: State) => void;
 }

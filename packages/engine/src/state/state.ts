@@ -73,6 +73,8 @@ export interface FeatureHooks {
   keepsPartition(state: State, partition: number): boolean;
   /** Tells the features that a partition is being removed. */
   partitionRemoved(state: State, partition: number): void;
+  /** Tells the features that a queue is being deleted. */
+  queueDeleted(state: State, queue: QueueState): void;
   /** Tells the features that an entry is complete, with its outcomes. */
   entryEnded(state: State): void;
   /** Adds the features that are in use to the state's digest. */

@@ -59,6 +59,7 @@ export function applyQueueDelete(state: State, effect: QueueDeleteEffect): void 
   assert(!queue.isDeleted, () => `queue ${effect.queue} is deleted already`);
   queue.isDeleted = true;
   state.flow.forgetQueue(queue);
+  state.features.queueDeleted(state, queue);
   state.tenants.remove(queue);
   state.labels.remove(queue);
   state.idMemory.remove(queue.rememberUs);
