@@ -1,6 +1,7 @@
 // What only the other workspace packages need from @queen-ts/cluster. Any release may change it.
 
 export type { PopPayloads } from './broker.ts';
+export { Cancellation } from './cancellation.ts';
 export type { FromTransport, ToTransport } from './transport/thread/messages.ts';
 export { TransportHost } from './transport/thread/transport-host.ts';
 export { TransportProxy } from './transport/thread/transport-proxy.ts';

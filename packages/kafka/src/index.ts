@@ -1,4 +1,5 @@
 // The entry of @queen-ts/kafka, for the other workspace packages. Any release may change it.
 
-export { ERROR } from './wire/error-codes.ts';
-export { APIS } from './wire/frames.ts';
+export type { Host, Session } from './port/host.ts';
+export { KafkaListener } from './port/listener.ts';
+export type { KafkaSettings } from './port/settings.ts';

@@ -9,6 +9,7 @@ import {
 } from '@queen-ts/protocol';
 import type { HeaderLimits, TimerLimits } from '@queen-ts/protocol';
 import type { EphemeralLimits } from '@queen-ts/cluster';
+import type { KafkaSettings } from '@queen-ts/kafka';
 import { hostname } from 'node:os';
 import { isIP } from 'node:net';
 import type { AccessSettings } from '../auth/access-control.ts';
@@ -28,6 +29,7 @@ import { readEphemeral } from './ephemeral-settings.ts';
 import { readEncryption } from './encryption-settings.ts';
 import { readHeaderLimits } from './header-settings.ts';
 import { readJwt } from './jwt-settings.ts';
+import { readKafka } from './kafka-settings.ts';
 import { readLogSettings } from './log-settings.ts';
 import type { LogSettings } from './log-settings.ts';
 import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
@@ -105,6 +107,8 @@ export interface Config extends AccessSettings, EncryptionSettings, TlsSettings,
   readonly electionTimeoutMs: number;
   readonly heartbeatMs: number;
   readonly ephemeral: EphemeralLimits;
+  /** Absent while the Kafka port is off. */
+  readonly kafka?: KafkaSettings | undefined;
   /** Whether `x-queen-tenant` names the tenant of a request. */
   readonly trustsTenantHeader: boolean;
   /** Warnings about the input of a request are refusals. */
@@ -158,6 +162,11 @@ export function readConfig(variables: Environment, limitBytes = memoryLimitBytes
   const lowered = loweredDefaults(given, limitBytes);
   const environment = Object.keys(lowered).length === 0 ? given : { ...given, ...lowered };
   refuseUnsupported(environment);
+  const config = { ...readNode(environment), memoryShare: memoryShare(limitBytes) };
+  return { ...config, loweredDefaults: lowered, kafka: readKafka(environment, config) };
+}
+
+function readNode(environment: Environment): Omit<Config, 'memoryShare' | 'loweredDefaults'> {
   const statementTimeoutMs = readInteger(environment, 'QUEEN_STMT_TIMEOUT_MS', {
     min: 1,
     max: WRITE_TIMEOUT_MS_MAX,
@@ -169,8 +178,6 @@ export function readConfig(variables: Environment, limitBytes = memoryLimitBytes
   return {
     port: readInteger(environment, 'PORT', { min: 0, max: 65_535, fallback: PORT_DEFAULT }),
     bindAddress: readBindAddress(environment),
-    memoryShare: memoryShare(limitBytes),
-    loweredDefaults: lowered,
     httpWorkers: readHttpWorkers(environment),
     dataDirectory: readDataDirectory(environment).used,
     nodeId,

@@ -6,6 +6,7 @@ import { ConfigError } from './config-error.ts';
 import { readBoolean, readText, variableNames } from './environment.ts';
 import type { Environment } from './environment.ts';
 import { jwtVariablesInUse } from './jwt-settings.ts';
+import { kafkaVariablesInUse } from './kafka-settings.ts';
 import { SECRET_FILE_VARIABLES } from './secret-files.ts';
 import { TLS_VARIABLES } from './tls-settings.ts';
 
@@ -20,7 +21,6 @@ const REFUSED_WHEN_SET: ReadonlyMap<string, string> = new Map([
 const REFUSED_WHEN_ON: ReadonlyMap<string, string> = new Map([
   ['QUEEN_EPHEMERAL_REQUIRE_GRANT', 'per-tenant grants for ephemeral queues'],
   ['QUEEN_LINK_STANDBY', 'standby clusters'],
-  ['QUEEN_KAFKA_EMBEDDED', 'the Kafka facade'],
   ['QUEEN_S3_EMBEDDED', 'the S3 sink'],
 ]);
 
@@ -114,13 +114,13 @@ export function refuseUnsupported(environment: Environment): void {
 
 /** Returns the names, sorted, that look like settings of this product and have no effect. */
 export function settingsWithoutEffect(environment: Environment): readonly string[] {
-  const jwtVariables = jwtVariablesInUse(environment);
+  const inUse = [...jwtVariablesInUse(environment), ...kafkaVariablesInUse(environment)];
   const names = variableNames(environment).filter(
     (name) =>
       PRODUCT_NAME.test(name) &&
       !SERVICE_LINK.test(`${name}=${environment[name]}`) &&
       !SUPPORTED.has(name) &&
-      !jwtVariables.includes(name) &&
+      !inUse.includes(name) &&
       !REFUSED_WHEN_ON.has(name) &&
       readText(environment, name) !== undefined,
   );

@@ -5,7 +5,7 @@ import { Queen } from '@queen-ts/client';
 import { StorageError } from '@queen-ts/storage';
 import { readConfig } from '../config/config.ts';
 import type { Environment } from '../config/environment.ts';
-import { localUrl } from '../process/banner.ts';
+import { addressText, localUrl } from '../process/banner.ts';
 import { isListenError, refusalText } from '../process/refusal.ts';
 import { startNode } from '../process/start-node.ts';
 import type { RunningNode } from '../process/start-node.ts';
@@ -35,6 +35,8 @@ export interface EmbeddedBrokerOptions {
 export interface EmbeddedBroker extends AsyncDisposable {
   /** For example `http://127.0.0.1:40123`; `https` when `QUEEN_TLS_CERT` is set. */
   readonly url: string;
+  /** The `host:port` for Kafka clients; undefined unless `QUEEN_KAFKA_EMBEDDED` is set. */
+  readonly kafkaAddress?: string | undefined;
   /** A client of this broker. It is closed with the broker. */
   readonly client: Queen;
   /**
@@ -134,5 +136,6 @@ function manage(node: RunningNode, failed: AbortSignal): EmbeddedBroker {
     closing.resolve();
     return closed;
   };
-  return { url, client, closed, close, [Symbol.asyncDispose]: close };
+  const kafkaAddress = node.kafka && addressText(node.kafka);
+  return { url, kafkaAddress, client, closed, close, [Symbol.asyncDispose]: close };
 }

@@ -2,7 +2,7 @@
 
 import type { Clock } from '@queen-ts/base';
 import { PeerRequestError, Telemetry } from '@queen-ts/cluster';
-import type { Broker, ClusterAdmin, MemberReports } from '@queen-ts/cluster';
+import type { Broker, ClusterAdmin, HostPort, MemberReports } from '@queen-ts/cluster';
 import type { EngineView, Read } from '@queen-ts/engine';
 import { BrokerError } from '@queen-ts/protocol';
 import { paced } from '../http/paced.ts';
@@ -42,6 +42,8 @@ interface MonitorParts extends MonitoredNode {
 export interface Reports {
   readonly clock: { readonly query: object; readonly report: number };
   readonly facts: { readonly query: object; readonly report: NodeFacts };
+  /** The advertised address; null while the member serves no Kafka clients. */
+  readonly kafka: { readonly query: object; readonly report: HostPort | null };
   readonly history: { readonly query: HistoryQuery; readonly report: Map<number, Bucket> };
   readonly process: {
     readonly query: { readonly fromMs: number; readonly toMs: number; readonly bucketMs: number };
@@ -78,10 +80,13 @@ export class Monitor {
   readonly telemetry: Telemetry;
   readonly recorder: Recorder;
   readonly seriesMax: number;
+  /** Replaced by the Kafka port, if the node has one. */
+  kafkaAddress = (): Report<'kafka'> => null;
   readonly #parts: MonitorParts;
   readonly #reporters: { readonly [K in Kind]: (query: Query<K>) => Promise<Report<K>> } = {
     clock: async () => Math.floor(this.#parts.clock.wallUs() / 1000),
     facts: () => readNodeFacts(this.#parts),
+    kafka: async () => this.kafkaAddress(),
     history: (query) => this.#history(query),
     process: (query) => this.#process(query),
     consumers: (query) => this.#consumers(query),

@@ -1,5 +1,6 @@
 // What a person sees when a node has started: where it listens, where its data is, what to try.
 
+import type { HostPort } from '@queen-ts/cluster';
 import { isIPv6 } from 'node:net';
 import type { AddressInfo } from 'node:net';
 import { VERSION } from '../version.ts';
@@ -51,4 +52,9 @@ function isWildcard(address: string): boolean {
 function urlOf({ address: { port }, certificate }: Listener, host: string): string {
   const scheme = certificate === undefined ? 'http' : 'https';
   return `${scheme}://${isIPv6(host) ? `[${host}]` : host}:${port}`;
+}
+
+/** `host:port`, with an IPv6 address in brackets. */
+export function addressText({ host, port }: HostPort): string {
+  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`;
 }

@@ -4,18 +4,21 @@
 import type { Clock } from '@queen-ts/base';
 import { isError } from '@queen-ts/base/internal';
 import { DiskGate } from '@queen-ts/cluster';
-import type { CredentialSource, Member, Scheduler } from '@queen-ts/cluster';
+import type { CredentialSource, HostPort, Member, Scheduler } from '@queen-ts/cluster';
+import type { KafkaListener } from '@queen-ts/kafka';
 import { openDataDirectory } from '@queen-ts/storage';
 import type { DataDirectory } from '@queen-ts/storage';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
+import type { Registry } from 'prom-client';
 import { createApp } from '../app.ts';
 import { AccessControl } from '../auth/access-control.ts';
 import { ClockWatch } from '../clock/clock-watch.ts';
 import type { Config } from '../config/config.ts';
 import { DiskWatch } from '../disk/disk-watch.ts';
 import { createEdge } from '../edge.ts';
+import type { Edge } from '../edge.ts';
 import { EdgeThreads } from '../edge-threads/edge-threads.ts';
 import { canSharePort } from '../edge-threads/shared-port.ts';
 import { HTTP_LIMITS_DEFAULT, HttpServer } from '../http-server.ts';
@@ -70,6 +73,8 @@ export interface NodeOptions {
 /** A node that serves. */
 export interface RunningNode {
   readonly address: AddressInfo;
+  /** The advertised address of the Kafka port; undefined while it is off. */
+  readonly kafka?: HostPort | undefined;
   /** What the client port serves; undefined for plain HTTP. */
   readonly certificate: CredentialSource | undefined;
   /** Absolute path. */
@@ -142,6 +147,7 @@ interface NodeParts extends OpenOptions {
   readonly rng: SystemRng;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  readonly kafka?: KafkaListener | undefined;
 }
 
 /** Opens directory and member and lets them serve; undefined when the signal aborted before. */
@@ -203,23 +209,20 @@ async function serve(
   });
   const watchers = [edge.monitor.recorder, new ClockWatch(edge)];
   const stopWatchers = (): void => watchers.forEach((it) => it.stop());
-  const stop = (): Promise<void> => stopNode(config, member, parts).finally(stopWatchers);
-  const registry = createRegistry(edge, workers);
-  addDisk(registry, disk);
-  parts.tls.addMetrics(registry);
-  addClusterVersion(registry, member.admin);
-  addForwarding(registry, member.forwards);
-  addDigests(registry, member.digests);
-  if (!parts.isEmbedded) addRuntime(registry, config.hasLegacyMetricNames);
+  let kafka: KafkaListener | undefined;
+  const stop = (): Promise<void> =>
+    stopNode(config, member, { ...parts, kafka }).finally(stopWatchers);
+  const registry = registryOf(edge, member, parts, config);
   let stopped: Promise<void> | undefined;
   const giveUp = (): void => {
     stopped = stop();
     // Waited for below.
     stopped.catch(() => {});
   };
-  signal.addEventListener('abort', giveUp, { once: true });
   try {
+    kafka = await listenForKafka(config, edge, { ...parts, registry });
     signal.throwIfAborted();
+    signal.addEventListener('abort', giveUp, { once: true });
     server.serve(createWaitingApp(edge, registry).fetch);
     await disk.start((used) => member.tellDisk(used));
     signal.throwIfAborted();
@@ -231,7 +234,7 @@ async function serve(
       return undefined;
     }
     await disk.stop();
-    await Promise.allSettled([member.stop()]);
+    await Promise.allSettled([member.stop(), kafka?.close(0)]);
     await directory.close();
     throw error;
   } finally {
@@ -243,9 +246,32 @@ async function serve(
   workers?.attach(edge);
   for (const watcher of watchers) watcher.start(parts.scheduler);
   const halt = (cause: unknown): Promise<void> =>
-    haltNode(member, parts, cause).finally(stopWatchers);
+    haltNode(member, { ...parts, kafka }, cause).finally(stopWatchers);
   const { path: dataDirectory, isNew } = directory;
-  return { address, certificate: parts.tls.client, dataDirectory, isNew, stop, halt };
+  const certificate = parts.tls.client;
+  return { address, kafka: kafka?.serve(), certificate, dataDirectory, isNew, stop, halt };
+}
+
+function registryOf(edge: Edge, member: Member, parts: NodeParts, config: Config): Registry {
+  const { server, disk } = parts;
+  const registry = createRegistry(edge, server instanceof EdgeThreads ? server : undefined);
+  addDisk(registry, disk);
+  parts.tls.addMetrics(registry);
+  addClusterVersion(registry, member.admin);
+  addForwarding(registry, member.forwards);
+  addDigests(registry, member.digests);
+  if (!parts.isEmbedded) addRuntime(registry, config.hasLegacyMetricNames);
+  return registry;
+}
+
+async function listenForKafka(
+  { kafka: settings }: Config,
+  edge: Edge,
+  { scheduler, tls, registry }: NodeParts & { readonly registry: Registry },
+): Promise<KafkaListener | undefined> {
+  if (settings === undefined) return undefined;
+  const { openKafka } = await import('../kafka/open-kafka.ts');
+  return openKafka(edge, { settings, scheduler, certificate: tls.client, registry });
 }
 
 function monitoredNode(config: Config, member: Member, parts: NodeParts): MonitoredNode {
@@ -265,7 +291,7 @@ async function stopNode(config: Config, member: Member, parts: NodeParts): Promi
   // While this node still answers: its clients find their messages at the others.
   await member.handOverEphemeral();
   // New connections end first; then parked pops are answered, which lets their connections end.
-  const closed = server.close(CLOSE_GRACE_MS);
+  const closed = Promise.all([server.close(CLOSE_GRACE_MS), parts.kafka?.close(CLOSE_GRACE_MS)]);
   await disk.stop();
   await member.handOver();
   member.endPops();
@@ -280,7 +306,7 @@ async function stopNode(config: Config, member: Member, parts: NodeParts): Promi
 
 /** Never rejects: the stores of a failed node may fail again, and the first error is the one to report. */
 async function haltNode(member: Member, parts: NodeParts, cause: unknown): Promise<void> {
-  const closed = parts.server.close(0);
+  const closed = Promise.all([parts.server.close(0), parts.kafka?.close(0)]);
   parts.tls.close();
   member.local.fail(cause);
   await Promise.allSettled([closed, parts.disk.stop(), member.stop()]);

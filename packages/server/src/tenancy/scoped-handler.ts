@@ -49,7 +49,8 @@ function byCaller(
   };
 }
 
-function accessOf({ tenant, grants }: Principal): Access | undefined {
+/** Undefined for the default tenant without grants. */
+export function accessOf({ tenant, grants }: Principal): Access | undefined {
   if (grants !== undefined) return { tenant, grants };
   return tenant === DEFAULT_TENANT ? undefined : { tenant };
 }

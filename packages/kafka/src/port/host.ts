@@ -1,0 +1,82 @@
+// What the port needs from the server: the broker, logins, encryption and a memory budget. The server implements these
+// with the code that HTTP uses, so the same rules hold on both ports.
+
+import type { Clock, Rng, UuidMinter } from '@queen-ts/base';
+import type { Caller } from '@queen-ts/base/internal';
+import type {
+  Broker,
+  CredentialSource,
+  HostPort,
+  NodeView,
+  RequestOptions,
+  Scheduler,
+} from '@queen-ts/cluster';
+import type { Access, Outcome, PayloadOpener, PushCommand } from '@queen-ts/protocol';
+import type { KafkaSettings } from './settings.ts';
+
+/** The access levels of the HTTP API. */
+export type Role = 'write-only' | 'read-only' | 'read-write' | 'admin';
+
+/** One caller's access to the broker. Without authentication, all connections share one. */
+export interface Session {
+  /** Limited to the caller's tenant and grants, for commands and for reads. */
+  readonly broker: Broker;
+  /** Undefined for the default tenant without grants. */
+  readonly access: Access | undefined;
+  /** Whose shares of the budgets the requests use. */
+  readonly caller: Caller;
+  /** The token's `sub`, which is stored with each message. */
+  readonly subject: string | null;
+  readonly encryption: {
+    /** Submits messages, sealed if their queue encrypts. */
+    submit(command: PushCommand, options: RequestOptions): Promise<Outcome>;
+    readonly opener: PayloadOpener;
+  };
+  /** Wall time at which the token is no longer accepted; Infinity if it never expires. */
+  readonly expiresAtUs: number;
+  hasRole(role: Role): boolean;
+}
+
+/** The part of the memory budget that one request holds. */
+export interface Reservation {
+  /** If false, `widen` rejects with `overloaded` after a while. */
+  waitsIndefinitely: boolean;
+  /** Takes `bytes` in all. Returns undefined if they are there at once. */
+  widen(bytes: number): Promise<void> | undefined;
+  /** Takes `bytes` in all without waiting; false if there is no room. */
+  widenNow(bytes: number): boolean;
+  release(): void;
+}
+
+/** The subset of pino that the port uses. */
+export type Log = Readonly<
+  Record<'debug' | 'info' | 'warn' | 'error', (fields: object, message: string) => void>
+>;
+
+/** The server, as the port sees it. */
+export interface Host {
+  readonly settings: KafkaSettings;
+  /** The broker of all tenants. A request uses the broker of its context instead. */
+  readonly broker: Broker;
+  readonly clock: Clock;
+  readonly scheduler: Scheduler;
+  readonly rng: Rng;
+  readonly ids: UuidMinter;
+  readonly log: Log;
+  /** Undefined without TLS. */
+  readonly certificate: CredentialSource | undefined;
+  /** The session of a connection that has not logged in; undefined if a login is required. */
+  readonly anonymous: Session | undefined;
+  readonly budget: { readonly usedBytes: number; open(caller: Caller): Reservation };
+  /** Verifies a token. Rejects with BrokerError. */
+  logIn(token: string): Promise<Session>;
+  /** This node's view of the cluster. */
+  view(): NodeView;
+  hasClusterVersion(version: number): boolean;
+  /** Another member's advertised address; null if it serves no Kafka clients or does not respond. */
+  addressOf(nodeId: number): Promise<HostPort | null>;
+  /** Runs long work in steps, between which the event loop gets its turn. */
+  paced<T>(steps: Generator<unknown, T>): T | Promise<T>;
+  /** Takes an error that no request should cause. It stops the node if an invariant is broken, and logs otherwise. */
+  onError(error: unknown): void;
+}

@@ -1,0 +1,85 @@
+// The members that serve Kafka clients, with their advertised addresses. Each node asks the others twice a second, so
+// one call gives both the address and whether the member is alive.
+
+import type { HostPort } from '@queen-ts/cluster';
+import type { Host } from './host.ts';
+
+const POLL_US = 500_000;
+
+/** A member as Kafka clients see it. */
+export interface KafkaBroker extends HostPort {
+  readonly nodeId: number;
+}
+
+type MembersHost = Pick<Host, 'addressOf' | 'log' | 'onError' | 'scheduler' | 'view'>;
+
+/** This node's directory of Kafka brokers. */
+export class Members {
+  readonly self: KafkaBroker;
+  readonly #host: MembersHost;
+  readonly #others = new Map<number, KafkaBroker>();
+  readonly #asking = new Set<number>();
+  #cancelPoll: (() => void) | undefined;
+  #isStopped = false;
+
+  constructor(host: MembersHost, advertised: HostPort) {
+    this.#host = host;
+    this.self = { nodeId: host.view().nodeId, ...advertised };
+  }
+
+  /** The live voters that have the port, by ascending id. If there is none, this node stands in. */
+  live(): readonly KafkaBroker[] {
+    const voters = this.#host.view().members.filter(({ role }) => role === 'voter');
+    const live = voters.flatMap(({ nodeId }) => this.get(nodeId) ?? []);
+    return live.length === 0 ? [this.self] : live.sort((a, b) => a.nodeId - b.nodeId);
+  }
+
+  /** Undefined unless that member is alive and has the port. */
+  get(nodeId: number): KafkaBroker | undefined {
+    if (nodeId !== this.self.nodeId) return this.#others.get(nodeId);
+    return this.#isStopped ? undefined : this.self;
+  }
+
+  /** Other members that advertise this node's address. */
+  get conflicts(): number {
+    return [...this.#others.values()].filter((other) => isSameAddress(other, this.self)).length;
+  }
+
+  /** Asks the other members now, and from then on regularly. */
+  start(): void {
+    const ids = this.#host.view().members.map(({ nodeId }) => nodeId);
+    for (const nodeId of this.#others.keys())
+      if (!ids.includes(nodeId)) this.#others.delete(nodeId);
+    for (const nodeId of ids) {
+      if (nodeId === this.self.nodeId || this.#asking.has(nodeId)) continue;
+      this.#ask(nodeId).catch((error: unknown) => this.#host.onError(error));
+    }
+    this.#cancelPoll = this.#host.scheduler.after(POLL_US, () => this.start());
+  }
+
+  /** Stops asking, and no longer lists this node. */
+  stop(): void {
+    this.#isStopped = true;
+    this.#cancelPoll?.();
+  }
+
+  async #ask(nodeId: number): Promise<void> {
+    this.#asking.add(nodeId);
+    const address = await this.#host.addressOf(nodeId).finally(() => this.#asking.delete(nodeId));
+    if (address === null) {
+      this.#others.delete(nodeId);
+      return;
+    }
+    if (!this.#others.has(nodeId) && isSameAddress(address, this.self)) {
+      this.#host.log.error(
+        { peer: nodeId, ...address },
+        'another member advertises the same Kafka address as this node, so consumer groups cannot find their coordinator: give each member its own QUEEN_KAFKA_ADVERTISED_ADDR',
+      );
+    }
+    this.#others.set(nodeId, { nodeId, host: address.host, port: address.port });
+  }
+}
+
+function isSameAddress(a: HostPort, b: HostPort): boolean {
+  return a.port === b.port && a.host.toLowerCase() === b.host.toLowerCase();
+}

@@ -1,0 +1,29 @@
+// The settings of the Kafka port. The server reads them from `QUEEN_KAFKA_*`.
+
+import type { HostPort } from '@queen-ts/cluster';
+
+/** Sizes are in bytes. */
+export interface KafkaSettings {
+  /** Port 0 lets the system choose. */
+  readonly listen: HostPort;
+  /** What clients are told to connect to. Port 0 stands for the bound port. */
+  readonly advertised: HostPort;
+  readonly defaultPartitions: number;
+  readonly autoCreate: boolean;
+  readonly groupJoinDelayMs: number;
+  readonly groupMembersMax: number;
+  readonly connectionsMax: number;
+  readonly requestBytesMax: number;
+  /** Requests and unread responses of all connections together. */
+  readonly inflightBytesMax: number;
+  readonly fetchBytesMax: number;
+  /** How long one request may take to arrive, and a new connection to log in. */
+  readonly frameReadTimeoutMs: number;
+  readonly idleTimeoutMs: number;
+  /** Partitions in one Metadata response. */
+  readonly metadataPartitionsMax: number;
+  /** Deadline of a Produce. */
+  readonly pushTimeoutMs: number;
+  /** Deadline of every other command and read. */
+  readonly statementTimeoutMs: number;
+}

@@ -1,0 +1,15 @@
+// The API table. ApiVersions offers exactly these APIs, besides itself and the SASL calls.
+
+import { DESCRIBE_CLUSTER_ROUTE } from './metadata/describe-cluster.ts';
+import type { Port, Route } from './port/route.ts';
+
+/** Each entry creates the routes of one area, and the state that they share on one node. */
+const AREAS: readonly ((port: Port) => readonly Route[])[] = [
+  // Cluster and topics
+  () => [DESCRIBE_CLUSTER_ROUTE],
+];
+
+/** The routes of one node. */
+export function routesOf(port: Port): readonly Route[] {
+  return AREAS.flatMap((create) => create(port));
+}

@@ -1,0 +1,126 @@
+// Settings of the Kafka port (docs/reference/configuration.md).
+
+import { parseAddress } from '@queen-ts/cluster';
+import type { HostPort } from '@queen-ts/cluster';
+import type { KafkaSettings } from '@queen-ts/kafka';
+import { badValue, ConfigError } from './config-error.ts';
+import { readClusterVersionMax } from './cluster-settings.ts';
+import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
+import type { Environment } from './environment.ts';
+import { fitted } from './memory-fit.ts';
+
+const MEBIBYTE = 1024 * 1024;
+const INT32_MAX = 2 ** 31 - 1;
+const PORT_DEFAULT = 9092;
+const WILDCARD = /^(0\.0\.0\.0|[0:]+)$/;
+
+/** The least value, the greatest and the default of each number. */
+const NUMBERS = {
+  DEFAULT_PARTITIONS: [1, 1024, 16],
+  GROUP_JOIN_DELAY_MS: [0, 300_000, 3000],
+  GROUP_MAX_MEMBERS: [1, 10_000, 1000],
+  MAX_CONNECTIONS: [1, 1_000_000, 10_000],
+  MAX_REQUEST_BYTES: [1024, 256 * MEBIBYTE, 100 * MEBIBYTE],
+  INFLIGHT_BYTES: [MEBIBYTE, 64 * 1024 * MEBIBYTE, 256 * MEBIBYTE],
+  FETCH_MAX_BYTES: [1024, 256 * MEBIBYTE, 50 * MEBIBYTE],
+  FRAME_READ_TIMEOUT_MS: [100, INT32_MAX, 30_000],
+  IDLE_TIMEOUT_MS: [100, INT32_MAX, 600_000],
+  METADATA_MAX_PARTITIONS: [1, 1_000_000, 100_000],
+} as const;
+
+const SASL_MODES: ReadonlyMap<string, boolean> = new Map([
+  ['off', false],
+  ['plain', true],
+  ['required', true],
+]);
+
+/** What the port takes from the node's other settings. */
+interface NodeSettings extends Pick<KafkaSettings, 'pushTimeoutMs' | 'statementTimeoutMs'> {
+  readonly bindAddress: string;
+  readonly memoryShare: number;
+  readonly jwt?: object | undefined;
+}
+
+/** The variables of the port that have an effect in `environment`. */
+export function kafkaVariablesInUse(environment: Environment): readonly string[] {
+  const others = ['ADDR', 'ADVERTISED_ADDR', 'AUTO_CREATE', 'SASL', ...Object.keys(NUMBERS)];
+  return ['EMBEDDED', ...(isOn(environment) ? others : [])].map((name) => `QUEEN_KAFKA_${name}`);
+}
+
+/** Reads them; undefined while the port is off. Throws ConfigError. */
+export function readKafka(environment: Environment, node: NodeSettings): KafkaSettings | undefined {
+  if (!isOn(environment)) return undefined;
+  refuseConflicts(environment, node);
+  const read = (name: keyof typeof NUMBERS): number => {
+    const [min, max, full] = NUMBERS[name];
+    const fallback = name.endsWith('_BYTES') ? fitted(node, full) : full;
+    return readInteger(environment, `QUEEN_KAFKA_${name}`, { min, max, fallback });
+  };
+  const listen = readAddress(environment, 'QUEEN_KAFKA_ADDR', node.bindAddress) ?? {
+    host: node.bindAddress,
+    port: PORT_DEFAULT,
+  };
+  return {
+    listen,
+    advertised: readAdvertised(environment, listen),
+    defaultPartitions: read('DEFAULT_PARTITIONS'),
+    autoCreate: readBoolean(environment, 'QUEEN_KAFKA_AUTO_CREATE', true),
+    groupJoinDelayMs: read('GROUP_JOIN_DELAY_MS'),
+    groupMembersMax: read('GROUP_MAX_MEMBERS'),
+    connectionsMax: read('MAX_CONNECTIONS'),
+    requestBytesMax: read('MAX_REQUEST_BYTES'),
+    inflightBytesMax: read('INFLIGHT_BYTES'),
+    fetchBytesMax: read('FETCH_MAX_BYTES'),
+    frameReadTimeoutMs: read('FRAME_READ_TIMEOUT_MS'),
+    idleTimeoutMs: read('IDLE_TIMEOUT_MS'),
+    metadataPartitionsMax: read('METADATA_MAX_PARTITIONS'),
+    pushTimeoutMs: node.pushTimeoutMs,
+    statementTimeoutMs: node.statementTimeoutMs,
+  };
+}
+
+function isOn(environment: Environment): boolean {
+  return readBoolean(environment, 'QUEEN_KAFKA_EMBEDDED', false);
+}
+
+/** A port that is less protected than its settings say must not open. */
+function refuseConflicts(environment: Environment, { jwt }: NodeSettings): void {
+  const hasJwt = jwt !== undefined;
+  if (readChoice(environment, 'QUEEN_KAFKA_SASL', SASL_MODES, hasJwt) !== hasJwt) {
+    throw new ConfigError(
+      hasJwt
+        ? 'QUEEN_KAFKA_SASL is off, but with JWT_ENABLED every Kafka client must log in: unset it'
+        : 'QUEEN_KAFKA_SASL needs tokens to check: set JWT_ENABLED=true, or unset it',
+    );
+  }
+  for (const name of ['QUEEN_KAFKA_TLS_CERT', 'QUEEN_KAFKA_TLS_KEY']) {
+    if (readText(environment, name) === undefined) continue;
+    throw new ConfigError(
+      `${name} is set, but the Kafka port uses the certificate of the HTTP port: unset it, and set QUEEN_TLS_CERT and QUEEN_TLS_KEY`,
+    );
+  }
+  if ((readClusterVersionMax(environment) ?? Infinity) < 3) {
+    throw new ConfigError(
+      'the Kafka port needs cluster version 3: unset QUEEN_RAFT_MAX_CLUSTER_VERSION or QUEEN_KAFKA_EMBEDDED',
+    );
+  }
+}
+
+function readAdvertised(environment: Environment, listen: HostPort): HostPort {
+  const name = 'QUEEN_KAFKA_ADVERTISED_ADDR';
+  const advertised = readAddress(environment, name, '0.0.0.0') ?? listen;
+  if (!WILDCARD.test(advertised.host)) return advertised;
+  throw new ConfigError(
+    `Kafka clients cannot connect to ${advertised.host}: set ${name} to the host:port at which they reach this node, such as localhost:${listen.port}`,
+  );
+}
+
+/** Reads `host:port` or `:port`. The port may be 0. */
+function readAddress(environment: Environment, name: string, host: string): HostPort | undefined {
+  const text = readText(environment, name);
+  if (text === undefined) return undefined;
+  const hasHost = !text.startsWith(':');
+  const parsed = parseAddress(`${hasHost ? '' : 'host'}${text.replace(/:0$/, ':1')}`);
+  if (parsed === undefined) throw badValue(name, text, 'host:port, without a scheme');
+  return { host: hasHost ? parsed.host : host, port: text.endsWith(':0') ? 0 : parsed.port };
+}
