@@ -1,16 +1,10 @@
 // A Kafka client that sends exactly the requests that a test gives it, on one connection.
 
-import { ByteWriter } from '@queen-ts/base';
 import {
-  API_VERSIONS,
-  Decoder,
-  encode,
-  FIXED,
-  INT32,
-  REQUEST_HEADER,
+  readResponse,
+  requestFrame,
   SASL_AUTHENTICATE,
   SASL_HANDSHAKE,
-  versionOf,
 } from '@queen-ts/kafka/testing';
 import type { Api, Encodable } from '@queen-ts/kafka/testing';
 import { once } from 'node:events';
@@ -18,22 +12,6 @@ import { connect } from 'node:net';
 import type { Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import type { ConnectionOptions } from 'node:tls';
-
-/** A request with its size in front. Fields that `body` leaves out get their defaults. */
-export function requestFrame<Request>(
-  api: Api<Request>,
-  body: Encodable<Request>,
-  { version = api.versionMax, correlationId = 0, clientId = 'test' } = {},
-): Uint8Array {
-  const encoding = versionOf(api, version);
-  const writer = new ByteWriter();
-  writer.reserve(4);
-  encode(writer, REQUEST_HEADER, { key: api.key, version, correlationId, clientId }, FIXED);
-  if (encoding.isFlexible) writer.varint(0);
-  encode(writer, api.request, body, encoding);
-  writer.view.setInt32(0, writer.length - 4);
-  return writer.copy();
-}
 
 /** One connection. Requests may be pipelined; a response out of order rejects. */
 export class RawClient {
@@ -70,14 +48,7 @@ export class RawClient {
     version = api.versionMax,
   ): Promise<Response> {
     const correlationId = this.send(api, body, version);
-    const decoder = new Decoder(await this.nextFrame());
-    const received = decoder.read(INT32, FIXED);
-    if (received !== correlationId) throw new Error(`response ${received} to ${correlationId}`);
-    const encoding = versionOf(api, version);
-    if (encoding.isFlexible && api.key !== API_VERSIONS.key) decoder.skipTags();
-    const response = decoder.read(api.response, encoding);
-    if (decoder.remaining > 0) throw new Error(`${decoder.remaining} bytes follow the response`);
-    return response;
+    return readResponse(api, await this.nextFrame(), { version, correlationId });
   }
 
   /** Sends a request that gets no response. Returns its correlation id. */

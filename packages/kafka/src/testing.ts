@@ -1,5 +1,7 @@
 // The codecs, for tests that act as a Kafka client.
 
+export * from './testing/batches.ts';
+export * from './testing/client-frames.ts';
 export * from './wire/apis/cluster.ts';
 export * from './wire/apis/configs.ts';
 export * from './wire/apis/connection.ts';
