@@ -2,11 +2,17 @@
 // the two SASL calls belong to the connection, so they are served here and need no login.
 
 import { CodecError } from '@queen-ts/base';
-import { BrokerError } from '@queen-ts/protocol';
+import { BrokerError, DEFAULT_TENANT } from '@queen-ts/protocol';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../wire/apis/connection.ts';
 import { Decoder } from '../wire/decode.ts';
 import { ERROR } from '../wire/error-codes.ts';
-import { FIXED, readRequest, REQUEST_HEADER, responsePieces } from '../wire/frames.ts';
+import {
+  FIXED,
+  readRequest,
+  REQUEST_HEADER,
+  responseInSteps,
+  responsePieces,
+} from '../wire/frames.ts';
 import type { RequestHeader } from '../wire/frames.ts';
 import type { Api } from '../wire/schema.ts';
 import { count } from './counters.ts';
@@ -18,10 +24,11 @@ import type { Session } from './host.ts';
 import { MECHANISMS } from './login.ts';
 import type { Login } from './login.ts';
 import type { ClientConnection, Port, RequestContext, Route } from './route.ts';
-import type { Warnings } from './warnings.ts';
 
 /** Topics, producers and groups are stored in the formats of this cluster version. */
 const CLUSTER_VERSION = 3;
+
+const AUDITED_NAMES_MAX = 100;
 
 const CONNECTION_APIS: readonly Api[] = [API_VERSIONS, SASL_HANDSHAKE, SASL_AUTHENTICATE];
 
@@ -47,13 +54,11 @@ export interface Client {
 /** The API table of one port. */
 export class Dispatcher {
   readonly #port: Port;
-  readonly #warnings: Warnings;
   readonly #routes: ReadonlyMap<number, Route>;
   readonly #apis: ReadonlyMap<number, Api>;
 
-  constructor(port: Port, routes: readonly Route[], warnings: Warnings) {
+  constructor(port: Port, routes: readonly Route[]) {
     this.#port = port;
-    this.#warnings = warnings;
     this.#routes = new Map(routes.map((route) => [route.api.key, route]));
     const apis = [...CONNECTION_APIS, ...routes.map(({ api }) => api)];
     this.#apis = new Map(apis.sort((a, b) => a.key - b.key).map((api) => [api.key, api]));
@@ -75,15 +80,38 @@ export class Dispatcher {
     if (route === undefined) return this.#serveConnectionApi(header, request, client.login);
     const context = this.#contextOf(frame, header, client);
     let response;
+    let failure;
     try {
       this.#admit(route, context);
       response = await route.handle(request, context);
     } catch (error) {
-      const failure = caughtFailure(error, route.family);
+      failure = caughtFailure(error, route.family);
       count(this.#port.counters.refusals, api.name);
       response = route.refuse(request, failure, context);
     }
-    return { response: response === undefined ? undefined : responsePieces(api, header, response) };
+    if (route.roles[0] === 'admin') this.#audit(api, request, context, failure);
+    if (response === undefined) return {};
+    return { response: await this.#port.paced(responseInSteps(api, header, response)) };
+  }
+
+  /** With authentication, each admin request is logged as on HTTP, with the first names that it lists. */
+  #audit(api: Api, request: unknown, session: Session, failure: Failure | undefined): void {
+    if (this.#port.anonymous !== undefined) return;
+    const listed = Object.values(request as object).flatMap((it: unknown) =>
+      Array.isArray(it) ? (it as unknown[]).slice(0, AUDITED_NAMES_MAX) : [it],
+    );
+    const names = listed
+      .map((it) => (typeof it === 'object' ? (it as { name?: unknown } | null)?.name : it))
+      .flatMap((name) => (typeof name === 'string' ? name.slice(0, 255) : []));
+    const { subject, access: { tenant } = { tenant: DEFAULT_TENANT } } = session;
+    const fields = {
+      action: `kafka.${api.name}`,
+      code: failure?.errorCode,
+      names,
+      tenant,
+      subject,
+    };
+    this.#port.log.info(fields, 'admin action');
   }
 
   #decode(
@@ -126,7 +154,7 @@ export class Dispatcher {
     }
     if (this.#port.hasClusterVersion(CLUSTER_VERSION)) return;
     const message = `the Kafka port needs cluster version ${CLUSTER_VERSION}: upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION`;
-    this.#warnings.warn('cluster_version', {}, message);
+    this.#port.warnings.warn('cluster_version', {}, message);
     throw new BrokerError('cluster_version', message);
   }
 

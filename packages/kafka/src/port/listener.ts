@@ -74,9 +74,10 @@ export class KafkaListener {
       ...this.#host,
       members,
       counters: this.counters,
+      warnings: this.#warnings,
       stopping: this.#stopping,
     };
-    const dispatcher = new Dispatcher(port, routesOf(port), this.#warnings);
+    const dispatcher = new Dispatcher(port, routesOf(port));
     this.#parts = { port, dispatcher, report: (from, closing) => this.#report(from, closing) };
     members.start();
     this.#sweep();

@@ -18,6 +18,7 @@ export class Members {
   readonly self: KafkaBroker;
   readonly #host: MembersHost;
   readonly #others = new Map<number, KafkaBroker>();
+  readonly #lastKnown = new Map<number, KafkaBroker>();
   readonly #asking = new Set<number>();
   #cancelPoll: (() => void) | undefined;
   #isStopped = false;
@@ -32,6 +33,12 @@ export class Members {
     const voters = this.#host.view().members.filter(({ role }) => role === 'voter');
     const live = voters.flatMap(({ nodeId }) => this.get(nodeId) ?? []);
     return live.length === 0 ? [this.self] : live.sort((a, b) => a.nodeId - b.nodeId);
+  }
+
+  /** This node and every member whose address it has learned, alive or not. */
+  lastKnown(): readonly KafkaBroker[] {
+    const { members } = this.#host.view();
+    return [this.self, ...members.flatMap(({ nodeId }) => this.#lastKnown.get(nodeId) ?? [])];
   }
 
   /** Undefined unless that member is alive and has the port. */
@@ -76,7 +83,9 @@ export class Members {
         'another member advertises the same Kafka address as this node, so consumer groups cannot find their coordinator: give each member its own QUEEN_KAFKA_ADVERTISED_ADDR',
       );
     }
-    this.#others.set(nodeId, { nodeId, host: address.host, port: address.port });
+    const broker = { nodeId, host: address.host, port: address.port };
+    this.#others.set(nodeId, broker);
+    this.#lastKnown.set(nodeId, broker);
   }
 }
 

@@ -6,11 +6,13 @@ import type { Counters } from './counters.ts';
 import type { ApiFamily, Failure } from './errors.ts';
 import type { Host, Role, Session } from './host.ts';
 import type { Members } from './members.ts';
+import type { Warnings } from './warnings.ts';
 
 /** What all connections of one node share. */
 export interface Port extends Host {
   readonly members: Members;
   readonly counters: Counters;
+  readonly warnings: Warnings;
   /** Aborts when the node begins to stop. */
   readonly stopping: CancelSignal;
 }

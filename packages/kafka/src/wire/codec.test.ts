@@ -9,18 +9,11 @@ import { HEARTBEAT } from './apis/membership.ts';
 import { FETCH } from './apis/records.ts';
 import { Decoder, ELEMENTS_MAX } from './decode.ts';
 import { encode } from './encode.ts';
-import {
-  APIS,
-  FIXED,
-  readRequest,
-  REQUEST_HEADER,
-  responseFrame,
-  responsePieces,
-  versionOf,
-} from './frames.ts';
+import { APIS, FIXED, readRequest, REQUEST_HEADER, responsePieces, versionOf } from './frames.ts';
 import { array, INT8, INT64, STRING } from './schema.ts';
 
 const bytesOf = (hex) => Buffer.from(hex.replaceAll(' ', ''), 'hex');
+const responseFrame = (...args) => Buffer.concat(responsePieces(...args));
 const hexOf = (bytes) => Buffer.from(bytes).toString('hex');
 
 function encoded(type, value, version) {

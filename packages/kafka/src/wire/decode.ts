@@ -10,11 +10,15 @@ export const ELEMENTS_MAX = 262_144;
 /** The longest string in bytes, as in Kafka. */
 const STRING_BYTES_MAX = 32_767;
 
+/** All strings of one message together, in bytes. Unlike byte strings, they are copied and converted. */
+export const TEXT_BYTES_MAX = 8 * 1024 * 1024;
+
 /** Reads values from one frame, front to back. Throws CodecError when they are malformed. */
 export class Decoder {
   readonly #bytes: Buffer;
   #at = 0;
   #elementsLeft = ELEMENTS_MAX;
+  #textBytesLeft = TEXT_BYTES_MAX;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
@@ -85,6 +89,10 @@ export class Decoder {
     }
     const from = this.#take(length);
     if (type.kind === 'bytes') return this.#bytes.subarray(from, this.#at);
+    this.#textBytesLeft -= length;
+    if (this.#textBytesLeft < 0) {
+      throw new CodecError(`the strings of a message may have at most ${TEXT_BYTES_MAX} bytes`);
+    }
     // A malformed byte becomes U+FFFD, which takes three, and a response may repeat the string.
     const text =
       length > STRING_BYTES_MAX ? undefined : this.#bytes.toString('utf8', from, this.#at);

@@ -7,6 +7,9 @@ import type { Encodable, MessageVersion, WireType } from './schema.ts';
 
 const INT64_MAX = 2n ** 63n - 1n;
 
+/** One step writes about 8 KiB. */
+const STEP_BITS = 13;
+
 /** Appends a value. Fields that the version lacks are left out, and null becomes empty where it has no null. */
 export function encode<T>(
   writer: ByteWriter,
@@ -15,6 +18,31 @@ export function encode<T>(
   version: MessageVersion,
 ): void {
   writeValue(writer, type, value, version);
+}
+
+/** As {@link encode} for a struct, but yields after every few kilobytes of a long list. */
+export function* encodeInSteps<T>(
+  writer: ByteWriter,
+  type: WireType<T>,
+  value: Encodable<T>,
+  version: MessageVersion,
+): Generator<undefined, void> {
+  assert(type.kind === 'struct', 'a message is a struct');
+  for (const [name, field] of type.fields) {
+    if (!isPresent(field, version.version)) continue;
+    const given = (value as Record<string, unknown>)[name];
+    if (field.kind !== 'array' || field.element.kind !== 'struct' || !Array.isArray(given)) {
+      writeValue(writer, field, given === undefined ? defaultOf(field) : given, version);
+      continue;
+    }
+    writeLength(writer, field, given.length, version);
+    for (const element of given) {
+      const step = writer.length >>> STEP_BITS;
+      yield* encodeInSteps(writer, field.element, element, version);
+      if (writer.length >>> STEP_BITS > step) yield;
+    }
+  }
+  if (version.isFlexible) writer.varint(0);
 }
 
 function writeValue(

@@ -9,7 +9,7 @@ import * as offsets from './apis/offsets.ts';
 import * as records from './apis/records.ts';
 import * as topics from './apis/topics.ts';
 import type { Decoder } from './decode.ts';
-import { encode } from './encode.ts';
+import { encode, encodeInSteps } from './encode.ts';
 import { INT16, INT32, nullable, STRING, struct } from './schema.ts';
 import type { Api, Decoded, Encodable, MessageVersion } from './schema.ts';
 
@@ -78,27 +78,31 @@ class FrameWriter extends ByteWriter {
   }
 }
 
-/** A response frame with its size in front, in pieces. Large values of `response` are among them, not copied. */
-export function responsePieces<Response>(
+/** Returns a response frame with its size in front, in pieces. Large values of `response` are among them, not copied. */
+export function* responseInSteps<Response>(
   api: Api<unknown, Response>,
   { version, correlationId }: Pick<RequestHeader, 'version' | 'correlationId'>,
   response: Encodable<Response>,
-): Uint8Array[] {
+): Generator<undefined, Uint8Array[]> {
   const encoding = versionOf(api, version);
   const writer = new FrameWriter({ capacity: 256 });
   writer.reserve(4);
   encode(writer, INT32, correlationId, FIXED);
   // A client reads the header of ApiVersions before it knows which versions we have.
   if (encoding.isFlexible && api.key !== connection.API_VERSIONS.key) writer.varint(0);
-  encode(writer, api.response, response, encoding);
+  yield* encodeInSteps(writer, api.response, response, encoding);
   return writer.pieces();
 }
 
-/** {@link responsePieces} in one piece. */
-export function responseFrame<Response>(
+/** {@link responseInSteps} at once, for a small response. */
+export function responsePieces<Response>(
   api: Api<unknown, Response>,
   header: Pick<RequestHeader, 'version' | 'correlationId'>,
   response: Encodable<Response>,
-): Uint8Array {
-  return Buffer.concat(responsePieces(api, header, response));
+): Uint8Array[] {
+  const steps = responseInSteps(api, header, response);
+  for (;;) {
+    const { done, value } = steps.next();
+    if (done === true) return value;
+  }
 }
