@@ -28,6 +28,10 @@ const values = readToolOptions('npm run cluster -- [options]', {
     default: '6632',
   },
   raft: { type: 'string', what: 'port of the first node for its peers', default: '7400' },
+  kafka: {
+    type: 'string',
+    what: 'port of the first node for Kafka clients, such as 9092; without it, the Kafka port is off',
+  },
   data: {
     type: 'string',
     what: 'folder to keep the data in; without it, a temporary one that is removed at the end',
@@ -36,6 +40,7 @@ const values = readToolOptions('npm run cluster -- [options]', {
 });
 const httpPort = portOf('http', values.http);
 const raftPort = portOf('raft', values.raft);
+const kafkaPort = values.kafka === undefined ? undefined : portOf('kafka', values.kafka);
 await refuseTakenPorts();
 const folder = values.data ?? (await mkdtemp(join(tmpdir(), 'queen-ts-cluster-')));
 const peers = IDS.map(
@@ -67,6 +72,7 @@ async function refuseTakenPorts() {
   const ports = IDS.flatMap((id) => [
     ['http', httpPort + id - 1],
     ['raft', raftPort + id - 1],
+    ...(kafkaPort === undefined ? [] : [['kafka', kafkaPort + id - 1]]),
   ]);
   for (const [name, port] of ports) {
     if (await isFree(port)) continue;
@@ -90,6 +96,11 @@ function urlOf(id) {
 }
 
 /** @param {number} id */
+function kafkaOf(id) {
+  return `127.0.0.1:${kafkaPort + id - 1}`;
+}
+
+/** @param {number} id */
 function start(id) {
   const startedMs = performance.now();
   const child = spawn(process.execPath, [...BROKER_NODE_FLAGS, MAIN], {
@@ -104,6 +115,10 @@ function start(id) {
       QUEEN_RAFT_PEERS: peers,
       QUEEN_RAFT_LISTEN: `127.0.0.1:${raftPort + id - 1}`,
       QUEEN_RAFT_DIR: join(folder, `node-${id}`),
+      ...(kafkaPort !== undefined && {
+        QUEEN_KAFKA_EMBEDDED: 'true',
+        QUEEN_KAFKA_ADDR: kafkaOf(id),
+      }),
     },
     // A group of its own: a terminal's Ctrl-C reaches this process only, which ends the nodes.
     detached: true,
@@ -173,6 +188,7 @@ function announce(leaderId) {
     [
       'Queen TS: three nodes, one cluster. Any of them serves any request.',
       ...lines,
+      ...(kafkaPort === undefined ? [] : [`  Kafka    ${IDS.map(kafkaOf).join(',')}`]),
       `  data in  ${folder}${values.data === undefined ? ' (removed at the end)' : ''}`,
       `  push     curl -s -w '\\n' ${urlOf(1)}/api/v1/push -d ${body}`,
       `  pop      curl -s -w '\\n' '${urlOf(2)}/api/v1/pop/queue/hello?wait=true'`,

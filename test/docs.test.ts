@@ -51,7 +51,8 @@ it('configuration.md has every variable that the configuration code names, and n
 
 it('metrics.md has every family of a node with its type, and no other', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'queen-ts-docs-'));
-  const config = readConfig({ PORT: '0', QUEEN_BIND_ADDR: '127.0.0.1', QUEEN_RAFT_DIR: folder });
+  const ports = { PORT: '0', QUEEN_KAFKA_EMBEDDED: 'true', QUEEN_KAFKA_ADDR: ':0' };
+  const config = readConfig({ ...ports, QUEEN_BIND_ADDR: '127.0.0.1', QUEEN_RAFT_DIR: folder });
   const log = createLog({ logLevel: 'silent', logJson: true, nodeId: 1 }, { write: () => {} });
   const node = await startNode(config, { log, onFailure: (error) => expect.fail(String(error)) });
   onTestFinished(async () => {

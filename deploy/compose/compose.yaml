@@ -1,6 +1,6 @@
 # Three nodes on one machine. Any of them serves any request: http://localhost:6632, :6633, :6634. Only
 # this machine reaches them.
-# jwt.yaml, tls.yaml and peer-tls.yaml add authentication and TLS.
+# jwt.yaml, tls.yaml and peer-tls.yaml add authentication and TLS, and kafka.yaml the Kafka port.
 # `--profile monitoring` adds Prometheus (http://localhost:9090) and Grafana (http://localhost:3000).
 
 name: queen-ts

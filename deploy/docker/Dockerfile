@@ -36,7 +36,7 @@ RUN chmod 755 /usr/local/bin/entrypoint.sh /app/scripts/queen-ts.mjs && \
     install -d -o node -g node /data /shared
 USER node
 VOLUME /data
-EXPOSE 6632 7400
+EXPOSE 6632 7400 9092
 # The check asks its own container, for whose loopback address no certificate is issued.
 HEALTHCHECK --interval=5s --timeout=3s --start-period=60s \
   CMD ["node", "-e", "require(process.env.QUEEN_TLS_CERT ? 'https' : 'http').get({ host: '127.0.0.1', port: process.env.PORT || 6632, path: '/health', rejectUnauthorized: false }, (r) => process.exit(r.statusCode === 200 ? 0 : 1)).on('error', () => process.exit(1))"]

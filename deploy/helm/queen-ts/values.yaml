@@ -50,6 +50,13 @@ encryption:
   # Secret with the key `key` and, during and after a rotation, `read-keys`.
   existingSecret: ''
 
+# The Kafka port, 9092. Clients start at the service, and are then sent to each member.
+kafka:
+  enabled: false
+  # The host:port at which clients reach one member. $(POD_NAME) is the name of its pod.
+  # Empty: the pod's own DNS name, which works only inside the Kubernetes cluster.
+  advertisedAddress: ''
+
 service:
   type: ClusterIP
   port: 6632

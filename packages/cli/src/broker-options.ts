@@ -26,7 +26,8 @@ export function brokerVariables({ port, dir }: BrokerOptions): Record<string, st
   };
 }
 
-function parsePort(text: string): string {
+/** Checks the value of a port option. */
+export function parsePort(text: string): string {
   if (/^\d{1,5}$/.test(text) && Number(text) <= PORT_MAX) return text;
   throw new InvalidArgumentError(`Use a whole number from 0 to ${PORT_MAX}.`);
 }

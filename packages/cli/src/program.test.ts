@@ -56,6 +56,16 @@ test.each([
   expect(launches).toMatchObject([{ QUEEN_ALLOWED_HOSTS: expected }]);
 });
 
+test.each([
+  [['--kafka'], {}, undefined],
+  [['--kafka', '19092'], {}, '127.0.0.1:19092'],
+  [['--kafka'], { QUEEN_KAFKA_ADDR: '0.0.0.0:9093' }, '127.0.0.1:9093'],
+  [[], { QUEEN_KAFKA_EMBEDDED: 'true', QUEEN_KAFKA_ADDR: '[::]:9093' }, '127.0.0.1:9093'],
+])('dev %j with %j opens the Kafka port on loopback', async (args, env, address) => {
+  const [launch] = (await run(['dev', ...args], { env })).launches;
+  expect([launch.QUEEN_KAFKA_EMBEDDED, launch.QUEEN_KAFKA_ADDR]).toEqual(['true', address]);
+});
+
 test('dev prints no next steps when the broker does not start', async () => {
   expect(await run(['dev'], { brokerExitCode: 1 })).toMatchObject({ out: '', exitCode: 1 });
 });

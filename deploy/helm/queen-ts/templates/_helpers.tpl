@@ -45,6 +45,20 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 - name: QUEEN_RAFT_TOKEN
   valueFrom:
     secretKeyRef: { name: {{ include "queen-ts.secret" . | quote }}, key: raft-token }
+{{- if (.Values.kafka).enabled }}
+{{- $own := printf "$(POD_NAME).%s-members.%s.svc:9092" (include "queen-ts.name" .) .Release.Namespace }}
+{{- $advertised := .Values.kafka.advertisedAddress | default $own }}
+{{- if and (gt (int .Values.replicas) 1) (not (contains "$(POD_NAME)" $advertised)) }}
+{{- fail "kafka.advertisedAddress must contain $(POD_NAME): each member needs its own address" }}
+{{- end }}
+- name: QUEEN_KAFKA_EMBEDDED
+  value: 'true'
+- name: POD_NAME
+  valueFrom:
+    fieldRef: { fieldPath: metadata.name }
+- name: QUEEN_KAFKA_ADVERTISED_ADDR
+  value: {{ quote $advertised }}
+{{- end }}
 {{ include "queen-ts.securityEnv" . }}
 {{- end }}
 

@@ -17,7 +17,7 @@ spec:
 {{- end }}
 {{- if .Values.networkPolicy.enabled }}
 ---
-# Clients may reach the HTTP port, only members the port between members.
+# Clients may reach their ports, only members the port between members.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
@@ -30,6 +30,9 @@ spec:
   ingress:
     - ports:
         - port: http
+        {{- if (.Values.kafka).enabled }}
+        - port: kafka
+        {{- end }}
     - from:
         - podSelector:
             matchLabels: {{- include "queen-ts.selector" . | nindent 14 }}

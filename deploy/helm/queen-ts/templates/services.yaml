@@ -16,6 +16,11 @@ spec:
       {{- if (.Values.tls).existingSecret }}
       appProtocol: https
       {{- end }}
+    {{- if (.Values.kafka).enabled }}
+    - name: kafka
+      port: 9092
+      targetPort: kafka
+    {{- end }}
 ---
 # A name for each member, also while it is not ready, or a cluster could never be founded.
 apiVersion: v1
@@ -38,3 +43,8 @@ spec:
     - name: raft
       port: {{ .Values.raft.port }}
       targetPort: raft
+    {{- if (.Values.kafka).enabled }}
+    - name: kafka
+      port: 9092
+      targetPort: kafka
+    {{- end }}

@@ -41,6 +41,10 @@ spec:
               containerPort: 6632
             - name: raft
               containerPort: {{ .Values.raft.port }}
+            {{- if (.Values.kafka).enabled }}
+            - name: kafka
+              containerPort: 9092
+            {{- end }}
           env:
             {{- /* Each name once: `extraEnv` overrides `env`, and both override the chart. */}}
             {{- $extra := dict }}

@@ -2,7 +2,7 @@
 // otherwise ignore with a warning, and prints the next steps.
 
 import type { Command } from 'commander';
-import { brokerVariables, withBrokerOptions } from '../broker-options.ts';
+import { brokerVariables, parsePort, withBrokerOptions } from '../broker-options.ts';
 import type { BrokerOptions } from '../broker-options.ts';
 import type { CliContext } from '../host.ts';
 
@@ -15,14 +15,29 @@ const DEV_HOSTS = 'localhost,*.localhost';
 export function addDev(program: Command, context: CliContext): void {
   withBrokerOptions(program.command('dev'))
     .description('run a broker for development: on loopback, in strict mode')
-    .action(async (options: BrokerOptions) => {
+    .option('--kafka [port]', 'also serve Kafka clients (default port: 9092)', parsePort)
+    .action(async (options: BrokerOptions & { readonly kafka?: string | true }) => {
       const hosts = {
         QUEEN_ALLOWED_HOSTS: context.env['QUEEN_ALLOWED_HOSTS']?.trim() || DEV_HOSTS,
       };
-      const env = { ...context.env, ...brokerVariables(options), ...DEV_VARIABLES, ...hosts };
+      const variables = { ...brokerVariables(options), ...kafkaVariables(options.kafka, context) };
+      const env = { ...context.env, ...variables, ...DEV_VARIABLES, ...hosts };
       const onReady = (url: string): void => context.writeOut(nextSteps(url));
       context.setExitCode(await context.runBroker({ env, onReady }));
     });
+}
+
+/** The Kafka port stays on loopback too, also when the environment has turned it on. */
+function kafkaVariables(
+  flag: string | true | undefined,
+  { env }: CliContext,
+): Record<string, string> {
+  const fromEnvironment = /:(\d+)\W*$/.exec(env['QUEEN_KAFKA_ADDR'] ?? '')?.[1];
+  const port = typeof flag === 'string' ? flag : fromEnvironment;
+  return {
+    ...(flag !== undefined && { QUEEN_KAFKA_EMBEDDED: 'true' }),
+    ...(port !== undefined && { QUEEN_KAFKA_ADDR: `127.0.0.1:${port}` }),
+  };
 }
 
 function nextSteps(url: string): string {

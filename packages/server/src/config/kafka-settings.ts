@@ -14,19 +14,27 @@ const INT32_MAX = 2 ** 31 - 1;
 const PORT_DEFAULT = 9092;
 const WILDCARD = /^(0\.0\.0\.0|[0:]+)$/;
 
-/** The least value, the greatest and the default of each number. */
+/** The variable, the least value, the greatest and the default of each number. */
 const NUMBERS = {
-  DEFAULT_PARTITIONS: [1, 1024, 16],
-  GROUP_JOIN_DELAY_MS: [0, 300_000, 3000],
-  GROUP_MAX_MEMBERS: [1, 10_000, 1000],
-  MAX_CONNECTIONS: [1, 1_000_000, 10_000],
-  MAX_REQUEST_BYTES: [1024, 256 * MEBIBYTE, 100 * MEBIBYTE],
-  INFLIGHT_BYTES: [MEBIBYTE, 64 * 1024 * MEBIBYTE, 256 * MEBIBYTE],
-  FETCH_MAX_BYTES: [1024, 256 * MEBIBYTE, 50 * MEBIBYTE],
-  FRAME_READ_TIMEOUT_MS: [100, INT32_MAX, 30_000],
-  IDLE_TIMEOUT_MS: [100, INT32_MAX, 600_000],
-  METADATA_MAX_PARTITIONS: [1, 1_000_000, 100_000],
+  defaultPartitions: ['QUEEN_KAFKA_DEFAULT_PARTITIONS', 1, 1024, 16],
+  groupJoinDelayMs: ['QUEEN_KAFKA_GROUP_JOIN_DELAY_MS', 0, 300_000, 3000],
+  groupMembersMax: ['QUEEN_KAFKA_GROUP_MAX_MEMBERS', 1, 10_000, 1000],
+  connectionsMax: ['QUEEN_KAFKA_MAX_CONNECTIONS', 1, 1_000_000, 10_000],
+  requestBytesMax: ['QUEEN_KAFKA_MAX_REQUEST_BYTES', 1024, 256 * MEBIBYTE, 100 * MEBIBYTE],
+  inflightBytesMax: ['QUEEN_KAFKA_INFLIGHT_BYTES', MEBIBYTE, 64 * 1024 * MEBIBYTE, 256 * MEBIBYTE],
+  fetchBytesMax: ['QUEEN_KAFKA_FETCH_MAX_BYTES', 1024, 256 * MEBIBYTE, 50 * MEBIBYTE],
+  frameReadTimeoutMs: ['QUEEN_KAFKA_FRAME_READ_TIMEOUT_MS', 100, INT32_MAX, 30_000],
+  idleTimeoutMs: ['QUEEN_KAFKA_IDLE_TIMEOUT_MS', 100, INT32_MAX, 600_000],
+  metadataPartitionsMax: ['QUEEN_KAFKA_METADATA_MAX_PARTITIONS', 1, 1_000_000, 100_000],
 } as const;
+
+const VARIABLES = [
+  'QUEEN_KAFKA_ADDR',
+  'QUEEN_KAFKA_ADVERTISED_ADDR',
+  'QUEEN_KAFKA_AUTO_CREATE',
+  'QUEEN_KAFKA_SASL',
+  ...Object.values(NUMBERS).map(([name]) => name),
+];
 
 const SASL_MODES: ReadonlyMap<string, boolean> = new Map([
   ['off', false],
@@ -43,37 +51,26 @@ interface NodeSettings extends Pick<KafkaSettings, 'pushTimeoutMs' | 'statementT
 
 /** The variables of the port that have an effect in `environment`. */
 export function kafkaVariablesInUse(environment: Environment): readonly string[] {
-  const others = ['ADDR', 'ADVERTISED_ADDR', 'AUTO_CREATE', 'SASL', ...Object.keys(NUMBERS)];
-  return ['EMBEDDED', ...(isOn(environment) ? others : [])].map((name) => `QUEEN_KAFKA_${name}`);
+  return ['QUEEN_KAFKA_EMBEDDED', ...(isOn(environment) ? VARIABLES : [])];
 }
 
 /** Reads them; undefined while the port is off. Throws ConfigError. */
 export function readKafka(environment: Environment, node: NodeSettings): KafkaSettings | undefined {
   if (!isOn(environment)) return undefined;
   refuseConflicts(environment, node);
-  const read = (name: keyof typeof NUMBERS): number => {
-    const [min, max, full] = NUMBERS[name];
+  const numbers = Object.entries(NUMBERS).map(([field, [name, min, max, full]]) => {
     const fallback = name.endsWith('_BYTES') ? fitted(node, full) : full;
-    return readInteger(environment, `QUEEN_KAFKA_${name}`, { min, max, fallback });
-  };
+    return [field, readInteger(environment, name, { min, max, fallback })];
+  });
   const listen = readAddress(environment, 'QUEEN_KAFKA_ADDR', node.bindAddress) ?? {
     host: node.bindAddress,
     port: PORT_DEFAULT,
   };
   return {
+    ...(Object.fromEntries(numbers) as Record<keyof typeof NUMBERS, number>),
     listen,
     advertised: readAdvertised(environment, listen),
-    defaultPartitions: read('DEFAULT_PARTITIONS'),
     autoCreate: readBoolean(environment, 'QUEEN_KAFKA_AUTO_CREATE', true),
-    groupJoinDelayMs: read('GROUP_JOIN_DELAY_MS'),
-    groupMembersMax: read('GROUP_MAX_MEMBERS'),
-    connectionsMax: read('MAX_CONNECTIONS'),
-    requestBytesMax: read('MAX_REQUEST_BYTES'),
-    inflightBytesMax: read('INFLIGHT_BYTES'),
-    fetchBytesMax: read('FETCH_MAX_BYTES'),
-    frameReadTimeoutMs: read('FRAME_READ_TIMEOUT_MS'),
-    idleTimeoutMs: read('IDLE_TIMEOUT_MS'),
-    metadataPartitionsMax: read('METADATA_MAX_PARTITIONS'),
     pushTimeoutMs: node.pushTimeoutMs,
     statementTimeoutMs: node.statementTimeoutMs,
   };

@@ -4,6 +4,7 @@
 import { Queen } from '@queen-ts/client';
 import { StorageError } from '@queen-ts/storage';
 import { readConfig } from '../config/config.ts';
+import { readBoolean } from '../config/environment.ts';
 import type { Environment } from '../config/environment.ts';
 import { addressText, localUrl } from '../process/banner.ts';
 import { isListenError, refusalText } from '../process/refusal.ts';
@@ -93,7 +94,10 @@ function environmentFor({ dir, port, host, env }: EmbeddedBrokerOptions): Enviro
     throw new TypeError('startBroker(): port must be a whole number from 0 to 65535');
   }
   const overrides = { QUEEN_RAFT_DIR: dir, PORT: port, QUEEN_BIND_ADDR: host };
-  return { ...DEFAULTS, ...environmentOf(env), ...environmentOf(overrides) };
+  const environment = { ...DEFAULTS, ...environmentOf(env), ...environmentOf(overrides) };
+  // Like the HTTP port, the Kafka port is a free one by default.
+  const hasKafka = readBoolean(environment, 'QUEEN_KAFKA_EMBEDDED', false);
+  return hasKafka ? { QUEEN_KAFKA_ADDR: ':0', ...environment } : environment;
 }
 
 /** The remedies of the program name variables; a caller has options. */

@@ -17,6 +17,7 @@ export interface BannerFacts extends Listener {
   readonly nodeId: number;
   readonly dataDirectory: string;
   readonly isNew: boolean;
+  readonly kafka?: HostPort | undefined;
 }
 
 /** Returns the banner, lines ended. */
@@ -27,6 +28,7 @@ export function banner(facts: BannerFacts): string {
   return [
     `Queen TS ${VERSION}, node ${nodeId}`,
     `  listening on  ${urlOf(facts, address.address)}`,
+    ...(facts.kafka ? [`  Kafka at      ${addressText(facts.kafka)}`] : []),
     `  data in       ${dataDirectory}${isNew ? ' (new)' : ''}`,
     `  console at    ${local}`,
     `  try           curl -s -w '\\n' ${local}/api/v1/push -d ${body}`,

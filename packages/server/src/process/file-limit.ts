@@ -29,6 +29,11 @@ export function fitToFileLimit(limits: HttpLimits, fileLimit: number): HttpLimit
   return { ...limits, connectionsMax, overflowMax };
 }
 
+/** How many of `wanted` connections the Kafka port gets: at most a quarter of the descriptors. */
+export function kafkaShareOf(wanted: number, fileLimit: number): number {
+  return Math.min(wanted, Math.floor(fileLimit / 4));
+}
+
 function reportedFileLimit(): number {
   const report = process.report as NodeJS.ProcessReport & { excludeNetwork: boolean };
   const { excludeNetwork } = report;

@@ -10,7 +10,7 @@ import { readConfig } from '../config/config.ts';
 import type { Config } from '../config/config.ts';
 import { readDataDirectory } from '../config/data-directory.ts';
 import { settingsWithoutEffect } from '../config/unsupported.ts';
-import { banner, isLoopback, localUrl } from './banner.ts';
+import { addressText, banner, isLoopback, localUrl } from './banner.ts';
 import { standardOutputSink } from './log-sink.ts';
 import type { LogSink } from './log-sink.ts';
 import { createLog } from './log.ts';
@@ -81,11 +81,15 @@ function refuse(error: unknown): never {
 function announce(node: RunningNode, config: Config, log: Logger): void {
   const { address, dataDirectory, isNew } = node;
   const tls = node.certificate !== undefined;
-  if (config.logJson) log.info({ ...address, tls, dataDirectory, isNew }, 'listening');
+  const kafka = node.kafka && addressText(node.kafka);
+  if (config.logJson) log.info({ ...address, tls, kafka, dataDirectory, isNew }, 'listening');
   else process.stdout.write(banner({ ...node, nodeId: config.nodeId }));
-  if (config.jwt === undefined && !isLoopback(address.address)) {
+  const open = [address.address, config.kafka?.listen.host ?? 'localhost'].find(
+    (host) => !isLoopback(host) && host !== 'localhost',
+  );
+  if (config.jwt === undefined && open !== undefined) {
     const message = 'open to everybody who reaches this address: there is no authentication';
-    log.warn({ address: address.address }, message);
+    log.warn({ address: open }, message);
   }
   if ((config.jwt?.secret?.length ?? Infinity) < SECRET_BYTES_MIN) {
     log.warn(

@@ -33,7 +33,7 @@ import { addRuntime } from '../metrics/runtime.ts';
 import { openTls } from '../tls/node-tls.ts';
 import type { NodeTls } from '../tls/node-tls.ts';
 import { logContainerLimits } from './container-limits.ts';
-import { fitToFileLimit, readFileLimit } from './file-limit.ts';
+import { fitToFileLimit, kafkaShareOf, readFileLimit } from './file-limit.ts';
 import { nodeIdOf, openMember } from './open-member.ts';
 import { peerListenRefusal } from './refusal.ts';
 import { createLoadingApp, createWaitingApp } from './starting-app.ts';
@@ -102,7 +102,8 @@ export async function startNode(
   const fileLimit = readFileLimit();
   const workerCount = isEmbedded ? 0 : await usableWorkerCount(config, log);
   const threadFiles = workerCount === 0 ? 0 : workerCount * FILES_PER_WORKER + FILES_OF_THREADS;
-  const limits = fitToFileLimit(HTTP_LIMITS_DEFAULT, fileLimit - threadFiles);
+  const kafkaConnectionsMax = kafkaShareOf(config.kafka?.connectionsMax ?? 0, fileLimit);
+  const limits = fitToFileLimit(HTTP_LIMITS_DEFAULT, fileLimit - threadFiles - kafkaConnectionsMax);
   const { fetch } = createLoadingApp({ log, crash, counters: new EdgeCounters() }, accessControl);
   const server =
     workerCount === 0
@@ -113,7 +114,8 @@ export async function startNode(
     const { port, bindAddress: host } = config;
     const onRefused = refusedWarning(log, { connectionsMax: limits.connectionsMax, fileLimit });
     const address = await server.listen({ port, host, tls: tls.client, onRefused });
-    return await openNode(config, { ...options, signal, server, address, tls, accessControl });
+    const parts = { signal, server, address, tls, accessControl, kafkaConnectionsMax };
+    return await openNode(config, { ...options, ...parts });
   } catch (error) {
     tls.close();
     await server.close(signal.aborted ? CLOSE_GRACE_MS : 0);
@@ -139,6 +141,7 @@ interface OpenOptions extends NodeOptions {
   readonly tls: NodeTls;
   readonly accessControl: AccessControl;
   readonly address: AddressInfo;
+  readonly kafkaConnectionsMax: number;
 }
 
 interface NodeParts extends OpenOptions {
@@ -265,11 +268,12 @@ function registryOf(edge: Edge, member: Member, parts: NodeParts, config: Config
 }
 
 async function listenForKafka(
-  { kafka: settings }: Config,
+  { kafka }: Config,
   edge: Edge,
-  { scheduler, tls, registry }: NodeParts & { readonly registry: Registry },
+  { scheduler, tls, registry, kafkaConnectionsMax }: NodeParts & { readonly registry: Registry },
 ): Promise<KafkaListener | undefined> {
-  if (settings === undefined) return undefined;
+  if (kafka === undefined) return undefined;
+  const settings = { ...kafka, connectionsMax: kafkaConnectionsMax };
   const { openKafka } = await import('../kafka/open-kafka.ts');
   return openKafka(edge, { settings, scheduler, certificate: tls.client, registry });
 }

@@ -4,6 +4,7 @@
 import { Queen } from '@queen-ts/client';
 import type { QueenOptions, Timers } from '@queen-ts/client';
 import { readConfig } from '../config/config.ts';
+import { readBoolean } from '../config/environment.ts';
 import { checkCall, environmentOf, openHostLog } from '../embedded/host-process.ts';
 import { ManualClock, readStartMs } from './manual-clock.ts';
 import { startMemoryNode } from './memory-node.ts';
@@ -74,6 +75,11 @@ export async function createTestBroker(options: TestBrokerOptions = {}): Promise
   checkCall('createTestBroker', options, OPTION_NAMES);
   const startMs = readStartMs(options.now);
   const environment = { LOG_LEVEL: 'warn', ...environmentOf(options.env) };
+  if (readBoolean(environment, 'QUEEN_KAFKA_EMBEDDED', false)) {
+    throw new TypeError(
+      'createTestBroker() opens no port: for Kafka clients use startBroker() of queen-ts/embed',
+    );
+  }
   // A test must see the same limits on every machine.
   const config = readConfig(environment, Infinity);
   if (config.cluster !== undefined) {
