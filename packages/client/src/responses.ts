@@ -515,6 +515,10 @@ export interface QueueOptions {
   windowBufferMaxSeconds?: number;
   /** Only when set. */
   dlqRetentionSeconds?: number;
+  /** Only when set. */
+  kafkaPartitions?: number;
+  /** Only when set. */
+  kafkaKeys?: 'partition' | 'ignore';
 }
 
 /** The averages of one queue. */

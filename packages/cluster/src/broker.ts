@@ -16,6 +16,7 @@ import type {
 import type { ColdReader } from '@queen-ts/raft/internal';
 import type { Calendar } from '@queen-ts/protocol/internal';
 import type { EngineView, Read } from '@queen-ts/engine';
+import type { LaneMark } from '@queen-ts/engine/internal';
 import type { CheckpointStatus } from './checkpoint-job.ts';
 import type { LogUpkeepCounters } from './log-upkeep/log-upkeep.ts';
 import type { PopTimesView } from './planning/pop-times.ts';
@@ -77,6 +78,9 @@ export interface AppendMark {
   /** Offset of the next message. */
   readonly highWatermark: number;
 }
+
+/** What a waiting read has seen of a partition, or of a lane of a topic. */
+export type WaitMark = AppendMark | LaneMark;
 
 /** How long to wait. */
 export interface WaitOptions {
@@ -154,11 +158,11 @@ export interface Broker {
    */
   read<T>(read: (view: EngineView) => Read<T>, options: ReadOptions): Promise<T>;
   /**
-   * Resolves with true when one of the partitions has new messages past its mark; the caller then
+   * Resolves with true when one of the partitions or lanes has new messages past its mark; the caller then
    * reads again. Resolves with false on timeout, on abort, or when the node stops. Rejects with
    * `overloaded` when too many reads wait.
    */
-  waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean>;
+  waitForAppends(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean>;
   /** Whether a queue encrypts its messages, by this node's state; false for an unknown queue. */
   encrypts(queue: string, tenant?: string): boolean;
   /** The receipt keys in this node's state, newest first. */

@@ -24,3 +24,4 @@ export {
   /** @deprecated Use `encodeResponse`. */
   encodeResponse as encodeAnswer,
 } from './transport/peer-calls.ts';
+export type { WaitMark } from './broker.ts';

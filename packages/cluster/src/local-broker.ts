@@ -14,7 +14,7 @@ import type {
   TransferResult,
 } from '@queen-ts/raft';
 import type {
-  AppendMark,
+  WaitMark,
   BrokerStatus,
   PopOptions,
   ReadOptions,
@@ -181,7 +181,7 @@ export class LocalBroker implements NodeBroker {
     return this.#loop.reads.read(read, options);
   }
 
-  waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
+  waitForAppends(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
     if (!this.#parts.lifecycle.isAccepting) return Promise.resolve(false);
     return this.#loop.appendWatch.wait(marks, options);
   }

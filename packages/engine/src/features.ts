@@ -18,6 +18,7 @@ import { DEAD_LETTERS } from './messaging/dead-letters/feature.ts';
 import { DEAD_LETTER_RETENTION } from './messaging/dead-letters/retention.ts';
 import { DELIVERY_NOTES } from './messaging/delivery-notes/feature.ts';
 import { FLOW_CONTROL } from './messaging/flow-control/feature.ts';
+import { LANES } from './messaging/lanes/feature.ts';
 import { POSITIONS } from './messaging/positions/feature.ts';
 import type { EngineFeature } from './state/feature.ts';
 
@@ -42,4 +43,5 @@ export const FEATURES: readonly EngineFeature[] = [
   SCHEDULES,
   FLOW_CONTROL,
   REPAIRS,
+  LANES,
 ];

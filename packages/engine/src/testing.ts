@@ -7,4 +7,6 @@ export type { AckedItem, Popped, PoppedMessage, PushedItem, Signal } from './tes
 export { restoredFrom } from './testing/deliveries.ts';
 export { dump } from './testing/dump.ts';
 export { checkTotals } from './testing/full-count.ts';
+export { laneRecords, recordsOf } from './testing/lanes.ts';
+export type { LaneRecord } from './testing/lanes.ts';
 export { renew, setMode, setModeCommand, settle, settleCommand } from './testing/pop-mode.ts';

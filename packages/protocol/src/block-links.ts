@@ -6,6 +6,7 @@ import { ByteReader, CodecError, putVarint } from '@queen-ts/base';
 import { BlockLayout } from './block-layout.ts';
 import { BLOCK_SIZE_MIN } from './block.ts';
 import type { PayloadReader } from './block.ts';
+import { LANE_BLOCK_FORMAT_VERSION, LaneLayout } from './lanes/lane-block.ts';
 
 /** The most blocks that one block lists. It is also the distance between two pages. */
 export const BLOCK_LINKS_MAX = 32;
@@ -17,6 +18,7 @@ export const BLOCK_LINKS_SIZE_MAX = 32 + BLOCK_LINKS_MAX * 40 + 2 * 48;
 const FIRST_READ_SIZE = 512;
 
 const LAYOUT = new BlockLayout();
+const LANE_LAYOUT = new LaneLayout();
 
 const COUNT_MASK = 0x3f;
 const BLOCK_LINKS_PAGE = 0x40;
@@ -157,7 +159,7 @@ function openLinks(
   record: BlockRecord,
 ): ByteReader | undefined {
   const head = readHead(payloads, record, Math.min(record.blockSize, FIRST_READ_SIZE));
-  const layout = LAYOUT;
+  const layout = head[0] === LANE_BLOCK_FORMAT_VERSION ? LANE_LAYOUT : LAYOUT;
   const problem = layout.read(head, 0, record.blockSize);
   if (problem !== undefined) throw linkError(partition, record, `leads to a block that ${problem}`);
   const isExpected =

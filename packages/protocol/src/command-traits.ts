@@ -7,8 +7,9 @@ import type { CommandTraits, Lane, Trait } from './feature.ts';
 import { FEATURE_COMMANDS } from './feature-records.ts';
 import type { FeatureCommand, FeatureTraits } from './feature-records.ts';
 import { CLIENT_IDS_CLUSTER_VERSION } from './client-ids.ts';
+import { TOPICS_CLUSTER_VERSION } from './lanes/topic.ts';
 import { HEADERS_CLUSTER_VERSION } from './message-headers.ts';
-import { hasOptInOption } from './queue-options.ts';
+import { hasOptInOption, hasTopicOption } from './queue-options.ts';
 import type { Command, CommandOf, Outcome, OutcomeOf } from './unions.ts';
 
 type CoreKind = Exclude<Command['kind'], FeatureCommand['kind']>;
@@ -91,7 +92,10 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     ...STORE,
     ...ONE_QUEUE,
     outcome: { kind: 'configure' },
-    clusterVersion: ({ options }) => (hasOptInOption(options) ? 2 : 1),
+    clusterVersion: ({ options }) => {
+      if (hasTopicOption(options)) return TOPICS_CLUSTER_VERSION;
+      return hasOptInOption(options) ? 2 : 1;
+    },
   },
   deleteQueue: { ...SETTLE, ...ONE_QUEUE, outcome: { kind: 'deleteQueue' } },
   seek: {

@@ -84,6 +84,11 @@ export interface PushCommand {
   /** `SEALING` a queue, in the order of `queues`; absent means that nothing was done for any. */
   readonly sealings?: Uint8Array;
   /**
+   * One lane index for each group, or `NO_LANE`; it counts only in a topic. The records of a lane then have the order
+   * of their items. Without it, the name of each partition chooses the lane.
+   */
+  readonly lanes?: Uint32Array;
+  /**
    * In the first part of a large push: the queues of the whole push, and a lower bound of the bytes that the
    * other parts store. A quota must allow for them, so that it refuses before anything is stored.
    */

@@ -7,6 +7,7 @@ import { DELIVERY_NOTES } from './delivery-notes/feature.ts';
 import type { ProtocolFeature } from './feature.ts';
 import { FLOW_CONTROL } from './flow-control/feature.ts';
 import { KV } from './kv/feature.ts';
+import { LANES } from './lanes/feature.ts';
 import { LEASE_ACKS } from './lease-acks/feature.ts';
 import { LOCKS } from './locks/feature.ts';
 import { POSITIONS } from './positions/feature.ts';
@@ -36,4 +37,5 @@ export const FEATURES = [
   SCHEDULES,
   FLOW_CONTROL,
   REPAIRS,
+  LANES,
 ] as const satisfies readonly ProtocolFeature[];

@@ -14,7 +14,7 @@ export type { ClockStep } from './clock/calendar.ts';
 export { FLOW_LIMITS } from './flow-control/feature.ts';
 export type { GroupLimits, Pause, Rate, ScopedPause } from './flow-control/feature.ts';
 export { REPAIR_ACTIONS } from './repair/feature.ts';
-export { ORIGINAL_ID_CLUSTER_VERSION, withOriginalId } from './message-headers.ts';
+export { ORIGINAL_ID_CLUSTER_VERSION, storedHeaders, withOriginalId } from './message-headers.ts';
 export type { CursorsCompleteEffect, CursorsLeaseEffect } from './entry/effects.ts';
 export { packPop, unpackPop } from './packed-pop.ts';
 export {
@@ -46,3 +46,18 @@ export type {
 } from './lease-acks/feature.ts';
 export { parseLeaseAcks } from './lease-acks/request.ts';
 export { leaseAckResults } from './lease-acks/response.ts';
+export type { LaneAppendsEffect } from './entry/effects.ts';
+export { TRIM_ERROR } from './lanes/feature.ts';
+export type { ConfigureTopicCommand, TrimLanesCommand } from './lanes/feature.ts';
+export {
+  LANE_RUN,
+  LANE_SIZE_MAX,
+  readLaneHeader,
+  readLaneRuns,
+  writeLaneHeader,
+  writeLanePointer,
+  writeLaneRun,
+} from './lanes/lane-block.ts';
+export type { LaneHeader } from './lanes/lane-block.ts';
+export { NO_TIMESTAMP, recordTimestamp } from './lanes/record-timestamp.ts';
+export { isTopicName, laneNumber, laneOf, NO_LANE, TOPIC_LIMITS } from './lanes/topic.ts';

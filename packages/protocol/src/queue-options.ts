@@ -29,6 +29,9 @@ export interface QueueOptions {
   readonly backoffMs?: readonly number[];
   readonly windowBufferMaxSeconds?: number;
   readonly dlqRetentionSeconds?: number;
+  /** These need cluster version 3. A queue that has `kafkaPartitions` is a topic. */
+  readonly kafkaPartitions?: number;
+  readonly kafkaKeys?: 'partition' | 'ignore';
 }
 
 /** Name of an option. */
@@ -72,10 +75,17 @@ export const OPT_IN_OPTION_NAMES = [
   'dlqRetentionSeconds',
 ] as const satisfies readonly QueueOptionName[];
 
+/** The options of a topic. A queue has them, too, only while they are on. */
+export const TOPIC_OPTION_NAMES = [
+  'kafkaPartitions',
+  'kafkaKeys',
+] as const satisfies readonly QueueOptionName[];
+
 /** Option names in storage and digest order. New options are appended, never inserted. */
 export const QUEUE_OPTION_NAMES: readonly QueueOptionName[] = [
   ...(Object.keys(CONFIGURED_QUEUE_DEFAULTS) as QueueOptionName[]),
   ...OPT_IN_OPTION_NAMES,
+  ...TOPIC_OPTION_NAMES,
 ];
 
 /** Whether the options, or a change of them, turn on any of {@link OPT_IN_OPTION_NAMES}. */
@@ -83,9 +93,14 @@ export function hasOptInOption(options: QueueOptionsPatch): boolean {
   return OPT_IN_OPTION_NAMES.some((name) => isOn(options[name]));
 }
 
+/** The same for {@link TOPIC_OPTION_NAMES}. */
+export function hasTopicOption(options: QueueOptionsPatch): boolean {
+  return TOPIC_OPTION_NAMES.some((name) => isOn(options[name]));
+}
+
 /**
  * Applies a change. Absent keys keep the value of `base`; null is the default of `/configure`. An opt-in
- * option that is null, 0 or an empty list is left out.
+ * option that is null, 0 or empty is left out.
  */
 export function patchQueueOptions(base: QueueOptions, patch: QueueOptionsPatch): QueueOptions {
   const values: Partial<Record<QueueOptionName, unknown>> = {};
@@ -98,7 +113,8 @@ export function patchQueueOptions(base: QueueOptions, patch: QueueOptionsPatch):
 }
 
 function isOn(value: unknown): boolean {
-  return Array.isArray(value) ? value.length > 0 : typeof value === 'number' && value > 0;
+  if (Array.isArray(value) || typeof value === 'string') return value.length > 0;
+  return typeof value === 'number' && value > 0;
 }
 
 /** Lease time of a queue created by a push or a pop, in seconds (wire contract §6.3). */

@@ -15,6 +15,8 @@ const OPTION_DEFAULTS: Readonly<Required<QueueOptions>> = {
   backoffMs: [],
   windowBufferMaxSeconds: 0,
   dlqRetentionSeconds: 0,
+  kafkaPartitions: 0,
+  kafkaKeys: 'partition',
 };
 
 type Name = keyof QueueOptions;
@@ -26,6 +28,7 @@ const NEEDS: Readonly<Partial<Record<Name, readonly Name[]>>> = {
   retentionEnabled: ['retentionSeconds', 'completedRetentionSeconds'],
   retentionSinkHoldMaxSeconds: ['retentionSinkHold'],
   windowBufferMaxSeconds: ['windowBuffer'],
+  kafkaKeys: ['kafkaPartitions'],
   deadLetterQueue: ['dlqAfterMaxRetries'],
   dlqAfterMaxRetries: ['deadLetterQueue'],
   priority: [],

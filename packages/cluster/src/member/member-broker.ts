@@ -29,7 +29,7 @@ import type {
   ReadOptions,
   RequestOptions,
   WriteCommand,
-  AppendMark,
+  WaitMark,
   WaitOptions,
 } from '../broker.ts';
 import { Cancellation } from '../cancellation.ts';
@@ -241,7 +241,7 @@ export class MemberBroker implements Broker {
     this.#noteAcknowledged(response?.index ?? 0);
   }
 
-  waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
+  waitForAppends(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
     return this.#parts.local.waitForAppends(marks, options);
   }
 

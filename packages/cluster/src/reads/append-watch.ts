@@ -4,13 +4,14 @@
 import { Shares } from '@queen-ts/base/internal';
 import { highWatermark, partitionsCreated } from '@queen-ts/engine';
 import type { EngineView } from '@queen-ts/engine';
-import type { AppendMark, WaitOptions } from '../broker.ts';
+import { isPastMark } from '@queen-ts/engine/internal';
+import type { WaitMark, WaitOptions } from '../broker.ts';
 import type { BrokerLimits } from '../limits.ts';
 import { tooManyWaits } from '../refusals.ts';
 import type { Scheduler } from '../scheduler.ts';
 
 interface Wait {
-  readonly marks: readonly AppendMark[];
+  readonly marks: readonly WaitMark[];
   /** The value of {@link partitionsCreated} at the start, if any mark has no partition. */
   readonly created: number | undefined;
   readonly end: (isChanged: boolean) => void;
@@ -45,12 +46,12 @@ export class AppendWatch {
    * Resolves with true when one of the partitions has messages past its mark, or with false on
    * timeout, on abort, or when the node stops. Rejects when too many partitions are watched.
    */
-  async wait(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
+  async wait(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
     const { scheduler, view } = this.#parts;
     if (options.signal.aborted || options.waitUs <= 0) return false;
     if (!this.#watched.fits(options.caller, marks.length)) throw tooManyWaits();
     const { promise, resolve } = Promise.withResolvers<boolean>();
-    const hasUnknown = marks.some(({ partition }) => partition === 0);
+    const hasUnknown = marks.some((mark) => 'partition' in mark && mark.partition === 0);
     const now = view();
     const wait: Wait = {
       marks,
@@ -98,7 +99,8 @@ export class AppendWatch {
 
 function isOver(view: EngineView, { marks, created }: Wait): boolean {
   if (created !== undefined && created !== partitionsCreated(view)) return true;
-  return marks.some(
-    (mark) => mark.partition !== 0 && highWatermark(view, mark.partition) !== mark.highWatermark,
-  );
+  return marks.some((mark) => {
+    if ('lane' in mark) return isPastMark(view, mark);
+    return mark.partition !== 0 && highWatermark(view, mark.partition) !== mark.highWatermark;
+  });
 }

@@ -15,6 +15,7 @@ import {
   PUSH_ITEM,
 } from '@queen-ts/protocol';
 import type { PushCommand, Refused } from '@queen-ts/protocol';
+import { LANE_SIZE_MAX } from '@queen-ts/protocol/internal';
 import { nextLinksSizeMax } from './block-links.ts';
 import type { PlanContext } from './plan-context.ts';
 import type { QueueState } from './queue-state.ts';
@@ -39,6 +40,12 @@ const QUEUE_EFFECT_BYTES = 192;
 /** Upper bound on a block's overhead per message, excluding the transaction id and payload. */
 export const MESSAGE_BYTES =
   BLOCK_FRAME_SIZE + BLOCK_KEY_SIZE + BLOCK_TRACE_ID_SIZE + BLOCK_MESSAGE_ID_SIZE;
+
+/** Upper bound on the size of a lane block without its pointers, and of its part of the effect. */
+const LANE_BYTES = LANE_SIZE_MAX.HEADER + BLOCK_LINKS_SIZE_MAX + 64;
+
+/** The same for a pointer without its name. */
+const POINTER_BYTES = LANE_SIZE_MAX.POINTER + 10;
 
 /** The sum of two costs. */
 export function addCosts(a: Cost, b: Cost): Cost {
@@ -82,6 +89,9 @@ export function newQueueCost(name: string): Cost {
 export const APPEND_BYTES =
   PARTITION_EFFECTS_BYTES + BLOCK_HEADER_SIZE + BLOCK_LINKS_SIZE_MAX + MESSAGE_BYTES;
 
+/** What such a message adds to a lane, excluding its partition's name. */
+export const LANE_APPEND_BYTES = LANE_BYTES + POINTER_BYTES;
+
 /** The cost of a push in which no item is a duplicate. */
 export function pushCost(context: PlanContext, command: PushCommand): Cost {
   const { state, scope, limits } = context;
@@ -118,7 +128,26 @@ export function pushCost(context: PlanContext, command: PushCommand): Cost {
       bytes += BLOCK_LINKS_SIZE_MAX;
     }
   }
-  return { bytes, work };
+  return addCosts({ bytes, work }, laneCost(command, known));
+}
+
+/**
+ * What a push adds to the lanes of its topics.
+ * @param queues by position in `command.queues`.
+ */
+export function laneCost(command: PushCommand, queues: readonly (QueueState | undefined)[]): Cost {
+  let laneCount = 0;
+  for (const queue of queues) laneCount += queue?.laneCount ?? 0;
+  if (laneCount === 0) return NO_COST;
+  const { groupColumns, itemCount, lanes } = command;
+  const groupCount = groupColumns.length / PUSH_GROUP.WIDTH;
+  const touched = Math.min(laneCount, groupCount);
+  let bytes = touched * LANE_BYTES + groupCount * POINTER_BYTES;
+  if (lanes !== undefined) bytes += itemCount * LANE_SIZE_MAX.RUN;
+  for (let group = 0; group < groupColumns.length; group += PUSH_GROUP.WIDTH) {
+    bytes += groupColumns[group + PUSH_GROUP.NAME_LENGTH]!;
+  }
+  return { bytes, work: touched * WORK.PARTITION };
 }
 
 function messageBytes({ groupColumns, itemColumns, order }: PushCommand, group: number): number {

@@ -87,6 +87,11 @@ export class FeatureSet implements FeatureHooks, FeaturePlanner {
     for (const { queueDeleted } of this.#features) queueDeleted?.(state, queue);
   }
 
+  lowestCommit(state: State, queue: QueueState, lane: number): number {
+    const commits = this.#features.map(({ lowestCommit }) => lowestCommit?.(state, queue, lane));
+    return Math.min(...commits.map((commit) => commit ?? Infinity));
+  }
+
   entryEnded(state: State): void {
     for (const hook of this.#entryEndHooks) hook(state);
   }

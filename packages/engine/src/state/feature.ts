@@ -77,6 +77,8 @@ export interface EngineFeature {
   readonly partitions?: PartitionHooks;
   /** Called on every node when a queue is deleted. It must do little: leave large removals to a deadline. */
   readonly queueDeleted?: (state: State, queue: QueueState) => void;
+  /** The lowest offset that a group has committed in a lane, or Infinity. `completedRetentionSeconds` waits for it. */
+  readonly lowestCommit?: (state: State, queue: QueueState, lane: number) => number;
   /** Called on every node when an entry is complete, after its outcomes were remembered. */
   readonly entryEnded?: (state: State) => void;
 }

@@ -126,6 +126,8 @@ export class PlanContext {
   /** Passes of retention and of the cleanup of partitions. */
   readonly retention = new PartitionSweep();
   readonly cleanup = new PartitionSweep();
+  /** The next row of the lanes, once the pass of retention has reached them; 0 before. */
+  laneRetentionRow = 0;
   readonly #links = { bytes: new Uint8Array(BLOCK_LINKS_SIZE_MAX), size: 0 };
   readonly #applyEffect: PlanDependencies['applyEffect'];
   readonly #defaultScope: Scope;

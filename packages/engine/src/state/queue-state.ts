@@ -23,6 +23,7 @@ const REMEMBER_SECONDS_MIN = 900;
 const UNINDEXED_GROUPS_MAX = 4;
 
 const NONE: readonly never[] = [];
+const NO_CONFIGS: ReadonlyMap<string, string> = new Map();
 const NO_COUNTS: ReadonlyMap<string, number> = new Map();
 
 /** One queue. */
@@ -45,6 +46,10 @@ export class QueueState {
   retainedMessages = 0;
   retainedBlocks = 0;
   retainedBytes = 0;
+  /** Size of what its lanes retain: their own blocks, and the append blocks that those point to. Derived. */
+  laneBytes = 0;
+  /** The Kafka configs of a topic that are no options. */
+  topicConfigs = NO_CONFIGS;
   deadLetters = 0;
   /** Row of its oldest dead letter, 0 without any. Derived. */
   oldestDeadLetter = 0;
@@ -86,10 +91,23 @@ export class QueueState {
     if (this.tenantUsage !== undefined) this.tenantUsage.storedBytes += delta;
   }
 
+  /** What its messages count for in a quota. Partitions and lanes share blocks, so the larger size counts. */
+  get messageBytes(): number {
+    return Math.max(this.retainedBytes, this.laneBytes);
+  }
+
   /** Changes {@link retainedBytes}, and the tenant's total with it. */
   addRetainedBytes(delta: number): void {
+    const before = this.messageBytes;
     this.retainedBytes += delta;
-    if (this.tenantUsage !== undefined) this.tenantUsage.storedBytes += delta;
+    if (this.tenantUsage !== undefined) this.tenantUsage.storedBytes += this.messageBytes - before;
+  }
+
+  /** Changes {@link laneBytes}, and the tenant's total with it. */
+  addLaneBytes(delta: number): void {
+    const before = this.messageBytes;
+    this.laneBytes += delta;
+    if (this.tenantUsage !== undefined) this.tenantUsage.storedBytes += this.messageBytes - before;
   }
 
   /** Changes {@link deadLetterBytes}, and the tenant's total with it. */
@@ -119,6 +137,11 @@ export class QueueState {
     this.groups = this.groups.filter((it) => it !== group);
     this.addObjectBytes(-namedBytes('GROUP', group.name));
     this.#groupsByName?.delete(group.name);
+  }
+
+  /** The number of its Kafka partitions; 0 unless it is a topic. */
+  get laneCount(): number {
+    return this.options.kafkaPartitions ?? 0;
   }
 
   /** Whether messages that fail for good become dead letters; otherwise they are dropped. */

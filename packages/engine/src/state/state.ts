@@ -21,6 +21,7 @@ import type { FrozenEffects, LiveRange } from './feature-types.ts';
 import { FlowControls } from './flow-controls.ts';
 import { Handouts } from './handouts.ts';
 import { LabelIndex } from './label-index.ts';
+import { Lanes } from './lanes.ts';
 import { OpenBlocks } from './open-blocks.ts';
 import { Partitions } from './partitions.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
@@ -75,6 +76,8 @@ export interface FeatureHooks {
   partitionRemoved(state: State, partition: number): void;
   /** Tells the features that a queue is being deleted. */
   queueDeleted(state: State, queue: QueueState): void;
+  /** The lowest offset that a Kafka group has committed in a lane; Infinity when none has. */
+  lowestCommit(state: State, queue: QueueState, lane: number): number;
   /** Tells the features that an entry is complete, with its outcomes. */
   entryEnded(state: State): void;
   /** Adds the features that are in use to the state's digest. */
@@ -114,6 +117,7 @@ export class State {
   readonly cursors: Cursors;
   readonly handouts: Handouts;
   readonly blocks: BlockIndex;
+  readonly lanes: Lanes;
   readonly openBlocks: OpenBlocks;
   readonly dedup: DedupIndex;
   readonly flow = new FlowControls();
@@ -191,6 +195,7 @@ export class State {
     this.dedup = new DedupIndex({ sliceUs: DEDUP_SLICE_US, ...dedupMemory });
     this.partitions = new Partitions(tableSeed);
     this.blocks = new BlockIndex(payload, this.partitions, blockCache);
+    this.lanes = new Lanes(payload, blockCache);
     this.openBlocks = new OpenBlocks(payload, this.blocks, () => this.identity?.hashKey);
     this.cursors = new Cursors(tableSeed, this.partitions.packed);
     this.handouts = new Handouts(tableSeed);

@@ -1,12 +1,14 @@
 // Commands from plain objects, as the edge would prepare them from requests.
 
-import { encodeUtf8, hash128, parseUuid } from '@queen-ts/base';
+import { assert, encodeUtf8, hash128, parseUuid } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
 import {
   ACK_LEASE,
   ACK_STATUS,
   DEFAULT_PARTITION,
+  HEADER_LIMITS_DEFAULT,
   ID_WORDS,
+  joinContent,
   MINTED_TXN,
   PUSH_GROUP,
   PUSH_ITEM,
@@ -20,6 +22,7 @@ import type {
   SharedPop,
   Subscription,
 } from '@queen-ts/protocol';
+import { storedHeaders } from '@queen-ts/protocol/internal';
 
 /** One item of a push. */
 export interface PushItem {
@@ -30,6 +33,7 @@ export interface PushItem {
   readonly id?: string;
   /** Any JSON value; null when absent. */
   readonly data?: unknown;
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** One pop; absent fields have the defaults of the HTTP route. */
@@ -103,7 +107,12 @@ export function pushCommand(
       columns[at + PUSH_ITEM.FIRST_POSITION] = firsts.get(key) ?? position;
       if (!firsts.has(key)) firsts.set(key, position);
     }
-    const payload = encodeUtf8(JSON.stringify(item.data ?? null));
+    const headers = storedHeaders(Object.entries(item.headers ?? {}), HEADER_LIMITS_DEFAULT);
+    assert(typeof headers !== 'string', 'invalid headers');
+    const payload = joinContent({
+      headers,
+      payload: encodeUtf8(JSON.stringify(item.data ?? null)),
+    });
     columns[at + PUSH_ITEM.PAYLOAD_START] = body.add(payload);
     columns[at + PUSH_ITEM.PAYLOAD_LENGTH] = payload.length;
   });

@@ -4,6 +4,7 @@
 import { assert, formatUuid } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { Engine } from '../engine.ts';
+import { configBytesOf } from '../messaging/lanes/apply.ts';
 import { IN_ORDER } from '../state/queue-state.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
 import type { State } from '../state/state.ts';
@@ -29,6 +30,8 @@ export function dump(engine: Engine): string[] {
 function objectBytesOf(state: State, queue: QueueState): number {
   const { name, groups, partitions } = queue;
   let bytes = namedBytes('QUEUE', name);
+  bytes += state.lanes.rowsOf(queue.number).length * OBJECT_BYTES.LANE;
+  bytes += configBytesOf(queue.topicConfigs);
   if (state.flow.queuePauses.has(queue)) bytes += OBJECT_BYTES.FLOW_CONTROL;
   for (const group of groups) {
     bytes += namedBytes('GROUP', group.name);
@@ -40,6 +43,12 @@ function objectBytesOf(state: State, queue: QueueState): number {
     if (row !== 0) bytes += OBJECT_BYTES.PARTITION + state.partitions.names.nameLength(row);
   }
   return bytes;
+}
+
+/** What the lanes of a queue retain beyond the size of its partitions. */
+function laneExcessOf({ lanes }: State, { number, retainedBytes }: QueueState): number {
+  const bytes = lanes.rowsOf(number).reduce((sum, row) => sum + lanes.retainedBytes(row), 0);
+  return Math.max(0, bytes - retainedBytes);
 }
 
 /** The running total of each tenant equals the sum of its rows. */
@@ -57,7 +66,9 @@ function assertStoredBytes(state: State): void {
   for (const tenant of tenants.names()) {
     const total = tenants.storedBytesOf(tenant);
     let sum = sums.get(tenant) ?? 0;
-    for (const queue of tenants.queuesOf(tenant).values()) sum += objectBytesOf(state, queue);
+    for (const queue of tenants.queuesOf(tenant).values()) {
+      sum += objectBytesOf(state, queue) + laneExcessOf(state, queue);
+    }
     assert(total === sum, () => `tenant ${tenant} counts ${total} bytes and stores ${sum}`);
   }
 }

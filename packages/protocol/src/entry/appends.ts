@@ -73,6 +73,7 @@ export function asAppends(effect: AppendEffect): AppendsEffect {
   };
 }
 
-function writeColumn(writer: ByteWriter, values: readonly number[]): void {
+/** Writes varints without their number. */
+export function writeColumn(writer: ByteWriter, values: readonly number[]): void {
   for (let i = 0; i < values.length; i += 1) writer.varint(values[i]!);
 }

@@ -23,6 +23,7 @@ import {
   writeHandoutReset,
   writeHandoutSettle,
 } from './handout-codec.ts';
+import { readLaneAppends, writeLaneAppends } from './lane-appends.ts';
 import {
   readGroupMode,
   readReceiptKeys,
@@ -85,6 +86,8 @@ function writeCoreEffect(writer: ByteWriter, effect: CoreEffect, nowUs: number):
       return writeAppend(writer, effect, nowUs);
     case EFFECT.APPENDS:
       return writeAppends(writer, effect, nowUs);
+    case EFFECT.LANE_APPENDS:
+      return writeLaneAppends(writer, effect, nowUs);
     case EFFECT.LOG_START:
       return writeLogStart(writer, effect, nowUs);
     case EFFECT.GROUP_PUT:
@@ -142,6 +145,8 @@ export function readEffect(reader: ByteReader, nowUs: number): Effect {
       return readAppend(reader, nowUs);
     case EFFECT.APPENDS:
       return readAppends(reader, nowUs);
+    case EFFECT.LANE_APPENDS:
+      return readLaneAppends(reader, nowUs);
     case EFFECT.LOG_START:
       return readLogStart(reader, nowUs);
     case EFFECT.GROUP_PUT:

@@ -29,6 +29,7 @@ export const EFFECT = {
   HANDOUT_SETTLE: 19,
   HANDOUT_RESET: 20,
   APPENDS: 21,
+  LANE_APPENDS: 22,
   CURSORS_LEASE: 26,
   CURSORS_COMPLETE: 27,
 } as const;
@@ -105,6 +106,27 @@ export interface AppendsEffect {
   readonly counts: readonly number[];
   readonly createdUs: readonly number[];
   readonly blockSizes: readonly number[];
+}
+
+/**
+ * Appends one lane block (`lanes/lane-block.ts`) to each of some lanes of a topic. The blocks lie side by side in
+ * the order of the rows. Needs cluster version 3.
+ */
+export interface LaneAppendsEffect {
+  readonly kind: typeof EFFECT.LANE_APPENDS;
+  readonly queue: number;
+  /** Start of the first block in the payload. */
+  readonly blockStart: number;
+  /** Columns with one value for each block. There is at least one. */
+  readonly lanes: readonly number[];
+  readonly baseOffsets: readonly number[];
+  readonly counts: readonly number[];
+  readonly createdUs: readonly number[];
+  readonly maxTimestamps: readonly number[];
+  readonly blockSizes: readonly number[];
+  readonly rangeCounts: readonly number[];
+  /** Row after row, the start and size of each range of the payload that the row's block points into. */
+  readonly ranges: readonly number[];
 }
 
 /** Moves the first retained offset of a partition: everything below is gone. */
@@ -402,6 +424,7 @@ export type CoreEffect =
   | PartitionDeleteEffect
   | AppendEffect
   | AppendsEffect
+  | LaneAppendsEffect
   | LogStartEffect
   | GroupPutEffect
   | GroupDeleteEffect

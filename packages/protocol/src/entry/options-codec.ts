@@ -1,6 +1,6 @@
 // The byte form of queue options: a varint count, then the values in the order of
 // `QUEUE_OPTION_NAMES`: zigzag varints, booleans as 0 or 1, texts, lists as a count and varints. The
-// opt-in options are written only when one of them is on. A reader that knows more options than the
+// options of a later cluster version are written only when one of them is on. A reader that knows more options than the
 // entry has gives the missing ones their defaults.
 
 import { CodecError } from '@queen-ts/base';
@@ -9,18 +9,22 @@ import { BACKOFF_VALUES_MAX } from '../pop-mode.ts';
 import {
   CONFIGURED_QUEUE_DEFAULTS,
   hasOptInOption,
+  hasTopicOption,
   OPT_IN_OPTION_NAMES,
   patchQueueOptions,
   QUEUE_OPTION_NAMES,
+  TOPIC_OPTION_NAMES,
 } from '../queue-options.ts';
 import type { QueueOptionName, QueueOptions } from '../queue-options.ts';
 
-/** The options that cluster version 1 knows. */
-const BASE_NAMES = QUEUE_OPTION_NAMES.slice(0, -OPT_IN_OPTION_NAMES.length);
+/** The options that cluster versions 2 and 1 know. */
+const VERSION_2_NAMES = QUEUE_OPTION_NAMES.slice(0, -TOPIC_OPTION_NAMES.length);
+const BASE_NAMES = VERSION_2_NAMES.slice(0, -OPT_IN_OPTION_NAMES.length);
 
 /** Writes all options. */
 export function writeQueueOptions(writer: ByteWriter, options: QueueOptions): void {
-  const names = hasOptInOption(options) ? QUEUE_OPTION_NAMES : BASE_NAMES;
+  const released = hasOptInOption(options) ? VERSION_2_NAMES : BASE_NAMES;
+  const names = hasTopicOption(options) ? QUEUE_OPTION_NAMES : released;
   writer.varint(names.length);
   for (const name of names) {
     const value = options[name] ?? 0;
@@ -41,10 +45,8 @@ export function readQueueOptions(reader: ByteReader): QueueOptions {
   };
   for (let i = 0; i < count; i += 1) {
     const name = QUEUE_OPTION_NAMES[i]!;
-    options[name] =
-      name === 'backoffMs'
-        ? readList(reader)
-        : readOption(reader, typeof CONFIGURED_QUEUE_DEFAULTS[name]);
+    const type = name === 'kafkaKeys' ? 'string' : typeof CONFIGURED_QUEUE_DEFAULTS[name];
+    options[name] = name === 'backoffMs' ? readList(reader) : readOption(reader, type);
   }
   // Patching drops the opt-in options that are off.
   return count > BASE_NAMES.length
@@ -52,7 +54,7 @@ export function readQueueOptions(reader: ByteReader): QueueOptions {
     : (options as QueueOptions);
 }
 
-/** An absent list is written as the number 0, which is the same byte as an empty one. */
+/** An absent list or text is written as the number 0, which is the same byte as an empty one. */
 function writeList(writer: ByteWriter, values: readonly number[]): void {
   writer.varint(values.length);
   for (const value of values) writer.varint(value);

@@ -63,6 +63,7 @@ const PURGE_OUTCOME = storedRecord('purgeQueue', {
       /** Messages from this time on stay. */
       beforeUs: field.uint,
       ordinal: field.uint,
+      lane: field.uint,
       /** Dead letters from this number on stay, or were visited. */
       deadLetter: field.uint,
     }),

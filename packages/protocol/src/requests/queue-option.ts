@@ -3,6 +3,7 @@
 
 import { readBoolean, readInteger } from '../input/values.ts';
 import { shown } from '../json/shown.ts';
+import { TOPIC_LIMITS } from '../lanes/topic.ts';
 import { BACKOFF_VALUES_MAX, POP_DURATION_MS_MAX } from '../pop-mode.ts';
 import { CONFIGURED_QUEUE_DEFAULTS } from '../queue-options.ts';
 import type { QueueOptionName } from '../queue-options.ts';
@@ -55,6 +56,7 @@ const UNITS: Partial<Record<QueueOptionName, string>> = {
 const REQUIRED: Partial<Record<QueueOptionName, Bounds>> = {
   retentionSinkHoldMaxSeconds: { min: 60, max: 31_536_000 },
   backoffMs: { min: 0, max: POP_DURATION_MS_MAX },
+  kafkaPartitions: { min: 0, max: TOPIC_LIMITS.partitionsMax },
 };
 
 /** A value as it is stored, null for the option's default, or why it is refused. */
@@ -68,6 +70,10 @@ export function readOption(name: QueueOptionName, raw: unknown): OptionResult {
   if (name === 'namespace' || name === 'task') return { ok: true, value: label(raw) };
   if (raw === null) return { ok: true, value: null };
   if (name === 'backoffMs') return readWaits(raw);
+  if (name === 'kafkaKeys') {
+    if (raw === 'partition' || raw === 'ignore') return { ok: true, value: raw };
+    return refused('kafkaKeys must be "partition" or "ignore"', raw);
+  }
   // The other options without a default are integers.
   const kind = typeof (CONFIGURED_QUEUE_DEFAULTS[name] ?? 0);
   if (kind === 'number') return readInt32(name, readInteger(raw) ?? raw);

@@ -2,7 +2,6 @@
 // to the leader, and every read gets a view that is limited to it.
 
 import type {
-  AppendMark,
   Broker,
   BrokerStatus,
   PopOptions,
@@ -11,6 +10,7 @@ import type {
   WaitOptions,
   WriteCommand,
 } from '@queen-ts/cluster';
+import type { WaitMark } from '@queen-ts/cluster/internal';
 import type { EngineView, Read } from '@queen-ts/engine';
 import type {
   Access,
@@ -86,7 +86,7 @@ export class ScopedBroker extends ScopedHotBroker implements Broker {
 
   // The arguments of the remaining members come from scoped reads, never from a request.
 
-  waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
+  waitForAppends(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
     return this.#broker.waitForAppends(marks, options);
   }
 

@@ -1,7 +1,6 @@
 // A broker that does what a test tells it to, and remembers what it was asked.
 
 import type {
-  AppendMark,
   Broker,
   BrokerStatus,
   PopOptions,
@@ -10,6 +9,7 @@ import type {
   WaitOptions,
   WriteCommand,
 } from '@queen-ts/cluster';
+import type { WaitMark } from '@queen-ts/cluster/internal';
 import type { EngineView, Read } from '@queen-ts/engine';
 import { completed } from '@queen-ts/engine';
 import { BrokerError, PUSH_STATUS } from '@queen-ts/protocol';
@@ -33,7 +33,7 @@ export class FakeBroker implements Broker {
   readonly popOptions: PopOptions[] = [];
   readonly released: Id128[] = [];
   readonly reads: ReadOptions[] = [];
-  readonly waits: (readonly AppendMark[])[] = [];
+  readonly waits: (readonly WaitMark[])[] = [];
   readonly deadlines: number[] = [];
   isStopped = false;
   /** The state that reads see; undefined: none is expected. */
@@ -51,7 +51,7 @@ export class FakeBroker implements Broker {
 
   onEncrypts: (queue: string, tenant?: string) => boolean = () => false;
 
-  onWait: (marks: readonly AppendMark[], options: WaitOptions) => boolean = () =>
+  onWait: (marks: readonly WaitMark[], options: WaitOptions) => boolean = () =>
     unexpected('waitForAppends');
 
   async submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
@@ -79,7 +79,7 @@ export class FakeBroker implements Broker {
     return this.onEncrypts(queue, tenant);
   }
 
-  async waitForAppends(marks: readonly AppendMark[], options: WaitOptions): Promise<boolean> {
+  async waitForAppends(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
     this.waits.push(marks);
     return this.onWait(marks, options);
   }

@@ -50,7 +50,7 @@ export function planDeleteTenant(
   for (const queue of state.tenants.queuesOf(tenant).values()) {
     if (queue.number >= queueEnd) break;
     if (rowsLeft <= 0) return unfinished();
-    rowsLeft -= 1 + queue.groups.length;
+    rowsLeft -= 1 + queue.groups.length + queue.laneCount;
     counts.queuesDeleted += 1;
     counts.partitionsDeleted += queue.partitions.count;
     context.emit({ kind: EFFECT.QUEUE_DELETE, queue: queue.number });

@@ -3,6 +3,7 @@
 
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
+import { laneRangesOf } from '../../messaging/lanes/apply.ts';
 import { keptPartOf } from '../../messaging/retention/liveness.ts';
 import type { KeptPart } from '../../messaging/retention/liveness.ts';
 import type { LiveRange } from '../../state/feature-types.ts';
@@ -31,10 +32,14 @@ export function* readDeletedDataFilter(view: EngineView): Read<DeletedDataFilter
   const lastIndex = view.state.feature(Quotas).deletions.at(-1)?.entryIndex;
   if (lastIndex === undefined) return undefined;
   const hasPartition = yield* readPartitionNumbers(view);
+  const topics = view.state.lanes.writtenTopics();
   const oldestTimers = yield* readOldestTimers(view);
   const rangesOf = (effect: Effect, index: number): readonly LiveRange[] => {
     if (effect.kind === EFFECT.APPEND) {
       return hasPartition(effect.partition) ? range(effect.blockStart, effect.blockSize) : [];
+    }
+    if (effect.kind === EFFECT.LANE_APPENDS) {
+      return laneRangesOf(effect, () => topics.has(effect.queue));
     }
     if (effect.kind === EFFECT.DEAD_LETTER_PUT) {
       return hasPartition(effect.partition) ? range(effect.recordStart, effect.recordSize) : [];

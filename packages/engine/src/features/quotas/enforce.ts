@@ -3,7 +3,7 @@
 
 import { BLOCK_HEADER_SIZE, BLOCK_LINKS_SIZE_MAX, PUSH_GROUP } from '@queen-ts/protocol';
 import type { ErrorCode, PushCommand, Quota, Refused } from '@queen-ts/protocol';
-import { MESSAGE_BYTES } from '../../state/cost.ts';
+import { laneCost, MESSAGE_BYTES } from '../../state/cost.ts';
 import type { Demand } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { namedBytes, OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
@@ -55,7 +55,9 @@ export function refusePushOverQuota(
     queueExcess(context, quota, queues, rest?.queues) ??
     byteExcess(context, quota, bytes + newQueueBytes(context, queues) + (rest?.bytes ?? 0)) ??
     (isContinuation ? undefined : rateExcess(context, quota));
-  if (excessOf({ queues: push.queues, bytes: sizeBound(push) }) === undefined) return undefined;
+  const known = push.queues.map((name) => context.scope.queueNamed(name));
+  const bytesMax = sizeBound(push) + laneCost(push, known).bytes;
+  if (excessOf({ queues: push.queues, bytes: bytesMax }) === undefined) return undefined;
   const demand = measure(context, push);
   const excess = demand.bytes === 0 ? undefined : excessOf(demand);
   return excess && refuse(context, excess);

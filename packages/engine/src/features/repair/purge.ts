@@ -4,6 +4,7 @@
 import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
 import { planPurgeDeadLetters } from '../../messaging/dead-letters/delete.ts';
 import { readCursor, withRetries } from '../../messaging/groups/cursor-row.ts';
+import { purgeLanes } from '../../messaging/lanes/trim.ts';
 import { trimPartition } from '../../messaging/retention/retention.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -41,8 +42,10 @@ export function planPurgeQueue(context: PlanContext, command: CommandOf<'purgeQu
   const delayed = removeDelayed(context, queue, from.beforeUs);
   const hasMoreDelayed = delayed === context.limits.stepRowsMax;
   const ordinal = hasMoreDelayed ? from.ordinal : trimPartitions(context, queue, from);
-  let next: Progress | undefined = { ...from, ordinal };
-  if (!hasMoreDelayed && ordinal >= queue.partitions.end) {
+  const isTrimmed = !hasMoreDelayed && ordinal >= queue.partitions.end;
+  const lane = isTrimmed ? purgeLanes(context, queue, from) : from.lane;
+  let next: Progress | undefined = { ...from, ordinal, lane };
+  if (isTrimmed && lane >= queue.laneCount) {
     const step = { kind: 'purgeDeadLetters', queue: queue.name, group: undefined } as const;
     const deadLetter = withDeadLetters
       ? planPurgeDeadLetters(context, { ...step, from: from.deadLetter }).next
@@ -62,9 +65,10 @@ export function planPurgeQueue(context: PlanContext, command: CommandOf<'purgeQu
 }
 
 function startOf({ state }: PlanContext, queue: QueueState): Progress {
-  // Appends to one partition in one entry are stamped a microsecond apart, so they may be ahead of the clock.
-  const beforeUs = Math.max(state.nowUs, queue.newestAppendUs) + 1;
-  return { queue: queue.number, beforeUs, ordinal: 0, deadLetter: state.nextDeadLetter };
+  // Appends to one partition or lane in one entry are stamped a microsecond apart, so they may be ahead of the clock.
+  const lanesUs = state.lanes.rowsOf(queue.number).map((row) => state.lanes.lastAppendUs.get(row));
+  const beforeUs = Math.max(state.nowUs, queue.newestAppendUs, ...lanesUs) + 1;
+  return { queue: queue.number, beforeUs, ordinal: 0, lane: 0, deadLetter: state.nextDeadLetter };
 }
 
 /** Trims partitions until the step's work budget is used up. Returns the ordinal at which to resume. */

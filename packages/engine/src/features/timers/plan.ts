@@ -15,7 +15,7 @@ import { refusePaused } from '../../messaging/push/paused.ts';
 import { encryptionRequired, missingKey } from '../../messaging/push/sealing.ts';
 import { refuseOverQueueLimit } from '../../messaging/queues/create.ts';
 import { commitAlone } from '../../messaging/transaction/riders.ts';
-import { APPEND_BYTES, newQueueCost, NO_COST } from '../../state/cost.ts';
+import { APPEND_BYTES, LANE_APPEND_BYTES, newQueueCost, NO_COST } from '../../state/cost.ts';
 import type { PreparedRider } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { partitionWork, WORK } from '../../state/work.ts';
@@ -98,6 +98,9 @@ function costOf({ scope }: PlanContext, { operations, producerSub }: TimersComma
     const creation = queue === undefined ? newQueueCost(operation.queue) : NO_COST;
     bytes += APPEND_BYTES + creation.bytes;
     work += creation.work + (queue === undefined ? WORK.PARTITION : partitionWork(queue));
+    if (queue === undefined || queue.laneCount === 0) continue;
+    bytes += LANE_APPEND_BYTES + utf8Size(operation.partition);
+    work += WORK.PARTITION;
   }
   return { bytes, work };
 }

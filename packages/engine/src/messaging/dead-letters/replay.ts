@@ -5,7 +5,7 @@
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
 import { EFFECT, joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
-import { ORIGINAL_ID_CLUSTER_VERSION, withOriginalId } from '@queen-ts/protocol/internal';
+import { NO_LANE, ORIGINAL_ID_CLUSTER_VERSION, withOriginalId } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { planPush } from '../push/push.ts';
 import { encryptionRequired } from '../push/sealing.ts';
@@ -50,7 +50,8 @@ export function planReplayDeadLetter(
     producerSub: null,
     sealing: command.sealing ?? SEALING.NONE,
   });
-  const push = planPush(context, copy);
+  // Kafka consumers are other groups, so they do not get a reserved copy.
+  const push = planPush(context, isReserved ? { ...copy, lanes: Uint32Array.of(NO_LANE) } : copy);
   if (push.kind === 'refused') return push;
   const isMoved = push.statuses[0] === PUSH_STATUS.QUEUED;
   if (isMoved) context.emit({ kind: EFFECT.DEAD_LETTER_DELETE, deadLetter: number });

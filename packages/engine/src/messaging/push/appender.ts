@@ -6,6 +6,8 @@ import type { BlockSource, EncodedLinks, LinkedBlock, PushCommand } from '@queen
 import { APPENDS_CLUSTER_VERSION, splitAppends } from '@queen-ts/protocol/internal';
 import type { AppendsEffect } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { laneWriterOf } from '../lanes/lane-writer.ts';
+import type { LaneWriter } from '../lanes/lane-writer.ts';
 import { SLICE_GROUPS } from './push-plan.ts';
 import type { PushPlan } from './push-plan.ts';
 import { sealingOf } from './sealing.ts';
@@ -71,25 +73,28 @@ export class NextBlock implements BlockSource, LinkedBlock {
   }
 }
 
-/** Appends to each partition at most once. The state changes only in {@link flush}. */
+/** Appends to each partition at most once. The state changes only when an effect is full, and in {@link finish}. */
 export class Appender {
   readonly #context: PlanContext;
   readonly #block: NextBlock;
+  readonly #lanes: LaneWriter | undefined;
   #effect: GrowingAppends | undefined = undefined;
 
   constructor(context: PlanContext, plan: PushPlan) {
     this.#context = context;
     this.#block = new NextBlock(context, plan);
+    this.#lanes = laneWriterOf(context, plan);
   }
 
   /** Writes the block of the plan's current group for the partition at `row`, and returns its base offset. */
   append(row: number): number {
-    if (this.#effect?.partitions.length === SLICE_GROUPS) this.flush();
+    if (this.#effect?.partitions.length === SLICE_GROUPS) this.#flush();
     const { payload } = this.#context;
     const blockStart = payload.length;
     this.#block.placeIn(row);
     const size = writeBlock(payload, this.#block);
     const { partitionNumber, baseOffset, toExclusive: count, createdUs } = this.#block;
+    this.#lanes?.note(blockStart, size, createdUs);
     const effect = this.#effect;
     if (effect === undefined) {
       // Literals have no spare capacity, and most pushes have one partition.
@@ -112,8 +117,13 @@ export class Appender {
     return baseOffset;
   }
 
-  /** Emits the appends so far. */
-  flush(): void {
+  /** Emits the remaining appends, and adds the messages of topics to their lanes. */
+  finish(): void {
+    this.#flush();
+    this.#lanes?.flush();
+  }
+
+  #flush(): void {
     const effect = this.#effect;
     if (effect === undefined) return;
     this.#effect = undefined;

@@ -17,6 +17,7 @@ import { admitCost, MESSAGE_BYTES, pushCost } from '../../state/cost.ts';
 import type { Demand } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
+import { laneDemandOf } from '../lanes/demand.ts';
 import { ensureQueue, refuseOverQueueLimit } from '../queues/create.ts';
 import { Appender, NextBlock } from './appender.ts';
 import { refusePaused } from './paused.ts';
@@ -53,7 +54,7 @@ function storeGroups(context: PlanContext, command: PushCommand, isCharged: bool
     if (refusal !== undefined) plan.refuse(refusal);
     else plan.accept(appender.append(plan.row === 0 ? createPartition(context, plan) : plan.row));
   }
-  appender.flush();
+  appender.finish();
   const delayedCount = plan.delayed?.store() ?? 0;
   if (isCharged) context.quotas.chargeMessages(context, plan.stored + delayedCount);
   applyClientIds(command, plan);
@@ -99,6 +100,7 @@ export function demandOf(context: PlanContext, command: PushCommand): Demand {
   const plan = new PushPlan(context, command);
   const block = new NextBlock(context, plan);
   const queues = new Set<string>();
+  const lanes = new Set<number>();
   let { nextPartition } = context.state;
   let bytes = 0;
   while (plan.nextGroup()) {
@@ -107,7 +109,7 @@ export function demandOf(context: PlanContext, command: PushCommand): Demand {
       block.placeInNew(nextPartition++);
       bytes += OBJECT_BYTES.PARTITION + command.groupColumns[plan.group + PUSH_GROUP.NAME_LENGTH]!;
     } else block.placeIn(plan.row);
-    bytes += blockSize(block);
+    bytes += blockSize(block) + laneDemandOf(context.state, plan, lanes);
   }
   const delayed = plan.delayed?.demand();
   for (const queue of delayed?.queues ?? []) queues.add(queue);

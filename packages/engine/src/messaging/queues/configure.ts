@@ -11,6 +11,7 @@ import {
 import type { ConfigureCommand, ConfigureOutcome, QueueOptions, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { refuseNewQueue } from './create.ts';
+import { refuseLaneCount } from './lane-count.ts';
 
 const MIN_POP_WAIT_TIME_MS_MAX = 60_000;
 
@@ -25,7 +26,12 @@ export function planConfigure(
   const known = context.scope.queueNamed(command.queue);
   const base =
     command.mode === 'merge' && known !== undefined ? known.options : CONFIGURED_QUEUE_DEFAULTS;
-  const options = clamp(patchQueueOptions(base, command.options));
+  const laneCount = known?.laneCount ?? 0;
+  // The number of lanes cannot return to its default, so a replacement that omits it keeps it.
+  const { kafkaPartitions = laneCount } = command.options;
+  const options = clamp(patchQueueOptions(base, { ...command.options, kafkaPartitions }));
+  const problem = refuseLaneCount(command.queue, laneCount, kafkaPartitions ?? 0);
+  if (problem !== undefined) return problem;
   const id = known?.id ?? command.queueId;
   if (known === undefined || !areEqual(known.options, options)) {
     context.emit({

@@ -13,8 +13,8 @@ import type { State } from '../../state/state.ts';
 const NONE: readonly LiveRange[] = [];
 
 /**
- * The parts of a payload that hold a retained message, a dead letter or a feature's data, in the order of
- * the effects that made them; none if nothing refers to the entry. A block is live as long as its last
+ * The parts of a payload that hold a retained message, a dead letter or a feature's data, in ascending
+ * order and without overlaps; none if nothing refers to the entry. A block is live as long as its last
  * message is retained.
  * @param entry.head of an entry of type command that the state contains. Throws InvariantError on damage.
  */
@@ -32,7 +32,20 @@ export function liveRanges(
     if (!(error instanceof CodecError)) throw error;
     throw new InvariantError(`entry ${entry.index} cannot be decoded: ${error.message}`);
   }
-  return ranges;
+  return withoutOverlaps(ranges);
+}
+
+/** Sorts ranges, and joins those that overlap: a partition and a lane may keep the same block. */
+function withoutOverlaps(ranges: LiveRange[]): LiveRange[] {
+  const joined: LiveRange[] = [];
+  for (const range of ranges.toSorted((a, b) => a.from - b.from)) {
+    const last = joined.at(-1);
+    if (last === undefined || range.from >= last.toExclusive) joined.push(range);
+    else if (range.toExclusive > last.toExclusive) {
+      joined[joined.length - 1] = { from: last.from, toExclusive: range.toExclusive };
+    }
+  }
+  return joined;
 }
 
 /**
@@ -64,9 +77,9 @@ export function keptPartOf(
   for (const effect of singleEffects(reader)) {
     const ranges = select(effect);
     if (ranges.length > 0) writer.effect(effect);
-    kept.push(...ranges);
+    for (const range of ranges) kept.push(range);
   }
-  return { head: writer.finish(), kept };
+  return { head: writer.finish(), kept: withoutOverlaps(kept) };
 }
 
 /** Every kind of effect is named here or handled by a feature: an unknown one must not count as dead. */

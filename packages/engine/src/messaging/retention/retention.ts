@@ -8,8 +8,9 @@ import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, WORK } from '../../state/work.ts';
 import type { LeftBlocks } from '../../tables/block-index.ts';
-
-const US_PER_SECOND = 1_000_000;
+import { planLaneRetention } from '../lanes/trim.ts';
+import { cutoffsOf } from './cutoffs.ts';
+import type { Cutoffs } from './cutoffs.ts';
 
 /**
  * Most appends that one visit removes from a partition. The next call resumes at that partition.
@@ -23,19 +24,16 @@ const COST_BYTES_PER_CALL = 4 * 1024 * 1024;
 /** The cost of visiting an append whose location is in memory. */
 const BLOCK_COST_BYTES = 256;
 
-/** Default for `retentionSinkHoldMaxSeconds`: how long a named sink may hold messages back. */
-const SINK_HOLD_SECONDS_DEFAULT = 604_800;
-
-/** Appends created before these times may be removed. */
-interface Cutoffs {
-  /** Applies whether or not the append was consumed. */
-  readonly anyUs: number;
-  /** Applies only if every group has completed the append. */
-  readonly completedUs: number;
+/** Looks at up to `budget` partitions of queues with a rule, and then at lanes. Returns whether the pass is complete. */
+export function planRetention(context: PlanContext, budget: number): boolean {
+  if (context.laneRetentionRow === 0) {
+    if (!trimPartitions(context, budget)) return false;
+    context.laneRetentionRow = 1;
+  }
+  return planLaneRetention(context, budget);
 }
 
-/** Looks at up to `budget` partitions of queues with a rule. Returns whether the pass is complete. */
-export function planRetention(context: PlanContext, budget: number): boolean {
+function trimPartitions(context: PlanContext, budget: number): boolean {
   const { state } = context;
   const costEnd = state.openBlocks.costBytes + COST_BYTES_PER_CALL;
   return context.retention.run(state, budget, {
@@ -95,24 +93,6 @@ export function planCleanup(
       return true;
     },
   });
-}
-
-function cutoffsOf(queue: QueueState, nowUs: number): Cutoffs {
-  const { options } = queue;
-  const cutoff = (seconds: number): number => (seconds > 0 ? nowUs - seconds * US_PER_SECOND : 0);
-  const waited = cutoff(options.maxWaitTimeSeconds);
-  if (!options.retentionEnabled) return { anyUs: waited, completedUs: 0 };
-  const held = options.retentionSinkHold === '' ? Infinity : nowUs - holdUs(queue);
-  return {
-    anyUs: Math.max(waited, Math.min(cutoff(options.retentionSeconds), held)),
-    completedUs: Math.min(cutoff(options.completedRetentionSeconds), held),
-  };
-}
-
-/** A sink that never confirms holds messages back for at most this long. */
-function holdUs(queue: QueueState): number {
-  const seconds = queue.options.retentionSinkHoldMaxSeconds;
-  return (seconds > 0 ? seconds : SINK_HOLD_SECONDS_DEFAULT) * US_PER_SECOND;
 }
 
 function hasRule(cutoffs: Cutoffs): boolean {

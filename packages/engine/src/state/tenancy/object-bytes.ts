@@ -8,6 +8,7 @@ export const OBJECT_BYTES = {
   QUEUE: 800,
   GROUP: 1200,
   PARTITION: 150,
+  LANE: 150,
   CURSOR: 50,
   HANDOUT: 150,
   /** The pause of a queue, or the pause and limits of a group. */

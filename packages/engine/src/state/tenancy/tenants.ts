@@ -62,7 +62,7 @@ export class Tenants {
   remove(queue: QueueState): void {
     const tenant = this.#byTenant.get(queue.tenant)!;
     const { queues } = tenant;
-    tenant.storedBytes -= queue.retainedBytes + queue.deadLetterBytes + queue.objectBytes;
+    tenant.storedBytes -= queue.messageBytes + queue.deadLetterBytes + queue.objectBytes;
     for (const group of queue.groups) tenant.handouts -= group.handouts;
     queue.tenantUsage = undefined;
     queues.delete(queue.name);

@@ -6,6 +6,7 @@ import {
   CONFIGURED_QUEUE_DEFAULTS as DEFAULTS,
   POP_DURATION_MS_MAX,
 } from '@queen-ts/protocol';
+import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
 import { Uuid } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
@@ -22,6 +23,7 @@ const label = z.unknown().optional().describe('A string. Null and other types co
 
 const waitMs = z.int().min(0).max(POP_DURATION_MS_MAX);
 const waitsMs = z.array(waitMs).max(BACKOFF_VALUES_MAX);
+const kafkaKeys = z.enum(['partition', 'ignore']);
 
 const options = {
   leaseTime: integer(DEFAULTS.leaseTime, 'Lease duration in seconds, at least 1.'),
@@ -82,6 +84,17 @@ const options = {
     'Seconds that `windowBuffer` holds a message back at most; 0: no limit.',
   ),
   dlqRetentionSeconds: integer(0, 'Seconds after which a dead letter is removed; 0: keep forever.'),
+  kafkaPartitions: z
+    .int()
+    .min(0)
+    .max(TOPIC_LIMITS.partitionsMax)
+    .nullish()
+    .describe(
+      'Makes the queue a Kafka topic with this many partitions. It can only grow, and `replace` keeps it. Default none.',
+    ),
+  kafkaKeys: kafkaKeys
+    .nullish()
+    .describe('Whether the key of a Kafka record names its partition. Default `partition`.'),
   maxQueueSize: z.unknown().optional().describe('Ignored; accepted because responses include it.'),
   namespace: label,
   task: label,
@@ -133,6 +146,8 @@ export const QueueOptions = z
     backoffMs: waitsMs.optional().describe('Only when set.'),
     windowBufferMaxSeconds: Int32.optional().describe('Only when set.'),
     dlqRetentionSeconds: Int32.optional().describe('Only when set.'),
+    kafkaPartitions: Int32.optional().describe('Only when set.'),
+    kafkaKeys: kafkaKeys.optional().describe('Only when set.'),
     maxQueueSize: Int32.describe('Alias of `maxSize`.'),
   })
   .describe(

@@ -1,0 +1,96 @@
+// Creates and changes topics for the Kafka port. The options go the way of `/configure`, and Kafka's other configs
+// are stored beside the queue, in the same entry.
+
+import { implicitQueueOptions } from '@queen-ts/protocol';
+import type { CommandOf, EffectOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { QueueState } from '../../state/queue-state.ts';
+import { namedBytes } from '../../state/tenancy/object-bytes.ts';
+import { planConfigure } from '../queues/configure.ts';
+import { refuseNewQueue } from '../queues/create.ts';
+import { refuseLaneCount } from '../queues/lane-count.ts';
+import { configBytesOf } from './apply.ts';
+
+type Command = CommandOf<'configureTopic'>;
+type Outcome = OutcomeFor<'configureTopic'>;
+type Configs = ReadonlyMap<string, string>;
+
+/** Plans a creation or a change. One that changes nothing has no effect. */
+export function planConfigureTopic(context: PlanContext, command: Command): Outcome | Refused {
+  const { queue: name, options } = command;
+  const known = context.scope.queueNamed(name);
+  const queueId = known?.id ?? command.queueId;
+  const laneCount = known?.laneCount ?? 0;
+  const result = conflictOf(command, laneCount) ?? 'done';
+  if (result !== 'done') return { kind: 'configureTopic', result, queueId, partitions: laneCount };
+  const partitions = options.kafkaPartitions ?? laneCount;
+  const before = known?.topicConfigs ?? new Map<string, string>();
+  const configs = patched(before, command);
+  const refusal =
+    (partitions > 0 ? undefined : badRequest('a topic needs at least 1 partition')) ??
+    refuseLaneCount(name, laneCount, partitions) ??
+    refuseNewQueue(context, name) ??
+    refuseConfigs(context, { name, known, configs });
+  if (refusal !== undefined) return refusal;
+  const outcome = { kind: 'configureTopic', result, queueId, partitions } as const;
+  if (command.isDryRun) return outcome;
+  const configured = planConfigure(context, {
+    kind: 'configure',
+    queue: name,
+    queueId,
+    mode: 'merge',
+    options: known === undefined ? { ...implicitQueueOptions(name), ...options } : options,
+  });
+  if (configured.kind === 'refused') return configured;
+  const isSame =
+    configs.size === before.size && [...configs].every(([key, value]) => before.get(key) === value);
+  if (!isSame) context.emit(configsEffect(context.scope.queueNamed(name)!.number, configs));
+  return outcome;
+}
+
+/** The effect that gives a queue these configs. */
+export function configsEffect(queue: number, configs: Configs): EffectOf<'topicConfigsSet'> {
+  const list = [...configs].map(([name, value]) => ({ name, value }));
+  return { kind: 'topicConfigsSet', queue, configs: list };
+}
+
+function conflictOf({ action, options }: Command, lanes: number): Outcome['result'] | undefined {
+  if (action === 'create') return lanes > 0 ? 'exists' : undefined;
+  if (lanes === 0) return 'unknown';
+  return (options.kafkaPartitions ?? Infinity) <= lanes ? 'notMorePartitions' : undefined;
+}
+
+function patched(before: Configs, command: Command): Configs {
+  const configs = new Map(command.replacesConfigs ? [] : before);
+  for (const [name, value] of command.configs) {
+    if (value === null) configs.delete(name);
+    else configs.set(name, value);
+  }
+  return configs;
+}
+
+function refuseConfigs(
+  context: PlanContext,
+  topic: {
+    readonly name: string;
+    readonly known: QueueState | undefined;
+    readonly configs: Configs;
+  },
+): Refused | undefined {
+  const { name, known, configs } = topic;
+  const { configsMax, configBytesMax } = TOPIC_LIMITS;
+  const bytes = configBytesOf(configs);
+  if (configs.size > configsMax || bytes > configBytesMax) {
+    return badRequest(
+      `the topic would have ${configs.size} configs of ${bytes} bytes, and at most ${configsMax} ` +
+        `of ${configBytesMax} bytes are allowed: remove some`,
+    );
+  }
+  const counted = known ? configBytesOf(known.topicConfigs) : -namedBytes('QUEUE', name);
+  return context.quotas.refuseGrowth(context, bytes - counted);
+}
+
+function badRequest(message: string): Refused {
+  return { kind: 'refused', code: 'bad_request', message };
+}
