@@ -1,10 +1,15 @@
 // The API table. ApiVersions offers exactly these APIs, besides itself and the SASL calls.
 
+import { DELETE_RECORDS_ROUTE } from './fetch/delete-records.ts';
+import { FETCH_ROUTE } from './fetch/fetch.ts';
+import { LIST_OFFSETS_ROUTE } from './fetch/list-offsets.ts';
 import { DESCRIBE_CLUSTER_ROUTE } from './metadata/describe-cluster.ts';
 import type { Port, Route } from './port/route.ts';
 
 /** Each entry creates the routes of one area, and the state that they share on one node. */
 const AREAS: readonly ((port: Port) => readonly Route[])[] = [
+  // Reading
+  () => [FETCH_ROUTE, LIST_OFFSETS_ROUTE, DELETE_RECORDS_ROUTE],
   // Cluster and topics
   () => [DESCRIBE_CLUSTER_ROUTE],
 ];

@@ -1,6 +1,9 @@
 // What only the other workspace packages need from @queen-ts/protocol. Any release may change it.
 
 export { BlockLayout } from './block-layout.ts';
+export { unescape } from './json/strings.ts';
+export { openFrames } from './sealing.ts';
+export { decodeBase64 } from './timers/base64.ts';
 export { APPENDS_CLUSTER_VERSION } from './block.ts';
 export { asAppends, splitAppends } from './entry/appends.ts';
 export type { AppendsEffect } from './entry/effects.ts';

@@ -22,6 +22,7 @@ export class Counters {
   readonly closes = new Map<CloseReason, number>();
   receivedBytes = 0;
   sentBytes = 0;
+  fetchedRecords = 0;
 }
 
 /** Adds one to a labelled count. */

@@ -131,6 +131,9 @@ function addMetrics(registry: Registry, listener: KafkaListener, { budget }: Hos
   counter(registry, 'queen_kafka_sent_bytes_total', 'Bytes to Kafka clients.', () => {
     return counters.sentBytes;
   });
+  counter(registry, 'queen_kafka_fetched_records_total', 'Records in Fetch responses.', () => {
+    return counters.fetchedRecords;
+  });
   labelledCounter(registry, 'queen_kafka_requests_total', {
     help: 'Kafka requests, by API.',
     label: 'api',

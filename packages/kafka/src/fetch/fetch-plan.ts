@@ -1,0 +1,101 @@
+// Decides what a Fetch returns: the bounds of each lane, and the runs that fit the request's limits. It reads no payload.
+
+import type { EngineView, Read } from '@queen-ts/engine';
+import { readLane } from '@queen-ts/engine/internal';
+import type { LaneRead } from '@queen-ts/engine/internal';
+import type { FETCH } from '../wire/apis/records.ts';
+import { ERROR } from '../wire/error-codes.ts';
+import type { Decoded } from '../wire/schema.ts';
+import { LOOKUP_UNITS, lookUpTopic } from './topic-lookup.ts';
+
+/** The most records of one response. It bounds the memory of the plan, which has a run for each at worst. */
+const RECORDS_MAX = 100_000;
+
+/** A decoded Fetch. */
+export type FetchRequest = Decoded<typeof FETCH.request>;
+
+type AskedLane = FetchRequest['topics'][number]['partitions'][number];
+
+/** What a request asks for, by topic and lane. */
+export type AskedTopics = ReadonlyMap<string, ReadonlyMap<number, AskedLane>>;
+
+/** One partition of the response. */
+export interface PlannedLane {
+  readonly asked: AskedLane;
+  readonly errorCode: number;
+  /** Undefined with an error. */
+  readonly read: LaneRead | undefined;
+}
+
+/** One topic of the response. */
+export interface PlannedTopic {
+  readonly name: string;
+  readonly hasAppendTimes: boolean;
+  readonly lanes: PlannedLane[];
+}
+
+/** What the state has for a Fetch. */
+export interface FetchPlan {
+  readonly topics: PlannedTopic[];
+  /** The stored bytes that count towards `minBytes`. */
+  readyBytes: number;
+  /** Whether the response could hold no more. */
+  isFull: boolean;
+  readonly errorCodes: Set<number>;
+}
+
+/** Merges repeated topics, since a response may name each only once. Of a repeated lane the last counts. */
+export function askedTopics({ topics }: FetchRequest): AskedTopics {
+  const asked = new Map<string, Map<number, AskedLane>>();
+  for (const { topic, partitions } of topics) {
+    const lanes = asked.get(topic) ?? new Map<number, AskedLane>();
+    for (const lane of partitions) lanes.set(lane.partition, lane);
+    asked.set(topic, lanes);
+  }
+  return asked;
+}
+
+/** Fills the response in the order of the request. The first record is planned whatever the limits are. */
+export function* planFetch(
+  view: EngineView,
+  asked: AskedTopics,
+  bytesMax: number,
+): Read<FetchPlan> {
+  const plan: FetchPlan = { topics: [], readyBytes: 0, isFull: false, errorCodes: new Set() };
+  let bytesLeft = bytesMax;
+  let recordsLeft = RECORDS_MAX;
+  for (const [name, askedLanes] of asked) {
+    const topic = lookUpTopic(view, name);
+    const isFound = typeof topic !== 'number';
+    const timestampType = isFound ? topic.configs.get('message.timestamp.type') : undefined;
+    const lanes: PlannedLane[] = [];
+    plan.topics.push({ name, hasAppendTimes: timestampType === 'LogAppendTime', lanes });
+    for (const [lane, askedLane] of askedLanes) {
+      const { fetchOffset: offset, partitionMaxBytes } = askedLane;
+      const limit = Math.max(0, Math.min(partitionMaxBytes, bytesLeft));
+      const countMax = limit > 0 || recordsLeft === RECORDS_MAX ? recordsLeft : 0;
+      const read = isFound
+        ? yield* readLane(view, topic, { lane, offset, bytesMax: limit, countMax })
+        : undefined;
+      if (read === undefined || read.isOutOfRange) {
+        const errorCode = isFound ? errorCodeOf(read) : topic;
+        plan.errorCodes.add(errorCode);
+        lanes.push({ asked: askedLane, errorCode, read: undefined });
+      } else {
+        const isCut = offset + read.count < read.end;
+        plan.readyBytes += isCut ? Math.max(read.sizeBytes, limit) : read.sizeBytes;
+        plan.isFull ||= isCut && (limit >= bytesLeft || read.count === recordsLeft);
+        bytesLeft -= read.sizeBytes;
+        recordsLeft -= read.count;
+        lanes.push({ asked: askedLane, errorCode: ERROR.NONE, read });
+      }
+      if (view.spend(LOOKUP_UNITS)) yield;
+    }
+    if (view.spend(LOOKUP_UNITS)) yield;
+  }
+  return plan;
+}
+
+function errorCodeOf(read: LaneRead | undefined): number {
+  return read === undefined ? ERROR.UNKNOWN_TOPIC_OR_PARTITION : ERROR.OFFSET_OUT_OF_RANGE;
+}

@@ -1,0 +1,116 @@
+// Fetch. Any member serves it from its own committed state, and waits for `minBytes` without holding records in memory.
+
+import { BrokerError } from '@queen-ts/protocol';
+import { route } from '../port/route.ts';
+import type { RequestContext } from '../port/route.ts';
+import { FETCH } from '../wire/apis/records.ts';
+import { ERROR } from '../wire/error-codes.ts';
+import { askedTopics, planFetch } from './fetch-plan.ts';
+import type { AskedTopics, FetchPlan, FetchRequest } from './fetch-plan.ts';
+import { failedLane, renderTopics } from './fetch-response.ts';
+import type { ResponseRules } from './fetch-response.ts';
+import { LaneRenderer } from './lane-renderer.ts';
+
+/** The longest wait, as over HTTP. A token that expires during a wait is honoured until its end. */
+const WAIT_MS_MAX = 30_000;
+
+/** How often a Fetch looks for records when the node cannot watch its lanes. */
+const POLL_US = 250_000;
+
+/** One Fetch in progress. */
+interface Fetching extends ResponseRules {
+  readonly asked: AskedTopics;
+  readonly minBytes: number;
+  /** The monotonic time at which the wait ends. */
+  readonly endUs: number;
+}
+
+/** The row of the API table. */
+export const FETCH_ROUTE = route({
+  api: FETCH,
+  roles: ['read-only'],
+  family: 'fetch',
+  async handle(request, context) {
+    // We open no sessions, so a request that continues one began it with another broker.
+    if (request.sessionEpoch > 0) return { errorCode: ERROR.FETCH_SESSION_ID_NOT_FOUND };
+    const fetching = fetchingOf(request, context);
+    const { broker, encryption, port } = context;
+    for (;;) {
+      const plan = await waitForRecords(fetching);
+      let wantedBytes = 0;
+      const renderer = new LaneRenderer({
+        payloads: broker.payloads,
+        calendar: broker.calendar,
+        opener: encryption.opener,
+        takeRoom: (bytes) => context.reserveNow((wantedBytes = bytes)),
+      });
+      const responses = await port.paced(renderTopics(plan, renderer, fetching));
+      port.counters.fetchedRecords += renderer.recordCount;
+      if (renderer.recordCount > 0 || !renderer.isOutOfMemory) return { responses };
+      // Retention may remove the planned records during this wait, so the plan is made again.
+      await context.reserve(wantedBytes);
+    }
+  },
+  refuse: (request, { errorCode }) => ({
+    responses: [...askedTopics(request)].map(([topic, lanes]) => ({
+      topic,
+      partitions: [...lanes.keys()].map((lane) => failedLane(lane, errorCode)),
+    })),
+  }),
+});
+
+function fetchingOf(request: FetchRequest, context: RequestContext): Fetching {
+  const { clock, settings } = context.port;
+  return {
+    context,
+    asked: askedTopics(request),
+    bytesMax: Math.min(request.maxBytes, settings.fetchBytesMax),
+    minBytes: request.minBytes,
+    isolationLevel: request.isolationLevel,
+    endUs: clock.monotonicUs() + Math.min(request.maxWaitMs, WAIT_MS_MAX) * 1000,
+  };
+}
+
+async function waitForRecords(fetching: Fetching): Promise<FetchPlan> {
+  const { context, minBytes, endUs } = fetching;
+  for (;;) {
+    const plan = await readPlan(fetching);
+    if (plan.readyBytes >= minBytes || plan.isFull || plan.errorCodes.size > 0) return plan;
+    const waitUs = endUs - context.port.clock.monotonicUs();
+    if (waitUs > 0 && (await mayHaveChanged(plan, waitUs, context))) continue;
+    // A member that is cut off gets no new records. The error makes the consumer look for another.
+    if (plan.readyBytes === 0 && context.broker.status().leaderId === 0) {
+      throw new BrokerError('no_leader', 'this member knows no leader');
+    }
+    return plan;
+  }
+}
+
+/** A consumer skips or replays records after errors 1 and 3, so a member that may lag confirms them first. */
+async function readPlan({ context, asked, bytesMax }: Fetching): Promise<FetchPlan> {
+  const { broker, caller } = context;
+  const read = (from: 'node' | 'leader'): Promise<FetchPlan> =>
+    broker.read((view) => planFetch(view, asked, bytesMax), { ...context.options(), from, caller });
+  const plan = await read('node');
+  const isInDoubt =
+    plan.errorCodes.has(ERROR.OFFSET_OUT_OF_RANGE) ||
+    plan.errorCodes.has(ERROR.UNKNOWN_TOPIC_OR_PARTITION);
+  return isInDoubt ? read('leader') : plan;
+}
+
+/** Resolves with false when the time is over or the client is gone. */
+async function mayHaveChanged(
+  { topics }: FetchPlan,
+  waitUs: number,
+  { broker, caller, connection: { signal }, port }: RequestContext,
+): Promise<boolean> {
+  const marks = topics.flatMap(({ lanes }) => lanes.map(({ read }) => read!.mark));
+  if (marks.length === 0) return false;
+  try {
+    return await broker.waitForAppends(marks, { waitUs, signal, caller });
+  } catch (error) {
+    if (!(error instanceof BrokerError) || error.code !== 'overloaded') throw error;
+    await new Promise<void>((resolve) => port.scheduler.after(Math.min(waitUs, POLL_US), resolve));
+    return !signal.aborted;
+  }
+}
