@@ -39,3 +39,19 @@ test('options that are turned off leave no trace, and need no newer cluster vers
   expect(encoded(options)[0]).toBe(21);
   expect(versionOf(OFF)).toBe(1);
 });
+
+test.each([{ kafkaPartitions: 1024 }, { kafkaKeys: 'ignore' }])(
+  '%j is stored alone, and needs cluster version 3',
+  (patch) => {
+    const options = patchQueueOptions(CONFIGURED_QUEUE_DEFAULTS, patch);
+    const read = readQueueOptions(new ByteReader(encoded(options)));
+    expect(read).toStrictEqual({ ...CONFIGURED_QUEUE_DEFAULTS, ...patch });
+    expect(versionOf(patch)).toBe(3);
+  },
+);
+
+test('a queue that is no topic has the options that cluster version 2 can read', () => {
+  const patch = { ...ON, kafkaPartitions: 0, kafkaKeys: null };
+  expect(encoded(patchQueueOptions(CONFIGURED_QUEUE_DEFAULTS, patch))[0]).toBe(25);
+  expect(versionOf(patch)).toBe(2);
+});

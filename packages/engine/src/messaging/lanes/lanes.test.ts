@@ -57,7 +57,7 @@ describe('a push', () => {
       driver.configure('t', options);
       const pushed = driver.push('abcabd'.split('').map((name, i) => item(name, i, { id: name })));
       const popped = driver.pop({ queue: 't', batch: 100, partitions: 0 }).messages;
-      const queues = driver.list().rows.map((queue) => ({ ...queue, options: undefined }));
+      const queues = driver.list().map((queue) => ({ ...queue, options: undefined }));
       return { pushed, popped, queues, partitions: driver.engine.partitionCount() };
     });
     expect(topic).toEqual(plain);
