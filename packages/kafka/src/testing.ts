@@ -1,14 +1,28 @@
 // The codecs, for tests that act as a Kafka client.
 
-export * from './testing/batches.ts';
-export * from './testing/client-frames.ts';
-export * from './wire/apis/cluster.ts';
-export * from './wire/apis/configs.ts';
-export * from './wire/apis/connection.ts';
-export * from './wire/apis/membership.ts';
-export * from './wire/apis/offsets.ts';
-export * from './wire/apis/records.ts';
-export * from './wire/apis/topics.ts';
+export { NOW, batchOf, recordsOf } from './testing/batches.ts';
+export type { TestRecord, FetchedRecord, BatchOptions } from './testing/batches.ts';
+export { readResponse, requestFrame } from './testing/client-frames.ts';
+export { DESCRIBE_CLUSTER, FIND_COORDINATOR, METADATA } from './wire/apis/cluster.ts';
+export { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from './wire/apis/configs.ts';
+export { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './wire/apis/connection.ts';
+export {
+  DELETE_GROUPS,
+  DESCRIBE_GROUPS,
+  HEARTBEAT,
+  JOIN_GROUP,
+  LEAVE_GROUP,
+  LIST_GROUPS,
+  SYNC_GROUP,
+} from './wire/apis/membership.ts';
+export { OFFSET_COMMIT, OFFSET_DELETE, OFFSET_FETCH } from './wire/apis/offsets.ts';
+export { FETCH, INIT_PRODUCER_ID, LIST_OFFSETS, PRODUCE } from './wire/apis/records.ts';
+export {
+  CREATE_PARTITIONS,
+  CREATE_TOPICS,
+  DELETE_RECORDS,
+  DELETE_TOPICS,
+} from './wire/apis/topics.ts';
 export { Decoder } from './wire/decode.ts';
 export { encode } from './wire/encode.ts';
 export { ERROR } from './wire/error-codes.ts';
