@@ -8,6 +8,7 @@ import { EngineDriver, pushCommand, setMode, settle } from '@queen-ts/engine/tes
 import type { AckItem, Popped } from '@queen-ts/engine/testing';
 import { drainFeatures, fillFeatures } from './feature-steps.ts';
 import { formatHistory } from './history-file.ts';
+import { fillKafkaGroups } from './kafka-group-steps.ts';
 import { fillLanes } from './lane-steps.ts';
 import { fillSchedules, pushDelayed } from './schedule-steps.ts';
 
@@ -23,6 +24,7 @@ controlFlow();
 pushDelayed(driver);
 fillFeatures(driver);
 fillLanes(driver);
+fillKafkaGroups(driver);
 moveClock(7_200_000_000);
 const frozenAt = driver.entries.at(-1)?.index ?? 0;
 const frozen = driver.engine.freeze();

@@ -3,6 +3,7 @@
 import { CLOCK } from './features/clock/feature.ts';
 import { CLUSTER_VERSION } from './features/cluster-version/feature.ts';
 import { EPHEMERAL } from './features/ephemeral/feature.ts';
+import { KAFKA_GROUPS } from './features/kafka-groups/feature.ts';
 import { KV } from './features/kv/feature.ts';
 import { LOCKS } from './features/locks/feature.ts';
 import { MAINTENANCE } from './features/maintenance/feature.ts';
@@ -44,4 +45,5 @@ export const FEATURES: readonly EngineFeature[] = [
   FLOW_CONTROL,
   REPAIRS,
   LANES,
+  KAFKA_GROUPS,
 ];

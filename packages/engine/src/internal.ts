@@ -1,5 +1,19 @@
 // What only the other workspace packages need from @queen-ts/engine. Any release may change it.
 
+export {
+  readKafkaCommits,
+  readKafkaGroup,
+  readKafkaGroupPage,
+  readKafkaGroups,
+  readKafkaGroupTotals,
+  readKafkaLag,
+} from './features/kafka-groups/queries.ts';
+export type { KafkaGroupLag } from './features/kafka-groups/queries.ts';
+export {
+  joinedGeneration,
+  kafkaGroupChanges,
+  syncedAssignment,
+} from './features/kafka-groups/waits.ts';
 export { readDeletions } from './features/quotas/deletions.ts';
 export { readDeletedDataFilter } from './features/quotas/deleted-data.ts';
 export { readFlowControl, readFlowControls, readFlowCounts } from './inspect/flow-control.ts';

@@ -3,6 +3,9 @@
 import { DELETE_RECORDS_ROUTE } from './fetch/delete-records.ts';
 import { FETCH_ROUTE } from './fetch/fetch.ts';
 import { LIST_OFFSETS_ROUTE } from './fetch/list-offsets.ts';
+import { GROUP_ADMIN_ROUTES } from './groups/admin.ts';
+import { membershipRoutes } from './groups/membership.ts';
+import { OFFSET_ROUTES } from './groups/offsets.ts';
 import { DESCRIBE_CLUSTER_ROUTE } from './metadata/describe-cluster.ts';
 import type { Port, Route } from './port/route.ts';
 
@@ -12,6 +15,8 @@ const AREAS: readonly ((port: Port) => readonly Route[])[] = [
   () => [FETCH_ROUTE, LIST_OFFSETS_ROUTE, DELETE_RECORDS_ROUTE],
   // Cluster and topics
   () => [DESCRIBE_CLUSTER_ROUTE],
+  // Groups
+  (port) => [...membershipRoutes(port), ...OFFSET_ROUTES, ...GROUP_ADMIN_ROUTES],
 ];
 
 /** The routes of one node. */

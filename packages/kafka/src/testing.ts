@@ -29,3 +29,4 @@ export { ERROR } from './wire/error-codes.ts';
 export { APIS, FIXED, REQUEST_HEADER, versionOf } from './wire/frames.ts';
 export { INT32 } from './wire/schema.ts';
 export type { Api, Encodable } from './wire/schema.ts';
+export { ASSIGNMENT, SUBSCRIPTION } from './groups/consumer-protocol.ts';

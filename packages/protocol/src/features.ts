@@ -6,6 +6,7 @@ import { DEAD_LETTERS } from './dead-letters/feature.ts';
 import { DELIVERY_NOTES } from './delivery-notes/feature.ts';
 import type { ProtocolFeature } from './feature.ts';
 import { FLOW_CONTROL } from './flow-control/feature.ts';
+import { KAFKA_GROUPS } from './kafka-groups/feature.ts';
 import { KV } from './kv/feature.ts';
 import { LANES } from './lanes/feature.ts';
 import { LEASE_ACKS } from './lease-acks/feature.ts';
@@ -38,4 +39,5 @@ export const FEATURES = [
   FLOW_CONTROL,
   REPAIRS,
   LANES,
+  KAFKA_GROUPS,
 ] as const satisfies readonly ProtocolFeature[];

@@ -16,6 +16,27 @@ export { Calendar } from './clock/calendar.ts';
 export type { ClockStep } from './clock/calendar.ts';
 export { FLOW_LIMITS } from './flow-control/feature.ts';
 export type { GroupLimits, Pause, Rate, ScopedPause } from './flow-control/feature.ts';
+export { KAFKA_GROUP_LIMITS } from './kafka-groups/feature.ts';
+export type {
+  KafkaCommit,
+  KafkaGroupCommand,
+  KafkaGroupError,
+  KafkaGroupOperation,
+  KafkaGroupOutcome,
+  KafkaJoin,
+  KafkaMemberClaim,
+  KafkaMemberName,
+  KafkaPartition,
+  KafkaSync,
+} from './kafka-groups/feature.ts';
+export { KAFKA_ROWS } from './kafka-groups/rows.ts';
+export type {
+  KafkaCommitRow,
+  KafkaGroupRow,
+  KafkaMemberRow,
+  KafkaRow,
+  KafkaSubscriptionRow,
+} from './kafka-groups/rows.ts';
 export { REPAIR_ACTIONS } from './repair/feature.ts';
 export { ORIGINAL_ID_CLUSTER_VERSION, storedHeaders, withOriginalId } from './message-headers.ts';
 export type { CursorsCompleteEffect, CursorsLeaseEffect } from './entry/effects.ts';

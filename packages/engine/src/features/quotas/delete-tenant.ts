@@ -9,6 +9,7 @@ import { planHousekeeping } from '../../messaging/partitions/remove-deleted.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { ownerOf } from '../../state/tenancy/owner.ts';
 import { EphemeralDeclarations } from '../ephemeral/state.ts';
+import { deleteKafkaGroupsOf } from '../kafka-groups/deadlines.ts';
 import { deleteKvOfTenant } from '../kv/feature.ts';
 import { deleteSchedulesOf } from '../schedules/plan.ts';
 import { deleteStreamsOf, sweepStreams } from '../streams/registry.ts';
@@ -46,6 +47,7 @@ export function planDeleteTenant(
   // Schedules and timers go first, because one that fired later would recreate its queue.
   if (!deleteSchedulesOf(context, tenant, limits.stepRowsMax)) return unfinished();
   if (!deleteTimersOf(context, tenant, limits.stepRowsMax)) return unfinished();
+  if (!deleteKafkaGroupsOf(context, tenant)) return unfinished();
   let rowsLeft = limits.stepRowsMax;
   for (const queue of state.tenants.queuesOf(tenant).values()) {
     if (queue.number >= queueEnd) break;

@@ -15,7 +15,8 @@ export function refuseOverBudget(context: PlanContext, growthBytes: number): Ref
   return refuseGrowthOverQuota(context, growthBytes) ?? refuseOverShare(context, growthBytes);
 }
 
-function refuseOverShare(
+/** The same without the quota. */
+export function refuseOverShare(
   { state, scope, limits }: PlanContext,
   growthBytes: number,
 ): Refused | undefined {

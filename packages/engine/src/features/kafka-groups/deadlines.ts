@@ -1,0 +1,111 @@
+// What the leader does for Kafka groups without a request: it ends sessions and rebalances, and removes
+// expired groups, the commits of deleted topics, and the groups of a deleted tenant.
+
+import type { PlanContext } from '../../state/plan-context.ts';
+import { firstKeys } from '../../state/scans.ts';
+import type { State } from '../../state/state.ts';
+import { chargeWork, STEP_WORK, WORK } from '../../state/work.ts';
+import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
+import { removeGroup } from './commits.ts';
+import { PlannedGroup } from './planned-group.ts';
+import { KafkaGroups, NO_BYTES, ROW } from './state.ts';
+
+/** While groups have members, the leader checks the sessions at least this often. */
+const CHECK_US = 500_000;
+
+/**
+ * After a longer gap between two checks, this node was not the leader or could not plan. It has missed
+ * heartbeats, so every member gets a whole new session.
+ */
+const CHECK_GAP_US_MAX = 2_000_000;
+
+/** The work of one call of {@link planDue}. */
+const DUE_WORK = STEP_WORK / 8;
+
+/** When {@link planDue} has work next. */
+export function nextDeadlineUs(state: State): number {
+  const { table, sessions, checkedUs } = state.feature(KafkaGroups);
+  if (sessions.count === 0) return table.nextDeadlineUs;
+  return Math.min(table.nextDeadlineUs, sessions.nextDeadlineUs, checkedUs + CHECK_US);
+}
+
+/** Handles deadlines until its work is used up. */
+export function planDue(context: PlanContext): void {
+  const { state } = context;
+  const groups = state.feature(KafkaGroups);
+  if (state.nowUs - groups.checkedUs > CHECK_GAP_US_MAX) groups.checksSinceUs = state.nowUs;
+  groups.checkedUs = state.nowUs;
+  let work = 0;
+  while (work < DUE_WORK) {
+    const row = groups.table.firstDue(state.nowUs) ?? groups.sessions.firstDue(state.nowUs);
+    if (row === undefined) break;
+    work += planDeadline(context, row.key.slice());
+  }
+  chargeWork(state, work);
+}
+
+/** Removes a bounded part of a tenant's groups, members included. True when nothing is left. */
+export function deleteKafkaGroupsOf(context: PlanContext, tenant: string): boolean {
+  const { table, bytesByTenant } = context.state.feature(KafkaGroups);
+  for (let work = 0; work < DUE_WORK && bytesByTenant.has(tenant);) {
+    const [key] = firstKeys(table, tableKey(tenant, ROW.GROUP, ''), 1);
+    if (key === undefined) {
+      // Without groups there are no commits, and only the marks of deleted topics are left.
+      work += planDeadline(context, firstKeys(table, tableKey(tenant, ''), 1)[0]!);
+      continue;
+    }
+    const group = new PlannedGroup(context, tenant, splitTableKey(key, 2)[2]!);
+    for (const member of group.members()) group.removeMember(member);
+    if (group.row.state !== 'Empty') group.rebalance();
+    removeGroup(group);
+    work += group.work;
+  }
+  return !bytesByTenant.has(tenant);
+}
+
+/** Handles the deadline of one row or session. Returns its work. */
+function planDeadline(context: PlanContext, key: Uint8Array): number {
+  const [tenant, kind, rest = ''] = splitTableKey(key, 2);
+  if (kind === ROW.DELETED_QUEUE) return removeCommitsOfQueue(context, tenant, rest);
+  const [name = '', memberId = ''] = rest.split('\0');
+  const group = new PlannedGroup(context, tenant, name);
+  if (kind === ROW.MEMBER) endSession(group, memberId);
+  else if (group.row.state === 'Empty') removeGroup(group);
+  else {
+    // The group leader has not sent the assignments within the rebalance timeout.
+    if (group.row.state === 'CompletingRebalance')
+      group.removeMember(group.member(group.row.leader)!);
+    group.rebalance();
+  }
+  return group.work;
+}
+
+/** Removes a silent member, unless it waits for the coordinator or its session began anew. */
+function endSession(group: PlannedGroup, memberId: string): void {
+  const { nowUs } = group.state;
+  const { sessions, checksSinceUs } = group.state.feature(KafkaGroups);
+  const member = group.member(memberId)!;
+  const { state, leader, sessionsFromUs } = group.row;
+  const isWaiting = state === 'CompletingRebalance' ? memberId !== leader : group.hasJoined(member);
+  const fromUs = isWaiting ? nowUs : Math.max(sessionsFromUs, checksSinceUs);
+  const endUs = fromUs + member.sessionTimeoutMs * 1000;
+  if (endUs > nowUs) sessions.set(group.key(ROW.MEMBER, memberId), NO_BYTES, endUs);
+  else {
+    group.removeMember(member);
+    group.rebalance();
+  }
+}
+
+function removeCommitsOfQueue(context: PlanContext, tenant: string, queue: string): number {
+  const { table } = context.state.feature(KafkaGroups);
+  const countMax = context.limits.stepRowsMax;
+  const remove = (key: Uint8Array): void => context.emit({ kind: 'kafkaGroupRemove', key });
+  const keys = firstKeys(table, tableKey(tenant, ROW.COMMIT, queue, ''), countMax);
+  for (const key of keys) {
+    const [, , , lane = '', group = ''] = splitTableKey(key, 4);
+    remove(key);
+    remove(tableKey(tenant, ROW.COMMIT_INDEX, group, queue, lane));
+  }
+  if (keys.length < countMax) remove(tableKey(tenant, ROW.DELETED_QUEUE, queue));
+  return (2 * keys.length + 1) * WORK.ROW;
+}

@@ -1,0 +1,111 @@
+// The Kafka groups of all tenants, in one ordered table. The part of a key after the tenant says what a row is:
+//
+//   g, group               its state; the deadline ends a rebalance, or removes the empty group
+//   m / s / a, group, id   a member, its subscription and its assignment
+//   c, queue, lane, group  a commit; `i, group, queue, lane` indexes it, and `d, queue` marks it for removal
+
+import { ByteReader, ByteWriter } from '@queen-ts/base';
+import { KAFKA_ROWS } from '@queen-ts/protocol/internal';
+import type { KafkaRow } from '@queen-ts/protocol/internal';
+import type { State } from '../../state/state.ts';
+import { StateBudget } from '../../state/state-budget.ts';
+import { OrderedTable } from '../../tables/ordered-table.ts';
+import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
+import type { Row } from '../../tables/page.ts';
+import { addTo } from '../../tables/sums.ts';
+import { splitTableKey } from '../../tables/table-keys.ts';
+
+/** The kinds of rows. */
+export const ROW = {
+  GROUP: 'g',
+  MEMBER: 'm',
+  SUBSCRIPTION: 's',
+  ASSIGNMENT: 'a',
+  COMMIT: 'c',
+  COMMIT_INDEX: 'i',
+  DELETED_QUEUE: 'd',
+} as const;
+
+export const NO_BYTES = new Uint8Array(0);
+
+/** The replicated rows of Kafka groups, and the sessions of their members. */
+export class KafkaGroups {
+  readonly table: OrderedTable;
+  /** Derived from the rows. */
+  readonly bytesByTenant = new Map<string, number>();
+  readonly groupsByTenant = new Map<string, number>();
+  groupCount = 0;
+  /** Counts this node's writes of groups and members, so that a waiting request knows when to look again. */
+  changes = 0;
+  /** The end of each member's session, by the member's key. Heartbeats move it on the leader alone. */
+  readonly sessions = new OrderedTable({ usedBytes: 0 });
+  /** When this node last checked the sessions as leader, and since when it has done so without a gap. */
+  checkedUs = 0;
+  checksSinceUs = 0;
+  readonly #state: State;
+
+  constructor(state: State) {
+    this.#state = state;
+    this.table = new OrderedTable(state.feature(StateBudget));
+  }
+
+  put(row: Row): void {
+    const before = this.table.usedBytes;
+    const isNew = this.table.set(row.key, row.value, row.deadlineUs);
+    this.#note(row, this.table.usedBytes - before, Number(isNew));
+  }
+
+  remove(key: Uint8Array): void {
+    const before = this.table.usedBytes;
+    if (this.table.delete(key)) this.#note({ key }, this.table.usedBytes - before, -1);
+  }
+
+  /** Appends a page of a checkpoint. */
+  load(rows: Uint8Array): void {
+    this.table.load(rows, (row) => {
+      this.#note(row, ROW_OVERHEAD_BYTES + row.key.length + row.value.length, 1);
+    });
+  }
+
+  #note(
+    { key, value }: { key: Uint8Array; value?: Uint8Array },
+    bytes: number,
+    rows: number,
+  ): void {
+    const [tenant, kind] = splitTableKey(key, 2);
+    addTo(this.bytesByTenant, tenant, bytes);
+    if (kind === ROW.GROUP) {
+      addTo(this.groupsByTenant, tenant, rows);
+      this.groupCount += rows;
+    } else if (kind !== ROW.MEMBER) return;
+    else if (value === undefined) this.sessions.delete(key);
+    else {
+      const { sessionTimeoutMs } = decodeRow<'m'>(value);
+      this.sessions.set(key, NO_BYTES, this.#state.nowUs + sessionTimeoutMs * 1000);
+    }
+    this.changes += 1;
+  }
+}
+
+export function encodeRow(row: KafkaRow): Uint8Array {
+  const writer = new ByteWriter({ capacity: 128 });
+  KAFKA_ROWS.write(writer, row);
+  return writer.written();
+}
+
+/** Decodes a value whose key says that it is of kind `K`. The result shares no memory with the table. */
+export function decodeRow<K extends KafkaRow['kind']>(
+  value: Uint8Array,
+): Extract<KafkaRow, { kind: K }> {
+  return KAFKA_ROWS.read(new ByteReader(value)) as Extract<KafkaRow, { kind: K }>;
+}
+
+/** A queue's number or a lane as part of a key, so that keys sort by it. */
+export function keyPart(number: number): string {
+  return number.toString(16).padStart(8, '0');
+}
+
+/** The inverse of {@link keyPart}. */
+export function numberIn(part: string | undefined): number {
+  return Number.parseInt(part ?? '', 16);
+}

@@ -1,0 +1,69 @@
+// Sends commands to the group coordinator, which is part of the engine, and reads its state.
+
+import type { EngineView, Read } from '@queen-ts/engine';
+import { BrokerError } from '@queen-ts/protocol';
+import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
+import type { KafkaGroupOperation, KafkaGroupOutcome } from '@queen-ts/protocol/internal';
+import { caughtFailure } from '../port/errors.ts';
+import type { ApiFamily } from '../port/errors.ts';
+import type { RequestContext } from '../port/route.ts';
+import { ERROR } from '../wire/error-codes.ts';
+
+/** Plans one operation. Rejects with BrokerError when it is refused. */
+export async function coordinate(
+  context: RequestContext,
+  group: string,
+  operation: KafkaGroupOperation,
+): Promise<KafkaGroupOutcome> {
+  const command = { kind: 'kafkaGroup', group, ...operation } as const;
+  const outcome = await context.broker.submit(command, context.options());
+  if (outcome.kind === 'kafkaGroup') return outcome;
+  const { code, message } = outcome as Extract<typeof outcome, { kind: 'refused' }>;
+  // The responses of groups have no room for a text, so only the log can name the cause.
+  const fields = { group, code, clientId: context.clientId, tenant: context.access?.tenant };
+  context.port.warnings.warn(
+    'group_refused',
+    fields,
+    `a Kafka group request was refused: ${message}`,
+  );
+  throw new BrokerError(code, message);
+}
+
+/** The error of a whole request, and that of each item. */
+export interface ItemErrors {
+  readonly errorCode: number;
+  readonly itemCodes: readonly number[];
+}
+
+/** Plans an operation on a list in as many commands as it needs. After a failure, the other items get its error. */
+export async function coordinateItems<Item>(
+  context: RequestContext,
+  { group, family, items }: { group: string; family: ApiFamily; items: readonly Item[] },
+  operationOf: (items: readonly Item[]) => KafkaGroupOperation,
+): Promise<ItemErrors> {
+  const itemCodes: number[] = [];
+  let errorCode: number = ERROR.NONE;
+  try {
+    do {
+      const part = items.slice(itemCodes.length, itemCodes.length + KAFKA_GROUP_LIMITS.itemsMax);
+      const { error, itemErrors } = await coordinate(context, group, operationOf(part));
+      errorCode = ERROR[error];
+      itemCodes.push(...itemErrors.map((it) => ERROR[it]));
+    } while (errorCode === ERROR.NONE && itemCodes.length < items.length);
+  } catch (error) {
+    ({ errorCode } = caughtFailure(error, family));
+  }
+  return { errorCode, itemCodes: items.map((_, i) => itemCodes[i] ?? errorCode) };
+}
+
+/** A read that sees everything that was acknowledged before it, on any member. */
+export function readLatest<T>(
+  context: RequestContext,
+  read: (view: EngineView) => Read<T>,
+): Promise<T> {
+  return context.broker.read(read, {
+    ...context.options(),
+    from: 'leader',
+    caller: context.caller,
+  });
+}
