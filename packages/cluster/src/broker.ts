@@ -16,7 +16,7 @@ import type {
 import type { ColdReader } from '@queen-ts/raft/internal';
 import type { Calendar } from '@queen-ts/protocol/internal';
 import type { EngineView, Read } from '@queen-ts/engine';
-import type { LaneMark } from '@queen-ts/engine/internal';
+import type { LaneMark, TopicView } from '@queen-ts/engine/internal';
 import type { CheckpointStatus } from './checkpoint-job.ts';
 import type { LogUpkeepCounters } from './log-upkeep/log-upkeep.ts';
 import type { PopTimesView } from './planning/pop-times.ts';
@@ -165,6 +165,8 @@ export interface Broker {
   waitForAppends(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean>;
   /** Whether a queue encrypts its messages, by this node's state; false for an unknown queue. */
   encrypts(queue: string, tenant?: string): boolean;
+  /** The topic of a name by this node's state, if there is one. The caller checks grants. */
+  topic(name: string, tenant?: string): TopicView | undefined;
   /** The receipt keys in this node's state, newest first. */
   readonly receiptKeys: readonly ReceiptKey[];
   /** Converts between log time and the dates that clients see, by this node's state. */

@@ -2,6 +2,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { ClusterIdentity, EngineView, Read } from '@queen-ts/engine';
+import type { TopicView } from '@queen-ts/engine/internal';
 import type { Id128, Outcome, PayloadReader, PopCommand, ReceiptKey } from '@queen-ts/protocol';
 import type { Calendar } from '@queen-ts/protocol/internal';
 import type {
@@ -188,6 +189,10 @@ export class LocalBroker implements NodeBroker {
 
   encrypts(queue: string, tenant?: string): boolean {
     return this.#parts.replica.engine.encrypts(queue, tenant);
+  }
+
+  topic(name: string, tenant?: string): TopicView | undefined {
+    return this.#parts.replica.engine.topic(name, tenant);
   }
 
   get calendar(): Calendar {

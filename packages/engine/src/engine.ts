@@ -24,6 +24,8 @@ import { applyEffect } from './messaging/apply-effect.ts';
 import { applyEntry, endEntry, startEntry } from './messaging/apply-entry.ts';
 import { readDeadLetters } from './messaging/dead-letters/list.ts';
 import type { DeadLetterFilter, DeadLetterList } from './messaging/dead-letters/list.ts';
+import { topicViewOf } from './messaging/lanes/queries.ts';
+import type { TopicView } from './messaging/lanes/queries.ts';
 import { planHousekeeping } from './messaging/partitions/remove-deleted.ts';
 import { planCommand } from './messaging/plan-command.ts';
 import { needsSweep, planSweep } from './messaging/pop-mode/sweep.ts';
@@ -337,6 +339,12 @@ export class Engine {
   /** Whether a queue encrypts its messages; false when there is none. */
   encrypts(queueName: string, tenant = DEFAULT_TENANT): boolean {
     return this.#state.tenants.queuesOf(tenant).get(queueName)?.options.encryptionEnabled === true;
+  }
+
+  /** The topic of a name, if there is one. It checks no grants. */
+  topic(name: string, tenant = DEFAULT_TENANT): TopicView | undefined {
+    const queue = this.#state.tenants.queuesOf(tenant).get(name);
+    return queue === undefined || queue.laneCount === 0 ? undefined : topicViewOf(queue);
   }
 
   /** Name of a partition; undefined once it is removed. */

@@ -7,6 +7,7 @@ import { KAFKA_GROUPS } from './features/kafka-groups/feature.ts';
 import { KV } from './features/kv/feature.ts';
 import { LOCKS } from './features/locks/feature.ts';
 import { MAINTENANCE } from './features/maintenance/feature.ts';
+import { PRODUCERS } from './features/producers/feature.ts';
 import { QUOTAS } from './features/quotas/feature.ts';
 import { TIMERS_WITHIN_QUOTA } from './features/quotas/timer-quota.ts';
 import { REPAIRS } from './features/repair/feature.ts';
@@ -46,4 +47,5 @@ export const FEATURES: readonly EngineFeature[] = [
   REPAIRS,
   LANES,
   KAFKA_GROUPS,
+  PRODUCERS,
 ];

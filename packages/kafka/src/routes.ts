@@ -8,6 +8,7 @@ import { membershipRoutes } from './groups/membership.ts';
 import { OFFSET_ROUTES } from './groups/offsets.ts';
 import { DESCRIBE_CLUSTER_ROUTE } from './metadata/describe-cluster.ts';
 import type { Port, Route } from './port/route.ts';
+import { produceRoutes } from './produce/routes.ts';
 
 /** Each entry creates the routes of one area, and the state that they share on one node. */
 const AREAS: readonly ((port: Port) => readonly Route[])[] = [
@@ -17,6 +18,7 @@ const AREAS: readonly ((port: Port) => readonly Route[])[] = [
   () => [DESCRIBE_CLUSTER_ROUTE],
   // Groups
   (port) => [...membershipRoutes(port), ...OFFSET_ROUTES, ...GROUP_ADMIN_ROUTES],
+  produceRoutes,
 ];
 
 /** The routes of one node. */

@@ -3,6 +3,7 @@
 export { NOW, batchOf, recordsOf } from './testing/batches.ts';
 export type { TestRecord, FetchedRecord, BatchOptions } from './testing/batches.ts';
 export { readResponse, requestFrame } from './testing/client-frames.ts';
+export { BatchError, decodeBatch, messagesOf } from './testing/decoded.ts';
 export { DESCRIBE_CLUSTER, FIND_COORDINATOR, METADATA } from './wire/apis/cluster.ts';
 export { ALTER_CONFIGS, DESCRIBE_CONFIGS, INCREMENTAL_ALTER_CONFIGS } from './wire/apis/configs.ts';
 export { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from './wire/apis/connection.ts';

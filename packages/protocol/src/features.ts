@@ -12,6 +12,7 @@ import { LANES } from './lanes/feature.ts';
 import { LEASE_ACKS } from './lease-acks/feature.ts';
 import { LOCKS } from './locks/feature.ts';
 import { POSITIONS } from './positions/feature.ts';
+import { PRODUCERS } from './producers/feature.ts';
 import { QUOTAS } from './quotas/feature.ts';
 import { REPAIRS } from './repair/feature.ts';
 import { SCHEDULES } from './schedules/feature.ts';
@@ -40,4 +41,5 @@ export const FEATURES = [
   REPAIRS,
   LANES,
   KAFKA_GROUPS,
+  PRODUCERS,
 ] as const satisfies readonly ProtocolFeature[];

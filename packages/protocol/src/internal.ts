@@ -40,6 +40,17 @@ export type {
 export { REPAIR_ACTIONS } from './repair/feature.ts';
 export { ORIGINAL_ID_CLUSTER_VERSION, storedHeaders, withOriginalId } from './message-headers.ts';
 export type { CursorsCompleteEffect, CursorsLeaseEffect } from './entry/effects.ts';
+export { HEADERS_PREFIX_SIZE, isHeaderName, putHeadersPrefix } from './message-headers.ts';
+export { readZstdHeader, skipZstdBlock } from './binary/zstd-frame.ts';
+export { NAME_ROW, NameTable } from './requests/name-table.ts';
+export { PushColumns } from './requests/push-columns.ts';
+export type {
+  BatchResult,
+  ProduceBatch,
+  ProduceCommand,
+  ProducerSequence,
+} from './producers/feature.ts';
+export { pushCommandOf, refuseSub } from './requests/push.ts';
 export { packPop, unpackPop } from './packed-pop.ts';
 export {
   DELAYED_KEY_PREFIX,

@@ -30,10 +30,16 @@ export const HEADERS_CLUSTER_VERSION = 2;
 /** The cluster version from which a replayed dead letter carries its original transaction id. */
 export const ORIGINAL_ID_CLUSTER_VERSION = 3;
 
+/** The size of the mark and the length in front of stored headers. */
+export const HEADERS_PREFIX_SIZE = 4;
+
 const MARK = 0xff;
 const QUOTE = 0x22;
-const PREFIX_SIZE = 4;
-const NAME = /^[a-z0-9._-]{1,64}$/;
+const NAME_LENGTH_MAX = 64;
+const NAME = new RegExp(`^[a-z0-9._-]{1,${NAME_LENGTH_MAX}}$`);
+const NAME_BYTES = Uint8Array.from({ length: 256 }, (_, byte) =>
+  Number(NAME.test(String.fromCharCode(byte))),
+);
 const RESERVED_PREFIX = 'queen-';
 /** Longer JSON is not parsed: no headers within the highest limits need this much, even if escaped. */
 const JSON_SIZE_MAX = 512 * 1024;
@@ -81,19 +87,39 @@ export function withOriginalId(headers: Uint8Array, transactionId: string): Uint
   if (hasOriginalId(headers)) return headers;
   const id = JSON.stringify(transactionId);
   if (headers.length === 0) return storedForm(id);
-  return storedForm(`${id},"headers":${decodeUtf8(headers, PREFIX_SIZE, headers.length)!}`);
+  return storedForm(`${id},"headers":${decodeUtf8(headers, HEADERS_PREFIX_SIZE, headers.length)!}`);
 }
 
 /** Whether stored headers start with an original transaction id. */
 export function hasOriginalId(headers: Uint8Array): boolean {
-  return headers[PREFIX_SIZE] === QUOTE;
+  return headers[HEADERS_PREFIX_SIZE] === QUOTE;
 }
 
 function storedForm(text: string): Uint8Array {
-  const stored = encodeUtf8(' '.repeat(PREFIX_SIZE) + text);
-  const size = stored.length - PREFIX_SIZE;
-  stored.set([MARK, size & 0xff, (size >> 8) & 0xff, size >> 16]);
+  const stored = encodeUtf8(' '.repeat(HEADERS_PREFIX_SIZE) + text);
+  putHeadersPrefix(stored, 0, stored.length);
   return stored;
+}
+
+/** Writes the prefix of the stored headers at [start, end). */
+export function putHeadersPrefix(bytes: Uint8Array, start: number, end: number): void {
+  const size = end - start - HEADERS_PREFIX_SIZE;
+  bytes[start] = MARK;
+  bytes[start + 1] = size;
+  bytes[start + 2] = size >> 8;
+  bytes[start + 3] = size >> 16;
+}
+
+/** Whether the `size` bytes at `start` are a name that a message's header may have. */
+export function isHeaderName(bytes: Uint8Array, start: number, size: number): boolean {
+  if (size === 0 || size > NAME_LENGTH_MAX) return false;
+  let isReserved = size >= RESERVED_PREFIX.length;
+  for (let i = 0; i < size; i += 1) {
+    const byte = bytes[start + i]!;
+    if (NAME_BYTES[byte] === 0) return false;
+    isReserved &&= i >= RESERVED_PREFIX.length || byte === RESERVED_PREFIX.charCodeAt(i);
+  }
+  return !isReserved;
 }
 
 /**
@@ -103,7 +129,8 @@ function storedForm(text: string): Uint8Array {
 export function headersSizeAt(bytes: Uint8Array, start: number, size: number): number {
   if (size === 0 || bytes[start] !== MARK) return 0;
   const total =
-    PREFIX_SIZE + (bytes[start + 1]! | (bytes[start + 2]! << 8) | (bytes[start + 3]! << 16));
+    HEADERS_PREFIX_SIZE +
+    (bytes[start + 1]! | (bytes[start + 2]! << 8) | (bytes[start + 3]! << 16));
   if (total > size) throw new CodecError(`headers of ${total} bytes in a message of ${size}`);
   return total;
 }
@@ -133,7 +160,7 @@ export function joinContent({ headers, payload }: MessageContent): Uint8Array {
 
 /** The JSON text of stored headers that are not empty. */
 export function headersJson(headers: Uint8Array): Uint8Array {
-  return headers.subarray(PREFIX_SIZE);
+  return headers.subarray(HEADERS_PREFIX_SIZE);
 }
 
 function problemOf(name: string, value: unknown): string | undefined {

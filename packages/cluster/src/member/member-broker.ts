@@ -6,6 +6,7 @@ import { UuidMinter } from '@queen-ts/base';
 import type { Clock, Rng } from '@queen-ts/base';
 import type { Caller } from '@queen-ts/base/internal';
 import type { EngineView, Read } from '@queen-ts/engine';
+import type { TopicView } from '@queen-ts/engine/internal';
 import { clusterVersionOf, laneOf } from '@queen-ts/protocol';
 import type {
   Command,
@@ -72,6 +73,7 @@ const CATCH_UP_US = 250_000;
  */
 const MESSAGE_WRITES: ReadonlySet<Command['kind']> = new Set([
   'push',
+  'produce',
   'ack',
   'ackLeases',
   'settle',
@@ -137,6 +139,10 @@ export class MemberBroker implements Broker {
 
   encrypts(queue: string, tenant?: string): boolean {
     return this.#parts.local.encrypts(queue, tenant);
+  }
+
+  topic(name: string, tenant?: string): TopicView | undefined {
+    return this.#parts.local.topic(name, tenant);
   }
 
   get calendar(): Calendar {

@@ -42,7 +42,7 @@ export class Telemetry {
 
   #latencyOf(outcome: Outcome): Distribution | undefined {
     const { push, pop, ack, transaction } = this.latencies;
-    if (outcome.kind === 'push') return push;
+    if (outcome.kind === 'push' || outcome.kind === 'produce') return push;
     if (outcome.kind === 'pop') return outcome.claims.length > 0 ? pop : undefined;
     if (outcome.kind === 'ack' || outcome.kind === 'ackLeases' || outcome.kind === 'settle')
       return ack;

@@ -53,6 +53,8 @@ export interface QuotaChecks {
   refuseStateGrowth(context: PlanContext, growthBytes: number): Refused | undefined;
   /** Counts stored messages against the caller's rate. */
   chargeMessages(context: PlanContext, count: number): void;
+  /** The time until the caller's rate admits another push; 0 if it does now. */
+  rateWaitMs(context: PlanContext): number;
 }
 
 /** The columns of a push's outcome while it is planned, by item position. */

@@ -20,6 +20,9 @@ export class Counters {
   /** Requests that failed as a whole, by API name. */
   readonly refusals = new Map<string, number>();
   readonly closes = new Map<CloseReason, number>();
+  /** Produced batches by result, and the records of those that were stored. */
+  readonly batches = new Map<string, number>();
+  producedRecords = 0;
   receivedBytes = 0;
   sentBytes = 0;
   fetchedRecords = 0;

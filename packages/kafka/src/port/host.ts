@@ -11,7 +11,8 @@ import type {
   RequestOptions,
   Scheduler,
 } from '@queen-ts/cluster';
-import type { Access, Outcome, PayloadOpener, PushCommand } from '@queen-ts/protocol';
+import type { Access, Outcome, PayloadOpener } from '@queen-ts/protocol';
+import type { ProduceCommand } from '@queen-ts/protocol/internal';
 import type { KafkaSettings } from './settings.ts';
 
 /** The access levels of the HTTP API. */
@@ -29,7 +30,7 @@ export interface Session {
   readonly subject: string | null;
   readonly encryption: {
     /** Submits messages, sealed if their queue encrypts. */
-    submit(command: PushCommand, options: RequestOptions): Promise<Outcome>;
+    submit(command: ProduceCommand, options: RequestOptions): Promise<Outcome>;
     readonly opener: PayloadOpener;
   };
   /** Wall time at which the token is no longer accepted; Infinity if it never expires. */
@@ -68,6 +69,8 @@ export interface Host {
   /** The session of a connection that has not logged in; undefined if a login is required. */
   readonly anonymous: Session | undefined;
   readonly budget: { readonly usedBytes: number; open(caller: Caller): Reservation };
+  /** The node's budget for pushed messages, which decoded records share with HTTP bodies. */
+  readonly pushBudget: { open(caller: Caller): Reservation };
   /** Verifies a token. Rejects with BrokerError. */
   logIn(token: string): Promise<Session>;
   /** This node's view of the cluster. */

@@ -31,12 +31,15 @@ export function readZstdHeader(reader: ByteReader): ZstdHeader | undefined {
 
 /** Moves from the end of the header to the end of the frame. Throws CodecError when it is truncated. */
 export function skipZstdBlocks(reader: ByteReader, { hasChecksum }: ZstdHeader): void {
-  for (let isLast = false; !isLast;) {
-    const header = reader.u16() | (reader.u8() << 16);
-    isLast = (header & 1) === 1;
-    reader.skip(((header >> 1) & 3) === RLE_BLOCK ? 1 : header >> 3);
-  }
+  while (!skipZstdBlock(reader));
   if (hasChecksum) reader.skip(CHECKSUM_SIZE);
+}
+
+/** Moves past one block, and returns whether it is the last. Throws CodecError when it is truncated. */
+export function skipZstdBlock(reader: ByteReader): boolean {
+  const header = reader.u16() | (reader.u8() << 16);
+  reader.skip(((header >> 1) & 3) === RLE_BLOCK ? 1 : header >> 3);
+  return (header & 1) === 1;
 }
 
 function readContentSize(reader: ByteReader, descriptor: number): number | undefined {

@@ -21,6 +21,7 @@ import type { Refused } from '../outcomes.ts';
 import { allSteps } from '../steps.ts';
 import type { DelaySettings } from './item-delays.ts';
 import { NAME_ROW } from './name-table.ts';
+import type { PushColumns } from './push-columns.ts';
 import { PushItems } from './push-items.ts';
 import { refuse, refuseMalformed } from './refusal.ts';
 
@@ -152,7 +153,7 @@ export function refuseSub(producerSub: string | null): Refused | undefined {
 
 /** The command of the items that were read, at least one. Its columns are its own. */
 export function pushCommandOf(
-  items: PushItems,
+  items: PushColumns,
   { mintIds, producerSub }: Pick<PushContext, 'mintIds' | 'producerSub'>,
 ): PushCommand {
   const { clientIds, count, headers, queues, scanner, slab, traceIds } = items;
@@ -179,7 +180,7 @@ export function pushCommandOf(
 }
 
 /** Counting sort of the item positions by group; stable, so request order holds inside a group. */
-function orderByGroup(items: PushItems): Pick<PushCommand, 'groupColumns' | 'order'> {
+function orderByGroup(items: PushColumns): Pick<PushCommand, 'groupColumns' | 'order'> {
   const { count, groupOf, groups, slab } = items;
   const groupColumns = slab.words(groups.count * PUSH_GROUP.WIDTH);
   for (let position = 0; position < count; position++) {

@@ -16,7 +16,7 @@ import type {
   TimersCommand,
   TransactionCommand,
 } from '@queen-ts/protocol';
-import type { PutScheduleCommand } from '@queen-ts/protocol/internal';
+import type { ProduceCommand, PutScheduleCommand } from '@queen-ts/protocol/internal';
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
 import { paced } from '../http/paced.ts';
 import { KeyRing } from './key-ring.ts';
@@ -55,7 +55,12 @@ const NO_KEY_ID = new Uint8Array(0);
 
 /** A command that may bring messages. */
 type Pushing =
-  PushCommand | PutScheduleCommand | StreamCycleCommand | TimersCommand | TransactionCommand;
+  | ProduceCommand
+  | PushCommand
+  | PutScheduleCommand
+  | StreamCycleCommand
+  | TimersCommand
+  | TransactionCommand;
 
 /** A dead letter with the command that sends its copy away. */
 export interface Replay {
@@ -160,6 +165,13 @@ export class Encryption {
 
   async #seal(command: Pushing, encrypts: (queue: string) => boolean): Promise<Pushing> {
     if (command.kind === 'push') return this.#sealPush(command, encrypts);
+    if (command.kind === 'produce') {
+      const batches = [];
+      for (const batch of command.batches) {
+        batches.push({ ...batch, push: await this.#sealPush(batch.push, encrypts) });
+      }
+      return { ...command, batches };
+    }
     const sealer = { encrypts, sealing: this.#sealing, cipher: this.#cipher };
     if (command.kind === 'schedule')
       return sealSchedule(command, sealer, this.#settings.encryptionKey);
@@ -185,6 +197,7 @@ export class Encryption {
 /** The queues for which a command brings payloads. */
 function queuesOf(command: Pushing): readonly string[] {
   if (command.kind === 'push') return command.queues;
+  if (command.kind === 'produce') return command.batches.flatMap(({ push }) => push.queues);
   if (command.kind === 'schedule') return [command.definition.queue];
   if (command.kind === 'timers') return scheduledQueues(command);
   const pushed = command.push?.queues ?? [];

@@ -65,6 +65,7 @@ function hostOf(edge: Edge, { settings, scheduler, certificate }: KafkaParts): H
     hasClusterVersion,
     anonymous: edge.config.jwt === undefined ? sessionOf(edge, EVERYONE) : undefined,
     budget: new ByteBudget({ bytesMax: settings.inflightBytesMax, holdMs: HOLD_MS, refusal }),
+    pushBudget: edge.pushBudget,
     logIn: (token) => logIn(edge, token),
     view: () => edge.admin.view(),
     addressOf: (nodeId) =>
@@ -133,6 +134,14 @@ function addMetrics(registry: Registry, listener: KafkaListener, { budget }: Hos
   });
   counter(registry, 'queen_kafka_fetched_records_total', 'Records in Fetch responses.', () => {
     return counters.fetchedRecords;
+  });
+  counter(registry, 'queen_kafka_produced_records_total', 'Kafka records that were stored.', () => {
+    return counters.producedRecords;
+  });
+  labelledCounter(registry, 'queen_kafka_produced_batches_total', {
+    help: "Kafka record batches, by result: stored, duplicate, or the name of Kafka's error.",
+    label: 'result',
+    values: () => counters.batches,
   });
   labelledCounter(registry, 'queen_kafka_requests_total', {
     help: 'Kafka requests, by API.',

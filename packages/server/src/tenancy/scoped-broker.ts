@@ -12,6 +12,7 @@ import type {
 } from '@queen-ts/cluster';
 import type { WaitMark } from '@queen-ts/cluster/internal';
 import type { EngineView, Read } from '@queen-ts/engine';
+import type { TopicView } from '@queen-ts/engine/internal';
 import type {
   Access,
   Id128,
@@ -82,6 +83,10 @@ export class ScopedBroker extends ScopedHotBroker implements Broker {
 
   read<T>(read: (view: EngineView) => Read<T>, options: ReadOptions): Promise<T> {
     return this.#broker.read((view) => read(view.as(this.#access)), options);
+  }
+
+  topic(name: string): TopicView | undefined {
+    return this.#broker.topic(name, this.#access.tenant);
   }
 
   // The arguments of the remaining members come from scoped reads, never from a request.

@@ -79,6 +79,10 @@ export class FakeBroker implements Broker {
     return this.onEncrypts(queue, tenant);
   }
 
+  topic(): never {
+    return unexpected('topic');
+  }
+
   async waitForAppends(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
     this.waits.push(marks);
     return this.onWait(marks, options);

@@ -4,6 +4,7 @@ import type { QuotaChecks } from '../../state/plan-context.ts';
 import {
   chargeMessages,
   isGrowthOverQuota,
+  rateWaitMs,
   refuseGrowthOverQuota,
   refusePushOverQuota,
   refuseQueueOverQuota,
@@ -18,4 +19,5 @@ export const QUOTA_CHECKS: QuotaChecks = {
   isGrowthRefused: isGrowthOverQuota,
   refuseStateGrowth: refuseOverBudget,
   chargeMessages,
+  rateWaitMs,
 };

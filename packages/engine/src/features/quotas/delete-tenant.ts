@@ -11,6 +11,7 @@ import { ownerOf } from '../../state/tenancy/owner.ts';
 import { EphemeralDeclarations } from '../ephemeral/state.ts';
 import { deleteKafkaGroupsOf } from '../kafka-groups/deadlines.ts';
 import { deleteKvOfTenant } from '../kv/feature.ts';
+import { deleteProducersOf } from '../producers/lifetime.ts';
 import { deleteSchedulesOf } from '../schedules/plan.ts';
 import { deleteStreamsOf, sweepStreams } from '../streams/registry.ts';
 import { Streams } from '../streams/state.ts';
@@ -67,7 +68,7 @@ export function planDeleteTenant(
   rowsLeft -= deleteKvOfTenant(context, tenant, rowsLeft);
   if (rowsLeft <= 0) return unfinished();
   if (!deleteTracesOf(context, tenant) || !deleteStreamsOf(context, tenant)) return unfinished();
-  if (!deleteNotesOf(context, tenant)) return unfinished();
+  if (!deleteNotesOf(context, tenant) || !deleteProducersOf(context, tenant)) return unfinished();
   if (state.deletedQueues.some((queue) => queue.tenant === tenant && queue.number < queueEnd)) {
     planHousekeeping(context, limits.stepRowsMax);
     return unfinished();

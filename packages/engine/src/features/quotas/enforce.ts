@@ -105,6 +105,12 @@ export function chargeMessages(context: PlanContext, count: number): void {
   if (perSecond !== undefined) bucketOf(context, perSecond).take(count, context.state.nowUs);
 }
 
+/** The time until the caller's rate admits another push; 0 if it does now. */
+export function rateWaitMs(context: PlanContext): number {
+  const perSecond = quotaOf(context)?.maxMessagesPerSecond;
+  return perSecond === undefined ? 0 : bucketOf(context, perSecond).waitMs(context.state.nowUs);
+}
+
 function growthExcess(context: PlanContext, growthBytes: number): Excess | undefined {
   const quota = growthBytes > 0 ? quotaOf(context) : undefined;
   return quota && (suspension(quota) ?? byteExcess(context, quota, growthBytes));

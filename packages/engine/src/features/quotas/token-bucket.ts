@@ -18,9 +18,14 @@ export class TokenBucket {
 
   /** Seconds until a token is available, rounded up; 0 when one is. */
   waitSeconds(nowUs: number): number {
+    return Math.ceil(this.waitMs(nowUs) / 1000);
+  }
+
+  /** The same in milliseconds. */
+  waitMs(nowUs: number): number {
     this.#refill(nowUs);
     if (this.#balance >= TOKEN) return 0;
-    return Math.ceil((TOKEN - this.#balance) / (this.#perSecond * TOKEN));
+    return Math.ceil((TOKEN - this.#balance) / (this.#perSecond * 1000));
   }
 
   /** Takes tokens, going into debt if there are too few. */

@@ -6,6 +6,7 @@ import type { State } from '../../state/state.ts';
 import { EphemeralDeclarations } from '../ephemeral/state.ts';
 import { KafkaGroups } from '../kafka-groups/state.ts';
 import { KvState } from '../kv/state.ts';
+import { Producers } from '../producers/state.ts';
 import { Schedules } from '../schedules/state.ts';
 import { Streams } from '../streams/state.ts';
 import { Timers } from '../timers/state.ts';
@@ -31,6 +32,7 @@ export function storedBytesOf(state: State, tenant: string): number {
     state.tenants.storedBytesOf(tenant) +
     stateBytesOf(state, tenant) +
     state.feature(DeliveryNotes).bytesOf(tenant) +
+    state.feature(Producers).bytesOf(tenant) +
     (state.feature(Timers).usage.get(tenant)?.bytes ?? 0) +
     (state.feature(EphemeralDeclarations).bytesByTenant.get(tenant) ?? 0)
   );

@@ -7,6 +7,7 @@ import {
   ACK_STATUS,
   DEFAULT_TENANT,
   EFFECT,
+  namedQueuesOf,
   RECEIPT,
   SETTLED_AS,
 } from '@queen-ts/protocol';
@@ -118,6 +119,8 @@ export class Activity {
     const caller = { state, tenant: command.access?.tenant ?? DEFAULT_TENANT };
     if (command.kind === 'push' && outcome.kind === 'push') {
       this.#countNamed(caller, command.queues, COUNT.PUSH_REQUESTS);
+    } else if (command.kind === 'produce' && outcome.kind === 'produce') {
+      this.#countNamed(caller, namedQueuesOf(command)!, COUNT.PUSH_REQUESTS);
     } else if (command.kind === 'pop' && outcome.kind === 'pop') {
       this.#countPop(caller, command, outcome);
     } else if (command.kind === 'ack' && outcome.kind === 'ack') {

@@ -35,7 +35,7 @@ export interface LaneMark {
 /** The topic of a name, if there is one. Throws `forbidden` when the caller has no grant for that name. */
 export function topicOf(view: EngineView, name: string): TopicView | undefined {
   const queue = view.queueNamed(name);
-  return queue === undefined || queue.laneCount === 0 ? undefined : viewOf(queue);
+  return queue === undefined || queue.laneCount === 0 ? undefined : topicViewOf(queue);
 }
 
 /** The topics that the caller may see: those of `names` in that order, or else all, oldest first. */
@@ -47,7 +47,7 @@ export function* readTopics(view: EngineView, names?: readonly string[]): Read<T
     if (view.spend(4)) yield;
   }
   for (const queue of names === undefined ? yield* visibleQueues(view) : []) {
-    if (queue.laneCount > 0) topics.push(viewOf(queue));
+    if (queue.laneCount > 0) topics.push(topicViewOf(queue));
     if (view.spend(2)) yield;
   }
   return topics;
@@ -74,6 +74,14 @@ function isLive(queue: QueueState | undefined): boolean {
   return queue !== undefined && !queue.isDeleted;
 }
 
-function viewOf({ name, id, number, laneCount, options, topicConfigs }: QueueState): TopicView {
+/** The view of a queue that is a topic. */
+export function topicViewOf({
+  name,
+  id,
+  number,
+  laneCount,
+  options,
+  topicConfigs,
+}: QueueState): TopicView {
   return { name, id, number, partitions: laneCount, options, configs: topicConfigs };
 }

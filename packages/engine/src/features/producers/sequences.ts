@@ -1,0 +1,68 @@
+// Decides whether a batch of an idempotent producer is the next one, a repeat, or out of order. A row holds the epoch
+// (u32) and the last five batches, newest first: first and last sequence number (u32 each), and base offset (u56).
+
+import type { ProducerSequence } from '@queen-ts/protocol/internal';
+import { readU32, writeU32 } from '../../tables/bytes.ts';
+import { readU56, writeU56 } from '../../tables/page.ts';
+
+/** An idempotent producer has at most this many batches in flight for one lane. */
+const BATCHES_KEPT = 5;
+
+const EPOCH_BYTES = 4;
+const SLOT = { FIRST: 0, LAST: 4, OFFSET: 8, SIZE: 15 } as const;
+
+/** Size of a row's value. */
+export const SEQUENCES_BYTES = EPOCH_BYTES + BATCHES_KEPT * SLOT.SIZE;
+
+/** Sequence numbers wrap to 0 here. */
+const SEQUENCE_END = 2 ** 31;
+
+/** A batch of `count` records. */
+export interface SequencedBatch extends ProducerSequence {
+  readonly count: number;
+}
+
+/**
+ * Returns `next` for a batch that may be stored, the first base offset for a repeat, or why the batch is refused.
+ * @param row undefined if the producer has none for the lane.
+ * @param mayHaveExpired whether such a row may have been removed, so that any sequence number can be the next.
+ */
+export function judgeSequence(
+  row: Uint8Array | undefined,
+  batch: SequencedBatch,
+  mayHaveExpired: boolean,
+): 'next' | 'outOfOrder' | 'oldEpoch' | number {
+  const { epoch, sequence } = batch;
+  if (row === undefined) return sequence === 0 || mayHaveExpired ? 'next' : 'outOfOrder';
+  if (epoch < readU32(row, 0)) return 'oldEpoch';
+  if (epoch > readU32(row, 0)) return sequence === 0 ? 'next' : 'outOfOrder';
+  for (let at = EPOCH_BYTES; at < SEQUENCES_BYTES; at += SLOT.SIZE) {
+    const isSame =
+      readU32(row, at + SLOT.FIRST) === sequence && readU32(row, at + SLOT.LAST) === lastOf(batch);
+    if (isSame) return readU56(row, at + SLOT.OFFSET);
+  }
+  const expected = (readU32(row, EPOCH_BYTES + SLOT.LAST) + 1) % SEQUENCE_END;
+  return sequence === expected ? 'next' : 'outOfOrder';
+}
+
+/** The row after a batch was stored. The first batch of an epoch fills all five places. */
+export function withBatch(
+  row: Uint8Array | undefined,
+  batch: SequencedBatch,
+  baseOffset: number,
+  target: Uint8Array,
+): Uint8Array {
+  writeU32(target, 0, batch.epoch);
+  writeU32(target, EPOCH_BYTES + SLOT.FIRST, batch.sequence);
+  writeU32(target, EPOCH_BYTES + SLOT.LAST, lastOf(batch));
+  writeU56(target, EPOCH_BYTES + SLOT.OFFSET, baseOffset);
+  const older = row !== undefined && readU32(row, 0) === batch.epoch ? row : target;
+  for (let at = EPOCH_BYTES + SLOT.SIZE; at < SEQUENCES_BYTES; at += 1) {
+    target[at] = older[at - SLOT.SIZE]!;
+  }
+  return target;
+}
+
+function lastOf({ sequence, count }: SequencedBatch): number {
+  return (sequence + count - 1) % SEQUENCE_END;
+}

@@ -1,0 +1,93 @@
+// Reads and checks the header of a record batch that a producer sent.
+
+import { crc32c } from '@node-rs/crc32';
+import { ERROR } from '../wire/error-codes.ts';
+import { BatchError, invalidBatch } from './batch-error.ts';
+
+/** Positions of the header's fields. */
+const AT = {
+  SIZE: 8,
+  LEADER_EPOCH: 12,
+  MAGIC: 16,
+  CRC: 17,
+  ATTRIBUTES: 21,
+  LAST_OFFSET_DELTA: 23,
+  BASE_TIMESTAMP: 27,
+  PRODUCER_ID: 43,
+  PRODUCER_EPOCH: 51,
+  BASE_SEQUENCE: 53,
+  COUNT: 57,
+  RECORDS: 61,
+} as const;
+
+const MAGIC = 2;
+const ATTRIBUTE = { CODEC: 0x07, TRANSACTIONAL: 0x10, CONTROL: 0x20 } as const;
+
+/** What a transactional producer is told. */
+export const NO_TRANSACTIONS =
+  'this broker does not support Kafka transactions: remove transactional.id from the producer';
+
+/** The header of a batch. */
+export interface BatchHeader {
+  readonly codec: number;
+  /** The number of records, at least 1. */
+  readonly count: number;
+  readonly baseTimestampMs: number;
+  /** Undefined unless the producer is idempotent. */
+  readonly producer:
+    { readonly id: number; readonly epoch: number; readonly sequence: number } | undefined;
+  /** The records, compressed as `codec` says. */
+  readonly records: Uint8Array;
+}
+
+/** Reads the one batch that `batch` must hold. Throws BatchError. */
+export function readBatchHeader(batch: Uint8Array): BatchHeader {
+  const view = new DataView(batch.buffer, batch.byteOffset, batch.length);
+  checkFrame(batch, view);
+  if (int64At(view, 0) !== 0) throw invalidBatch('the base offset of a new batch must be 0');
+  const attributes = view.getInt16(AT.ATTRIBUTES);
+  if (attributes & ATTRIBUTE.CONTROL) throw invalidBatch('a client may not write a control batch');
+  if (attributes & ATTRIBUTE.TRANSACTIONAL) {
+    throw new BatchError(ERROR.TRANSACTIONAL_ID_AUTHORIZATION_FAILED, NO_TRANSACTIONS);
+  }
+  const count = view.getInt32(AT.COUNT);
+  const lastDelta = view.getInt32(AT.LAST_OFFSET_DELTA);
+  if (count < 1 || lastDelta !== count - 1) {
+    throw invalidBatch(`the batch has ${count} records, and its last offset delta is ${lastDelta}`);
+  }
+  return {
+    codec: attributes & ATTRIBUTE.CODEC,
+    count,
+    baseTimestampMs: int64At(view, AT.BASE_TIMESTAMP),
+    producer: producerOf(view),
+    records: batch.subarray(AT.RECORDS),
+  };
+}
+
+function checkFrame(batch: Uint8Array, view: DataView): void {
+  if (batch.length > AT.MAGIC && batch[AT.MAGIC] !== MAGIC) {
+    throw invalidBatch(
+      `the batch has format ${batch[AT.MAGIC]}: use format ${MAGIC}, of Kafka 0.11 and later`,
+    );
+  }
+  const size = batch.length < AT.RECORDS ? -1 : AT.LEADER_EPOCH + view.getInt32(AT.SIZE);
+  if (size < AT.RECORDS || size > batch.length) throw invalidBatch('the batch is truncated');
+  if (size < batch.length) throw invalidBatch('a request may have one batch for each partition');
+  if (crc32c(batch.subarray(AT.ATTRIBUTES)) !== view.getUint32(AT.CRC)) {
+    throw new BatchError(ERROR.CORRUPT_MESSAGE, 'the checksum of the batch is wrong');
+  }
+}
+
+function producerOf(view: DataView): BatchHeader['producer'] {
+  const id = int64At(view, AT.PRODUCER_ID);
+  if (id < 0) return undefined;
+  const epoch = view.getInt16(AT.PRODUCER_EPOCH);
+  const sequence = view.getInt32(AT.BASE_SEQUENCE);
+  if (Number.isSafeInteger(id) && epoch >= 0 && sequence >= 0) return { id, epoch, sequence };
+  throw invalidBatch(`producer ${id}, epoch ${epoch} or sequence ${sequence} is out of range`);
+}
+
+/** The result is rounded beyond 2^53. */
+function int64At(view: DataView, at: number): number {
+  return view.getInt32(at) * 2 ** 32 + view.getUint32(at + 4);
+}

@@ -1,0 +1,99 @@
+// One Produce request while its batches are stored. It builds the response, with a result for each partition.
+
+import type { Failure } from '../port/errors.ts';
+import type { RequestContext } from '../port/route.ts';
+import type { PRODUCE } from '../wire/apis/records.ts';
+import { ERROR } from '../wire/error-codes.ts';
+import type { Decoded } from '../wire/schema.ts';
+
+/** A decoded Produce request. */
+export type ProduceRequest = Decoded<typeof PRODUCE.request>;
+
+/** What a response says about one batch. */
+export interface PartitionResult {
+  readonly index: number;
+  errorCode: number;
+  errorMessage: string | null;
+  baseOffset: number;
+  logAppendTimeMs: number;
+  logStartOffset: number;
+}
+
+/** A Produce response. */
+export interface ProduceResponse {
+  readonly responses: { readonly name: string; readonly partitionResponses: PartitionResult[] }[];
+  throttleTimeMs: number;
+}
+
+/** One batch of a request. */
+export interface Job {
+  readonly call: ProduceCall;
+  readonly topic: string;
+  readonly batch: Uint8Array;
+  readonly result: PartitionResult;
+}
+
+/** Kafka applies a request's timeout only to replication, so clients may send one that is too short for a commit. */
+const TIMEOUT_MS = { MIN: 5000, MAX: 120_000 } as const;
+
+const NO_BYTES = new Uint8Array(0);
+
+/** A response in which every batch has failed. */
+export function failedResponse({ topicData }: ProduceRequest, failure: Failure): ProduceResponse {
+  const responses = topicData.map(({ name, partitionData }) => ({
+    name,
+    partitionResponses: partitionData.map(({ index }) => ({
+      index,
+      errorCode: failure.errorCode,
+      errorMessage: failure.errorMessage,
+      baseOffset: -1,
+      logAppendTimeMs: -1,
+      logStartOffset: -1,
+    })),
+  }));
+  return { responses, throttleTimeMs: 0 };
+}
+
+/** Collects the results of a request's batches. */
+export class ProduceCall {
+  readonly context: RequestContext;
+  readonly response: ProduceResponse;
+  readonly jobs: Job[] = [];
+  /** In monotonic microseconds. */
+  readonly deadlineUs: number;
+  /** What a batch for an unknown partition gets. Undefined until this node has tried to catch up with the leader. */
+  unknownLane: Failure | undefined = undefined;
+  /** A request causes at most one log line. */
+  hasLoggedFailure = false;
+  #openCount: number;
+  readonly #done: (response: ProduceResponse) => void;
+
+  /** `done` is called once, when every batch has its result. */
+  constructor(
+    request: ProduceRequest,
+    context: RequestContext,
+    done: (response: ProduceResponse) => void,
+  ) {
+    const timeoutMs = Math.min(Math.max(request.timeoutMs, TIMEOUT_MS.MIN), TIMEOUT_MS.MAX);
+    this.context = context;
+    this.deadlineUs = context.options(timeoutMs).deadlineUs;
+    this.response = failedResponse(request, { errorCode: ERROR.NONE, errorMessage: '' });
+    this.#done = done;
+    request.topicData.forEach(({ name: topic, partitionData }, i) => {
+      const results = this.response.responses[i]!.partitionResponses;
+      partitionData.forEach(({ records }, j) => {
+        this.jobs.push({ call: this, topic, batch: records ?? NO_BYTES, result: results[j]! });
+      });
+    });
+    this.#openCount = this.jobs.length;
+    if (this.#openCount === 0) done(this.response);
+  }
+
+  /** Gives a batch its result. Without a failure, the caller has set the offsets. */
+  settle({ result }: Job, failure?: Failure): void {
+    result.errorCode = failure?.errorCode ?? ERROR.NONE;
+    result.errorMessage = failure?.errorMessage ?? null;
+    this.#openCount -= 1;
+    if (this.#openCount === 0) this.#done(this.response);
+  }
+}

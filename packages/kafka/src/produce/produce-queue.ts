@@ -1,0 +1,281 @@
+// The batches of one connection, in their order. One command is in flight at a time, and the batches that arrive
+// meanwhile form the next. So nothing overtakes a command that is sent again to a new leader.
+
+import { assert } from '@queen-ts/base';
+import { BrokerError, isGranted, PUSH_GROUP } from '@queen-ts/protocol';
+import type { PushCommand, Refused } from '@queen-ts/protocol';
+import type { BatchResult, ProduceBatch } from '@queen-ts/protocol/internal';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { caughtFailure, failure, failureOf } from '../port/errors.ts';
+import type { Failure } from '../port/errors.ts';
+import type { Reservation } from '../port/host.ts';
+import type { Port } from '../port/route.ts';
+import { ERROR } from '../wire/error-codes.ts';
+import type { BatchTarget } from './batch-decoder.ts';
+import { BatchError } from './batch-error.ts';
+import { readBatchHeader } from './batch-header.ts';
+import { batchTargetOf } from './batch-target.ts';
+import type { Decoding } from './decoding.ts';
+import type { Job, ProduceCall } from './produce-call.ts';
+import type { ProduceMonitor } from './produce-monitor.ts';
+
+/** A command takes no further batch once it has reached one of these. */
+const COMMAND_MAX = { batches: 256, records: 16_384, keys: 4096, bytes: 4 * 1024 * 1024 } as const;
+
+/** The memory of a record in a command's columns. */
+const RECORD_BYTES = 48;
+
+/** How long a connection may decode before others get their turn. */
+const STRETCH_US = 2000;
+
+/** The pause after the leader was overloaded. */
+const OVERLOAD_PAUSE_MS = 100;
+
+/** A pause is cut into pieces of this length, so that it notices deadlines and a shutdown. */
+const PAUSE_PIECE_US = 100_000;
+
+/** Clients stop sending for as long as a response says, so a long pause is announced in parts. */
+const THROTTLE_MS_MAX = 30_000;
+
+/** Messages do not quote the request: a response may repeat one 262,144 times. */
+const FAILURES = {
+  forbidden: failure(ERROR.TOPIC_AUTHORIZATION_FAILED, 'the token has no grant for this topic'),
+  unknownLane: failure(ERROR.UNKNOWN_TOPIC_OR_PARTITION, 'the topic or partition does not exist'),
+  outOfOrder: failure(
+    ERROR.OUT_OF_ORDER_SEQUENCE_NUMBER,
+    "the batch does not follow the producer's last one",
+  ),
+  oldEpoch: failure(ERROR.INVALID_PRODUCER_EPOCH, 'the producer has written with a newer epoch'),
+  throttled: failure(
+    ERROR.REQUEST_TIMED_OUT,
+    "nothing was stored: the tenant's rate quota or an overload held the batch until its timeout",
+  ),
+  stopping: failure(ERROR.NOT_LEADER_OR_FOLLOWER, 'nothing was stored: this node is stopping'),
+} as const;
+
+/** What the queues of one node share. */
+export interface QueueParts {
+  readonly port: Port;
+  readonly decoding: Decoding;
+  readonly monitor: ProduceMonitor;
+}
+
+/** A batch that is ready for the leader. */
+interface Prepared extends ProduceBatch {
+  readonly job: Job;
+  readonly target: BatchTarget;
+}
+
+/** Stores the batches of one connection. All its requests have one caller, since a login waits for them. */
+export class ProduceQueue {
+  readonly #parts: QueueParts;
+  /** The batches that are not part of a command, last first. */
+  #next: Job[] = [];
+  readonly #arrived: ProduceCall[] = [];
+  #isRunning = false;
+  #pausedUntilUs = 0;
+
+  constructor(parts: QueueParts) {
+    this.#parts = parts;
+  }
+
+  /** Adds the batches of a request. */
+  add(call: ProduceCall): void {
+    this.#arrived.push(call);
+    if (this.#isRunning) return;
+    this.#isRunning = true;
+    this.#run().catch((error: unknown) => {
+      this.#parts.port.onError(error);
+      call.context.connection.close('internal error');
+      for (let job = this.#take(); job; job = this.#take()) this.#fail(job, FAILURES.stopping);
+    });
+  }
+
+  async #run(): Promise<void> {
+    const { port } = this.#parts;
+    // Requests that were read together start in this turn, and go into one command.
+    await Promise.resolve();
+    for (let first = this.#peek(); first !== undefined; first = this.#peek()) {
+      if (port.clock.monotonicUs() < this.#pausedUntilUs) {
+        await this.#pause();
+        continue;
+      }
+      const reservation = port.pushBudget.open(first.call.context.caller);
+      const batches: Prepared[] = [];
+      try {
+        await this.#collect(batches, reservation);
+        if (batches.length > 0) await this.#submit(batches);
+      } finally {
+        reservation.release();
+        // The leader has not decided these, so they are the next.
+        for (const { job } of batches.reverse()) this.#next.push(job);
+      }
+    }
+    this.#isRunning = false;
+  }
+
+  /** Decodes the next batches into `batches`, and fails those that the leader need not see. */
+  async #collect(batches: Prepared[], reservation: Reservation): Promise<void> {
+    const { clock } = this.#parts.port;
+    const size = { records: 0, keys: 0, bytes: 0 };
+    let stretchEndUs = clock.monotonicUs() + STRETCH_US;
+    for (let job = this.#peek(); job !== undefined; job = this.#peek()) {
+      const pending = this.#prepare(job);
+      const prepared = pending instanceof Promise ? await pending : pending;
+      if ('errorCode' in prepared) this.#fail(this.#take()!, prepared);
+      else {
+        const { push } = prepared;
+        size.records += push.itemCount;
+        size.keys += push.groupColumns.length / PUSH_GROUP.WIDTH;
+        size.bytes += push.body.length + push.text.length + push.itemCount * RECORD_BYTES;
+        // Without room the batch is dropped, and decoded again later.
+        if (!reservation.widenNow(size.bytes)) {
+          return batches.length === 0 ? this.#throttle(OVERLOAD_PAUSE_MS) : undefined;
+        }
+        this.#take();
+        batches.push(prepared);
+        if (isFull(batches.length, size)) return;
+      }
+      if (clock.monotonicUs() < stretchEndUs) continue;
+      await nextTurn();
+      stretchEndUs = clock.monotonicUs() + STRETCH_US;
+    }
+  }
+
+  #prepare(job: Job): Prepared | Failure | Promise<Prepared | Failure> {
+    const { topic: name, call, result } = job;
+    const { context } = call;
+    if (!isGranted(context.access?.grants, name)) return FAILURES.forbidden;
+    const topic = context.broker.topic(name);
+    const lane = result.index;
+    if (topic === undefined || lane < 0 || lane >= topic.partitions) {
+      return call.unknownLane ?? this.#prepareCaughtUp(job);
+    }
+    try {
+      const target = batchTargetOf(topic, lane, context.subject);
+      if (job.batch.length > target.batchBytesMax) {
+        const message = `the batch has ${job.batch.length} bytes, and the topic's max.message.bytes is ${target.batchBytesMax}`;
+        return failure(ERROR.MESSAGE_TOO_LARGE, message);
+      }
+      const header = readBatchHeader(job.batch);
+      const { producer } = header;
+      const prepared = (push: PushCommand): Prepared => ({ push, lane, producer, job, target });
+      const push = this.#parts.decoding.decode(header, target);
+      return push instanceof Promise ? push.then(prepared, refusalOf) : prepared(push);
+    } catch (error) {
+      return refusalOf(error);
+    }
+  }
+
+  /** The topic or partition may have been created through another member a moment ago. */
+  async #prepareCaughtUp(job: Job): Promise<Prepared | Failure> {
+    const { call } = job;
+    const { broker, caller } = call.context;
+    call.unknownLane = await broker
+      .read(nothing, { from: 'leader', deadlineUs: call.deadlineUs, caller })
+      .then(
+        () => FAILURES.unknownLane,
+        (error: unknown) => caughtFailure(error, 'fetch'),
+      );
+    return this.#prepare(job);
+  }
+
+  /** Sends one command, and removes from `batches` those that have their result. */
+  async #submit(batches: Prepared[]): Promise<void> {
+    const { context, deadlineUs } = batches[0]!.job.call;
+    const command = {
+      kind: 'produce',
+      batches: batches.map(({ push, lane, producer }) => ({ push, lane, producer })),
+    } as const;
+    const outcome = await context.encryption.submit(command, { deadlineUs }).catch(asRefusal);
+    if (outcome.kind === 'refused') {
+      if (outcome.code === 'overloaded') return this.#throttle(OVERLOAD_PAUSE_MS);
+      for (const { job } of batches.splice(0)) this.#fail(job, failureOf(outcome, 'produce'));
+      return;
+    }
+    assert(outcome.kind === 'produce', () => `a produce command came to ${outcome.kind}`);
+    const { results, throttleMs, dateMs } = outcome;
+    if (throttleMs > 0) this.#throttle(throttleMs);
+    batches.splice(0, results.length).forEach(({ job, push, target }, i) => {
+      const result = results[i]!;
+      const problem = problemOf(result);
+      if (problem !== undefined) return this.#fail(job, problem);
+      job.result.baseOffset = result.baseOffset;
+      job.result.logStartOffset = result.startOffset;
+      if (target.usesAppendTime) job.result.logAppendTimeMs = dateMs;
+      this.#parts.monitor.noteStored(job, push.itemCount, result);
+      this.#settle(job);
+    });
+  }
+
+  #throttle(durationMs: number): void {
+    this.#pausedUntilUs = this.#parts.port.clock.monotonicUs() + durationMs * 1000;
+  }
+
+  /** Waits for a part of the pause, and fails the batches that can wait no longer. */
+  async #pause(): Promise<void> {
+    const { clock, scheduler, stopping } = this.#parts.port;
+    const delayUs = Math.min(this.#pausedUntilUs - clock.monotonicUs(), PAUSE_PIECE_US);
+    await new Promise<void>((resolve) => scheduler.after(Math.max(0, delayUs), resolve));
+    const nowUs = clock.monotonicUs();
+    for (let job = this.#peek(); job !== undefined; job = this.#peek()) {
+      // A batch that was sent just before its deadline would end with an unknown outcome.
+      if (!stopping.aborted && job.call.deadlineUs > nowUs + PAUSE_PIECE_US) return;
+      this.#fail(this.#take()!, stopping.aborted ? FAILURES.stopping : FAILURES.throttled);
+    }
+  }
+
+  #fail(job: Job, cause: Failure): void {
+    this.#parts.monitor.noteFailed(job, cause);
+    this.#settle(job, cause);
+  }
+
+  #settle(job: Job, cause?: Failure): void {
+    if (this.#pausedUntilUs > 0) {
+      const leftUs = this.#pausedUntilUs - this.#parts.port.clock.monotonicUs();
+      job.call.response.throttleTimeMs = Math.min(
+        Math.max(0, Math.ceil(leftUs / 1000)),
+        THROTTLE_MS_MAX,
+      );
+    }
+    job.call.settle(job, cause);
+  }
+
+  #peek(): Job | undefined {
+    while (this.#next.length === 0 && this.#arrived.length > 0) {
+      this.#next = this.#arrived.shift()!.jobs.reverse();
+    }
+    return this.#next.at(-1);
+  }
+
+  #take(): Job | undefined {
+    return this.#peek() && this.#next.pop();
+  }
+}
+
+function isFull(count: number, size: Record<'records' | 'keys' | 'bytes', number>): boolean {
+  return (
+    count >= COMMAND_MAX.batches ||
+    size.records >= COMMAND_MAX.records ||
+    size.keys >= COMMAND_MAX.keys ||
+    size.bytes >= COMMAND_MAX.bytes
+  );
+}
+
+function problemOf({ verdict, refusal }: BatchResult): Failure | undefined {
+  if (verdict === 'stored' || verdict === 'duplicate') return undefined;
+  return verdict === 'refused' ? failureOf(refusal!, 'produce') : FAILURES[verdict];
+}
+
+function refusalOf(error: unknown): Failure {
+  if (error instanceof BatchError) return failure(error.code, error.message);
+  throw error;
+}
+
+function asRefusal(error: unknown): Refused {
+  if (!(error instanceof BrokerError)) throw error;
+  return { kind: 'refused', code: error.code, message: error.message };
+}
+
+/** A read that only waits until this node has what the leader has. */
+function* nothing(): Generator<undefined, void> {}

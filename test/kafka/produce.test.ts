@@ -1,0 +1,167 @@
+// Produce and InitProducerId on one node: what workers get, and what a producer is told.
+
+import { API_VERSIONS, batchOf, ERROR, INIT_PRODUCER_ID, PRODUCE } from '@queen-ts/kafka/testing';
+import { gzipSync } from 'node:zlib';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { KafkaNodes, metricOf } from './nodes.ts';
+import type { KafkaNode } from './nodes.ts';
+import { http, makeTopic, newProducer, popped, produce, produceRequest } from './producing.ts';
+import type { RawClient } from './raw-client.ts';
+
+let cluster: KafkaNodes;
+let node: KafkaNode;
+let client: RawClient;
+beforeAll(async () => {
+  cluster = await KafkaNodes.start(1, { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) });
+  node = cluster.first;
+  client = await node.connect();
+});
+afterAll(() => cluster.close());
+
+const ONE = batchOf([{ key: 'k', value: '1' }]);
+const dataOf = async (queue: string) => (await popped(node, queue)).map(({ data }) => data);
+const logged = (text: string) => node.logs.filter((line) => line.includes(text));
+
+test('keys become partitions, and each lane counts its own offsets', async () => {
+  await makeTopic(node, 'orders');
+  const records = [
+    { key: 'a', value: '{"n":1}', timestamp: 5, headers: [['trace', 't1']] as const },
+    { key: 'b', value: 'text', timestamp: 6 },
+    { value: '\xff', timestamp: 7 },
+  ];
+  const success = { errorCode: 0, errorMessage: null, logAppendTimeMs: -1, logStartOffset: 0 };
+  expect(await produce(client, 'orders', batchOf(records), 1)).toMatchObject({
+    ...success,
+    baseOffset: 0,
+  });
+  expect(await popped(node, 'orders')).toMatchObject([
+    { partition: 'a', data: { n: 1 }, headers: { 'kafka.timestamp': '5', trace: 't1' } },
+    { partition: 'b', data: 'text', headers: { 'kafka.value': 'text' } },
+    { partition: '~1', data: '/w==', headers: { 'kafka.value': 'base64' } },
+  ]);
+  expect((await produce(client, 'orders', ONE, 1)).baseOffset).toBe(3);
+  expect((await produce(client, 'orders', ONE, 0)).baseOffset).toBe(0);
+  expect(await metricOf(node, 'queen_kafka_produced_records_total')).toBe(5);
+  expect(await metricOf(node, 'queen_kafka_produced_batches_total{result="stored"}')).toBe(3);
+});
+
+test('Produce is offered from version 0, and works from version 3', async () => {
+  await makeTopic(node, 'versions');
+  const { apiKeys } = await client.request(API_VERSIONS, {});
+  expect(apiKeys).toContainEqual({ apiKey: PRODUCE.key, minVersion: 0, maxVersion: 11 });
+  const codes = [];
+  for (let version = 0; version <= 11; version += 1) {
+    const { responses } = await client.request(PRODUCE, produceRequest('versions', ONE), version);
+    codes.push(responses[0]!.partitionResponses[0]!.errorCode);
+  }
+  expect(codes).toEqual([...Array(3).fill(ERROR.UNSUPPORTED_VERSION), ...Array(9).fill(0)]);
+});
+
+test('a failed batch reports offset -1 and stores nothing, beside batches that succeed', async () => {
+  await makeTopic(node, 'mixed');
+  await http(node, 'configure', { queue: 'no-topic', options: {} });
+  const lastIsBad = batchOf([
+    { key: 'a', value: '2' },
+    { key: 'b', timestamp: -5 },
+  ]);
+  const tooLarge = batchOf([{ value: 'x'.repeat(1_048_588) }]);
+  const control = batchOf([{ value: '3' }], { attributes: 0x20 });
+  const partitionData = [lastIsBad, tooLarge, control, null, ONE].map((records) => ({
+    index: 0,
+    records,
+  }));
+  const { responses } = await client.request(PRODUCE, {
+    acks: 1,
+    topicData: [
+      {
+        name: 'mixed',
+        partitionData: [...partitionData, { index: 2, records: ONE }, { index: -1, records: ONE }],
+      },
+      ...['no-topic', 'absent'].map((name) => ({
+        name,
+        partitionData: [{ index: 0, records: ONE }],
+      })),
+    ],
+  });
+  const results = responses.flatMap((it) => it.partitionResponses);
+  expect(results.map(({ errorCode }) => errorCode)).toEqual([87, 10, 87, 87, 0, 3, 3, 3, 3]);
+  expect(results.map(({ baseOffset }) => baseOffset)).toEqual([-1, -1, -1, -1, 0, -1, -1, -1, -1]);
+  expect(await dataOf('mixed')).toEqual([1]);
+  expect(logged('record 1 of the batch has the timestamp -5')).toHaveLength(1);
+});
+
+test('pipelined batches keep their order and share entries, also behind a long one', async () => {
+  await makeTopic(node, 'pipelined');
+  const id = await newProducer(client);
+  const batches = Array.from({ length: 50 }, (_, i) => {
+    const value = `${i}${' '.repeat(i === 3 ? 1_000_000 : 0)}`;
+    return batchOf([{ key: 'k', value }], { producer: [id, 0, i], attributes: 1, pack: gzipSync });
+  });
+  const commands = () => metricOf(node, 'queen_request_duration_seconds_count{op="push"}');
+  const before = await commands();
+  const results = await Promise.all(batches.map((batch) => produce(client, 'pipelined', batch)));
+  expect(results.map(({ baseOffset }) => baseOffset)).toEqual([...batches.keys()]);
+  expect(await dataOf('pipelined')).toEqual([...batches.keys()]);
+  expect((await commands()) - before).toSatisfy((count: number) => count >= 1 && count < 25);
+});
+
+test('a batch that inflates beyond the limit is refused, and the connection goes on', async () => {
+  await makeTopic(node, 'bomb');
+  const pack = () => Buffer.concat(Array(200).fill(gzipSync(Buffer.alloc(2 ** 20))));
+  expect(await produce(client, 'bomb', batchOf([{}], { attributes: 1, pack }))).toMatchObject({
+    errorCode: ERROR.MESSAGE_TOO_LARGE,
+    errorMessage: expect.stringContaining('when it is decompressed'),
+  });
+  expect((await produce(client, 'bomb', ONE)).baseOffset).toBe(0);
+});
+
+test('acks=0 gets no response, and a failure closes the connection', async () => {
+  await makeTopic(node, 'unacked');
+  const own = await node.connect();
+  own.send(PRODUCE, produceRequest('unacked', ONE, { acks: 0 }));
+  expect((await produce(own, 'unacked', ONE)).baseOffset).toBe(1);
+  const { responses } = await own.request(PRODUCE, produceRequest('unacked', ONE, { acks: 2 }));
+  expect(responses[0]!.partitionResponses[0]!.errorCode).toBe(ERROR.INVALID_REQUIRED_ACKS);
+  own.send(PRODUCE, produceRequest('absent', ONE, { acks: 0 }));
+  await own.closed;
+});
+
+test('an empty transactional id means none, and any other is refused with a log line', async () => {
+  await makeTopic(node, 'txn');
+  const codesOf = async (transactionalId: string) => {
+    const init = await client.request(INIT_PRODUCER_ID, { transactionalId });
+    const sent = await client.request(PRODUCE, { ...produceRequest('txn', ONE), transactionalId });
+    return [
+      init.errorCode,
+      init.producerEpoch,
+      sent.responses[0]!.partitionResponses[0]!.errorCode,
+    ];
+  };
+  expect(await codesOf('')).toEqual([0, 0, 0]);
+  expect(await codesOf('payments')).toEqual([53, -1, 53]);
+  expect(logged('does not support Kafka transactions')).toHaveLength(1);
+});
+
+test('workers see one order for a key that clients send to different lanes', async () => {
+  await makeTopic(node, 'hashes');
+  const batch = (value: number) => batchOf([{ key: 'customer-7', value: `${value}` }]);
+  await Promise.all([0, 1, 2, 3].map((i) => produce(client, 'hashes', batch(i), i % 2)));
+  expect(await dataOf('hashes')).toEqual([0, 1, 2, 3]);
+});
+
+test('a topic that encrypts stores records sealed', async () => {
+  await makeTopic(node, 'secret', { encryptionEnabled: true });
+  await produce(client, 'secret', batchOf([{ key: 'k', value: '"hidden"' }, { value: 'text' }]));
+  const { messages } = await http(node, 'messages?queue=secret');
+  expect(messages).toMatchObject([{ isEncrypted: true }, { isEncrypted: true }]);
+  expect(await dataOf('secret')).toEqual(['hidden', 'text']);
+});
+
+test('push maintenance is a storage error, which producers retry', async () => {
+  await makeTopic(node, 'paused');
+  await http(node, 'system/maintenance', { enabled: true });
+  const refused = await produce(client, 'paused', ONE);
+  await http(node, 'system/maintenance', { enabled: false });
+  expect(refused).toMatchObject({ errorCode: ERROR.KAFKA_STORAGE_ERROR, baseOffset: -1 });
+  expect((await produce(client, 'paused', ONE)).baseOffset).toBe(0);
+});
