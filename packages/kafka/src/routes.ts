@@ -1,5 +1,7 @@
 // The API table. ApiVersions offers exactly these APIs, besides itself and the SASL calls.
 
+import { CONFIG_ROUTES } from './admin/configs.ts';
+import { TOPIC_ROUTES } from './admin/topics.ts';
 import { DELETE_RECORDS_ROUTE } from './fetch/delete-records.ts';
 import { FETCH_ROUTE } from './fetch/fetch.ts';
 import { LIST_OFFSETS_ROUTE } from './fetch/list-offsets.ts';
@@ -7,6 +9,7 @@ import { GROUP_ADMIN_ROUTES } from './groups/admin.ts';
 import { membershipRoutes } from './groups/membership.ts';
 import { OFFSET_ROUTES } from './groups/offsets.ts';
 import { DESCRIBE_CLUSTER_ROUTE } from './metadata/describe-cluster.ts';
+import { METADATA_ROUTE } from './metadata/metadata.ts';
 import type { Port, Route } from './port/route.ts';
 import { produceRoutes } from './produce/routes.ts';
 
@@ -15,7 +18,7 @@ const AREAS: readonly ((port: Port) => readonly Route[])[] = [
   // Reading
   () => [FETCH_ROUTE, LIST_OFFSETS_ROUTE, DELETE_RECORDS_ROUTE],
   // Cluster and topics
-  () => [DESCRIBE_CLUSTER_ROUTE],
+  () => [METADATA_ROUTE, DESCRIBE_CLUSTER_ROUTE, ...TOPIC_ROUTES, ...CONFIG_ROUTES],
   // Groups
   (port) => [...membershipRoutes(port), ...OFFSET_ROUTES, ...GROUP_ADMIN_ROUTES],
   produceRoutes,
