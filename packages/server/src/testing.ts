@@ -4,3 +4,4 @@ export { fullPath, memberSender } from './testing/callers.ts';
 export type { Call } from './testing/callers.ts';
 export { CASES, createOwnedData } from './testing/isolation-cases.ts';
 export type { OwnerIds } from './testing/isolation-cases.ts';
+export { JWT_ENV, sign } from './testing/tokens.ts';
