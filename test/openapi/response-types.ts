@@ -48,6 +48,9 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   GroupPartition: INTERFACE,
   GroupPartitionPage: INTERFACE,
   History: {},
+  KafkaGroupDetail: READONLY_INTERFACE,
+  KafkaGroupList: READONLY_INTERFACE,
+  KafkaGroupRow: READONLY_INTERFACE,
   HistoryPoint: { schema: 'History/properties/points/items' },
   MemberFacts: { optional: ['clusterClockOffsetMs'] },
   Membership: {

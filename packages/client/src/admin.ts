@@ -15,6 +15,8 @@ import type {
   GroupPartition,
   GroupPartitionPage,
   History,
+  KafkaGroupDetail,
+  KafkaGroupList,
   QueueLag,
   QueueOps,
   QueueRates,
@@ -319,6 +321,20 @@ export class Admin extends QueueOperations {
     offset?: number;
   }): Promise<ConsumerList> {
     return this.#http.get(api`/analytics/consumers` + queryString(params));
+  }
+
+  /** The consumer groups of the Kafka port with their lag, by name. `limit` defaults to 100. */
+  async listKafkaGroups(params?: {
+    queue?: string | undefined;
+    after?: string | null | undefined;
+    limit?: number | undefined;
+  }): Promise<KafkaGroupList> {
+    return this.#http.get(api`/kafka/groups` + queryString(params));
+  }
+
+  /** A Kafka group's members and partitions. Rejects with `kafka_group_not_found`. */
+  async getKafkaGroup(group: string): Promise<KafkaGroupDetail> {
+    return this.#http.get(api`/kafka/groups/${group}`);
   }
 
   async getQueueOps(params?: QueueSelection & TimeRange): Promise<QueueOps> {

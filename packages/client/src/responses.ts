@@ -290,6 +290,74 @@ export type History = {
   points: HistoryPoint[];
 };
 
+/** A Kafka consumer group with its members and partitions. */
+export interface KafkaGroupDetail {
+  readonly group: string;
+  readonly state: 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
+  readonly generation: number;
+  /** `consumer` for consumers; empty if it only stores commits. */
+  readonly protocolType: string;
+  /** The assignor of the generation; empty without members. */
+  readonly protocol: string;
+  readonly memberCount: number;
+  /** The sum over `topics`. */
+  readonly lag: number;
+  /** Those that it subscribes to or has commits for, by name. */
+  readonly topics: {
+    readonly queue: string;
+    /** Retained records after the commits. Partitions without a commit add nothing. */
+    readonly lag: number;
+  }[];
+  readonly members: {
+    readonly memberId: string;
+    /** Set for a static member. */
+    readonly instanceId: string | null;
+    readonly clientId: string;
+    readonly clientHost: string;
+  }[];
+  readonly partitions: {
+    readonly queue: string;
+    /** The number of the topic's partition. */
+    readonly partition: number;
+    /** The commit; null without one. */
+    readonly offset: number | null;
+    readonly endOffset: number;
+    readonly lag: number | null;
+    /** Its owner, while the group is stable. */
+    readonly memberId: string | null;
+  }[];
+  /** Whether `partitions` was cut at 32,768. */
+  readonly truncated: boolean;
+}
+
+/** A page of Kafka consumer groups, by name. */
+export interface KafkaGroupList {
+  readonly groups: KafkaGroupRow[];
+  readonly truncated: boolean;
+  /** Pass it as `after` for the next page. */
+  readonly nextAfter: string | null;
+}
+
+/** A Kafka consumer group with its lag. */
+export interface KafkaGroupRow {
+  readonly group: string;
+  readonly state: 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
+  readonly generation: number;
+  /** `consumer` for consumers; empty if it only stores commits. */
+  readonly protocolType: string;
+  /** The assignor of the generation; empty without members. */
+  readonly protocol: string;
+  readonly memberCount: number;
+  /** The sum over `topics`. */
+  readonly lag: number;
+  /** Those that it subscribes to or has commits for, by name. */
+  readonly topics: {
+    readonly queue: string;
+    /** Retained records after the commits. Partitions without a commit add nothing. */
+    readonly lag: number;
+  }[];
+}
+
 /** Rates and backlog in one step. A value that was not recorded is null. */
 export type HistoryPoint = {
   timestamp: string;

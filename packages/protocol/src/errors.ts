@@ -38,6 +38,7 @@ export const ERRORS = {
   storage_quota_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
   timer_horizon_exceeded: { status: 403, retryable: false, outcome: 'notApplied' },
   ephemeral_queue_not_found: { status: 404, retryable: false, outcome: 'notApplied' },
+  kafka_group_not_found: { status: 404, retryable: false, outcome: 'notApplied' },
   schedule_not_found: { status: 404, retryable: false, outcome: 'notApplied' },
   no_such_route: { status: 404, retryable: false, outcome: 'notApplied' },
   method_not_allowed: { status: 405, retryable: false, outcome: 'notApplied' },

@@ -451,6 +451,19 @@ const seeking: readonly Rule[] = [
     await reading(scene);
     await seek(scene, { toEnd: true }, 404, '/partitions/none');
   }),
+  rule('§9 a group of workers is no Kafka group', async (scene) => {
+    await reading(scene);
+    expect(await scene.get(`/kafka/groups?queue=${scene.queue}`)).toEqual({
+      groups: [],
+      truncated: false,
+      nextAfter: null,
+    });
+    expectError(
+      await scene.send('GET', `/kafka/groups/${scene.group}`),
+      404,
+      'kafka_group_not_found',
+    );
+  }),
   rule('§9 stats/refresh does nothing', async (scene) => {
     const answer = await scene.send('POST', '/stats/refresh', {});
     expect(answer).toMatchObject({

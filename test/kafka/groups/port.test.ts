@@ -14,18 +14,10 @@ import {
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { KafkaNodes } from '../nodes.ts';
-import { GroupMember } from './requests.ts';
+import { createTopic, GroupMember } from './requests.ts';
 
 const versionsOf = ({ versionMin, versionMax }) =>
   Array.from({ length: versionMax - versionMin + 1 }, (_, i) => versionMin + i);
-
-async function createTopic({ url }, queue, kafkaPartitions) {
-  const body = JSON.stringify({ queue, options: { kafkaPartitions } });
-  const headers = { 'content-type': 'application/json' };
-  expect((await fetch(`${url}/api/v1/configure`, { method: 'POST', body, headers })).status).toBe(
-    200,
-  );
-}
 
 const untilRebalance = (member) =>
   eventually('a rebalance', async () => (await member.heartbeat()) === ERROR.REBALANCE_IN_PROGRESS);
@@ -153,13 +145,20 @@ describe('one node', () => {
 });
 
 test('a stable group passes a failover without a rebalance, and a commit of an old generation is still refused', async () => {
-  await using cluster = await KafkaNodes.start(3);
+  // Node 3 leads first, and has the port off.
+  await using cluster = await KafkaNodes.start(3, (id) => ({ QUEEN_KAFKA_EMBEDDED: id < 3 }));
+  const { admin } = cluster.first.client;
+  await eventually('node 3 to lead', async () => {
+    const { leaderId } = await (await fetch(`${cluster.first.url}/api/v1/raft/status`)).json();
+    if (leaderId !== 3) await admin.transferLeadership(3).catch(() => {});
+    return leaderId === 3;
+  });
   await createTopic(cluster.first, 't', 2);
-  const clients = await Promise.all(cluster.nodes.map((node) => node.connect()));
+  const clients = await Promise.all(cluster.nodes.slice(0, 2).map((node) => node.connect()));
   const found = await Promise.all(
     clients.map((it) => it.request(FIND_COORDINATOR, { key: 'g' }, 3)),
   );
-  expect(found.map((it) => it.nodeId)).toEqual([1, 2, 3]);
+  expect(found.map((it) => it.nodeId)).toEqual([1, 2]);
   const [a, b] = [0, 1].map((i) => new GroupMember(clients[i], 'g', 't'));
   await a.settle();
   const joining = b.settle();
@@ -171,10 +170,8 @@ test('a stable group passes a failover without a rebalance, and a commit of an o
     return lists.flatMap((it) => it.groups).length === 1;
   });
 
-  const { leaderId } = await (await fetch(`${cluster.first.url}/api/v1/raft/status`)).json();
-  await cluster.nodes[leaderId - 1].close();
-  const survivors = cluster.nodes.filter((node) => node.nodeId !== leaderId);
-  [a.client, b.client] = await Promise.all(survivors.map((node) => node.connect()));
+  await cluster.nodes[2].close();
+  [a.client, b.client] = [b.client, a.client];
   expect([await a.heartbeat(), await b.heartbeat()]).toEqual([0, 0]);
   expect([await b.commit(3, 1), await b.committed()]).toEqual([ERROR.ILLEGAL_GENERATION, 7]);
   expect([await b.commit(8), await a.committed()]).toEqual([0, 8]);

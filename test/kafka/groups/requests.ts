@@ -13,7 +13,17 @@ import {
   SUBSCRIPTION,
   SYNC_GROUP,
 } from '@queen-ts/kafka/testing';
+import type { KafkaNode } from '../nodes.ts';
 import type { RawClient } from '../raw-client.ts';
+
+/** Makes a queue a topic. */
+export async function createTopic(
+  { client }: KafkaNode,
+  queue: string,
+  kafkaPartitions: number,
+): Promise<void> {
+  await client.queue(queue).config({ kafkaPartitions }).create();
+}
 
 /** A consumer of one topic. It remembers the member id and the generation of its last join. */
 export class GroupMember {

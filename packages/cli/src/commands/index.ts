@@ -14,6 +14,7 @@ import { addDlq } from './dlq.ts';
 import { addDoctor } from './doctor.ts';
 import { addFind } from './find.ts';
 import { addGroup } from './group.ts';
+import { addKafka } from './kafka.ts';
 import { addKv, addLock } from './kv.ts';
 import { addPop } from './pop.ts';
 import { addPush } from './push.ts';
@@ -35,7 +36,7 @@ type AddCommand = (program: Command, context: CliContext) => void;
 export const COMMANDS: Readonly<Record<string, readonly AddCommand[]>> = {
   'Run a broker:': [addDev, addServe],
   'Messages:': [addPush, addRequest, addPop, addAck, addTail, addFind, addDlq, addWhy, addTrace],
-  'Queues and groups:': [addQueue, addApply, addGroup],
+  'Queues and groups:': [addQueue, addApply, addGroup, addKafka],
   'State:': [addKv, addLock, addTimer, addSchedule, addStream],
   'Operations:': [addCluster, addDoctor, addBackup, addRecover],
   'Setup:': [addConfig, addToken, addCompletion],

@@ -12,6 +12,7 @@ import { EPHEMERAL_API } from './ephemeral/routes.ts';
 import { FIND_API } from './find/routes.ts';
 import { FLOW_CONTROL_API } from './flow-control/routes.ts';
 import { IDENTITY_API } from './identity/routes.ts';
+import { KAFKA_GROUPS_API } from './kafka-groups/routes.ts';
 import { KV_API } from './kv/routes.ts';
 import { LEASE_API } from './lease/routes.ts';
 import { LEASE_ACKS_API } from './lease-acks/routes.ts';
@@ -48,6 +49,7 @@ export const FEATURES: readonly Feature[] = [
   DEAD_LETTERS_API,
   DEAD_LETTER_FILTERS_API,
   CONSUMER_GROUPS_API,
+  KAFKA_GROUPS_API,
   PARTITIONS_API,
   POP_MODE_API,
   FLOW_CONTROL_API,

@@ -8,6 +8,7 @@ import { addAccess } from './access.ts';
 import { addEphemeral } from './ephemeral.ts';
 import { counter, gauge, labelledCounter, labelledGauge } from './families.ts';
 import { addFlowControl } from './flow-control.ts';
+import { addKafkaGroups } from './kafka-groups.ts';
 import { addKv } from './kv.ts';
 import { addLatencies } from './latencies.ts';
 import { addLogUpkeep } from './log-upkeep.ts';
@@ -48,6 +49,7 @@ export function createRegistry(edge: Edge, workers: WorkerGauges = NO_WORKERS): 
   addKv(registry, edge);
   addTimers(registry, edge);
   addSchedules(registry, edge);
+  addKafkaGroups(registry, edge);
   addStateGauges(registry, edge);
   addEphemeral(registry, edge.allEphemeral);
   return registry;

@@ -12,6 +12,7 @@ import { engineEdge } from '../testing/engine-edge.ts';
 import {
   CASES,
   createOwnedData,
+  OF_KAFKA,
   OVER_TIME,
   OWNED_QUEUES,
   OWNER_READS,
@@ -80,7 +81,7 @@ function stable({ status, text }: { status: number; text: string }): string {
 
 test('every tenant-scoped route has a case', () => {
   const scoped = ROUTES.filter(({ scope }) => scope === 'tenant').map(({ id }) => id);
-  expect([...Object.keys(CASES), ...WITHOUT_DATA, ...OVER_TIME].toSorted()).toEqual(
+  expect([...Object.keys(CASES), ...WITHOUT_DATA, ...OF_KAFKA, ...OVER_TIME].toSorted()).toEqual(
     scoped.toSorted(),
   );
 });

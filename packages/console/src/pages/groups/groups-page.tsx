@@ -21,6 +21,7 @@ import {
   RelativeTime,
 } from '../../ui/values.tsx';
 import { usePaused } from '../flow-control/pauses.tsx';
+import { KafkaGroups } from './kafka-groups.tsx';
 import { NoGroups } from './queue-groups.tsx';
 
 type Consumer = ConsumerList['groups'][number];
@@ -97,6 +98,7 @@ export function GroupsPage(): ReactNode {
           }}
         </Loaded>
       </Card>
+      <KafkaGroups />
     </Page>
   );
 }

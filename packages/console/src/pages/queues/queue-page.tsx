@@ -13,6 +13,7 @@ import { Empty, Loaded, Notice } from '../../ui/states.tsx';
 import { Count } from '../../ui/values.tsx';
 import { NewestMessages } from '../find/newest-messages.tsx';
 import { PauseAction, PauseNotices } from '../flow-control/pauses.tsx';
+import { KafkaGroups } from '../groups/kafka-groups.tsx';
 import { QueueGroups } from '../groups/queue-groups.tsx';
 import { HistoryCharts } from '../history-charts.tsx';
 import { PartitionList } from '../partition/partition-list.tsx';
@@ -105,6 +106,7 @@ function Queue({ detail }: { readonly detail: QueueDetail }): ReactNode {
       {current.tab === undefined && (
         <>
           <QueueGroups queue={name} />
+          <KafkaGroups queue={name} />
           <HistoryCharts queue={name} />
         </>
       )}

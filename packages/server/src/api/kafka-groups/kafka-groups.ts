@@ -1,0 +1,69 @@
+// Shows the consumer groups of the Kafka port. Any node does, also one that has the port off.
+
+import type { EngineView, Read } from '@queen-ts/engine';
+import { readKafkaGroup, readKafkaGroupPage, readKafkaLag } from '@queen-ts/engine/internal';
+import type { KafkaGroupLag } from '@queen-ts/engine/internal';
+import { assignedPartitions } from '@queen-ts/kafka';
+import { BrokerError, shown } from '@queen-ts/protocol';
+import type { Edge } from '../../edge.ts';
+import { json } from '../../http/answers.ts';
+import { queryOf, readState } from '../../http/control.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { pathSegment } from '../../http/target.ts';
+import { pageOf } from '../timers/reads.ts';
+
+/** The position in `/api/v1/kafka/groups/:group`. */
+const GROUP_SEGMENT = 4;
+
+/** Lists groups by name. */
+export async function listKafkaGroups(edge: Edge, exchange: Exchange): Promise<Response> {
+  const query = queryOf(exchange);
+  const page = { queue: query.text('queue') || undefined, ...pageOf(query) };
+  const { groups, isTruncated } = await readState(edge, (view) => readKafkaGroupPage(view, page));
+  return json({
+    groups: groups.map(rowOf),
+    truncated: isTruncated,
+    nextAfter: isTruncated ? groups.at(-1)!.group : null,
+  });
+}
+
+/** Shows the group of the path. To a caller without grants for its topics, it does not exist. */
+export async function showKafkaGroup(edge: Edge, exchange: Exchange): Promise<Response> {
+  const name = pathSegment(exchange, GROUP_SEGMENT);
+  const detail = await readState(edge, (view) => readDetail(view, name));
+  if (detail !== undefined) return json(detail);
+  throw new BrokerError('kafka_group_not_found', `there is no Kafka group ${shown(name)}`);
+}
+
+function* readDetail(view: EngineView, name: string): Read<object | undefined> {
+  const group = yield* readKafkaGroup(view, name);
+  if (typeof group === 'string') return undefined;
+  const { topics, partitions, isTruncated } = yield* readKafkaLag(view, name);
+  const owners = new Map<string, string>();
+  for (const { memberId, assignment } of group.members) {
+    for (const topic of assignment ? assignedPartitions(group.protocolType, assignment) : []) {
+      for (const partition of topic.partitions) owners.set(`${partition} ${topic.name}`, memberId);
+      if (view.spend(4 * topic.partitions.length)) yield;
+    }
+  }
+  return {
+    ...rowOf({ ...group, topics }),
+    members: group.members.map(({ memberId, instanceId = null, clientId, clientHost }) => ({
+      memberId,
+      instanceId,
+      clientId,
+      clientHost,
+    })),
+    partitions: partitions.map(({ queue, partition, offset = null, endOffset, lag = null }) => {
+      const memberId = owners.get(`${partition} ${queue}`) ?? null;
+      return { queue, partition, offset, endOffset, lag, memberId };
+    }),
+    truncated: isTruncated,
+  };
+}
+
+function rowOf(view: KafkaGroupLag): object {
+  const { group, state, generation, protocolType, protocol, memberCount, topics } = view;
+  const lag = topics.reduce((sum, topic) => sum + topic.lag, 0);
+  return { group, state, generation, protocolType, protocol, memberCount, lag, topics };
+}
