@@ -134,6 +134,18 @@ test('a static member that misses a rebalance stays until its session ends', () 
   expect(group.assigned('b2', 2)).toBe('b@2');
 });
 
+test('a rebalance that no static member joins writes nothing until their sessions end', () => {
+  const group = newGroup();
+  group.settle(['a', 'b'], (id) => ({ ...asStatic(id), rebalanceTimeoutMs: 1500 }));
+  group.leave('a');
+  group.pass(2);
+  const entryCount = group.driver.entries.length;
+  group.pass(6);
+  expect(group.driver.entries).toHaveLength(entryCount);
+  group.pass(2);
+  expect(group.describe().state).toBe('Empty');
+});
+
 test.each([
   [{ sessionTimeoutMs: 5999 }, { error: 'INVALID_SESSION_TIMEOUT' }],
   [{ sessionTimeoutMs: 1_800_001 }, { error: 'INVALID_SESSION_TIMEOUT' }],

@@ -26,14 +26,16 @@ const OPERATIONS = [
   ['read-only', 1 << 8],
 ] as const;
 
-/** An upper bound on what a group or a member takes in a response, besides its subscription and assignment. */
-const ROW_BYTES = 2048;
+/** What a response takes for a coordinator, and for a member besides its subscription and assignment. */
+const COORDINATOR_BYTES = 256;
+const MEMBER_BYTES = 2048;
 
 const FIND_ROUTE = route({
   api: FIND_COORDINATOR,
   roles: ['write-only', 'read-only'],
   family: 'group',
-  handle({ keyType, coordinatorKeys }, context) {
+  async handle({ keyType, coordinatorKeys }, context) {
+    await context.reserve(coordinatorKeys.length * COORDINATOR_BYTES);
     const refusal = refuseCoordinator(keyType, context);
     const found = refusal
       ? { ...NO_NODE, ...refusal }
@@ -79,7 +81,7 @@ const DESCRIBE_ROUTE = route({
     for (const groupId of request.groups) {
       const group = await describe(context, groupId);
       for (const { memberMetadata, memberAssignment } of group.members ?? []) {
-        bytes += ROW_BYTES + (memberMetadata?.length ?? 0) + (memberAssignment?.length ?? 0);
+        bytes += MEMBER_BYTES + (memberMetadata?.length ?? 0) + (memberAssignment?.length ?? 0);
       }
       await context.reserve(bytes);
       groups.push(request.includeAuthorizedOperations ? { ...group, authorizedOperations } : group);

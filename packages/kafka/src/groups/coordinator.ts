@@ -9,6 +9,9 @@ import type { ApiFamily } from '../port/errors.ts';
 import type { RequestContext } from '../port/route.ts';
 import { ERROR } from '../wire/error-codes.ts';
 
+/** A member that is cut off must send its consumers elsewhere before their sessions end. */
+const HEARTBEAT_TIMEOUT_MS = 3000;
+
 /** Plans one operation. Rejects with BrokerError when it is refused. */
 export async function coordinate(
   context: RequestContext,
@@ -16,7 +19,8 @@ export async function coordinate(
   operation: KafkaGroupOperation,
 ): Promise<KafkaGroupOutcome> {
   const command = { kind: 'kafkaGroup', group, ...operation } as const;
-  const outcome = await context.broker.submit(command, context.options());
+  const options = context.options(operation.op === 'heartbeat' ? HEARTBEAT_TIMEOUT_MS : undefined);
+  const outcome = await context.broker.submit(command, options);
   if (outcome.kind === 'kafkaGroup') return outcome;
   const { code, message } = outcome as Extract<typeof outcome, { kind: 'refused' }>;
   // The responses of groups have no room for a text, so only the log can name the cause.
@@ -57,13 +61,19 @@ export async function coordinateItems<Item>(
 }
 
 /** A read that sees everything that was acknowledged before it, on any member. */
-export function readLatest<T>(
+export async function readLatest<T>(
   context: RequestContext,
   read: (view: EngineView) => Read<T>,
 ): Promise<T> {
+  if (context.connection.signal.aborted) throw connectionClosing();
   return context.broker.read(read, {
     ...context.options(),
     from: 'leader',
     caller: context.caller,
   });
+}
+
+/** Ends a request whose client is gone, or whose node stops. */
+export function connectionClosing(): BrokerError {
+  return new BrokerError('shutting_down', 'the connection is closing');
 }

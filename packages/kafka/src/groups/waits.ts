@@ -3,8 +3,8 @@
 
 import type { EngineView, Read } from '@queen-ts/engine';
 import { kafkaGroupChanges } from '@queen-ts/engine/internal';
-import { BrokerError } from '@queen-ts/protocol';
 import type { Port, RequestContext } from '../port/route.ts';
+import { connectionClosing } from './coordinator.ts';
 
 const POLL_US = 25_000;
 
@@ -50,8 +50,7 @@ export class GroupWaits {
       wait = { check: scoped, resolve: (it) => resolve(it as T), reject, changes: undefined };
       this.#waits.add(wait);
     });
-    const end = (): void =>
-      wait.reject(new BrokerError('shutting_down', 'the connection is closing'));
+    const end = (): void => wait.reject(connectionClosing());
     if (signal.aborted) end();
     signal.addEventListener('abort', end, { once: true });
     if (!this.#isPolling) this.#confirmedUs = this.#port.clock.monotonicUs();

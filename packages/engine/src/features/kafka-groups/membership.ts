@@ -75,7 +75,7 @@ export function planSync(group: PlannedGroup, sync: KafkaSync): KafkaGroupOutcom
   const sent = new Map(sync.assignments.map((it) => [it.memberId, it.assignment]));
   const rows = group.members().map(({ id }) => ({
     key: group.key(ROW.ASSIGNMENT, id),
-    value: sent.get(id)?.slice(),
+    value: sent.get(id),
   }));
   let bytes = 0;
   let growthBytes = 0;

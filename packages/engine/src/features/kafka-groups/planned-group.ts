@@ -150,7 +150,6 @@ export class PlannedGroup extends StoredGroup {
     }
     const joined = members.filter((member) => this.hasJoined(member));
     const leader = joined.find(({ id }) => id === this.row.leader) ?? joined[0];
-    const deadlineUs = nowUs + timeoutMs * 1000;
     this.row = { ...this.row, sinceUs: nowUs };
     if (leader !== undefined || members.length === 0) {
       this.row = {
@@ -163,6 +162,7 @@ export class PlannedGroup extends StoredGroup {
         sessionsFromUs: nowUs,
       };
     }
-    this.save(deadlineUs);
+    // If only absent static members are left, a join or the end of their sessions comes next.
+    this.save(leader && nowUs + timeoutMs * 1000);
   }
 }
