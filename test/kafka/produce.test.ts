@@ -165,3 +165,14 @@ test('push maintenance is a storage error, which producers retry', async () => {
   expect(refused).toMatchObject({ errorCode: ERROR.KAFKA_STORAGE_ERROR, baseOffset: -1 });
   expect((await produce(client, 'paused', ONE)).baseOffset).toBe(0);
 });
+
+test('a topic in which nearly every record has a new key is named in a warning', async () => {
+  for (const kafkaKeys of ['ignore', 'partition']) {
+    await makeTopic(node, `keys-${kafkaKeys}`, { kafkaKeys });
+  }
+  for (let from = 0; from < 50_000; from += 12_500) {
+    const batch = batchOf(Array.from({ length: 12_500 }, (_, i) => ({ key: `${from + i}` })));
+    await Promise.all(['keys-ignore', 'keys-partition'].map((it) => produce(client, it, batch)));
+  }
+  expect(logged('queen.keys=ignore')).toEqual([expect.stringContaining('keys-partition')]);
+});

@@ -28,7 +28,7 @@ const RECORD_BYTES = 48;
 /** How long a connection may decode before others get their turn. */
 const STRETCH_US = 2000;
 
-/** The pause after the leader was overloaded. */
+/** The pause after this node or the leader was overloaded. */
 const OVERLOAD_PAUSE_MS = 100;
 
 /** A pause is cut into pieces of this length, so that it notices deadlines and a shutdown. */
@@ -103,7 +103,10 @@ export class ProduceQueue {
       const reservation = port.pushBudget.open(first.call.context.caller);
       const batches: Prepared[] = [];
       try {
-        await this.#collect(batches, reservation);
+        let lacking = await this.#collect(batches, reservation);
+        while (lacking > 0 && (await this.#waitForRoom(reservation, lacking))) {
+          lacking = await this.#collect(batches, reservation);
+        }
         if (batches.length > 0) await this.#submit(batches);
       } finally {
         reservation.release();
@@ -114,8 +117,11 @@ export class ProduceQueue {
     this.#isRunning = false;
   }
 
-  /** Decodes the next batches into `batches`, and fails those that the leader need not see. */
-  async #collect(batches: Prepared[], reservation: Reservation): Promise<void> {
+  /**
+   * Decodes the next batches into `batches`, and fails those that the leader need not see. Returns 0, or the size of
+   * the first batch if the budget has no room for it.
+   */
+  async #collect(batches: Prepared[], reservation: Reservation): Promise<number> {
     const { clock } = this.#parts.port;
     const size = { records: 0, keys: 0, bytes: 0 };
     let stretchEndUs = clock.monotonicUs() + STRETCH_US;
@@ -129,17 +135,22 @@ export class ProduceQueue {
         size.keys += push.groupColumns.length / PUSH_GROUP.WIDTH;
         size.bytes += push.body.length + push.text.length + push.itemCount * RECORD_BYTES;
         // Without room the batch is dropped, and decoded again later.
-        if (!reservation.widenNow(size.bytes)) {
-          return batches.length === 0 ? this.#throttle(OVERLOAD_PAUSE_MS) : undefined;
-        }
+        if (!reservation.widenNow(size.bytes)) return batches.length === 0 ? size.bytes : 0;
         this.#take();
         batches.push(prepared);
-        if (isFull(batches.length, size)) return;
+        if (isFull(batches.length, size)) break;
       }
       if (clock.monotonicUs() < stretchEndUs) continue;
       await nextTurn();
       stretchEndUs = clock.monotonicUs() + STRETCH_US;
     }
+    return 0;
+  }
+
+  async #waitForRoom(reservation: Reservation, bytes: number): Promise<boolean> {
+    const refusal = await reservation.widen(bytes)?.catch(asRefusal);
+    if (refusal !== undefined) this.#throttle(OVERLOAD_PAUSE_MS);
+    return refusal === undefined;
   }
 
   #prepare(job: Job): Prepared | Failure | Promise<Prepared | Failure> {
