@@ -3,26 +3,9 @@
 
 import { crc32c } from '@node-rs/crc32';
 import { copyBytes } from '@queen-ts/base';
+import { AT, ATTRIBUTE, MAGIC } from '../wire/batch-layout.ts';
 import type { Field, RecordFields } from './record-fields.ts';
 import { putZigzag, zigzagSize } from './varints.ts';
-
-/** Where the fields of a batch's header start. */
-const AT = {
-  BASE_OFFSET: 0,
-  SIZE: 8,
-  LEADER_EPOCH: 12,
-  MAGIC: 16,
-  CRC: 17,
-  ATTRIBUTES: 21,
-  LAST_OFFSET_DELTA: 23,
-  BASE_TIMESTAMP: 27,
-  MAX_TIMESTAMP: 35,
-  PRODUCER: 43,
-  COUNT: 57,
-  RECORDS: 61,
-} as const;
-const MAGIC = 2;
-const APPEND_TIME_ATTRIBUTE = 0x08;
 
 /** Buffers double from the first size to the second. A larger record gets a buffer of its own. */
 const BUFFER_BYTES_MIN = 4 * 1024;
@@ -108,12 +91,12 @@ export class BatchWriter {
     batch.writeInt32BE(batch.length - AT.LEADER_EPOCH, AT.SIZE);
     batch.writeInt32BE(-1, AT.LEADER_EPOCH);
     batch[AT.MAGIC] = MAGIC;
-    batch.writeInt16BE(this.#isAppendTime ? APPEND_TIME_ATTRIBUTE : 0, AT.ATTRIBUTES);
+    batch.writeInt16BE(this.#isAppendTime ? ATTRIBUTE.APPEND_TIME : 0, AT.ATTRIBUTES);
     batch.writeInt32BE(this.#count - 1, AT.LAST_OFFSET_DELTA);
     batch.writeBigInt64BE(BigInt(this.#baseTimestamp), AT.BASE_TIMESTAMP);
     batch.writeBigInt64BE(BigInt(this.#maxTimestamp), AT.MAX_TIMESTAMP);
     // The producer's id, epoch and sequence are all -1.
-    batch.fill(0xff, AT.PRODUCER, AT.COUNT);
+    batch.fill(0xff, AT.PRODUCER_ID, AT.COUNT);
     batch.writeInt32BE(this.#count, AT.COUNT);
     batch.writeUInt32BE(crc32c(batch.subarray(AT.ATTRIBUTES)), AT.CRC);
     this.#chunks.push(batch);

@@ -1,12 +1,11 @@
 // Walks the stored headers of a message in their order, without building an object. A parsed object would
 // also move numeric names to the front.
 
+import { HEADERS_PREFIX_SIZE } from '@queen-ts/protocol/internal';
+
 const QUOTE = 0x22;
 const BACKSLASH = 0x5c;
 const OPEN_BRACE = 0x7b;
-
-/** The mark and the size that precede the JSON. */
-const PREFIX_SIZE = 4;
 
 /** One header at a time. Positions are those of the JSON text between the quotes. */
 export class HeaderCursor {
@@ -22,7 +21,7 @@ export class HeaderCursor {
   /** Moves before the first of the stored headers that are the `size` bytes at `start`. */
   open(bytes: Uint8Array, start: number, size: number): void {
     this.#bytes = bytes;
-    this.#at = start + PREFIX_SIZE;
+    this.#at = start + HEADERS_PREFIX_SIZE;
     this.#end = start + size;
     // A replayed dead letter has its original transaction id in front.
     if (bytes[this.#at] === QUOTE) this.#skipString();

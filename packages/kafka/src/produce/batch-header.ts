@@ -1,27 +1,9 @@
 // Reads and checks the header of a record batch that a producer sent.
 
 import { crc32c } from '@node-rs/crc32';
+import { AT, ATTRIBUTE, MAGIC } from '../wire/batch-layout.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import { BatchError, invalidBatch } from './batch-error.ts';
-
-/** Positions of the header's fields. */
-const AT = {
-  SIZE: 8,
-  LEADER_EPOCH: 12,
-  MAGIC: 16,
-  CRC: 17,
-  ATTRIBUTES: 21,
-  LAST_OFFSET_DELTA: 23,
-  BASE_TIMESTAMP: 27,
-  PRODUCER_ID: 43,
-  PRODUCER_EPOCH: 51,
-  BASE_SEQUENCE: 53,
-  COUNT: 57,
-  RECORDS: 61,
-} as const;
-
-const MAGIC = 2;
-const ATTRIBUTE = { CODEC: 0x07, TRANSACTIONAL: 0x10, CONTROL: 0x20 } as const;
 
 /** What a transactional producer is told. */
 export const NO_TRANSACTIONS =
