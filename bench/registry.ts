@@ -17,6 +17,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   ephemeral: () => import('./benchmarks/ephemeral.ts'),
   failover: () => import('./benchmarks/failover.ts'),
   hot: () => import('./benchmarks/hot.ts'),
+  kafka: () => import('./benchmarks/kafka.ts'),
   limits: () => import('./benchmarks/limits.ts'),
   parked: () => import('./benchmarks/parked.ts'),
   partitions: () => import('./benchmarks/partitions.ts'),

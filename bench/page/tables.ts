@@ -22,6 +22,26 @@ const TABLES: Record<string, Table> = {
   throughput: [['Messages per second', ...LOADS], peers(OURS, RATES)],
   brokers: [['Messages per second', ...LOADS], peers(OTHERS, RATES)],
   latency: [['Milliseconds', 'p50', 'p99'], peers({ ...OURS, ...OTHERS }, RANKS)],
+  kafkaCosts: [
+    ['CPU per message', 'µs', 'Without Kafka (µs)', 'Ratio'],
+    {
+      'Produce without keys, against a push to one partition': cpu('keyless produce', 'batch push'),
+      'Produce with keys, against a push of the entity load': cpu('keyed produce', 'entity push'),
+      'Fetch, against a fetch over HTTP': cpu('Kafka fetch', 'HTTP fetch'),
+      'Push to one partition of a topic': cpu('batches to a topic', 'batches to a plain queue'),
+      'Push of the entity load to a topic': cpu('entities to a topic', 'entities to a plain queue'),
+    },
+  ],
+  kafkaTools: [
+    ["Kafka's tools", 'Queen TS', 'Apache Kafka'],
+    {
+      'Produced per second': tools('produced (msg/s)'),
+      'Produce p99 (ms)': tools('produce p99 (ms)'),
+      'Broker CPU per produced record (µs)': tools('broker CPU per produced record (µs)'),
+      'Consumed per second': tools('consumed (msg/s)'),
+      'Broker CPU per consumed record (µs)': tools('broker CPU per consumed record (µs)'),
+    },
+  ],
   capacity: [
     ['Cost', 'Measured'],
     {
@@ -53,6 +73,15 @@ function peers(brokers: Record<string, string>, values: readonly string[]): Tabl
   return Object.fromEntries(Object.entries(brokers).map(([key, label]) => [label, cellsOf(key)]));
 }
 
+function cpu(kafka: string, other: string): string[] {
+  const costs = [kafka, other].map((contestant) => `kafka/${contestant}: CPU per message (µs)`);
+  return [...costs, `kafka/${kafka} ÷ ${other}: CPU per message`];
+}
+
+function tools(value: string): string[] {
+  return ['queen', 'kafka'].map((broker) => `kafka/${broker}: ${value}`);
+}
+
 /** A row without figures is left out. The lines below the table say where the figures came from. */
 function tableText([head, rows]: Table, results: Results): string {
   const used = new Map<SavedRun, string>();
@@ -68,5 +97,6 @@ function tableText([head, rows]: Table, results: Results): string {
     return `${source}: ${runs.map(([{ method }, command]) => `${command} (${method})`).join(', ')}.`;
   });
   const filled = lines.filter(([, ...cells]) => cells.join('') !== '');
+  if (filled.length === 0) return 'Not measured.';
   return `${textTable(head, filled)}\n\n${notes.join('\n')}`;
 }

@@ -1,6 +1,7 @@
 // The loads that benchmarks share: the load tool's, closed loops of requests, and filling a node.
 
 import type { HttpConnection } from '../http/connection.ts';
+import type { RawResponse } from '../http/response-reader.ts';
 import { PayloadMaker } from '../load/message.ts';
 import { readOptions } from '../load/options.ts';
 import type { LoadOptions } from '../load/options.ts';
@@ -69,12 +70,16 @@ export function lastToFirst(
 }
 
 /** Does step number `count` of a load on connection number `position`. Returns the operations done. */
-export type Step = (to: HttpConnection, count: number, position: number) => Promise<number>;
+export type Step<Connection = HttpConnection> = (
+  to: Connection,
+  count: number,
+  position: number,
+) => Promise<number>;
 
 /** Returns a load in which each of 64 connections repeats `step` without a pause. */
-export function closedLoop(
-  connect: () => HttpConnection,
-  step: Step,
+export function closedLoop<Connection extends { close(): void }>(
+  connect: () => Connection,
+  step: Step<Connection>,
 ): (seconds: number) => Promise<{ readonly operations: number; readonly perSecond: number }> {
   return async (seconds) => {
     const isOver = timeIsUp(seconds);
@@ -102,14 +107,16 @@ export function prebuiltPushes(batch: number, partitions: number): Step {
   });
   return async (connection, count) => {
     const head = connection.head('POST', '/api/v1/push');
-    const { status, body } = await connection.send(
-      head,
-      bodies[count % partitions],
-      'application/json',
+    return expectPushed(
+      await connection.send(head, bodies[count % partitions], 'application/json'),
     );
-    if (status === 201 && !body.includes('"status":"error"')) return 1;
-    throw new Error(`a push got ${status}: ${body.toString('utf8', 0, 600)}`);
   };
+}
+
+/** Returns 1, the operations of a step. Throws unless the push has stored all its messages. */
+export function expectPushed({ status, body }: RawResponse): number {
+  if (status === 201 && !body.includes('"status":"error"')) return 1;
+  throw new Error(`a push got ${status}: ${body.toString('utf8', 0, 600)}`);
 }
 
 /** Pushes `count` items in one request. */

@@ -1,6 +1,6 @@
 // The codecs, for tests that act as a Kafka client.
 
-export { NOW, batchOf, recordsOf } from './testing/batches.ts';
+export { NOW, batchOf, recordsOf, setProducer } from './testing/batches.ts';
 export type { TestRecord, FetchedRecord, BatchOptions } from './testing/batches.ts';
 export { readResponse, requestFrame } from './testing/client-frames.ts';
 export { BatchError, decodeBatch, messagesOf } from './testing/decoded.ts';

@@ -56,13 +56,22 @@ export function batchOf(records: readonly TestRecord[], options: BatchOptions = 
   batch.writeInt32BE(records.length - 1, 23);
   batch.writeBigInt64BE(BigInt(times[0] ?? -1), 27);
   batch.writeBigInt64BE(BigInt(Math.max(-1, ...times)), 35);
-  batch.writeBigInt64BE(BigInt(producer[0]), 43);
-  batch.writeInt16BE(producer[1], 51);
-  batch.writeInt32BE(producer[2], 53);
   batch.writeInt32BE(records.length, 57);
+  setProducer(batch, producer, edit);
+  return batch;
+}
+
+/** Changes the producer of a batch in place, applies `edit`, and computes the checksum. */
+export function setProducer(
+  batch: Buffer,
+  [id, epoch, sequence]: NonNullable<BatchOptions['producer']>,
+  edit?: BatchOptions['edit'],
+): void {
+  batch.writeBigInt64BE(BigInt(id), 43);
+  batch.writeInt16BE(epoch, 51);
+  batch.writeInt32BE(sequence, 53);
   edit?.(batch);
   batch.writeUInt32BE(crc32c(batch.subarray(ATTRIBUTES_AT)), CRC_AT);
-  return batch;
 }
 
 /** The records as a consumer sees them. A cut-off batch at the end is left out, as clients do. */

@@ -1,0 +1,162 @@
+// What the Kafka port costs beside HTTP, what a topic adds to a push, and how Kafka's own tools rate this broker
+// and Apache Kafka.
+
+import { reservePort } from '@queen-ts/base/testing';
+import { KafkaConnection } from '../kafka/connection.ts';
+import {
+  BATCH,
+  entityPushes,
+  httpFetches,
+  kafkaFetches,
+  keyedProduces,
+  keylessProduces,
+  QUEUE,
+} from '../kafka/steps.ts';
+import { toolsTurn } from '../kafka/tools.ts';
+import { someOf, whole } from '../options.ts';
+import { startKafka } from '../peers/kafka/apache-kafka.ts';
+import { NotInstalled } from '../peers/programs.ts';
+import { cpuMeter } from '../probes/node-use.ts';
+import { defineBenchmark } from '../runner/benchmark.ts';
+import { atMost } from '../runner/figure.ts';
+import { closedLoop, prebuiltPushes } from '../runner/loads.ts';
+import type { Step } from '../runner/loads.ts';
+import type { Run, Turn, Turns } from '../runner/run.ts';
+import type { Server, Stage } from '../runner/stage.ts';
+
+const CPU = 'CPU per message (µs)';
+/** The default number of a topic's partitions. */
+const LANES = 16;
+/** The partitions that a fetch reads in turn. */
+const FETCHED_LANES = 256;
+
+interface Sizes {
+  readonly seconds: number;
+  readonly records: number;
+}
+
+const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
+  keyless: async (run, { seconds }) => {
+    await ownTurns(run, seconds, async (stage) => ({
+      'batch push': await overHttp(stage, prebuiltPushes(BATCH, LANES)),
+      'keyless produce': await overKafka(stage, LANES, keylessProduces(LANES)),
+    }));
+    run.ratio(CPU, ['keyless produce', 'batch push'], atMost(1.5));
+  },
+  fetch: async (run, { seconds }) => {
+    const lanes = FETCHED_LANES;
+    await ownTurns(run, seconds, async (stage) => ({
+      'HTTP fetch': await overHttp(stage, httpFetches(lanes), prebuiltPushes(BATCH, lanes)),
+      'Kafka fetch': await overKafka(stage, lanes, kafkaFetches(lanes), keylessProduces(lanes)),
+    }));
+    run.ratio(CPU, ['Kafka fetch', 'HTTP fetch'], atMost(1.5));
+  },
+  keyed: async (run, { seconds }) => {
+    await ownTurns(run, seconds, async (stage) => ({
+      'entity push': await overHttp(stage, entityPushes()),
+      'keyed produce': await overKafka(stage, LANES, keyedProduces(LANES)),
+    }));
+    run.ratio(CPU, ['keyed produce', 'entity push'], atMost(1.2));
+  },
+  topic: async (run, { seconds }) => {
+    const loads = { batches: () => prebuiltPushes(BATCH, LANES), entities: entityPushes };
+    for (const [load, pushes] of Object.entries(loads)) {
+      const [plain, topic] = [`${load} to a plain queue`, `${load} to a topic`];
+      await run.turns({ seconds }, async (stage) => {
+        const turns: Turns = { [plain]: await overHttp(stage, pushes()) };
+        if (!stage.isOwnBuild) return turns;
+        const node = await startTopic(stage, LANES);
+        return { ...turns, [topic]: await cpuTurn(node, () => stage.connect(node), pushes()) };
+      });
+      run.ratio(CPU, [topic, plain], atMost(1.15));
+      run.targetAgainst(plain, CPU, atMost(1.03));
+    }
+  },
+  tools: (run, { records }) =>
+    ownTurns(run, 0, async (stage) => {
+      try {
+        const settings = { 'num.partitions': String(LANES) };
+        const kafka = await startKafka(stage, { syncsEveryWrite: true, settings });
+        const queen = await startNode(stage);
+        return { queen: toolsTurn(stage, queen, records), kafka: toolsTurn(stage, kafka, records) };
+      } catch (error) {
+        if (!(error instanceof NotInstalled)) throw error;
+        console.log(`tools: ${error.message}`);
+        return {};
+      }
+    }),
+};
+
+export const benchmark = defineBenchmark({
+  what: "CPU time of the Kafka port and of topics; Kafka's performance tools beside Apache Kafka",
+  options: {
+    only: someOf(Object.keys(PARTS)),
+    seconds: whole(3, 'length of a turn'),
+    records: whole(500_000, "records of one turn of Kafka's tools", 1000),
+  },
+  quick: '--seconds=1 --records=1000',
+  measure: async (run, { only, ...sizes }) => {
+    for (const part of only) await PARTS[part]!(run, sizes);
+  },
+});
+
+/** The build of `--against` may have no Kafka port, so it takes no part. */
+function ownTurns(
+  run: Run,
+  seconds: number,
+  start: (stage: Stage) => Promise<Turns>,
+): Promise<void> {
+  return run.turns({ seconds }, async (stage) => (stage.isOwnBuild ? start(stage) : {}));
+}
+
+async function startNode(stage: Stage): Promise<Server & { port: number; address: string }> {
+  const port = await reservePort();
+  const address = `127.0.0.1:${port}`;
+  const environment = { QUEEN_KAFKA_EMBEDDED: 'true', QUEEN_KAFKA_ADDR: address };
+  const { url, pid } = await stage.node({ environment });
+  return { url, pid, port, address };
+}
+
+async function startTopic(stage: Stage, kafkaPartitions: number): ReturnType<typeof startNode> {
+  const node = await startNode(stage);
+  const topic = { queue: QUEUE, options: { kafkaPartitions } };
+  await stage.connect(node).request('POST', '/api/v1/configure', topic);
+  return node;
+}
+
+async function overHttp(stage: Stage, step: Step, fill?: Step): Promise<Turn> {
+  const node = await stage.node();
+  return cpuTurn(node, () => stage.connect(node), step, fill);
+}
+
+async function overKafka(
+  stage: Stage,
+  lanes: number,
+  step: Step<KafkaConnection>,
+  fill?: Step<KafkaConnection>,
+): Promise<Turn> {
+  const node = await startTopic(stage, lanes);
+  return cpuTurn(node, () => new KafkaConnection(node.port), step, fill);
+}
+
+/**
+ * Every contestant has a node of its own, whose meter also runs between its turns, because compaction continues then.
+ * @param fill stores what a fetch reads.
+ */
+async function cpuTurn<Connection extends { close(): void }>(
+  node: Server,
+  connect: () => Connection,
+  step: Step<Connection>,
+  fill?: Step<Connection>,
+): Promise<Turn> {
+  if (fill !== undefined) {
+    const connection = connect();
+    for (let lane = 0; lane < FETCHED_LANES; lane += 1) await fill(connection, lane, 0);
+    connection.close();
+  }
+  const [load, cpuUs] = [closedLoop(connect, step), cpuMeter([node])];
+  return async (seconds) => {
+    const { operations } = await load(seconds);
+    return { [CPU]: cpuUs() / (operations * BATCH) };
+  };
+}
