@@ -105,7 +105,7 @@ test('one stuck key among 10,000 in one Kafka partition delays no other key for 
   const popMany = () => http.pop('orders', { batch: 2000, partitions: 1000 });
   for (let batch = await popMany(); batch !== undefined; batch = await popMany()) {
     for (const { partition, data } of batch.messages) {
-      seen.set(partition, `${seen.get(partition) ?? ''}${data}`);
+      seen.set(partition, `${seen.get(partition) ?? ''}${Number(data)}`);
     }
     await http.ack(batch.messages.map(completed));
   }
