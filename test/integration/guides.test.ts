@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startBroker } from '@queen-ts/server/embed';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { examplesOf, runProgram, runShellExamples } from '../support/samples.ts';
+import { examplesOf, KAFKA_ADDRESS, runProgram, runShellExamples } from '../support/samples.ts';
 
 const ROOT = join(import.meta.dirname, '..', '..');
 const PAGES = globSync(['README.md', 'docs/guides/**/*.md', 'docs/reference/queue-options.md'], {
@@ -13,14 +13,16 @@ const PAGES = globSync(['README.md', 'docs/guides/**/*.md', 'docs/reference/queu
 }).toSorted();
 
 /** The shell examples and the program each start on an empty broker, as strict as `queen-ts dev`. */
-async function emptyPlace() {
+async function emptyPlace(hasKafka = false) {
   const folder = mkdtempSync(join(tmpdir(), 'queen-ts-guide-'));
-  const broker = await startBroker({ dir: join(folder, 'broker'), env: { QUEEN_STRICT: 'true' } });
+  const kafka = hasKafka && { QUEEN_KAFKA_EMBEDDED: true, QUEEN_KAFKA_GROUP_JOIN_DELAY_MS: 0 };
+  const env = { QUEEN_STRICT: 'true', ...kafka };
+  const broker = await startBroker({ dir: join(folder, 'broker'), env });
   onTestFinished(async () => {
     await broker.close();
     rmSync(folder, { recursive: true });
   });
-  return { url: broker.url, folder };
+  return { url: broker.url, kafkaAddress: broker.kafkaAddress, folder };
 }
 
 async function expectShownOutput(markdown, interrupt = false) {
@@ -30,7 +32,8 @@ async function expectShownOutput(markdown, interrupt = false) {
     expect(printed, commands).toMatch(expected);
   }
   if (program === '') return;
-  const { printed, expected } = await runProgram(program, await emptyPlace(), interrupt);
+  const place = await emptyPlace(program.includes(KAFKA_ADDRESS));
+  const { printed, expected } = await runProgram(program, place, interrupt);
   expect(printed).toEqual(expected);
 }
 

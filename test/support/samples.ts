@@ -9,6 +9,8 @@ import { promisify } from 'node:util';
 
 const RUN_DEADLINE_MS = 60_000;
 const ADDRESS = 'localhost:6632';
+/** The address of the Kafka port in a page's program. */
+export const KAFKA_ADDRESS = 'localhost:9092';
 const CACHE = { NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'] };
 
 const PLACEHOLDERS = {
@@ -22,6 +24,7 @@ const sourceUrl = (path: string): string =>
   pathToFileURL(join(import.meta.dirname, '..', '..', 'packages', path)).href;
 
 const ENTRIES = {
+  kafkajs: import.meta.resolve('kafkajs'),
   'queen-ts': sourceUrl('client/src/node.ts'),
   'queen-ts/embed': sourceUrl('server/src/embed.ts'),
   'queen-ts/testing': sourceUrl('server/src/test-broker.ts'),
@@ -57,6 +60,7 @@ export interface Examples {
 /** An empty broker, and an empty folder for the files that examples write. */
 export interface Place {
   readonly url: string;
+  readonly kafkaAddress?: string | undefined;
   readonly folder: string;
 }
 
@@ -121,9 +125,12 @@ export async function* runShellExamples(examples: readonly ShellExample[], { url
  * Runs a page's program, and returns the lines that it printed and those of its `// →` comments.
  * A program that ends in a worker never exits: with `interrupt`, it gets Ctrl-C after its last line.
  */
-export async function runProgram(source: string, { url, folder }: Place, interrupt: boolean) {
+export async function runProgram(source: string, place: Place, interrupt: boolean) {
+  const { url, folder, kafkaAddress = KAFKA_ADDRESS } = place;
   const expected = [...source.matchAll(/\/\/ → (.*)$/gm)].map(([, line]) => line);
-  let program = source.replaceAll(ADDRESS, new URL(url).host);
+  let program = source
+    .replaceAll(ADDRESS, new URL(url).host)
+    .replaceAll(KAFKA_ADDRESS, kafkaAddress);
   for (const [name, entry] of Object.entries(ENTRIES)) {
     program = program.replaceAll(`from '${name}'`, `from '${entry}'`);
   }
