@@ -158,6 +158,10 @@ export class LogRows {
       case 'noteRemove':
         // Only `explain` reads them.
         return;
+      case EFFECT.LANE_APPENDS:
+      case 'laneTrim':
+        // Lanes are compared by reading them.
+        return;
       default:
         // Pop mode and features have their own tests; their histories do not come here.
         throw new Error(`the model does not know effect ${effect.kind}`);

@@ -134,6 +134,12 @@ export type Operation =
       readonly partition: number | null;
     }
   | { readonly op: 'purge'; readonly queue: number; readonly group: number | null }
+  | {
+      readonly op: 'trimLane';
+      readonly queue: number;
+      readonly lane: number;
+      readonly offset: number;
+    }
   | { readonly op: 'deleteDeadLetters'; readonly letter: number }
   | { readonly op: 'find'; readonly delivery: number; readonly message: number }
   | {
@@ -303,6 +309,7 @@ const optionValues = {
   backoffMs: pick([], [500], [0, 2000], null),
   windowBufferMaxSeconds: pick(0, 1, 3, null),
   dlqRetentionSeconds: pick(0, 1, 60, null),
+  kafkaPartitions: pick(1, 2, 3),
   minPopWaitTime: pick(0, 10),
   priority: pick(0, 7),
   namespace: pick('', 'orders', 'x', 'a', null),
@@ -371,6 +378,12 @@ const admin = fc.oneof(
     op: fc.constant('purge' as const),
     queue,
     group: fc.option(group, { freq: 2 }),
+  }),
+  fc.record({
+    op: fc.constant('trimLane' as const),
+    queue: pick(0, 0, 1),
+    lane: pick(0, 0, 1, 2),
+    offset: pick(-1, 0, 1, 2, 3, 5, 8),
   }),
   fc.record({ op: fc.constant('deleteDeadLetters' as const), letter: fc.nat({ max: 3 }) }),
   fc.record({

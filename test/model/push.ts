@@ -1,9 +1,10 @@
 // The model's push (wire contract §1, §12): collapse repeats, look for originals in the window, append.
 
 import { implicitQueueOptions, PUSH_STATUS } from '@queen-ts/protocol';
+import { addToLane } from './lanes.ts';
 import type { PlainPush, PlainPushItem } from './plain-commands.ts';
 import { addQueue, SECOND_US } from './state.ts';
-import type { ModelMessage, ModelPartition, ModelQueue, ModelQueues } from './state.ts';
+import type { ModelLane, ModelMessage, ModelPartition, ModelQueue, ModelQueues } from './state.ts';
 
 /** Seconds for which ids are remembered at least, whatever the window (wire contract §12). */
 const MEMORY_SECONDS_MIN = 900;
@@ -43,13 +44,17 @@ export function modelPush(
     JSON.stringify([queue, partition]),
   );
   const { producerSub } = push;
+  const touched = new Set<ModelLane>();
   for (const members of groups.values()) {
-    pushGroup(queues, members, verdicts, { ...choices, producerSub });
+    pushGroup(queues, members, verdicts, { ...choices, producerSub, touched });
   }
   return verdicts;
 }
 
-type GroupChoices = PushChoices & { readonly producerSub: string | null };
+type GroupChoices = PushChoices & {
+  readonly producerSub: string | null;
+  readonly touched: Set<ModelLane>;
+};
 
 function pushGroup(
   queues: ModelQueues,
@@ -146,6 +151,7 @@ function store(
     const id = choices.observed[position]!.id;
     const offset = partition.messages.length;
     partition.messages.push({ offset, id, txn, payload, createdUs, mayBeForgotten });
+    addToLane(queue, name, partition.messages[offset]!, choices);
     verdicts[position] = { status: PUSH_STATUS.QUEUED, offset, id };
   }
 }

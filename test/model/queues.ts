@@ -20,7 +20,10 @@ export function modelConfigure(
   const known = queues.get(command.queue);
   const isMerge = command.mode === 'merge';
   const base = isMerge && known !== undefined ? known.options : CONFIGURED_QUEUE_DEFAULTS;
-  const options: Record<string, unknown> = { ...base };
+  const options: Record<string, unknown> = {
+    ...base,
+    kafkaPartitions: known?.options.kafkaPartitions,
+  };
   for (const name of QUEUE_OPTION_NAMES) {
     const value = command.options[name];
     if (value !== undefined) options[name] = value ?? CONFIGURED_QUEUE_DEFAULTS[name];

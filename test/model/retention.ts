@@ -1,5 +1,6 @@
 // The model's retention and cleanup (wire contract §13): whole appends from the front, by age.
 
+import { retireLanes } from './lanes.ts';
 import { SECOND_US, tailOf } from './state.ts';
 import type { ModelAppend, ModelPartition, ModelQueue, ModelQueues } from './state.ts';
 import { isLive } from './visibility.ts';
@@ -7,6 +8,7 @@ import { isLive } from './visibility.ts';
 /** Moves every log start as far as the rules of its queue allow. */
 export function modelRetention(queues: ModelQueues, nowUs: number): void {
   for (const queue of queues.values()) {
+    retireLanes(queue, nowUs);
     for (const partition of queue.partitions.values()) {
       const kept = partition.appends.find((append) => !mayGo(queue, partition, append, nowUs));
       const logStart = kept?.baseOffset ?? tailOf(partition);

@@ -23,6 +23,7 @@ import {
 } from './admin.ts';
 import { compareDeadLetters } from './compare-listing.ts';
 import type { Deliveries } from './deliveries.ts';
+import { modelTrimLane } from './lanes.ts';
 import { GROUPS, PARTITIONS, QUEUES } from './operations.ts';
 import type { Operation } from './operations.ts';
 import { findPartition, SECOND_US } from './state.ts';
@@ -57,6 +58,7 @@ export type AdminOperation = Extract<
       | 'subscribe'
       | 'replay'
       | 'purge'
+      | 'trimLane'
       | 'deleteDeadLetters'
       | 'find';
   }
@@ -80,6 +82,9 @@ export function runAdmin(world: AdminWorld, operation: AdminOperation): void {
     case 'purge':
       purge(world, operation);
       return;
+    case 'trimLane':
+      trimLane(world, operation);
+      return;
     case 'deleteDeadLetters':
       deleteDeadLetters(world, operation);
       return;
@@ -101,6 +106,17 @@ function plan<K extends AdminOutcome['kind']>(
   world.note(`  → ${JSON.stringify(outcome)}`);
   ok(outcome.kind === kind, `${command.kind} was answered with ${outcome.kind}`);
   return outcome as Extract<AdminOutcome, { readonly kind: K }>;
+}
+
+function trimLane(
+  world: AdminWorld,
+  { lane, offset, ...operation }: Extract<Operation, { readonly op: 'trimLane' }>,
+): void {
+  const queue = QUEUES[operation.queue]!;
+  world.note(`trim lane ${lane} of ${queue} to ${offset}`);
+  const outcome = world.engine.plan({ kind: 'trimLanes', queue, lanes: [{ lane, offset }] });
+  const starts = [modelTrimLane(world.model.get(queue), lane, offset)];
+  deepStrictEqual(outcome, { kind: 'trimLanes', starts, next: undefined });
 }
 
 function seek(world: AdminWorld, operation: Extract<Operation, { readonly op: 'seek' }>): void {

@@ -11,6 +11,7 @@ import { compareRows } from './compare-rows.ts';
 import { Deliveries } from './deliveries.ts';
 import { Fairness } from './fairness.ts';
 import { expireDeadLetters, followExpiries, sweep } from './follow-timers.ts';
+import { compareLanes } from './lanes.ts';
 import { modelExtend, modelRelease } from './leases.ts';
 import { LogRows, readSpan } from './log-rows.ts';
 import { GROUPS, OVERSIZED } from './operations.ts';
@@ -123,6 +124,7 @@ export class SequenceRun {
       case 'subscribe':
       case 'replay':
       case 'purge':
+      case 'trimLane':
       case 'deleteDeadLetters':
       case 'maintenance':
       case 'find':
@@ -233,6 +235,7 @@ export class SequenceRun {
     const entry = this.#replicas.close();
     if (entry !== undefined) this.#rows.apply(entry);
     compareRows(this.#model, this.#rows);
+    compareLanes(this.#model, this.#replicas.leader);
     deepStrictEqual(this.#rows.paused, { ...this.#paused }, 'what the rows say is paused');
     for (const { claim, expected } of this.#delivered) this.#comparePayloads(claim, expected);
     this.#delivered = [];

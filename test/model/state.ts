@@ -107,6 +107,18 @@ export interface ModelDeadLetter {
   readonly errors: readonly (string | undefined)[];
 }
 
+/** One Kafka partition with every record that it ever had. */
+export interface ModelLane {
+  /** First retained offset. */
+  start: number;
+  readonly records: {
+    readonly partition: string;
+    readonly message: ModelMessage;
+    /** The time by which retention judges it. */
+    readonly createdUs: number;
+  }[];
+}
+
 /** One queue. */
 export interface ModelQueue {
   readonly name: string;
@@ -116,6 +128,8 @@ export interface ModelQueue {
   options: QueueOptions;
   readonly partitions: Map<string, ModelPartition>;
   readonly groups: Map<string, ModelGroup>;
+  /** The lanes that were written, by index. */
+  readonly lanes: Record<number, ModelLane>;
   deadLetters: ModelDeadLetter[];
   /** Time of the newest append, 0 before the first. */
   newestAppendUs: number;
@@ -135,6 +149,7 @@ export function addQueue(
     ...fields,
     partitions: new Map(),
     groups: new Map(),
+    lanes: {},
     deadLetters: [],
     newestAppendUs: 0,
   };

@@ -31,6 +31,7 @@ type CommandOperation = Exclude<
       | 'subscribe'
       | 'replay'
       | 'purge'
+      | 'trimLane'
       | 'deleteDeadLetters'
       | 'find';
   }
@@ -94,8 +95,13 @@ export class Translator {
         return leaseId === undefined ? undefined : { kind: 'release', leaseId };
       }
       case 'configure': {
-        const { mode, options } = operation;
+        const { mode } = operation;
         const queue = QUEUES[operation.queue]!;
+        const options = { ...operation.options };
+        // A lower number of lanes would be refused.
+        const lanes = this.#queues.get(queue)?.options.kafkaPartitions ?? 0;
+        if (options.kafkaPartitions)
+          options.kafkaPartitions = Math.max(options.kafkaPartitions, lanes);
         return { kind: 'configure', queue, mode, options, queueId: this.mint(1) };
       }
       case 'delete':

@@ -7,6 +7,7 @@ import type { CheckCounts } from './invariants/suite.ts';
 import { Client } from './clients/client.ts';
 import { Drain } from './clients/drain.ts';
 import { KvClients } from './clients/kv-clients.ts';
+import { LaneClient } from './clients/lane-client.ts';
 import { Sharer } from './clients/sharer.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { Cluster } from './nodes/cluster.ts';
@@ -116,6 +117,11 @@ function hasEntityLoad(seed: number): boolean {
   return seed >= 1_000_000 && seed % 3 === 1;
 }
 
+/** A fifth of the seeds from a million on have a client of topics. */
+function hasTopics(seed: number): boolean {
+  return seed >= 1_000_000 && seed % 5 === 2;
+}
+
 class Run {
   readonly #world: World;
   readonly #cluster: Cluster;
@@ -124,6 +130,7 @@ class Run {
   readonly #timers: TimerClient | undefined;
   readonly #kv: KvClients | undefined;
   readonly #stream: StreamRunners | undefined;
+  readonly #topics: LaneClient | undefined;
   #value = 0;
 
   constructor(world: World, cluster: Cluster) {
@@ -139,6 +146,7 @@ class Run {
       return new Sharer(cluster, number);
     });
     this.#timers = hasTimers(world.seed) ? new TimerClient(cluster, this) : undefined;
+    this.#topics = hasTopics(world.seed) ? new LaneClient(cluster, this) : undefined;
     this.#kv = hasKv(world.seed) ? new KvClients(cluster) : undefined;
     this.#stream = hasStream(world.seed) ? new StreamRunners(cluster, this) : undefined;
   }
@@ -159,11 +167,13 @@ class Run {
     for (const client of this.#clients) client.start();
     for (const sharer of this.#sharers) sharer.start();
     this.#timers?.start();
+    this.#topics?.start();
     this.#kv?.start();
     this.#stream?.start();
     await cluster.run(world.time.nowUs + safetyUs);
     if (world.violation !== undefined) return;
     this.#timers?.stop();
+    this.#topics?.stop();
     this.#kv?.stop();
     this.#stream?.stop();
     nemesis.heal();

@@ -12,6 +12,7 @@ export { CheckpointJob } from './checkpoint-job.ts';
 export { InFlight } from './planning/in-flight.ts';
 export type { InFlightEntry } from './planning/in-flight.ts';
 export { LeaderClock, LogTime } from './leader-clock.ts';
+export { LocalBroker } from './local-broker.ts';
 export { Replica } from './replica.ts';
 export {
   CALL,

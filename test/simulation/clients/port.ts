@@ -7,25 +7,25 @@ import type { Cluster } from '../nodes/cluster.ts';
 import type { Process } from '../nodes/process.ts';
 import type { Dice } from '../world/dice.ts';
 
-/** One request. */
-export interface PortRequest {
+/** One request. Its result is an outcome, unless it is a read. */
+export interface PortRequest<T = Outcome> {
   readonly nodeId: number;
   /** How long the broker may take, in microseconds. */
   readonly waitUs: number;
   /** Hands the command to the broker. */
-  readonly submit: (broker: NodeBroker, deadlineUs: number) => Promise<Outcome>;
+  readonly submit: (broker: NodeBroker, deadlineUs: number) => Promise<T>;
   /** The node has the outcome, which the client may never see. Throws what the edge would. */
-  readonly answered: (process: Process, outcome: Outcome) => void;
+  readonly answered: (process: Process, outcome: T) => void;
   /** The end of the request for the client; undefined when it does not know what happened. */
-  readonly done: (outcome: Outcome | undefined) => void;
+  readonly done: (outcome: T | undefined) => void;
 }
 
 /** A client gives up when the answer is this much later than the broker promised. */
 const PATIENCE_US = 50_000;
 
 /** How a request ends. */
-interface WayBack {
-  readonly finish: (outcome: Outcome | undefined) => void;
+interface WayBack<T> {
+  readonly finish: (outcome: T | undefined) => void;
   /** Whether a node that reads the request now handles it. */
   readonly isOpen: () => boolean;
 }
@@ -41,13 +41,13 @@ export class ClientPort {
   }
 
   /** Sends one request; `done` is called once, later. */
-  send(request: PortRequest): void {
+  send<T = Outcome>(request: PortRequest<T>): void {
     const { time } = this.#cluster.world;
     let isDone = false;
     const { latencyUs } = this.#cluster.world.profile.network;
     const patienceUs = request.waitUs + PATIENCE_US + 4 * latencyUs;
     const givingUp = time.after(patienceUs, 'client', 0, () => finish(undefined));
-    const finish = (outcome: Outcome | undefined): void => {
+    const finish = (outcome: T | undefined): void => {
       if (isDone) return;
       isDone = true;
       time.cancel(givingUp);
@@ -60,7 +60,7 @@ export class ClientPort {
     time.after(travelUs, 'client', request.nodeId, () => this.#arrive(request, way));
   }
 
-  #arrive(request: PortRequest, way: WayBack): void {
+  #arrive<T>(request: PortRequest<T>, way: WayBack<T>): void {
     const process = this.#cluster.nodes[request.nodeId - 1]?.process;
     if (process?.isServing !== true || !process.isAlive) {
       // Nobody listens: the client learns that soon.
@@ -78,12 +78,12 @@ export class ClientPort {
     });
   }
 
-  #answer(
+  #answer<T>(
     process: Process,
-    request: PortRequest,
+    request: PortRequest<T>,
     answer: {
-      readonly outcome: Outcome;
-      readonly finish: (outcome: Outcome | undefined) => void;
+      readonly outcome: T;
+      readonly finish: (outcome: T | undefined) => void;
     },
   ): void {
     process.run(() => {

@@ -1,6 +1,8 @@
 // What an invariant is: a property with a name that is told what happens, and speaks up when that
 // cannot be. Each implements only the hooks that it needs.
 
+import type { LaneRead, LaneRequest } from '@queen-ts/engine/internal';
+import type { LaneRecord } from '@queen-ts/engine/testing';
 import type { Effect, PopCommand } from '@queen-ts/protocol';
 import type { AckOutcome, PopOutcome, PushOutcome, TimerResult } from '@queen-ts/protocol';
 import type { CheckpointMeta, Entry, Message } from '@queen-ts/raft';
@@ -103,6 +105,16 @@ export interface SettledMessages {
   readonly acked: readonly { readonly partitionNumber: number; readonly offset: number }[];
 }
 
+/** The response to a read of a lane. */
+export interface LaneResponse {
+  readonly request: LaneRequest;
+  readonly result: LaneRead;
+  /** The last entry that was committed when a linearizable read began; 0 for any other read. */
+  readonly committedBefore: number;
+  /** Reads the messages from the log of the node that responded. */
+  readonly records: () => readonly LaneRecord[];
+}
+
 /** A property of the whole. A hook returns what is wrong, or nothing. */
 export interface Invariant {
   readonly name: string;
@@ -132,6 +144,7 @@ export interface Invariant {
   ackedByLease?(ack: LeaseAckResponse): string | undefined;
   settledByReceipt?(settled: SettledMessages): string | undefined;
   timersAnswered?(results: readonly TimerResult[]): string | undefined;
+  laneRead?(response: LaneResponse): string | undefined;
   /** Faults are over, everything was drained, all nodes agree. */
   finished?(): string | undefined;
 }

@@ -16,6 +16,7 @@ import { Cursors } from './i6-cursors.ts';
 import { Reads } from './i7-reads.ts';
 import { Digests } from './i9-digests.ts';
 import type { Facts, Invariant } from './invariant.ts';
+import { Lanes } from './lanes.ts';
 import { LeaderCompleteness } from './leader-completeness.ts';
 import { LeaseAcks } from './lease-acks.ts';
 import { LeaseTime } from './lease-time.ts';
@@ -63,6 +64,7 @@ export class InvariantSuite {
       new QueueTiming(facts),
       new EntrySize(world.profile),
       new TimersFireOnce(facts),
+      new Lanes(facts),
       new Reads(facts),
       new Digests(facts),
       new StorageErrors(),

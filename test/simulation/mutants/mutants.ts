@@ -2,11 +2,17 @@
 
 import { BROKER_MUTANTS } from './broker-mutants.ts';
 import { DISK_MUTANTS } from './disk-mutants.ts';
+import { LANE_MUTANTS } from './lane-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { RAFT_MUTANTS } from './raft-mutants.ts';
 
 /** Every mutant. */
-export const MUTANTS: readonly Mutant[] = [...DISK_MUTANTS, ...RAFT_MUTANTS, ...BROKER_MUTANTS];
+export const MUTANTS: readonly Mutant[] = [
+  ...DISK_MUTANTS,
+  ...RAFT_MUTANTS,
+  ...BROKER_MUTANTS,
+  ...LANE_MUTANTS,
+];
 
 /** The mutant of a name; throws when there is none. */
 export function mutantOf(name: string): Mutant {
