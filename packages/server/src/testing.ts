@@ -1,5 +1,6 @@
-// For the tests of other packages that send a valid request to every route.
+// For the tests of other packages that send a valid request to every route, or restore a backup.
 
+export { restoreBackup } from './offline/operations.ts';
 export { fullPath, memberSender } from './testing/callers.ts';
 export type { Call } from './testing/callers.ts';
 export { CASES, createOwnedData } from './testing/isolation-cases.ts';
