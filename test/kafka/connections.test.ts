@@ -6,6 +6,7 @@ import {
   DESCRIBE_CLUSTER,
   ERROR,
   FETCH,
+  LIST_GROUPS,
   METADATA,
   requestFrame,
 } from '@queen-ts/kafka/testing';
@@ -50,6 +51,46 @@ function waitingFetch(client, topic, maxWaitMs) {
 }
 
 describe('ApiVersions', () => {
+  test('offers the versions that clients send without asking', async () => {
+    const { apiKeys } = await (await node.connect()).request(API_VERSIONS, {}, 0);
+    const unasked = [
+      [0, 0],
+      [0, 7],
+      [1, 10],
+      [1, 12],
+      [2, 1],
+      [3, 0],
+      [3, 9],
+      [8, 2],
+      [8, 8],
+      [9, 1],
+      [9, 8],
+      [10, 0],
+      [10, 4],
+      [11, 0],
+      [11, 5],
+      [11, 6],
+      [12, 0],
+      [13, 0],
+      [14, 0],
+      [17, 0],
+      [19, 7],
+      [36, 0],
+    ];
+    const missing = unasked.filter(([key, version]) => {
+      const offered = apiKeys.find(({ apiKey }) => apiKey === key);
+      return !(offered?.minVersion <= version && version <= offered.maxVersion);
+    });
+    expect(missing).toEqual([]);
+  });
+
+  test('offers ListGroups, without which one client crashes', async () => {
+    const client = await node.connect();
+    const { apiKeys } = await client.request(API_VERSIONS, {});
+    expect(apiKeys).toContainEqual({ apiKey: LIST_GROUPS.key, minVersion: 0, maxVersion: 4 });
+    expect(await client.request(LIST_GROUPS, {}, 0)).toMatchObject({ errorCode: 0, groups: [] });
+  });
+
   test('responds to a newer version in version 0, and keeps the connection', async () => {
     const client = await node.connect();
     client.socket.write(sized(hex('0012 0063 00000007 ffff 00 ffffff')));
