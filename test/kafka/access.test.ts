@@ -123,7 +123,11 @@ beforeAll(async () => {
     topics: [{ name, numPartitions: 3, replicationFactor: 1, configs: secretConfig }],
   });
   const partitionData = [{ records: batchOf([{ value: SECRET }]) }];
-  await send(owner, 'Produce', { ...CASES.Produce[1], topicData: [{ name, partitionData }] });
+  await send(owner, 'Produce', {
+    acks: -1,
+    timeoutMs: 30_000,
+    topicData: [{ name, partitionData }],
+  });
   await send(owner, 'OffsetCommit', {
     groupId,
     topics: lane({ committedOffset: 1, committedMetadata: SECRET }),

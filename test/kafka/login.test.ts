@@ -131,6 +131,16 @@ test('a connection ends with its token, unless it logs in again as the same subj
   expect(await isServed(renewed)).toBe(true);
 });
 
+test('one tenant cannot take all connections', async () => {
+  await using small = await KafkaNodes.start(1, { ...JWT_ENV, QUEEN_KAFKA_MAX_CONNECTIONS: 4 });
+  const [greedy, other] = await Promise.all(['a', 'b'].map((tenant) => sign({ tenant })));
+  const held = await Promise.all([1, 2, 3].map(() => small.first.connect(greedy)));
+  await expect(small.first.connect(greedy)).rejects.toThrow('connection closed');
+  await eventually('a connection of another tenant', () => small.first.connect(other));
+  held[0].close();
+  await eventually('the freed connection', () => small.first.connect(greedy));
+});
+
 test('with a certificate the port speaks only TLS, and serves a renewed one without a restart', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'queen-kafka-tls-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));

@@ -33,7 +33,7 @@ export class KafkaNodes implements AsyncDisposable {
     this.#envOf = envOf;
   }
 
-  /** Resolves when every node serves Kafka requests. `env` may differ by node id. */
+  /** Resolves when every node has reached the cluster version. `env` may differ by node id. */
   static async start(count = 1, env: Env | ((nodeId: number) => Env) = {}): Promise<KafkaNodes> {
     const peers = [];
     for (let id = 1; id <= count; id += 1) {
@@ -56,9 +56,12 @@ export class KafkaNodes implements AsyncDisposable {
       ...(typeof env === 'function' ? env(nodeId) : env),
     }));
     await Promise.all(peers.map(({ id }) => started.startNode(id)));
-    await eventually('cluster version 3', async () => {
+    const wanted = Math.min(
+      ...peers.map(({ id }) => Number(started.#envOf(id)['QUEEN_RAFT_MAX_CLUSTER_VERSION'] ?? 3)),
+    );
+    await eventually('the cluster version', async () => {
       const versions = await Promise.all(started.nodes.map((node) => metricOf(node, VERSION)));
-      return versions.every((version) => version >= 3);
+      return versions.every((version) => version >= wanted);
     });
     return started;
   }

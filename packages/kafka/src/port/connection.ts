@@ -1,6 +1,7 @@
 // One client connection. It reads frames while it has room for them, starts their handlers in order, and writes the
 // responses in the same order. It stops reading while the budget is full or the client does not read.
 
+import type { Caller, Shares } from '@queen-ts/base/internal';
 import { Cancellation } from '@queen-ts/cluster/internal';
 import type { Socket } from 'node:net';
 import type { Closing, Dispatcher, Reply } from './dispatch.ts';
@@ -8,6 +9,7 @@ import { FrameReader } from './frame-reader.ts';
 import type { Frame } from './frame-reader.ts';
 import { Login } from './login.ts';
 import type { ClientConnection, Port } from './route.ts';
+import type { Turns } from './turns.ts';
 
 /** Requests of one connection that are read and have no response yet. */
 const PENDING_MAX = 64;
@@ -37,6 +39,9 @@ interface Call {
 export interface ConnectionParts {
   readonly port: Port;
   readonly dispatcher: Dispatcher;
+  readonly turns: Turns;
+  /** The connections of each caller that has logged in. */
+  readonly shares: Shares;
   /** Counts and logs why the port closes a connection. */
   readonly report: (remoteAddress: string, closing: Closing) => void;
 }
@@ -57,6 +62,8 @@ export class Connection implements ClientConnection {
   readonly #unsent = new Set<Frame>();
   /** `draining` finishes the requests that have started; `closing` only sends what is written. */
   #state: 'open' | 'draining' | 'closing' = 'open';
+  /** Whose share of the connections this one uses. */
+  #caller: Caller;
   #hasClientEnded = false;
   #waitsForRoom = false;
   #isScheduled = false;
@@ -183,17 +190,23 @@ export class Connection implements ClientConnection {
 
   #start(): void {
     while (this.#state === 'open' && this.#mayStart(this.#waiting[0])) {
-      const call = this.#waiting.shift()!;
-      this.#started.push(call);
-      this.#parts.dispatcher
-        .serve(call.frame, { connection: this, login: this.#login })
-        .then((reply) => this.#finish(call, reply))
-        .catch((error: unknown) => {
-          call.frame.reservation.release();
-          this.#fail(error);
-        });
+      if (!this.#parts.turns.tryRun(this.#startNext, this.#resume)) return;
     }
   }
+
+  readonly #resume = (): void => this.#advance();
+
+  readonly #startNext = (): void => {
+    const call = this.#waiting.shift()!;
+    this.#started.push(call);
+    this.#parts.dispatcher
+      .serve(call.frame, { connection: this, login: this.#login })
+      .then((reply) => this.#finish(call, reply))
+      .catch((error: unknown) => {
+        call.frame.reservation.release();
+        this.#fail(error);
+      });
+  };
 
   #mayStart(call: Call | undefined): boolean {
     if (call === undefined || this.#throttledUntilUs > 0) return false;
@@ -204,6 +217,7 @@ export class Connection implements ClientConnection {
 
   #finish(call: Call, reply: Reply): void {
     call.reply = reply;
+    if (this.#state !== 'closing') this.#takeShare();
     if (this.#state === 'closing') return call.frame.reservation.release();
     while (this.#started[0]?.reply !== undefined) {
       const { frame, reply: { response, closing } = {} } = this.#started.shift()!;
@@ -220,6 +234,17 @@ export class Connection implements ClientConnection {
       this.#isScheduled = false;
       this.#advance();
     });
+  }
+
+  #takeShare(): void {
+    const caller = this.#login.session?.caller;
+    if (caller === undefined || this.#caller !== undefined) return;
+    if (!this.#parts.shares.fits(caller)) {
+      const detail = 'the caller has its share of QUEEN_KAFKA_MAX_CONNECTIONS';
+      return this.#destroy({ reason: 'too_many', detail });
+    }
+    this.#parts.shares.take(caller);
+    this.#caller = caller;
   }
 
   #write(frame: Frame, response: Reply['response']): void {
@@ -265,6 +290,7 @@ export class Connection implements ClientConnection {
     this.#cancelTimer?.();
     this.signal.abort();
     this.#reader.release();
+    if (this.#caller !== undefined) this.#parts.shares.giveBack(this.#caller);
     const finished = this.#started.filter(({ reply }) => reply !== undefined);
     for (const { frame } of [...this.#waiting.splice(0), ...finished]) frame.reservation.release();
     for (const frame of this.#unsent) frame.reservation.release();

@@ -1,6 +1,7 @@
 // The Kafka port: accepts connections, with TLS if the node has a certificate, enforces their number and their time
 // limits, and drains them when the node stops.
 
+import { Shares } from '@queen-ts/base/internal';
 import { TlsTerminator } from '@queen-ts/cluster';
 import type { HostPort } from '@queen-ts/cluster';
 import { Cancellation } from '@queen-ts/cluster/internal';
@@ -16,6 +17,7 @@ import type { Closing } from './dispatch.ts';
 import type { Host } from './host.ts';
 import { Members } from './members.ts';
 import type { Port } from './route.ts';
+import { Turns } from './turns.ts';
 import { Warnings } from './warnings.ts';
 
 /** How often the time limits of all connections are checked. */
@@ -78,7 +80,13 @@ export class KafkaListener {
       stopping: this.#stopping,
     };
     const dispatcher = new Dispatcher(port, routesOf(port));
-    this.#parts = { port, dispatcher, report: (from, closing) => this.#report(from, closing) };
+    this.#parts = {
+      port,
+      dispatcher,
+      turns: new Turns(port),
+      shares: new Shares(port.settings.connectionsMax),
+      report: (from, closing) => this.#report(from, closing),
+    };
     members.start();
     this.#sweep();
     return advertised;

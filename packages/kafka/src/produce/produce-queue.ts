@@ -37,7 +37,7 @@ const PAUSE_PIECE_US = 100_000;
 /** Clients stop sending for as long as a response says, so a long pause is announced in parts. */
 const THROTTLE_MS_MAX = 30_000;
 
-/** Messages do not quote the request: a response may repeat one 262,144 times. */
+/** Messages do not quote the request: a response may repeat one 131,072 times. */
 const FAILURES = {
   forbidden: failure(ERROR.TOPIC_AUTHORIZATION_FAILED, 'the token has no grant for this topic'),
   unknownLane: failure(ERROR.UNKNOWN_TOPIC_OR_PARTITION, 'the topic or partition does not exist'),

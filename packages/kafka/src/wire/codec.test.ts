@@ -88,7 +88,7 @@ test.each(['7fffffffffffffff', '8000000000000000', 'ffffffffffffffff', '001fffff
 
 test('refuses more elements than a message may have, and a string that it could not repeat', () => {
   const list = encoded(array(INT8), Array.from({ length: ELEMENTS_MAX + 1 }).fill(0), FIXED);
-  expect(() => new Decoder(list).read(array(INT8), FIXED)).toThrow('at most 262144 elements');
+  expect(() => new Decoder(list).read(array(INT8), FIXED)).toThrow('at most 131072 elements');
   const malformed = Buffer.concat([bytesOf('4000'), Buffer.alloc(0x4000, 0xff)]);
   expect(() => new Decoder(malformed).read(STRING, FIXED)).toThrow('longer than 32767 bytes');
 });

@@ -5,7 +5,7 @@ import { defaultOf, isNullable, isPresent } from './schema.ts';
 import type { MessageVersion, WireType } from './schema.ts';
 
 /** Array elements and tagged fields in one message. An element of one byte can take a hundred in memory. */
-export const ELEMENTS_MAX = 262_144;
+export const ELEMENTS_MAX = 131_072;
 
 /** The longest string in bytes, as in Kafka. */
 const STRING_BYTES_MAX = 32_767;
