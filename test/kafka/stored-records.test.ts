@@ -87,6 +87,8 @@ test('records that workers have completed wait for a Kafka group, through a rest
   await produce(kafka, queue, batch);
   await http.pop(queue, { batch: 10, partitions: 10, autoAck: true });
   await eventually('retention', async () => (await http.queueRow(queue)).retainedBytes === 0);
+  const detail = await http.request('GET', `/api/v1/resources/queues/${queue}`);
+  expect(JSON.parse(detail.text).kafkaRetainedBytes).toBeGreaterThan(0);
   const expected = ['a=1', 'b=2', 'c=3', 'b=4'];
   expect(await contentOf(kafka, queue)).toEqual(expected);
 

@@ -1338,6 +1338,11 @@ export type QueueDetail = {
     deadLetter: number;
   };
   retainedBytes: number;
+  /**
+   * Only in a topic: what its Kafka partitions retain. A message that workers have too is stored once,
+   * and counts in both sizes.
+   */
+  kafkaRetainedBytes?: number;
   /** Total number of partitions, when the page does not show them all. */
   partitionCount?: number;
 };

@@ -92,6 +92,7 @@ function addDescribe(parent: Command, context: CliContext): void {
         const queue = await requireQueue(queen, name);
         const groups = await listGroups(queen, { queue: name });
         const flowControls = await listFlowControls(queen, name);
+        const kafkaBytes = queue.kafkaRetainedBytes;
         out.record({ ...queue, partitions: undefined, groups, flowControls }, [
           ['Queue', queue.name],
           ['Namespace', queue.namespace],
@@ -99,6 +100,9 @@ function addDescribe(parent: Command, context: CliContext): void {
           ['Created', shortTime(queue.createdAt)],
           ['Partitions', queue.partitionCount ?? 0],
           ['Retained', `${queue.totals.total} (${formatBytes(queue.retainedBytes)})`],
+          ...(kafkaBytes === undefined
+            ? []
+            : [['Kafka retains', formatBytes(kafkaBytes)] as const]),
           ['Pending', queue.totals.pending],
           ['In flight', queue.totals.processing],
           ['Dead letters', queue.totals.deadLetter],

@@ -138,6 +138,8 @@ describe('parseConfigure', () => {
     ['{"queue":"q","ttl":true}', 'bad_request', /^ttl must be an integer/],
     ['{"queue":"q","deadLetterQueue":2}', 'bad_request', /^deadLetterQueue must be true or false/],
     ['{"queue":"q","retentionSinkHold":"a b"}', 'bad_request', /^retentionSinkHold must be/],
+    ['{"queue":"q","kafkaPartitions":1025}', 'bad_request', /from 0 to 1024, not 1025$/],
+    ['{"queue":"q","kafkaKeys":"hash"}', 'bad_request', /^kafkaKeys must be "partition" or/],
     ['{"queue":"q","retentionSinkHold":7}', 'bad_request', /^retentionSinkHold must be/],
     ['{"queue":"q","retentionSinkHoldMaxSeconds":59}', 'bad_request', /from 60 to 31536000/],
   ])('refuses %j', (body, code, message) => {

@@ -43,6 +43,11 @@ const RETENTION: Meanings = {
   encryptionEnabled: 'Encrypts the payloads of new messages at rest.',
 };
 
+const KAFKA: Meanings = {
+  kafkaPartitions: 'Partitions of the Kafka topic. The number can only grow.',
+  kafkaKeys: 'With "ignore", the key of a Kafka record does not choose its partition.',
+};
+
 interface Option {
   readonly name: keyof QueueOptions;
   readonly meaning: string;
@@ -61,6 +66,9 @@ export function QueueOptionsTab({ detail }: { readonly detail: QueueDetail }): R
       )}
       <Options title="Delivery" meanings={DELIVERY} detail={detail} />
       <Options title="Retention and encryption" meanings={RETENTION} detail={detail} />
+      {detail.options.kafkaPartitions !== undefined && (
+        <Options title="Kafka" meanings={KAFKA} detail={detail} />
+      )}
     </>
   );
 }

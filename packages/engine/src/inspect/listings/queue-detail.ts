@@ -39,6 +39,8 @@ export interface QueueDetail {
   /** Over all partitions; `pending` includes what is leased. */
   readonly totals: MessageCounts;
   readonly retainedBytes: number;
+  /** What its lanes retain; absent unless it is a topic. */
+  readonly laneBytes?: number;
 }
 
 /** Reads one queue; undefined when there is none. */
@@ -62,6 +64,7 @@ export function* readQueueDetail(
     segments: queue.retainedBlocks,
     totals: sum.withLeased(queue.deadLetters),
     retainedBytes: queue.retainedBytes,
+    ...(queue.laneCount > 0 && { laneBytes: queue.laneBytes }),
   };
 }
 

@@ -41,7 +41,7 @@ export function laneQueueList(queues: readonly QueueLane[], calendar: Calendar):
 
 /** The detail of one queue. */
 export function queueDetail(queue: QueueDetail, calendar: Calendar): Iterable<Piece> {
-  const { options, totals, partitions } = queue;
+  const { options, totals, partitions, laneBytes } = queue;
   const { total, pending, processing, completed, deadLetter } = totals;
   return objectPieces([
     ['id', formatUuid(queue.id)],
@@ -54,6 +54,7 @@ export function queueDetail(queue: QueueDetail, calendar: Calendar): Iterable<Pi
     ['segments', { segments: queue.segments, messages: total }],
     ['totals', { total, pending, processing, completed, failed: null, deadLetter }],
     ['retainedBytes', queue.retainedBytes],
+    ...(laneBytes === undefined ? [] : [['kafkaRetainedBytes', laneBytes] as const]),
     ...cutMember(partitions.length, queue.partitionCount),
   ]);
 }

@@ -94,6 +94,9 @@ export const QueueDetail = z.object({
     deadLetter: Count,
   }),
   retainedBytes: Count,
+  kafkaRetainedBytes: Count.optional().describe(
+    'Only in a topic: what its Kafka partitions retain. A message that workers have too is stored once, and counts in both sizes.',
+  ),
   partitionCount: PartitionCount,
 });
 
