@@ -8,6 +8,7 @@ export {
   readKafkaGroupTotals,
   readKafkaLag,
 } from './features/kafka-groups/queries.ts';
+export { hasKafkaCommits } from './features/kafka-groups/commits.ts';
 export type { KafkaGroupLag } from './features/kafka-groups/queries.ts';
 export {
   joinedGeneration,

@@ -48,6 +48,11 @@ test('groups are listed with their lag, in pages and by topic', async () => {
   });
 });
 
+test('a topic that a Kafka group reads is not reported as without a consumer', async () => {
+  await node.client.queue('mails').push({ data: 1 });
+  expect((await node.client.admin.getConsumers({ queue: 'mails' })).groups).toEqual([]);
+});
+
 test('a worker group of the same name is separate', async () => {
   const groupsOfWorkers = async () => (await fetch(`${node.url}/api/v1/consumer-groups`)).json();
   expect(await groupsOfWorkers()).toEqual([]);

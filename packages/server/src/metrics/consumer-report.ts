@@ -3,6 +3,7 @@
 import type { Consumers } from '@queen-ts/cluster';
 import { readTotals, TopList } from '@queen-ts/engine';
 import type { EngineView, GroupTotals, QueueTotals, Read } from '@queen-ts/engine';
+import { hasKafkaCommits } from '@queen-ts/engine/internal';
 import type { Access } from '@queen-ts/protocol';
 
 /** Which groups are wanted. Plain values: it travels to the leader. */
@@ -20,7 +21,7 @@ export interface ConsumerQuery {
 /** One group on one queue. */
 export interface ConsumerRow {
   readonly queue: string;
-  /** Null for a queue that has messages and no group. */
+  /** Null for a queue that has messages, and no group of workers or of Kafka consumers. */
   readonly group: string | null;
   readonly pending: number;
   readonly processing: number;
@@ -55,7 +56,7 @@ export function* readConsumers(
   const search = query.search.toLowerCase();
   const isFound = (name = ''): boolean => search === '' || name.toLowerCase().includes(search);
   for (const queue of yield* readTotals(view, filter)) {
-    const groups = queue.groups.length === 0 && queue.pending > 0 ? [undefined] : queue.groups;
+    const groups = isUnread(view, queue) ? [undefined] : queue.groups;
     for (const group of groups) {
       if (query.group !== '' && group?.group !== query.group) continue;
       if (!isFound(queue.queue) && !isFound(group?.group)) continue;
@@ -79,6 +80,12 @@ export function* readConsumers(
     };
   });
   return { total, rows };
+}
+
+function isUnread({ state, scope }: EngineView, totals: QueueTotals): boolean {
+  if (totals.groups.length > 0 || totals.pending === 0) return false;
+  const queue = scope.queueNamed(totals.queue);
+  return queue === undefined || !hasKafkaCommits(state, queue);
 }
 
 function byLag(a: Candidate, b: Candidate): number {

@@ -33,7 +33,7 @@ export function topicOf(
 ): QueueState | KafkaGroupError {
   if (!isGranted(scope.grants, topic)) return 'TOPIC_AUTHORIZATION_FAILED';
   const queue = scope.queueNamed(topic);
-  const isKnown = queue !== undefined && lane >= 0 && lane < (queue.options.kafkaPartitions ?? 0);
+  const isKnown = queue !== undefined && lane >= 0 && lane < queue.laneCount;
   return isKnown ? queue : 'UNKNOWN_TOPIC_OR_PARTITION';
 }
 
@@ -106,14 +106,18 @@ export function removeGroup(group: PlannedGroup): boolean {
   return true;
 }
 
+/** Whether any group has a commit for a queue. */
+export function hasKafkaCommits(state: State, { tenant, number, laneCount }: QueueState): boolean {
+  if (laneCount === 0) return false;
+  const prefix = tableKey(tenant, ROW.COMMIT, keyPart(number), '');
+  return firstKeys(state.feature(KafkaGroups).table, prefix, 1).length > 0;
+}
+
 /** Marks the commits of a deleted topic, which the leader then removes in steps. */
-export function markDeleted(state: State, { tenant, number }: QueueState): void {
-  const groups = state.feature(KafkaGroups);
-  if (groups.table.count === 0) return;
-  const [commit] = groups.table.rows({ prefix: tableKey(tenant, ROW.COMMIT, keyPart(number), '') });
-  if (commit === undefined) return;
-  const key = tableKey(tenant, ROW.DELETED_QUEUE, keyPart(number));
-  groups.put({ key, value: NO_BYTES, deadlineUs: state.nowUs });
+export function markDeleted(state: State, queue: QueueState): void {
+  if (!hasKafkaCommits(state, queue)) return;
+  const key = tableKey(queue.tenant, ROW.DELETED_QUEUE, keyPart(queue.number));
+  state.feature(KafkaGroups).put({ key, value: NO_BYTES, deadlineUs: state.nowUs });
 }
 
 /** The lowest offset that a group has committed for a lane; Infinity when none has. */

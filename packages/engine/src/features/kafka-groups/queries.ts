@@ -205,12 +205,12 @@ function topicsOf(group: StoredGroup): QueueState[] {
     (name) => queues.get(name) ?? [],
   );
   return [...new Set([...subscribed, ...group.committedTopics()])]
-    .filter(({ options }) => options.kafkaPartitions !== undefined)
+    .filter(({ laneCount }) => laneCount > 0)
     .sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function lanesOf({ options }: QueueState): number[] {
-  return Array.from({ length: options.kafkaPartitions ?? 0 }, (_, lane) => lane);
+function lanesOf({ laneCount }: QueueState): number[] {
+  return Array.from({ length: laneCount }, (_, lane) => lane);
 }
 
 function* withLag(view: EngineView, group: StoredGroup, queues: QueueState[]): Read<KafkaGroupLag> {
