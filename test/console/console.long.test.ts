@@ -14,6 +14,7 @@ import { findCases } from './cases/find.ts';
 import { flowControlCases } from './cases/flow-control.ts';
 import { frameCases } from './cases/frame.ts';
 import { groupCases } from './cases/groups.ts';
+import { kafkaCases } from './cases/kafka.ts';
 import { overviewCases, startBacklog } from './cases/overview.ts';
 import { partitionCases } from './cases/partition.ts';
 import { queueCases } from './cases/queues.ts';
@@ -32,6 +33,8 @@ afterAll(() => browser?.close());
 
 // On a node of their own: their data would slow down every later test, and cost three times as much.
 describe('with many names', () => scaleCases(useCluster(1)));
+
+describe('with the Kafka port', () => kafkaCases(() => browser!));
 
 describe('on three nodes', () => {
   const scene = useCluster(3);

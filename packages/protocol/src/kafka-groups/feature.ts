@@ -16,6 +16,7 @@ export const KAFKA_GROUP_LIMITS = {
   groupBytesMax: 4 * 1024 * 1024,
   /** In the cluster. */
   groupsMax: 100_000,
+  membersMax: 100_000,
   /** Partitions for which one group has a commit. */
   commitsMax: 32_768,
   commitMetadataBytesMax: 4_096,

@@ -75,6 +75,7 @@ export function GroupsPage(): ReactNode {
   });
   return (
     <Page title="Consumer groups" subtitle="How far each group is behind on each queue.">
+      <KafkaGroups />
       <Card title="Largest lag first" tools={<Search label="Search groups and queues" />}>
         <Loaded query={consumers}>
           {({ groups, total }) => {
@@ -98,7 +99,6 @@ export function GroupsPage(): ReactNode {
           }}
         </Loaded>
       </Card>
-      <KafkaGroups />
     </Page>
   );
 }

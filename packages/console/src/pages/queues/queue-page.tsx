@@ -105,8 +105,8 @@ function Queue({ detail }: { readonly detail: QueueDetail }): ReactNode {
       <Switcher look="tabs" label="Views of the queue" current={current.label} choices={choices} />
       {current.tab === undefined && (
         <>
-          <QueueGroups queue={name} />
           <KafkaGroups queue={name} />
+          <QueueGroups queue={name} />
           <HistoryCharts queue={name} />
         </>
       )}

@@ -74,7 +74,7 @@ function planDeadline(context: PlanContext, key: Uint8Array): number {
   else {
     // The group leader has not sent the assignments within the rebalance timeout.
     if (group.row.state === 'CompletingRebalance')
-      group.removeMember(group.member(group.row.leader)!);
+      group.removeMember(group.membersById.get(group.row.leader)!);
     group.rebalance();
   }
   return group.work;
@@ -84,7 +84,7 @@ function planDeadline(context: PlanContext, key: Uint8Array): number {
 function endSession(group: PlannedGroup, memberId: string): void {
   const { nowUs } = group.state;
   const { sessions, checksSinceUs } = group.state.feature(KafkaGroups);
-  const member = group.member(memberId)!;
+  const member = group.membersById.get(memberId)!;
   const { state, leader, sessionsFromUs } = group.row;
   const isWaiting = state === 'CompletingRebalance' ? memberId !== leader : group.hasJoined(member);
   const fromUs = isWaiting ? nowUs : Math.max(sessionsFromUs, checksSinceUs);

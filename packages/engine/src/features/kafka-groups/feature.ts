@@ -17,7 +17,7 @@ import {
 import { nextDeadlineUs, planDue } from './deadlines.ts';
 import { planHeartbeat, planJoin, planLeave, planSync } from './membership.ts';
 import { outcomeOf, PlannedGroup } from './planned-group.ts';
-import { KafkaGroups } from './state.ts';
+import { KafkaGroups, ROW } from './state.ts';
 import { isGroupName } from './stored-group.ts';
 
 /** The coordinator of Kafka groups: their members, generations and commits. */
@@ -41,13 +41,13 @@ export const KAFKA_GROUPS: EngineFeature = {
   checkpoint: (state) =>
     frozenRows(state.feature(KafkaGroups).table, (rows) => ({ kind: 'kafkaGroupRows', rows })),
   *dump(state) {
-    const { table, bytesByTenant, groupsByTenant } = state.feature(KafkaGroups);
+    const { table, bytesByTenant, counts } = state.feature(KafkaGroups);
     for (const { key, value, deadlineUs } of table.rows()) {
       const name = JSON.stringify(decodeUtf8(key, 0, key.length));
       yield `kafka group ${name} ${value.join()} ${deadlineUs}`;
     }
     yield* Array.from(bytesByTenant, ([tenant, bytes]) => {
-      return `kafka groups of ${tenant}: ${groupsByTenant.get(tenant)} in ${bytes} bytes`;
+      return `kafka groups of ${tenant}: ${counts[ROW.GROUP].byTenant.get(tenant)} in ${bytes} bytes`;
     }).sort();
   },
   digest: (state) => state.feature(KafkaGroups).table.usedBytes,

@@ -15,8 +15,8 @@ import { equalBytes } from '../../tables/bytes.ts';
 import { beyondLimit, chooseProtocol, outcomeOf } from './planned-group.ts';
 import type { PlannedGroup } from './planned-group.ts';
 import { encodeRow, ROW } from './state.ts';
+import type { Member } from './state.ts';
 import { isStorableName } from './stored-group.ts';
-import type { Member } from './stored-group.ts';
 
 const { groupBytesMax, nameBytesMax, protocolsMax } = KAFKA_GROUP_LIMITS;
 
@@ -107,15 +107,14 @@ export function planLeave(
   group: PlannedGroup,
   names: readonly KafkaMemberName[],
 ): KafkaGroupOutcome {
-  const members = new Map(group.members().map((member) => [member.id, member]));
-  const instances = new Map([...members.values()].map((member) => [member.instanceId, member.id]));
+  const members = group.membersById;
+  const instances = new Map(group.members().map((member) => [member.instanceId, member.id]));
   const itemErrors = names.map(({ memberId, instanceId }): KafkaGroupError => {
     const member = members.get(
       instanceId === undefined ? memberId : (instances.get(instanceId) ?? ''),
     );
     if (member === undefined) return 'UNKNOWN_MEMBER_ID';
     if (memberId !== '' && memberId !== member.id) return 'FENCED_INSTANCE_ID';
-    members.delete(member.id);
     group.removeMember(member);
     return 'NONE';
   });
@@ -166,7 +165,8 @@ function admit(group: PlannedGroup, join: KafkaJoin): Joining | KafkaGroupError 
     return 'INCONSISTENT_GROUP_PROTOCOL';
   }
   const joining = { member, subscription, old, others };
-  return refuseSize(group, joining) ?? joining;
+  const tooMany = old === undefined ? group.refuseAnother(ROW.MEMBER) : undefined;
+  return tooMany ?? refuseSize(group, joining) ?? joining;
 }
 
 function checkJoin(join: KafkaJoin): KafkaGroupError | Refused | undefined {

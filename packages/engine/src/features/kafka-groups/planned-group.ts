@@ -10,8 +10,8 @@ import { equalBytes } from '../../tables/bytes.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
 import { refuseOverBudget, refuseOverShare } from '../quotas/state-growth.ts';
 import { encodeRow, KafkaGroups, NO_BYTES, ROW } from './state.ts';
+import type { Member } from './state.ts';
 import { StoredGroup } from './stored-group.ts';
-import type { Member } from './stored-group.ts';
 
 /** An empty group without commits is removed after this time. */
 const UNUSED_GROUP_MS = 600_000;
@@ -21,6 +21,19 @@ const UNUSED_GROUP_MS = 600_000;
  * must be able to restart the consumers that free its space.
  */
 const QUOTA_ALLOWANCE_BYTES = 1024 * 1024;
+
+const COUNT_LIMITS = {
+  [ROW.GROUP]: {
+    max: KAFKA_GROUP_LIMITS.groupsMax,
+    what: 'Kafka groups',
+    remedy: 'delete unused groups',
+  },
+  [ROW.MEMBER]: {
+    max: KAFKA_GROUP_LIMITS.membersMax,
+    what: 'members of Kafka groups',
+    remedy: 'run fewer consumers',
+  },
+};
 
 /** An upper bound on a group's own row. */
 const GROUP_ROW_BYTES = 5 * KAFKA_GROUP_LIMITS.nameBytesMax;
@@ -83,19 +96,25 @@ export class PlannedGroup extends StoredGroup {
   /** Refuses a write that adds `growthBytes`, and creates the group if it is new. */
   refuseGrowth(growthBytes: number): Refused | undefined {
     const { context, tenant } = this;
-    const { groupCount, groupsByTenant, bytesByTenant } = this.state.feature(KafkaGroups);
-    const max = KAFKA_GROUP_LIMITS.groupsMax;
-    const own = groupsByTenant.get(tenant) ?? 0;
-    if (!this.exists && roomOf(tenant, { max, total: groupCount, own }) < 1) {
-      return beyondLimit(
-        `the cluster may have ${max} Kafka groups, and a tenant only its share of them: delete unused groups`,
-      );
-    }
+    const { bytesByTenant } = this.state.feature(KafkaGroups);
+    const tooMany = this.exists ? undefined : this.refuseAnother(ROW.GROUP);
+    if (tooMany !== undefined) return tooMany;
     const bytes = growthBytes + (this.exists ? 0 : GROUP_ROW_BYTES);
     if ((bytesByTenant.get(tenant) ?? 0) + bytes > QUOTA_ALLOWANCE_BYTES) {
       return refuseOverBudget(context, bytes);
     }
     return (this.exists ? undefined : refuseSuspended(context)) ?? refuseOverShare(context, bytes);
+  }
+
+  /** Refuses one more group or member beyond the tenant's share of the cluster's limit. */
+  refuseAnother(kind: keyof typeof COUNT_LIMITS): Refused | undefined {
+    const { total, byTenant } = this.state.feature(KafkaGroups).counts[kind];
+    const { max, what, remedy } = COUNT_LIMITS[kind];
+    if (roomOf(this.tenant, { max, total, own: byTenant.get(this.tenant) ?? 0 }) >= 1)
+      return undefined;
+    return beyondLimit(
+      `the cluster may have ${max} ${what}, and a tenant only its share of them: ${remedy}`,
+    );
   }
 
   /** Restarts a member's session. */

@@ -75,7 +75,7 @@ export function* readKafkaGroup(
   const group = new StoredGroup(view.state, view.scope.tenant, name);
   const isVisible = group.isGranted(view.scope.grants);
   const isStable = group.row.state === 'Stable';
-  const members = (isVisible ? group.members() : []).map((member) => ({
+  const members = (isVisible ? group.sortedMembers() : []).map((member) => ({
     memberId: member.id,
     instanceId: member.instanceId,
     clientId: member.clientId,
@@ -166,7 +166,9 @@ export function* readKafkaGroupTotals(
   const counts = new Map<string, number>();
   const groups: KafkaGroupLag[] = [];
   let seriesLeft = seriesMax;
-  for (const tenant of [...view.state.feature(KafkaGroups).groupsByTenant.keys()].sort()) {
+  for (const tenant of [
+    ...view.state.feature(KafkaGroups).counts[ROW.GROUP].byTenant.keys(),
+  ].sort()) {
     for (const group of groupsOf(view, tenant, '')) {
       counts.set(group.row.state, (counts.get(group.row.state) ?? 0) + 1);
       if (seriesLeft > 0) {
@@ -194,7 +196,7 @@ function* groupsOf(view: EngineView, tenant: string, after: string): Generator<S
 
 function viewOf(group: StoredGroup): KafkaGroupView {
   const { state, generation, protocolType, protocol } = group.row;
-  const memberCount = group.table.countOf(group.key(ROW.MEMBER, ''));
+  const memberCount = group.membersById.size;
   const { tenant, name } = group;
   return { tenant, group: name, state, generation, protocolType, protocol, memberCount };
 }

@@ -5,8 +5,9 @@
 //   c, queue, lane, group  a commit; `i, group, queue, lane` indexes it, and `d, queue` marks it for removal
 
 import { ByteReader, ByteWriter } from '@queen-ts/base';
+import { tenantKey } from '@queen-ts/protocol';
 import { KAFKA_ROWS } from '@queen-ts/protocol/internal';
-import type { KafkaRow } from '@queen-ts/protocol/internal';
+import type { KafkaMemberRow, KafkaRow } from '@queen-ts/protocol/internal';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
 import { OrderedTable } from '../../tables/ordered-table.ts';
@@ -28,13 +29,23 @@ export const ROW = {
 
 export const NO_BYTES = new Uint8Array(0);
 
+/** A member with its id. */
+export interface Member extends KafkaMemberRow {
+  readonly id: string;
+}
+
+const NO_MEMBERS: ReadonlyMap<string, Member> = new Map();
+
 /** The replicated rows of Kafka groups, and the sessions of their members. */
 export class KafkaGroups {
   readonly table: OrderedTable;
   /** Derived from the rows. */
   readonly bytesByTenant = new Map<string, number>();
-  readonly groupsByTenant = new Map<string, number>();
-  groupCount = 0;
+  /** The numbers of groups and of members, by their kind of row. */
+  readonly counts = {
+    [ROW.GROUP]: { total: 0, byTenant: new Map<string, number>() },
+    [ROW.MEMBER]: { total: 0, byTenant: new Map<string, number>() },
+  };
   /** Counts this node's writes of groups and members, so that a waiting request knows when to look again. */
   changes = 0;
   /** The end of each member's session, by the member's key. Heartbeats move it on the leader alone. */
@@ -42,11 +53,18 @@ export class KafkaGroups {
   /** When this node last checked the sessions as leader, and since when it has done so without a gap. */
   checkedUs = 0;
   checksSinceUs = 0;
+  /** The decoded rows of each group's members, because every join looks at all of them. */
+  readonly #members = new Map<string, Map<string, Member>>();
   readonly #state: State;
 
   constructor(state: State) {
     this.#state = state;
     this.table = new OrderedTable(state.feature(StateBudget));
+  }
+
+  /** By id, in an order that differs between nodes. */
+  membersOf(tenant: string, group: string): ReadonlyMap<string, Member> {
+    return this.#members.get(tenantKey(tenant, group)) ?? NO_MEMBERS;
   }
 
   put(row: Row): void {
@@ -72,18 +90,26 @@ export class KafkaGroups {
     bytes: number,
     rows: number,
   ): void {
-    const [tenant, kind] = splitTableKey(key, 2);
+    const [tenant, kind, rest = ''] = splitTableKey(key, 2);
     addTo(this.bytesByTenant, tenant, bytes);
-    if (kind === ROW.GROUP) {
-      addTo(this.groupsByTenant, tenant, rows);
-      this.groupCount += rows;
-    } else if (kind !== ROW.MEMBER) return;
-    else if (value === undefined) this.sessions.delete(key);
-    else {
-      const { sessionTimeoutMs } = decodeRow<'m'>(value);
-      this.sessions.set(key, NO_BYTES, this.#state.nowUs + sessionTimeoutMs * 1000);
-    }
+    if (kind !== ROW.GROUP && kind !== ROW.MEMBER) return;
     this.changes += 1;
+    this.counts[kind].total += rows;
+    addTo(this.counts[kind].byTenant, tenant, rows);
+    if (kind === ROW.GROUP) return;
+    const [group = '', id = ''] = rest.split('\0');
+    const name = tenantKey(tenant, group);
+    const members = this.#members.get(name) ?? new Map<string, Member>();
+    if (value === undefined) {
+      members.delete(id);
+      this.sessions.delete(key);
+    } else {
+      const member = { ...decodeRow<'m'>(value), id };
+      members.set(id, member);
+      this.sessions.set(key, NO_BYTES, this.#state.nowUs + member.sessionTimeoutMs * 1000);
+    }
+    if (members.size === 0) this.#members.delete(name);
+    else this.#members.set(name, members);
   }
 }
 

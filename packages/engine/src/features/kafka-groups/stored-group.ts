@@ -8,7 +8,6 @@ import type {
   KafkaGroupError,
   KafkaGroupRow,
   KafkaMemberName,
-  KafkaMemberRow,
   KafkaSubscriptionRow,
 } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -16,11 +15,7 @@ import type { State } from '../../state/state.ts';
 import type { OrderedTable } from '../../tables/ordered-table.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { decodeRow, KafkaGroups, keyPart, NO_BYTES, numberIn, ROW } from './state.ts';
-
-/** A member with its id. */
-export interface Member extends KafkaMemberRow {
-  readonly id: string;
-}
+import type { Member } from './state.ts';
 
 /** How long the commits of an empty group are kept, unless a commit asks for another time. */
 export const RETENTION_MS_DEFAULT = 7 * 24 * 3_600_000;
@@ -31,6 +26,9 @@ export const UNITS_PER_WORK = 20;
 /** The work of decoding a row, in microseconds, and the bytes that add one more. */
 const ROW_WORK = 3;
 const WORK_BYTES = 64;
+
+/** The work of looking at a member. */
+const MEMBER_WORK = 0.25;
 
 const NEW_GROUP: KafkaGroupRow = {
   kind: 'g',
@@ -89,24 +87,26 @@ export class StoredGroup {
     return tableKey(this.tenant, ROW.COMMIT, keyPart(queue), keyPart(lane), this.name);
   }
 
-  member(id: string): Member | undefined {
-    const value = isStorableName(id) ? this.#value(this.key(ROW.MEMBER, id)) : undefined;
-    return value && { ...decodeRow<'m'>(value), id };
+  /** By id. */
+  get membersById(): ReadonlyMap<string, Member> {
+    return this.state.feature(KafkaGroups).membersOf(this.tenant, this.name);
   }
 
-  /** In the order of their ids. */
+  /** In no particular order. */
   members(): Member[] {
-    const members = Array.from(this.table.rows({ prefix: this.key(ROW.MEMBER, '') }), (row) => ({
-      ...decodeRow<'m'>(row.value),
-      id: splitTableKey(row.key, 3)[3]!,
-    }));
-    this.work += members.length * ROW_WORK;
+    const members = [...this.membersById.values()];
+    this.work += members.length * MEMBER_WORK;
     return members;
+  }
+
+  /** In the order of their ids, so that every node responds alike. */
+  sortedMembers(): Member[] {
+    return this.members().sort((a, b) => (a.id < b.id ? -1 : 1));
   }
 
   /** The member that a request names. An instance id that has passed to another member fences it. */
   identify({ memberId, instanceId }: KafkaMemberName): Member | KafkaGroupError {
-    const member = this.member(memberId);
+    const member = this.membersById.get(memberId);
     if (instanceId === undefined || member?.instanceId === instanceId) {
       return member ?? 'UNKNOWN_MEMBER_ID';
     }

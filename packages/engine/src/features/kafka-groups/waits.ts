@@ -47,7 +47,7 @@ export function joinedGeneration(
   if (typeof member === 'string') return member;
   const { generation, protocolType, protocol, leader } = group.row;
   if (generation < waiting.generation) return undefined;
-  const members = (member.id === leader ? group.members() : []).flatMap((it) => {
+  const members = (member.id === leader ? group.sortedMembers() : []).flatMap((it) => {
     const metadata = group.metadata(it);
     return metadata === undefined ? [] : { memberId: it.id, instanceId: it.instanceId, metadata };
   });
