@@ -1,7 +1,9 @@
-// When the Kafka port cannot serve: its address is taken, or the cluster version is too low.
+// When the Kafka port does not serve: it is off, its address is taken, or the cluster version is too low.
 
 import { CREATE_TOPICS, ERROR, METADATA } from '@queen-ts/kafka/testing';
 import { createTestBroker } from '@queen-ts/server/test-broker';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import { KafkaNodes } from './nodes.ts';
@@ -13,6 +15,15 @@ test('a taken address stops the start, and leaves the data directory free', asyn
   await expect(second.startNode(1)).rejects.toThrow('(EADDRINUSE): set QUEEN_KAFKA_ADDR');
   env.QUEEN_KAFKA_ADDR = ':0';
   expect((await second.startNode(1)).kafkaAddress).toMatch(/^127\.0\.0\.1:[1-9]\d+$/);
+});
+
+test('only the module that is loaded for the port imports its code', () => {
+  const cwd = join(import.meta.dirname, '../../packages/server/src');
+  const imports = /^import (?!type )[^;]*'(@queen-ts\/kafka|[./]*kafka\/open-kafka\.ts)';/m;
+  const importers = globSync('**/*.ts', { cwd }).filter((file) =>
+    imports.test(readFileSync(join(cwd, file), 'utf8')),
+  );
+  expect(importers).toEqual([join('kafka', 'open-kafka.ts')]);
 });
 
 test('the test broker says that it has no port', async () => {

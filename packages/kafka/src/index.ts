@@ -1,6 +1,5 @@
 // The entry of @queen-ts/kafka, for the other workspace packages. Any release may change it.
 
-export { assignedPartitions } from './groups/consumer-protocol.ts';
 export type { Host, Session } from './port/host.ts';
 export { KafkaListener } from './port/listener.ts';
 export type { KafkaSettings } from './port/settings.ts';

@@ -3,7 +3,7 @@
 import type { EngineView, Read } from '@queen-ts/engine';
 import { readKafkaGroup, readKafkaGroupPage, readKafkaLag } from '@queen-ts/engine/internal';
 import type { KafkaGroupLag } from '@queen-ts/engine/internal';
-import { assignedPartitions } from '@queen-ts/kafka';
+import { assignedPartitions } from '@queen-ts/kafka/consumer-protocol';
 import { BrokerError, shown } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/answers.ts';
