@@ -1,7 +1,7 @@
 // Owns the processes, folders and connections of a measurement, and ends them all afterwards.
 
 import { execFileSync, spawn } from 'node:child_process';
-import type { ChildProcess } from 'node:child_process';
+import type { ChildProcess, StdioOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
@@ -107,10 +107,15 @@ export class Stage {
   }
 
   /** Starts a program. It inherits only `PATH`, so the user's configuration does not affect it. */
-  spawn(path: string, args: readonly string[], environment: Environment = {}): ChildProcess {
+  spawn(
+    path: string,
+    args: readonly string[],
+    environment: Environment = {},
+    stdio: StdioOptions = ['ignore', 'pipe', 'inherit'],
+  ): ChildProcess {
     const env = { PATH: process.env['PATH'] ?? '', LANG: 'C.UTF-8', ...environment };
-    const child = spawn(path, args, { env, stdio: ['ignore', 'pipe', 'inherit'] });
-    child.stdout.resume();
+    const child = spawn(path, args, { env, stdio });
+    child.stdout?.resume();
     this.#children.push(child);
     return child;
   }

@@ -3,10 +3,10 @@
 import { Queen } from '@queen-ts/client';
 import type { QueenOptions } from '@queen-ts/client';
 import { createTestBroker } from '@queen-ts/server/test-broker';
-import { createHmac } from 'node:crypto';
 import { afterAll, expect, it, onTestFinished } from 'vitest';
 import { messageId, pushBody, readFramedPop, transactionBody } from '../support/binary-forms.ts';
 import type { SentGroup, SentMessage } from '../support/binary-forms.ts';
+import { signedToken } from '../support/signed-token.ts';
 
 const SECRET = 'a-secret-for-tests-0123456789abcdef';
 const BODY_BYTES_MAX = 2 * 1024 * 1024;
@@ -22,9 +22,7 @@ const broker = await createTestBroker({
 afterAll(() => broker.close());
 
 function sign(claims: object): string {
-  const parts = [{ alg: 'HS256' }, { sub: 'ann', role: 'admin', ...claims }];
-  const signed = parts.map((it) => Buffer.from(JSON.stringify(it)).toString('base64url')).join('.');
-  return `${signed}.${createHmac('sha256', SECRET).update(signed).digest('base64url')}`;
+  return signedToken(SECRET, { sub: 'ann', role: 'admin', ...claims });
 }
 
 const TOKEN = sign({ tenant: 'aaaaaaaa-0000-4000-8000-000000000001' });

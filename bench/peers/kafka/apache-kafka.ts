@@ -86,6 +86,7 @@ export async function startKafka(stage: Stage, options: KafkaOptions = {}): Prom
     'node.id': '1',
     listeners: `${listeners},CONTROLLER://${controller}`,
     'advertised.listeners': listeners,
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SASL_SSL:SASL_SSL,CONTROLLER:PLAINTEXT',
     'controller.listener.names': 'CONTROLLER',
     'controller.quorum.voters': `1@${controller}`,
     'log.dirs': stage.folder(),

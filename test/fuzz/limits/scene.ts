@@ -1,8 +1,9 @@
 // What one request at a limit is made of: its caller, its names and texts, and the data that it acts on.
 
-import { createHash, createHmac } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { eventually } from '../../support/eventually.ts';
 import type { Answer, HttpClient } from '../../support/http-client.ts';
+import { signedToken } from '../../support/signed-token.ts';
 import type { Random } from '../random.ts';
 
 const JWT_SECRET = 'a-secret-for-the-limit-generator-0123456789';
@@ -70,10 +71,7 @@ export function circumstancesOf(random: Random, isExtreme: boolean): Circumstanc
 
 /** The header of an admin token. */
 export function authorization(claims: object = {}): { readonly authorization: string } {
-  const parts = [{ alg: 'HS256' }, { role: 'admin', ...claims }];
-  const signed = parts.map((it) => Buffer.from(JSON.stringify(it)).toString('base64url')).join('.');
-  const signature = createHmac('sha256', JWT_SECRET).update(signed).digest('base64url');
-  return { authorization: `Bearer ${signed}.${signature}` };
+  return { authorization: `Bearer ${signedToken(JWT_SECRET, { role: 'admin', ...claims })}` };
 }
 
 /** The bytes of a body. */
