@@ -1,6 +1,6 @@
 // Produce under the limits of tenants and of the node.
 
-import { batchOf, ERROR, INIT_PRODUCER_ID } from '@queen-ts/kafka/testing';
+import { batchOf, ERROR, INIT_PRODUCER_ID, PRODUCE } from '@queen-ts/kafka/testing';
 import { JWT_ENV, sign } from '@queen-ts/server/testing';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -11,7 +11,11 @@ import { http, makeTopic, newProducer, popped, produce } from './producing.ts';
 let cluster: KafkaNodes;
 let node: KafkaNode;
 beforeAll(async () => {
-  const env = { JWT_SKIP_PATHS: '/metrics/prometheus', QUEEN_RAFT_ADMIT_MAX_MB: 1 };
+  const env = {
+    JWT_SKIP_PATHS: '/metrics/prometheus',
+    QUEEN_RAFT_ADMIT_MAX_MB: 1,
+    QUEEN_KAFKA_INFLIGHT_BYTES: 2 ** 22,
+  };
   cluster = await KafkaNodes.start(1, { ...JWT_ENV, ...env });
   node = cluster.first;
 });
@@ -84,6 +88,18 @@ test('inflated records wait for the budget of pushes, and give it back', async (
     0, 1, 2, 3, 4, 5,
   ]);
   expect(await metricOf(node, 'queen_raft_admit_bytes')).toBe(0);
+});
+
+test('requests that list thousands of empty batches count against the budget while they wait', async () => {
+  const { client } = await tenantWith('lists', { maxMessagesPerSecond: 1000 });
+  // The connection's next requests wait until this is paid off.
+  await produce(client, 't', batchOf(Array(1300).fill({})));
+  const partitionData = Array(6000).fill({ index: 0, records: null });
+  const request = { acks: 1, topicData: [{ name: 't', partitionData }] };
+  const responses = await Promise.all([1, 2, 3].map(() => client.request(PRODUCE, request, 3)));
+  const codes = responses.map((it) => it.responses[0]!.partitionResponses[0]!.errorCode);
+  expect(codes).toContain(ERROR.NOT_LEADER_OR_FOLLOWER);
+  expect((await produce(client, 't', ONE)).errorCode).toBe(0);
 });
 
 test('a full disk is a storage error, which producers retry', async () => {

@@ -1,8 +1,16 @@
 // Produce and InitProducerId on one node: what workers get, and what a producer is told.
 
-import { API_VERSIONS, batchOf, ERROR, INIT_PRODUCER_ID, PRODUCE } from '@queen-ts/kafka/testing';
+import {
+  API_VERSIONS,
+  batchOf,
+  CREATE_TOPICS,
+  ERROR,
+  INIT_PRODUCER_ID,
+  PRODUCE,
+} from '@queen-ts/kafka/testing';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fetchFrom } from './lane-client.ts';
 import { KafkaNodes, metricOf } from './nodes.ts';
 import type { KafkaNode } from './nodes.ts';
 import { http, makeTopic, newProducer, popped, produce, produceRequest } from './producing.ts';
@@ -43,6 +51,62 @@ test('keys become partitions, and each lane counts its own offsets', async () =>
   expect((await produce(client, 'orders', ONE, 0)).baseOffset).toBe(0);
   expect(await metricOf(node, 'queen_kafka_produced_records_total')).toBe(5);
   expect(await metricOf(node, 'queen_kafka_produced_batches_total{result="stored"}')).toBe(3);
+});
+
+test('null and empty, repeated and numeric header names, and any spelling of JSON come back unchanged', async () => {
+  await makeTopic(node, 'exact');
+  const records = [
+    {
+      key: null,
+      value: null,
+      headers: [
+        ['a', null],
+        ['b', ''],
+      ],
+    },
+    {
+      key: '',
+      value: '',
+      headers: [
+        ['2', 'x'],
+        ['1', 'y'],
+      ],
+    },
+    {
+      key: '~0',
+      value: 'null',
+      headers: [
+        ['a', '1'],
+        ['b', '2'],
+        ['a', '3'],
+      ],
+    },
+    { key: '\xff', value: ' 1 ', headers: [['kafka.value', 'null']] },
+    { key: 'k', value: '1e400', headers: [] },
+  ].map((record, i) => ({ ...record, timestamp: 9 - i }));
+  await produce(client, 'exact', batchOf(records));
+  expect((await fetchFrom(client, 'exact')).records).toMatchObject(records);
+  expect(await dataOf('exact')).toEqual([null, '', null, 1, Infinity]);
+});
+
+test("a topic's configs limit the size, require keys, replace timestamps and ignore keys", async () => {
+  const configs = Object.entries({
+    'max.message.bytes': '100',
+    'cleanup.policy': 'compact',
+    'message.timestamp.type': 'LogAppendTime',
+    'queen.keys': 'ignore',
+  }).map(([name, value]) => ({ name, value }));
+  const topic = { name: 'configured', numPartitions: 1, replicationFactor: -1, configs };
+  await client.request(CREATE_TOPICS, { topics: [topic], timeoutMs: 20_000 });
+  const [large, keyless, stored] = await Promise.all(
+    [{ key: 'k', value: 'x'.repeat(40) }, {}, { key: 'k', value: '1', timestamp: 5 }].map(
+      (record) => produce(client, 'configured', batchOf([record])),
+    ),
+  );
+  expect([large.errorCode, keyless.errorCode, stored.errorCode]).toEqual([10, 87, 0]);
+  expect(stored.logAppendTimeMs).toBeGreaterThan(1e12);
+  const [{ partition, headers }] = await popped(node, 'configured');
+  expect([partition, headers]).toEqual(['~0', { 'kafka.key': 'aw==' }]);
 });
 
 test('Produce is offered from version 0, and works from version 3', async () => {

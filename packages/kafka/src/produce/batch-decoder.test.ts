@@ -181,6 +181,13 @@ describe('a batch is refused', () => {
     );
   });
 
+  it('whose escaped text would store more than twice the limit of its records', async () => {
+    const value = '\0'.repeat(Math.ceil(BATCH_LIMITS.inflatedBytes / 3));
+    await expect(decodeBatch(batchOf([{ value }]))).rejects.toThrow(
+      'would store more than 33554432',
+    );
+  });
+
   it('one past the limits of keys and headers, and not at them', async () => {
     const keys = (length) => Array.from({ length }, (_, i) => ({ key: `k${i}` }));
     const headers = (length) => [{ headers: Array.from({ length }, () => ['\0', null] as const) }];

@@ -23,7 +23,7 @@ export const BATCH_LIMITS = {
   keys: 16_384,
   /** Bytes of its records after decompression. A topic with a higher `max.message.bytes` has that limit. */
   inflatedBytes: 16 * 1024 * 1024,
-  /** Bytes of its messages. */
+  /** Bytes of its messages: twice the limit of its records, but no more than this. */
   storedBytes: 64 * 1024 * 1024,
 } as const;
 
@@ -83,8 +83,10 @@ export class BatchDecoder {
     }
     if (batch.records.length > STEP_BYTES) yield;
     const columns = this.#columns;
-    const inflatedMax = Math.max(BATCH_LIMITS.inflatedBytes, target.batchBytesMax);
-    this.#output.reset(Math.min(inflatedMax, BATCH_LIMITS.storedBytes));
+    const { inflatedBytes, storedBytes } = BATCH_LIMITS;
+    const inflatedMax = Math.min(Math.max(inflatedBytes, target.batchBytesMax), storedBytes);
+    this.#output.reset(inflatedMax);
+    this.#messages.sizeMax = Math.min(2 * inflatedMax, storedBytes);
     try {
       this.#begin(yield* inflate(batch.codec, batch.records, this.#output));
       const topic = encodeUtf8(target.topic);
@@ -131,9 +133,6 @@ export class BatchDecoder {
       const from = messages.body.length;
       const timestampMs = baseTimestampMs + record.timestampDelta;
       messages.write(target.usesAppendTime ? undefined : timestampMs, hasKey && !isNamed);
-      if (messages.body.length > BATCH_LIMITS.storedBytes) {
-        throw batchTooLarge(`the batch would store more than ${BATCH_LIMITS.storedBytes} bytes`);
-      }
       columns.beginItem(group, from, messages.body.length);
       columns.setMinted();
     }

@@ -56,6 +56,11 @@ export function writeEscaped(
   }
 }
 
+/** The size of `size` bytes in base64. */
+export function base64Size(size: number): number {
+  return Math.ceil(size / 3) * 4;
+}
+
 /** Writes `size` bytes as base64 with padding. */
 export function writeBase64(
   writer: ByteWriter,
@@ -63,7 +68,7 @@ export function writeBase64(
   from: number,
   size: number,
 ): void {
-  let to = writer.reserve(Math.ceil(size / 3) * 4);
+  let to = writer.reserve(base64Size(size));
   const { view } = writer;
   const end = from + size;
   let at = from;

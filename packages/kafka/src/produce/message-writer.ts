@@ -12,7 +12,7 @@ import {
   putHeadersPrefix,
 } from '@queen-ts/protocol/internal';
 import { batchTooLarge } from './batch-error.ts';
-import { escapedSize, NOT_TEXT, writeBase64, writeEscaped } from './json-text.ts';
+import { base64Size, escapedSize, NOT_TEXT, writeBase64, writeEscaped } from './json-text.ts';
 import { NULL_SIZE } from './record-reader.ts';
 import type { RecordReader } from './record-reader.ts';
 
@@ -57,6 +57,8 @@ export class MessageWriter {
   body = new ByteWriter();
   /** Whether a message of the batch has headers. */
   hasHeaders = false;
+  /** The most bytes of the batch's messages. */
+  sizeMax = 0;
   readonly #record: RecordReader;
   readonly #hashKey: HashKey;
   readonly #scanner = new JsonScanner();
@@ -108,6 +110,10 @@ export class MessageWriter {
     if (headerCount > 0) this.#writeHeaders();
     this.#record.expectEnd();
     if (!isBare) this.#closeHeaders(start);
+    const stringSize = escaped === NOT_TEXT ? base64Size(valueSize) : escaped;
+    if (body.length + (isJson ? valueSize : stringSize + 2) > this.sizeMax) {
+      throw batchTooLarge(`the batch would store more than ${this.sizeMax} bytes`);
+    }
     if (isJson) {
       const at = body.reserve(valueSize);
       copyBytes(bytes, valueStart, valueStart + valueSize, body.bytes, at);

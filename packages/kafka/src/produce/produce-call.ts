@@ -38,6 +38,20 @@ const TIMEOUT_MS = { MIN: 5000, MAX: 120_000 } as const;
 
 const NO_BYTES = new Uint8Array(0);
 
+/** The memory of the objects for one topic or partition of a request, and the part of it that is not counted. */
+const ELEMENT_BYTES = 512;
+const FREE_BYTES = 16 * ELEMENT_BYTES;
+
+/** The memory that a request needs for its lists, beyond twice the size of its batches. It is 0 unless the request lists many tiny batches. */
+export function extraBytesOf({ topicData }: ProduceRequest): number {
+  let bytes = -FREE_BYTES;
+  for (const { partitionData } of topicData) {
+    bytes += ELEMENT_BYTES;
+    for (const { records } of partitionData) bytes += ELEMENT_BYTES - 2 * (records?.length ?? 0);
+  }
+  return Math.max(0, bytes);
+}
+
 /** A response in which every batch has failed. */
 export function failedResponse({ topicData }: ProduceRequest, failure: Failure): ProduceResponse {
   const responses = topicData.map(({ name, partitionData }) => ({

@@ -186,6 +186,7 @@ export class ProduceQueue {
       .read(nothing, { from: 'leader', deadlineUs: call.deadlineUs, caller })
       .then(
         () => FAILURES.unknownLane,
+        // A read that fails leaves no doubt about the batch.
         (error: unknown) => caughtFailure(error, 'fetch'),
       );
     return this.#prepare(job);

@@ -11,7 +11,7 @@ import { INIT_PRODUCER_ID, PRODUCE } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import { NO_TRANSACTIONS } from './batch-header.ts';
 import { Decoding } from './decoding.ts';
-import { failedResponse, ProduceCall } from './produce-call.ts';
+import { extraBytesOf, failedResponse, ProduceCall } from './produce-call.ts';
 import type { ProduceRequest, ProduceResponse } from './produce-call.ts';
 import { ProduceMonitor } from './produce-monitor.ts';
 import { ProduceQueue } from './produce-queue.ts';
@@ -56,10 +56,8 @@ function produceRoute(parts: QueueParts): Route {
   });
 }
 
-function problemOf(
-  { acks, transactionalId }: ProduceRequest,
-  context: RequestContext,
-): Failure | undefined {
+function problemOf(request: ProduceRequest, context: RequestContext): Failure | undefined {
+  const { acks, transactionalId } = request;
   if (context.version < PRODUCE_VERSION_MIN) {
     const message = `Produce version ${context.version} is too old: use a client for Kafka 0.11 or later`;
     context.port.warnings.warn('old_produce', { clientId: context.clientId }, message);
@@ -67,6 +65,10 @@ function problemOf(
   }
   if (acks < -1 || acks > 1) return failure(ERROR.INVALID_REQUIRED_ACKS, 'acks must be -1, 0 or 1');
   if (transactionalId) return refuseTransactions(context);
+  // Waiting for room would let later requests overtake this one.
+  if (!context.reserveNow(extraBytesOf(request))) {
+    return failure(ERROR.NOT_LEADER_OR_FOLLOWER, 'QUEEN_KAFKA_INFLIGHT_BYTES is used up');
+  }
   const refusal = refuseSub(context.subject);
   return refusal && failureOf(refusal, 'produce');
 }
