@@ -151,7 +151,8 @@ test('a failed batch reports offset -1 and stores nothing, beside batches that s
   expect(results.map(({ errorCode }) => errorCode)).toEqual([87, 10, 87, 87, 0, 3, 3, 3, 3]);
   expect(results.map(({ baseOffset }) => baseOffset)).toEqual([-1, -1, -1, -1, 0, -1, -1, -1, -1]);
   expect(await dataOf('mixed')).toEqual([1]);
-  expect(logged('record 1 of the batch has the timestamp -5')).toHaveLength(1);
+  expect(results[0]!.errorMessage).toContain('record 1 of the batch has the timestamp -5');
+  expect(logged('a Kafka record batch was refused')).not.toEqual([]);
 });
 
 test('pipelined batches keep their order and share entries, also behind a long one', async () => {
