@@ -83,7 +83,7 @@ export { parseLeaseAcks } from './lease-acks/request.ts';
 export { leaseAckResults } from './lease-acks/response.ts';
 export type { LaneAppendsEffect } from './entry/effects.ts';
 export { TRIM_ERROR } from './lanes/feature.ts';
-export type { ConfigureTopicCommand, TrimLanesCommand } from './lanes/feature.ts';
+export type { ConfigureTopicCommand } from './lanes/feature.ts';
 export {
   LANE_RUN,
   LANE_SIZE_MAX,
