@@ -11,7 +11,7 @@ export const ELEMENTS_MAX = 131_072;
 const STRING_BYTES_MAX = 32_767;
 
 /** All strings of one message together, in bytes. Unlike byte strings, they are copied and converted. */
-export const TEXT_BYTES_MAX = 8 * 1024 * 1024;
+const TEXT_BYTES_MAX = 8 * 1024 * 1024;
 
 /** Reads values from one frame, front to back. Throws CodecError when they are malformed. */
 export class Decoder {
