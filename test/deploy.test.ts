@@ -97,6 +97,17 @@ describe('compose', () => {
     ]);
   });
 
+  it('advertises for each node the Kafka port that it publishes', () => {
+    const { services } = parse(read('compose', 'kafka.yaml')) as Compose;
+    const advertised = Object.values(services).map(({ environment, ports }) => {
+      const address = environment['QUEEN_KAFKA_ADVERTISED_ADDR'];
+      expect(ports).toEqual([`${address}:9092`]);
+      return address;
+    });
+    expect(Object.keys(services)).toEqual(['queen-1', 'queen-2', 'queen-3']);
+    expect(new Set(advertised).size).toBe(3);
+  });
+
   it('builds no tag twice', () => {
     const tags = Object.values(compose.services).flatMap((it) => ('image' in it ? [it.image] : []));
     expect(tags).toEqual([...new Set(tags)]);
