@@ -2,9 +2,8 @@
 // 10,000 small lanes nor one large lane make a buffer grow or a checksum run for long.
 
 import { crc32c } from '@node-rs/crc32';
-import { copyBytes } from '@queen-ts/base';
 import { AT, ATTRIBUTE, MAGIC } from '../wire/batch-layout.ts';
-import type { Field, RecordFields } from './record-fields.ts';
+import type { RecordFields } from './record-fields.ts';
 import { putZigzag, zigzagSize } from './varints.ts';
 
 /** Buffers double from the first size to the second. A larger record gets a buffer of its own. */
@@ -59,7 +58,8 @@ export class BatchWriter {
     if (isOtherTime || isAppendTime !== this.#isAppendTime) this.end();
     const isFirst = this.#count === 0;
     const timeDelta = isFirst ? 0 : timestamp - this.#baseTimestamp;
-    const contentSize = sizeOf(key) + sizeOf(value) + zigzagSize(record.headerCount) + headers.size;
+    const contentSize =
+      key.encodedSize + value.encodedSize + zigzagSize(record.headerCount) + headers.size;
     const bodySize = 1 + zigzagSize(timeDelta) + zigzagSize(this.#count) + contentSize;
     const size = (isFirst ? AT.RECORDS : 0) + zigzagSize(bodySize) + bodySize;
     if (this.size + size > sizeMax) return 'limit';
@@ -74,9 +74,9 @@ export class BatchWriter {
     buffer[at] = 0;
     at = putZigzag(buffer, at + 1, timeDelta);
     at = putZigzag(buffer, at, this.#count);
-    at = putBytes(buffer, putZigzag(buffer, at, key.size), key);
-    at = putBytes(buffer, putZigzag(buffer, at, value.size), value);
-    this.#at = putBytes(buffer, putZigzag(buffer, at, record.headerCount), headers);
+    at = key.put(buffer, at);
+    at = value.put(buffer, at);
+    this.#at = headers.putBytes(buffer, putZigzag(buffer, at, record.headerCount));
     this.#count += 1;
     this.size += size;
     if (timestamp > this.#maxTimestamp) this.#maxTimestamp = timestamp;
@@ -121,14 +121,4 @@ export class BatchWriter {
     this.#at = 0;
     return true;
   }
-}
-
-function sizeOf({ size }: Field): number {
-  return zigzagSize(size) + Math.max(size, 0);
-}
-
-function putBytes(target: Uint8Array, at: number, { bytes, start, size }: Field): number {
-  if (size <= 0) return at;
-  copyBytes(bytes, start, start + size, target, at);
-  return at + size;
 }

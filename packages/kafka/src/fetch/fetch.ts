@@ -47,7 +47,7 @@ export const FETCH_ROUTE = route({
       const responses = await port.paced(renderTopics(plan, renderer, fetching));
       port.counters.fetchedRecords += renderer.recordCount;
       if (renderer.recordCount > 0 || !renderer.isOutOfMemory) return { responses };
-      // Retention may remove the planned records during this wait, so the plan is made again.
+      // This wait may be long, so the plan is made again after it.
       await context.reserve(wantedBytes);
     }
   },

@@ -1,16 +1,14 @@
 // Turns a stored message into the fields of a Kafka record (docs/guides/kafka.md). The fields point into the block
 // where they can, so the usual record needs no object and no string. An invalid `kafka.` header is ignored.
 
-import { ByteWriter, copyBytes, encodeUtf8 } from '@queen-ts/base';
+import { ByteWriter, encodeUtf8 } from '@queen-ts/base';
 import { headersSizeAt } from '@queen-ts/protocol';
-import { decodeBase64, recordTimestamp, unescape } from '@queen-ts/protocol/internal';
+import { recordTimestamp } from '@queen-ts/protocol/internal';
+import { Field } from './field.ts';
 import { HeaderCursor } from './header-cursor.ts';
-import { putZigzag, zigzagSize } from './varints.ts';
 
 const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
 const TILDE = 0x7e;
-const NO_BYTES: Uint8Array = new Uint8Array(0);
 const NULL = encodeUtf8('null');
 const TEXT = encodeUtf8('text');
 const BASE64 = encodeUtf8('base64');
@@ -18,60 +16,6 @@ const PREFIX = encodeUtf8('kafka.');
 const KEY = encodeUtf8('kafka.key');
 const VALUE = encodeUtf8('kafka.value');
 const HEADERS = encodeUtf8('kafka.headers');
-
-/** Some bytes, or null. Each method that decodes returns false for invalid input, and then the field is undefined. */
-export class Field {
-  bytes = NO_BYTES;
-  start = 0;
-  /** -1 for null. */
-  size = 0;
-  /** Holds what had to be decoded. */
-  readonly #text = new ByteWriter();
-  readonly #binary = new ByteWriter();
-
-  set(bytes: Uint8Array, start: number, size: number): void {
-    this.bytes = bytes;
-    this.start = start;
-    this.size = size;
-  }
-
-  equals(other: Uint8Array): boolean {
-    return this.size === other.length && hasAt(this.bytes, this.start, other);
-  }
-
-  view(): Uint8Array {
-    return this.bytes.subarray(this.start, this.start + this.size);
-  }
-
-  /** Becomes the UTF-8 of the JSON string whose bytes between the quotes are [from, toExclusive). */
-  setText(bytes: Uint8Array, from: number, toExclusive: number): boolean {
-    let at = from;
-    while (at < toExclusive && bytes[at] !== BACKSLASH) at += 1;
-    if (at === toExclusive) {
-      this.set(bytes, from, toExclusive - from);
-      return true;
-    }
-    this.#text.clear();
-    this.#text.reserve(toExclusive - from);
-    const target = this.#text.bytes;
-    this.set(target, 0, unescape(bytes, from, toExclusive, target, 0));
-    return this.size >= 0;
-  }
-
-  /** As {@link setText}, for a string that holds base64. */
-  setBase64(bytes: Uint8Array, from: number, toExclusive: number): boolean {
-    if (this.#decode(bytes.subarray(from, toExclusive))) return true;
-    // Some JSON writers escape the slash.
-    return this.setText(bytes, from, toExclusive) && this.#decode(this.view());
-  }
-
-  #decode(text: Uint8Array): boolean {
-    this.#binary.clear();
-    const decoded = decodeBase64(text, this.#binary);
-    if (decoded !== undefined) this.set(decoded, 0, decoded.length);
-    return decoded !== undefined;
-  }
-}
 
 /** One record at a time. Its fields are valid until the next {@link read}. */
 export class RecordFields {
@@ -89,6 +33,7 @@ export class RecordFields {
   #appendedMs = 0;
   readonly #cursor = new HeaderCursor();
   readonly #headerBytes = new ByteWriter();
+  readonly #exactHeaderBytes = new ByteWriter();
   readonly #part = new Field();
 
   /** Sets what the messages of one block share: the name of their partition, and the date of their append. */
@@ -106,32 +51,35 @@ export class RecordFields {
     const timestamp = recordTimestamp(bytes, start, size);
     this.timestamp = timestamp ?? this.#appendedMs;
     this.isAppendTime = timestamp === undefined;
-    this.#clearHeaders();
+    this.headerCount = 0;
+    this.headers.size = 0;
     if (headersSize > 0) this.#readHeaders(bytes, start, headersSize);
-    this.headers.set(this.#headerBytes.bytes, 0, this.#headerBytes.length);
   }
 
   #readHeaders(bytes: Uint8Array, start: number, size: number): void {
     const cursor = this.#cursor;
     const part = this.#part;
-    let exact: ExactHeader[] | undefined;
+    const writer = this.#headerBytes;
+    let exact: unknown;
+    writer.clear();
     for (cursor.open(bytes, start, size); cursor.next();) {
       const { nameStart, nameEnd, valueStart, valueEnd } = cursor;
       part.set(bytes, nameStart, nameEnd - nameStart);
-      if (!hasAt(bytes, nameStart, PREFIX)) {
+      if (!part.startsWith(PREFIX)) {
         this.headerCount += 1;
-        this.#writePart();
+        part.writeTo(writer);
         part.setText(bytes, valueStart, valueEnd);
-        this.#writePart();
+        part.writeTo(writer);
       } else if (part.equals(VALUE)) this.#readValue(bytes, valueStart, valueEnd);
       else if (part.equals(KEY)) {
         if (!this.key.setBase64(bytes, valueStart, valueEnd)) this.#setPartitionAsKey();
       } else if (part.equals(HEADERS)) {
         part.setText(bytes, valueStart, valueEnd);
-        exact = parseExactHeaders(part.view());
+        exact = parseJson(part);
       }
     }
-    if (exact !== undefined) this.#replaceHeaders(exact);
+    this.headers.set(writer.bytes, 0, writer.length);
+    this.#replaceHeaders(exact);
   }
 
   /** Decodes the payload as the value of `kafka.value` at [from, toExclusive) says. */
@@ -148,60 +96,41 @@ export class RecordFields {
     if (!isDecoded) value.set(bytes, start, size);
   }
 
-  #replaceHeaders(headers: readonly ExactHeader[]): void {
-    this.#clearHeaders();
-    this.headerCount = headers.length;
-    for (const part of headers.flat()) {
-      this.#part.set(part ?? NO_BYTES, 0, part?.length ?? -1);
-      this.#writePart();
+  /** Takes the headers from the value of `kafka.headers`, if that is a list of pairs of a name and base64 or null. */
+  #replaceHeaders(pairs: unknown): void {
+    if (!Array.isArray(pairs)) return;
+    const part = this.#part;
+    const writer = this.#exactHeaderBytes;
+    writer.clear();
+    for (const pair of pairs as unknown[]) {
+      if (!Array.isArray(pair) || pair.length !== 2) return;
+      const [name, value] = pair as unknown[];
+      if (typeof name !== 'string' || !name.isWellFormed()) return;
+      part.setString(name);
+      part.writeTo(writer);
+      if (value === null) part.size = -1;
+      else if (typeof value !== 'string' || !value.isWellFormed()) return;
+      else {
+        part.setString(value);
+        if (!part.decodeBase64()) return;
+      }
+      part.writeTo(writer);
     }
+    this.headerCount = pairs.length;
+    this.headers.set(writer.bytes, 0, writer.length);
   }
 
   #setPartitionAsKey(): void {
     const { bytes, start, size } = this.#partition;
     this.key.set(bytes, start, size);
   }
-
-  #clearHeaders(): void {
-    this.headerCount = 0;
-    this.#headerBytes.clear();
-  }
-
-  /** Appends the name or the value of a header. */
-  #writePart(): void {
-    const { bytes, start, size } = this.#part;
-    const at = this.#headerBytes.reserve(zigzagSize(size) + Math.max(size, 0));
-    const target = this.#headerBytes.bytes;
-    copyBytes(bytes, start, start + size, target, putZigzag(target, at, size));
-  }
 }
 
-type ExactHeader = readonly [name: Uint8Array, value: Uint8Array | null];
-
-/** Reads the value of `kafka.headers`; undefined if it is not a JSON list of pairs of a name and base64 or null. */
-function parseExactHeaders(json: Uint8Array): ExactHeader[] | undefined {
-  let pairs: unknown;
+/** The value of JSON text; undefined if it is none. */
+function parseJson({ bytes, start, size }: Field): unknown {
   try {
-    pairs = JSON.parse(Buffer.from(json.buffer, json.byteOffset, json.length).toString());
+    return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset + start, size).toString());
   } catch {
     return undefined;
   }
-  if (!Array.isArray(pairs)) return undefined;
-  const headers: ExactHeader[] = [];
-  const decoded = new ByteWriter({ capacity: json.length });
-  for (const pair of pairs) {
-    if (!Array.isArray(pair) || pair.length !== 2) return undefined;
-    const [name, text] = pair as unknown[];
-    if (typeof name !== 'string' || !name.isWellFormed()) return undefined;
-    if (text !== null && typeof text !== 'string') return undefined;
-    const value = text === null ? null : decodeBase64(Buffer.from(text), decoded);
-    if (value === undefined) return undefined;
-    headers.push([Buffer.from(name), value]);
-  }
-  return headers;
-}
-
-function hasAt(bytes: Uint8Array, at: number, wanted: Uint8Array): boolean {
-  for (let i = 0; i < wanted.length; i++) if (bytes[at + i] !== wanted[i]) return false;
-  return true;
 }

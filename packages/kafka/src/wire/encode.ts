@@ -70,9 +70,8 @@ function writeValue(
       return writer.raw(value as Uint8Array);
     case 'string':
     case 'bytes': {
-      const chunks = [
-        typeof value === 'string' ? Buffer.from(value) : value,
-      ].flat() as Uint8Array[];
+      const bytes = typeof value === 'string' ? Buffer.from(value) : value;
+      const chunks = (Array.isArray(bytes) ? bytes : [bytes]) as Uint8Array[];
       const length = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
       writeLength(writer, type, length, version);
       for (const chunk of chunks) writer.raw(chunk);
