@@ -15,6 +15,7 @@ import {
 import { toolsTurn } from '../kafka/tools.ts';
 import { someOf, whole } from '../options.ts';
 import { startKafka } from '../peers/kafka/apache-kafka.ts';
+import type { KafkaServer } from '../peers/kafka/apache-kafka.ts';
 import { NotInstalled } from '../peers/programs.ts';
 import { cpuMeter } from '../probes/node-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
@@ -75,10 +76,10 @@ const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
   tools: (run, { records }) =>
     ownTurns(run, 0, async (stage) => {
       try {
-        const settings = { 'num.partitions': String(LANES) };
-        const kafka = await startKafka(stage, { syncsEveryWrite: true, settings });
+        const kafka = await startKafka(stage, { syncsEveryWrite: true });
         const queen = await startNode(stage);
-        return { queen: toolsTurn(stage, queen, records), kafka: toolsTurn(stage, kafka, records) };
+        const sizes = { lanes: LANES, records };
+        return { queen: toolsTurn(stage, queen, sizes), kafka: toolsTurn(stage, kafka, sizes) };
       } catch (error) {
         if (!(error instanceof NotInstalled)) throw error;
         console.log(`tools: ${error.message}`);
@@ -109,7 +110,7 @@ function ownTurns(
   return run.turns({ seconds }, async (stage) => (stage.isOwnBuild ? start(stage) : {}));
 }
 
-async function startNode(stage: Stage): Promise<Server & { port: number; address: string }> {
+async function startNode(stage: Stage): Promise<KafkaServer> {
   const port = await reservePort();
   const address = `127.0.0.1:${port}`;
   const environment = { QUEEN_KAFKA_EMBEDDED: 'true', QUEEN_KAFKA_ADDR: address };
@@ -117,7 +118,7 @@ async function startNode(stage: Stage): Promise<Server & { port: number; address
   return { url, pid, port, address };
 }
 
-async function startTopic(stage: Stage, kafkaPartitions: number): ReturnType<typeof startNode> {
+async function startTopic(stage: Stage, kafkaPartitions: number): Promise<KafkaServer> {
   const node = await startNode(stage);
   const topic = { queue: QUEUE, options: { kafkaPartitions } };
   await stage.connect(node).request('POST', '/api/v1/configure', topic);

@@ -1,12 +1,16 @@
 // Runs Apache Kafka's own performance tools against a broker: one producer fills a new topic, then one consumer
 // reads it.
 
+import { CREATE_TOPICS, LIST_OFFSETS } from '@queen-ts/kafka/testing';
 import { once } from 'node:events';
 import { text } from 'node:stream/consumers';
 import { javaCommand } from '../peers/kafka/apache-kafka.ts';
+import type { KafkaServer } from '../peers/kafka/apache-kafka.ts';
 import { cpuMeter } from '../probes/node-use.ts';
 import type { Turn } from '../runner/run.ts';
-import type { Server, Stage } from '../runner/stage.ts';
+import type { Stage } from '../runner/stage.ts';
+import { times, until } from '../runner/timing.ts';
+import { KafkaConnection } from './connection.ts';
 
 const RECORD_BYTES = 256;
 
@@ -16,8 +20,8 @@ const PRODUCER_SUMMARY = /^(\d+) records sent, ([\d.]+) records\/sec.* (\d+) ms 
 /** Returns a turn that moves `records` keyless records, with the clients' default settings. */
 export function toolsTurn(
   stage: Stage,
-  broker: Server & { readonly address: string },
-  records: number,
+  broker: KafkaServer,
+  { lanes, records }: { readonly lanes: number; readonly records: number },
 ): Turn {
   let topicCount = 0;
   const run = async (tool: string, flags: string): Promise<string> => {
@@ -26,7 +30,9 @@ export function toolsTurn(
     return output;
   };
   return async () => {
-    const topic = `--topic tools-${topicCount++}`;
+    const name = `tools-${topicCount++}`;
+    await createTopic(broker, name, lanes);
+    const topic = `--topic ${name}`;
     const cpuUs = cpuMeter([broker]);
     const produced = await run(
       'ProducerPerformance',
@@ -44,7 +50,7 @@ export function toolsTurn(
       .split('\n')
       .slice(-2)
       .map((line) => line.split(', '));
-    const column = (name: string): number => Number(values[names.indexOf(name)]);
+    const column = (head: string): number => Number(values[names.indexOf(head)]);
     if (column('data.consumed.in.nMsg') !== records) {
       throw new Error(`the consumer reported: ${consumed}`);
     }
@@ -57,4 +63,21 @@ export function toolsTurn(
       'broker CPU per consumed record (µs)': cpuUs() / records,
     };
   };
+}
+
+/** Apache Kafka lists a new partition before it accepts writes. A producer that starts then can lose its first batch. */
+async function createTopic({ port }: KafkaServer, name: string, lanes: number): Promise<void> {
+  const connection = new KafkaConnection(port);
+  const topic = { name, numPartitions: lanes, replicationFactor: 1 };
+  const partitions = times(lanes, (partitionIndex) => ({ partitionIndex, timestamp: -1 }));
+  const ends = { replicaId: -1, topics: [{ name, partitions }] };
+  try {
+    await connection.request(CREATE_TOPICS, { topics: [topic], timeoutMs: 30_000 });
+    await until(`the topic ${name}`, async () => {
+      const { topics } = await connection.request(LIST_OFFSETS, ends);
+      return topics[0]!.partitions.every(({ errorCode }) => errorCode === 0);
+    });
+  } finally {
+    connection.close();
+  }
 }
