@@ -170,6 +170,16 @@ test('pipelined batches keep their order and share entries, also behind a long o
   expect((await commands()) - before).toSatisfy((count: number) => count >= 1 && count < 25);
 });
 
+test('batches that reuse the buffers of earlier ones keep their own values', async () => {
+  await makeTopic(node, 'reused');
+  const values = Array.from({ length: 24 }, (_, i) => `value ${i} `.repeat(900 - 10 * i));
+  for (let from = 0; from < values.length; from += 8) {
+    const batches = values.slice(from, from + 8).map((value) => batchOf([{ value }]));
+    await Promise.all(batches.map((batch) => produce(client, 'reused', batch)));
+  }
+  expect(await dataOf('reused')).toEqual(values);
+});
+
 test('a batch that inflates beyond the limit is refused, and the connection goes on', async () => {
   await makeTopic(node, 'bomb');
   const pack = () => Buffer.concat(Array(200).fill(gzipSync(Buffer.alloc(2 ** 20))));

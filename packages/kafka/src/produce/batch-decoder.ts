@@ -9,6 +9,7 @@ import { PushColumns, pushCommandOf } from '@queen-ts/protocol/internal';
 import { hash } from 'node:crypto';
 import { batchTooLarge, invalidBatch } from './batch-error.ts';
 import type { BatchHeader } from './batch-header.ts';
+import type { BodyPool } from './body-pool.ts';
 import { inflate } from './compression/inflate.ts';
 import { Output } from './compression/output.ts';
 import { HEX } from './json-text.ts';
@@ -62,6 +63,7 @@ export interface DecoderParts {
 /** Decodes one batch at a time, and keeps its buffers for the next. */
 export class BatchDecoder {
   readonly #parts: DecoderParts;
+  readonly #bodies: BodyPool;
   readonly #names: { readonly hashKey: HashKey; readonly tenantSize: number };
   readonly #output = new Output();
   readonly #record = new RecordReader();
@@ -70,7 +72,8 @@ export class BatchDecoder {
   /** The group of the records without a key, or -1 before the first one. */
   #keylessGroup = -1;
 
-  constructor(parts: DecoderParts) {
+  constructor(parts: DecoderParts, bodies: BodyPool) {
+    this.#bodies = bodies;
     this.#parts = parts;
     this.#names = { hashKey: parts.hashKey, tenantSize: DEFAULT_TENANT.length };
     this.#messages = new MessageWriter(this.#record, parts.hashKey);
@@ -98,7 +101,11 @@ export class BatchDecoder {
       const { body, hasHeaders } = this.#messages;
       const { mintIds } = this.#parts;
       const push = pushCommandOf(columns, { mintIds, producerSub: target.producerSub });
-      return { ...push, body: Buffer.from(body.written()), ...(hasHeaders && { hasHeaders }) };
+      return {
+        ...push,
+        body: this.#bodies.copyOf(body.written()),
+        ...(hasHeaders && { hasHeaders }),
+      };
     } finally {
       this.#output.reset(0);
       this.#begin(NO_BYTES);

@@ -6,18 +6,21 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BatchDecoder } from './batch-decoder.ts';
 import type { BatchTarget, DecoderParts } from './batch-decoder.ts';
 import type { BatchHeader } from './batch-header.ts';
+import { BodyPool } from './body-pool.ts';
 import type { Steps } from './steps.ts';
 
 /** The decoders that all connections of a node share. */
 export class Decoding {
+  /** Has the `body` of each push. */
+  readonly bodies = new BodyPool();
   readonly #short: BatchDecoder;
   readonly #long: BatchDecoder;
   /** Settles when the last long batch is done. */
   #lastTurn: Promise<unknown> = Promise.resolve();
 
   constructor(parts: DecoderParts) {
-    this.#short = new BatchDecoder(parts);
-    this.#long = new BatchDecoder(parts);
+    this.#short = new BatchDecoder(parts, this.bodies);
+    this.#long = new BatchDecoder(parts, this.bodies);
   }
 
   /** Throws or rejects with BatchError. */

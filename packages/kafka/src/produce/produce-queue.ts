@@ -208,6 +208,8 @@ export class ProduceQueue {
     assert(outcome.kind === 'produce', () => `a produce command came to ${outcome.kind}`);
     const { results, throttleMs, dateMs } = outcome;
     if (throttleMs > 0) this.#throttle(throttleMs);
+    // After an error, a copy of the command might still wait somewhere.
+    for (const { push } of batches) this.#parts.decoding.bodies.giveBack(push.body);
     batches.splice(0, results.length).forEach(({ job, push, target }, i) => {
       const result = results[i]!;
       const problem = problemOf(result);

@@ -71,8 +71,13 @@ const PRODUCE: FeatureCommandTraits<ProduceCommand, RecordOf<typeof PRODUCED>> =
   growsDisk: true,
   clusterVersion: 3,
   namedQueues: ({ batches }) => batches.map(({ push }) => push.queues[0]!),
-  payloadBytes: ({ batches }) => batches.reduce((sum, { push }) => sum + push.body.length, 0),
+  payloadBytes: ({ batches }) => batches.reduce((sum, { push }) => sum + sizeOf(push), 0),
 };
+
+/** With its columns a batch is a little larger than its blocks, so the entry's buffer need not grow. */
+function sizeOf({ body, text, itemColumns, groupColumns }: PushCommand): number {
+  return body.length + text.length + itemColumns.byteLength + 5 * groupColumns.byteLength;
+}
 
 const INIT_PRODUCER: FeatureCommandTraits<InitProducerCommand, RecordOf<typeof INITIALIZED>> = {
   kind: 'initProducer',
