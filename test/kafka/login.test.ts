@@ -122,12 +122,21 @@ test('a connection ends with its token, unless it logs in again as the same subj
     errorCode: ERROR.SASL_AUTHENTICATION_FAILED,
   });
 
+  // The old token expires while the new one is being verified.
+  const verify = crypto.subtle.verify.bind(crypto.subtle);
+  const slow = vi.spyOn(crypto.subtle, 'verify').mockImplementation(async (...args) => {
+    await cutOff;
+    return verify(...args);
+  });
+  onTestFinished(() => slow.mockRestore());
+  const login = renewed.logIn(await tokenFor('app', 7200));
+  await eventually('the verification', () => slow.mock.calls.length > 0);
   const { now } = Date;
   const later = vi.spyOn(Date, 'now').mockImplementation(() => now() + 700_000);
   onTestFinished(() => later.mockRestore());
   await expect(isServed(lapsed)).rejects.toThrow('connection closed');
   await cutOff;
-  expect(await renewed.logIn(await tokenFor('app', 7200))).toMatchObject({ errorCode: 0 });
+  expect(await login).toMatchObject({ errorCode: 0 });
   expect(await isServed(renewed)).toBe(true);
 });
 

@@ -124,7 +124,7 @@ export class Connection implements ClientConnection {
   checkDeadlines(nowUs: number): void {
     const { settings, clock } = this.#parts.port;
     const slowUs = nowUs - settings.frameReadTimeoutMs * 1000;
-    const { session } = this.#login;
+    const { session, isVerifying } = this.#login;
     const isBusy = this.#started.length > 0;
     if (session === undefined && this.#openedUs < slowUs) {
       this.#destroy({ reason: 'slow', detail: 'the client did not log in in time' });
@@ -133,7 +133,7 @@ export class Connection implements ClientConnection {
       this.#destroy({ reason: 'slow', detail });
     } else if (!isBusy && this.#activeUs < nowUs - settings.idleTimeoutMs * 1000) {
       this.#destroy({ reason: 'idle', detail: 'QUEEN_KAFKA_IDLE_TIMEOUT_MS has passed' });
-    } else if (isBusy && session !== undefined && clock.wallUs() >= session.expiresAtUs) {
+    } else if (isBusy && !isVerifying && clock.wallUs() >= (session?.expiresAtUs ?? Infinity)) {
       // A Fetch may wait for days, and must not outlive its token. An idle client may still log in again.
       this.#destroy({ reason: 'token_expired', detail: 'the token has expired' });
     }

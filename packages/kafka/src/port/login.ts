@@ -24,6 +24,8 @@ export class Login {
   session: Session | undefined;
   /** After version 0 of the handshake, the next frame is a SASL message without a Kafka header. */
   expectsBareMessage = false;
+  /** Whether a token is being verified, which may take as long as a fetch of the JWKS. */
+  isVerifying = false;
   readonly #host: Pick<Host, 'anonymous' | 'logIn'>;
   #mechanism: string | undefined;
 
@@ -58,12 +60,15 @@ export class Login {
     const token = tokenIn(mechanism, message);
     if (token === undefined)
       return refused(`malformed ${mechanism} message: ${FORMATS[mechanism]}`);
+    this.isVerifying = true;
     try {
       return this.#adopt(await this.#host.logIn(token));
     } catch (error) {
       // Clients give up on 58, so it must not report a passing problem.
       if (!(error instanceof BrokerError) || ERRORS[error.code].retryable) throw error;
       return refused(error.message);
+    } finally {
+      this.isVerifying = false;
     }
   }
 
