@@ -1,6 +1,13 @@
 // Fetch, ListOffsets and DeleteRecords on topics that HTTP clients fill.
 
-import { DELETE_RECORDS, ERROR, FETCH, LIST_OFFSETS, recordsOf } from '@queen-ts/kafka/testing';
+import {
+  CREATE_TOPICS,
+  DELETE_RECORDS,
+  ERROR,
+  FETCH,
+  LIST_OFFSETS,
+  recordsOf,
+} from '@queen-ts/kafka/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import { HttpClient } from '../support/http-client.ts';
@@ -34,6 +41,12 @@ async function newTopic(kafkaPartitions = 1, options = {}) {
   const topic = `topic-${topicCount++}`;
   await http.configure(topic, { kafkaPartitions, ...options });
   return topic;
+}
+
+async function newTopicWith(name, value) {
+  const topic = { name: `topic-${topicCount++}`, numPartitions: 1, replicationFactor: 1 };
+  await kafka.request(CREATE_TOPICS, { topics: [{ ...topic, configs: [{ name, value }] }] });
+  return topic.name;
 }
 
 const push = (queue, payloads, partition = LEFT) =>
@@ -160,6 +173,12 @@ describe('Fetch', () => {
     expect(await waits[1]).toMatchObject({ errorCode: ERROR.UNKNOWN_TOPIC_OR_PARTITION });
   });
 
+  test('marks the time of the append on a topic with LogAppendTime', async () => {
+    const topic = await newTopicWith('message.timestamp.type', 'LogAppendTime');
+    await push(topic, [1]);
+    expect((await fetchFrom(kafka, topic)).records).toMatchObject([{ timestamp: 'append time' }]);
+  });
+
   test('opens no session, and refuses to continue one', async () => {
     expect(await kafka.request(FETCH, { sessionEpoch: 0 })).toMatchObject({ sessionId: 0 });
     const { errorCode } = await kafka.request(FETCH, { sessionId: 7, sessionEpoch: 1 });
@@ -240,6 +259,8 @@ describe('the start of a lane', () => {
     }
     expect(await deleteRecords(topic, 0, 1)).toMatchObject({ errorCode: 3 });
     expect(await deleteRecords('unknown', 0)).toMatchObject({ errorCode: 3 });
+    const compacted = await newTopicWith('cleanup.policy', 'compact');
+    expect(await deleteRecords(compacted, 0)).toMatchObject({ errorCode: ERROR.POLICY_VIOLATION });
     expect(await fetchFrom(kafka, topic, 1)).toMatchObject({ errorCode: 1 });
     expect(offsetsOf(await fetchFrom(kafka, topic, 2))).toEqual([2, 3, 4]);
     expect(await deleteRecords(topic, -1)).toMatchObject({ errorCode: 0, lowWatermark: 5 });
