@@ -11,11 +11,16 @@ import { Random } from './random.ts';
 
 const REFUSAL_CPU_MS_MAX = 1000;
 
-const { seed, only, batch, oversized, heapMiB } = readToolOptions(
+const { seed, only, share, batch, oversized, heapMiB } = readToolOptions(
   'npm run fuzz:limits -- [options]',
   {
     seed: { type: 'string', what: 'seed of the requests; otherwise a random one' },
     only: { type: 'string', default: '', what: 'a regular expression for the names of the cases' },
+    trials: {
+      type: 'string',
+      default: '100',
+      what: 'percentage of the requests at a limit to send',
+    },
     batch: { type: 'string', default: '1', what: 'requests at a limit for each new cluster' },
     oversized: {
       type: 'string',
@@ -31,13 +36,14 @@ const { seed, only, batch, oversized, heapMiB } = readToolOptions(
   (texts) => ({
     seed: texts.seed === undefined ? freshSeed() : wholeNumber('seed', texts.seed, 0),
     only: new RegExp(texts.only),
+    share: wholeNumber('trials', texts.trials, 0),
     batch: wholeNumber('batch', texts.batch, 1),
     oversized: wholeNumber('oversized', texts.oversized, 0),
     heapMiB: wholeNumber('heap', texts.heap, 1),
   }),
 );
 const random = new Random(seed);
-const trials = TRIALS.filter(({ name }) => only.test(name));
+const trials = TRIALS.filter(({ name }) => only.test(name) && random.chance(share));
 const bodies = OVERSIZED_CASES.filter(({ name }) => only.test(name) && random.chance(oversized));
 print(`seed ${seed}: ${trials.length} requests at limits, ${bodies.length} oversized bodies`);
 
