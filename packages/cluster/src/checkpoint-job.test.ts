@@ -270,9 +270,11 @@ describe('a checkpoint that fails on an intact disk', () => {
     fault.mockRestore();
     expect(fixture.pausesUs.map((us) => us / 1e6)).toEqual([10, 20, 40, 80, 160, 320, 600, 600]);
     expect(fixture.job.status).toMatchObject({ failedTotal: 8, droppedTotal: 0, uncoveredBytes });
+    expect(fixture.job.status.isFailing).toBe(true);
     await fixture.time.pass(600_000_000);
     await fixture.turn();
     expect(fixture.store.indexes).toEqual([10]);
+    expect(fixture.job.status.isFailing).toBe(false);
     expect(fixture.failures).toEqual([]);
   });
 

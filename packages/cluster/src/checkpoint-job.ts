@@ -62,6 +62,8 @@ export interface CheckpointStatus {
   readonly droppedTotal: number;
   /** Checkpoints that could not be encoded or written. Only a disk fault stops the node. */
   readonly failedTotal: number;
+  /** Whether the last attempt failed. */
+  readonly isFailing?: boolean;
   /** The size of the newest checkpoint, even one from before the start; 0 if there is none. */
   readonly sizeBytes: number;
   /** How long the last finished checkpoint took from freezing to finishing, in microseconds. */
@@ -135,6 +137,7 @@ export class CheckpointJob {
       finishedTotal: this.#finishedTotal,
       droppedTotal: this.#droppedTotal,
       failedTotal: this.#failedTotal,
+      isFailing: this.#retries.isFailing,
       sizeBytes: store.newest?.sizeBytes ?? 0,
       durationUs: this.#durationUs,
       ageUs: finishedUs === undefined ? undefined : clock.monotonicUs() - finishedUs,

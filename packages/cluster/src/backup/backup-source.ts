@@ -22,7 +22,10 @@ const POLL_US = 10_000;
 /** Dependencies of a {@link BackupSource}. */
 export interface BackupSourceParts {
   readonly broker: Pick<Broker, 'read'>;
-  readonly local: Pick<NodeBroker, 'replica' | 'versions' | 'failure' | 'requestCheckpoint'>;
+  readonly local: Pick<
+    NodeBroker,
+    'replica' | 'versions' | 'failure' | 'requestCheckpoint' | 'status'
+  >;
   readonly checkpoints: Pick<CheckpointStore, 'newest'>;
   readonly snapshots: Pick<SnapshotStore, 'open'>;
   readonly clock: Clock;
@@ -46,8 +49,8 @@ export class BackupSource {
   }
 
   /**
-   * Opens a backup. Rejects with `overloaded` while another is open, with `timeout`, or with the
-   * errors of a linearizable read.
+   * Opens a backup. Rejects with `overloaded` while another is open, with `retry` while checkpoints
+   * fail, with `timeout`, or with the errors of a linearizable read.
    *
    * @param deadlineUs until when to wait for a leader (monotonic).
    */
@@ -84,6 +87,11 @@ export class BackupSource {
       if (local.failure !== undefined) throw nodeFailed(local.failure);
       if (this.#isStopped) throw nodeStopping();
       if ((checkpoints.newest?.index ?? 0) >= index) break;
+      if (local.status().checkpoints.isFailing) {
+        const message =
+          'this node cannot write checkpoints, and its log says why: ask another member';
+        throw new BrokerError('retry', message);
+      }
       if (clock.monotonicUs() >= giveUpUs) {
         throw new BrokerError('timeout', 'the checkpoint for the backup was not written in time');
       }
