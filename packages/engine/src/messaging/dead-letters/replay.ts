@@ -2,8 +2,16 @@
 // in one entry. The copy's transaction id is `dlq:<id>`, so a repeated replay is a duplicate. The original
 // id travels with the headers.
 
-import { encodeUtf8, formatUuid } from '@queen-ts/base';
-import { EFFECT, joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
+import { encodeUtf8, formatUuid, utf8Size } from '@queen-ts/base';
+import {
+  DEFAULT_TENANT,
+  EFFECT,
+  joinContent,
+  nameBudgetError,
+  PUSH_STATUS,
+  SEALING,
+  splitTenantKey,
+} from '@queen-ts/protocol';
 import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
 import { NO_LANE, ORIGINAL_ID_CLUSTER_VERSION, withOriginalId } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -32,7 +40,9 @@ export function planReplayDeadLetter(
   const groupNumber = state.deadLetters.group.get(row);
   const group = state.groups.get(groupNumber)?.name ?? '';
   const isReserved = command.onlyFailedGroup === true;
-  const refusal = isReserved ? refuseReservation(context, queue === source.name) : undefined;
+  const refusal =
+    refuseLongNames(command, queue, partition) ??
+    (isReserved ? refuseReservation(context, queue === source.name) : undefined);
   if (refusal !== undefined) return refusal;
   // A sealed payload is bound to its origin, so the copy must be sealed again.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
@@ -70,6 +80,22 @@ export function planReplayDeadLetter(
     originalTransactionId: record.transactionId,
     push,
   };
+}
+
+/** The receiving node has checked only the names in the request, and not those that the copy keeps. */
+function refuseLongNames(
+  command: ReplayDeadLetterCommand,
+  key: string,
+  partition: string,
+): Refused | undefined {
+  if (command.queue === undefined && command.partition === undefined) return undefined;
+  const message = nameBudgetError({
+    tenant: DEFAULT_TENANT.length,
+    queue: utf8Size(splitTenantKey(key).name),
+    partition: utf8Size(partition),
+    group: 0,
+  });
+  return message === undefined ? undefined : { kind: 'refused', code: 'name_too_long', message };
 }
 
 function refuseReservation(context: PlanContext, isSameQueue: boolean): Refused | undefined {

@@ -142,6 +142,22 @@ describe('replaying', () => {
     expect(status).toBe(413);
     expect(body).toMatchObject({ code: 'name_too_long' });
   });
+
+  test.each([{ partition: 'p'.repeat(300) }, { queue: 'r'.repeat(300) }])(
+    'refuses a new name that is too long together with the name that stays',
+    async (destination) => {
+      const queue = 'q'.repeat(200);
+      edge.driver.push({ queue, partition: 'p'.repeat(200), id: 'a' });
+      fileRest(queue, 'g');
+      const { status, body } = await edge.send(
+        'POST',
+        `/api/v1/dlq/${letterId('a')}/replay`,
+        destination,
+      );
+      expect([status, body]).toMatchObject([413, { code: 'name_too_long' }]);
+      expect(edge.driver.deadLetters()).toHaveLength(1);
+    },
+  );
 });
 
 describe('removing', () => {
