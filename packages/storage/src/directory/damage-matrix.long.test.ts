@@ -39,6 +39,8 @@ const ARCHIVED_TO = 60;
 const PURGED = { from: 5, toExclusive: 41 };
 /** Every image is that of an upgraded node: its records are plain before this one, and packed from it on. */
 const PACKED_FROM = 50;
+/** Cluster version 3 keeps the records, but marks the directory. The log does not look into blocks or effects. */
+const VERSION_3_FROM = 110;
 /** Archived records, plain and packed, that were rewritten with only some ranges of their payload. */
 const SPARSE = { from: 45, toExclusive: 56 };
 
@@ -204,6 +206,7 @@ async function fill(
   await directory.hardState.save(VOTE);
   for (const entry of options.entries) {
     if (entry.index === PACKED_FROM) await directory.version.raise(2);
+    if (entry.index === VERSION_3_FROM) await directory.version.raise(3);
     await log.append([entry]);
   }
   manual.runAll();
