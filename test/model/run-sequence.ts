@@ -4,6 +4,7 @@ import { deepStrictEqual, ok } from 'node:assert/strict';
 import { formatUuid } from '@queen-ts/base';
 import { PUSH_STATUS, ZERO_ID } from '@queen-ts/protocol';
 import type { Claim, Id128, Outcome, OutcomeOf, PopCommand } from '@queen-ts/protocol';
+import type { AckLeasesCommand } from '@queen-ts/protocol/internal';
 import { modelAck } from './ack.ts';
 import type { ModelAckVerdict } from './ack.ts';
 import { compareListing } from './compare-listing.ts';
@@ -12,6 +13,7 @@ import { Deliveries } from './deliveries.ts';
 import { Fairness } from './fairness.ts';
 import { expireDeadLetters, followExpiries, sweep } from './follow-timers.ts';
 import { compareLanes } from './lanes.ts';
+import { asLeaseAck, compareLeaseAck } from './lease-acks.ts';
 import { modelExtend, modelRelease } from './leases.ts';
 import { LogRows, readSpan } from './log-rows.ts';
 import { GROUPS, OVERSIZED } from './operations.ts';
@@ -275,6 +277,9 @@ export class SequenceRun {
     const described = describeCommand(command, this.#model);
     this.trace.push(described);
     const { leader } = this.#replicas;
+    const mayUseLease = command.kind === 'ack' && leader.clusterVersion >= 3;
+    const byLease = mayUseLease ? asLeaseAck(this.#model, command, this.#nowUs) : undefined;
+    if (mayUseLease && byLease !== undefined) return this.#planByLease(command, byLease);
     const packed = packCommand(command, HASH_KEY);
     // A partition that waited for a pop of its own goes first, and keeps its regular turn.
     const isOutOfTurn = [...leader.state.groups.values()].some((it) => it.soloOrdinal >= 0);
@@ -285,6 +290,19 @@ export class SequenceRun {
     }
     this.trace[this.trace.length - 1] = `${described} → ${describeOutcome(outcome)}`;
     this.#compareOutcome(command, outcome);
+    this.#compareListing();
+    this.#fairness.refresh(this.#nowUs);
+    return outcome;
+  }
+
+  #planByLease(ack: PlainAck, command: AckLeasesCommand): Outcome {
+    this.trace.push('  sent as an ack by lease');
+    let outcome = expectKind(this.#replicas.leader.plan(command), 'ackLeases');
+    while (outcome.next !== undefined) {
+      outcome = expectKind(this.#replicas.leader.plan({ ...command, from: outcome }), 'ackLeases');
+    }
+    compareLeaseAck(command, outcome);
+    modelAck(this.#model, ack, this.#nowUs);
     this.#compareListing();
     this.#fairness.refresh(this.#nowUs);
     return outcome;
