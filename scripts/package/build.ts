@@ -59,7 +59,13 @@ async function buildModules(): Promise<OutputChunk[]> {
     },
     // One copy of the SDK serves every entry point, so that `instanceof` works across them.
     external: [...BUNDLE_OPTIONS.external, CLIENT],
-    output: { ...BUNDLE_OPTIONS.output, dir: DIST, paths: { [CLIENT]: './client/dist/node.js' } },
+    output: {
+      ...BUNDLE_OPTIONS.output,
+      dir: DIST,
+      paths: { [CLIENT]: './client/dist/node.js' },
+      // They would take a tenth of the installation, and lead to sources that it does not have.
+      sourcemap: false,
+    },
   });
   copyServerDeclarations(join(DIST, 'types'), join(DIST, 'client/dist/index.js'));
   return output.filter((file): file is OutputChunk => file.type === 'chunk');
