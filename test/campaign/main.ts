@@ -43,10 +43,10 @@ const runs = await runCampaign({
   },
   onRun: ({ isGreen, elapsedMs, command }) => {
     const seconds = `${Math.round(elapsedMs / 1000)} s`.padStart(6);
-    console.log(`${isGreen ? 'passed' : 'FAILED'} ${seconds}  ${commandText(command)}`);
+    process.stdout.write(`${isGreen ? 'passed' : 'FAILED'} ${seconds}  ${commandText(command)}\n`);
   },
 });
-console.log(`\n${reportOf(parts, runs)}`);
+process.stdout.write(`\n${reportOf(parts, runs)}\n`);
 if (runs.every(({ isGreen }) => isGreen)) rmdirSync(folder);
 else process.exitCode = 1;
 
