@@ -12,7 +12,7 @@ import { Program } from './program.ts';
 import type { StartTarget } from './targets.ts';
 
 export async function consoleTools(stage: Stage, start: StartTarget): Promise<string> {
-  const { address } = await start(stage);
+  const { address } = await start(stage, 'cluster');
   const tool = (name: string) => async (line: string, input?: string) =>
     (await startTool(stage, name, address, line).finish(input)).join('\n');
   const topics = tool('TopicCommand');
@@ -48,7 +48,7 @@ export async function consoleTools(stage: Stage, start: StartTarget): Promise<st
 
 /** Counts words, then again after a restart without local state, which is restored from the changelog. */
 export async function streams(stage: Stage, start: StartTarget): Promise<string> {
-  const { address } = await start(stage);
+  const { address } = await start(stage, 'cluster');
   const kafka = kafkaFor({ address });
   const admin = kafka.admin();
   stage.defer(() => admin.disconnect());
@@ -93,7 +93,7 @@ export async function streams(stage: Stage, start: StartTarget): Promise<string>
 
 /** Copies a file through a topic in distributed mode, which keeps configs and offsets in topics too. */
 export async function connect(stage: Stage, start: StartTarget): Promise<string> {
-  const { address } = await start(stage);
+  const { address } = await start(stage, 'cluster');
   const folder = stage.folder();
   const [source, sink] = [join(folder, 'source'), join(folder, 'sink')];
   const url = `http://127.0.0.1:${await reservePort()}`;

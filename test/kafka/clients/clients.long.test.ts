@@ -19,10 +19,10 @@ let secure: Target;
 let http: HttpClient;
 
 beforeAll(async () => {
-  open = await startQueen(stage);
+  open = await startQueen(stage, 'single');
   http = new HttpClient(stage.nodes[0]!.url);
   stage.defer(() => http.close());
-  secure = await startQueen(stage, { isSecure: true });
+  secure = await startQueen(stage, 'secure');
 });
 afterAll(() => stage.close());
 

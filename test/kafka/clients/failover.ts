@@ -1,12 +1,10 @@
 // Kills the leader of three nodes under Kafka's verifiable producer and consumer, and checks their reports.
 
 import assert from 'node:assert/strict';
-import { reservePort } from '@queen-ts/base/testing';
 import type { Stage } from '@queen-ts/bench/stage';
-import { MemberCluster } from '../../cluster/harness/member-cluster.ts';
 import { startTool } from './java.ts';
 import type { Program } from './program.ts';
-import { kafkaSettings } from './targets.ts';
+import { startCluster } from './targets.ts';
 
 const [RECORDS, RECORDS_PER_SECOND, KEYS, PARTITIONS] = [10_000, 500, 100, 6];
 const CONSUMERS = 2;
@@ -22,17 +20,7 @@ interface Report {
 }
 
 export async function failover(stage: Stage): Promise<string> {
-  const ports = [await reservePort(), await reservePort(), await reservePort()];
-  // The consumers must join in one rebalance, so the delay keeps its default.
-  const settings = ports.map((port) => ({
-    ...kafkaSettings(port),
-    QUEEN_KAFKA_GROUP_JOIN_DELAY_MS: '3000',
-  }));
-  const environmentOf = Object.fromEntries(settings.map((it, i) => [i + 1, it]));
-  const cluster = await MemberCluster.found({ size: 3, environmentOf });
-  stage.defer(() => cluster.dispose());
-  stage.nodes.push(...cluster.members.map((id) => cluster.member(id)));
-  const address = ports.map((port) => `127.0.0.1:${port}`).join();
+  const { cluster, address } = await startCluster(stage);
   const start = (tool: string, line: string) =>
     startTool(stage, tool, address, `--topic t ${line}`);
 

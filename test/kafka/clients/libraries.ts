@@ -34,9 +34,9 @@ export const LIBRARIES: Readonly<Record<string, Library>> = {
   platformatic: { command: node },
 };
 
-/** Runs the scenario on an open broker, and then on one with TLS and a login. Returns the library's version. */
+/** Runs the scenario on an open cluster, and then on one node with TLS and a login. Returns the library's version. */
 export async function tryLibrary(name: string, stage: Stage, start: StartTarget): Promise<string> {
-  const open = await start(stage);
+  const open = await start(stage, 'cluster');
   const isOurs = start === startQueen;
   const version = await withClient(name, stage, open, async (client) => {
     await runScenario(client, 'open', ALL_CODECS);
@@ -45,7 +45,7 @@ export async function tryLibrary(name: string, stage: Stage, start: StartTarget)
     return client('version');
   });
 
-  const secure = await start(stage, { isSecure: true });
+  const secure = await start(stage, 'secure');
   const login = secure.login!;
   const hasBearer = isOurs && LIBRARIES[name]!.hasBearer;
   const mechanisms = hasBearer ? (['PLAIN', 'OAUTHBEARER'] as const) : (['PLAIN'] as const);

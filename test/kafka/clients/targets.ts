@@ -7,6 +7,7 @@ import { LIGHT_JVM, startKafka } from '@queen-ts/bench/apache-kafka';
 import { BrokerProcess } from '@queen-ts/bench/broker-process';
 import { listening } from '@queen-ts/bench/programs';
 import type { Stage } from '@queen-ts/bench/stage';
+import { MemberCluster } from '../../cluster/harness/member-cluster.ts';
 import { signedToken } from '../../support/signed-token.ts';
 
 const SECRET = 'a-secret-for-kafka-clients-0123456789';
@@ -21,14 +22,25 @@ export interface Login {
 
 /** A running broker. */
 export interface Target {
+  /** `host:port` of each node, with commas. */
   readonly address: string;
   readonly login?: Login;
 }
 
-export type StartTarget = (stage: Stage, options?: { isSecure: boolean }) => Promise<Target>;
+/** `cluster` has three nodes with us, and one with Apache Kafka. `secure` is one node with TLS and a login. */
+export type StartTarget = (stage: Stage, kind: 'single' | 'cluster' | 'secure') => Promise<Target>;
 
-/** The settings that turn our Kafka port on. */
-export function kafkaSettings(port: number): Record<string, string> {
+/** Starts three nodes. */
+export async function startCluster(stage: Stage): Promise<Target & { cluster: MemberCluster }> {
+  const ports = [await reservePort(), await reservePort(), await reservePort()];
+  const environmentOf = Object.fromEntries(ports.map((port, i) => [i + 1, kafkaSettings(port)]));
+  const cluster = await MemberCluster.found({ size: ports.length, environmentOf });
+  stage.defer(() => cluster.dispose());
+  stage.nodes.push(...cluster.members.map((id) => cluster.member(id)));
+  return { cluster, address: ports.map((port) => `127.0.0.1:${port}`).join() };
+}
+
+function kafkaSettings(port: number): Record<string, string> {
   return {
     QUEEN_KAFKA_EMBEDDED: 'true',
     QUEEN_KAFKA_ADDR: `127.0.0.1:${port}`,
@@ -37,9 +49,10 @@ export function kafkaSettings(port: number): Record<string, string> {
   };
 }
 
-export const startQueen: StartTarget = async (stage, { isSecure } = { isSecure: false }) => {
+export const startQueen: StartTarget = async (stage, kind) => {
+  if (kind === 'cluster') return startCluster(stage);
   const port = await reservePort();
-  const secrets = isSecure ? makeSecrets(stage) : undefined;
+  const secrets = kind === 'secure' ? makeSecrets(stage) : undefined;
   const environment = {
     ...kafkaSettings(port),
     ...(secrets && {
@@ -53,19 +66,19 @@ export const startQueen: StartTarget = async (stage, { isSecure } = { isSecure: 
   const node = new BrokerProcess({ port: await reservePort(), dataDirectory, environment });
   stage.nodes.push(node);
   // The health check of `start` does not speak TLS.
-  await (isSecure ? node.spawn() : node.start());
+  await (secrets ? node.spawn() : node.start());
   await listening(node.child, port);
   return { address: `127.0.0.1:${port}`, ...(secrets && { login: secrets.login }) };
 };
 
-export const startApacheKafka: StartTarget = async (stage, { isSecure } = { isSecure: false }) => {
+export const startApacheKafka: StartTarget = async (stage, kind) => {
   // It would log every request that it refuses on purpose.
   const jvmFlags = [...LIGHT_JVM, '-Dorg.slf4j.simpleLogger.defaultLogLevel=off'];
   const settings = {
     'num.partitions': DEFAULT_PARTITIONS,
     'group.initial.rebalance.delay.ms': '0',
   };
-  if (!isSecure) return startKafka(stage, { jvmFlags, settings });
+  if (kind !== 'secure') return startKafka(stage, { jvmFlags, settings });
   const { login, bothFile } = makeSecrets(stage);
   const port = await reservePort();
   const module = 'org.apache.kafka.common.security.plain.PlainLoginModule';

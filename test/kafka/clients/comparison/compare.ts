@@ -22,7 +22,7 @@ const FIELDS_SHOWN = 8;
 export async function compare(stage: Stage, start: StartTarget): Promise<string> {
   const faults: string[] = [];
   const run = async (name: string, startTarget: StartTarget) => {
-    const session = new Session((await startTarget(stage)).address);
+    const session = new Session((await startTarget(stage, 'single')).address);
     for (const send of CASES) {
       await send(session).catch((error) => faults.push(`${name}, ${send.name}: ${inspect(error)}`));
     }

@@ -18,7 +18,7 @@ func (franz) open(options ...kgo.Opt) *kgo.Client {
 		login := plain.Auth{User: "user", Pass: token}.AsMechanism()
 		options = append(options, kgo.DialTLSConfig(tlsConfig()), kgo.SASL(login))
 	}
-	return must(kgo.NewClient(append(options, kgo.SeedBrokers(address))...))
+	return must(kgo.NewClient(append(options, kgo.SeedBrokers(addresses...))...))
 }
 
 func (f franz) admin() *kadm.Client { return kadm.NewClient(f.open()) }

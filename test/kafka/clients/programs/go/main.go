@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-var address, token = os.Getenv("KAFKA_ADDRESS"), os.Getenv("KAFKA_TOKEN")
+var addresses, token = strings.Split(os.Getenv("KAFKA_ADDRESS"), ","), os.Getenv("KAFKA_TOKEN")
 
 // The methods of a client panic with its error.
 type client interface {

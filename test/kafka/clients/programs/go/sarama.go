@@ -25,7 +25,7 @@ func (ibm) config() *sarama.Config {
 }
 
 func (s ibm) admin() sarama.ClusterAdmin {
-	return must(sarama.NewClusterAdmin([]string{address}, s.config()))
+	return must(sarama.NewClusterAdmin(addresses, s.config()))
 }
 
 func (s ibm) create(topic string, count int) {
@@ -54,7 +54,7 @@ func (s ibm) delete(name string) {
 func (s ibm) produce(topic, codec string, records [][]string) {
 	config := s.config()
 	check(config.Producer.Compression.UnmarshalText([]byte(codec)))
-	producer := must(sarama.NewSyncProducer([]string{address}, config))
+	producer := must(sarama.NewSyncProducer(addresses, config))
 	defer producer.Close()
 	var batch []*sarama.ProducerMessage
 	for _, it := range records {
@@ -91,7 +91,7 @@ func (c *collector) ConsumeClaim(session sarama.ConsumerGroupSession, claim sara
 }
 
 func (s ibm) consume(name string, count int) []string {
-	group := must(sarama.NewConsumerGroup([]string{address}, name, s.config()))
+	group := must(sarama.NewConsumerGroup(addresses, name, s.config()))
 	defer group.Close()
 	running, stop := context.WithCancel(context.Background())
 	handler := &collector{count: count, stop: stop}
@@ -102,5 +102,5 @@ func (s ibm) consume(name string, count int) []string {
 func (s ibm) transact(name string) {
 	config := s.config()
 	config.Producer.Transaction.ID = name
-	check(must(sarama.NewSyncProducer([]string{address}, config)).Close())
+	check(must(sarama.NewSyncProducer(addresses, config)).Close())
 }

@@ -13,7 +13,7 @@ import {
 const { KAFKA_ADDRESS, KAFKA_CA, KAFKA_TOKEN, KAFKA_MECHANISM } = process.env;
 const settings = {
   clientId: 'platformatic',
-  bootstrapBrokers: [KAFKA_ADDRESS],
+  bootstrapBrokers: KAFKA_ADDRESS.split(','),
   ...(KAFKA_MECHANISM && {
     tls: { ca: readFileSync(KAFKA_CA) },
     sasl: { mechanism: KAFKA_MECHANISM, username: 'user', password: KAFKA_TOKEN },

@@ -88,7 +88,7 @@ class Librdkafka:
 
 class KafkaPython:
     def __init__(self):
-        self.settings = {"bootstrap_servers": ADDRESS}
+        self.settings = {"bootstrap_servers": ADDRESS.split(",")}
         if MECHANISM:
             self.settings |= {"security_protocol": "SASL_SSL", "ssl_cafile": CA, "sasl_mechanism": MECHANISM}
             self.settings |= {"sasl_plain_username": "user", "sasl_plain_password": TOKEN}
