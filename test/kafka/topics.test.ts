@@ -139,7 +139,7 @@ describe('CreateTopics', () => {
       retentionEnabled: true,
       retentionSeconds: 2,
     });
-    expect(await configsOf('orders')).toEqual({ ...configs, 'retention.ms': '2000' });
+    expect(await configsOf('orders')).toEqual(configs);
     expect((await create('orders')).errorCode).toBe(ERROR.TOPIC_ALREADY_EXISTS);
   });
 
@@ -228,6 +228,25 @@ describe('configs', () => {
     ).toEqual(names.map((name) => [name, 0, 'cleanup.policy']));
   });
 
+  test('retention.ms is reported as it was set, until the queue option changes', async () => {
+    for (const ms of ['0', '-1', '9223372036854775807', '1500']) {
+      await create(`kept${ms}`, { configs: { 'retention.ms': ms } });
+      expect(await configsOf(`kept${ms}`)).toEqual({ 'retention.ms': ms });
+    }
+    const configure = (options) => nodes.first.client.queue('kept1500').config(options).create();
+    await configure({ retentionSeconds: 9 });
+    expect(await configsOf('kept1500')).toEqual({ 'retention.ms': '9000' });
+    await configure({ retentionEnabled: false });
+    expect(await configsOf('kept1500')).toEqual({});
+  });
+
+  test('the broker reports the default limit of a batch', async () => {
+    const configurationKeys = ['message.max.bytes'];
+    const resources = [{ resourceType: BROKER, resourceName: '1', configurationKeys }];
+    const { results } = await client.request(DESCRIBE_CONFIGS, { resources });
+    expect(results[0].configs).toMatchObject([{ value: '1048588' }]);
+  });
+
   test('AlterConfigs resets what it omits', async () => {
     await create('reset', {
       configs: { 'retention.ms': '1000', 'queen.keys': 'ignore', 'flush.ms': '1' },
@@ -255,6 +274,7 @@ describe('configs', () => {
     expect(await update('step', operations)).toBe(0);
     expect(await configsOf('step')).toEqual({
       'cleanup.policy': 'delete,compact',
+      'retention.ms': '-1',
       'segment.ms': '1',
     });
     expect(await update('step', [[SUBTRACT, 'cleanup.policy', 'delete']])).toBe(0);
@@ -265,7 +285,11 @@ describe('configs', () => {
         [APPEND, 'segment.ms', '2'],
       ]),
     ).toBe(ERROR.INVALID_CONFIG);
-    expect(await configsOf('step')).toEqual({ 'cleanup.policy': 'compact', 'segment.ms': '1' });
+    expect(await configsOf('step')).toEqual({
+      'cleanup.policy': 'compact',
+      'retention.ms': '-1',
+      'segment.ms': '1',
+    });
     expect(await update('absent', [])).toBe(ERROR.UNKNOWN_TOPIC_OR_PARTITION);
   });
 });

@@ -6,6 +6,7 @@ import { failure } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';
 import { route } from '../port/route.ts';
 import type { Port, RequestContext, Route } from '../port/route.ts';
+import { BATCH_BYTES_MAX_DEFAULT } from '../produce/batch-target.ts';
 import {
   ALTER_CONFIGS,
   DESCRIBE_CONFIGS,
@@ -105,6 +106,7 @@ function describeBroker({ settings, members }: Port): DescribedConfig[] {
     'log.cleanup.policy': 'delete',
     'log.retention.ms': -1,
     'max.connections': settings.connectionsMax,
+    'message.max.bytes': BATCH_BYTES_MAX_DEFAULT,
     'num.partitions': settings.defaultPartitions,
     'socket.request.max.bytes': settings.requestBytesMax,
   };

@@ -1,10 +1,11 @@
 // Kafka's topic configs: their types and defaults, their validation, and their translation to and from a queue.
-// `retention.ms` and `queen.keys` are queue options. All others are stored as text, and most have no effect.
+// `retention.ms` and `queen.keys` are queue options. All but `queen.keys` are stored as text, and most have no effect.
 
 import type { TopicView } from '@queen-ts/engine/internal';
 import type { QueueOptionsPatch } from '@queen-ts/protocol';
 import { failure } from '../port/errors.ts';
 import type { Failure } from '../port/errors.ts';
+import { BATCH_BYTES_MAX_DEFAULT } from '../produce/batch-target.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { TopicChange } from './topic-commands.ts';
 
@@ -84,7 +85,7 @@ const DEFINITIONS: ReadonlyMap<string, Definition> = new Map(
     'local.retention.bytes': long(-2, -2),
     'local.retention.ms': long(-2, -2),
     'max.compaction.lag.ms': long(LONG_MAX),
-    'max.message.bytes': int(1_048_588),
+    'max.message.bytes': int(BATCH_BYTES_MAX_DEFAULT),
     'message.downconversion.enable': OFF,
     'message.format.version': matching(CONFIG_TYPE.STRING, '3.0-IV1', /^[\w.-]+$/, 'a version'),
     'message.timestamp.after.max.ms': long(LONG_MAX),
@@ -134,7 +135,7 @@ export function changeOf(
       return invalid(`${name} must be ${definition.expected}, not ${JSON.stringify(given)}`);
     }
     if (name === 'retention.ms') options = { ...options, ...retentionOf(Number(value ?? -1)) };
-    else if (name === 'queen.keys')
+    if (name === 'queen.keys')
       options = { ...options, kafkaKeys: value as 'ignore' | 'partition' | null };
     else configs.push([name, value]);
   }
@@ -154,16 +155,22 @@ export function describeTopic({
   options: QueueOptionsPatch;
   configs: TopicView['configs'];
 }): DescribedConfig[] {
-  const seconds = options.retentionEnabled === true ? (options.retentionSeconds ?? 0) : 0;
   const fromOptions = new Map([
-    ['retention.ms', seconds > 0 ? String(seconds * 1000) : undefined],
+    ['retention.ms', retentionMsOf(options, configs.get('retention.ms'))],
     ['queen.keys', options.kafkaKeys ?? undefined],
   ]);
   return [...DEFINITIONS].map(([name, { type: configType, fallback }]) => {
-    const own = fromOptions.get(name) ?? configs.get(name);
+    const own = (fromOptions.has(name) ? fromOptions : configs).get(name);
     const configSource = own === undefined ? CONFIG_SOURCE.DEFAULT : CONFIG_SOURCE.TOPIC;
     return { name, value: own ?? fallback, configType, configSource, readOnly: false };
   });
+}
+
+/** Tools compare a config with what they set, so the stored text is reported for as long as the options agree with it. */
+function retentionMsOf(options: QueueOptionsPatch, stored: string | undefined): string | undefined {
+  const seconds = options.retentionEnabled === true ? (options.retentionSeconds ?? 0) : 0;
+  if (retentionOf(Number(stored ?? -1)).retentionSeconds === seconds) return stored;
+  return seconds > 0 ? String(seconds * 1000) : undefined;
 }
 
 /** 0 seconds mean no limit, which also stands for more than 68 years. `retentionEnabled` governs other rules too. */

@@ -40,13 +40,17 @@ export const ACCEPTED: readonly Accepted[] = [
     ours: /^5$/,
   },
   {
-    why: 'two more topic configs exist',
-    where: /configs\[(queen\.keys|message\.downconversion\.enable)\]/,
+    why: 'our own topic config exists, and three of older releases',
+    where: /configs\[(queen\.keys|message\.(downconversion|format|timestamp\.difference)\..*?)\]/,
   },
   {
     why: 'configs have no synonyms',
     where: /^DescribeConfigs: synonyms: .*\.synonyms/,
     ours: /^(absent|\[\])$/,
+  },
+  {
+    why: 'broker configs are static, and their numbers are longs',
+    where: /^DescribeConfigs: broker: .*(readOnly|configSource|configType)$/,
   },
 
   // Producers
