@@ -7,6 +7,7 @@ import { FAULTS } from './chaos/faults.ts';
 import { foundChaosCluster } from './chaos/found.ts';
 import { formatReport } from './chaos/report.ts';
 import { isGreen, runChaos } from './chaos/run.ts';
+import { WORKLOADS } from './chaos/workloads.ts';
 import type { MemberCluster } from './harness/member-cluster.ts';
 
 /** The faults take over four minutes on two slow cores. */
@@ -26,7 +27,7 @@ it(
     const seed = testSeed();
     const rng = new SeededRng(seed);
     // One member has two HTTP worker threads, so that the run covers both kinds of node.
-    const members = await foundChaosCluster(0, 2);
+    const { cluster: members, kafkaAddresses } = await foundChaosCluster(0, 2);
     cluster = members;
     onTestFailed(() => {
       for (const id of members.members) {
@@ -36,6 +37,8 @@ it(
     });
     const report = await runChaos({
       cluster: members,
+      kafkaAddresses,
+      workloads: WORKLOADS.filter(({ isCostly }) => !isCostly),
       faults: FAULTS,
       durationMs: 0,
       limitMs: LIMIT_MS,

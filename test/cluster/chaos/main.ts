@@ -9,6 +9,7 @@ import type { Fault } from './faults.ts';
 import { foundChaosCluster } from './found.ts';
 import { formatReport } from './report.ts';
 import { isGreen, runChaos } from './run.ts';
+import { WORKLOADS } from './workloads.ts';
 
 const MS_PER_MINUTE = 60_000;
 
@@ -16,40 +17,51 @@ function say(text: string): void {
   process.stdout.write(`${text}\n`);
 }
 
-function chooseFaults(text: string, workers: number): readonly Fault[] {
-  const known = workers === 0 ? FAULTS : [...FAULTS, ...WORKER_FAULTS];
+function choose<T extends { readonly name: string }>(
+  what: string,
+  text: string,
+  known: readonly T[],
+): readonly T[] {
   if (text === 'all') return known;
   return text.split(',').map((name) => {
-    const fault = known.find((it) => it.name === name.trim());
-    if (fault !== undefined) return fault;
+    const chosen = known.find((it) => it.name === name.trim());
+    if (chosen !== undefined) return chosen;
     const names = known.map((it) => it.name).join(', ');
-    throw new Error(`no fault ${JSON.stringify(name.trim())}; there are: ${names}`);
+    throw new Error(`no ${what} ${JSON.stringify(name.trim())}; there are: ${names}`);
   });
 }
 
-const { minutes, faults, seed, workers } = readToolOptions(
+function faultsFor(workers: number): readonly Fault[] {
+  return workers === 0 ? FAULTS : [...FAULTS, ...WORKER_FAULTS];
+}
+
+const { minutes, faults, workloads, seed, workers } = readToolOptions(
   'npm run chaos -- [options]',
   {
     minutes: { type: 'string', default: '2', what: 'length of the run' },
     faults: { type: 'string', default: 'all', what: 'faults to inject, separated by commas' },
+    workloads: { type: 'string', default: 'all', what: 'workloads to run, separated by commas' },
     seed: { type: 'string', what: 'seed of the choices; otherwise a random one' },
     workers: { type: 'string', default: '0', what: 'HTTP worker threads of each member' },
   },
   (values) => ({
     minutes: positiveNumber('minutes', values.minutes),
-    faults: chooseFaults(values.faults, wholeNumber('workers', values.workers, 0)),
+    faults: choose('fault', values.faults, faultsFor(wholeNumber('workers', values.workers, 0))),
+    workloads: choose('workload', values.workloads, WORKLOADS),
     workers: Number(values.workers),
     seed: values.seed === undefined ? freshSeed() : wholeNumber('seed', values.seed, 0),
   }),
 );
 const rng = new SeededRng(seed);
 say(`seed ${seed}: the choices repeat, the timing does not`);
-const cluster = await foundChaosCluster(workers);
+const { cluster, kafkaAddresses } = await foundChaosCluster(workers);
 const startMs = performance.now();
 const elapsed = (): string => `${((performance.now() - startMs) / 1000).toFixed(1).padStart(7)} s`;
 try {
   const report = await runChaos({
     cluster,
+    kafkaAddresses,
+    workloads,
     faults,
     durationMs: minutes * MS_PER_MINUTE,
     rng,

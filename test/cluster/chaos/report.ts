@@ -2,7 +2,7 @@
 
 import type { ChaosReport } from './run.ts';
 
-const NAME_WIDTH = 24;
+const NAME_WIDTH = 32;
 const NUMBER_WIDTH = 9;
 
 /** Faults, then verdicts with what is wrong. */

@@ -5,24 +5,16 @@ import { randomBelow } from '@queen-ts/base';
 import type { Rng } from '@queen-ts/base';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readContents } from '../workloads/contents.ts';
-import { DeadLetterWorkload } from '../workloads/dead-letter-workload.ts';
-import { KvWorkload } from '../workloads/kv-workload.ts';
-import { LimitsWorkload } from '../workloads/limits-workload.ts';
-import { LogWorkload } from '../workloads/log-workload.ts';
 import { MemberClient } from '../workloads/member-client.ts';
-import { RegisterWorkload } from '../workloads/register-workload.ts';
-import { ScheduleWorkload } from '../workloads/schedule-workload.ts';
-import { StreamWorkload } from '../workloads/stream-workload.ts';
-import { TimerWorkload } from '../workloads/timer-workload.ts';
-import { TransactionWorkload } from '../workloads/transaction-workload.ts';
-import type { NamedVerdict } from '../workloads/workload.ts';
+import type { NamedVerdict, Workload } from '../workloads/workload.ts';
 import { checkAvailability } from '../checkers/availability.ts';
 import type { Availability } from '../checkers/availability.ts';
 import { checkRunTime } from '../checkers/run-time.ts';
-import type { MemberCluster } from '../harness/member-cluster.ts';
 import { StallMeter } from '../harness/stall-meter.ts';
 import type { Fault } from './faults.ts';
+import type { ChaosCluster } from './found.ts';
 import type { Happening } from './happening.ts';
+import type { WorkloadKind } from './workloads.ts';
 
 const PAUSE_MS = 1500;
 
@@ -43,8 +35,8 @@ export interface ChaosReport {
 }
 
 /** What a run is made of. */
-export interface ChaosPlan {
-  readonly cluster: MemberCluster;
+export interface ChaosPlan extends ChaosCluster {
+  readonly workloads: readonly WorkloadKind[];
   /** Injected in this order, over and over. */
   readonly faults: readonly Fault[];
   readonly durationMs: number;
@@ -59,21 +51,13 @@ export interface ChaosPlan {
 
 /** Runs and judges. Every fault is injected at least once, however long that takes. */
 export async function runChaos(plan: ChaosPlan): Promise<ChaosReport> {
-  const { cluster, fork, limitMs } = plan;
+  const { cluster, kafkaAddresses, fork, limitMs } = plan;
   const startMs = performance.now();
   const stalls = new StallMeter();
   const context = { client: () => new MemberClient(cluster.urls, fork()), rng: fork };
-  const workloads = [
-    new LogWorkload(context),
-    new RegisterWorkload(context),
-    new TransactionWorkload(context),
-    new DeadLetterWorkload(context),
-    new TimerWorkload(context),
-    new ScheduleWorkload(context),
-    new StreamWorkload(context, cluster.urls),
-    new KvWorkload(context),
-    new LimitsWorkload(context),
-  ];
+  const workloads: Workload[] = [];
+  const surroundings = { urls: cluster.urls, kafkaAddresses, earlier: workloads };
+  for (const kind of plan.workloads) workloads.push(kind.make(context, surroundings));
   for (const workload of workloads) await workload.prepare();
   const ended = new AbortController();
   const runs = Promise.all(workloads.map((workload) => workload.run(ended.signal)));

@@ -78,6 +78,14 @@ export interface TransactionRecord extends Interval {
   readonly outcome: Outcome<boolean>;
 }
 
+/** One call of a consumer's handler. */
+export interface HandledRecord {
+  readonly queue: string;
+  readonly partition: string;
+  readonly offset: number;
+  readonly payload: string;
+}
+
 /** One message as a node holds it. */
 export interface HeldMessage {
   readonly offset: number;
@@ -95,4 +103,10 @@ export interface NodeContents {
 /** Names a partition across queues. */
 export function partitionKey(queue: string, partition: string): string {
   return `${queue}/${partition}`;
+}
+
+/** What a node holds of one queue. */
+export function ofQueue({ node, partitions }: NodeContents, queue: string): NodeContents {
+  const prefix = partitionKey(queue, '');
+  return { node, partitions: new Map([...partitions].filter(([key]) => key.startsWith(prefix))) };
 }

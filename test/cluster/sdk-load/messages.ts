@@ -1,14 +1,14 @@
 // Producers that await each push, and workers of an ordered group and of a group in pop mode.
 
-import type { Queen, QueenError } from '@queen-ts/client';
+import type { Queen } from '@queen-ts/client';
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../../support/eventually.ts';
 import { checkLog } from '../checkers/log.ts';
-import { partitionKey } from '../history/records.ts';
+import { ofQueue, partitionKey } from '../history/records.ts';
 import type { NodeContents, Outcome, PushRecord, StoredAt } from '../history/records.ts';
 import { Findings } from '../history/verdict.ts';
 import type { Verdict } from '../history/verdict.ts';
-import { MemberClient } from '../workloads/member-client.ts';
+import { recordedPush } from '../workloads/sdk.ts';
 import { LEASE_SECONDS, PARTITIONS } from './activity.ts';
 import type { Activity, LoadPart } from './activity.ts';
 
@@ -64,12 +64,7 @@ export class MessageLoad implements LoadPart {
   }
 
   judge(contents: readonly NodeContents[]): Record<string, Verdict> {
-    const own = contents.map(({ node, partitions }) => {
-      return {
-        node,
-        partitions: new Map([...partitions].filter(([key]) => key.startsWith(QUEUE))),
-      };
-    });
+    const own = contents.map((node) => ofQueue(node, QUEUE));
     return {
       'confirmed pushes': checkLog(this.#pushes, own),
       'order and completeness': this.#checkHandled(own[0]!),
@@ -87,26 +82,11 @@ export class MessageLoad implements LoadPart {
   }
 
   async #push(queen: Queen, partition: string, transactionId: string): Promise<Outcome<StoredAt>> {
-    const startUs = MemberClient.nowUs();
-    let outcome: Outcome<StoredAt>;
-    try {
-      const [result] = await queen
-        .queue(QUEUE)
-        .push({ data: transactionId, partition, transactionId });
-      const { offset, message_id: messageId, status } = result!;
-      outcome = {
-        kind: 'ok',
-        value: { offset: offset!, messageId, isDuplicate: status === 'duplicate' },
-      };
-    } catch (error) {
-      const { outcomeKnown, message: reason } = error as QueenError;
-      outcome = { kind: outcomeKnown ? 'refused' : 'unknown', reason };
-    }
-    const endUs = MemberClient.nowUs();
-    const payload = JSON.stringify(transactionId);
-    this.#pushes.push({ queue: QUEUE, partition, transactionId, payload, outcome, startUs, endUs });
-    this.#activity.longestPushMs = Math.max(this.#activity.longestPushMs, (endUs - startUs) / 1000);
-    return outcome;
+    const push = await recordedPush(queen, { queue: QUEUE, partition, transactionId });
+    this.#pushes.push(push);
+    const tookMs = (push.endUs - push.startUs) / 1000;
+    this.#activity.longestPushMs = Math.max(this.#activity.longestPushMs, tookMs);
+    return push.outcome;
   }
 
   #offsetsHandled(group: string, partition: string): number[] {

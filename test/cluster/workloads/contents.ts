@@ -9,6 +9,8 @@ import { insist } from './consuming.ts';
 /** How long a healed member may take to catch up with what was acknowledged. */
 const CATCH_UP_MS = 60_000;
 
+const ENTRIES_PER_FETCH = 500;
+
 interface FetchedEntry {
   readonly records: readonly {
     readonly offset: number;
@@ -27,8 +29,7 @@ export async function readContents(
   const read = async (member: number): Promise<NodeContents> => {
     const partitions = new Map<string, readonly HeldMessage[]>();
     for (const { queue, partitions: names } of queues) {
-      for (const partition of names) {
-        const held = await readPartition(client, { member, queue, partition });
+      for (const [partition, held] of await readQueue(client, member, queue, names)) {
         if (held.length > 0) partitions.set(partitionKey(queue, partition), held);
       }
     }
@@ -51,24 +52,35 @@ function countOf(partitions: NodeContents['partitions']): number {
   return [...partitions.values()].reduce((sum, messages) => sum + messages.length, 0);
 }
 
-async function readPartition(
+async function readQueue(
   client: MemberClient,
-  at: { readonly member: number; readonly queue: string; readonly partition: string },
-): Promise<readonly HeldMessage[]> {
-  const { member, queue, partition } = at;
-  const held: HeldMessage[] = [];
-  for (;;) {
-    const offset = (held.at(-1)?.offset ?? -1) + 1;
-    const body = { entries: [{ queue, partition, offset }], maxWaitMs: 0 };
+  member: number,
+  queue: string,
+  partitions: readonly string[],
+): Promise<ReadonlyMap<string, readonly HeldMessage[]>> {
+  const heldOf = new Map(partitions.map((partition) => [partition, [] as HeldMessage[]]));
+  const unread = [...heldOf];
+  while (unread.length > 0) {
+    const asked = unread.splice(0, ENTRIES_PER_FETCH);
+    const entries = asked.map(([partition, held]) => ({ queue, partition, offset: endOf(held) }));
     const { text } = await insist(`a fetch from member ${member + 1}`, () =>
-      client.ask('POST', '/api/v1/fetch', { member, body }),
+      client.ask('POST', '/api/v1/fetch', { member, body: { entries, maxWaitMs: 0 } }),
     );
-    const [entry] = (JSON.parse(text) as { entries: FetchedEntry[] }).entries;
-    if (entry?.error !== undefined || entry === undefined || entry.records.length === 0)
-      return held;
-    for (const { transactionId, payload, ...record } of entry.records) {
-      held.push({ offset: record.offset, transactionId, payload: JSON.stringify(payload) });
+    const fetched = (JSON.parse(text) as { entries: FetchedEntry[] }).entries;
+    // A full response leaves its last entries empty.
+    const hasRecords = fetched.some(({ error, records }) => !error && records.length > 0);
+    for (const [i, { error, records, highWatermark }] of fetched.entries()) {
+      if (error !== undefined) continue;
+      const [, held] = asked[i]!;
+      for (const { offset, transactionId, payload } of records) {
+        held.push({ offset, transactionId, payload: JSON.stringify(payload) });
+      }
+      if (hasRecords && endOf(held) < highWatermark) unread.push(asked[i]!);
     }
-    if ((held.at(-1)?.offset ?? 0) + 1 >= entry.highWatermark) return held;
   }
+  return heldOf;
+}
+
+function endOf(held: readonly HeldMessage[]): number {
+  return (held.at(-1)?.offset ?? -1) + 1;
 }

@@ -8,7 +8,7 @@ import type { AckItem, AckVerdict, Batch, Verdict as PushVerdict } from '../../s
 import { checkDedup } from '../checkers/dedup.ts';
 import { checkLog } from '../checkers/log.ts';
 import { checkQueue } from '../checkers/queue.ts';
-import { partitionKey } from '../history/records.ts';
+import { ofQueue } from '../history/records.ts';
 import type {
   AckEffect,
   AckRecord,
@@ -51,6 +51,10 @@ export class LogWorkload implements Workload {
     this.#context = context;
   }
 
+  get pushes(): readonly PushRecord[] {
+    return mostKnown(this.#pushes);
+  }
+
   prepare(): Promise<void> {
     const options = { leaseTime: LEASE_SECONDS, retryLimit: 1_000_000, dedupWindowSeconds: 3600 };
     return createQueue(this.#context, QUEUE, options);
@@ -85,7 +89,7 @@ export class LogWorkload implements Workload {
       deadLetters: new Map(),
     });
     return [
-      { checker: 'log (I1, I2)', ...checkLog(mostKnown(this.#pushes), own) },
+      { checker: 'log (I1, I2)', ...checkLog(this.pushes, own) },
       { checker: 'dedup (I2)', ...checkDedup(this.#pushes) },
       { checker: 'queue (I3, I6)', ...queue },
     ];
@@ -212,14 +216,6 @@ function deliveryOf({ partition, leaseId, messages }: Batch): Delivery {
 
 function effectOf(verdicts: readonly AckVerdict[]): AckEffect {
   return verdicts.every(({ success, noop }) => success && !noop) ? 'applied' : 'none';
-}
-
-/** What a node holds of one queue. */
-function ofQueue({ node, partitions }: NodeContents, queue: string): NodeContents {
-  const isOwn = ([key]: readonly [string, unknown]): boolean => {
-    return key.startsWith(partitionKey(queue, ''));
-  };
-  return { node, partitions: new Map([...partitions].filter(isOwn)) };
 }
 
 /** One record a message: what is known of it after everything that was sent. */

@@ -2,14 +2,15 @@
 // does not deduplicate, so a batch that is lost or counted twice shows in the results.
 
 import { loadFlights } from '@queen-ts/bench/flights';
-import { Queen, Stream } from '@queen-ts/client';
-import type { PushItem, StreamHandle } from '@queen-ts/client';
+import { Stream } from '@queen-ts/client';
+import type { PushItem, Queen, StreamHandle } from '@queen-ts/client';
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../../support/eventually.ts';
 import { partitionKey } from '../history/records.ts';
 import type { NodeContents } from '../history/records.ts';
 import { Findings } from '../history/verdict.ts';
 import { createQueue } from './consuming.ts';
+import { connect } from './sdk.ts';
 import type { NamedVerdict, Workload, WorkloadContext } from './workload.ts';
 
 const SOURCE = 'chaos-flights';
@@ -39,13 +40,7 @@ export class StreamWorkload implements Workload {
 
   constructor(context: WorkloadContext, urls: readonly string[]) {
     this.#context = context;
-    this.#queen = new Queen({
-      urls: [...urls],
-      handleSignals: false,
-      loadBalancingStrategy: 'round-robin',
-      timeoutMillis: 3000,
-      retryDelayMillis: 100,
-    });
+    this.#queen = connect(urls);
   }
 
   async prepare(): Promise<void> {

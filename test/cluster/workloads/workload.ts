@@ -1,7 +1,7 @@
 // What a chaos run does to a cluster, and how it is judged afterwards.
 
 import type { Rng } from '@queen-ts/base';
-import type { NodeContents } from '../history/records.ts';
+import type { NodeContents, PushRecord } from '../history/records.ts';
 import type { Verdict } from '../history/verdict.ts';
 import type { MemberClient } from './member-client.ts';
 
@@ -30,6 +30,8 @@ export interface Workload {
   judge(
     contents: readonly NodeContents[],
   ): readonly NamedVerdict[] | Promise<readonly NamedVerdict[]>;
+  /** One record for each message in {@link reads}, if a backup can be compared with them. */
+  readonly pushes?: readonly PushRecord[];
   /** Queues whose contents {@link judge} needs, with their partitions. */
   readonly reads: readonly { readonly queue: string; readonly partitions: readonly string[] }[];
 }
