@@ -29,6 +29,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   restart: () => import('./benchmarks/restart.ts'),
   scenarios: () => import('./benchmarks/scenarios.ts'),
   schedules: () => import('./benchmarks/schedules.ts'),
+  soak: () => import('./benchmarks/soak.ts'),
   start: () => import('./benchmarks/start.ts'),
   state: () => import('./benchmarks/state.ts'),
   sustained: () => import('./benchmarks/sustained.ts'),

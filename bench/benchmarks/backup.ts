@@ -41,7 +41,7 @@ export const benchmark = defineBenchmark({
       const [without, during] = [new Recorder(), new Recorder()];
       const quietMib = await peakMib(node.pid!, delay(seconds * 1000));
       without.add(load.recorder.take());
-      const creating = command(stage, ['create', file, '--url', node.url]);
+      const creating = backupCommand(stage, ['create', file, '--url', node.url]);
       const busyMib = await peakMib(node.pid!, creating);
       during.add(load.recorder.take());
       await delay(seconds * 1000);
@@ -59,8 +59,8 @@ export const benchmark = defineBenchmark({
         "broker's peak memory during the backup (MiB)": busyMib,
         'push p99 without a backup (ms)': withoutMs,
         'push p99 with ÷ without': [during.latencies().push.p99 / withoutMs, atMost(2)],
-        ...(await command(stage, ['verify', file])),
-        ...(await command(stage, ['restore', file, '--dir', dataDirectory])),
+        ...(await backupCommand(stage, ['verify', file])),
+        ...(await backupCommand(stage, ['restore', file, '--dir', dataDirectory])),
       };
       await stage.node({ dataDirectory, port: Number(new URL(node.url).port) });
       return { ...values, 'restored messages verified': await consumeAll(stored, pushed) };
@@ -68,7 +68,7 @@ export const benchmark = defineBenchmark({
 });
 
 /** Runs `queen-ts backup` to its end. */
-async function command(stage: Stage, args: readonly string[]): Promise<Values> {
+export async function backupCommand(stage: Stage, args: readonly string[]): Promise<Values> {
   const executable = join(stage.checkout, 'scripts/queen-ts.mjs');
   const child = stage.spawn(process.execPath, [executable, 'backup', ...args]);
   const elapsedMs = timed(() => once(child, 'exit'));

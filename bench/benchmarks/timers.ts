@@ -55,7 +55,12 @@ export const benchmark = defineBenchmark({
     }),
 });
 
-async function lateness(pool: HttpConnection[], rate: number, seconds: number): Promise<Values> {
+/** Schedules `rate` timers a second for the queue `firing`, and pops them. It uses three connections. */
+export async function lateness(
+  pool: HttpConnection[],
+  rate: number,
+  seconds: number,
+): Promise<Values> {
   const [dueMs, receivedMs] = [new Map<string, number>(), new Map<string, number>()];
   const [startMs, isLate] = [performance.now(), timeIsUp(seconds + 60)];
   // The producer follows the clock, so it catches up after a slow response.

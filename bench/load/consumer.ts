@@ -51,6 +51,7 @@ export async function consume(
       [emptyPops, failedPops] = [0, 0];
       const { messages, settlement } = wire.deliveryOf(response.body, place);
       record(messages, receivedUs, runs, recorder);
+      context.check?.add(runs.splice(0));
       if (position % load.consumers < load.slowConsumers) await delay(SLOW_BATCH_MS);
       await settle(connection, settlement, context);
     } else {

@@ -9,6 +9,7 @@ import { produce } from './producer.ts';
 import type { PushedPartition } from './producer.ts';
 import { Recorder } from './recorder.ts';
 import type { Sample } from './recorder.ts';
+import type { RunningCheck } from './running-check.ts';
 import type { ClientContext } from './wire.ts';
 
 /** All clients of a load, or the share of one of its threads. */
@@ -17,6 +18,7 @@ export class Traffic implements ClientContext {
   readonly queue: string;
   readonly payloads: PayloadMaker;
   recorder = new Recorder();
+  check: RunningCheck | undefined;
   readonly #isOwn: (client: number) => boolean;
   readonly #stop = new AbortController();
   readonly #drain = new AbortController();

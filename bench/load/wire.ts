@@ -16,6 +16,8 @@ export interface ClientContext {
   readonly load: LoadOptions;
   readonly queue: string;
   readonly recorder: Recorder;
+  /** If it is set, consumers give it the fields of their runs instead of collecting them. */
+  readonly check?: { add(fields: readonly number[]): void } | undefined;
 }
 
 /** A consumer group of a load. */

@@ -1,0 +1,152 @@
+// Three nodes carry the entity load at half of their capacity for an hour, with retention, deduplication,
+// timers and a backup. The run has six parts. The first fills the nodes, and the later ones are compared.
+
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import type { BrokerProcess } from '../broker-process.ts';
+import { prepareQueue } from '../load/queue-setup.ts';
+import { Recorder } from '../load/recorder.ts';
+import { RunningCheck } from '../load/running-check.ts';
+import { Traffic } from '../load/traffic.ts';
+import { option, whole } from '../options.ts';
+import { diskBytes, leaderOf, memoryOf, MIB } from '../probes/node-use.ts';
+import { defineBenchmark } from '../runner/benchmark.ts';
+import { atLeast, atMost } from '../runner/figure.ts';
+import type { Values } from '../runner/figure.ts';
+import { loadOn, requireSound, soundLoad } from '../runner/loads.ts';
+import type { Stage } from '../runner/stage.ts';
+import { sumOf } from '../runner/statistics.ts';
+import { timeIsUp, times } from '../runner/timing.ts';
+import { positiveNumber } from '../tool-options.ts';
+import { backupCommand } from './backup.ts';
+import { lateness } from './timers.ts';
+
+const ENTITY = '--shape=entity --threads=1';
+const PARTS = 6;
+const SAMPLES_PER_PART = 120;
+/** Neither of the parts whose latencies are compared. */
+const BACKUP_PART = 4;
+const TIMERS_PER_SECOND = 200;
+
+/** What one part measured. Memory and disk are means over the part and the nodes, in MiB. */
+type Part = Record<'memory' | 'disk' | 'push' | 'endToEnd' | 'rate', number>;
+
+export const benchmark = defineBenchmark({
+  what: 'memory, disk and latency of three nodes over an hour at half of their capacity',
+  options: {
+    minutes: option('60', 'length of the soak', (text, flag) => positiveNumber(flag, text)),
+    capacitySeconds: whole(30, 'length of the load that measures the capacity'),
+  },
+  quick: '--minutes=0.1 --capacity-seconds=2',
+  rounds: 1,
+  measure: (run, { minutes, capacitySeconds, warmupSeconds }) =>
+    run.alone(async (stage) => {
+      const flags = `${ENTITY} --seconds=${capacitySeconds}`;
+      const trial = await stage.cluster(3);
+      const { ackedPerSecond } = await soundLoad(loadOn(trial, flags, warmupSeconds));
+      await Promise.all(trial.map((node) => node.dispose()));
+      const rate = Math.ceil(ackedPerSecond / 2);
+      return { 'capacity (msg/s)': ackedPerSecond, ...(await soak(stage, rate, minutes * 60)) };
+    }),
+});
+
+async function soak(stage: Stage, rate: number, seconds: number): Promise<Values> {
+  const nodes = await stage.cluster(3);
+  const leader = await leaderOf(nodes);
+  const follower = nodes.find((node) => node !== leader)!;
+  // Messages must expire, and their space must be reclaimed, well within the first part.
+  const keptSeconds = Math.ceil(seconds / PARTS / 10);
+  const options = {
+    retentionEnabled: true,
+    completedRetentionSeconds: keptSeconds,
+    dedupWindowSeconds: keptSeconds,
+  };
+  const pool = times(3, () => stage.connect(follower));
+  await pool[0]!.request('POST', '/api/v1/configure', { queue: 'firing', options });
+  const load = loadOn(nodes, `${ENTITY} --rate=${rate}`);
+  const traffic = new Traffic(load, await prepareQueue(load, options));
+  const check = (traffic.check = new RunningCheck(load.partitions));
+  const [producing, consuming] = [traffic.produce(), traffic.consume()];
+
+  const all = new Recorder();
+  const parts: Part[] = [];
+  const followParts = async (): Promise<void> => {
+    while (parts.length < PARTS) {
+      parts.push(await follow(nodes, traffic, all, seconds / PARTS));
+      const figures = Object.entries(parts.at(-1)!).map(([it, n]) => `${it} ${Math.round(n)}`);
+      console.error(`part ${parts.length}: ${figures.join(', ')}`);
+    }
+  };
+  const backUp = async (): Promise<Values> => {
+    await delay((1000 * seconds * (BACKUP_PART - 1)) / PARTS, undefined, { ref: false });
+    return backupCommand(stage, ['create', join(stage.folder(), 'backup'), '--url', follower.url]);
+  };
+  const [timers, backup] = await Promise.all([
+    lateness(pool, TIMERS_PER_SECOND, Math.ceil(seconds)),
+    backUp(),
+    followParts(),
+  ]).finally(() => traffic.stopProducers());
+  const pushed = await producing;
+  traffic.drain();
+  await consuming;
+  const verification = check.verify(pushed);
+  requireSound({ verification, errors: all.errors, latencies: all.latencies() });
+  return {
+    'messages verified': verification.expected,
+    'slowest part ÷ rate asked for': [
+      Math.min(...parts.map((part) => part.rate)) / rate,
+      atLeast(0.95),
+    ],
+    ...growth(parts, 'memory'),
+    ...growth(parts, 'disk'),
+    ...slowing(parts, 'push', 'push p99'),
+    ...slowing(parts, 'endToEnd', 'end-to-end p99'),
+    'median lateness of timers (ms)': timers['lateness p50 (ms)']!,
+    'longest lateness of timers (ms)': timers['longest lateness (ms)']!,
+    'backup (s)': backup['create (s)']!,
+  };
+}
+
+/** Measures one part, and adds what the clients recorded in it to `all`. */
+async function follow(
+  nodes: readonly BrokerProcess[],
+  traffic: Traffic,
+  all: Recorder,
+  seconds: number,
+): Promise<Part> {
+  const [isOver, startMs] = [timeIsUp(seconds), performance.now()];
+  let [memory, disk, samples] = [0, 0, 0];
+  do {
+    await delay((seconds * 1000) / SAMPLES_PER_PART);
+    memory += sumOf(nodes.map(memoryOf)) / MIB;
+    disk += sumOf(nodes.map(diskBytes)) / MIB;
+    samples += nodes.length;
+  } while (!isOver());
+  const [part, sample] = [new Recorder(), traffic.recorder.take()];
+  for (const recorder of [part, all]) recorder.add(sample);
+  const { push, endToEnd } = part.latencies();
+  return {
+    memory: memory / samples,
+    disk: disk / samples,
+    push: push.p99,
+    endToEnd: endToEnd.p99,
+    rate: (part.messages.acked * 1000) / (performance.now() - startMs),
+  };
+}
+
+function growth(parts: readonly Part[], what: 'memory' | 'disk'): Values {
+  const [, second = Number.NaN, ...later] = parts.map((part) => part[what]);
+  return {
+    [`${what} of a node, second part (MiB)`]: second,
+    [`${what} of a node, last part (MiB)`]: later.at(-1)!,
+    [`${what}, highest later part ÷ second`]: [Math.max(...later) / second, atMost(1.1)],
+  };
+}
+
+function slowing(parts: readonly Part[], what: 'push' | 'endToEnd', name: string): Values {
+  const [second, last] = [parts[1]![what], parts.at(-1)![what]];
+  return {
+    [`${name}, second part (ms)`]: second,
+    [`${name}, last part ÷ second`]: [last / second, atMost(1.5)],
+  };
+}
