@@ -98,3 +98,15 @@ it('every link to a heading finds it', () => {
   );
   expect(broken).toEqual([]);
 });
+
+it('kafka-pitfalls.md names a test that exists for each pitfall', () => {
+  const pitfalls = read('docs/internals/testing/kafka-pitfalls.md')
+    .split(/^\d+\. /m)
+    .slice(1);
+  expect(pitfalls).toHaveLength(24);
+  for (const pitfall of pitfalls) {
+    const tests = [...pitfall.matchAll(/\(\.\.\/\.\.\/\.\.\/(.+)\): "(.+)"/g)];
+    expect(tests, pitfall).not.toEqual([]);
+    expect(tests.filter(([, file, name]) => !read(file).includes(name))).toEqual([]);
+  }
+});

@@ -6,12 +6,14 @@ import {
   DESCRIBE_CLUSTER,
   ERROR,
   FETCH,
+  HEARTBEAT,
   LIST_GROUPS,
   METADATA,
   requestFrame,
 } from '@queen-ts/kafka/testing';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually } from '../support/eventually.ts';
+import { GroupMember } from './groups/requests.ts';
 import { KafkaNodes, metricOf } from './nodes.ts';
 import type { KafkaNode } from './nodes.ts';
 import { RawClient } from './raw-client.ts';
@@ -120,6 +122,21 @@ test('responses leave in request order, also behind a waiting Fetch', async () =
   await node.client.queue('order').push({ data: 1 });
   await Promise.all(all);
   expect(order).toEqual([...all.keys()]);
+});
+
+test('responses leave in request order, also behind a waiting JoinGroup', async () => {
+  const first = new GroupMember(await node.connect(), 'order', 'wide');
+  const second = new GroupMember(await node.connect(), 'order', 'wide');
+  await first.join();
+  // Version 3 needs no second request for the member id.
+  const [joining, behind] = [second.join(3), second.client.request(METADATA, {})];
+  await eventually('a rebalance', async () => {
+    const { errorCode } = await first.client.request(HEARTBEAT, first.claim);
+    return errorCode === ERROR.REBALANCE_IN_PROGRESS;
+  });
+  await first.join();
+  expect(await joining).toMatchObject({ errorCode: 0, generationId: 2 });
+  expect((await behind).brokers).toHaveLength(1);
 });
 
 test('a request may arrive byte by byte, and is served after the client has ended its side', async () => {

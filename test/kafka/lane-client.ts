@@ -1,8 +1,9 @@
 // Requests about single lanes, for the tests of Fetch and ListOffsets.
 
-import { batchOf, FETCH, LIST_OFFSETS, PRODUCE, recordsOf } from '@queen-ts/kafka/testing';
+import { batchOf, FETCH, LIST_OFFSETS, recordsOf } from '@queen-ts/kafka/testing';
 import type { TestRecord } from '@queen-ts/kafka/testing';
 import { expect } from 'vitest';
+import { produce as produceBatch } from './producing.ts';
 import type { RawClient } from './raw-client.ts';
 
 /** The limit of a lane, unless a test sets one. */
@@ -32,9 +33,12 @@ export async function listOffset(client: RawClient, name: string, timestamp: num
 
 /** Stores one batch, and returns its base offset. */
 export async function produce(client: RawClient, name: string, batch: TestRecord[], index = 0) {
-  const topicData = [{ name, partitionData: [{ index, records: batchOf(batch) }] }];
-  const { responses } = await client.request(PRODUCE, { acks: -1, timeoutMs: 30_000, topicData });
-  const { errorMessage, errorCode, baseOffset } = responses[0]!.partitionResponses[0]!;
+  const { errorMessage, errorCode, baseOffset } = await produceBatch(
+    client,
+    name,
+    batchOf(batch),
+    index,
+  );
   expect({ errorCode, errorMessage }).toEqual({ errorCode: 0, errorMessage: null });
   return baseOffset;
 }
