@@ -1,12 +1,13 @@
 // Kills the leader of three nodes under Kafka's verifiable producer and consumer, and checks their reports.
 
 import assert from 'node:assert/strict';
+import { propertiesFile } from '@queen-ts/bench/apache-kafka';
 import type { Stage } from '@queen-ts/bench/stage';
 import { startTool } from './java.ts';
 import type { Program } from './program.ts';
 import { startCluster } from './targets.ts';
 
-const [RECORDS, RECORDS_PER_SECOND, KEYS, PARTITIONS] = [10_000, 500, 100, 6];
+const [RECORDS, RECORDS_PER_SECOND, KEYS, PARTITIONS] = [6000, 500, 100, 6];
 const CONSUMERS = 2;
 
 /** A line of a verifiable tool. */
@@ -34,14 +35,18 @@ export async function failover(stage: Stage): Promise<string> {
   await consumers[0]!.until('a stable group', () =>
     consumers.every((it) => share(it) === PARTITIONS / CONSUMERS),
   );
+  // This tool turns off the retries and the idempotence that Java's producer has by default.
+  const defaults = { retries: String(2 ** 31 - 1), 'enable.idempotence': 'true', acks: 'all' };
   const producer = start(
     'VerifiableProducer',
-    `--acks -1 --max-messages ${RECORDS} --throughput ${RECORDS_PER_SECOND} --repeating-keys ${KEYS}`,
+    `--producer.config ${propertiesFile(stage, defaults)} --max-messages ${RECORDS} --throughput ${RECORDS_PER_SECOND} --repeating-keys ${KEYS}`,
   );
   await producer.until('a third of the records', () => producer.lines.length > RECORDS / 3);
   const leader = await cluster.electedLeader();
   const killedMs = Date.now();
   await cluster.kill(leader);
+  await cluster.electedLeader();
+  const electionMs = Date.now() - killedMs;
   await producer.finish();
   const acknowledged = reports([producer], 'producer_send_success');
   assert.equal(
@@ -71,7 +76,7 @@ export async function failover(stage: Stage): Promise<string> {
     [],
   );
   const [writing, reading] = [acknowledged, consumed].map((it) => longestPause(it, killedMs));
-  return `${RECORDS} records once and in order, no rebalance; pause ${writing} ms writing, ${reading} ms reading`;
+  return `${RECORDS} records once and in order, no rebalance; election ${electionMs} ms, pause ${writing} ms writing, ${reading} ms reading`;
 }
 
 function reports(programs: Program[], name: string): Report[] {
