@@ -57,11 +57,11 @@ export async function streams(stage: Stage, start: StartTarget): Promise<string>
   const line = '--topic counts --from-beginning --property print.key=true';
   const reader = startTool(stage, 'consumer.ConsoleConsumer', address, line);
 
-  const sittings = [
+  const runs = [
     { lines: ['a b c', 'a b', 'a'], counts: { a: '3', b: '2', c: '1' } },
     { lines: ['c a', 'd'], counts: { a: '4', b: '2', c: '2', d: '1' } },
   ];
-  for (const { lines, counts } of sittings) {
+  for (const { lines, counts } of runs) {
     await send(
       kafka,
       'lines',
@@ -72,7 +72,7 @@ export async function streams(stage: Stage, start: StartTarget): Promise<string>
       'application.id': 'count',
       'state.dir': stage.folder(),
       'commit.interval.ms': '200',
-      // Streams does not leave its group, so the second sitting waits this long for the first.
+      // Streams does not leave its group, so the second run waits this long for the first.
       'session.timeout.ms': '6000',
       'heartbeat.interval.ms': '1000',
     });

@@ -1,8 +1,7 @@
 // Two real clients against the Kafka port of a broker process: kafkajs, and kcat, which uses librdkafka.
 // `npm run test:kafka` runs the other clients.
 
-import { spawnSync } from 'node:child_process';
-import { findProgram } from '@queen-ts/bench/programs';
+import { findProgram, NotInstalled } from '@queen-ts/bench/programs';
 import { ROOT, Stage } from '@queen-ts/bench/stage';
 import { Kafka } from 'kafkajs';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -65,14 +64,25 @@ describe('kafkajs', () => {
   });
 });
 
-const isRequired = process.env['QUEEN_TEST_REQUIRE_KCAT'] === '1';
+/** Undefined if it is not installed, unless it is required. */
+function findKcat(): string | undefined {
+  try {
+    return findProgram('kcat', 'QUEEN_TEST_KCAT');
+  } catch (error) {
+    if (error instanceof NotInstalled && process.env['QUEEN_TEST_REQUIRE_KCAT'] !== '1')
+      return undefined;
+    throw error;
+  }
+}
 
-describe.runIf(isRequired || spawnSync('kcat', ['-V']).status === 0)('kcat', () => {
+const kcatPath = findKcat();
+
+describe.runIf(kcatPath)('kcat', () => {
   /** `line` has the arguments, with spaces between them. */
   function kcat({ address }: Target, line: string, input?: string): Promise<string[]> {
     const settings = '-X check.crcs=true -X fetch.wait.max.ms=20 -X auto.offset.reset=earliest';
     const args = `-b ${address} ${settings} ${line}`.split(' ');
-    return new Program(stage, [findProgram('kcat', 'QUEEN_TEST_KCAT'), args]).finish(input);
+    return new Program(stage, [kcatPath!, args]).finish(input);
   }
 
   it.each(['gzip', 'snappy', 'lz4', 'zstd'])('compresses with %s', async (topic) => {

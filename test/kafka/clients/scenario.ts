@@ -25,7 +25,7 @@ const KEYS = 10;
  */
 export type Client = (command: string, ...args: (string | number)[]) => Promise<string[]>;
 
-/** Creates a topic, writes to it with each codec, reads it as a group in two sittings, and deletes it. */
+/** Creates a topic, writes to it with each codec, reads it as a group in two rounds, and deletes it. */
 export async function runScenario(client: Client, name: string, codecs: string[]): Promise<void> {
   // Apache Kafka's broker learns of a change some time after its controller has responded.
   const untilListed = (isListed: boolean) =>
