@@ -76,7 +76,7 @@ function decide(context: PlanContext, append: Append, { producer }: ProduceBatch
   const key = laneKey(scope.tenant, producer.id, queue.name, lane);
   const own = table.get(ownKey);
   const row = table.get(key)?.value;
-  const batch = { ...producer, count: push.itemCount };
+  const batch = { ...producer, count: push.itemCount, queue: queue.number };
   const verdict = judgeSequence(row, batch, mayHaveExpired(own));
   if (typeof verdict === 'number') {
     return succeeded('duplicate', verdict, state.lanes.start(queue, lane), 0);

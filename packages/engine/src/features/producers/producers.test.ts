@@ -95,6 +95,22 @@ describe('a sequence', () => {
     expect([offer([id, 0, 1]), offer([id, 0, 0], { lane: 1 })]).toEqual([0, 'unknownLane']);
   });
 
+  // franz-go starts again at 0, with the same id and epoch, after `PurgeTopicsFromClient`.
+  test.each([
+    { before: 3, first: 0 },
+    { before: 9, first: 0 },
+    { before: 3, first: 1 },
+  ])('is stored from $first on, after $before batches in a deleted topic', ({ before, first }) => {
+    const { driver, init, offer } = start();
+    const id = init();
+    for (let sequence = 0; sequence < before; sequence += 1) offer([id, 0, sequence]);
+    driver.deleteQueue('t');
+    driver.configure('t', { kafkaPartitions: 1 });
+    expect(offer([id, 0, before + 1])).toBe('outOfOrder');
+    const results = [0, 1, 2, 0].map((it) => offer([id, 0, first + it]));
+    expect(results).toEqual([0, 1, 2, 'duplicate of 0']);
+  });
+
   test("is not seen by another tenant that uses the producer's id", () => {
     const { driver, batch, init, offer } = start({}, TENANT);
     driver.configure('t', { kafkaPartitions: 1 });

@@ -1,5 +1,6 @@
 // Decides whether a batch of an idempotent producer is the next one, a repeat, or out of order. A row holds the epoch
-// (u32) and the last five batches, newest first: first and last sequence number (u32 each), and base offset (u56).
+// (u32), the last five batches, newest first: first and last sequence number (u32 each), and base offset (u56), and
+// then the number of the queue that stored them (u32).
 
 import type { ProducerSequence } from '@queen-ts/protocol/internal';
 import { readU32, writeU32 } from '../../tables/bytes.ts';
@@ -11,15 +12,18 @@ const BATCHES_KEPT = 5;
 const EPOCH_BYTES = 4;
 const SLOT = { FIRST: 0, LAST: 4, OFFSET: 8, SIZE: 15 } as const;
 
+const QUEUE_AT = EPOCH_BYTES + BATCHES_KEPT * SLOT.SIZE;
+
 /** Size of a row's value. */
-export const SEQUENCES_BYTES = EPOCH_BYTES + BATCHES_KEPT * SLOT.SIZE;
+export const SEQUENCES_BYTES = QUEUE_AT + 4;
 
 /** Sequence numbers wrap to 0 here. */
 const SEQUENCE_END = 2 ** 31;
 
-/** A batch of `count` records. */
+/** A batch of `count` records for the queue of that number. */
 export interface SequencedBatch extends ProducerSequence {
   readonly count: number;
+  readonly queue: number;
 }
 
 /**
@@ -36,16 +40,19 @@ export function judgeSequence(
   if (row === undefined) return sequence === 0 || mayHaveExpired ? 'next' : 'outOfOrder';
   if (epoch < readU32(row, 0)) return 'oldEpoch';
   if (epoch > readU32(row, 0)) return sequence === 0 ? 'next' : 'outOfOrder';
-  for (let at = EPOCH_BYTES; at < SEQUENCES_BYTES; at += SLOT.SIZE) {
+  // When a topic is created again, kafkajs continues its sequence and franz-go starts at 0. The new topic has no repeats.
+  const isNewTopic = readU32(row, QUEUE_AT) !== batch.queue;
+  if (isNewTopic && sequence === 0) return 'next';
+  for (let at = EPOCH_BYTES; at < QUEUE_AT; at += SLOT.SIZE) {
     const isSame =
       readU32(row, at + SLOT.FIRST) === sequence && readU32(row, at + SLOT.LAST) === lastOf(batch);
-    if (isSame) return readU56(row, at + SLOT.OFFSET);
+    if (isSame) return isNewTopic ? 'next' : readU56(row, at + SLOT.OFFSET);
   }
   const expected = (readU32(row, EPOCH_BYTES + SLOT.LAST) + 1) % SEQUENCE_END;
   return sequence === expected ? 'next' : 'outOfOrder';
 }
 
-/** The row after a batch was stored. The first batch of an epoch fills all five places. */
+/** The row after a batch was stored. The first batch of an epoch or of a new topic fills all five places. */
 export function withBatch(
   row: Uint8Array | undefined,
   batch: SequencedBatch,
@@ -56,8 +63,11 @@ export function withBatch(
   writeU32(target, EPOCH_BYTES + SLOT.FIRST, batch.sequence);
   writeU32(target, EPOCH_BYTES + SLOT.LAST, lastOf(batch));
   writeU56(target, EPOCH_BYTES + SLOT.OFFSET, baseOffset);
-  const older = row !== undefined && readU32(row, 0) === batch.epoch ? row : target;
-  for (let at = EPOCH_BYTES + SLOT.SIZE; at < SEQUENCES_BYTES; at += 1) {
+  writeU32(target, QUEUE_AT, batch.queue);
+  const continues =
+    row !== undefined && readU32(row, 0) === batch.epoch && readU32(row, QUEUE_AT) === batch.queue;
+  const older = continues ? row : target;
+  for (let at = EPOCH_BYTES + SLOT.SIZE; at < QUEUE_AT; at += 1) {
     target[at] = older[at - SLOT.SIZE]!;
   }
   return target;
