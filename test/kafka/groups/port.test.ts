@@ -92,6 +92,16 @@ describe('one node', () => {
     expect(results.map((it) => it.errorCode)).toEqual([ERROR.NONE, ERROR.GROUP_ID_NOT_FOUND]);
   });
 
+  test('a group that is named again is reported once, so the response cannot outgrow the stored data', async () => {
+    const names = ['a', 'b', 'a', 'a'];
+    const asked = names.map((groupId) => ({ groupId, topics: null }));
+    const fetched = await client.request(OFFSET_FETCH, { groups: asked });
+    const described = await client.request(DESCRIBE_GROUPS, { groups: names });
+    for (const { groups } of [fetched, described]) {
+      expect(groups.map((it) => it.groupId)).toEqual(['a', 'b']);
+    }
+  });
+
   test('a restarted static group leader is kept from assigning', async () => {
     const first = await memberOf('static', 'i');
     await first.settle();

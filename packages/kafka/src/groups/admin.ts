@@ -78,7 +78,8 @@ const DESCRIBE_ROUTE = route({
     const authorizedOperations = allowed.reduce((bits, [, bit]) => bits | bit, 0);
     const groups: Description[] = [];
     let bytes = 0;
-    for (const groupId of request.groups) {
+    // Each group is reported once, so that a small request cannot ask for a huge response.
+    for (const groupId of new Set(request.groups)) {
       const group = await describe(context, groupId);
       for (const { memberMetadata, memberAssignment } of group.members ?? []) {
         bytes += MEMBER_BYTES + (memberMetadata?.length ?? 0) + (memberAssignment?.length ?? 0);

@@ -61,7 +61,9 @@ const FETCH_ROUTE = route({
     const hasList = context.version >= GROUP_LIST_FROM;
     const groups: FetchedGroup[] = [];
     let bytes = 0;
-    for (const asked of hasList ? request.groups : [request]) {
+    // A group that is named again is reported once, as are partitions.
+    const byId = new Map(request.groups.map((it) => [it.groupId, it]));
+    for (const asked of hasList ? byId.values() : [request]) {
       const group = await fetchGroup(context, asked);
       for (const { partitions = [] } of group.topics ?? []) {
         for (const { metadata } of partitions) bytes += PARTITION_BYTES + (metadata?.length ?? 0);
