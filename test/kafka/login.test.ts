@@ -150,6 +150,55 @@ test('one tenant cannot take all connections', async () => {
   await eventually('the freed connection', () => small.first.connect(greedy));
 });
 
+test('a connection that does not log in in time is closed, however active it is', async () => {
+  await using strict = await KafkaNodes.start(1, {
+    ...JWT_ENV,
+    QUEEN_KAFKA_FRAME_READ_TIMEOUT_MS: 300,
+  });
+  const { first } = strict;
+  // On a slow machine a login may itself miss the limit.
+  const known = await eventually('a login', () => first.connect(token));
+  const [silent, active] = [await first.connect(), await first.connect()];
+  const keepAsking = async () => {
+    for (;;) await active.request(API_VERSIONS, {});
+  };
+  await expect(keepAsking()).rejects.toThrow('connection closed');
+  await silent.closed;
+  expect(first.logs.join()).toContain('the client did not log in in time');
+  expect(await isServed(known)).toBe(true);
+});
+
+test('a connection that does not end its TLS handshake in time is closed', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'queen-kafka-tls-'));
+  onTestFinished(() => rmSync(dir, { recursive: true }));
+  const authority = new TestAuthority();
+  const { cert, key } = authority.issue({ names: 'IP:127.0.0.1' });
+  writeFileSync(join(dir, 'cert'), cert);
+  writeFileSync(join(dir, 'key'), key);
+  const logs = [];
+  await using broker = await startBroker({
+    dir: join(dir, 'data'),
+    env: {
+      QUEEN_TLS_CERT: join(dir, 'cert'),
+      QUEEN_TLS_KEY: join(dir, 'key'),
+      QUEEN_KAFKA_EMBEDDED: true,
+      QUEEN_KAFKA_FRAME_READ_TIMEOUT_MS: 300,
+    },
+    log: (it) => logs.push(it),
+  });
+  const connect = (tls?) => RawClient.connect(broker.kafkaAddress, tls);
+  const secure = await eventually('a handshake', async () => {
+    const client = await connect({ ca: authority.cert });
+    await client.request(API_VERSIONS, {});
+    return client;
+  });
+  const [silent, stalled] = [await connect(), await connect()];
+  stalled.socket.write(Buffer.from('160301020001', 'hex'));
+  await Promise.all([silent.closed, stalled.closed]);
+  expect(logs.join()).toContain('the TLS handshake did not end in time');
+  expect(await secure.request(API_VERSIONS, {})).toMatchObject({ errorCode: 0 });
+});
+
 test('with a certificate the port speaks only TLS, and serves a renewed one without a restart', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'queen-kafka-tls-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
