@@ -46,6 +46,8 @@ beforeAll(async () => {
     QUEEN_BIND_ADDR: '127.0.0.1',
     QUEEN_RAFT_DIR: join(folder, 'data'),
     QUEEN_METRICS_LEGACY_NAMES: 'false',
+    QUEEN_KAFKA_EMBEDDED: 'true',
+    QUEEN_KAFKA_ADDR: '127.0.0.1:0',
   });
   const log = createLog({ logLevel: 'silent', logJson: true, nodeId: 1 }, { write: () => {} });
   node = await startNode(config, { log, onFailure: (error) => expect.fail(String(error)) });

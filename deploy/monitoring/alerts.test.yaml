@@ -272,6 +272,22 @@ tests:
         eval_time: 7m
         exp_samples:
           - { labels: '{alertname="QueenScheduleFailing"}', value: 1 }
+  - name: a Kafka address is shared, for long on one member and briefly on another
+    interval: 1m
+    input_series:
+      - series: 'up{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_kafka_address_conflicts{job="queen", instance="a"}'
+        values: 1x70
+      - series: 'queen_kafka_address_conflicts{job="queen", instance="b"}'
+        values: 0x62 1x7
+      - series: 'queen_kafka_address_conflicts{job="queen", instance="c"}'
+        values: 0x70
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 65m
+        exp_samples:
+          - { labels: '{alertname="QueenKafkaAddressConflict", instance="a"}', value: 1 }
   - name: a new Prometheus finds old dead letters
     interval: 1m
     input_series:

@@ -141,6 +141,14 @@ groups:
         annotations:
           summary: 'The {{ $labels.port }} certificate of {{ $labels.instance }} expires within a week'
           runbook: docs/operating/runbook.md#queencertificateexpiring
+      - alert: QueenKafkaAddressConflict
+        expr: |
+          queen_kafka_address_conflicts{job=~".*queen.*"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} advertises the same Kafka address as another member'
+          runbook: docs/operating/runbook.md#queenkafkaaddressconflict
       - alert: QueenConsumerLagging
         expr: |
           max by (namespace, job, tenant, queue, group) (
