@@ -84,6 +84,10 @@ async function buildCommonJs(): Promise<void> {
       format: 'cjs',
       entryFileNames: names,
       chunkFileNames: names,
+      // Jest has no `import()` without a flag.
+      dynamicImportInCjs: false,
+      // Only whitespace goes, which is 0.6 MB of the installation. Stack traces keep their names.
+      minify: { compress: false, mangle: false, codegen: { removeWhitespace: true } },
       sourcemap: false,
     },
   });
