@@ -3,6 +3,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
+import { expectCompressedBatches } from './compressed-batches.ts';
 import { ROOT } from './project.ts';
 import type { Project } from './project.ts';
 
@@ -54,6 +55,9 @@ export function itWorksWhenInstalled(getProject: () => Project): void {
     const code = await ended;
     expect({ ...output, code }).toEqual({ stdout: 'done\n', stderr: '', code: 0 });
   });
+
+  it('takes Snappy and LZ4 on the Kafka port, as ES modules and as CommonJS', () =>
+    expectCompressedBatches(getProject()));
 
   it('has complete type declarations', async () => {
     const project = getProject();

@@ -10,6 +10,7 @@ import { AnswerChecker } from '../conformance/answer-checker.ts';
 import { runSuite } from '../conformance/run-suite.ts';
 import { SECTIONS } from '../conformance/sections/index.ts';
 import { eventually } from '../support/eventually.ts';
+import { expectCompressedBatches } from './compressed-batches.ts';
 import { installNode } from './nodes.ts';
 import { INSTALL_MS_MAX, pathWith, Project, ROOT } from './project.ts';
 
@@ -140,6 +141,10 @@ describe('each version of Node', () => {
         expect({ code: await ended, ...output }).toEqual({ code: 0, stdout: 'done\n', stderr: '' });
       }
     },
+  );
+
+  it.each([20, 24])('%i takes Snappy and LZ4 on the Kafka port', (node) =>
+    expectCompressedBatches(project, machine({ node })),
   );
 
   it('reads the data and the backups that the others wrote', async () => {

@@ -1,11 +1,14 @@
 // The four codecs read what real encoders write, stop at the limit, and work in bounded steps.
 
 import { SeededRng } from '@queen-ts/base';
+import { compressSync as lz4Block } from 'lz4-napi';
 import zlib from 'node:zlib';
+import { compressSync as snappyBlock } from 'snappy';
 import { afterEach, describe, expect, it } from 'vitest';
 import { ERROR } from '../../wire/error-codes.ts';
 import { BatchError } from '../batch-error.ts';
 import { STEP_BYTES } from '../steps.ts';
+import { BLOCKS_MAX, onFirstUse } from './blocks.ts';
 import { CODECS, inflate } from './inflate.ts';
 import { Output } from './output.ts';
 
@@ -41,6 +44,13 @@ function lz4Frame(count: number): Buffer {
   ]);
 }
 
+/** A frame that allows blocks of 4 MiB, as the Go clients send it. */
+function oneLz4Block(content: Buffer, header = '04224d18 60 70 73'): Buffer {
+  const block = lz4Block(content);
+  block.writeUInt32LE(block.length - 4);
+  return Buffer.concat([hex(header), block, hex('00000000')]);
+}
+
 const repeated = (count: number) => Buffer.concat(Array(count).fill(TEXT));
 const { zstdDecompressSync } = zlib;
 afterEach(() => void Object.assign(zlib, { zstdDecompressSync }));
@@ -50,11 +60,12 @@ async function run(name: string, input: Uint8Array, sizeMax = 2 ** 24) {
   const output = new Output();
   output.reset(sizeMax);
   const steps = inflate(CODECS.indexOf(name.split(' ')[0] as 'zstd'), input, output);
-  for (let stepBytesMax = 0; ;) {
+  for (let stepBytesMax = 0, count = 1, waits = 0; ; count += 1) {
     const before = output.length;
     const step = steps.next();
     stepBytesMax = Math.max(stepBytesMax, output.length - before);
-    if (step.done) return { content: Buffer.from(step.value), stepBytesMax };
+    if (step.done) return { content: Buffer.from(step.value), stepBytesMax, count, waits };
+    if (step.value !== undefined) waits += 1;
     await step.value;
   }
 }
@@ -62,7 +73,9 @@ async function run(name: string, input: Uint8Array, sizeMax = 2 ** 24) {
 describe.each([
   ['gzip', (count: number) => zlib.gzipSync(repeated(count))],
   ['snappy', framedSnappy],
+  ['snappy in one block', (count: number) => snappyBlock(repeated(count))],
   ['lz4', lz4Frame],
+  ['lz4 in one block', (count: number) => oneLz4Block(repeated(count))],
   ['zstd', (count: number) => zlib.zstdCompressSync(repeated(count), UNSIZED)],
   ['zstd in JavaScript', (count: number) => zlib.zstdCompressSync(repeated(count), UNSIZED)],
 ])('%s', (name, compressed) => {
@@ -97,7 +110,7 @@ describe.each([
 it('reads raw Snappy, and refuses its stated size before it allocates', async () => {
   expect((await run('snappy', SNAPPY)).content).toEqual(TEXT);
   await expect(run('snappy', hex('ffffffff0f 00 61'))).rejects.toThrow('more than 16777216 bytes');
-  await expect(run('snappy', hex('02 00 61'))).rejects.toThrow('another size');
+  await expect(run('snappy', hex('02 00 61'))).rejects.toThrow('not valid snappy');
 });
 
 it('reads LZ4 with checksums, a content size, a stored block and a linked block', async () => {
@@ -105,6 +118,42 @@ it('reads LZ4 with checksums, a content size, a stored block and a linked block'
     '04224d18 5c 40 0900000000000000 00  04000080 61626364 00000000  05000000 00 0400 10 65 00000000  00000000 00000000',
   );
   expect((await run('lz4', frame)).content.toString()).toBe('abcdabcde');
+});
+
+it('refuses an LZ4 block that yields more than its frame allows', async () => {
+  const frame = oneLz4Block(Buffer.alloc(65_537), '04224d18 60 40 82');
+  await expect(run('lz4', frame)).rejects.toMatchObject({ code: ERROR.INVALID_RECORD });
+});
+
+it.each([
+  ['snappy', snappyBlock],
+  ['lz4', oneLz4Block],
+])('%s uses the thread pool only for a block that exceeds a step', async (name, compress) => {
+  await run(name, compress(TEXT));
+  expect((await run(name, compress(TEXT))).count).toBe(1);
+  expect((await run(name, compress(Buffer.alloc(STEP_BYTES)))).waits).toBe(0);
+  expect((await run(name, compress(Buffer.alloc(STEP_BYTES + 1)))).waits).toBe(1);
+});
+
+it('counts empty blocks as work, and limits their number', async () => {
+  const empty = (count: number) =>
+    Buffer.concat([framedSnappy(0), hex('0000000100'.repeat(count))]);
+  expect((await run('snappy', empty(BLOCKS_MAX))).count).toBeGreaterThan(100);
+  await expect(run('snappy', empty(BLOCKS_MAX + 1))).rejects.toThrow('more than 16384 blocks');
+});
+
+it('refuses a codec whose library cannot be loaded, and tries to load it only once', async () => {
+  const library = onFirstUse('lz4', () => Promise.reject(new Error('no binary')));
+  const first = library();
+  await first.next().value;
+  for (const steps of [first, library()]) {
+    expect(() => steps.next()).toThrow(
+      expect.objectContaining({
+        code: ERROR.UNSUPPORTED_COMPRESSION_TYPE,
+        message: expect.stringMatching(/cannot load its lz4 library .*: use gzip or zstd/),
+      }),
+    );
+  }
 });
 
 it('stops the JavaScript decoder in a block that would yield gigabytes', async () => {

@@ -2,11 +2,13 @@
 
 import { CodecError } from '@queen-ts/base';
 import { isError } from '@queen-ts/base/internal';
+import { promisify } from 'node:util';
 import zlib from 'node:zlib';
 import { ERROR } from '../../wire/error-codes.ts';
 import { BatchError, invalidBatch } from '../batch-error.ts';
 import { STEP_BYTES } from '../steps.ts';
 import type { Steps } from '../steps.ts';
+import { malformed, onThreadPool } from './blocks.ts';
 import { inflateLz4 } from './lz4.ts';
 import { inflatesBeyond } from './output.ts';
 import type { Output } from './output.ts';
@@ -27,7 +29,7 @@ interface Limit {
 /** One of Node's decompressors, in its two forms. */
 interface Native {
   sync(input: Uint8Array, limit: Limit): Uint8Array;
-  async(input: Uint8Array, limit: Limit, done: zlib.CompressCallback): void;
+  readonly async: (input: Uint8Array, limit: Limit, done: zlib.CompressCallback) => void;
 }
 
 /**
@@ -70,24 +72,12 @@ function* inflateNatively(
       if (!isTooLarge(error)) throw malformed(error);
     }
   }
-  // The first step must start nothing, because its caller may abandon the work after it.
-  yield;
-  let failure: Error | null = null;
-  let content: Uint8Array = input;
-  yield new Promise<void>((resolve) => {
-    native.async(input, { maxOutputLength: sizeMax, chunkSize: STEP_BYTES }, (error, result) => {
-      [failure, content] = [error, result];
-      resolve();
-    });
-  });
-  if (failure === null) return content;
-  throw isTooLarge(failure) ? inflatesBeyond(sizeMax) : malformed(failure);
+  return yield* onThreadPool(
+    () => promisify(native.async)(input, { maxOutputLength: sizeMax, chunkSize: STEP_BYTES }),
+    (error) => (isTooLarge(error) ? inflatesBeyond(sizeMax) : malformed(error)),
+  );
 }
 
 function isTooLarge(error: unknown): boolean {
   return isError(error) && 'code' in error && error.code === 'ERR_BUFFER_TOO_LARGE';
-}
-
-function malformed(error: unknown): CodecError {
-  return new CodecError(isError(error) ? error.message : String(error));
 }

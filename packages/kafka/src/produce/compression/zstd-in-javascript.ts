@@ -35,7 +35,7 @@ export function* inflateZstdInJavaScript(input: Uint8Array, output: Output): Ste
       throw batchTooLarge(`the batch has more than ${BLOCKS_MAX} Zstandard blocks`);
     }
   }
-  const decoder = new Decompress((bytes) => output.literal(bytes, 0, bytes.length, bytes.length));
+  const decoder = new Decompress((bytes) => output.append(bytes));
   decoder.push(headerFor(Math.min(blocks.length * BLOCK_BYTES_MAX, output.sizeMax)));
   for (const block of blocks) {
     if (block !== blocks[0]) yield;
