@@ -5,6 +5,7 @@ import {
   APIS,
   batchOf,
   CREATE_TOPICS,
+  DELETE_TOPICS,
   DESCRIBE_CONFIGS,
   ERROR,
   METADATA,
@@ -213,4 +214,11 @@ test('a suspended tenant reads and cannot write, and a deleted one has no topics
 test('an admin request is logged with its caller and its topics', async () => {
   await send(await connect({ tenant: 'audited', sub: 'ada' }), 'DeleteTopics');
   expect(node.logs.at(-1)).toMatch(/admin action.*kafka\.DeleteTopics.*ledger.*audited.*ada/);
+});
+
+test('a topic that is deleted by its id is logged by its name', async () => {
+  const client = await connect({ tenant: 'by-id' });
+  const [{ topicId }] = (await send(client, 'CreateTopics')).topics;
+  await client.request(DELETE_TOPICS, { topics: [{ name: null, topicId }] });
+  expect(node.logs.at(-1)).toMatch(/admin action.*kafka\.DeleteTopics.*ledger.*by-id/);
 });

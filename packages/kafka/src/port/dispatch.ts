@@ -89,17 +89,22 @@ export class Dispatcher {
       count(this.#port.counters.refusals, api.name);
       response = route.refuse(request, failure, context);
     }
-    if (route.roles[0] === 'admin') this.#audit(api, request, context, failure);
+    if (route.roles[0] === 'admin') this.#audit(api, [request, response], context, failure);
     if (response === undefined) return {};
     return { response: await this.#port.paced(responseInSteps(api, header, response)) };
   }
 
-  /** With authentication, each admin request is logged as on HTTP, with the first names that it lists. */
-  #audit(api: Api, request: unknown, session: Session, failure: Failure | undefined): void {
+  /**
+   * With authentication, each admin request is logged as on HTTP, with the first names that it lists. Only the
+   * response has the name of a topic that was given by its id.
+   */
+  #audit(api: Api, messages: unknown[], session: Session, failure: Failure | undefined): void {
     if (this.#port.anonymous !== undefined) return;
-    const listed = Object.values(request as object).flatMap((it: unknown) =>
-      Array.isArray(it) ? (it as unknown[]).slice(0, AUDITED_NAMES_MAX) : [it],
-    );
+    const listed = messages
+      .flatMap((message) => Object.values(message as object))
+      .flatMap((it: unknown) =>
+        Array.isArray(it) ? (it as unknown[]).slice(0, AUDITED_NAMES_MAX) : [it],
+      );
     const names = listed
       .map((it) => (typeof it === 'object' ? (it as { name?: unknown } | null)?.name : it))
       .flatMap((name) => (typeof name === 'string' ? name.slice(0, 255) : []));
@@ -107,7 +112,7 @@ export class Dispatcher {
     const fields = {
       action: `kafka.${api.name}`,
       code: failure?.errorCode,
-      names,
+      names: [...new Set(names)],
       tenant,
       subject,
     };
