@@ -1,5 +1,5 @@
 # Clients need a JWT that is signed with the shared secret.
-# Add it with `-f` after compose.yaml (../README.md).
+# Add it to COMPOSE_FILE after compose.yaml (../README.md).
 
 x-node: &node
   environment:

@@ -1,6 +1,6 @@
 # The Kafka port, for clients on this machine: 127.0.0.1:9092, :9093, :9094.
 # For clients in other containers, advertise queen-1:9092, queen-2:9092 and queen-3:9092 instead.
-# Add it with `-f` after compose.yaml (../README.md).
+# Add it to COMPOSE_FILE after compose.yaml (../README.md).
 
 services:
   queen-1:

@@ -1,5 +1,5 @@
 # Mutual TLS between the nodes, which share a certificate for the name queen-ts-members.
-# Add it with `-f` after compose.yaml (../README.md).
+# Add it to COMPOSE_FILE after compose.yaml (../README.md).
 
 x-node: &node
   environment:

@@ -1,5 +1,5 @@
 # HTTPS on the client ports.
-# Add it with `-f` after compose.yaml (../README.md).
+# Add it to COMPOSE_FILE after compose.yaml (../README.md).
 
 x-node: &node
   environment:
