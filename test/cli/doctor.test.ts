@@ -74,6 +74,38 @@ test('without a leader, status and doctor still report, and exit with 2', async 
   }
 });
 
+test('a voter that has lost its data is not counted, and the advice fits how many have', async () => {
+  const { run, hostWith } = await start();
+  const lost = { identityRefused: true };
+  const quorumOf = async (host) => JSON.parse((await run('doctor -o json', host)).out)[0];
+  expect(await quorumOf(hostWith(lost))).toMatchObject({
+    status: 'warn',
+    detail: '2 of 3 voters up, tolerates 0 failures; node 3 without its data',
+    fix: expect.stringContaining('`queen-ts cluster replace 3`'),
+  });
+  expect((await run('cluster status', hostWith(lost))).out).toMatch(/^3 .* identity_refused$/m);
+  const members = [{}, lost, lost].map((it, i) => ({ ...SOUND, nodeId: i + 1, ...it }));
+  expect(await quorumOf(hostWith({}, { members, leaderId: 0 }))).toMatchObject({
+    status: 'fail',
+    detail: 'no leader, 1 of 3 voters up; node 2, 3 without their data',
+    fix: expect.stringMatching(/^Too few .*`queen-ts recover`/),
+  });
+  expect((await quorumOf(hostWith({}, { leaderId: 0 }))).fix).toMatch(/^Start .*queen-ts recover/);
+});
+
+test('doctor skips the queues when it asks a member that has lost its data', async () => {
+  const { json, hostWith } = await start();
+  const members = [{}, {}, { local: true, identityRefused: true }].map((it, i) => ({
+    ...SOUND,
+    nodeId: i + 1,
+    ...it,
+  }));
+  expect((await json('doctor', hostWith({}, { members }))).at(-1)).toMatchObject({
+    status: 'skip',
+    detail: expect.stringContaining('ask another member'),
+  });
+});
+
 test('a queue without retention or consumer is found until it has them', async () => {
   const { broker, run, json, hostWith } = await start();
   await run('push q -d 1');

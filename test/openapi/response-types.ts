@@ -52,7 +52,7 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   KafkaGroupList: READONLY_INTERFACE,
   KafkaGroupRow: READONLY_INTERFACE,
   HistoryPoint: { schema: 'History/properties/points/items' },
-  MemberFacts: { optional: ['clusterClockOffsetMs'] },
+  MemberFacts: { optional: ['identityRefused', 'clusterClockOffsetMs'] },
   Membership: {
     ...READONLY_INTERFACE,
     omit: [

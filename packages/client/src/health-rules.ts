@@ -37,6 +37,11 @@ export function isClusterClockOff(offsetMs: number): boolean {
   return Math.abs(offsetMs) > HEALTH_THRESHOLDS.clusterClockOffsetMs;
 }
 
+/** Whether a member takes part in the cluster. One that has lost its data responds, but is not counted. */
+export function isMemberUp({ reachable, identityRefused }: MemberFacts): boolean {
+  return reachable && identityRefused !== true;
+}
+
 /** Whether a member lacks too many of the leader's entries. */
 export function isReplicationLagging({ lagEntries }: MemberFacts): boolean {
   return (lagEntries ?? 0) > HEALTH_THRESHOLDS.replicationLagEntries;

@@ -8,6 +8,7 @@ export {
   isClusterClockOff,
   isDiskFilling,
   isDiskFull,
+  isMemberUp,
   isReplicationLagging,
   isShortOfFiles,
 } from './health-rules.ts';

@@ -382,6 +382,11 @@ export type MemberFacts = {
   role: 'voter' | 'learner';
   state: 'leader' | 'follower' | 'candidate' | 'learner' | 'unreachable';
   reachable: boolean;
+  /**
+   * Whether it reports that its data directory is not the one that joined the cluster. Older brokers omit
+   * it.
+   */
+  identityRefused?: boolean;
   /** Why facts are missing. */
   error: string | null;
   raftAddr: string;

@@ -33,7 +33,8 @@ export interface Joiner {
 export async function leaderView(queen: Queen): Promise<Membership> {
   const membership = await queen.cluster.membership();
   if (membership.source === 'leader') return membership;
-  const fix = 'name a healthy member with --url. Without a majority the members cannot change';
+  const fix =
+    'name a healthy member with --url. Without a majority the members cannot change: `queen-ts doctor` says what to do';
   throw new CliError(`this node reaches no leader: ${fix}`, EXIT.BROKER);
 }
 

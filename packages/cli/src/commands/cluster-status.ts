@@ -23,7 +23,11 @@ const COLUMNS: readonly Column<MemberFacts>[] = [
     header: 'UPTIME',
     value: (it) => (it.uptimeSeconds === null ? null : formatDuration(it.uptimeSeconds)),
   },
-  { header: 'PROBLEM', value: (it) => it.error, isElastic: true },
+  {
+    header: 'PROBLEM',
+    value: (it) => (it.identityRefused ? 'identity_refused' : it.error),
+    isElastic: true,
+  },
 ];
 
 /** Adds the command. */
@@ -37,7 +41,12 @@ export function addStatus(parent: Command, context: CliContext): void {
       const cluster = await queen.admin.getMembers();
       const quorum = checkQuorum(cluster);
       out.record(cluster, [
-        ['Cluster', `${cluster.clusterId} (version ${cluster.clusterVersion})`],
+        [
+          'Cluster',
+          cluster.clusterId === ''
+            ? 'not known to this node'
+            : `${cluster.clusterId} (version ${cluster.clusterVersion})`,
+        ],
         [
           'Leader',
           cluster.leaderId === 0 ? 'none' : `node ${cluster.leaderId} (term ${cluster.term})`,

@@ -1,7 +1,7 @@
 // `queen-ts doctor`: looks for what will cause trouble, and says what to do about it. It changes nothing.
 
 import { QueenError } from '@queen-ts/client';
-import type { Queen } from '@queen-ts/client';
+import type { ClusterMembers, Queen } from '@queen-ts/client';
 import type { Command } from 'commander';
 import { brokerCommand, withBroker } from '../conventions/connection.ts';
 import type { ConnectionOptions } from '../conventions/connection.ts';
@@ -51,12 +51,19 @@ async function examine(queen: Queen): Promise<Row[]> {
     if (cluster !== undefined) return { check, ...run(cluster) };
     return { check, status: 'skip', detail: 'this token may not see the members' };
   });
-  const isDown = cluster?.leaderId === 0;
+  const obstacle = cluster && whyNoQueues(cluster);
   for (const [check, run] of Object.entries(QUEUE_CHECKS)) {
     rows.push({
       check,
-      ...(isDown ? { status: 'skip', detail: 'needs a leader' } : await run(queen)),
+      ...(obstacle === undefined ? await run(queen) : { status: 'skip', detail: obstacle }),
     });
   }
   return rows;
+}
+
+/** Why the node that was asked cannot show the queues, if it cannot. */
+function whyNoQueues({ leaderId, members }: ClusterMembers): string | undefined {
+  if (leaderId === 0) return 'needs a leader';
+  const isLost = members.some(({ local, identityRefused }) => local && identityRefused);
+  return isLost ? 'this node has lost its data: ask another member' : undefined;
 }

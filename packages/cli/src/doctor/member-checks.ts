@@ -6,6 +6,7 @@ import {
   isClockSkewed,
   isClusterClockOff,
   isDiskFilling,
+  isMemberUp,
   isShortOfFiles,
 } from '@queen-ts/client/internal';
 import { formatBytes, plural } from '../conventions/text.ts';
@@ -24,23 +25,34 @@ export const MEMBER_CHECKS: Readonly<Record<string, (cluster: ClusterMembers) =>
   authentication: checkExposure,
 };
 
-/** Whether the cluster has a leader and a majority, and every member responds. */
+/** Whether the cluster has a leader and a majority, and every member responds and has its data. */
 export function checkQuorum({ leaderId, members }: ClusterMembers): Finding {
   const voters = members.filter(({ role }) => role === 'voter');
-  const up = voters.filter(({ reachable }) => reachable).length;
-  const spare = up - (Math.floor(voters.length / 2) + 1);
+  const quorum = Math.floor(voters.length / 2) + 1;
+  const up = voters.filter(isMemberUp).length;
   const count = `${up} of ${plural(voters.length, 'voter')} up`;
   const down = members.filter(({ reachable }) => !reachable).map(({ nodeId }) => nodeId);
-  const missing = down.length === 0 ? '' : `; node ${down.join(', ')} unreachable`;
-  if (leaderId === 0 || spare < 0) {
-    const detail = `${leaderId === 0 ? 'no leader' : 'no majority'}, ${count}${missing}`;
+  const lost = members.filter(({ identityRefused }) => identityRefused).map(({ nodeId }) => nodeId);
+  const missing =
+    listNodes(down, 'unreachable') +
+    listNodes(lost, `without ${lost.length > 1 ? 'their' : 'its'} data`);
+  if (leaderId === 0 || up < quorum) {
+    const canElect = voters.filter(({ identityRefused }) => !identityRefused).length >= quorum;
+    const recover =
+      'stop all members and run `queen-ts recover` on a survivor (docs/operating/backup.md).';
     return {
       status: 'fail',
-      detail,
-      fix: 'Start the missing members, or repair the network between them.',
+      detail: `${leaderId === 0 ? 'no leader' : 'no majority'}, ${count}${missing}`,
+      fix: canElect
+        ? `Start the missing members, or repair the network between them. If a majority has lost its data, ${recover}`
+        : `Too few voters have their data. Unless you can bring their disks back, ${recover}`,
     };
   }
-  const detail = `${count}, tolerates ${plural(spare, 'failure')}${missing}`;
+  const detail = `${count}, tolerates ${plural(up - quorum, 'failure')}${missing}`;
+  if (lost.length > 0) {
+    const fix = `Unless you can bring its disk back, run \`queen-ts cluster replace ${lost[0]}\`.`;
+    return { status: 'warn', detail, fix };
+  }
   if (down.length > 0) {
     return {
       status: 'warn',
@@ -54,6 +66,10 @@ export function checkQuorum({ leaderId, members }: ClusterMembers): Finding {
     detail,
     fix: 'An even number of voters tolerates no more failures than one fewer: add or remove one.',
   };
+}
+
+function listNodes(ids: readonly number[], state: string): string {
+  return ids.length === 0 ? '' : `; node ${ids.join(', ')} ${state}`;
 }
 
 function checkVersions({ members, clusterVersion }: ClusterMembers): Finding {
@@ -149,5 +165,9 @@ function checkExposure({ members }: ClusterMembers): Finding {
   const fine = known.every((it) => it.authenticated)
     ? 'tokens are required'
     : 'open on loopback only';
-  return warnOf(problems, fine, 'Set JWT_ENABLED=true with a key, or QUEEN_BIND_ADDR=127.0.0.1.');
+  return warnOf(
+    problems,
+    fine,
+    'Set JWT_ENABLED=true with a key, or QUEEN_BIND_ADDR=127.0.0.1. In a container, publish the ports on loopback instead of binding to it.',
+  );
 }

@@ -44,7 +44,7 @@ const DAY_US = 86_400_000_000;
 
 /** A wiped voter must not vote: it has forgotten what it promised (ADR 0002). */
 const IDENTITY_REFUSED =
-  'this data directory is not the one that joined the cluster under this node id: remove the member, add it as a learner and promote it';
+  'this data directory is not the one that joined the cluster under this node id: run `queen-ts cluster replace` with this id; if a majority has lost its data, see docs/operating/backup.md';
 
 const CHECKPOINT_FAILED =
   'a checkpoint failed: the node keeps serving and tries again; until then its log grows and it can make no backup (docs/operating/runbook.md#queencheckpointfailed)';
@@ -205,7 +205,7 @@ export function memberOptions(
     ephemeral: config.ephemeral,
     onEphemeralLoss: (loss: EphemeralLoss) => log.warn(loss, EPHEMERAL_LOST),
     facts: { hostname: hostname(), version: VERSION },
-    onIdentityRefused: () => log.error({ nodeId }, IDENTITY_REFUSED),
+    onIdentityRefused: () => log.error(IDENTITY_REFUSED),
     onCheckpointFailed: (err, retryInUs) =>
       log.error({ err, retryInSeconds: retryInUs / 1_000_000 }, CHECKPOINT_FAILED),
     nextCronMs,

@@ -286,6 +286,15 @@ describe('while a member waits for its cluster', () => {
     expect((await app.request('/health/live')).status).toBe(200);
   });
 
+  test('one that has lost its data does not claim to be starting', async () => {
+    const app = waiting({ isIdentityRefused: true });
+    const response = await app.request('/api/v1/push', { method: 'POST', body: PUSH });
+    expect(await response.json()).toMatchObject({
+      code: 'no_leader',
+      error: expect.stringContaining('`queen-ts cluster replace 1`'),
+    });
+  });
+
   test.each([
     '/api/v1/raft/status',
     '/api/v1/raft/members',

@@ -25,7 +25,7 @@ export function createLoadingApp(
   const routes = ROUTES.flatMap((record) =>
     record.handlerWhileLoading === undefined ? [] : [routeOf(record, record.handlerWhileLoading)],
   );
-  return startingApp(routes, errors, accessControl);
+  return startingApp(routes, errors, accessControl, refuseStarting);
 }
 
 /** The app of a member that waits for its cluster: the routes that need neither leader nor state. */
@@ -35,6 +35,7 @@ export function createWaitingApp(edge: Edge, registry: Registry): Hono<EdgeEnv> 
     bindRoutes(records, edge, { registry, isServing: false, buildDocument }),
     edge,
     edge.accessControl,
+    () => refuseWaiting(edge),
   );
 }
 
@@ -42,14 +43,25 @@ function startingApp(
   served: readonly Route[],
   errors: ErrorAnswering,
   accessControl: AccessControl,
+  refuse: () => never,
 ): Hono<EdgeEnv> {
   // The other routes are mounted too, so that each keeps its role: a caller who may use one is told to retry.
   const others = ROUTES.filter((record) => !served.some((route) => route.record === record));
-  const routes = [...served, ...others.map((record) => routeOf(record, refuseStarting))];
+  const routes = [...served, ...others.map((record) => routeOf(record, refuse))];
   const app = new Hono<EdgeEnv>({ getPath: pathReader(routes) });
-  mountRoutes(app, routes, { unmatched: withConsole(refuseStarting), accessControl });
+  mountRoutes(app, routes, { unmatched: withConsole(refuse), accessControl });
   app.onError(createErrorHandler(errors));
   return app;
+}
+
+/** A member whose identity is refused waits until an operator acts. */
+function refuseWaiting({ admin }: Edge): never {
+  const { nodeId, isIdentityRefused } = admin.view();
+  if (!isIdentityRefused) refuseStarting();
+  throw new BrokerError(
+    'no_leader',
+    `this node has lost its data and needs \`queen-ts cluster replace ${nodeId}\`: use another member; nothing was stored`,
+  );
 }
 
 function refuseStarting(): never {

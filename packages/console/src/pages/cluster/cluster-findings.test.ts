@@ -11,6 +11,7 @@ test.each([
   [{ disk: { ...DISK, usedRatio: 0.76 } }, ['Disk is filling']],
   [{ disk: { ...DISK, usedRatio: 0.82, full: true } }, ['Disk is full']],
   [{ disk: { ...DISK, usedRatio: 0.1, full: true } }, []],
+  [{ identityRefused: true }, ['Data is lost']],
   [{ lagEntries: 1001 }, ['Replication lags']],
 ])('a member with %j gives %j', (facts, titles) => {
   const members = [{ nodeId: 1, reachable: true, disk: null, ...facts }];

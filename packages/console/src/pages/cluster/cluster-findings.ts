@@ -35,6 +35,13 @@ export function clusterFindings({ leaderId, members }: ClusterMembers): Finding[
   for (const member of members.filter(({ reachable }) => !reachable)) {
     add('bad', 'Unreachable', [member], member.error ?? 'It did not respond.');
   }
+  const lost = members.filter(({ identityRefused }) => identityRefused);
+  add(
+    'bad',
+    'Data is lost',
+    lost,
+    'A member without its data does not count towards a quorum. Replace it.',
+  );
   const full = members.filter(({ disk }) => isDiskFull(disk));
   add('bad', 'Disk is full', full, 'Pushes are refused while the disk of a voter is full.');
   const filling = members.filter(({ disk }) => isDiskFilling(disk) && !isDiskFull(disk));

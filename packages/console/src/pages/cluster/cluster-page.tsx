@@ -1,7 +1,7 @@
 // The cluster: its members, their replication and disks, and the transfer of leadership.
 
 import type { ClusterMembers, MemberFacts } from '@queen-ts/client';
-import { isDiskFilling, isDiskFull } from '@queen-ts/client/internal';
+import { isDiskFilling, isDiskFull, isMemberUp } from '@queen-ts/client/internal';
 import type { ReactNode } from 'react';
 import { queen } from '../../broker/client.ts';
 import { useMembers } from '../../broker/queries.ts';
@@ -35,7 +35,7 @@ function Cluster({ cluster }: { readonly cluster: ClusterMembers }): ReactNode {
   const { members, leaderId, term, clusterVersion } = cluster;
   const voters = members.filter(({ role }) => role === 'voter');
   const quorum = Math.floor(voters.length / 2) + 1;
-  const spare = voters.filter(({ reachable }) => reachable).length - quorum;
+  const spare = voters.filter(isMemberUp).length - quorum;
   const findings = clusterFindings(cluster);
   return (
     <>

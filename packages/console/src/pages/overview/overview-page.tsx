@@ -1,6 +1,7 @@
 // The overview: totals, what needs attention, activity over time, and the busiest queues.
 
 import type { ClusterMembers, QueueRates } from '@queen-ts/client';
+import { isMemberUp } from '@queen-ts/client/internal';
 import type { Overview } from '@queen-ts/client/internal';
 import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
@@ -117,7 +118,7 @@ function KeyFigures(props: { totals: Overview; rates: readonly Rate[] | undefine
 }
 
 function ClusterHealth({ cluster: { members, leaderId } }: { cluster: ClusterMembers }): ReactNode {
-  const up = members.filter(({ reachable }) => reachable).length;
+  const up = members.filter(isMemberUp).length;
   const [label, tone] =
     leaderId === 0
       ? ['No leader', 'bad']

@@ -33,6 +33,7 @@ async function start({ holds = {}, seriesMax = 1000 } = {}) {
     return {
       member,
       id: member.broker.status().nodeId,
+      recorder: edge.monitor.recorder,
       send,
       raw,
       call,
@@ -161,6 +162,16 @@ test('a group without a consumer differs from one that waits, also by a discover
     expect(found).toMatchObject({ total: 1, groups: [{ queue: 'orders', group: 'gone' }] });
   }
   expect(await leader.scrape()).toContain('waiting_consumers{queue="idle",group="here"} 2');
+});
+
+test('a member whose disk was replaced is shown as refused', async () => {
+  const { cluster, leader, follower, pass } = await start();
+  follower.recorder.stop();
+  await cluster.finish(follower.member.stop());
+  await cluster.add(follower.id, [1, 2, 3], { incarnation: 999 });
+  await pass(6);
+  const { members } = await leader.get('/status/members');
+  expect(members.filter((it) => it.identityRefused).map((it) => it.nodeId)).toEqual([follower.id]);
 });
 
 test('a member that is down or at cluster version 1 is named, and the rest is shown', async () => {

@@ -67,6 +67,7 @@ function showMember(member: MemberView, { view, error }: Probe): object {
     role: member.role,
     state: view === undefined ? 'unreachable' : stateOf(view),
     reachable: view !== undefined,
+    identityRefused: view?.isIdentityRefused ?? false,
     error: error ?? null,
     raftAddr: member.raft,
     httpAddr: member.http,

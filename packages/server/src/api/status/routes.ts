@@ -37,6 +37,7 @@ const MEMBER = {
   role: 'voter',
   state: 'leader',
   reachable: true,
+  identityRefused: false,
   error: null,
   raftAddr: 'queen-0:7400',
   httpAddr: 'queen-0:6632',

@@ -14,6 +14,11 @@ const MemberFacts = z
     role: z.enum(['voter', 'learner']),
     state: z.enum(['leader', 'follower', 'candidate', 'learner', 'unreachable']),
     reachable: z.boolean(),
+    identityRefused: z
+      .boolean()
+      .describe(
+        'Whether it reports that its data directory is not the one that joined the cluster.',
+      ),
     error: z.string().nullable().describe('Why facts are missing.'),
     raftAddr: z.string(),
     httpAddr: z.string(),
