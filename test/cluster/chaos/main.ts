@@ -80,3 +80,5 @@ try {
 } finally {
   await cluster.dispose();
 }
+// A workload that did not settle may still have clients running.
+process.exit();

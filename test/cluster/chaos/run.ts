@@ -66,7 +66,7 @@ export async function runChaos(plan: ChaosPlan): Promise<ChaosReport> {
   const { faults, seen } = await injectFaults(plan, ended.signal).finally(() => ended.abort());
   await runs;
   await cluster.healthy();
-  await Promise.all(workloads.map((workload) => workload.settle()));
+  const settled = await Promise.allSettled(workloads.map((workload) => workload.settle()));
   const client = context.client();
   const contents = await readContents(
     client,
@@ -74,7 +74,10 @@ export async function runChaos(plan: ChaosPlan): Promise<ChaosReport> {
   );
   client.close();
   const verdicts: NamedVerdict[] = [];
-  for (const workload of workloads) verdicts.push(...(await workload.judge(contents)));
+  for (const [i, result] of settled.entries()) {
+    if (result.status === 'fulfilled') verdicts.push(...(await workloads[i]!.judge(contents)));
+    else verdicts.push(unsettled(plan.workloads[i]!, result.reason as Error));
+  }
   if (plan.faults.some(({ isWatched }) => isWatched)) {
     verdicts.push({ checker: 'served (gap, retries)', ...checkAvailability(seen) });
   }
@@ -85,6 +88,11 @@ export async function runChaos(plan: ChaosPlan): Promise<ChaosReport> {
     verdicts.push({ checker: 'time', ...checkRunTime(tookMs, limitMs) });
   }
   return { faults, verdicts };
+}
+
+function unsettled({ name }: WorkloadKind, { message, cause }: Error): NamedVerdict {
+  const details = cause instanceof Error ? [message, cause.message] : [message];
+  return { checker: `${name}: recovery`, status: 'FAIL', checked: 1, details };
 }
 
 interface Injected {

@@ -52,8 +52,14 @@ export class MessageLoad implements LoadPart {
       const last = await this.#push(queen, partition, 'last');
       if (last.kind !== 'ok') throw new Error(`the last push failed: ${last.reason}`);
       for (const group of GROUPS) {
-        const isDone = () =>
-          new Set(this.#offsetsHandled(group, partition)).size > last.value.offset;
+        const isDone = async (): Promise<true> => {
+          const { size } = new Set(this.#offsetsHandled(group, partition));
+          if (size > last.value.offset) return true;
+          await pause(PUSH_PAUSE_MS);
+          // Messages that still wait at the broker are late, and any others are lost.
+          const depth = await queen.admin.getQueueDepth(QUEUE, group);
+          throw new Error(`handled ${size} of ${last.value.offset + 1}: ${JSON.stringify(depth)}`);
+        };
         await eventually(
           `group ${group} to handle all of partition ${partition}`,
           isDone,
