@@ -9,24 +9,24 @@ import { Recorder } from '../load/recorder.ts';
 import { RunningCheck } from '../load/running-check.ts';
 import { Traffic } from '../load/traffic.ts';
 import { option, whole } from '../options.ts';
-import { diskBytes, leaderOf, memoryOf, MIB } from '../probes/node-use.ts';
+import { diskBytes, leaderOf, memoryOf, metricOf, MIB } from '../probes/node-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
 import { atLeast, atMost } from '../runner/figure.ts';
 import type { Values } from '../runner/figure.ts';
 import { loadOn, requireSound, soundLoad } from '../runner/loads.ts';
 import type { Stage } from '../runner/stage.ts';
 import { sumOf } from '../runner/statistics.ts';
-import { timeIsUp, times } from '../runner/timing.ts';
+import { timeIsUp, until } from '../runner/timing.ts';
 import { positiveNumber } from '../tool-options.ts';
 import { backupCommand } from './backup.ts';
-import { lateness } from './timers.ts';
+import { schedule } from './timers.ts';
 
 const ENTITY = '--shape=entity --threads=1';
 const PARTS = 6;
 const SAMPLES_PER_PART = 120;
 /** Neither of the parts whose latencies are compared. */
 const BACKUP_PART = 4;
-const TIMERS_PER_SECOND = 200;
+const TIMERS = { count: 20, everyMs: 100 };
 
 /** What one part measured. Memory and disk are means over the part and the nodes, in MiB. */
 type Part = Record<'memory' | 'disk' | 'push' | 'endToEnd' | 'rate', number>;
@@ -61,8 +61,10 @@ async function soak(stage: Stage, rate: number, seconds: number): Promise<Values
     completedRetentionSeconds: keptSeconds,
     dedupWindowSeconds: keptSeconds,
   };
-  const pool = times(3, () => stage.connect(follower));
-  await pool[0]!.request('POST', '/api/v1/configure', { queue: 'firing', options });
+  await stage.connect(follower).request('POST', '/api/v1/configure', {
+    queue: 'firing',
+    options: { ...options, retentionSeconds: keptSeconds },
+  });
   const load = loadOn(nodes, `${ENTITY} --rate=${rate}`);
   const traffic = new Traffic(load, await prepareQueue(load, options));
   const check = (traffic.check = new RunningCheck(load.partitions));
@@ -82,7 +84,7 @@ async function soak(stage: Stage, rate: number, seconds: number): Promise<Values
     return backupCommand(stage, ['create', join(stage.folder(), 'backup'), '--url', follower.url]);
   };
   const [timers, backup] = await Promise.all([
-    lateness(pool, TIMERS_PER_SECOND, Math.ceil(seconds)),
+    fireTimers(stage, follower, seconds),
     backUp(),
     followParts(),
   ]).finally(() => traffic.stopProducers());
@@ -101,10 +103,25 @@ async function soak(stage: Stage, rate: number, seconds: number): Promise<Values
     ...growth(parts, 'disk'),
     ...slowing(parts, 'push', 'push p99'),
     ...slowing(parts, 'endToEnd', 'end-to-end p99'),
-    'median lateness of timers (ms)': timers['lateness p50 (ms)']!,
-    'longest lateness of timers (ms)': timers['longest lateness (ms)']!,
+    ...timers,
     'backup (s)': backup['create (s)']!,
   };
+}
+
+/** Schedules timers that are due within two seconds, and waits for the last to fire. */
+async function fireTimers(stage: Stage, node: BrokerProcess, seconds: number): Promise<Values> {
+  const [connection, isOver] = [stage.connect(node), timeIsUp(seconds)];
+  let [scheduled, failed] = [0, 0];
+  while (!isOver()) {
+    const tick = delay(TIMERS.everyMs);
+    await schedule(connection, 'firing', scheduled, TIMERS.count).then(
+      () => (scheduled += TIMERS.count),
+      () => (failed += 1),
+    );
+    await tick;
+  }
+  await until('the last timer', async () => (await metricOf(node, 'queen_timers_pending')) === 0);
+  return { 'timers fired': scheduled, 'failed requests for timers': [failed, atMost(0)] };
 }
 
 /** Measures one part, and adds what the clients recorded in it to `all`. */

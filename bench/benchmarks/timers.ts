@@ -55,12 +55,7 @@ export const benchmark = defineBenchmark({
     }),
 });
 
-/** Schedules `rate` timers a second for the queue `firing`, and pops them. It uses three connections. */
-export async function lateness(
-  pool: HttpConnection[],
-  rate: number,
-  seconds: number,
-): Promise<Values> {
+async function lateness(pool: HttpConnection[], rate: number, seconds: number): Promise<Values> {
   const [dueMs, receivedMs] = [new Map<string, number>(), new Map<string, number>()];
   const [startMs, isLate] = [performance.now(), timeIsUp(seconds + 60)];
   // The producer follows the clock, so it catches up after a slow response.
@@ -97,7 +92,8 @@ export async function lateness(
   };
 }
 
-function schedule(
+/** Schedules `count` timers in one request. */
+export function schedule(
   connection: HttpConnection,
   queue: keyof typeof DELAYS_MS,
   from: number,
