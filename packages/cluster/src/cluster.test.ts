@@ -70,6 +70,29 @@ describe('three brokers', () => {
     expect(cluster.failures).toEqual([]);
   });
 
+  it('end the start of a leader that always has an entry in flight', async () => {
+    const cluster = await TestCluster.start();
+    const { hashKey } = cluster.leader().broker;
+    const ids = new UuidMinter(cluster.time, new SeededRng(3));
+    for (const id of [1, 2, 3]) cluster.crash(id);
+    // The former leader's last heartbeats must not reach the new processes.
+    await cluster.time.pass(1000);
+    for (const id of [1, 2, 3]) await cluster.restart(id);
+    const brokers = [...cluster.brokers.values()];
+    while (!brokers.some(({ isLeader }) => isLeader)) await cluster.time.pass(100);
+    const { broker } = cluster.leader();
+    // The other members forward requests as soon as they know the leader.
+    const pushes: Promise<Outcome>[] = [];
+    for (let i = 0; i < 100; i += 1) {
+      const command = pushCommand([{ queue: 'orders' }], { idBase: ids.mint(1), hashKey });
+      pushes.push(broker.submit(command, { deadlineUs: HOUR_US }));
+      await cluster.time.pass(100);
+    }
+    expect(cluster.restarted.has(broker)).toBe(true);
+    await cluster.time.pass(1_000_000);
+    for (const push of pushes) expectKind(await push, 'push');
+  });
+
   it('elect one leader, agree on the identity and apply the same entries', async () => {
     const cluster = await TestCluster.start();
     const client = clientOf(cluster);

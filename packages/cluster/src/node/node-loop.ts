@@ -66,10 +66,16 @@ export class NodeLoop implements Loop, RaftDriverEvents {
     if (voters.length === 1 && voters[0] === id) raft.campaign();
     this.#tick();
     this.maintenance.log.start();
+    // The identity is committed with the entries that were in flight when it appeared. Later ones must
+    // not be awaited: a leader that gets forwarded requests may always have one.
+    let seen: ClusterIdentity | undefined;
+    let awaitedIndex = 0;
     for (;;) {
       if (lifecycle.failure !== undefined) throw lifecycle.failure;
       const { identity } = replica.engine;
-      if (identity !== undefined && inFlight.size === 0 && leadership.isServing) return identity;
+      if (identity !== seen) [seen, awaitedIndex] = [identity, inFlight.newest?.index ?? 0];
+      const isCommitted = (inFlight.oldest?.index ?? Infinity) > awaitedIndex;
+      if (identity !== undefined && isCommitted && leadership.isServing) return identity;
       await lifecycle.nextChange();
       if (lifecycle.isStopping) throw nodeStopping();
     }

@@ -39,6 +39,8 @@ export class TestCluster {
   readonly failures: Error[] = [];
   /** Nodes that can neither send nor receive. */
   readonly isolated = new Set<number>();
+  /** The brokers of {@link restart} whose start has ended. */
+  readonly restarted = new Set<NodeBroker>();
   /** Called before each snapshot request is delivered. */
   onSnapshotCall: (from: number, to: number) => void = () => {};
   readonly #ids = [1, 2, 3] as NodeId[];
@@ -91,7 +93,7 @@ export class TestCluster {
     await this.time.settle();
     const broker = await opening;
     this.brokers.set(id, broker);
-    void broker.start();
+    void broker.start().then(() => this.restarted.add(broker));
   }
 
   /** The node that leads in the highest term. */
