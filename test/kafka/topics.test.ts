@@ -247,6 +247,29 @@ describe('configs', () => {
     expect(results[0].configs).toMatchObject([{ value: '1048588' }]);
   });
 
+  test('retention.ms turns no other retention rule on or off', async () => {
+    const configure = (name, retentionEnabled) =>
+      nodes.first.client
+        .queue(name)
+        .config({ retentionEnabled, completedRetentionSeconds: 1 })
+        .create();
+    const completedRule = async (name) => {
+      const { options } = await queueOf(name);
+      return options.retentionEnabled ? options.completedRetentionSeconds : 0;
+    };
+    await configure('dormant', false);
+    await create('dormant', { configs: { 'retention.ms': '60000' } });
+    expect(await completedRule('dormant')).toBe(0);
+    for (const isEnabled of [false, true]) {
+      await configure('dormant', isEnabled);
+      for (const ms of ['-1', '90000', '-1']) {
+        expect(await update('dormant', [[SET, 'retention.ms', ms]])).toBe(0);
+        expect(await configsOf('dormant')).toEqual({ 'retention.ms': ms });
+        expect(await completedRule('dormant')).toBe(isEnabled ? 1 : 0);
+      }
+    }
+  });
+
   test('AlterConfigs resets what it omits', async () => {
     await create('reset', {
       configs: { 'retention.ms': '1000', 'queen.keys': 'ignore', 'flush.ms': '1' },

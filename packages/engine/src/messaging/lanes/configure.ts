@@ -40,7 +40,7 @@ export function planConfigureTopic(context: PlanContext, command: Command): Outc
     queue: name,
     queueId,
     mode: 'merge',
-    options: known === undefined ? { ...implicitQueueOptions(name), ...options } : options,
+    options: { ...(known ? keptOff(known, options) : implicitQueueOptions(name)), ...options },
   });
   if (configured.kind === 'refused') return configured;
   const isSame =
@@ -53,6 +53,12 @@ export function planConfigureTopic(context: PlanContext, command: Command): Outc
 export function configsEffect(queue: number, configs: Configs): EffectOf<'topicConfigsSet'> {
   const list = [...configs].map(([name, value]) => ({ name, value }));
   return { kind: 'topicConfigsSet', queue, configs: list };
+}
+
+/** `retention.ms` needs `retentionEnabled`, which would also turn on a rule for completed messages that is off. */
+function keptOff(known: QueueState, options: Command['options']): Command['options'] {
+  const isTurnedOn = options.retentionEnabled === true && !known.options.retentionEnabled;
+  return isTurnedOn ? { completedRetentionSeconds: 0 } : {};
 }
 
 function conflictOf({ action, options }: Command, lanes: number): Outcome['result'] | undefined {
