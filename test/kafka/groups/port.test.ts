@@ -154,6 +154,27 @@ describe('one node', () => {
   });
 });
 
+test('a response about many groups ends at a limit, and the other groups are refused', async () => {
+  await using cluster = await KafkaNodes.start(1, { QUEEN_KAFKA_FETCH_MAX_BYTES: 4096 });
+  const client = await cluster.first.connect();
+  await createTopic(cluster.first, 't', 20);
+  const names = ['a', 'b', 'c', 'd'];
+  for (const name of names) await new GroupMember(client, name, 't').settle();
+  const topics = [{ name: 't', partitionIndexes: [...Array(20).keys()] }];
+  const errorsOf = async (groups) => {
+    const responses = [
+      await client.request(DESCRIBE_GROUPS, { groups }),
+      await client.request(OFFSET_FETCH, {
+        groups: groups.map((groupId) => ({ groupId, topics })),
+      }),
+    ];
+    return responses.map((response) => response.groups.map((it) => it.errorCode).join());
+  };
+  expect(await errorsOf(names)).toEqual(['0,0,44,44', '0,0,44,44']);
+  expect(await errorsOf(['c', 'd'])).toEqual(['0,0', '0,0']);
+  expect(cluster.first.logs.join()).toContain('ask for fewer groups');
+});
+
 test('a stable group passes a failover without a rebalance, and a commit of an old generation is still refused', async () => {
   // Node 3 leads first, and has the port off.
   await using cluster = await KafkaNodes.start(3, (id) => ({ QUEEN_KAFKA_EMBEDDED: id < 3 }));

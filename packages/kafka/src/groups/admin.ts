@@ -11,6 +11,7 @@ import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS } from '../wire/apis/member
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded, Encodable } from '../wire/schema.ts';
 import { coordinate, readLatest } from './coordinator.ts';
+import { ResponseSize } from './response-size.ts';
 
 type Coordinator = Encodable<Decoded<typeof FIND_COORDINATOR.response>['coordinators'][number]>;
 type Description = Encodable<Decoded<typeof DESCRIBE_GROUPS.response>['groups'][number]>;
@@ -77,14 +78,19 @@ const DESCRIBE_ROUTE = route({
     const allowed = OPERATIONS.filter(([role]) => context.hasRole(role));
     const authorizedOperations = allowed.reduce((bits, [, bit]) => bits | bit, 0);
     const groups: Description[] = [];
-    let bytes = 0;
+    const size = new ResponseSize(context);
     // Each group is reported once, so that a small request cannot ask for a huge response.
     for (const groupId of new Set(request.groups)) {
+      if (size.isFull) {
+        groups.push({ groupId, errorCode: ERROR.POLICY_VIOLATION });
+        continue;
+      }
       const group = await describe(context, groupId);
+      let bytes = 0;
       for (const { memberMetadata, memberAssignment } of group.members ?? []) {
         bytes += MEMBER_BYTES + (memberMetadata?.length ?? 0) + (memberAssignment?.length ?? 0);
       }
-      await context.reserve(bytes);
+      await size.add(bytes);
       groups.push(request.includeAuthorizedOperations ? { ...group, authorizedOperations } : group);
     }
     return { groups };

@@ -7,6 +7,7 @@ import { OFFSET_COMMIT, OFFSET_DELETE, OFFSET_FETCH } from '../wire/apis/offsets
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded, Encodable } from '../wire/schema.ts';
 import { coordinateItems, readLatest } from './coordinator.ts';
+import { ResponseSize } from './response-size.ts';
 
 type AskedGroup = Decoded<typeof OFFSET_FETCH.request>['groups'][number];
 type FetchedGroup = Encodable<Decoded<typeof OFFSET_FETCH.response>['groups'][number]>;
@@ -60,15 +61,20 @@ const FETCH_ROUTE = route({
   async handle(request, context) {
     const hasList = context.version >= GROUP_LIST_FROM;
     const groups: FetchedGroup[] = [];
-    let bytes = 0;
+    const size = new ResponseSize(context);
     // A group that is named again is reported once, as are partitions.
     const byId = new Map(request.groups.map((it) => [it.groupId, it]));
     for (const asked of hasList ? byId.values() : [request]) {
+      if (size.isFull) {
+        groups.push(failedGroup(context, asked, ERROR.POLICY_VIOLATION));
+        continue;
+      }
       const group = await fetchGroup(context, asked);
+      let bytes = 0;
       for (const { partitions = [] } of group.topics ?? []) {
         for (const { metadata } of partitions) bytes += PARTITION_BYTES + (metadata?.length ?? 0);
       }
-      await context.reserve(bytes);
+      await size.add(bytes);
       groups.push(group);
     }
     return hasList ? { groups } : groups[0];
