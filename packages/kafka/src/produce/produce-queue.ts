@@ -50,6 +50,10 @@ const FAILURES = {
     ERROR.REQUEST_TIMED_OUT,
     "nothing was stored: the tenant's rate quota or an overload held the batch until its timeout",
   ),
+  late: failure(
+    ERROR.REQUEST_TIMED_OUT,
+    "nothing was stored: the request's timeout passed before this batch had its turn",
+  ),
   stopping: failure(ERROR.NOT_LEADER_OR_FOLLOWER, 'nothing was stored: this node is stopping'),
 } as const;
 
@@ -157,6 +161,8 @@ export class ProduceQueue {
     const { topic: name, call, result } = job;
     const { context } = call;
     if (!isGranted(context.access?.grants, name)) return FAILURES.forbidden;
+    // A small request can hold minutes of decompression.
+    if (this.#parts.port.clock.monotonicUs() >= call.deadlineUs) return FAILURES.late;
     const topic = context.broker.topic(name);
     const lane = result.index;
     if (topic === undefined || lane < 0 || lane >= topic.partitions) {
