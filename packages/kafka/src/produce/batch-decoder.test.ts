@@ -184,8 +184,10 @@ describe('a batch is refused', () => {
   it('whose escaped text would store more than twice the limit of its records', async () => {
     const value = '\0'.repeat(Math.ceil(BATCH_LIMITS.inflatedBytes / 3));
     await expect(decodeBatch(batchOf([{ value }]))).rejects.toThrow(
-      'would store more than 33554432',
+      /5592406 bytes would store more than 33554432 .* control character: send smaller values/,
     );
+    const halves = Array(2).fill({ value: value.slice(value.length / 2) });
+    await expect(decodeBatch(batchOf(halves))).rejects.toThrow('send smaller batches');
   });
 
   it('one past the limits of keys and headers, and not at them', async () => {

@@ -19,6 +19,6 @@ export function invalidBatch(message: string): BatchError {
 }
 
 /** The batch exceeds a limit. The Java client then splits it and tries again. */
-export function batchTooLarge(cause: string): BatchError {
-  return new BatchError(ERROR.MESSAGE_TOO_LARGE, `${cause}: send smaller batches`);
+export function batchTooLarge(cause: string, fix = 'send smaller batches'): BatchError {
+  return new BatchError(ERROR.MESSAGE_TOO_LARGE, `${cause}: ${fix}`);
 }

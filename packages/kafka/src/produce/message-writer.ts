@@ -12,6 +12,7 @@ import {
   putHeadersPrefix,
 } from '@queen-ts/protocol/internal';
 import { batchTooLarge } from './batch-error.ts';
+import type { BatchError } from './batch-error.ts';
 import { base64Size, escapedSize, NOT_TEXT, writeBase64, writeEscaped } from './json-text.ts';
 import { NULL_SIZE } from './record-reader.ts';
 import type { RecordReader } from './record-reader.ts';
@@ -93,6 +94,7 @@ export class MessageWriter {
     if (headerBytes > RECORD_HEADER_BYTES_MAX || headerCount > RECORD_HEADERS_MAX) {
       throw batchTooLarge(
         `a record has more than ${RECORD_HEADERS_MAX} headers, or more than ${RECORD_HEADER_BYTES_MAX} bytes of key and headers`,
+        'send fewer or smaller headers, or a shorter key',
       );
     }
     const isJson = valueSize > 0 && this.#isJson();
@@ -111,9 +113,9 @@ export class MessageWriter {
     this.#record.expectEnd();
     if (!isBare) this.#closeHeaders(start);
     const stringSize = escaped === NOT_TEXT ? base64Size(valueSize) : escaped;
-    if (body.length + (isJson ? valueSize : stringSize + 2) > this.sizeMax) {
-      throw batchTooLarge(`the batch would store more than ${this.sizeMax} bytes`);
-    }
+    const payloadSize = isJson ? valueSize : stringSize + 2;
+    if (body.length + payloadSize > this.sizeMax)
+      throw this.#tooLarge(body.length - start + payloadSize);
     if (isJson) {
       const at = body.reserve(valueSize);
       copyBytes(bytes, valueStart, valueStart + valueSize, body.bytes, at);
@@ -124,6 +126,16 @@ export class MessageWriter {
       else writeEscaped(body, bytes, valueStart, valueSize, escaped);
       body.u8(QUOTE);
     }
+  }
+
+  /** A smaller batch does not help a message that exceeds the limit alone. */
+  #tooLarge(messageSize: number): BatchError {
+    const limit = `more than ${this.sizeMax} bytes`;
+    if (messageSize <= this.sizeMax) return batchTooLarge(`the batch would store ${limit}`);
+    return batchTooLarge(
+      `a record with a value of ${this.#record.valueSize} bytes would store ${limit}, since a value that is not JSON is stored as base64, or as text with up to 6 bytes for a control character`,
+      'send smaller values',
+    );
   }
 
   #closeHeaders(start: number): void {

@@ -8,7 +8,10 @@ const CAPACITY_KEPT_MAX = 8 * STEP_BYTES;
 
 /** The refusal of a batch that inflates beyond the limit. */
 export function inflatesBeyond(sizeMax: number): BatchError {
-  return batchTooLarge(`the batch has more than ${sizeMax} bytes when it is decompressed`);
+  return batchTooLarge(
+    `the batch has more than ${sizeMax} bytes when it is decompressed`,
+    'send fewer or smaller records',
+  );
 }
 
 /** A buffer that grows up to a limit, and serves one batch after another. */
