@@ -88,3 +88,27 @@ test('the command line shows groups and their lag', async () => {
   expect((await run(`kafka lag ${NAME}`, host)).out).toMatch(/\norders +0 +2 +5 +3 +test-/);
   expect((await run('kafka lag absent', host)).code).toBe(4);
 });
+
+test('metric labels show control characters as escapes, and different names stay different', async () => {
+  await using own = await KafkaNodes.start();
+  await createTopic(own.first, 't', 1);
+  const client = await own.first.connect();
+  for (const name of ['a\u001b\r\u202e', 'a\\u001b\r\u202e']) {
+    await new GroupMember(client, name, 't').commit(0);
+    await own.first.client.queue(name).push({ data: 1 });
+    await own.first.client.queue(name).group(name).pop();
+  }
+  const text = await (await fetch(`${own.first.url}/metrics/prometheus`)).text();
+  expect(text.replaceAll('\n', '')).not.toMatch(/[\p{Cc}\p{Bidi_Control}]/u);
+  for (const start of [String.raw`a\\u001b`, String.raw`a\\u005cu001b`]) {
+    const label = String.raw`"${start}\\u000d\\u202e"`;
+    expect(text).toContain(`queen_kafka_group_members{group=${label}}`);
+    expect(text).toContain(`queue=${label}`);
+  }
+});
+
+test('a group named like a dot segment works, with a warning, and the SDK says why it cannot show it', async () => {
+  expect(await new GroupMember(await node.connect(), '..', 'mails').commit(0)).toBe(0);
+  expect(node.logs.join()).toContain('cannot be used in a URL path');
+  await expect(async () => node.client.admin.getKafkaGroup('..')).rejects.toThrow('URL path');
+});

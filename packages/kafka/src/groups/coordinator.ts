@@ -1,7 +1,7 @@
 // Sends commands to the group coordinator, which is part of the engine, and reads its state.
 
 import type { EngineView, Read } from '@queen-ts/engine';
-import { BrokerError } from '@queen-ts/protocol';
+import { BrokerError, nameWarning } from '@queen-ts/protocol';
 import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
 import type { KafkaGroupOperation, KafkaGroupOutcome } from '@queen-ts/protocol/internal';
 import { caughtFailure } from '../port/errors.ts';
@@ -18,6 +18,7 @@ export async function coordinate(
   group: string,
   operation: KafkaGroupOperation,
 ): Promise<KafkaGroupOutcome> {
+  if (operation.op === 'join' || operation.op === 'commit') warnOfName(context, group);
   const command = { kind: 'kafkaGroup', group, ...operation } as const;
   const options = context.options(operation.op === 'heartbeat' ? HEARTBEAT_TIMEOUT_MS : undefined);
   const outcome = await context.broker.submit(command, options);
@@ -31,6 +32,13 @@ export async function coordinate(
     `a Kafka group request was refused: ${message}`,
   );
   throw new BrokerError(code, message);
+}
+
+/** As for the names that HTTP requests create, an odd one is accepted with a warning. */
+function warnOfName({ port, clientId, access }: RequestContext, group: string): void {
+  const warning = nameWarning('Kafka group', group);
+  if (warning === undefined) return;
+  port.warnings.warn(warning.kind, { clientId, tenant: access?.tenant }, warning.message);
 }
 
 /** The error of a whole request, and that of each item. */

@@ -4,9 +4,9 @@
 const CONTROL = /(?!\n)[\p{Cc}\p{Cs}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
 /** Replaces each with its JSON escape, so JSON text keeps its meaning. Line feeds stay. */
-export function escapeControls(text: string): string {
+export function escapeControls(text: string, backslash = '\\'): string {
   return text.replace(
     CONTROL,
-    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+    (character) => `${backslash}u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );
 }

@@ -4,6 +4,7 @@ import type { Registry } from 'prom-client';
 import type { Edge } from '../../edge.ts';
 import { json, NO_STORE } from '../../http/answers.ts';
 import { raftView } from '../../metrics/raft-view.ts';
+import { escapeControls } from '../../process/controls.ts';
 
 /** The JSON summary of this node. */
 export function summary({ admin, broker, clock, counters, startedUs }: Edge): Response {
@@ -24,6 +25,14 @@ export function summary({ admin, broker, clock, counters, startedUs }: Edge): Re
 
 /** The metrics in the Prometheus text format. */
 export async function prometheus(registry: Registry): Promise<Response> {
-  const text = await registry.metrics();
+  const text = withVisibleControls(await registry.metrics());
   return new Response(text, { headers: { 'Content-Type': registry.contentType, ...NO_STORE } });
+}
+
+/**
+ * Labels hold users' names, and the format doubles a backslash. One that already looks like an escape is escaped too,
+ * so that two names never share a series.
+ */
+function withVisibleControls(text: string): string {
+  return escapeControls(text.replace(/\\\\(?=u[\da-f]{4})/g, '\\\\u005c'), '\\\\');
 }
