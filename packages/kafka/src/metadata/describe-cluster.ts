@@ -30,10 +30,11 @@ export const DESCRIBE_CLUSTER_ROUTE: Route = route({
   api: DESCRIBE_CLUSTER,
   roles: ['write-only', 'read-only'],
   family: 'admin',
-  handle({ endpointType }, { port }) {
+  async handle({ endpointType }, { port }) {
     if (endpointType !== BROKER_ENDPOINTS) {
       return failure(ERROR.MISMATCHED_ENDPOINT_TYPE, 'this cluster has only broker endpoints');
     }
+    await port.members.findNew();
     const { brokers, ...cluster } = describeCluster(port);
     return { ...cluster, brokers: brokers.map((it) => ({ ...it, brokerId: it.nodeId })) };
   },

@@ -40,6 +40,7 @@ export const METADATA_ROUTE: Route = route({
   async handle({ topics, allowAutoTopicCreation }, context) {
     const { port } = context;
     const asked = askedIn(topics, context);
+    await port.members.findNew();
     if (asked?.length === 0) return describeCluster(port);
     const { known, isConfirmed } = await readKnown(asked, context);
     const found = asked ? await port.paced(match(asked, known, isConfirmed, context)) : known;

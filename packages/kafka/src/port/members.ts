@@ -6,6 +6,9 @@ import type { Host } from './host.ts';
 
 const POLL_US = 500_000;
 
+/** How long a request waits for the addresses of new members. */
+const FIND_US = 50_000;
+
 /** A member as Kafka clients see it. */
 export interface KafkaBroker extends HostPort {
   readonly nodeId: number;
@@ -19,7 +22,7 @@ export class Members {
   readonly #host: MembersHost;
   readonly #others = new Map<number, KafkaBroker>();
   readonly #lastKnown = new Map<number, KafkaBroker>();
-  readonly #asking = new Set<number>();
+  readonly #asking = new Map<number, Promise<void>>();
   #cancelPoll: (() => void) | undefined;
   #isStopped = false;
 
@@ -57,11 +60,24 @@ export class Members {
     const ids = this.#host.view().members.map(({ nodeId }) => nodeId);
     for (const nodeId of this.#others.keys())
       if (!ids.includes(nodeId)) this.#others.delete(nodeId);
-    for (const nodeId of ids) {
-      if (nodeId === this.self.nodeId || this.#asking.has(nodeId)) continue;
-      this.#ask(nodeId).catch((error: unknown) => this.#host.onError(error));
-    }
+    for (const nodeId of ids) if (nodeId !== this.self.nodeId) void this.#askOnce(nodeId);
     this.#cancelPoll = this.#host.scheduler.after(POLL_US, () => this.start());
+  }
+
+  /**
+   * Asks the voters whose address this node has never learned. Clients keep a list of brokers for minutes, and find
+   * no groups if the controller is missing from it.
+   */
+  async findNew(): Promise<void> {
+    const asked = this.#host
+      .view()
+      .members.filter(({ nodeId, role }) => role === 'voter' && nodeId !== this.self.nodeId)
+      .flatMap(({ nodeId }) => (this.#lastKnown.has(nodeId) ? [] : [this.#askOnce(nodeId)]));
+    if (asked.length === 0) return;
+    const late = Promise.withResolvers<void>();
+    const cancel = this.#host.scheduler.after(FIND_US, late.resolve);
+    await Promise.race([Promise.all(asked), late.promise]);
+    cancel();
   }
 
   /** Stops asking, and no longer lists this node. */
@@ -70,8 +86,16 @@ export class Members {
     this.#cancelPoll?.();
   }
 
+  /** Joins the call that is in flight to this member, if there is one. */
+  #askOnce(nodeId: number): Promise<void> {
+    const asking =
+      this.#asking.get(nodeId) ??
+      this.#ask(nodeId).catch((error: unknown) => this.#host.onError(error));
+    this.#asking.set(nodeId, asking);
+    return asking;
+  }
+
   async #ask(nodeId: number): Promise<void> {
-    this.#asking.add(nodeId);
     const address = await this.#host.addressOf(nodeId).finally(() => this.#asking.delete(nodeId));
     if (address === null) {
       this.#others.delete(nodeId);
