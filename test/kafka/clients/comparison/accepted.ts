@@ -105,11 +105,6 @@ export const ACCEPTED: readonly Accepted[] = [
     where: /^JoinGroup: empty name, first step:/,
   },
   {
-    why: 'a group exists only once a member has joined with its id',
-    where: /^DescribeGroups: pending member: .*groupState$/,
-    ours: /^"Dead"$/,
-  },
-  {
     why: 'a rebalance shows no assignments',
     where: /^DescribeGroups: collecting joins: .*memberAssignment$/,
     ours: /^""$/,

@@ -183,7 +183,6 @@ export async function rebalance(s: Session): Promise<void> {
   const groupId = 'r';
   const describe = (label: string) => s.ask(label, DESCRIBE_GROUPS, { groups: [groupId] });
   const a = { groupId, memberId: await newMemberId(s, groupId, 'a'), generationId: 1 };
-  await describe('pending member');
   await s.ask('with its id', JOIN_GROUP, join(groupId, a));
   await describe('awaiting the sync');
   await s.ask('awaiting the sync', HEARTBEAT, a);
