@@ -11,7 +11,7 @@ import { failedLane, renderTopics } from './fetch-response.ts';
 import type { ResponseRules } from './fetch-response.ts';
 import { LaneRenderer } from './lane-renderer.ts';
 
-/** The longest wait, as over HTTP. A token that expires during a wait is honoured until its end. */
+/** The longest wait, as over HTTP. */
 const WAIT_MS_MAX = 30_000;
 
 /** How often a Fetch looks for records when the node cannot watch its lanes. */

@@ -134,7 +134,7 @@ export class Connection implements ClientConnection {
     } else if (!isBusy && this.#activeUs < nowUs - settings.idleTimeoutMs * 1000) {
       this.#destroy({ reason: 'idle', detail: 'QUEEN_KAFKA_IDLE_TIMEOUT_MS has passed' });
     } else if (isBusy && !isVerifying && clock.wallUs() >= (session?.expiresAtUs ?? Infinity)) {
-      // A Fetch may wait for days, and must not outlive its token. An idle client may still log in again.
+      // A waiting Fetch or JoinGroup must not outlive its token. An idle client may still log in again.
       this.#destroy({ reason: 'token_expired', detail: 'the token has expired' });
     }
   }
