@@ -13,6 +13,9 @@ const GENERATED = ['**/node_modules', '**/dist'];
 /** Folders of `test/` that are a project of the same name. */
 const FOLDER_PROJECTS = ['integration', 'conformance', 'fuzz', 'cluster', 'simulation'];
 
+/** Folders of `test/` whose files run as unit tests. Each would spend seconds on loading the broker's sources. */
+const IN_PROCESS_FOLDERS = ['histories', 'kafka'];
+
 /** Every project. `system` takes `examples/` and the remaining folders of `test/`. */
 export const PROJECTS = ['unit', 'unit-isolated', ...FOLDER_PROJECTS, 'system'];
 
@@ -52,7 +55,7 @@ function projectOf(path: string, source: string): string {
   if (/\bMemberCluster\.\w+\(/.test(source)) return 'cluster';
   if (path.startsWith('examples/')) return 'system';
   const [, folder] = /^test\/([^/]+)\//.exec(path) ?? [];
-  if (folder === undefined || folder === 'histories') {
+  if (folder === undefined || IN_PROCESS_FOLDERS.includes(folder)) {
     return NEEDS_OWN_PROCESS.test(source) || path.endsWith('.tsx') ? 'unit-isolated' : 'unit';
   }
   return FOLDER_PROJECTS.includes(folder) ? folder : 'system';
