@@ -184,6 +184,11 @@ export async function rebalance(s: Session): Promise<void> {
   const describe = (label: string) => s.ask(label, DESCRIBE_GROUPS, { groups: [groupId] });
   const a = { groupId, memberId: await newMemberId(s, groupId, 'a'), generationId: 1 };
   await s.ask('with its id', JOIN_GROUP, join(groupId, a));
+  // Kafka describes a new group only some time after it has responded to the join.
+  await eventually('the group', async () => {
+    const { groups } = await s.call(DESCRIBE_GROUPS, { groups: [groupId] });
+    return groups[0]?.groupState !== 'Dead';
+  });
   await describe('awaiting the sync');
   await s.ask('awaiting the sync', HEARTBEAT, a);
   await s.ask('awaiting the sync', OFFSET_COMMIT, commit(a));
