@@ -95,4 +95,12 @@ export {
 } from './lanes/lane-block.ts';
 export type { LaneHeader } from './lanes/lane-block.ts';
 export { NO_TIMESTAMP, recordTimestamp } from './lanes/record-timestamp.ts';
-export { isTopicName, laneNumber, laneOf, NO_LANE, TOPIC_LIMITS } from './lanes/topic.ts';
+export {
+  isTopicName,
+  laneNumber,
+  laneOf,
+  NO_LANE,
+  TOPIC_LIMITS,
+  TOPICS_CLUSTER_VERSION,
+} from './lanes/topic.ts';
+export { BACKSLASH, CLOSE_OBJECT, COMMA, OPEN_OBJECT, QUOTE } from './json/characters.ts';

@@ -1,10 +1,8 @@
 // One field of a record: bytes or null. It points into a stored message, or into a buffer of its own after decoding.
 
 import { ByteWriter, copyBytes, putUtf8, utf8Size } from '@queen-ts/base';
-import { decodeBase64, unescape } from '@queen-ts/protocol/internal';
+import { BACKSLASH, decodeBase64, unescape } from '@queen-ts/protocol/internal';
 import { putZigzag, zigzagSize } from './varints.ts';
-
-const BACKSLASH = 0x5c;
 
 /** A method that decodes returns false for invalid input. The caller must then set the field again. */
 export class Field {

@@ -1,11 +1,7 @@
 // Walks the stored headers of a message in their order, without building an object. A parsed object would
 // also move numeric names to the front.
 
-import { HEADERS_PREFIX_SIZE } from '@queen-ts/protocol/internal';
-
-const QUOTE = 0x22;
-const BACKSLASH = 0x5c;
-const OPEN_BRACE = 0x7b;
+import { BACKSLASH, HEADERS_PREFIX_SIZE, OPEN_OBJECT, QUOTE } from '@queen-ts/protocol/internal';
 
 /** One header at a time. Positions are those of the JSON text between the quotes. */
 export class HeaderCursor {
@@ -25,7 +21,7 @@ export class HeaderCursor {
     this.#end = start + size;
     // A replayed dead letter has its original transaction id in front.
     if (bytes[this.#at] === QUOTE) this.#skipString();
-    while (this.#at < this.#end && bytes[this.#at] !== OPEN_BRACE) this.#at += 1;
+    while (this.#at < this.#end && bytes[this.#at] !== OPEN_OBJECT) this.#at += 1;
   }
 
   /** Moves to the next header; false after the last. */

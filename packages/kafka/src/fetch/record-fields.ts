@@ -3,11 +3,10 @@
 
 import { ByteWriter, encodeUtf8 } from '@queen-ts/base';
 import { headersSizeAt } from '@queen-ts/protocol';
-import { recordTimestamp } from '@queen-ts/protocol/internal';
+import { QUOTE, recordTimestamp } from '@queen-ts/protocol/internal';
 import { Field } from './field.ts';
 import { HeaderCursor } from './header-cursor.ts';
 
-const QUOTE = 0x22;
 const TILDE = 0x7e;
 const NULL = encodeUtf8('null');
 const TEXT = encodeUtf8('text');

@@ -3,6 +3,7 @@
 
 import { CodecError } from '@queen-ts/base';
 import { BrokerError, DEFAULT_TENANT } from '@queen-ts/protocol';
+import { TOPICS_CLUSTER_VERSION } from '@queen-ts/protocol/internal';
 import { API_VERSIONS, SASL_AUTHENTICATE, SASL_HANDSHAKE } from '../wire/apis/connection.ts';
 import { Decoder } from '../wire/decode.ts';
 import { ERROR } from '../wire/error-codes.ts';
@@ -24,9 +25,6 @@ import type { Session } from './host.ts';
 import { MECHANISMS } from './login.ts';
 import type { Login } from './login.ts';
 import type { ClientConnection, Port, RequestContext, Route } from './route.ts';
-
-/** Topics, producers and groups are stored in the formats of this cluster version. */
-const CLUSTER_VERSION = 3;
 
 const AUDITED_NAMES_MAX = 100;
 
@@ -157,8 +155,8 @@ export class Dispatcher {
     if (!roles.some((role) => session.hasRole(role))) {
       throw new BrokerError('forbidden', `${api.name} needs the role ${roles.join(' or ')}`);
     }
-    if (this.#port.hasClusterVersion(CLUSTER_VERSION)) return;
-    const message = `the Kafka port needs cluster version ${CLUSTER_VERSION}: upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION`;
+    if (this.#port.hasClusterVersion(TOPICS_CLUSTER_VERSION)) return;
+    const message = `the Kafka port needs cluster version ${TOPICS_CLUSTER_VERSION}: upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION`;
     this.#port.warnings.warn('cluster_version', {}, message);
     throw new BrokerError('cluster_version', message);
   }

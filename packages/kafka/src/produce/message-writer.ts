@@ -5,11 +5,16 @@ import { ByteWriter, copyBytes, encodeUtf8, hash32 } from '@queen-ts/base';
 import type { HashKey } from '@queen-ts/base';
 import { JsonScanner } from '@queen-ts/protocol';
 import {
+  BACKSLASH,
+  CLOSE_OBJECT,
+  COMMA,
   HEADERS_PREFIX_SIZE,
   isHeaderName,
   NAME_ROW,
   NameTable,
+  OPEN_OBJECT,
   putHeadersPrefix,
+  QUOTE,
 } from '@queen-ts/protocol/internal';
 import { batchTooLarge } from './batch-error.ts';
 import type { BatchError } from './batch-error.ts';
@@ -22,12 +27,6 @@ export const RECORD_HEADER_BYTES_MAX = 1024 * 1024;
 
 /** The most headers of one record. */
 export const RECORD_HEADERS_MAX = 16_384;
-
-const QUOTE = 0x22;
-const COMMA = 0x2c;
-const BACKSLASH = 0x5c;
-const OPEN_OBJECT = 0x7b;
-const CLOSE_OBJECT = 0x7d;
 
 /** Each member of the headers is written with a comma in front. The first comma then becomes the opening brace. */
 const TEXT = {

@@ -3,6 +3,7 @@
 import { parseAddress } from '@queen-ts/cluster';
 import type { HostPort } from '@queen-ts/cluster';
 import type { KafkaSettings } from '@queen-ts/kafka';
+import { TOPIC_LIMITS, TOPICS_CLUSTER_VERSION } from '@queen-ts/protocol/internal';
 import { badValue, ConfigError } from './config-error.ts';
 import { readClusterVersionMax } from './cluster-settings.ts';
 import { readBoolean, readChoice, readInteger, readText } from './environment.ts';
@@ -16,7 +17,7 @@ const WILDCARD = /^(0\.0\.0\.0|[0:]+)$/;
 
 /** The variable, the least value, the greatest and the default of each number. */
 const NUMBERS = {
-  defaultPartitions: ['QUEEN_KAFKA_DEFAULT_PARTITIONS', 1, 1024, 16],
+  defaultPartitions: ['QUEEN_KAFKA_DEFAULT_PARTITIONS', 1, TOPIC_LIMITS.partitionsMax, 16],
   groupJoinDelayMs: ['QUEEN_KAFKA_GROUP_JOIN_DELAY_MS', 0, 300_000, 3000],
   groupMembersMax: ['QUEEN_KAFKA_GROUP_MAX_MEMBERS', 1, 10_000, 1000],
   connectionsMax: ['QUEEN_KAFKA_MAX_CONNECTIONS', 1, 1_000_000, 10_000],
@@ -96,7 +97,7 @@ function refuseConflicts(environment: Environment, { jwt }: NodeSettings): void 
       `${name} is set, but the Kafka port uses the certificate of the HTTP port: unset it, and set QUEEN_TLS_CERT and QUEEN_TLS_KEY`,
     );
   }
-  if ((readClusterVersionMax(environment) ?? Infinity) < 3) {
+  if ((readClusterVersionMax(environment) ?? Infinity) < TOPICS_CLUSTER_VERSION) {
     throw new ConfigError(
       'the Kafka port needs cluster version 3: unset QUEEN_RAFT_MAX_CLUSTER_VERSION or QUEEN_KAFKA_EMBEDDED',
     );
