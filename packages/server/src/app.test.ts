@@ -13,7 +13,7 @@ describe('GET /health', () => {
     expect(await answer.json()).toEqual({
       status: 'healthy',
       engine: 'raft',
-      version: '0.1.0',
+      version: '0.2.0',
       raft: {
         role: 'leader',
         leader: true,

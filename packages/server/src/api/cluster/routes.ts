@@ -97,7 +97,7 @@ const NODE = {
   durableIndex: 120,
   quorumAgeMs: 0,
   identityRefused: false,
-  version: '0.1.0',
+  version: '0.2.0',
   supportedVersion: 2,
   uptimeSeconds: 60,
   error: null,
