@@ -87,15 +87,15 @@ export interface DedupSlices extends LiveSlices {
 export interface FrozenDedup extends DedupSlices {
   /** Ids that were remembered. */
   readonly count: number;
-  /** Each segment once, in directory order; they also hold forgotten entries. Read-only. */
+  /** Each segment once, in directory order. Read only their {@link DedupSegment.frozenSlots}. */
   segments(): Generator<DedupSegment>;
   /** The spilled runs, oldest first. */
   readonly runs: readonly FrozenRun[];
 }
 
 /**
- * Transaction ids within a time window. Each takes 18.5 to 23 bytes of memory, or 1.25 once
- * spilled.
+ * Transaction ids within a time window. Each takes 18.5 to 23 bytes of memory while their number
+ * grows, up to 26 while it falls, and 1.25 once spilled.
  */
 export class DedupIndex {
   readonly #slices: SliceLedger;
@@ -172,7 +172,6 @@ export class DedupIndex {
       this.#makeRoom(segment, tag.top);
       segment = this.#segmentOf(tag.top);
     }
-    if (segment.isShared) segment = this.#own(segment, tag.top);
     segment.add(tag, offset, number);
     this.#slices.add(number);
     this.#insertsToSweep -= 1;
@@ -232,10 +231,10 @@ export class DedupIndex {
       this.#sweepSegment();
   }
 
-  /** Returns a copy-on-write snapshot of the index. */
+  /** Returns a snapshot of the index. It shares the segments, and copies none. */
   freeze(): FrozenDedup {
     const directory = this.#directory.slice();
-    for (const segment of directory) segment.isShared = true;
+    for (const segment of directory) segment.freeze();
     return {
       ...this.#slices.freeze(),
       depth: this.#depth,
@@ -245,9 +244,9 @@ export class DedupIndex {
     };
   }
 
-  /** Lets segments be written in place again. The snapshot must not be read afterwards. */
+  /** Lets segments be swept in place again. The snapshot must not be read afterwards. */
   thaw(): void {
-    for (const segment of this.#directory) segment.isShared = false;
+    for (const segment of this.#directory) segment.thaw();
     this.#runs.thaw();
   }
 
@@ -312,15 +311,6 @@ export class DedupIndex {
     return this.#directory[tagTop >>> (DEPTH_MAX - this.#depth)] as DedupSegment;
   }
 
-  /** Replaces a shared segment by a copy. */
-  #own(segment: DedupSegment, tagTop: number): DedupSegment {
-    const copy = segment.copy();
-    const span = 1 << (this.#depth - segment.depth);
-    const from = (tagTop >>> (DEPTH_MAX - this.#depth)) & ~(span - 1);
-    this.#directory.fill(copy, from, from + span);
-    return copy;
-  }
-
   #nominateSlot(segment: DedupSegment, slot: number, sinceUs: number): void {
     const number = segment.slice(slot);
     if (!this.#slices.isLive(number) || this.#slices.lastUs(number) < sinceUs) return;
@@ -357,7 +347,7 @@ export class DedupIndex {
     const { slotCount, depth } = segment;
     const live = this.#isClean() ? segment.count : this.#countLive(segment);
     if (live + (slotCount >>> 3) < entryLimit(slotCount)) {
-      this.#rebuild(segment, tagTop, slotsFor(live));
+      this.#shrink(segment, tagTop, live);
     } else if (slotCount < SEGMENT_SLOTS_MAX || depth === DEPTH_MAX) {
       this.#rebuild(segment, tagTop, slotCount + Math.max(8, slotCount >>> 2));
     } else {
@@ -383,6 +373,19 @@ export class DedupIndex {
     const number = segment.slice(slot);
     if (!this.#slices.isLive(number)) return false;
     return !this.#slices.isSpilling(number) || segment.tagTop(slot) >= this.#spilledTo;
+  }
+
+  /**
+   * Reduces a segment to its `live` entries. It keeps its buffer unless a quarter of that can be
+   * freed. Under a steady load, new buffers would turn the whole table into garbage every few minutes.
+   */
+  #shrink(segment: DedupSegment, tagTop: number, live: number): void {
+    const slotCount = slotsFor(live);
+    if (segment.isFrozen || slotCount * 4 <= segment.slotCount * 3) {
+      this.#rebuild(segment, tagTop, slotCount);
+    } else {
+      segment.retain((slot) => this.#isKept(segment, slot));
+    }
   }
 
   #rebuild(segment: DedupSegment, tagTop: number, slotCount: number): void {
@@ -486,7 +489,7 @@ export class DedupIndex {
     run.add({ tagTop, entries: entries.subarray(0, at) });
     this.#spilledTo = tagTop + 2 ** (DEPTH_MAX - segment.depth);
     const live = this.#countLive(segment);
-    if (live < segment.count) this.#rebuild(segment, tagTop, slotsFor(live));
+    if (live < segment.count) this.#shrink(segment, tagTop, live);
     if (this.#spilledTo === TAG_TOPS) this.#endRun(run);
   }
 
@@ -496,14 +499,14 @@ export class DedupIndex {
     this.#slices.endSpill();
   }
 
-  /** Rebuilds the next segment in turn without its forgotten entries. */
+  /** Removes the forgotten entries of the next segment in turn. */
   #sweepSegment(): void {
     if (this.#sweepAt >= this.#directory.length) this.#sweepAt = 0;
     const segment = this.#directory[this.#sweepAt] as DedupSegment;
     const span = 1 << (this.#depth - segment.depth);
     const live = this.#countLive(segment);
     if (live < segment.count) {
-      this.#rebuild(segment, this.#sweepAt << (DEPTH_MAX - this.#depth), slotsFor(live));
+      this.#shrink(segment, this.#sweepAt << (DEPTH_MAX - this.#depth), live);
     }
     this.#sweepAt = (this.#sweepAt & ~(span - 1)) + span;
   }

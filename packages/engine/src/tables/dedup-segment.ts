@@ -36,17 +36,40 @@ export class DedupSegment {
   readonly slotCount: number;
   readonly #view: DataView;
   count = 0;
-  /** True while a frozen index reads the segment: it must be copied before it is written. */
-  isShared = false;
+  /**
+   * The slots that were filled since {@link freeze}; undefined unless frozen. An insert moves no
+   * other entry, so a snapshot only has to skip these slots, and needs no copy of the segment.
+   */
+  #addedSlots: number[] | undefined = undefined;
 
-  constructor(
-    depth: number,
-    slotCount: number,
-    buffer = new ArrayBuffer(slotCount * DEDUP_SLOT_SIZE),
-  ) {
+  constructor(depth: number, slotCount: number) {
     this.depth = depth;
     this.slotCount = slotCount;
-    this.#view = new DataView(buffer);
+    this.#view = new DataView(new ArrayBuffer(slotCount * DEDUP_SLOT_SIZE));
+  }
+
+  /** True while a snapshot reads the segment. Entries may then be added, but not removed. */
+  get isFrozen(): boolean {
+    return this.#addedSlots !== undefined;
+  }
+
+  freeze(): void {
+    this.#addedSlots = [];
+  }
+
+  thaw(): void {
+    this.#addedSlots = undefined;
+  }
+
+  /** The slots that were used at {@link freeze} by the slices that have a 1 in `isLive`, ascending. */
+  frozenSlots(isLive: Uint8Array): number[] {
+    const added = this.#addedSlots!.sort((a, b) => a - b);
+    const slots: number[] = [];
+    for (let slot = 0, skipped = 0; slot < this.slotCount; slot += 1) {
+      if (skipped < added.length && slot === added[skipped]) skipped += 1;
+      else if (this.isUsed(slot) && isLive[this.slice(slot)] === 1) slots.push(slot);
+    }
+    return slots;
   }
 
   isUsed(slot: number): boolean {
@@ -79,7 +102,9 @@ export class DedupSegment {
   /** Adds an entry. The segment must have a free slot. */
   add(tag: Readonly<DedupTag>, offset: number, slice: number): void {
     const view = this.#view;
-    const at = this.#freeSlot(tag.low | 0) * DEDUP_SLOT_SIZE;
+    const slot = this.#freeSlot(tag.low | 0);
+    const at = slot * DEDUP_SLOT_SIZE;
+    this.#addedSlots?.push(slot);
     view.setUint32(at + FIELD.TAG_LOW, tag.low, true);
     view.setUint32(at + FIELD.OFFSET_LOW, offset, true);
     view.setUint16(at + FIELD.TAG_TOP, tag.top, true);
@@ -106,12 +131,25 @@ export class DedupSegment {
     target.setInt32(at + 11, view.getInt32(from + 11, true), true);
   }
 
-  /** A copy that is not shared. */
-  copy(): DedupSegment {
-    const buffer = new Uint8Array(this.#view.buffer).slice().buffer;
-    const copy = new DedupSegment(this.depth, this.slotCount, buffer);
-    copy.count = this.count;
-    return copy;
+  /** Removes the entries that `isKept` rejects, in place. The segment must not be frozen. */
+  retain(isKept: (slot: number) => boolean): void {
+    const { slotCount } = this;
+    // No probe crosses a free slot. From there on, an entry only moves to a slot that was visited.
+    let slot = this.#freeSlot(0);
+    for (let left = slotCount - 1; left > 0; left -= 1) {
+      slot = slot + 1 === slotCount ? 0 : slot + 1;
+      if (!this.isUsed(slot)) continue;
+      if (isKept(slot)) {
+        let to = homeSlot(this.tagLow(slot), slotCount);
+        while (to !== slot && this.isUsed(to)) to = to + 1 === slotCount ? 0 : to + 1;
+        if (to === slot) continue;
+        this.copySlot(slot, this.#view, to * DEDUP_SLOT_SIZE);
+      } else {
+        this.count -= 1;
+      }
+      this.#view.setInt32(slot * DEDUP_SLOT_SIZE + FIELD.TAG_LOW, 0, true);
+      this.#view.setUint8(slot * DEDUP_SLOT_SIZE + FIELD.SLICE, 0);
+    }
   }
 
   #freeSlot(tagLow: number): number {

@@ -6,6 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { BlockTails } from './block-tails.ts';
 import { F64Column, U32Column, U48Column } from './chunked-columns.ts';
 import { DedupIndex } from './dedup-index.ts';
+import { SLICES } from './dedup-run.ts';
 import { LeaseIndex } from './lease-index.ts';
 import { NameIndex } from './name-index.ts';
 import { NumberIndex } from './number-index.ts';
@@ -206,12 +207,11 @@ describe('a frozen dedup index', () => {
   function restored(frozen: ReturnType<DedupIndex['freeze']>): DedupIndex {
     const copy = new DedupIndex({ sliceUs: SLICE_US });
     copy.restoreSlices(frozen);
-    const isLive = new Set(frozen.live.map((slice) => slice.number));
+    const isLive = new Uint8Array(SLICES);
+    for (const { number } of frozen.live) isLive[number] = 1;
     let position = 0;
     for (const segment of frozen.segments()) {
-      const slots = Array.from({ length: segment.slotCount }, (_, slot) => slot).filter((slot) =>
-        isLive.has(segment.slice(slot)),
-      );
+      const slots = segment.frozenSlots(isLive);
       position = copy.restoreSegment(position, segment.depth, slots.length);
       for (const slot of slots) {
         const tag = {
@@ -252,6 +252,14 @@ describe('a frozen dedup index', () => {
     expect(copy.count).toBe(index.count);
     expect(found(copy, 60_000)).toEqual(found(index, 60_000));
     expect(copy.bytes).toBeLessThan(index.bytes * 1.5);
+  });
+
+  test('leaves out what is added to a slice and a segment that it holds', () => {
+    const index = new DedupIndex({ sliceUs: SLICE_US });
+    fill(index, 0, 9000);
+    const frozen = index.freeze();
+    fill(index, 9000, 9300);
+    expect(found(restored(frozen), 9300)).toEqual(Array.from({ length: 9300 }, (_, i) => i < 9000));
   });
 
   test('may be empty, and refuses an entry of no slice', () => {

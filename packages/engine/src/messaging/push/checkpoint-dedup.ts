@@ -37,11 +37,7 @@ export function writeDedupSegment(
   segment: DedupSegment,
   isLive: Uint8Array,
 ): void {
-  const { slotCount } = segment;
-  const live: number[] = [];
-  for (let slot = 0; slot < slotCount; slot += 1) {
-    if (segment.isUsed(slot) && isLive[segment.slice(slot)] === 1) live.push(slot);
-  }
+  const live = segment.frozenSlots(isLive);
   writer.u8(RECORD.DEDUP_SEGMENT);
   writer.u8(segment.depth);
   writer.varint(live.length);
