@@ -31,3 +31,4 @@ export type { LaneMark, TopicView } from './messaging/lanes/queries.ts';
 export { readLane } from './messaging/lanes/read.ts';
 export type { LaneRead, LaneRequest, LaneSlice } from './messaging/lanes/read.ts';
 export { findByTimestamp, findHighestTimestamp } from './messaging/lanes/timestamps.ts';
+export { liveHeadInSteps, liveRangesInSteps } from './messaging/retention/liveness.ts';

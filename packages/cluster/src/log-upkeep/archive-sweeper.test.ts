@@ -257,6 +257,69 @@ describe('the archive', () => {
   });
 });
 
+describe('a record with many effects', () => {
+  const [EFFECTS, EFFECT_US] = [3000, 10];
+
+  /** Sweeps one record, whose effect number `i` keeps byte `2 * i` if `i` is even. */
+  function sweep() {
+    const time = new ManualTime();
+    const writer = new EntryWriter();
+    writer.open({ nowUs: 1, firstPartition: 1 });
+    for (let i = 0; i < EFFECTS; i += 1) {
+      writer.effect({ kind: 'timerDelete', key: Uint8Array.of(i >> 8, i) });
+    }
+    const sizes = { keptBytes: 2 * EFFECTS, storedBytes: 50_000 };
+    const record = { index: 1, type: 'command', head: writer.finish(), payloadBytes: 1e4, sizes };
+    const seen = { busyUs: 0, usByTurn: new Map(), purged: [], isAllLive: false };
+    const livePayload = (_, { key }) => {
+      seen.busyUs += EFFECT_US;
+      const turn = time.monotonicUs();
+      seen.usByTurn.set(turn, (seen.usByTurn.get(turn) ?? 0) + EFFECT_US);
+      const i = key[0] * 256 + key[1];
+      if (seen.isAllLive) return [{ from: 2 * i, toExclusive: 2 * i + 2 }];
+      return i % 2 === 0 ? [{ from: 2 * i, toExclusive: 2 * i + 1 }] : [];
+    };
+    const engine = { state: { releases: 0, releasedBytes: 0, features: { livePayload } } };
+    const archive = {
+      next: (from) => (from === 1 ? record : undefined),
+      purge: async (records) => seen.purged.push(...records),
+      unreclaimedBytes: () => 0,
+    };
+    const sweeper = new ArchiveSweeper({
+      log: { firstIndex: 2, archive },
+      checkpoints: { coveredIndex: 1 },
+      coverage: { addDeadBytes: () => {} },
+      clock: { monotonicUs: () => time.monotonicUs() + seen.busyUs },
+      scheduler: time,
+      limits: { ...LOG_LIMITS_DEFAULT, stretchBytes: 1000 },
+      isDiskFull: () => false,
+      state: () => ({ engine, index: 1 }),
+      onFailure: (error) => expect.fail(String(error)),
+    });
+    sweeper.start();
+    return { time, sweeper, seen };
+  }
+
+  it('is judged over several turns', async () => {
+    const { time, seen } = sweep();
+    await time.pass(2 * LOG_LIMITS_DEFAULT.sweepPauseUs);
+    expect(seen.purged.map(({ kept }) => kept.length)).toEqual([EFFECTS / 2]);
+    expect(Math.max(...seen.usByTurn.values())).toBeLessThan(2 * LOG_LIMITS_DEFAULT.sweepSliceUs);
+  });
+
+  it('is judged from its start when the state is discarded meanwhile', async () => {
+    const { time, sweeper, seen } = sweep();
+    await time.pass(LOG_LIMITS_DEFAULT.sweepPauseUs);
+    for (let turns = 0; seen.busyUs < (EFFECTS * EFFECT_US) / 2 && turns < 100; turns += 1) {
+      await time.pass(100_000);
+    }
+    seen.isAllLive = true;
+    sweeper.reset();
+    await time.pass(LOG_LIMITS_DEFAULT.sweepPauseUs);
+    expect(seen.purged).toEqual([]);
+  });
+});
+
 describe('the share of time that a pass takes', () => {
   it.each([
     ['an idle node', 0.01, {}],

@@ -49,6 +49,8 @@ export class ArchiveSweeper {
   readonly #parts: ArchiveSweeperParts;
   /** The next index to judge; 1 begins a new pass. */
   #next = 1;
+  /** The remaining steps of the record that is being judged. A large one takes several turns. */
+  #judging: Generator<void> | undefined;
   /** The state's `releases` when the latest full pass began. */
   #releases = 0;
   /** The state's `releasedBytes` when the latest full pass began, and when the one before began. */
@@ -98,6 +100,7 @@ export class ArchiveSweeper {
     this.#stateIndex = 0;
     this.#isWaiting = false;
     this.#next = 1;
+    this.#judging = undefined;
     this.#releasedBytes = { thisPass: 0, passBefore: 0 };
     this.#partlyPurged.clear();
   }
@@ -175,11 +178,12 @@ export class ArchiveSweeper {
   #scan(untilUs: number): boolean {
     const { log, clock, limits, state, isDiskFull } = this.#parts;
     const judged = state();
+    if (judged === undefined) this.#judging = undefined;
     if (judged === undefined || log.archive === undefined) return true;
     const { releases, releasedBytes } = judged.engine.state;
     // Live records are judged again only if some data has been released since.
     if (this.#isPassOver && releases !== this.#releases) this.#next = 1;
-    if (this.#next === 1) {
+    if (this.#next === 1 && this.#judging === undefined) {
       this.#releases = releases;
       this.#releasedBytes = { thisPass: releasedBytes, passBefore: this.#releasedBytes.thisPass };
       this.#stretch = new SweepStretch();
@@ -188,15 +192,15 @@ export class ArchiveSweeper {
     const toExclusive = Math.min(log.firstIndex, judged.index + 1);
     do {
       if (this.#isFull) return false;
-      const record = log.archive.next(this.#next, toExclusive);
-      if (record === undefined) {
+      this.#judging ??= this.#judgeNext(judged.engine, toExclusive);
+      if (this.#judging === undefined) {
         // The last stretch stays open for records that are archived later, unless the disk is full.
         const isWorthwhile = this.#stretch.isWorthwhile(isDiskFull() ? 0 : limits.stretchBytes);
         if (isWorthwhile) this.#endStretch(judged.index);
         return true;
       }
-      this.#next = record.index + 1;
-      this.#stretch.add(record, this.#deadPart(judged.engine, record));
+      if (this.#judging.next().done !== true) continue;
+      this.#judging = undefined;
       const { bytes, deadCount } = this.#stretch;
       if (bytes >= limits.stretchBytes || deadCount >= limits.sweepRecordsMax) {
         this.#endStretch(judged.index);
@@ -219,13 +223,22 @@ export class ArchiveSweeper {
     }
   }
 
-  /**
-   * Skips parts that were already purged: a store that does not rewrite records cannot report them.
-   */
-  #deadPart(engine: Engine, record: ArchivedRecord): DeadPart | undefined {
-    const dead = deadPartOf(engine, record);
-    if (dead === undefined || dead.kept.length === 0 || dead.head !== undefined) return dead;
-    return this.#partlyPurged.get(record.index) === sizeOf(dead.kept) ? undefined : dead;
+  /** The steps for the next record; undefined if the archive has none before `toExclusive`. */
+  #judgeNext(engine: Engine, toExclusive: number): Generator<void> | undefined {
+    const record = this.#parts.log.archive?.next(this.#next, toExclusive);
+    return record && this.#judge(engine, record);
+  }
+
+  /** Adds a record to the stretch, in steps. */
+  *#judge(engine: Engine, record: ArchivedRecord): Generator<void> {
+    const dead = yield* deadPartOf(engine, record);
+    this.#stretch.add(record, dead === undefined || this.#isPurged(dead) ? undefined : dead);
+    this.#next = record.index + 1;
+  }
+
+  /** Whether this part was purged before: a store that does not rewrite records cannot report that. */
+  #isPurged({ index, kept, head }: DeadPart): boolean {
+    return kept.length > 0 && head === undefined && this.#partlyPurged.get(index) === sizeOf(kept);
   }
 
   #purgeWhenCovered(): void {

@@ -1,7 +1,7 @@
 // Computes which part of an archived record can be purged, and how much space that frees.
 
-import { liveHead, liveRanges } from '@queen-ts/engine';
 import type { Engine, LiveRange } from '@queen-ts/engine';
+import { liveHeadInSteps, liveRangesInSteps } from '@queen-ts/engine/internal';
 import type { ArchivedRecord, PurgedRecord, RecordSizes } from '@queen-ts/raft';
 
 /** A store can purge payload chunks of this size and alignment without rewriting the record. */
@@ -17,10 +17,16 @@ export interface DeadPart extends PurgedRecord {
   readonly deadBytes: number;
 }
 
-/** The purgeable part of a record; undefined if all or nearly all of it is still referenced. */
-export function deadPartOf({ state }: Engine, record: ArchivedRecord): DeadPart | undefined {
+/**
+ * Finds the purgeable part of a record, in steps of bounded work. Returns undefined if all or nearly
+ * all of the record is still referenced.
+ */
+export function* deadPartOf(
+  { state }: Engine,
+  record: ArchivedRecord,
+): Generator<void, DeadPart | undefined> {
   const { index, type, payloadBytes, sizes } = record;
-  const kept = type === 'command' ? liveRanges(state, record) : [];
+  const kept = type === 'command' ? yield* liveRangesInSteps(state, record) : [];
   const storedBytes = storedBytesOf(record);
   if (kept.length === 0) return { index, kept, storedBytes, deadBytes: storedBytes };
   if (sizes === undefined) {
@@ -29,7 +35,7 @@ export function deadPartOf({ state }: Engine, record: ArchivedRecord): DeadPart 
   }
   // Building the new head is not worth its time if dropping the whole head would free too little.
   if (deadShare(record.head, sizes, sizeOf(kept)) < REWRITTEN_SHARE_MIN) return undefined;
-  const head = liveHead(state, record);
+  const head = yield* liveHeadInSteps(state, record);
   const share = deadShare(record.head, sizes, sizeOf(kept) + head.length);
   if (share < REWRITTEN_SHARE_MIN) return undefined;
   return { index, kept, head, storedBytes, deadBytes: share * storedBytes };

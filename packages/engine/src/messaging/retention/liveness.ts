@@ -12,27 +12,65 @@ import type { State } from '../../state/state.ts';
 
 const NONE: readonly LiveRange[] = [];
 
+/** Effects of one step. The slowest are timers, which take about 10 µs each among a million. */
+const STEP_EFFECTS = 64;
+
+/** The head of the entry at an index. */
+interface HeadAt {
+  readonly index: number;
+  readonly head: Uint8Array;
+}
+
+/** Returns the payload ranges to keep for an effect. */
+type Selector = (effect: SingleEffect) => readonly LiveRange[];
+
 /**
  * The parts of a payload that hold a retained message, a dead letter or a feature's data, in ascending
  * order and without overlaps; none if nothing refers to the entry. A block is live as long as its last
  * message is retained.
  * @param entry.head of an entry of type command that the state contains. Throws InvariantError on damage.
  */
-export function liveRanges(
-  state: State,
-  entry: { readonly index: number; readonly head: Uint8Array },
-): LiveRange[] {
-  const ranges: LiveRange[] = [];
+export function liveRanges(state: State, entry: HeadAt): LiveRange[] {
+  return finish(liveRangesInSteps(state, entry));
+}
+
+/**
+ * {@link liveRanges} in steps of bounded work. The state may advance between them: the result then has
+ * every range that is still live, and perhaps some that have died.
+ */
+export function* liveRangesInSteps(state: State, entry: HeadAt): Generator<void, LiveRange[]> {
   try {
     const reader = new EntryHeadReader(entry.head);
-    for (const effect of singleEffects(reader)) {
-      for (const range of rangesOf(state, effect, entry.index)) ranges.push(range);
-    }
+    return yield* selectRanges(reader, (effect) => rangesOf(state, effect, entry.index));
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     throw new InvariantError(`entry ${entry.index} cannot be decoded: ${error.message}`);
   }
-  return withoutOverlaps(ranges);
+}
+
+/** Collects the ranges that `select` finds. A `writer` gets the effects that have any. */
+function* selectRanges(
+  reader: EntryHeadReader,
+  select: Selector,
+  writer?: EntryWriter,
+): Generator<void, LiveRange[]> {
+  const kept: LiveRange[] = [];
+  let count = 0;
+  for (const effect of singleEffects(reader)) {
+    const ranges = select(effect);
+    if (ranges.length > 0) writer?.effect(effect);
+    for (const range of ranges) kept.push(range);
+    count += 1;
+    if (count % STEP_EFFECTS === 0) yield;
+  }
+  return withoutOverlaps(kept);
+}
+
+function finish<T>(steps: Generator<void, T>): T {
+  for (;;) {
+    const step = steps.next();
+    if (step.done === true) return step.value;
+  }
 }
 
 /** Sorts ranges, and joins those that overlap: a partition and a lane may keep the same block. */
@@ -52,11 +90,14 @@ function withoutOverlaps(ranges: LiveRange[]): LiveRange[] {
  * A head with only the effects that {@link liveRanges} finds a range for. That is all that is ever read again of the
  * head of an archived entry.
  */
-export function liveHead(
-  state: State,
-  entry: { readonly index: number; readonly head: Uint8Array },
-): Uint8Array {
-  return keptPartOf(entry.head, (effect) => rangesOf(state, effect, entry.index)).head;
+export function liveHead(state: State, entry: HeadAt): Uint8Array {
+  return finish(liveHeadInSteps(state, entry));
+}
+
+/** {@link liveHead} in steps, between which the state may advance. */
+export function* liveHeadInSteps(state: State, entry: HeadAt): Generator<void, Uint8Array> {
+  const select: Selector = (effect) => rangesOf(state, effect, entry.index);
+  return (yield* keptPartInSteps(entry.head, select)).head;
 }
 
 /** The part of an entry that is kept. */
@@ -66,20 +107,16 @@ export interface KeptPart {
 }
 
 /** The ranges that `select` finds, and a head with only their effects and no outcomes. */
-export function keptPartOf(
-  head: Uint8Array,
-  select: (effect: SingleEffect) => readonly LiveRange[],
-): KeptPart {
+export function keptPartOf(head: Uint8Array, select: Selector): KeptPart {
+  return finish(keptPartInSteps(head, select));
+}
+
+function* keptPartInSteps(head: Uint8Array, select: Selector): Generator<void, KeptPart> {
   const reader = new EntryHeadReader(head);
   const writer = new EntryWriter();
-  const kept: LiveRange[] = [];
   writer.open(reader);
-  for (const effect of singleEffects(reader)) {
-    const ranges = select(effect);
-    if (ranges.length > 0) writer.effect(effect);
-    for (const range of ranges) kept.push(range);
-  }
-  return { head: writer.finish(), kept: withoutOverlaps(kept) };
+  const kept = yield* selectRanges(reader, select, writer);
+  return { head: writer.finish(), kept };
 }
 
 /** Every kind of effect is named here or handled by a feature: an unknown one must not count as dead. */
