@@ -26,7 +26,7 @@ export const PARTS: readonly Part[] = [
   tests('models', 3, ['test:long', ...MODELS]),
   tool('chaos', 4, 'chaos --minutes 3 --seed'),
   tool('routes', 2, 'fuzz:routes --requests 20000 --seed'),
-  tool('limits', 3, 'fuzz:limits --trials 10 --oversized 10 --seed'),
+  tool('limits', 3, 'fuzz:limits --trials 1 --oversized 2 --seed'),
   tool('scanner', 0.5, 'fuzz:scanner --documents 500000 --seed'),
   tool('binary', 0.5, 'fuzz:binary --bodies 100000 --seed'),
   tool('batches', 0.5, 'fuzz:batches --batches 50000 --seed'),

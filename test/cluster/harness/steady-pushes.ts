@@ -90,7 +90,8 @@ export class SteadyPushes {
         const { code } = JSON.parse(answer.text) as { code?: string };
         this.#refused(`${answer.status} ${code}`);
       } catch (error) {
-        this.#refused((error as NodeJS.ErrnoException).code ?? String(error));
+        // The gap accounts for an attempt that timed out, since only the gap excludes this process's stalls.
+        if (!signal.aborted) this.#refused((error as NodeJS.ErrnoException).code ?? String(error));
       }
       await sleep(RETRY_MS);
     }
