@@ -122,13 +122,48 @@ test('large ids are separate keys, and with bigInts they pass through state', as
   expect(await sinkText('ids')).toMatch(/\[9007199254740992\].*\[9007199254740993\]/);
 });
 
+const windowed = (source) => source.windowTumbling({ seconds: 5, eventTime });
+
+const LARGE = ['{"at":1,"id":9007199254740993}', '{"at":2,"id":1234567890123456789}', '{"at":9}'];
+
+test.each([
+  ['payloads', (all, value) => [...all, value], [], `[${LARGE[0]},${LARGE[1]}]`],
+  ['a copy', (first, { id }) => first ?? id, null, '{"value":9007199254740993}'],
+])('reduce keeps the digits of %s from batch to batch', async (_, fold, initial, output) => {
+  const { source, run, pushText, sinkText, errors } = await setUp();
+  await pushText(...LARGE);
+  await run(windowed(source).reduce(fold, initial).to('out'), { batchSize: 1 });
+  expect(await sinkText()).toContain(`"data":${output}`);
+  expect(errors).toEqual([]);
+});
+
+test('reduce refuses an integer that it cannot tell from one of an earlier batch', async () => {
+  const { source, run, pushText, errors } = await setUp();
+  await pushText('{"at":1,"id":9007199254740992}', LARGE[0]);
+  const ids = windowed(source).reduce((all, { id }) => [...all, id], []);
+  await run(ids, { batchSize: 1 });
+  const message = expect.stringContaining('same JavaScript number: pass bigInts');
+  await eventually(() => expect(errors).toMatchObject([{ code: 'invalid_payload', message }]));
+});
+
+test('reduce reports once that it computes with large integers', async () => {
+  const { source, run, pushText, sinkText, errors } = await setUp();
+  await pushText(LARGE[1], ...LARGE);
+  const sum = windowed(source).reduce((total, { id = 0 }) => total + id, 5000);
+  await run(sum.to('out'), { batchSize: 1 });
+  await sinkText();
+  const message = expect.stringContaining('pass bigInts');
+  expect(errors).toMatchObject([{ code: 'lossy_value', message }]);
+});
+
 const reducing = (fn) => (source) => source.windowTumbling({ seconds: 1 }).reduce(fn, 0);
 
 test.each([
   ['pass bigInts', (source) => source.map(({ data }) => ({ ...data })).to('out')],
+  ['the same JavaScript number', reducing((_, { id }) => new Set([id]))],
   [
     'would hold 9007199254740993',
-    reducing((_, { id }) => new Set([id])),
+    (source) => source.gate(({ id }, { state }) => (state.id = id)),
     '{"id":9007199254740993}',
   ],
   ['result holds a Set', (source) => source.map(() => [new Set([1])]).to('out')],
@@ -148,8 +183,6 @@ class Reading {
     return `${this.n}`;
   }
 }
-
-const windowed = (source) => source.windowTumbling({ seconds: 5, eventTime });
 
 test.each([
   ['NaN in a result', (s) => s.map(() => [Number.NaN]), '[null]'],

@@ -96,7 +96,7 @@ export class Cycles {
       const nowMs = work.clockMs ?? stored?.now_ms ?? 0;
       const output = await compute(this.#pipeline, inputs, { state, nowMs, closedMax });
       if (inputs.length === 0 && state.changes.size === 0) return output;
-      const onLoss = (text: string): void => this.#reportLoss(text, source);
+      const onLoss = (text: string): void => this.#report('lossy_value', text, source);
       const ops = [...state.changes].map((change) => opOf(change, onLoss));
       const items = await this.#sink(output.results, onLoss);
       const cycle = {
@@ -108,8 +108,7 @@ export class Cycles {
       const failure = await this.#query.commit(cycle, items);
       if (failure === undefined) {
         this.#count(work, output, { pushCount: items.length, opCount: state.changes.size });
-        for (const [code, text] of problems)
-          this.#onProblem(new QueenError(code, text), source.partitionId);
+        for (const [code, text] of problems) this.#report(code, text, source);
         return output;
       }
       const { error, wasInDoubt, isContentRefused } = failure;
@@ -130,10 +129,10 @@ export class Cycles {
     return this.#query.readState(source.partitionId, [...keys]);
   }
 
-  #reportLoss(text: string, { partitionId }: Source): void {
+  #report(code: string, text: string, { partitionId }: Source): void {
     if (this.#losses.has(text)) return;
-    this.#losses.add(text);
-    this.#onProblem(new QueenError('lossy_value', text), partitionId);
+    if (code === 'lossy_value') this.#losses.add(text);
+    this.#onProblem(new QueenError(code, text), partitionId);
   }
 
   /** Runs the last steps, and returns the items to push as JSON text. */
@@ -141,14 +140,15 @@ export class Cycles {
     const { sink } = this.#pipeline;
     const items: string[] = [];
     for (const result of results) {
-      for (const { message, value, context } of await transform(this.#pipeline, 'after', result)) {
+      const origin = result.message ?? result.digits;
+      for (const { value, context } of await transform(this.#pipeline, 'after', result)) {
         if (sink?.kind === 'foreach') await sink.run(value, context);
         if (sink?.kind !== 'to') continue;
         const named =
           sink.partition === undefined ? context.partition : await sink.partition(value);
         const payload = typeof value === 'object' && value !== null ? value : { value };
-        const partition = identifier('partition', withDigits(named, message));
-        items.push(encodeResult({ queue: sink.queue, partition, payload }, message, onLoss));
+        const partition = identifier('partition', withDigits(named, origin));
+        items.push(encodeResult({ queue: sink.queue, partition, payload }, origin, onLoss));
       }
     }
     return items;

@@ -17,7 +17,15 @@ interface Spellings {
   readonly integers: Map<number, Set<string>>;
 }
 
-const SPELLINGS = new WeakMap<Message, Spellings>();
+/** The integers beyond 2^53 that a window's state holds, as their messages spelled them. */
+export type Digits = readonly string[];
+
+/** What a value was made from. */
+export type Origin = Message | Digits;
+
+const SPELLINGS = new WeakMap<object, Spellings>();
+
+const NO_INTEGERS: Spellings['integers'] = new Map();
 
 /** Reads pops in two steps: `parse` turns such numbers into marked strings, and `restore` turns them back. */
 export class NumberReader {
@@ -80,40 +88,78 @@ export interface Place {
 }
 
 /**
- * A number as `message` spelled it; undefined if JavaScript's spelling is the one to use.
+ * A number as `origin` spelled it; undefined if JavaScript's spelling is the one to use.
  * Throws `invalid_payload` for a copy that may come from two different integers.
  */
-export function digitsOf(value: number, message?: Message, place?: Place): string | undefined {
-  const spellings = message && SPELLINGS.get(message);
+export function digitsOf(value: number, origin?: Origin, place?: Place): string | undefined {
+  const spellings = origin && SPELLINGS.get(origin);
   const text = place && spellings?.byPlace.get(place.owner)?.get(place.key);
   if (text !== undefined && Number(text) === value) return text;
-  const [first, second] = spellings?.integers.get(value) ?? [];
-  if (second === undefined) return first;
-  throw roundingError(`${first} and ${second} are the same JavaScript number`);
+  return onlyOne(integersOf(origin).get(value) ?? []);
 }
 
 /** An integer that JSON would round or refuse as a string of its digits, and any other value as it is. */
-export function withDigits(value: unknown, message: Message | undefined): unknown {
+export function withDigits(value: unknown, origin: Origin | undefined): unknown {
   if (typeof value === 'bigint') return String(value);
-  const digits = typeof value === 'number' ? digitsOf(value, message) : undefined;
+  const digits = typeof value === 'number' ? digitsOf(value, origin) : undefined;
   return digits === undefined || digits === String(value) ? value : digits;
 }
 
 /** Throws `invalid_payload` if `state` holds an integer of `message` that JavaScript has rounded. */
 export function refuseRounded(state: unknown, message: Message | undefined): void {
-  const integers = message && SPELLINGS.get(message)?.integers;
-  if (integers === undefined || integers.size === 0) return;
+  const integers = integersOf(message);
+  if (integers.size === 0) return;
+  for (const value of largeIntegersIn(state)) {
+    const rounded = [...(integers.get(value) ?? [])].find((text) => text !== String(value));
+    if (rounded !== undefined)
+      throw roundingError(`the state would hold ${rounded} as ${String(value)}`);
+  }
+}
+
+/**
+ * The digits of the large integers that `state` has copied from `message` or from the state before, and
+ * whether it has others, which were computed. Throws `invalid_payload` if two of them are the same number.
+ */
+export function digitsIn(
+  state: unknown,
+  message: Message | undefined,
+  before: Digits = [],
+): { readonly digits: Digits; readonly hasComputed: boolean } {
+  const added = integersOf(message);
+  if (added.size === 0 && before.length === 0) return { digits: before, hasComputed: false };
+  const held = integersOf(before);
+  const texts = Array.from(largeIntegersIn(state), (value) =>
+    onlyOne(new Set([...(held.get(value) ?? []), ...(added.get(value) ?? [])])),
+  );
+  const digits = texts.filter((text) => text !== undefined);
+  return { digits, hasComputed: digits.length < texts.length };
+}
+
+function integersOf(origin: Origin | undefined): ReadonlyMap<number, ReadonlySet<string>> {
+  if (Array.isArray(origin) && !SPELLINGS.has(origin)) {
+    const integers = new Map(origin.map((text: string) => [Number(text), new Set([text])]));
+    SPELLINGS.set(origin, { byPlace: new Map(), integers });
+  }
+  return (origin && SPELLINGS.get(origin)?.integers) ?? NO_INTEGERS;
+}
+
+function largeIntegersIn(state: unknown): number[] {
   // A set is also the queue of the walk, and ends cycles.
   const values = new Set([state]);
   for (const value of values) {
-    const texts = typeof value === 'number' ? integers.get(value) : undefined;
-    const rounded = [...(texts ?? [])].find((text) => text !== String(value));
-    if (rounded !== undefined)
-      throw roundingError(`the state would hold ${rounded} as ${String(value)}`);
     if (typeof value !== 'object' || value === null) continue;
     const isCollection = value instanceof Map || value instanceof Set;
     for (const member of isCollection ? value : Object.values(value)) values.add(member);
   }
+  return [...values].filter(
+    (value): value is number =>
+      typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER,
+  );
+}
+
+function onlyOne([first, second]: Iterable<string>): string | undefined {
+  if (second === undefined) return first;
+  throw roundingError(`${first} and ${second} are the same JavaScript number`);
 }
 
 function roundingError(problem: string): QueenError {

@@ -3,6 +3,7 @@
 import type { Message } from '../consume/message.ts';
 import { invalidArgument } from '../errors.ts';
 import { withDigits } from './numbers.ts';
+import type { Digits } from './numbers.ts';
 import type { StreamContext } from './types.ts';
 import type { Window } from './windows.ts';
 
@@ -17,6 +18,8 @@ export interface Reducer {
   readonly label: string;
   /** Likely mistakes in its definition. */
   readonly warnings: readonly string[];
+  /** Whether its state may hold copies of values, whose digits must be kept. */
+  readonly keepsValues: boolean;
   readonly start: () => unknown;
   readonly step: (acc: unknown, item: Item, report: Report) => unknown;
   readonly finish: (acc: unknown) => unknown;
@@ -51,9 +54,10 @@ export interface Pipeline {
   readonly sink?: Sink;
 }
 
-/** A value on its way. The result of a window has no message. */
+/** A value on its way. The result of a window has no message, but may have digits. */
 export interface Item {
   readonly message: Message | undefined;
+  readonly digits?: Digits | undefined;
   readonly value: unknown;
   readonly context: StreamContext;
 }

@@ -1,7 +1,6 @@
 // Reducers: how the values of a window become its result.
 
 import { invalidArgument } from '../errors.ts';
-import { refuseRounded } from './numbers.ts';
 import { callback } from './pipeline.ts';
 import type { Callback, Reducer } from './pipeline.ts';
 
@@ -24,13 +23,10 @@ export function foldingReducer(step: unknown, initial: unknown): Reducer {
   return {
     label: 'reduce',
     warnings: [],
+    keepsValues: true,
     start:
       typeof initial === 'function' ? (initial as () => unknown) : () => structuredClone(initial),
-    async step(acc, { value, message }) {
-      const next = await fold(acc, value);
-      refuseRounded(next, message);
-      return next;
-    },
+    step: (acc, { value }) => fold(acc, value),
     finish: (acc) => acc,
   };
 }
@@ -48,6 +44,7 @@ export function aggregatingReducer(given: Readonly<Record<string, unknown>>): Re
     warnings: fields.flatMap(({ name }) =>
       typeof given[name] === 'function' ? warningsOf(name) : [],
     ),
+    keepsValues: false,
     start: () =>
       Object.fromEntries(
         fields.map(({ name, operator }) => [name, ['count', 'sum'].includes(operator) ? 0 : null]),

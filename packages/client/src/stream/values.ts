@@ -1,11 +1,10 @@
 // A stream's results and state as JSON. A value that `JSON.stringify` would change is kept or refused.
 // One that it only simplifies, such as NaN or an instance of a class, is reported and stops no stream.
 
-import type { Message } from '../consume/message.ts';
 import { QueenError } from '../errors.ts';
 import { JsonText } from '../json-text.ts';
 import { digitsOf } from './numbers.ts';
-import type { Place } from './numbers.ts';
+import type { Origin, Place } from './numbers.ts';
 
 /** Objects whose content is not in their enumerable fields. */
 const OPAQUE = /^(?:(?:Weak)?(?:Map|Set)|Promise|Error|RegExp|\w*ArrayBuffer|DataView)$/;
@@ -29,14 +28,14 @@ const REVIVERS: Readonly<Record<string, (value: never) => unknown>> = {
   Object: Object.fromEntries,
 };
 
-/** A result as JSON text, with numbers spelled as in the message that it was made from. */
-export function encodeResult(result: object, message: Message | undefined, onLoss: OnLoss): string {
+/** A result as JSON text, with numbers spelled as in what it was made from. */
+export function encodeResult(result: object, origin: Origin | undefined, onLoss: OnLoss): string {
   const encode = (given: unknown, place?: Place): string | undefined => {
     if (given instanceof JsonText) return given.text;
     const value = jsonFormOf(given, place?.key);
     if (typeof value === 'bigint') return String(value);
     if (typeof value === 'number') {
-      const digits = digitsOf(value, message, place);
+      const digits = digitsOf(value, origin, place);
       if (digits !== undefined || Number.isFinite(value)) return digits ?? String(value);
       onLoss(`a stream's result holds ${value}, which is written as null`);
       return 'null';

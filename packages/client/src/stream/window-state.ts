@@ -1,6 +1,8 @@
 // The open windows of one partition during one cycle: values go in, and closed windows come out.
 // The clock moves after each message, so nothing here depends on where a batch begins or ends.
 
+import { digitsIn } from './numbers.ts';
+import type { Digits } from './numbers.ts';
 import type { Input, Item, Reducer, Report } from './pipeline.ts';
 import type { StreamContext } from './types.ts';
 import { startsAt } from './windows.ts';
@@ -8,11 +10,15 @@ import type { FixedShape, Window } from './windows.ts';
 
 const SEPARATOR = '\u001f';
 const WATERMARK_KEY = '__wm__';
+const ROUNDED =
+  'reduce() computes with integers beyond 2^53, which JavaScript rounds: pass bigInts: true to run()';
 
-type Session = { acc: unknown; sessionStart: number; lastEventTime: number };
+type Folded = { acc: unknown; digits?: Digits };
+
+type Session = Folded & { sessionStart: number; lastEventTime: number };
 
 /** A window as the broker stores it. */
-type Row = Session | { acc: unknown; windowStart: number; windowEnd: number };
+type Row = Session | (Folded & { windowStart: number; windowEnd: number });
 
 /** When the window under a state key closes. */
 interface Due {
@@ -121,8 +127,8 @@ export class OpenWindows {
       if (isClosed) isInTime = false;
       if (isClosed && this.#window.onLate === 'drop') continue;
       const key = this.#keyOf(new Date(windowStart).toISOString(), item);
-      const acc = await this.#fold(this.#state.rows.get(key) as Row | undefined, item);
-      this.#put(key, { acc, windowStart, windowEnd });
+      const folded = await this.#fold(this.#state.rows.get(key) as Row | undefined, item);
+      this.#put(key, { ...folded, windowStart, windowEnd });
     }
     return isInTime;
   }
@@ -133,7 +139,7 @@ export class OpenWindows {
     const open = this.#state.rows.get(key) as Session | undefined;
     if (open && timeMs >= open.sessionStart - gapMs && timeMs <= open.lastEventTime + gapMs) {
       this.#put(key, {
-        acc: await this.#fold(open, item),
+        ...(await this.#fold(open, item)),
         sessionStart: Math.min(timeMs, open.sessionStart),
         lastEventTime: Math.max(timeMs, open.lastEventTime),
       });
@@ -142,7 +148,7 @@ export class OpenWindows {
     const isInTime = !this.#hasClosed(timeMs + gapMs);
     if (!isInTime && this.#window.onLate === 'drop') return false;
     const own = {
-      acc: await this.#fold(undefined, item),
+      ...(await this.#fold(undefined, item)),
       sessionStart: timeMs,
       lastEventTime: timeMs,
     };
@@ -165,9 +171,14 @@ export class OpenWindows {
     if (eventTimeMs > this.watermarkMs) this.#set(WATERMARK_KEY, { eventTimeMs });
   }
 
-  #fold(row: Row | undefined, item: Item): unknown {
-    const acc = row === undefined ? this.#reducer.start() : row.acc;
-    return this.#reducer.step(acc, item, this.#state.report);
+  async #fold(row: Row | undefined, item: Item): Promise<Folded> {
+    const { report } = this.#state;
+    const before = row === undefined ? this.#reducer.start() : row.acc;
+    const acc = await this.#reducer.step(before, item, report);
+    if (!this.#reducer.keepsValues) return { acc };
+    const { digits, hasComputed } = digitsIn(acc, item.message, row?.digits);
+    if (hasComputed) report('lossy_value', ROUNDED);
+    return digits.length === 0 ? { acc } : { acc, digits };
   }
 
   #keyOf(windowKey: string, { context }: Item): string {
@@ -180,7 +191,8 @@ export class OpenWindows {
     const key = stateKey.split(SEPARATOR).slice(2).join(SEPARATOR);
     const windowKey = new Date(bounds.windowStart).toISOString();
     const context = { ...this.#state.source, key, windowKey, ...bounds };
-    this.results.push({ message: undefined, value: this.#reducer.finish(row.acc), context });
+    const value = this.#reducer.finish(row.acc);
+    this.results.push({ message: undefined, digits: row.digits, value, context });
   }
 
   #dueOf(key: string, row: Row): Due {
