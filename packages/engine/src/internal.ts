@@ -1,6 +1,7 @@
 // What only the other workspace packages need from @queen-ts/engine. Any release may change it.
 
 export {
+  countKafkaGroups,
   readKafkaCommits,
   readKafkaGroup,
   readKafkaGroupPage,

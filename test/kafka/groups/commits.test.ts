@@ -1,5 +1,6 @@
 // The commits of Kafka groups: generations, expiry, removal, retention, grants, quotas and checkpoints.
 
+import { contentsOf } from '@queen-ts/cluster';
 import { completed, EngineRestorer } from '@queen-ts/engine';
 import { readKafkaGroups, readKafkaLag } from '@queen-ts/engine/internal';
 import { dump, EngineDriver } from '@queen-ts/engine/testing';
@@ -190,4 +191,10 @@ test('completed retention waits for each Kafka group that has a commit', () => {
   expect(lagAfterRetention()).toBe(3);
   slow.plan({ op: 'delete' });
   expect(lagAfterRetention()).toBe(1);
+});
+
+test('the report of a backup or a recovery counts the group', () => {
+  const group = newGroup();
+  group.commit(5);
+  expect(contentsOf(group.driver.engine).consumerGroups).toBe(1);
 });

@@ -3,6 +3,7 @@
 import type { Clock, Rng } from '@queen-ts/base';
 import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
 import type { DedupMemory, Engine } from '@queen-ts/engine';
+import { countKafkaGroups } from '@queen-ts/engine/internal';
 import type { CheckpointStore } from '@queen-ts/raft';
 import { clusterIdOf, loadState } from '../load-state.ts';
 import type { StoredState } from '../load-state.ts';
@@ -39,6 +40,7 @@ export interface Contents {
   readonly lastWriteAt: string;
   readonly queues: number;
   readonly partitions: number;
+  /** Each group once for each of its queues, and each Kafka group once. */
   readonly consumerGroups: number;
   readonly messages: number;
   readonly deadLetters: number;
@@ -67,7 +69,7 @@ export function contentsOf(engine: Engine): Contents {
     lastWriteAt: engine.calendar.formatMs(engine.nowUs),
     queues: queues.length,
     partitions: engine.counters().partitions,
-    consumerGroups: sum(({ groups }) => groups.length),
+    consumerGroups: sum(({ groups }) => groups.length) + countKafkaGroups(engine.state),
     messages: sum(({ retainedMessages }) => retainedMessages),
     deadLetters: sum(({ deadLetters }) => deadLetters),
     largestQueues: queues.slice(0, LISTED_QUEUES_MAX).map((queue) => ({

@@ -4,6 +4,7 @@ import { isGranted } from '@queen-ts/protocol';
 import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
 import type { KafkaCommitRow, KafkaGroupError, KafkaGroupRow } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { topicOf } from './commits.ts';
@@ -249,4 +250,9 @@ function* spend(view: EngineView, group: StoredGroup): Read<void> {
   const units = (1 + group.work) * UNITS_PER_WORK;
   group.work = 0;
   if (view.spend(units)) yield;
+}
+
+/** The number of groups of all tenants. */
+export function countKafkaGroups(state: State): number {
+  return state.feature(KafkaGroups).counts[ROW.GROUP].total;
 }
