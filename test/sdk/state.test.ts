@@ -47,6 +47,9 @@ describe('kv', () => {
       precondition: true,
       reason: 'version',
     });
+    await expect(async () => kv.incr('n', 'c', 9.99, FOREVER)).rejects.toThrow(
+      'whole number between -2^53 and 2^53, not 9.99',
+    );
     expect(await kv.incr('n', 'c', 3, { ...FOREVER, max: 2 })).toMatchObject({ reason: 'limit' });
     for (const options of [
       {},

@@ -5,7 +5,8 @@ import { invalidArgument } from './errors.ts';
 /** Returns `value` if it is a whole number of at least `min`. */
 export function wholeNumber(name: string, value: number, min: number): number {
   if (Number.isSafeInteger(value) && value >= min) return value;
-  throw invalidArgument(`${name} must be a whole number of at least ${min}, not ${String(value)}`);
+  const range = min === Number.MIN_SAFE_INTEGER ? 'between -2^53 and 2^53' : `of at least ${min}`;
+  throw invalidArgument(`${name} must be a whole number ${range}, not ${String(value)}`);
 }
 
 /** Like {@link wholeNumber}, but `Infinity` is allowed too. */

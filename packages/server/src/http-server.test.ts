@@ -160,7 +160,7 @@ describe.each(PROTOCOLS)('a body that is too large ($name)', (it) => {
     const answer = await client.answer();
     expect(answer.status).toBe(413);
     expect(answer.json).toEqual({
-      error: `the request body is larger than ${BYTES_MAX} bytes: split it into smaller requests`,
+      error: `the request body is larger than ${BYTES_MAX} bytes: split it into smaller requests, or raise QUEEN_MAX_BODY_BYTES, whose default is lower under a memory limit`,
       code: 'body_too_large',
     });
     expect(answer.headers.get('connection')).toBe('close');

@@ -302,6 +302,8 @@ describe('settings that this build does not have', () => {
       QUEEN_PORT_6632_TCP: 'tcp://10.0.0.1:6632',
       QUEEN_SERVICE_HOST: '10.0.0.1',
       QUEEN_PORT: 'tcp://10.0.0.1:6632',
+      QUEEN_URL: 'http://127.0.0.1:1',
+      QUEEN_CLIENT_LOG: 'true',
       HOME: '/root',
     };
     expect(settingsWithoutEffect(environment)).toEqual([

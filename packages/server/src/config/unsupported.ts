@@ -94,6 +94,8 @@ const SUPPORTED: ReadonlySet<string> = new Set([
 ]);
 
 const PRODUCT_NAME = /^(QUEEN_|JWT_|POP_WAIT_|RETENTION_|PARTITION_CLEANUP_)/;
+/** Those of clients, which often share a shell with a broker. `QUEEN_TOKEN` is reported: it protects nothing. */
+const CLIENT_NAME = /^QUEEN_(URL|SERVER|CA|CONTEXT|CONFIG|CLIENT_LOG|SDK_POP_AUTOPILOT)$/;
 /** What Kubernetes puts into every container for a service that is called `queen`. */
 const SERVICE_LINK = /^QUEEN_(SERVICE_(HOST|PORT)[_=]|PORT_|PORT=tcp:)/;
 
@@ -118,6 +120,7 @@ export function settingsWithoutEffect(environment: Environment): readonly string
   const names = variableNames(environment).filter(
     (name) =>
       PRODUCT_NAME.test(name) &&
+      !CLIENT_NAME.test(name) &&
       !SERVICE_LINK.test(`${name}=${environment[name]}`) &&
       !SUPPORTED.has(name) &&
       !inUse.includes(name) &&

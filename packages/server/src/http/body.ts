@@ -149,6 +149,6 @@ async function readWithoutSocket(
 
 /** The refusal of a body above the limit. */
 export function bodyTooLarge(bytesMax: number): BrokerError {
-  const message = `the request body is larger than ${bytesMax} bytes: split it into smaller requests`;
+  const message = `the request body is larger than ${bytesMax} bytes: split it into smaller requests, or raise QUEEN_MAX_BODY_BYTES, whose default is lower under a memory limit`;
   return new BrokerError('body_too_large', message);
 }

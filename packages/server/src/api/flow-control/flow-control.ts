@@ -45,11 +45,16 @@ export function actorOf(exchange: Exchange, claimed?: string | null): string | u
   return actor ? actor.toWellFormed() : undefined;
 }
 
+/** The error text for a queue that does not exist. */
+export function missingQueue(queue: string): string {
+  return `there is no queue ${JSON.stringify(queue)}: push to it or configure it first`;
+}
+
 /** The response for a queue that does not exist, or is ephemeral. */
 export function noQueue(edge: Edge, queue: string): Response {
   const error =
     edge.ephemeral.depth(queue, undefined) === undefined
-      ? 'there is no such queue: push to it or configure it first'
+      ? missingQueue(queue)
       : 'this queue is ephemeral, and the operation needs a durable queue';
   return json({ success: false, code: 'no_such_queue', error }, 404);
 }

@@ -48,7 +48,7 @@ export const NO_QUEUE: ResponseShape = {
   example: {
     success: false,
     code: 'no_such_queue',
-    error: 'there is no such queue: push to it or configure it first',
+    error: 'there is no queue "orders": push to it or configure it first',
   },
 };
 

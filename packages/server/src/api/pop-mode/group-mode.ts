@@ -22,6 +22,7 @@ import { readJsonBody, readOptionalBody } from '../../http/json-body.ts';
 import { queryPage } from '../../http/query-parameters.ts';
 import { pathSegment } from '../../http/target.ts';
 import { newReceiptSecret } from '../../receipts/receipts.ts';
+import { missingQueue } from '../flow-control/flow-control.ts';
 import { InFlightRules, ModeBody, ReclaimBody } from './schemas.ts';
 
 /** Positions in `/api/v1/consumer-groups/:group/queues/:queue/mode`. */
@@ -31,7 +32,6 @@ const QUEUE_SEGMENT = 5;
 const DRAIN_TIMEOUT_MS = 600_000;
 const PAGE = { limitDefault: 100, limitMax: 1000 };
 
-const NO_QUEUE = 'there is no such queue';
 const EPHEMERAL_QUEUE =
   'ephemeral queues do not support consumption modes: push to /api/v1/push to create a durable queue';
 /** A deletion has no body in which to say it. */
@@ -118,7 +118,8 @@ async function changeMode(
         ? showCounts(found.inFlight, edge.broker.calendar)
         : undefined;
     const isDeletion = write.body === undefined;
-    const error = isInFlight && isDeletion ? DELETE_IN_FLIGHT : message || NO_QUEUE;
+    const cause = code === 'no_such_queue' ? missingQueue(place.queue) : message;
+    const error = isInFlight && isDeletion ? DELETE_IN_FLIGHT : cause;
     return json({ success: false, code, error, inFlight }, status);
   }
   const { consumption } = outcome;
@@ -131,7 +132,7 @@ async function changeMode(
 export async function showMode(edge: Edge, exchange: Exchange): Promise<Response> {
   const place = placeOf(exchange);
   const found = await readState(edge, (view) => readGroupMode(view, place));
-  if (found === undefined) return noQueue();
+  if (found === undefined) return noQueue(missingQueue(place.queue));
   return json(showGroupMode(place, found, undefined, edge.broker.calendar));
 }
 
@@ -148,7 +149,7 @@ export async function listInFlight(edge: Edge, exchange: Exchange): Promise<Resp
   const filter = { ...place, partition: query.text('partition'), state, limit, after };
   const mode = await readState(edge, (view) => readGroupMode(view, place));
   const found = await readState(edge, (view) => readInFlight(view, filter));
-  if (found === undefined || mode === undefined) return noQueue();
+  if (found === undefined || mode === undefined) return noQueue(missingQueue(place.queue));
   const last = found.items.at(-1);
   return json({
     success: true,
@@ -265,6 +266,6 @@ function definedOptions<T extends object>(
   return Object.fromEntries(sent) as { [K in keyof T]: Exclude<T[K], undefined> };
 }
 
-function noQueue(error = NO_QUEUE): Response {
+function noQueue(error: string): Response {
   return json({ success: false, code: 'no_such_queue', error }, 404);
 }

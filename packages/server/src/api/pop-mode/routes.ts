@@ -44,7 +44,11 @@ const MODE = {
 const NO_QUEUE: ResponseShape = {
   description: 'No such queue.',
   schema: ModeRefusal,
-  example: { success: false, code: 'no_such_queue', error: 'there is no such queue' },
+  example: {
+    success: false,
+    code: 'no_such_queue',
+    error: 'there is no queue "orders": push to it or configure it first',
+  },
 };
 
 const SHARED = { section: 'Consumer groups', takesIdempotencyKey: true } as const;
