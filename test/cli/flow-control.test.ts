@@ -38,6 +38,31 @@ test('a pause shows with its author in why and doctor, until it is resumed', asy
   expect((await run('group pause typo q')).error).toContain('check its name');
 });
 
+test('listings mark what is paused', async () => {
+  const { run, json } = await start();
+  const marks = async () => {
+    const lines = ['group list', 'group lag', 'queue list'];
+    return Promise.all(lines.map(async (line) => (await json(line))[0].paused));
+  };
+  expect(await marks()).toEqual([false, false, false]);
+  await run('group pause g q');
+  expect(await marks()).toEqual([true, true, false]);
+  expect((await run('group list')).out).toMatch(/ PAUSED\ng .* yes\n/);
+  await run('group resume g q');
+  await run('queue pause q');
+  expect(await marks()).toEqual([true, true, true]);
+});
+
+test('a missing queue is named, and so are options without effect', async () => {
+  const { run, queen } = await start();
+  const refusal = { code: 'no_such_queue', message: expect.stringContaining('no queue "typo"') };
+  const missing = queen.queue('typo').group('g');
+  await expect(queen.admin.setLimits('typo', 'g', {})).rejects.toMatchObject(refusal);
+  await expect(missing.setMode('pop')).rejects.toMatchObject(refusal);
+  await expect(missing.getMode()).rejects.toMatchObject(refusal);
+  expect((await run('queue describe q')).out).toMatch(/\nttl +3600 \(no effect\)\n/);
+});
+
 test('group repair asks before it gives a message up', async () => {
   const { run, json } = await start();
   expect((await run('group repair g q Default retry')).out).toBe('Retrying offset 0 of Default.\n');

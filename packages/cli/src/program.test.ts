@@ -81,3 +81,9 @@ test.each([
   expect(error).toContain(message);
   expect({ launches, exitCode }).toEqual({ launches: [], exitCode: 1 });
 });
+
+test('an unknown subcommand gets the list of those that exist', async () => {
+  const { error, exitCode } = await run(['dlq', 'replay', 'orders']);
+  expect(error).toMatch(/unknown command 'replay'\nThe commands of dlq are list, .*redrive/);
+  expect(exitCode).toBe(1);
+});

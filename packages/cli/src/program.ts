@@ -55,6 +55,12 @@ async function runCommand(args: readonly string[], host: CliHost): Promise<numbe
     for (const addCommand of commands) addCommand(program, context);
   }
   refuseRepeats(program);
+  for (const parent of program.commands.filter(({ commands }) => commands.length > 0)) {
+    const names = parent.commands.map((command) => command.name()).join(', ');
+    parent.showHelpAfterError(
+      `The commands of ${parent.name()} are ${names}. Run with --help for usage.`,
+    );
+  }
   withExamples(program.helpCommand(true), EXAMPLES);
   try {
     await program.parseAsync(withLeadingOptionsLast(args), { from: 'user' });

@@ -60,6 +60,28 @@ export async function listFlowControls(queen: Queen, queue?: string): Promise<Fl
   }
 }
 
+type Marked = { readonly paused: boolean };
+
+/** The last column of a listing, which it has only while a row is paused: scripts read the table by position. */
+export function pausedColumn(rows: readonly Marked[]): Column<Marked>[] {
+  if (!rows.some(({ paused }) => paused)) return [];
+  return [{ header: 'PAUSED', value: (row) => (row.paused ? 'yes' : 'no') }];
+}
+
+/** Marks the queues or groups that a pause holds back. That of a queue also holds its groups. */
+export async function withPaused<Row>(
+  queen: Queen,
+  rows: readonly Row[],
+  placeOf: (row: Row) => { readonly queue: string; readonly group?: string },
+): Promise<(Row & Marked)[]> {
+  const pauses = (await listFlowControls(queen)).filter(({ pause }) => pause);
+  const keys = new Set(pauses.map(({ queue, group }) => JSON.stringify([queue, group])));
+  return rows.map((row) => {
+    const { queue, group } = placeOf(row);
+    return { ...row, paused: [null, group].some((it) => keys.has(JSON.stringify([queue, it]))) };
+  });
+}
+
 /** Adds `pause` and `resume` to the command `queue` or `group`. */
 export function addPauses(parent: Command, context: CliContext): void {
   const isGroup = parent.name() === 'group';

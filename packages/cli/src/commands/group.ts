@@ -13,7 +13,7 @@ import type { Column } from '../conventions/output.ts';
 import { formatDuration, plural } from '../conventions/text.ts';
 import { addPair, parseName, parseTime, wholeNumber } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
-import { addLimit, addPauses } from './flow-control.ts';
+import { addLimit, addPauses, pausedColumn, withPaused } from './flow-control.ts';
 import { GROUP_COLUMNS, GROUP_HELP, listGroups, requireGroups } from './lookups.ts';
 import { addRepair } from './repair.ts';
 
@@ -52,7 +52,8 @@ function addList(parent: Command, context: CliContext): void {
     .argument('[queue]', 'only those of this queue', parseName)
     .action((queue: string | undefined, options: Options) =>
       withBroker(context, options, async ({ queen, out }) => {
-        out.list(await requireGroups(queen, { queue }), GROUP_COLUMNS, 'No groups.');
+        const rows = await withPaused(queen, await requireGroups(queen, { queue }), (row) => row);
+        out.list(rows, [...GROUP_COLUMNS, ...pausedColumn(rows)], 'No groups.');
       }),
     );
   withExamples(command, ['queen-ts group list orders']);
@@ -78,7 +79,8 @@ function addLag(parent: Command, context: CliContext): void {
           const behind = rows
             .filter((row) => row.pending > 0)
             .toSorted((a, b) => b.lagSeconds - a.lagSeconds);
-          out.list(behind.slice(0, options.limit), GROUP_COLUMNS, 'No group is behind.');
+          const shown = await withPaused(queen, behind.slice(0, options.limit), (row) => row);
+          out.list(shown, [...GROUP_COLUMNS, ...pausedColumn(shown)], 'No group is behind.');
         }),
     );
   withExamples(command, ['queen-ts group lag', 'queen-ts group lag billing orders']);

@@ -19,8 +19,15 @@ import {
   ineffectiveOptions,
   OPTION_NAMES,
   readOption,
+  shownValue,
 } from '../input/queue-options.ts';
-import { addPauses, FLOW_COLUMNS, listFlowControls } from './flow-control.ts';
+import {
+  addPauses,
+  FLOW_COLUMNS,
+  listFlowControls,
+  pausedColumn,
+  withPaused,
+} from './flow-control.ts';
 import { findQueue, GROUP_COLUMNS, listGroups, listQueues, requireQueue } from './lookups.ts';
 import { shortTime } from './message-columns.ts';
 import { addPurge } from './repair.ts';
@@ -78,7 +85,8 @@ function addList(parent: Command, context: CliContext): void {
       withBroker(context, options, async ({ queen, out }) => {
         const { search, namespace, task, sort, limit } = options;
         const rows = await listQueues(queen, { search, namespace, task, sort, limit });
-        out.list(rows, COLUMNS, 'No queues.');
+        const marked = await withPaused(queen, rows, ({ name }) => ({ queue: name }));
+        out.list(marked, [...COLUMNS, ...pausedColumn(marked)], 'No queues.');
       }),
     );
   withExamples(command, ['queen-ts queue list --sort lag --limit 10']);
@@ -111,7 +119,7 @@ function addDescribe(parent: Command, context: CliContext): void {
           OPTION_NAMES.filter((option) => option in queue.options),
           [
             { header: 'OPTION', value: (option) => option },
-            { header: 'VALUE', value: (option) => queue.options[option] },
+            { header: 'VALUE', value: (option) => shownValue(option, queue.options[option]) },
           ],
         );
         out.section(groups, GROUP_COLUMNS);

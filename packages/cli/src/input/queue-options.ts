@@ -65,6 +65,11 @@ export function describeChanges(before: QueueConfig, after: QueueConfig): string
   });
 }
 
+/** An option's value in a table. One that never has an effect says so, since its default looks like a setting. */
+export function shownValue(name: Name, value: unknown): unknown {
+  return NEEDS[name]?.length === 0 ? `${stringifyJson(value)} (no effect)` : value;
+}
+
 /** A sentence for each option that has no effect in `all`, if `given` names it or one that it needs. */
 export function ineffectiveOptions(given: QueueConfig, all: QueueConfig): string[] {
   const isSet = (name: Name): boolean =>
