@@ -1,7 +1,7 @@
 // Limits, pauses, repair and purge.
 
 import { expect, test } from 'vitest';
-import { button, card, confirm, expectText, openDialog, stat } from '../browser.ts';
+import { button, card, confirm, expectText, openDialog, rowsOf, stat } from '../browser.ts';
 import { at, hostile, times } from '../scene.ts';
 import type { Scene } from '../scene.ts';
 
@@ -30,6 +30,10 @@ export function flowControlCases(scene: () => Scene): void {
     await expectText(page.getByRole('main'), /The group is paused.*Paused by .*console.* at \d/);
     await expectText(page.getByRole('main'), hostile('why'));
     await expectText(stat(page, 'State'), 'Paused');
+    const phone = { viewport: { width: 390, height: 800 } };
+    for (const address of [at('queues', queue), `#/groups?search=${encodeURIComponent(queue)}`]) {
+      await expectText(rowsOf(await scene().open(address, phone), 'Consumer groups'), 'Paused');
+    }
     await confirm(await openDialog(page, 'Resume'), 'Resume', 'Resumed');
     expect((await admin.getLimits(queue, group)).pause).toBeNull();
   });
@@ -64,6 +68,8 @@ export function flowControlCases(scene: () => Scene): void {
     const page = await scene().open(at('queues', queue));
     await confirm(await openDialog(page, 'Pause'), 'Pause', 'Paused');
     await expectText(page.getByRole('main'), 'The queue is paused');
+    const list = await scene().open(`#/queues?search=${encodeURIComponent(queue)}`);
+    await expectText(rowsOf(list, 'Queues'), 'Paused');
     const dialog = await openDialog(page, 'Purge');
     await expectText(dialog, 'This removes 3 messages');
     expect(await button(dialog, 'Purge').isDisabled()).toBe(true);

@@ -10,7 +10,7 @@ import { groupLabel } from '../../broker/group-names.ts';
 import { Action, Confirm, Subject } from '../../ui/action.tsx';
 import { Choices, Field } from '../../ui/fields.tsx';
 import { Notice } from '../../ui/states.tsx';
-import { RelativeTime, Text, Time } from '../../ui/values.tsx';
+import { Badge, RelativeTime, Text, Time } from '../../ui/values.tsx';
 
 const MINUTE_MS = 60_000;
 
@@ -41,6 +41,17 @@ function pausesOf(rows: readonly FlowControl[], { queue, group }: Place): FlowCo
 /** Whether a pause holds a queue or group back. All rows of a list share one request. */
 export function usePaused(queue: string, group: string | undefined): boolean {
   return pausesOf(useFlowControls(), { queue, group }).length > 0;
+}
+
+/** A badge to put after the name of a queue or group that a pause holds back. */
+export function PausedMark({ queue, group }: Place): ReactNode {
+  if (!usePaused(queue, group)) return null;
+  return (
+    <>
+      {' '}
+      <Badge tone="warning">Paused</Badge>
+    </>
+  );
 }
 
 /** A notice for each pause that holds a place back. */

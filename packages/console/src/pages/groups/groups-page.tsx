@@ -20,7 +20,7 @@ import {
   NameLink,
   RelativeTime,
 } from '../../ui/values.tsx';
-import { usePaused } from '../flow-control/pauses.tsx';
+import { PausedMark, usePaused } from '../flow-control/pauses.tsx';
 import { KafkaGroups } from './kafka-groups.tsx';
 import { NoGroups } from './queue-groups.tsx';
 
@@ -34,7 +34,12 @@ const COLUMNS: readonly Column<Consumer>[] = [
       group === null ? (
         <span className="muted">No group yet</span>
       ) : (
-        <NameLink href={links.group(group, queue)}>{groupLabel(group)}</NameLink>
+        <>
+          <NameLink href={links.group(group, queue)}>{groupLabel(group)}</NameLink>
+          <span className="narrow-only">
+            <PausedMark queue={queue} group={group} />
+          </span>
+        </>
       ),
   },
   {

@@ -11,6 +11,7 @@ import { Empty, Loaded } from '../../ui/states.tsx';
 import { Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Count, Lag, NameLink } from '../../ui/values.tsx';
+import { PausedMark } from '../flow-control/pauses.tsx';
 
 /** The names of the modes. */
 export const MODE_LABELS = { ordered: 'Ordered', pop: 'Pop mode' } as const;
@@ -20,7 +21,10 @@ const COLUMNS: readonly Column<GroupRow>[] = [
     header: 'Group',
     kind: 'name',
     cell: ({ name, queueName }) => (
-      <NameLink href={links.group(name, queueName)}>{groupLabel(name)}</NameLink>
+      <>
+        <NameLink href={links.group(name, queueName)}>{groupLabel(name)}</NameLink>
+        <PausedMark queue={queueName} group={name} />
+      </>
     ),
   },
   { header: 'Mode', isOptional: true, cell: ({ totals }) => MODE_LABELS[totals.mode] },

@@ -1,10 +1,10 @@
 // Which groups the overview reports.
 
-import type { ConsumerList } from '@queen-ts/client';
+import type { ConsumerList, QueueRates } from '@queen-ts/client';
 import { expect, test } from 'vitest';
 import { findingsOf } from './findings.ts';
 
-function titlesFor(group: Partial<ConsumerList['groups'][number]>) {
+function titlesFor(group: Partial<ConsumerList['groups'][number]>, rates?: QueueRates) {
   const row = {
     queue: 'orders',
     group: 'billing',
@@ -18,7 +18,7 @@ function titlesFor(group: Partial<ConsumerList['groups'][number]>) {
   };
   return findingsOf({
     members: undefined,
-    rates: undefined,
+    rates,
     consumers: { total: 1, observedSeconds: 900, groups: [row] },
     mostDeadLetters: [],
     largest: [],
@@ -35,4 +35,12 @@ test('reports a backlog without a consumer once', () => {
     'No consumer: billing on orders',
   ]);
   expect(titlesFor({ lagSeconds: 300, group: null })).toEqual(['No consumer: orders']);
+});
+
+test('reports no growing lag for a queue that only Kafka groups read', () => {
+  const growing = { pending: 60, pendingChange: 60, lagSeconds: 60 };
+  const queues = ['orders', 'topic'].map((queue) => ({ queue, ...growing }));
+  expect(titlesFor({ lagSeconds: 60 }, { queues } as QueueRates)).toEqual([
+    'Lag is growing: orders',
+  ]);
 });

@@ -94,7 +94,19 @@ function describeBacklog(pending: number, lagSeconds: number): string {
   return `${plural(pending, 'message')} pending, the oldest for ${formatDuration(lagSeconds)}.`;
 }
 
-function growingLag({ rates }: Evidence): Finding[] {
+/** A queue that only Kafka groups read has no row in the list of consumers, and its backlog waits for nobody. */
+function isLeftToKafka(
+  consumers: ConsumerList | undefined,
+  queue: string,
+  lagSeconds: number,
+): boolean {
+  if (consumers === undefined || consumers.groups.some((it) => it.queue === queue)) return false;
+  const { groups, total } = consumers;
+  // A row with this lag would be on the first page.
+  return groups.length === total || groups.some((it) => it.lagSeconds < lagSeconds);
+}
+
+function growingLag({ rates, consumers }: Evidence): Finding[] {
   return (rates?.queues ?? [])
     .map((row) => ({
       queue: row.queue,
@@ -103,6 +115,7 @@ function growingLag({ rates }: Evidence): Finding[] {
       lagSeconds: row.lagSeconds ?? 0,
     }))
     .filter(({ pendingChange, lagSeconds }) => pendingChange > 0 && lagSeconds >= LAG_SECONDS_MIN)
+    .filter(({ queue, lagSeconds }) => !isLeftToKafka(consumers, queue, lagSeconds))
     .toSorted((a, b) => b.pendingChange - a.pendingChange)
     .map(({ queue, pending, pendingChange, lagSeconds }) => ({
       tone: 'warning',

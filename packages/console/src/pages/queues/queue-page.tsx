@@ -75,6 +75,7 @@ export function QueuePage({ queue }: { readonly queue: string }): ReactNode {
 
 function Queue({ detail }: { readonly detail: QueueDetail }): ReactNode {
   const { name, totals, partitionCount = 0, retainedBytes } = detail;
+  const isTopic = detail.kafkaRetainedBytes !== undefined;
   const { params } = useAddress();
   const current = TABS.find(({ tab }) => tab === params['tab']) ?? TABS[0];
   const choices = TABS.map(({ tab, label }) => ({ label, href: links.queue(name, { tab }) }));
@@ -83,7 +84,7 @@ function Queue({ detail }: { readonly detail: QueueDetail }): ReactNode {
       <PauseNotices queue={name} />
       <DelayedNotice queue={name} />
       <Stats>
-        <Stat label="Pending" note="For the slowest group">
+        <Stat label="Pending" note={isTopic ? 'Not for Kafka groups' : 'For the slowest group'}>
           {formatCount(totals.pending)}
         </Stat>
         <Stat label="In flight" note="Leased to consumers">

@@ -12,6 +12,7 @@ import { Empty, Loaded } from '../../ui/states.tsx';
 import { Pager, Table, usePaging, useSorting } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Count, Lag, NameLink, None } from '../../ui/values.tsx';
+import { PausedMark } from '../flow-control/pauses.tsx';
 import { PushAction } from './push-action.tsx';
 
 const SORTS = [
@@ -83,7 +84,12 @@ function columnsOf(rates: ReadonlyMap<string, number | null>): Column<QueueRow>[
       header: 'Queue',
       kind: 'name',
       sort: 'name',
-      cell: ({ name }) => <NameLink href={links.queue(name)}>{name}</NameLink>,
+      cell: ({ name }) => (
+        <>
+          <NameLink href={links.queue(name)}>{name}</NameLink>
+          <PausedMark queue={name} />
+        </>
+      ),
     },
     {
       ...optional,
