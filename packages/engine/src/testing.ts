@@ -1,5 +1,7 @@
 // The testing entry point of @queen-ts/engine: a driver for tests of this and other packages.
 
+export { PlanContext } from './state/plan-context.ts';
+export { Totals } from './state/totals/totals.ts';
 export { ackCommand, popCommand, pushCommand } from './testing/commands.ts';
 export type { AckItem, PopFields, PushItem } from './testing/commands.ts';
 export { EngineDriver, MemoryPayloads, TEST_START_US } from './testing/driver.ts';

@@ -24,7 +24,9 @@ export function leaseAckOperation(
       partitionNumber,
       end: messages.at(-1)!.offset + 1,
     }));
-  const only = Uint32Array.from(whole, ({ partitionNumber }) => partitionNumber);
+  // An exception counts whether or not `only` lists its partition.
+  const listed = [...whole, ...excepted.filter(({ partitionNumber }) => partitionNumber % 2 === 1)];
+  const only = Uint32Array.from(listed, ({ partitionNumber }) => partitionNumber);
   const leases = [{ leaseId, only, except }];
   const command = { kind: 'ackLeases', leases, acceptsLate: dice.chance(0.5) } as const;
   return {

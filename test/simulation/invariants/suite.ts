@@ -25,6 +25,7 @@ import { LogMatching } from './log-matching.ts';
 import { MemberChanges } from './member-changes.ts';
 import { PopMode } from './pop-mode.ts';
 import { QueueTiming } from './queue-timing.ts';
+import { RunningTotals } from './running-totals.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
 import { TermConsent } from './term-consent.ts';
 import { TimersFireOnce } from './timers.ts';
@@ -67,6 +68,7 @@ export class InvariantSuite {
       new Lanes(facts),
       new Reads(facts),
       new Digests(facts),
+      new RunningTotals(facts),
       new StorageErrors(),
       new Answers(facts),
     ];

@@ -1,5 +1,6 @@
 // All planted bugs by name.
 
+import { BATCH_MUTANTS } from './batch-mutants.ts';
 import { BROKER_MUTANTS } from './broker-mutants.ts';
 import { DISK_MUTANTS } from './disk-mutants.ts';
 import { LANE_MUTANTS } from './lane-mutants.ts';
@@ -11,6 +12,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DISK_MUTANTS,
   ...RAFT_MUTANTS,
   ...BROKER_MUTANTS,
+  ...BATCH_MUTANTS,
   ...LANE_MUTANTS,
 ];
 
