@@ -4,35 +4,50 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { readToolOptions } from '@queen-ts/bench/tool-options';
-import { SIZES } from './frozen/deployment.ts';
+import { sizesOf } from './frozen/deployment.ts';
 import { freeze } from './frozen/freeze.ts';
-import { buildRelease, clusterVersionOf, recordingsOf, RELEASES } from './releases.ts';
+import {
+  buildRelease,
+  clusterVersionOf,
+  CURRENT,
+  RECORDED,
+  recordingsOf,
+  RELEASES,
+} from './releases.ts';
 import { isPromised, readSurface } from './surface/surface.ts';
 
 const commit = readToolOptions(
   'npm run record:release -- --commit <commit>',
-  { commit: { type: 'string', what: `a released commit: ${RELEASES.join(', ')}` } },
+  {
+    commit: {
+      type: 'string',
+      what: `a released commit, or the version of this checkout: ${RECORDED.join(', ')}`,
+    },
+  },
   ({ commit: named = '' }) => {
-    if (RELEASES.includes(named)) return named;
-    throw new Error(`--commit must be listed in test/upgrade/releases.ts: ${RELEASES.join(', ')}`);
+    if (RECORDED.includes(named)) return named;
+    throw new Error(`--commit must be listed in test/upgrade/releases.ts: ${RECORDED.join(', ')}`);
   },
 );
-const checkout = await buildRelease(commit);
+const isCommit = RELEASES.includes(commit);
+const checkout = isCommit ? await buildRelease(commit) : CURRENT;
 const folder = recordingsOf(commit);
 mkdirSync(folder, { recursive: true });
 
-await record('surface', async () => {
+if (isCommit) await record('surface', promisedSurface);
+for (const [name, size] of sizesOf(commit)) {
+  await record(name, () =>
+    freeze({ checkout, size, clusterVersion: clusterVersionOf(commit) }, join(folder, name)),
+  );
+}
+
+async function promisedSurface(): Promise<object> {
   const surface = await readSurface(checkout);
   surface['entry points'] = surface['entry points']!.filter(isPromised);
   const places = Object.entries(surface).filter(
     ([place, it]) => isPromised(place) && it.length > 0,
   );
   return Object.fromEntries(places.map(([place, names]) => [place, [...new Set(names)].sort()]));
-});
-for (const [name, size] of Object.entries(SIZES)) {
-  await record(name, () =>
-    freeze({ checkout, size, clusterVersion: clusterVersionOf(commit) }, join(folder, name)),
-  );
 }
 
 async function record(name: string, produce: () => Promise<object>): Promise<void> {

@@ -10,9 +10,12 @@ import { promisify } from 'node:util';
 /** Released commits, oldest first. After adding one, run `npm run record:release -- --commit <commit>`. */
 export const RELEASES: readonly string[] = ['9fd54b0', 'e925def8'];
 
+/** The releases with recordings. A checkout cannot know its own commit, so the newest goes by its version. */
+export const RECORDED: readonly string[] = [...RELEASES, '0.2.0'];
+
 /** The cluster version of a release: each has one more than the last. */
-export function clusterVersionOf(commit: string): number {
-  return RELEASES.indexOf(commit) + 1;
+export function clusterVersionOf(release: string): number {
+  return RECORDED.indexOf(release) + 1;
 }
 
 /** Root of the current checkout. */

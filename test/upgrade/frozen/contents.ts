@@ -9,6 +9,7 @@ const VOLATILE = new Set([
   'now_ms',
   'maxTimeLag',
   'timeLagSeconds',
+  'lagSeconds',
   'oldestUnsettledAgeMs',
   'cellBytes',
 ]);

@@ -4,13 +4,18 @@ import { execFile } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { reservePort } from '@queen-ts/base/testing';
 import { cli } from '../../cluster/backup/operator.ts';
 import { MemberProcess } from '../../cluster/harness/member-process.ts';
 import { findPlaces, memberSettings } from '../../cluster/harness/places.ts';
+import { RawClient } from '../../kafka/raw-client.ts';
 import { makeDataDir } from '../../support/broker-process.ts';
+import { RELEASES } from '../releases.ts';
 
-/** Number of nodes by the name of the recording. */
-export const SIZES = { 'single-node': 1, cluster: 3 };
+/** The name and number of nodes of each recording of a release. One that has no commit yet has only a single node. */
+export function sizesOf(release: string): [string, number][] {
+  return Object.entries({ 'single-node': 1, ...(RELEASES.includes(release) && { cluster: 3 }) });
+}
 
 const SHIFTED_CLOCK = new URL('shifted-clock.ts', import.meta.url).href;
 const ENCRYPTION_KEY = '0123456789abcdef'.repeat(4);
@@ -21,6 +26,7 @@ const run = promisify(execFile);
 export class Deployment {
   readonly nodes: readonly MemberProcess[];
   readonly #folder: string;
+  #kafkaAddress: string | undefined;
 
   private constructor(nodes: readonly MemberProcess[], folder: string) {
     this.nodes = nodes;
@@ -44,10 +50,21 @@ export class Deployment {
     return new Deployment(nodes, folder);
   }
 
-  /** Starts every node; resolves once all are healthy. */
-  async start(environment: Readonly<Record<string, string>>): Promise<void> {
-    await Promise.all(this.nodes.map((node) => node.start(environment)));
+  /** Starts every node, the first with a Kafka port if `hasKafka`; resolves once all are healthy. */
+  async start(environment: Readonly<Record<string, string>>, hasKafka = false): Promise<void> {
+    const kafka = hasKafka && {
+      QUEEN_KAFKA_EMBEDDED: 'true',
+      QUEEN_KAFKA_ADDR: (this.#kafkaAddress ??= `127.0.0.1:${await reservePort()}`),
+    };
+    await Promise.all(
+      this.nodes.map((node) => node.start({ ...environment, ...(node.id === 1 && kafka) })),
+    );
     await Promise.all(this.nodes.map((node) => node.healthy()));
+  }
+
+  /** Connects to the Kafka port. The connection ends with the node. */
+  connectKafka(): Promise<RawClient> {
+    return RawClient.connect(this.#kafkaAddress!);
   }
 
   /** Ends every node with SIGKILL, so that none takes a final checkpoint. */

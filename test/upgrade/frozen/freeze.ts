@@ -12,8 +12,11 @@ import { readContents } from './contents.ts';
 import type { Read } from './contents.ts';
 import { Deployment } from './deployment.ts';
 import { populateFeatures, readFeatures } from './features.ts';
+import { populateKafka } from './kafka.ts';
+import type { KafkaState } from './kafka.ts';
 import { growLog, populate } from './scenario.ts';
 import type { ClientState } from './scenario.ts';
+import { populateVersion3 } from './version-3.ts';
 
 const DEADLINE_MS = 120_000;
 const FREQUENT_CHECKPOINTS = {
@@ -27,6 +30,8 @@ export interface Recording {
   readonly frozenAtMs: number;
   readonly clients: readonly ClientState[];
   readonly reads: readonly Read[];
+  /** From cluster version 3 on. */
+  readonly topics?: readonly KafkaState[];
 }
 
 /** What is recorded. */
@@ -47,18 +52,24 @@ export async function freeze(
     const { nodes } = deployment;
     const { client } = nodes[0]!;
     const features: Omit<Read, 'response'>[] = [];
+    const topics: KafkaState[] = [];
+    const hasKafka = clusterVersion >= 3;
     const fill = async (namespace: string): Promise<ClientState> => {
       const state = await populate(client, namespace);
       if (clusterVersion >= 2) features.push(...(await populateFeatures(client, namespace)));
+      if (clusterVersion >= 3) {
+        features.push(...(await populateVersion3(client, namespace)));
+        topics.push(await populateKafka(client, await deployment.connectKafka(), namespace));
+      }
       return state;
     };
-    await deployment.start(FREQUENT_CHECKPOINTS);
+    await deployment.start(FREQUENT_CHECKPOINTS, hasKafka);
     if (clusterVersion >= 2) await untilStateIsServed(client);
     const checkpointed = await fill('checkpoint');
     await purgeArchive(nodes);
     await deployment.kill();
     // With the default distance between checkpoints, what follows is in the log tail only.
-    await deployment.start({ RETENTION_INTERVAL: '100' });
+    await deployment.start({ RETENTION_INTERVAL: '100' }, hasKafka);
     const tail = await fill('tail');
     const contents = await readContents(client);
     for (const node of nodes) assert.deepEqual(await readContents(node.client), contents);
@@ -73,7 +84,7 @@ export async function freeze(
       assert.equal(status, 200);
       await writeFile(`${path}.backup`, bytes!);
     }
-    return { frozenAtMs, clients: [checkpointed, tail], reads };
+    return { frozenAtMs, clients: [checkpointed, tail], reads, ...(hasKafka && { topics }) };
   } finally {
     await deployment.dispose();
   }

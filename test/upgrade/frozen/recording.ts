@@ -1,0 +1,28 @@
+// Loads what was recorded from a release, and compares a node's responses with it.
+
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
+import type { HttpClient } from '../../support/http-client.ts';
+import { recordingsOf } from '../releases.ts';
+import { send } from './contents.ts';
+import type { Read } from './contents.ts';
+import type { Recording } from './freeze.ts';
+
+/** `path` names the recording's files, without their endings. */
+export function readRecording(release: string, name: string): Recording & { path: string } {
+  const path = join(recordingsOf(release), name);
+  return { ...(JSON.parse(readFileSync(`${path}.json`, 'utf8')) as Recording), path };
+}
+
+/** A later build may add fields, but every recorded one has its value and every list its length. */
+export async function expectResponses(client: HttpClient, reads: readonly Read[]): Promise<void> {
+  // A linearizable read: after it the node has applied its whole log.
+  const barrier = { path: '/api/v1/resources/queues/archived/depth' };
+  await eventually('the node to catch up', () => send(client, barrier), 60_000);
+  for (const read of reads) {
+    const request = `${read.path} ${JSON.stringify(read.body ?? '')}`;
+    expect.soft(await send(client, read), request).toMatchObject(read.response as object);
+  }
+}

@@ -1,0 +1,77 @@
+// The SDK and the command line of each release that has them work against the current build.
+
+import { execFile } from 'node:child_process';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { promisify } from 'node:util';
+import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { eventually } from '../support/eventually.ts';
+import { useBroker } from '../support/use-broker.ts';
+import { buildRelease, RELEASES } from './releases.ts';
+
+const BUILD_DEADLINE_MS = 600_000;
+
+const broker = useBroker();
+
+// The first release had neither.
+describe.each(RELEASES.slice(1))('%s', (commit) => {
+  let checkout: string;
+
+  beforeAll(async () => {
+    checkout = await buildRelease(commit);
+  }, BUILD_DEADLINE_MS);
+
+  it('has an SDK that pushes, consumes, retries, redrives, and uses KV and locks', async () => {
+    const { Queen } = await import(
+      pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href
+    );
+    const queen = new Queen({ url: broker.client.url, handleSignals: false });
+    onTestFinished(() => queen.close());
+    const name = `sdk-${commit}`;
+    const queue = () => queen.queue(name);
+    await queue().config({ retryLimit: 1 }).create();
+    const items = [0, 1, 2].map((data) => ({ transactionId: `t${data}`, data }));
+    for (const partition of ['a', 'b']) await queue().partition(partition).push(items);
+    expect(await queue().partition('a').push(items[0])).toMatchObject([{ status: 'duplicate' }]);
+
+    const seen = { a: [], b: [] };
+    const worker = queue()
+      .group('g')
+      .each()
+      .consume(({ partition, data }) => {
+        seen[partition].push(data);
+        if (partition === 'b' && data === 1) throw new Error('refused');
+      });
+    await eventually('an empty queue', async () => {
+      const { pending } = await queen.admin.getQueueDepth(name, 'g');
+      return seen.a.length === 3 && seen.b.includes(2) && pending === 0;
+    });
+    await worker.close();
+    expect(seen).toEqual({ a: [0, 1, 2], b: [0, 1, 1, 2] });
+    expect(await queen.deadLetters.redrive({ queue: name })).toMatchObject({ moved: 1 });
+
+    await queen.kv.put(name, 'k', { n: 1 }, { ttlSeconds: 600 });
+    expect(await queen.kv.get(name, 'k')).toMatchObject({ value: { n: 1 } });
+    const lock = queen.lock(name, { ttlSeconds: 600 });
+    expect(await lock.run(() => 7)).toMatchObject({ acquired: true, value: 7 });
+  });
+
+  it('has a command line that pushes, pops and inspects', async () => {
+    const cli = async (line: string) => {
+      const args = [
+        join(checkout, 'scripts/queen-ts.mjs'),
+        ...line.split(' '),
+        '--url',
+        broker.client.url,
+      ];
+      const env = { PATH: process.env['PATH'] };
+      return (await promisify(execFile)(process.execPath, args, { env })).stdout;
+    };
+    const name = `cli-${commit}`;
+    expect(await cli(`push ${name} --partition p --data {"id":41} -o json`)).toContain('queued');
+    expect(await cli(`pop ${name} --group g -o ndjson`)).toContain('{"id":41}');
+    expect(await cli(`why ${name} p --group g`)).toMatch(/leased/i);
+    expect(await cli('queue list')).toContain(name);
+    expect(await cli('cluster status')).toContain('leader');
+  });
+});
