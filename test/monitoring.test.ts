@@ -1,7 +1,5 @@
 // The alert rules, the dashboard and the KEDA example, checked with promtool and against a running node.
-// Needs `promtool` on the PATH; without it the tests that use it are skipped, except in `.ci/run`.
 
-import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
@@ -10,6 +8,7 @@ import { HEALTH_THRESHOLDS } from '@queen-ts/client/internal';
 import { createLog, readConfig, startNode } from '@queen-ts/server';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
+import { promtool, USES_PROMTOOL } from './support/promtool.ts';
 
 const ROOT = dirname(import.meta.dirname);
 const FILES = 'deploy/helm/queen-ts/files';
@@ -25,15 +24,6 @@ const queries = [
   ...dashboard.panels.flatMap(({ targets = [] }) => targets.map(({ expr }) => expr)),
   ...parse(read('deploy/monitoring/keda.yaml')).spec.triggers.map(({ metadata }) => metadata.query),
 ];
-
-function promtool(args, input?) {
-  const { status, stdout, stderr, error } = spawnSync('promtool', args, {
-    cwd: ROOT,
-    input,
-    encoding: 'utf8',
-  });
-  return { status, output: error?.message ?? stdout + stderr };
-}
 
 const folder = mkdtempSync(join(tmpdir(), 'queen-ts-monitoring-'));
 let node;
@@ -141,14 +131,7 @@ it('the SDK reads the facts and the history of a real node', async () => {
   expect((await admin.getNodeStatus()).nodeId).toBe(1);
 });
 
-const isRequired = process.env.QUEEN_TEST_REQUIRE_PROMTOOL === '1';
-
-describe.runIf(isRequired || promtool(['--version']).status === 0)('promtool', () => {
-  it('passes the tests of the alert rules', () => {
-    const { status, output } = promtool(['test', 'rules', 'deploy/monitoring/alerts.test.yaml']);
-    expect(status, output).toBe(0);
-  });
-
+describe.runIf(USES_PROMTOOL)('promtool', () => {
   it('parses every query and the configuration of the compose profile', () => {
     const rules = queries.map((query, i) => ({
       record: `query_${i}`,

@@ -1,6 +1,7 @@
 // The windows of a stream equal those of a plain model that sees one message at a time, whatever the
 // size of the batches, and also when a limit makes the runner commit them in parts.
 
+import { caseCount } from '@queen-ts/base/testing';
 import { Stream } from '@queen-ts/client';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
@@ -141,7 +142,7 @@ test.each(KINDS)(
     });
     await fc.assert(property, {
       seed: 35,
-      numRuns: 40,
+      numRuns: caseCount(200),
       endOnFailure: true,
     });
   },

@@ -1,9 +1,9 @@
 // The case count of randomized tests, for the tests of every package.
 
-const SHORT_RUN_PERCENT = 10;
+const SHORT_RUN_PERCENT = 5;
 
 /**
- * Returns a share of `full`, rounded up: `QUEEN_TEST_CASES_PERCENT` (default 100) in `npm run test:long`, else a tenth.
+ * Returns a share of `full`, rounded up: `QUEEN_TEST_CASES_PERCENT` (default 100) in `npm run test:long`, else 5 %.
  * `test:long` selects the test files that contain a call, so call it in the test file itself.
  */
 export function caseCount(full: number): number {

@@ -50,6 +50,10 @@ const ALLOWED = {
   'read-write': [...PRODUCING, ...CONSUMING],
 };
 
+// Signing a token takes longer than a request.
+const tokens = {};
+for (const role of ['admin', ...Object.keys(ALLOWED)]) tokens[role] = await bearer({ role });
+
 function operationsOf(command): string[] {
   if (command.kind === 'timers') return command.operations.map(({ op }) => `timers.${op}`);
   return [command.kind, ...(command.riders ?? []).flatMap(operationsOf)];
@@ -73,7 +77,7 @@ function startNode() {
     operations.length = 0;
     const response = await app.request(fullPath(path), {
       method,
-      headers: { ...headers, ...(await bearer({ role })) },
+      headers: { ...headers, ...tokens[role] },
       body: JSON.stringify(body),
     });
     const text = await response.text();

@@ -86,7 +86,7 @@ test('every tenant-scoped route has a case', () => {
   );
 });
 
-// The short suite takes the first two pairs.
+// The short suite takes the first pair.
 describe.each(PAIRS.slice(0, caseCount(20)))('the outsider is %s', (_, owner, outsider, start) => {
   let node: Node;
   beforeAll(async () => {
