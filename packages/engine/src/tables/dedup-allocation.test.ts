@@ -51,6 +51,17 @@ test('inserts during a checkpoint do not copy the table', () => {
   expect(bytesAllocatedBy(() => insert(300))).toBeLessThan(index.bytes / 10);
 });
 
+test('expired ids wait for the end of a checkpoint', () => {
+  const { index, insert } = steadyIndex();
+  insert(1);
+  index.freeze();
+  expect(bytesAllocatedBy(() => index.forgetBefore(1.5 * WINDOW_IDS))).toBe(0);
+  index.thaw();
+  const { bytes } = index;
+  index.forgetBefore(1.5 * WINDOW_IDS);
+  expect(index.bytes).toBeLessThan(bytes * 0.75);
+});
+
 test('a steady load reuses the slots of expired ids, and loses no other', () => {
   const { index, insert, lostIds } = steadyIndex();
   expect(bytesAllocatedBy(() => insert(WINDOW_IDS))).toBeLessThan(index.bytes / 2);

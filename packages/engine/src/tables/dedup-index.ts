@@ -104,6 +104,8 @@ export class DedupIndex {
   #depth = 0;
   #slotCount = DEDUP_SLOTS_MIN;
   #sweepAt = 0;
+  /** Sweeps wait while a snapshot exists, because they would have to copy the segments. */
+  #isFrozen = false;
   readonly #sweepInserts: number;
   #insertsToSweep: number;
   readonly #memoryBytesMax: number;
@@ -227,6 +229,7 @@ export class DedupIndex {
     // Nothing is left in the table, so nothing is left to spill.
     if (this.#run !== undefined && this.#slices.isEmpty) this.#endRun(this.#run);
     this.#runs.forgetBefore(us, this.#run);
+    if (this.#isFrozen) return;
     for (let i = 0; i < SWEEP_SEGMENTS_MAX && this.#slices.forgotten > 0; i += 1)
       this.#sweepSegment();
   }
@@ -234,6 +237,7 @@ export class DedupIndex {
   /** Returns a snapshot of the index. It shares the segments, and copies none. */
   freeze(): FrozenDedup {
     const directory = this.#directory.slice();
+    this.#isFrozen = true;
     for (const segment of directory) segment.freeze();
     return {
       ...this.#slices.freeze(),
@@ -247,6 +251,7 @@ export class DedupIndex {
   /** Lets segments be swept in place again. The snapshot must not be read afterwards. */
   thaw(): void {
     for (const segment of this.#directory) segment.thaw();
+    this.#isFrozen = false;
     this.#runs.thaw();
   }
 
@@ -346,7 +351,8 @@ export class DedupIndex {
   #makeRoom(segment: DedupSegment, tagTop: number): void {
     const { slotCount, depth } = segment;
     const live = this.#isClean() ? segment.count : this.#countLive(segment);
-    if (live + (slotCount >>> 3) < entryLimit(slotCount)) {
+    // One expired slice of a 15-minute window frees a twentieth of the slots, which must suffice.
+    if (live + (slotCount >>> 5) < entryLimit(slotCount)) {
       this.#shrink(segment, tagTop, live);
     } else if (slotCount < SEGMENT_SLOTS_MAX || depth === DEPTH_MAX) {
       this.#rebuild(segment, tagTop, slotCount + Math.max(8, slotCount >>> 2));
@@ -445,7 +451,8 @@ export class DedupIndex {
     this.#insertsToSweep = this.#sweepInserts;
     if (this.#run !== undefined) this.#spillSegment(this.#run);
     else if (this.#isTooLarge()) this.#beginRun(createdUs);
-    else if (this.#slices.forgotten * 8 > this.#slices.stored) this.#sweepSegment();
+    else if (!this.#isFrozen && this.#slices.forgotten * 8 > this.#slices.stored)
+      this.#sweepSegment();
   }
 
   /**
