@@ -320,6 +320,31 @@ describe('a record with many effects', () => {
   });
 });
 
+it('deletes dead records in larger batches than it rewrites', async () => {
+  const time = new ManualTime();
+  const storedBytes = LOG_LIMITS_DEFAULT.purgeBytesMax / 2;
+  const [head, sizes] = [new Uint8Array(0), { keptBytes: storedBytes, storedBytes }];
+  const batches = [];
+  const archive = {
+    next: (index, end) => (index < end ? { index, type: 'noop', head, sizes } : undefined),
+    purge: async (records) => batches.push(records.length),
+    unreclaimedBytes: () => 0,
+  };
+  new ArchiveSweeper({
+    log: { firstIndex: 41, archive },
+    checkpoints: { coveredIndex: 40 },
+    coverage: { addDeadBytes: () => {} },
+    clock: time,
+    scheduler: time,
+    limits: LOG_LIMITS_DEFAULT,
+    isDiskFull: () => false,
+    state: () => ({ engine: { state: { releases: 0, releasedBytes: 0 } }, index: 40 }),
+    onFailure: (error) => expect.fail(String(error)),
+  }).start();
+  await time.pass(2 * LOG_LIMITS_DEFAULT.sweepPauseUs);
+  expect(batches).toEqual([16, 16, 8]);
+});
+
 describe('the share of time that a pass takes', () => {
   it.each([
     ['an idle node', 0.01, {}],

@@ -15,6 +15,12 @@ import { SweepStretch } from './sweep-stretch.ts';
 /** This many kept ranges of pending purges take about as much memory as one pending record. */
 const RANGES_PER_RECORD = 4;
 
+/**
+ * What a byte of a wholly dead record counts against `purgeBytesMax`: its payload is not read. Each
+ * purge takes several turns of the event loop, so small ones fall behind the log of a busy node.
+ */
+const DELETED_BYTE_COST = 1 / 8;
+
 /** The state against which records are judged live or dead. */
 export interface SweptState {
   readonly engine: Engine;
@@ -275,8 +281,8 @@ export class ArchiveSweeper {
   #takeBatch(): readonly DeadPart[] {
     const { purgeRecordsMax, purgeBytesMax } = this.#parts.limits;
     let bytes = 0;
-    const last = this.#found.findIndex(({ storedBytes }, i) => {
-      bytes += storedBytes;
+    const last = this.#found.findIndex(({ storedBytes, kept }, i) => {
+      bytes += kept.length === 0 ? storedBytes * DELETED_BYTE_COST : storedBytes;
       return bytes >= purgeBytesMax || i + 1 >= purgeRecordsMax;
     });
     return this.#found.splice(0, last < 0 ? Infinity : last + 1);
