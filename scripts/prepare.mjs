@@ -97,6 +97,7 @@ async function build(onSpawn) {
       TURBO_TELEMETRY_DISABLED: '1',
     },
     stdio: ['ignore', 'pipe', 'pipe'],
+    mustFinish: true,
     onSpawn,
   });
   if (exitCode !== 0) process.stderr.write(output);

@@ -19,12 +19,13 @@ const FIRST_ANCESTRY = npmAncestry();
  * a chance to pass on a signal, the child is asked to end.
  * @param {string} command
  * @param {string[]} args
- * @param {{ onSpawn?: (pid: number) => void, onMessage?: (message: any) => void }} options these,
- *   and what `spawn` takes
+ * @param {{ onSpawn?: (pid: number) => void, onMessage?: (message: any) => void, mustFinish?: boolean }} options
+ *   these, and what `spawn` takes. With `mustFinish`, a signal is a failure even if the child exits
+ *   with 0, as turbo does.
  * @returns {Promise<{ exitCode: number, output: string }>} 128 + n if signal n ended the child;
  *   `output` is what it wrote to piped streams
  */
-export async function runChild(command, args, { onSpawn, onMessage, ...options }) {
+export async function runChild(command, args, { onSpawn, onMessage, mustFinish, ...options }) {
   const child = spawn(command, args, options);
   if (onMessage !== undefined) child.on('message', onMessage);
   const output = [];
@@ -32,9 +33,10 @@ export async function runChild(command, args, { onSpawn, onMessage, ...options }
     stream?.on('data', (data) => output.push(data));
 
   const lastAt = new Map();
-  let isAskedToEnd = false;
+  /** @type {string | undefined} */
+  let received;
   const forward = (signal) => {
-    isAskedToEnd = true;
+    received = signal;
     // Ctrl-C: the terminal has sent it to the child as well.
     if (signal === 'SIGINT' && process.stdin.isTTY) return;
     if (Date.now() - (lastAt.get(signal) ?? 0) < SAME_SIGNAL_MS) return;
@@ -48,7 +50,7 @@ export async function runChild(command, args, { onSpawn, onMessage, ...options }
     if (npmAncestry() === FIRST_ANCESTRY) return;
     clearInterval(parentPoll);
     // A second signal would cut a graceful shutdown short.
-    if (!isAskedToEnd) forward('SIGTERM');
+    if (received === undefined) forward('SIGTERM');
   }, PARENT_POLL_MS);
   try {
     const ended = new Promise((resolve, reject) => {
@@ -56,7 +58,8 @@ export async function runChild(command, args, { onSpawn, onMessage, ...options }
       child.once('close', (code, signal) => resolve(code ?? 128 + constants.signals[signal]));
     });
     if (child.pid !== undefined) onSpawn?.(child.pid);
-    const exitCode = await ended;
+    const ownCode = await ended;
+    const exitCode = mustFinish && received ? 128 + constants.signals[received] : ownCode;
     if (child.signalCode === 'SIGBUS') console.error(BUS_ERROR);
     return { exitCode, output: Buffer.concat(output).toString() };
   } finally {

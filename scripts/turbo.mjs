@@ -9,5 +9,6 @@ const TURBO = fileURLToPath(new URL('../node_modules/turbo/bin/turbo', import.me
 const { exitCode } = await runChild(process.execPath, [TURBO, ...process.argv.slice(2)], {
   env: { ...process.env, TURBO_TELEMETRY_DISABLED: '1' },
   stdio: 'inherit',
+  mustFinish: true,
 });
 process.exitCode = exitCode;
