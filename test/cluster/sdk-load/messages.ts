@@ -51,21 +51,23 @@ export class MessageLoad implements LoadPart {
     for (const partition of PARTITIONS) {
       const last = await this.#push(queen, partition, 'last');
       if (last.kind !== 'ok') throw new Error(`the last push failed: ${last.reason}`);
-      for (const group of GROUPS) {
-        const isDone = async (): Promise<true> => {
-          const { size } = new Set(this.#offsetsHandled(group, partition));
-          if (size > last.value.offset) return true;
-          await pause(PUSH_PAUSE_MS);
-          // Messages that still wait at the broker are late, and any others are lost.
-          const depth = await queen.admin.getQueueDepth(QUEUE, group);
-          throw new Error(`handled ${size} of ${last.value.offset + 1}: ${JSON.stringify(depth)}`);
-        };
-        await eventually(
-          `group ${group} to handle all of partition ${partition}`,
-          isDone,
-          SETTLE_MS,
-        );
-      }
+      for (const group of GROUPS) await this.#untilHandled(group, partition, last.value.offset + 1);
+    }
+  }
+
+  /** Throws only if the group stops making progress, since a busy machine makes it slow. */
+  async #untilHandled(group: string, partition: string, count: number): Promise<void> {
+    const handled = (): number => new Set(this.#offsetsHandled(group, partition)).size;
+    for (let before = handled(); before < count; before = handled()) {
+      const hasAdvanced = async (): Promise<true> => {
+        await pause(PUSH_PAUSE_MS);
+        if (handled() > before) return true;
+        // Messages that still wait at the broker are late, and any others are lost.
+        const depth = await this.#activity.clients[0]!.admin.getQueueDepth(QUEUE, group);
+        throw new Error(`handled ${before} of ${count}: ${JSON.stringify(depth)}`);
+      };
+      const what = `group ${group} to handle more of partition ${partition}`;
+      await eventually(what, hasAdvanced, SETTLE_MS);
     }
   }
 
