@@ -320,29 +320,49 @@ describe('a record with many effects', () => {
   });
 });
 
-it('deletes dead records in larger batches than it rewrites', async () => {
-  const time = new ManualTime();
-  const storedBytes = LOG_LIMITS_DEFAULT.purgeBytesMax / 2;
-  const [head, sizes] = [new Uint8Array(0), { keptBytes: storedBytes, storedBytes }];
-  const batches = [];
-  const archive = {
-    next: (index, end) => (index < end ? { index, type: 'noop', head, sizes } : undefined),
-    purge: async (records) => batches.push(records.length),
-    unreclaimedBytes: () => 0,
-  };
-  new ArchiveSweeper({
-    log: { firstIndex: 41, archive },
-    checkpoints: { coveredIndex: 40 },
-    coverage: { addDeadBytes: () => {} },
-    clock: time,
-    scheduler: time,
-    limits: LOG_LIMITS_DEFAULT,
-    isDiskFull: () => false,
-    state: () => ({ engine: { state: { releases: 0, releasedBytes: 0 } }, index: 40 }),
-    onFailure: (error) => expect.fail(String(error)),
-  }).start();
-  await time.pass(2 * LOG_LIMITS_DEFAULT.sweepPauseUs);
-  expect(batches).toEqual([16, 16, 8]);
+describe('an archive of 40 dead records', () => {
+  /** Returns the sizes of the purges. `onRead` gets the log for each record, and returns the time taken. */
+  async function purgesOf(onRead) {
+    const time = new ManualTime();
+    const storedBytes = LOG_LIMITS_DEFAULT.purgeBytesMax / 2;
+    const [head, sizes] = [new Uint8Array(0), { keptBytes: storedBytes, storedBytes }];
+    const purges = [];
+    let busyUs = 0;
+    const archive = {
+      next: (index, toExclusive) => {
+        busyUs += onRead(log);
+        return index < toExclusive ? { index, type: 'noop', head, sizes } : undefined;
+      },
+      purge: async (records) => purges.push(records.length),
+      unreclaimedBytes: () => 0,
+    };
+    const log = { firstIndex: 41, archive };
+    new ArchiveSweeper({
+      log,
+      checkpoints: { coveredIndex: 1e6 },
+      coverage: { addDeadBytes: () => {} },
+      clock: { monotonicUs: () => time.monotonicUs() + busyUs },
+      scheduler: time,
+      limits: LOG_LIMITS_DEFAULT,
+      isDiskFull: () => false,
+      state: () => ({ engine: { state: { releases: 0, releasedBytes: 0 } }, index: 1e6 }),
+      onFailure: (error) => expect.fail(String(error)),
+    }).start();
+    await time.pass(LOG_LIMITS_DEFAULT.sweepPauseUs + 2_000_000);
+    return purges;
+  }
+
+  it('is deleted in larger batches than records that are rewritten', async () => {
+    expect(await purgesOf(() => 0)).toEqual([16, 16, 8]);
+  });
+
+  it('is purged although it grows as fast as it is read', async () => {
+    const grow = (log) => {
+      log.firstIndex += 1;
+      return LOG_LIMITS_DEFAULT.sweepSliceUs;
+    };
+    expect(await purgesOf(grow)).toEqual([16, 16, 8]);
+  });
 });
 
 describe('the share of time that a pass takes', () => {

@@ -63,7 +63,12 @@ export class ArchiveSweeper {
   #releasedBytes = { thisPass: 0, passBefore: 0 };
   /** Index of the state at the last slice. */
   #sliceIndex = 0;
-  /** The archive has been judged up to its end. */
+  /**
+   * The end of the archive when this pass began. A pass that followed a growing archive might never
+   * end, and so never return to the records that were still live.
+   */
+  #passEnd = 0;
+  /** The archive has been judged up to `#passEnd`. */
   #isPassOver = false;
   /** The most recently judged records, for which the decision to purge is still open. */
   #stretch = new SweepStretch();
@@ -189,13 +194,15 @@ export class ArchiveSweeper {
     const { releases, releasedBytes } = judged.engine.state;
     // Live records are judged again only if some data has been released since.
     if (this.#isPassOver && releases !== this.#releases) this.#next = 1;
-    if (this.#next === 1 && this.#judging === undefined) {
+    const isAtStart = this.#next === 1 && this.#judging === undefined;
+    if (isAtStart || this.#isPassOver) this.#passEnd = log.firstIndex;
+    if (isAtStart) {
       this.#releases = releases;
       this.#releasedBytes = { thisPass: releasedBytes, passBefore: this.#releasedBytes.thisPass };
       this.#stretch = new SweepStretch();
     }
     // The archive may hold records that the state has not applied yet; they cannot be judged.
-    const toExclusive = Math.min(log.firstIndex, judged.index + 1);
+    const toExclusive = Math.min(this.#passEnd, judged.index + 1);
     do {
       if (this.#isFull) return false;
       this.#judging ??= this.#judgeNext(judged.engine, toExclusive);
