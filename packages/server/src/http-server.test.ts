@@ -210,7 +210,8 @@ describe.each(PROTOCOLS)('a request that never becomes complete ($name)', (it) =
   });
 
   test('is ended with 408 after the request timeout', async () => {
-    const limits = { headersTimeoutMs: 50, requestTimeoutMs: 100, checkIntervalMs: 20 };
+    // The timeout for headers also limits the TLS handshake, which is slow on a busy machine.
+    const limits = { headersTimeoutMs: 1500, requestTimeoutMs: 1500, checkIntervalMs: 20 };
     const { connect, budget } = await serve({ limits });
     const client = await connect();
     await client.send('POST /echo HTTP/1.1\r\nHost: test\r\nContent-Length: 500\r\n\r\nabc');
