@@ -99,9 +99,11 @@ export function popOperation(cluster: Cluster, pop: Pop, leaseId: Id128): Operat
   const fields = { ...scope, group, batch, leaseSeconds, autoAck, partitions: 0 };
   const command = popCommand(fields, leaseId);
   let marks: PartitionMark[] = [];
+  let committedTerm = 0;
   return {
     submit: (broker, deadlineUs) => {
       marks = marksOf(cluster, pop);
+      committedTerm = cluster.observer.committed.stampedTerm;
       cluster.observer.history.askedForLeaseUs.set(leaseText(leaseId), cluster.world.time.nowUs);
       return broker.pop(command, { deadlineUs, wait, signal });
     },
@@ -113,7 +115,8 @@ export function popOperation(cluster: Cluster, pop: Pop, leaseId: Id128): Operat
         const empty = outcome.emptyReason ?? '';
         return `node ${process.host.id}: pop of ${queue} ${group} gets ${what.join(' ')}${empty}`;
       });
-      cluster.observer.suite.tell('popped', { command, marks, messages, outcome });
+      const isFromDeposed = (process.broker?.status().term ?? Infinity) < committedTerm;
+      cluster.observer.suite.tell('popped', { command, marks, isFromDeposed, messages, outcome });
     },
   };
 }

@@ -13,6 +13,8 @@ export class CommittedLog {
   /** Digest of the reference engine after the entry with this index, where it had effects. */
   readonly #digests = new Map<number, string>();
   readonly engine: Engine;
+  /** The term of the newest entry with a time stamp. */
+  stampedTerm = 0;
 
   constructor() {
     this.engine = new Engine(engineOptions(this.#entries));
@@ -42,6 +44,7 @@ export class CommittedLog {
     this.#entries.push(entry);
     this.#terms.push(term);
     if (entry.type !== 'command') return;
+    this.stampedTerm = entry.term;
     this.engine.apply(entry);
     this.#digests.set(entry.index, this.engine.digest());
   }

@@ -37,13 +37,16 @@ export class Leaders {
     process.timeKnowledge.knownTerm = term;
   }
 
-  /** The wall clock of a process jumped. Returns whether that may have been all that it went by. */
-  wallJumped(process: Process): boolean {
+  /**
+   * The wall clock of a process jumped. Returns whether a leader may start the log's time from it.
+   * @param stampedTerm leaders up to this term have started their time, and go by the monotonic clock.
+   */
+  wallJumped(process: Process, stampedTerm: number): boolean {
     let wasItsOnlyClock = false;
-    for (const leader of this.#byTerm.values()) {
+    for (const [term, leader] of this.#byTerm) {
       if (leader.process !== process) continue;
       leader.hasWallJumped = true;
-      wasItsOnlyClock ||= !leader.knowsTime;
+      wasItsOnlyClock ||= !leader.knowsTime && term > stampedTerm;
     }
     return wasItsOnlyClock;
   }

@@ -116,7 +116,8 @@ export class Observer implements NodeWatch, Facts {
     const { process } = node;
     if (process === undefined) return;
     process.timeKnowledge.hasWallJumped = true;
-    if (this.leaders.wallJumped(process)) this.#world.isLogTimeKnown = false;
+    const { stampedTerm } = this.committed;
+    if (this.leaders.wallJumped(process, stampedTerm)) this.#world.isLogTimeKnown = false;
   }
 
   /** A message reached a running process. */

@@ -16,6 +16,8 @@ export class Reads implements Invariant {
   popped(pop: AnsweredPop): string | undefined {
     const { command, outcome } = pop;
     if (outcome.emptyReason !== 'empty') return undefined;
+    if (pop.isFromDeposed)
+      return `a deposed leader told group ${command.group} that it has nothing`;
     for (const { partitionNumber, tail } of pop.marks) {
       const partition = this.#facts.ledger.partition(partitionNumber);
       if (partition?.isDeleted === true) continue;

@@ -75,6 +75,8 @@ export interface PartitionMark {
 export interface AnsweredPop {
   readonly command: PopCommand;
   readonly marks: readonly PartitionMark[];
+  /** Whether an entry of a later term than the responding node's was committed when the pop set out. */
+  readonly isFromDeposed: boolean;
   readonly messages: readonly DeliveredMessage[];
   readonly outcome: PopOutcome;
 }
