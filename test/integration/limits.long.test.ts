@@ -127,9 +127,10 @@ describe('a broker whose room for pushes is taken', () => {
       'POST /api/v1/push HTTP/1.1\r\nHost: broker\r\n' +
         `Content-Length: ${MEBIBYTE}\r\n\r\n{"items":${' '.repeat(MEBIBYTE - 1000)}`,
     );
+    // While a part of it is still on its way, the next push could take the room first.
     await eventually('the slow body in its room', async () => {
       const { text } = await broker.client.request('GET', '/metrics/prometheus');
-      return Number(/^queen_raft_admit_bytes (\d+)$/m.exec(text)?.[1]) > MEBIBYTE / 2;
+      return Number(/^queen_raft_admit_bytes (\d+)$/m.exec(text)?.[1]) > MEBIBYTE - 1000;
     });
     // Small bodies have room of their own; this one needs what the slow one holds.
     const push = { items: [{ queue, payload: 'x'.repeat(600_000) }] };
