@@ -44,9 +44,9 @@ test('listings mark what is paused', async () => {
     const lines = ['group list', 'group lag', 'queue list'];
     return Promise.all(lines.map(async (line) => (await json(line))[0].paused));
   };
-  expect(await marks()).toEqual([false, false, false]);
+  expect(await marks()).toEqual([undefined, undefined, undefined]);
   await run('group pause g q');
-  expect(await marks()).toEqual([true, true, false]);
+  expect(await marks()).toEqual([true, true, undefined]);
   expect((await run('group list')).out).toMatch(/ PAUSED\ng .* yes\n/);
   await run('group resume g q');
   await run('queue pause q');

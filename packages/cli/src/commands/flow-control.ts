@@ -19,6 +19,9 @@ import type { CliContext } from '../host.ts';
 import { GROUP_HELP } from './lookups.ts';
 import { shortTime } from './message-columns.ts';
 
+/** The most rows that the broker lists. */
+const LISTED_MAX = 10_000;
+
 const UNITS = { d: 86_400_000, h: 3_600_000, m: 60_000, s: 1000, ms: 1 };
 
 /** Commander replaces a null that a parser returns. */
@@ -50,26 +53,30 @@ export function pauseText({ by, at, until, reason }: NonNullable<FlowControl['pa
   return `${by ? `by ${by} ` : ''}at ${shortTime(at)}, ${end}${reason ? `: ${reason}` : ''}`;
 }
 
-/** The pauses and limits of one queue or of all. A broker that is too old to have any gives none. */
+/**
+ * The pauses and limits of one queue or of all. A broker that is too old to have any gives none. It
+ * refuses a `read-only` token with 403, as on every path that it does not know.
+ */
 export async function listFlowControls(queen: Queen, queue?: string): Promise<FlowControl[]> {
   try {
-    return (await queen.admin.listFlowControls({ queue })).items;
+    return (await queen.admin.listFlowControls({ queue, limit: LISTED_MAX })).items;
   } catch (error) {
-    if (error instanceof QueenError && error.code === 'no_such_route') return [];
+    if (error instanceof QueenError && (error.code === 'no_such_route' || error.status === 403))
+      return [];
     throw error;
   }
 }
 
-type Marked = { readonly paused: boolean };
+type Marked = { readonly paused?: true };
 
 /** The last column of a listing, which it has only while a row is paused: scripts read the table by position. */
 export function pausedColumn(rows: readonly Marked[]): Column<Marked>[] {
   if (!rows.some(({ paused }) => paused)) return [];
-  return [{ header: 'PAUSED', value: (row) => (row.paused ? 'yes' : 'no') }];
+  return [{ header: 'PAUSED', value: (row) => (row.paused ? 'yes' : undefined) }];
 }
 
 /** Marks the queues or groups that a pause holds back. That of a queue also holds its groups. */
-export async function withPaused<Row>(
+export async function withPaused<Row extends object>(
   queen: Queen,
   rows: readonly Row[],
   placeOf: (row: Row) => { readonly queue: string; readonly group?: string },
@@ -78,7 +85,8 @@ export async function withPaused<Row>(
   const keys = new Set(pauses.map(({ queue, group }) => JSON.stringify([queue, group])));
   return rows.map((row) => {
     const { queue, group } = placeOf(row);
-    return { ...row, paused: [null, group].some((it) => keys.has(JSON.stringify([queue, it]))) };
+    const isPaused = [null, group].some((it) => keys.has(JSON.stringify([queue, it])));
+    return isPaused ? { ...row, paused: true } : row;
   });
 }
 

@@ -1,0 +1,28 @@
+// How listings learn of pauses from brokers of any release.
+
+import { QueenError } from '@queen-ts/client';
+import { expect, test } from 'vitest';
+import { withPaused } from './flow-control.ts';
+
+const ROWS = [{ queue: 'orders', group: 'billing' }];
+
+const mark = (listFlowControls) => withPaused({ admin: { listFlowControls } }, ROWS, (row) => row);
+const refusing = (code, status) => () => Promise.reject(new QueenError(code, 'no', { status }));
+
+test.each([
+  ['no_such_route', 404],
+  ['forbidden', 403],
+])('an older broker that responds with %s has no pauses', async (code, status) => {
+  expect(await mark(refusing(code, status))).toEqual(ROWS);
+});
+
+test('any other failure is passed on', async () => {
+  await expect(mark(refusing('no_leader', 503))).rejects.toMatchObject({ code: 'no_leader' });
+});
+
+test("a pause beyond the broker's default page is found", async () => {
+  const limited = Array.from({ length: 1000 }, (_, i) => ({ queue: 'mail', group: `g${i}` }));
+  const items = [...limited, { ...ROWS[0], pause: {} }];
+  const list = async ({ limit = 1000 }) => ({ items: items.slice(0, limit) });
+  expect(await mark(list)).toMatchObject([{ paused: true }]);
+});
