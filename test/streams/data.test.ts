@@ -156,6 +156,15 @@ test('reduce reports once that it computes with large integers', async () => {
   expect(errors).toMatchObject([{ code: 'lossy_value', message }]);
 });
 
+test('reduce does not take Infinity for a large integer', async () => {
+  const { source, run, pushText, sinkText, errors } = await setUp();
+  await pushText(...LARGE);
+  const count = windowed(source).reduce(([n, least]) => [n + 1, least], [0, Infinity]);
+  await run(count.map(([n]) => ({ n })).to('out'), { batchSize: 1 });
+  expect(await sinkText()).toContain('{"n":2}');
+  expect(errors).toEqual([]);
+});
+
 const reducing = (fn) => (source) => source.windowTumbling({ seconds: 1 }).reduce(fn, 0);
 
 test.each([

@@ -152,8 +152,7 @@ function largeIntegersIn(state: unknown): number[] {
     for (const member of isCollection ? value : Object.values(value)) values.add(member);
   }
   return [...values].filter(
-    (value): value is number =>
-      typeof value === 'number' && Math.abs(value) > Number.MAX_SAFE_INTEGER,
+    (value): value is number => Number.isInteger(value) && !Number.isSafeInteger(value),
   );
 }
 
