@@ -164,6 +164,7 @@ function slowing(parts: readonly Part[], what: 'push' | 'endToEnd', name: string
   const [second, last] = [parts[1]![what], parts.at(-1)![what]];
   return {
     [`${name}, second part (ms)`]: second,
+    [`${name}, highest part (ms)`]: Math.max(...parts.map((part) => part[what])),
     [`${name}, last part ÷ second`]: [last / second, atMost(1.5)],
   };
 }
