@@ -9,4 +9,6 @@ export interface Scheduler {
   after(delayUs: number, task: () => void): () => void;
   /** Runs `task` once the I/O events that are already waiting have been handled. */
   defer(task: () => void): void;
+  /** Whether long work that is ready should be deferred, because new connections may be waiting. */
+  shouldYield?(): boolean;
 }

@@ -19,6 +19,7 @@ import { normalizeHostHeader } from './http/host-header.ts';
 import { LongWaits } from './http/long-waits.ts';
 import type { LongWaitLimits } from './http/long-waits.ts';
 import type { SharedCount } from './http/shared-count.ts';
+import { noteAccepted } from './process/system.ts';
 import { TlsListener } from './tls/tls-listener.ts';
 
 /** Bounds of the server; durations in milliseconds. */
@@ -182,6 +183,10 @@ export class HttpServer {
         handshakeTimeoutMs: this.#limits.headersTimeoutMs,
       });
     }
+    // Added after the TLS listener, which shows earlier listeners only finished handshakes.
+    server.on('connection', () => {
+      if (!this.#waits.isWaking) noteAccepted();
+    });
     return new Promise((resolve, reject) => {
       server.once('error', reject);
       // Without a host Node takes `::` too, but falls back to 0.0.0.0 on a system without IPv6.

@@ -136,12 +136,13 @@ export class PlanLoop {
    * can be planned after the pending I/O events.
    */
   run(): boolean {
-    const { driver } = this.#parts;
+    const { driver, scheduler } = this.#parts;
     driver.pump();
     // Due timers and long commands get one cycle per call. The next timer handles what is still
     // due, and the next step runs after the pending I/O events.
     let isDue = this.#isTimerDue() || this.#planner.longCommandCount > 0;
     for (; this.#mayPlan(isDue); isDue = false) {
+      if (scheduler.shouldYield?.() === true) return true;
       this.#planCycle(this.#parts.leadership.clock);
       driver.pump();
       // A costly cycle may produce no entry, and then no disk write ends this loop: yield to I/O.

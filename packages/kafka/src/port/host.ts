@@ -80,6 +80,8 @@ export interface Host {
   addressOf(nodeId: number): Promise<HostPort | null>;
   /** Runs long work in steps, between which the event loop gets its turn. */
   paced<T>(steps: Generator<unknown, T>): T | Promise<T>;
+  /** Called for each new connection. */
+  onAccept?(): void;
   /** Takes an error that no request should cause. It stops the node if an invariant is broken, and logs otherwise. */
   onError(error: unknown): void;
 }

@@ -110,6 +110,7 @@ export class KafkaListener {
   }
 
   #accept(raw: Socket): void {
+    this.#host.onAccept?.();
     const parts = this.#parts;
     if (parts === undefined) return void raw.destroy();
     if (this.#sockets.size >= this.#host.settings.connectionsMax) {

@@ -17,6 +17,7 @@ import { paced } from '../http/paced.ts';
 import { counter, gauge, labelledCounter } from '../metrics/families.ts';
 import { isUnavailable } from '../metrics/monitor.ts';
 import { isListenError, StartRefusal } from '../process/refusal.ts';
+import { noteAccepted } from '../process/system.ts';
 import { ScopedBroker } from '../tenancy/scoped-broker.ts';
 import { accessOf } from '../tenancy/scoped-handler.ts';
 
@@ -74,6 +75,7 @@ function hostOf(edge: Edge, { settings, scheduler, certificate }: KafkaParts): H
         throw error;
       }),
     paced: (steps) => paced(clock, steps),
+    onAccept: noteAccepted,
     onError(error) {
       if (isError(error) && isFinal(error)) edge.crash(error);
       else log.error({ err: error }, 'a Kafka request failed');

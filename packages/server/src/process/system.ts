@@ -3,6 +3,7 @@
 import type { Clock, Rng } from '@queen-ts/base';
 import type { Scheduler } from '@queen-ts/cluster';
 import { randomFillSync } from 'node:crypto';
+import { AcceptPriority } from './accept-priority.ts';
 import { boundedWallMs } from './wall-clock.ts';
 
 const RANDOM_WORDS = 1024;
@@ -32,12 +33,20 @@ export class SystemRng implements Rng {
   }
 }
 
+const ACCEPTS = new AcceptPriority((task) => void setImmediate(task));
+
+/** Tells this thread's schedulers that a client has connected. */
+export function noteAccepted(): void {
+  ACCEPTS.noteAccepted();
+}
+
 /** Timers of the event loop. */
 export const SYSTEM_SCHEDULER: Scheduler = {
   after: (delayUs, task) => runAfter(task, Math.ceil(delayUs / 1000)),
   defer(task) {
     setImmediate(task);
   },
+  shouldYield: () => ACCEPTS.shouldYield(),
 };
 
 /**
@@ -53,6 +62,7 @@ export function guardedScheduler(onError: (error: unknown) => void): Scheduler {
     }
   };
   return {
+    ...SYSTEM_SCHEDULER,
     after: (delayUs, task) => SYSTEM_SCHEDULER.after(delayUs, guard(task)),
     defer: (task) => SYSTEM_SCHEDULER.defer(guard(task)),
   };
