@@ -48,6 +48,10 @@ const TABLES: Record<string, Table> = {
       'Memory of an idle node (MiB)': ['parked/memory of an idle node (MiB)'],
       'Memory per partition with one cursor (B)': ['start/clean stop: memory per partition (B)'],
       'Memory per empty queue (B)': ['engine/queue-memory: empty queue (B)'],
+      'The same with a message (B)': ['engine/queue-memory: with a message (B)'],
+      'The same with a message and a group (B)': [
+        'engine/queue-memory: with a message and a group (B)',
+      ],
       "Memory per client's transaction id (B)": ["engine/dedup-memory: client's id (B)"],
       'Memory per KV row, beyond key and value (B)': ['engine/kv-rows: the same, resident (B)'],
       'Memory per pending timer (B)': ['timers/memory per pending timer (B)'],
