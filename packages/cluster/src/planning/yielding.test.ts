@@ -1,3 +1,5 @@
+// The leader defers planning while its scheduler asks it to.
+
 import { expect, test } from 'vitest';
 import { TestNode } from '../testing/test-node.ts';
 

@@ -1,3 +1,5 @@
+// When planning gives way to new connections, and that the schedulers learn of them.
+
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { expect, test } from 'vitest';
