@@ -116,7 +116,14 @@ export function popOperation(cluster: Cluster, pop: Pop, leaseId: Id128): Operat
         return `node ${process.host.id}: pop of ${queue} ${group} gets ${what.join(' ')}${empty}`;
       });
       const isFromDeposed = (process.broker?.status().term ?? Infinity) < committedTerm;
-      cluster.observer.suite.tell('popped', { command, marks, isFromDeposed, messages, outcome });
+      cluster.observer.suite.tell('popped', {
+        command,
+        wait,
+        marks,
+        isFromDeposed,
+        messages,
+        outcome,
+      });
     },
   };
 }

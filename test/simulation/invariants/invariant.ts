@@ -74,6 +74,7 @@ export interface PartitionMark {
 /** One answered pop. */
 export interface AnsweredPop {
   readonly command: PopCommand;
+  readonly wait: boolean;
   readonly marks: readonly PartitionMark[];
   /** Whether an entry of a later term than the responding node's was committed when the pop set out. */
   readonly isFromDeposed: boolean;

@@ -78,4 +78,14 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'liveness',
     what: 'a node with a new disk believed a removed member that refused it, and withheld the vote that was needed',
   },
+  {
+    seed: 797062900,
+    property: 'entries fit a log record',
+    what: 'a pop filed dead letters beyond their limit',
+  },
+  {
+    seed: 1847921718,
+    property: 'I7 no answer from old state',
+    what: 'the check took a long poll that timed out during its search for a stale read',
+  },
 ];

@@ -57,7 +57,7 @@ function claimVisible(
   if (blocked !== undefined) return blocked;
   const costBytes = state.openBlocks.costBytes;
   countExpiry(context, group, cursorRow);
-  claiming.scansLeft -= Math.ceil((state.openBlocks.costBytes - costBytes) / COST_BYTES_PER_SCAN);
+  claiming.scansLeft -= scansFor(context, state.openBlocks.costBytes - costBytes);
   if (passReserved(context, target)) cursorRow = cursors.find(row, group.number);
   const next = nextOffset(state, target, cursorRow);
   const retained = Math.max(next, partitions.logStart.get(row));
@@ -93,6 +93,12 @@ function claimVisible(
   if (claiming.command.autoAck) passReserved(context, target);
   recordClaim(state, claiming, { queue: target.queue, row, from, end: visible, attempt }, taken);
   return undefined;
+}
+
+/** The scans that dead letters count as. Those of `deadLetterBytesMax` use up a pop's scans at the latest. */
+function scansFor({ limits }: PlanContext, costBytes: number): number {
+  const bytesPerScan = limits.deadLetterBytesMax / limits.partitionsScannedMax;
+  return Math.ceil(costBytes / Math.min(COST_BYTES_PER_SCAN, bytesPerScan));
 }
 
 /** The end of the messages from `start` on that are not reserved for another group. Conflation may skip those. */
