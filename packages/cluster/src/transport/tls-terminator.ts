@@ -1,12 +1,17 @@
 // The server side of TLS for connections that another listener has accepted, so that one port can tell
 // TLS from plaintext. The caller owns the socket and its deadline. The client port uses this too.
 
+import { Fifo } from '@queen-ts/base';
 import type { Socket } from 'node:net';
+import { setImmediate } from 'node:timers';
 import { createServer } from 'node:tls';
 import type { Server, TlsOptions, TLSSocket } from 'node:tls';
 
 /** A TLS connection starts with a handshake record of major version 3. */
 const RECORD_START = Buffer.from([0x16, 0x03]);
+
+/** A handshake takes a millisecond or more. A thousand in one turn of the event loop could cause an election. */
+export const HANDSHAKES_PER_TURN = 8;
 
 /** PEM text. */
 export interface TlsCredentials {
@@ -54,6 +59,8 @@ export class TlsTerminator {
   /** Never listens. */
   readonly #server: Server;
   readonly #pending = new WeakMap<Socket, TerminatorEvents>();
+  /** Connections whose handshake has not started. The caller limits their number. */
+  readonly #waiting = new Fifo<readonly [Socket, TerminatorEvents]>();
   #credentials: TlsCredentials;
 
   constructor(source: CredentialSource, options: TlsOptions) {
@@ -79,10 +86,24 @@ export class TlsTerminator {
       head = Buffer.concat([head, chunk]);
       if (head.length < RECORD_START.length) return;
       raw.pause().off('data', read).off('end', close).unshift(head);
-      if (RECORD_START.equals(head.subarray(0, RECORD_START.length))) this.#handshake(raw, events);
+      if (RECORD_START.equals(head.subarray(0, RECORD_START.length))) this.#enqueue(raw, events);
       else events.plaintext();
     };
     raw.on('data', read).on('end', close).on('error', ignoreError);
+  }
+
+  #enqueue(raw: Socket, events: TerminatorEvents): void {
+    if (this.#waiting.size === 0) setImmediate(() => this.#startSome());
+    this.#waiting.push([raw, events]);
+  }
+
+  #startSome(): void {
+    for (let count = 0; count < HANDSHAKES_PER_TURN; count += 1) {
+      const next = this.#waiting.shift();
+      if (next === undefined) return;
+      if (!next[0].destroyed) this.#handshake(...next);
+    }
+    if (this.#waiting.size > 0) setImmediate(() => this.#startSome());
   }
 
   #handshake(raw: Socket, events: TerminatorEvents): void {
