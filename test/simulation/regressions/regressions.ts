@@ -84,6 +84,11 @@ export const REGRESSIONS: readonly Regression[] = [
     what: 'a pop filed dead letters beyond their limit',
   },
   {
+    seed: 747918263,
+    property: 'entries fit a log record',
+    what: 'the sweep of expired leases filed dead letters beyond their limit',
+  },
+  {
     seed: 1847921718,
     property: 'I7 no answer from old state',
     what: 'the check took a long poll that timed out during its search for a stale read',

@@ -28,10 +28,11 @@ export function needsSweep(state: State): boolean {
 
 /** Plans one sweep. Returns whether nothing is left for a further one now. */
 export function planSweep(context: PlanContext): boolean {
-  const { state, capped } = context;
+  const { state, capped, limits } = context;
   // `endSpent` and `sweepExpiries` may each end with a dead letter of any size, and an entry has
   // room for only one.
-  const payloadEnd = context.payload.length + 2 * COST_BYTES_MAX;
+  const payloadEnd =
+    context.payload.length + Math.min(2 * COST_BYTES_MAX, limits.deadLetterBytesMax);
   let isComplete = endSpent(context);
   isComplete = context.payload.length < payloadEnd && sweepExpiries(context) && isComplete;
   const costEnd = state.openBlocks.costBytes + COST_BYTES_MAX;
@@ -52,9 +53,9 @@ export function planSweep(context: PlanContext): boolean {
 
 /** Processes the hand-outs in `state.spent`. Returns whether none is left. */
 function endSpent(context: PlanContext): boolean {
-  const { state } = context;
+  const { state, limits } = context;
   const { handouts, spent, openBlocks } = state;
-  const costEnd = openBlocks.costBytes + COST_BYTES_MAX;
+  const costEnd = openBlocks.costBytes + Math.min(COST_BYTES_MAX, limits.deadLetterBytesMax);
   for (let looked = 0; looked < LOOKED_AT_MAX && openBlocks.costBytes < costEnd; looked += 1) {
     const row = spent.shift();
     if (row < 0) return true;

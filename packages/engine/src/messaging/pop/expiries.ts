@@ -81,7 +81,8 @@ export function countExpiry(context: PlanContext, group: GroupState, cursorRow: 
 export function sweepExpiries(context: PlanContext): boolean {
   const { state, limits } = context;
   const { cursors, expiredSolos, openBlocks } = state;
-  const costEnd = openBlocks.costBytes + limits.ackStepCostBytes;
+  const costEnd =
+    openBlocks.costBytes + Math.min(limits.ackStepCostBytes, limits.deadLetterBytesMax);
   for (let left = limits.stepRowsMax; left > 0 && openBlocks.costBytes < costEnd; left -= 1) {
     const row = expiredSolos.shift();
     if (row < 0) break;
