@@ -8,6 +8,7 @@ import type { OutcomeOf } from '@queen-ts/protocol';
 import { EXCEPTION_STATUS } from '@queen-ts/protocol/internal';
 import type { AckLeasesCommand, LeaseException } from '@queen-ts/protocol/internal';
 import type { PlainAck, PlainAckItem } from './plain-commands.ts';
+import { conflates } from './pop.ts';
 import { findPartition } from './state.ts';
 import type { ModelQueues } from './state.ts';
 import { isLive } from './visibility.ts';
@@ -27,12 +28,14 @@ export function asLeaseAck(
   const byPartition = Map.groupBy(ack.items, ({ partition }) => partition);
   const except: LeaseException[] = [];
   for (const [number, items] of byPartition) {
-    const partition = findPartition(queues, number)?.partition;
+    const { queue, partition } = findPartition(queues, number) ?? {};
     const cursor = partition?.cursors.get(ack.group);
     if (partition === undefined || cursor?.lease?.id !== formatUuid(leaseId)) return undefined;
     if (!(acceptsLate || isLive(cursor, nowUs)) || cursor.next < partition.logStart)
       return undefined;
     const leased = partition.messages.slice(cursor.next, cursor.lease.toExclusive);
+    // For a conflating group, only the newest message of a lease can be an exception.
+    if (conflates(queue!, ack.group) && leased.length > 1) return undefined;
     const isPrefix = items.every(
       ({ lease, txn, status }, i) =>
         lease === leaseId &&
