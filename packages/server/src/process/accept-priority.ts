@@ -2,7 +2,10 @@
 // thousand clients that reconnect after a restart would wait for many seconds. So planning pauses
 // while each turn accepts a connection.
 
-/** A cycle waits for at most this many connections. A bound in time would be spent on responses. */
+/**
+ * A cycle waits for at most this many connections. The limit is a count, because writing the
+ * previous cycle's responses would use up a time limit.
+ */
 export const ACCEPTS_PER_CYCLE_MAX = 32;
 
 /** Decides when planning gives way to new connections. */

@@ -95,7 +95,7 @@ function claimVisible(
   return undefined;
 }
 
-/** The scans that dead letters count as. Those of `deadLetterBytesMax` use up a pop's scans at the latest. */
+/** Converts the cost of dead letters to scans, so that a pop stops once it has written `deadLetterBytesMax`. */
 function scansFor({ limits }: PlanContext, costBytes: number): number {
   const bytesPerScan = limits.deadLetterBytesMax / limits.partitionsScannedMax;
   return Math.ceil(costBytes / Math.min(COST_BYTES_PER_SCAN, bytesPerScan));
