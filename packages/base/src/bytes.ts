@@ -25,6 +25,24 @@ export function cloneBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
   return new Uint8Array(bytes);
 }
 
+/** From this size on, a native call beats `set` on shared memory. */
+const NATIVE_COPY_SIZE = 512;
+
+/**
+ * As `target.set(source, at)`; the two must not overlap. V8 copies shared memory with relaxed atomics, which takes 7 to
+ * 20 times as long as `memcpy`. Node's `fill` is a `memcpy` when the pattern is as long as the range.
+ */
+export function setBytes(target: Uint8Array, source: Uint8Array, at: number): void {
+  if (source.length >= NATIVE_COPY_SIZE && (isShared(target) || isShared(source))) {
+    Buffer.prototype.fill.call(target, source, at, at + source.length);
+  } else target.set(source, at);
+}
+
+/** Whether other threads can see the bytes. */
+export function isShared({ buffer }: Uint8Array): boolean {
+  return buffer instanceof SharedArrayBuffer;
+}
+
 /** Below this size a loop beats the call; measured: `set` of a `subarray` is 50 to 60 ns up to 256 B. */
 const LOOP_COPY_SIZE = 32;
 
@@ -40,7 +58,7 @@ export function copyBytes(
   at: number,
 ): void {
   if (toExclusive - from >= LOOP_COPY_SIZE) {
-    target.set(source.subarray(from, toExclusive), at);
+    setBytes(target, source.subarray(from, toExclusive), at);
     return;
   }
   const shift = at - from;
@@ -87,10 +105,17 @@ export class ByteWriter {
 
   /**
    * @param options.capacity bytes to allocate at once.
+   * @param options.bytes the first buffer, instead of a new one.
    * @param options.sizeMax most bytes the writer may hold; one more throws CodecError.
    */
-  constructor(options: { readonly capacity?: number; readonly sizeMax?: number } = {}) {
-    this.#bytes = new Uint8Array(options.capacity ?? CAPACITY_DEFAULT);
+  constructor(
+    options: {
+      readonly capacity?: number;
+      readonly bytes?: Uint8Array | undefined;
+      readonly sizeMax?: number;
+    } = {},
+  ) {
+    this.#bytes = options.bytes ?? new Uint8Array(options.capacity ?? CAPACITY_DEFAULT);
     this.#sizeMax = options.sizeMax ?? 2 ** 32;
   }
 
@@ -106,7 +131,7 @@ export class ByteWriter {
 
   /** A view of {@link bytes}; replaced with it. */
   get view(): DataView {
-    this.#view ??= new DataView(this.#bytes.buffer);
+    this.#view ??= new DataView(this.#bytes.buffer, this.#bytes.byteOffset, this.#bytes.length);
     return this.#view;
   }
 
@@ -163,7 +188,7 @@ export class ByteWriter {
   /** Copies bytes as they are; their number is the reader's to know. */
   raw(bytes: Uint8Array): void {
     const at = this.reserve(bytes.length);
-    this.#bytes.set(bytes, at);
+    setBytes(this.#bytes, bytes, at);
   }
 
   /** Writes a varint size and the UTF-8 of `text`, which must be well formed. */
@@ -196,7 +221,7 @@ export class ByteWriter {
     }
     const capacity = Math.min(Math.max(needed, this.#bytes.length * 2), this.#sizeMax);
     const bytes = new Uint8Array(capacity);
-    bytes.set(this.written());
+    setBytes(bytes, this.written(), 0);
     this.#bytes = bytes;
     this.#view = undefined;
   }

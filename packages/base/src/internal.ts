@@ -3,7 +3,7 @@
 export { isError } from './is-error.ts';
 export { shareOf, Shares } from './shares.ts';
 export type { Caller, Tally } from './shares.ts';
-export { varintSize } from './bytes.ts';
+export { isShared, setBytes, varintSize } from './bytes.ts';
 export { substringTest } from './text-search.ts';
 export type {
   BlockQuery,
@@ -22,3 +22,5 @@ export { FAMILY, LANE_STREAMS_FROM, RECORD_STREAM, ROW, RowList } from './messag
 export type { IsLive, Rows } from './message-store/rows.ts';
 export { firstWhere } from './first-where.ts';
 export type { Attachment, AttachmentSource } from './attachments.ts';
+export { SharedRing, unshared } from './shared-ring.ts';
+export type { RingMemory } from './shared-ring.ts';

@@ -1,6 +1,8 @@
 // Small typed arrays that are cut from a shared buffer. An array with a buffer of its own costs a malloc, a
 // free and bookkeeping in the garbage collector, ten times what a view costs, and a request needs dozens.
 
+import { setBytes } from './bytes.ts';
+
 const SLAB_BYTES = 32 * 1024;
 
 /** A larger array gets a buffer of its own, so that at most an eighth of a slab is left over. */
@@ -37,7 +39,7 @@ export class Slab {
   /** A copy of the first `count` bytes of `source`. */
   copyBytes(source: Uint8Array, count: number): Uint8Array {
     const copy = this.bytes(count);
-    copy.set(source.subarray(0, count));
+    setBytes(copy, source.subarray(0, count), 0);
     return copy;
   }
 

@@ -30,3 +30,4 @@ export { guardedScheduler, isStorageFault } from './node/internal-errors.ts';
 export type { InternalError, ReportInternalError } from './node/internal-errors.ts';
 export { RepairPending } from './broker/refusals.ts';
 export type { IncrementHeader, IncrementSource } from './recovery/increment-source.ts';
+export { mintRequestId, shareCall } from './member/shared-call.ts';

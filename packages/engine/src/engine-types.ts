@@ -39,6 +39,8 @@ export interface CycleStart {
   readonly nowUs: number;
   /** Expected payload size in bytes; the buffer grows when it is too small. */
   readonly payloadSizeHint: number;
+  /** The first buffer for the payload, with any content. By default a new one. */
+  readonly payloadBuffer?: Uint8Array | undefined;
   /**
    * If true, pop mode groups file no dead letters and keep those messages instead. Default false.
    */

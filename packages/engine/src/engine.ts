@@ -128,7 +128,10 @@ export class Engine {
     const timers = this.#context.limits.timersFiredMax;
     const afterUs = this.#state.nowUs;
     startEntry(this.#state, { index: cycle.index, nowUs: cycle.nowUs, afterUs, timers });
-    this.#context.payload = new ByteWriter({ capacity: cycle.payloadSizeHint });
+    this.#context.payload = new ByteWriter({
+      capacity: cycle.payloadSizeHint,
+      bytes: cycle.payloadBuffer,
+    });
     this.#context.isDiskFull = cycle.isDiskFull === true;
     this.#context.spent.startCycle(this.#state, this.#context.limits.partitionsMax);
     this.#context.activity = cycle.activity;

@@ -123,3 +123,5 @@ export type { EntityCounts } from './features/erasure/feature.ts';
 export { FieldNames } from './input/sent-object.ts';
 export { bodyObject, requiredText } from './input/text-field.ts';
 export { appendBlocksOf } from './entry/append-blocks.ts';
+export type { PrebuiltBody } from './commands/commands.ts';
+export { prebuildPush, withItemResults } from './messaging/push/prebuilt.ts';

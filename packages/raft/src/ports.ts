@@ -61,6 +61,8 @@ export interface LogReader {
 
 /** Reads payload bytes from disk without blocking the caller's thread. */
 export interface ColdReader {
+  /** The bytes if they are in shared memory. The caller must retain or copy them before it yields. */
+  borrow?(range: StoredRange): Uint8Array | undefined;
   /** Whether `LogReader.payload` may have to read bytes [from, toExclusive) of this entry from disk. */
   isCold(index: number, from: number, toExclusive: number): boolean;
   /**

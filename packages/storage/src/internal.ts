@@ -6,3 +6,4 @@ export { serveStore } from './messages/jobs/store-thread.ts';
 export { STORE_LIMITS_DEFAULT } from './messages/limits.ts';
 export type { StoreLimits } from './messages/limits.ts';
 export type { Repairs } from './messages/repair/damage.ts';
+export { SHARED_CACHE_SHARE } from './log/entry-cache.ts';

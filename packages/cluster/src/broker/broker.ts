@@ -33,6 +33,8 @@ export interface RequestOptions {
    * even from another leader. Absent when the request is never retried.
    */
   readonly requestId?: RequestId | undefined;
+  /** The call that forwards this push under this id, from `shareCall`. It is ignored if the push was sealed since. */
+  readonly encodedCall?: Uint8Array | undefined;
 }
 
 /** The consistency that a read needs. */

@@ -16,7 +16,6 @@ import type {
   PopCommand,
   PopOutcome,
   ReceiptKey,
-  RequestId,
 } from '@queen-ts/protocol';
 import { priorityOf } from '@queen-ts/protocol/internal';
 import type { Priority } from '@queen-ts/protocol/internal';
@@ -66,6 +65,7 @@ import type { LeaderWatch } from './leader-watch.ts';
 import { responseMarginUs } from './peer-service.ts';
 import { PopAttempts } from './pop-attempts.ts';
 import { missingBlocks, newestIndexOf, OverlaidPayloads } from './remote-payloads.ts';
+import { mintRequestId, SHARED_CALL_VERSION } from './shared-call.ts';
 
 /** How long a forwarded response waits for this node to apply its entry, in microseconds. */
 const CATCH_UP_US = 250_000;
@@ -171,7 +171,7 @@ export class MemberBroker implements Broker {
   submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
     const { local } = this.#parts;
     const { deadlineUs } = options;
-    const requestId = options.requestId ?? this.#mintRequestId();
+    const requestId = options.requestId ?? mintRequestId(this.#parts.rng);
     return this.#attempt({
       deadlineUs,
       kind: command.kind,
@@ -181,6 +181,7 @@ export class MemberBroker implements Broker {
         const body: SubmitCall = { command, requestId };
         const request = { kind: CALL.SUBMIT, body, sizeHint: sizeHintOf(command) };
         const response = await this.#ask(leader, request, {
+          encoded: command.kind === 'push' && !command.sealings ? options.encodedCall : undefined,
           priority: priorityOf(command.kind),
           deadlineUs,
           caller: callerOfAccess(command.access),
@@ -285,7 +286,7 @@ export class MemberBroker implements Broker {
     const { deadlineUs, wait, signal } = options;
     const attempts = new PopAttempts(command, () => this.#ids.mint(1));
     // A retried auto-ack pop is recognised by its request id; a claim is released by its lease id.
-    const requestId = options.requestId ?? this.#mintRequestId();
+    const requestId = options.requestId ?? mintRequestId(this.#parts.rng);
     try {
       return await this.#attempt({
         deadlineUs,
@@ -437,17 +438,22 @@ export class MemberBroker implements Broker {
       readonly deadlineUs: number;
       readonly signal?: CancelSignal;
       readonly caller?: Caller;
+      readonly encoded?: Uint8Array | undefined;
     },
   ): Promise<PeerResponse> {
     const { transport, counters, clock } = this.#parts;
-    const { priority, signal, caller } = options;
+    const { priority, signal, caller, encoded } = options;
     const deadlineUs = options.deadlineUs + responseMarginUs(call.kind);
     let length = 0;
     const sentUs = clock.monotonicUs();
     counters.sentTotal += 1;
     counters.inFlight += 1;
     try {
-      const request = encodeCall(call, versionFor(transport, to));
+      const version = versionFor(transport, to);
+      const request =
+        encoded !== undefined && version === SHARED_CALL_VERSION
+          ? { kind: call.kind, version, bytes: encoded }
+          : encodeCall(call, version);
       length = request.bytes.length;
       counters.inFlightBytes += length;
       const bytes = await this.#budget.within(
@@ -468,12 +474,6 @@ export class MemberBroker implements Broker {
       counters.inFlight -= 1;
       counters.inFlightBytes -= length;
     }
-  }
-
-  #mintRequestId(): RequestId {
-    const { rng } = this.#parts;
-    // The id is never zero, which means "no id".
-    return { words: [rng.u32(), rng.u32(), rng.u32(), (rng.u32() | 1) >>> 0], isClientKey: false };
   }
 }
 

@@ -8,6 +8,7 @@ import { HistoryConflictError } from '@queen-ts/raft';
 import type { Message, NodeId } from '@queen-ts/raft';
 import type { NodeBroker } from '../broker/node-interface.ts';
 import type { Scheduler } from '../node/scheduler.ts';
+import { unsharedMessage } from '../replication/shared-entries.ts';
 import { CALL, callPeer } from '../transport/peer-calls.ts';
 import type { CallTransport, HistoryCall } from '../transport/peer-calls.ts';
 import { LogMarks } from './log-marks.ts';
@@ -115,7 +116,7 @@ export class HistoryCheck {
     const isHarmless = kind === 'heartbeat' && term >= this.#parts.local.raftStatus.term;
     if (isHarmless) this.#deliver(message);
     const held = this.#held.get(from) ?? this.#beginHolding(from, term);
-    if (!isHarmless && held.length < HELD_MAX) held.push(message);
+    if (!isHarmless && held.length < HELD_MAX) held.push(unsharedMessage(message));
   }
 
   /** Resolves with whether a snapshot may be taken from `peer`. */

@@ -142,6 +142,8 @@ export class LocalBroker implements NodeBroker {
   receive(message: Message): void {
     if (!this.#parts.lifecycle.isActive) return;
     this.#parts.leadership.arrived(message);
+    if (message.kind === 'append')
+      for (const entry of message.entries) this.#parts.sharedEntries?.hold(entry);
     this.#parts.raft.step(message);
     this.#parts.lifecycle.deferPump();
   }

@@ -1,6 +1,7 @@
 // Builds a node's broker from its parts and replays the log into its state.
 
 import type { Clock, Rng } from '@queen-ts/base';
+import type { SharedRing } from '@queen-ts/base/internal';
 import { Engine } from '@queen-ts/engine';
 import type { PayloadReader } from '@queen-ts/protocol';
 import type { ClusterIdentity, DedupMemory, EngineLimits, EngineOptions } from '@queen-ts/engine';
@@ -27,6 +28,7 @@ import type { LogLimits } from '../log-upkeep/limits.ts';
 import type { SnapshotParts } from '../log-upkeep/log-upkeep.ts';
 import type { SnapshotRequester } from '../log-upkeep/snapshot-sender.ts';
 import { InFlight } from '../planning/in-flight.ts';
+import { SharedEntries } from '../replication/shared-entries.ts';
 import type { Telemetry } from '../telemetry/telemetry.ts';
 import type { DiskGate } from './disk-gate.ts';
 import type { ReportInternalError } from './internal-errors.ts';
@@ -54,6 +56,8 @@ export interface BrokerOptions {
    * the log is read anyway. Rejects when the log does not hold the record at `from`.
    */
   readonly openLog: (onEntry: (entry: Entry) => void, from: LogPosition) => Promise<LogStore>;
+  /** Shared memory for the payloads of entries. The log and the transport must have the same ring. */
+  readonly entryRing?: SharedRing | undefined;
   readonly clock: Clock;
   readonly rng: Rng;
   readonly scheduler: Scheduler;
@@ -165,6 +169,7 @@ export async function openBroker(
       loadState: load,
       checkpoints,
       inFlight,
+      sharedEntries: options.entryRing && new SharedEntries(options.entryRing),
       diskGate: options.diskGate,
       telemetry: options.telemetry,
       clock: options.clock,

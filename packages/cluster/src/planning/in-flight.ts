@@ -3,6 +3,7 @@
 
 import { assert } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
+import { unshared } from '@queen-ts/base/internal';
 import type { StoredBlocks, StoredRange } from '@queen-ts/base/internal';
 import type { LogStore } from '@queen-ts/raft';
 import type { PopPayloads } from '../broker/broker.ts';
@@ -70,7 +71,7 @@ export class InFlight implements PopPayloads {
 
   payload(range: StoredRange): Uint8Array {
     const entry = this.#entries.find(({ index }) => index === range.index);
-    if (entry !== undefined) return entry.payload.subarray(range.from, range.toExclusive);
+    if (entry !== undefined) return unshared(entry.payload.subarray(range.from, range.toExclusive));
     assert(this.#log !== undefined, () => `payload of entry ${range.index} before the log is open`);
     try {
       return this.#log.payload(range);

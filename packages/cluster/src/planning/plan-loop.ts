@@ -20,6 +20,7 @@ import type { LeaderClock } from '../replication/leader-clock.ts';
 import type { Leadership } from '../replication/leadership.ts';
 import type { RaftDriver } from '../replication/raft-driver.ts';
 import type { Replica } from '../replication/replica.ts';
+import type { SharedEntries } from '../replication/shared-entries.ts';
 import type { Telemetry } from '../telemetry/telemetry.ts';
 import { CommandQueue } from './command-queue.ts';
 import { CycleGuard } from './cycle-guard.ts';
@@ -39,6 +40,7 @@ export interface PlanLoopParts {
   readonly replica: Replica;
   readonly leadership: Leadership;
   readonly inFlight: InFlight;
+  readonly sharedEntries?: SharedEntries | undefined;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
   readonly limits: BrokerLimits;
@@ -163,14 +165,16 @@ export class PlanLoop {
    * can be planned after the pending I/O events.
    */
   run(): boolean {
-    const { driver, scheduler } = this.#parts;
+    const { driver, scheduler, sharedEntries } = this.#parts;
     driver.pump();
     // Due timers and long commands get one cycle per call. The next timer handles what is still
     // due, and the next step runs after the pending I/O events.
     let isDue = this.#isTimerDue() || this.#planner.longCommandCount > 0;
     for (; this.#mayPlan(isDue); isDue = false) {
       if (scheduler.shouldYield?.() === true) return true;
-      this.#planCycle(this.#parts.leadership.clock);
+      const buffer = sharedEntries?.ring.allocate(this.#planner.payloadSizeHint());
+      this.#planCycle(this.#parts.leadership.clock, buffer);
+      if (buffer !== undefined) sharedEntries!.ring.release(buffer);
       driver.pump();
       // A costly cycle may produce no entry, and then no disk write ends this loop: yield to I/O.
       if (this.#planner.isCostly) break;
@@ -307,7 +311,7 @@ export class PlanLoop {
     return isFull || this.#queue.sizeBytes < limits.pipelinedBytesMin;
   }
 
-  #planCycle(clock: LeaderClock | undefined): void {
+  #planCycle(clock: LeaderClock | undefined, payloadBuffer: Uint8Array | undefined): void {
     assert(clock !== undefined, 'planning without leadership');
     const { raft, replica, inFlight, genesis } = this.#parts;
     const { engine } = replica;
@@ -317,6 +321,7 @@ export class PlanLoop {
       index,
       stampUs: clock.stampUs(),
       monotonicUs,
+      payloadBuffer,
       genesis: engine.identity === undefined ? genesis : undefined,
     });
     if (planned === undefined) return this.#parts.rebuild();
@@ -325,6 +330,7 @@ export class PlanLoop {
       this.#settleWithoutEntry(settlements);
       return;
     }
+    this.#parts.sharedEntries?.hold({ index, payload: entry.payload });
     const proposal = raft.propose(entry);
     assert(proposal.ok, () => `entry ${index} was refused: ${JSON.stringify(proposal)}`);
     assert(proposal.index === index, () => `planned ${index}, proposed ${proposal.index}`);

@@ -46,6 +46,8 @@ export interface CycleTime {
   readonly monotonicUs: number;
   /** Set while the cluster has no identity; the cycle then plans the genesis first. */
   readonly genesis: ClusterIdentity | undefined;
+  /** See `CycleStart.payloadBuffer`. */
+  readonly payloadBuffer?: Uint8Array | undefined;
 }
 
 /** Dependencies of a {@link Planner}, all owned by the broker. */
@@ -187,10 +189,18 @@ export class Planner {
     this.#settlements = [];
     this.#monotonicUs = time.monotonicUs;
     this.#isCostly = false;
-    const payloadSizeHint = this.#payloadSizeHint();
+    const payloadSizeHint = this.payloadSizeHint();
     const isDiskFull = this.#parts.isDiskFull();
-    const { index, stampUs: nowUs } = time;
-    engine.openCycle({ index, nowUs, payloadSizeHint, isDiskFull, activity, quarantine });
+    const { index, stampUs: nowUs, payloadBuffer } = time;
+    engine.openCycle({
+      index,
+      nowUs,
+      payloadSizeHint,
+      payloadBuffer,
+      isDiskFull,
+      activity,
+      quarantine,
+    });
     if (time.genesis !== undefined) engine.planGenesis(time.genesis);
     const version = versions.raiseFrom(engine.clusterVersion);
     if (version !== undefined) engine.planClusterVersion(version);
@@ -205,7 +215,7 @@ export class Planner {
   }
 
   /** Room for the waiting bodies, and an eighth for the tables of their blocks. A buffer that grows is copied. */
-  #payloadSizeHint(): number {
+  payloadSizeHint(): number {
     const { queue, limits } = this.#parts;
     const bytesMax = Math.max(limits.cycleBytesMax, queue.nextSizeBytes('store'));
     return Math.ceil(Math.min(queue.sizeBytes, bytesMax) * 1.125);

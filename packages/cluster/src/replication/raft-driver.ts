@@ -23,6 +23,7 @@ import { sizeOfEntry } from '../checkpoint/checkpoint-job.ts';
 import type { BrokerLimits } from '../limits.ts';
 import type { VersionGate } from '../node/version-gate.ts';
 import type { Telemetry } from '../telemetry/telemetry.ts';
+import type { SharedEntries } from './shared-entries.ts';
 
 /** Dependencies of a {@link RaftDriver}. */
 export interface RaftDriverParts {
@@ -32,6 +33,8 @@ export interface RaftDriverParts {
   readonly clock: Pick<Clock, 'monotonicUs'>;
   readonly limits: Pick<BrokerLimits, 'checkpointLogBytesMin'>;
   readonly versions: Pick<VersionGate, 'beforeAppend'>;
+  /** Undefined if no payload is in shared memory. */
+  readonly sharedEntries?: SharedEntries | undefined;
   readonly telemetry?: Telemetry | undefined;
   /** Sends messages to the peers; may drop them. */
   readonly send: (messages: readonly Message[]) => void;
@@ -113,6 +116,8 @@ export class RaftDriver {
       for (const read of batch.readStates) this.#events.readConfirmed(read);
       for (const request of batch.snapshotsToSend) this.#events.snapshotWanted(request);
       raft.advance();
+      const last = batch.committed.at(-1);
+      if (last !== undefined) this.#parts.sharedEntries?.releaseUpTo(last.index);
     }
   }
 

@@ -144,12 +144,12 @@ export function versionFor(transport: CallTransport, to: NodeId): number {
 
 /** Encodes a call. Throws CodecError. */
 export function encodeCall({ kind, body, sizeHint }: PeerCall, version: number): EncodedCall {
-  return { kind, version, bytes: codecOf(version).encodeValue(body, sizeHint) };
+  return { kind, version, bytes: encode(body, version, sizeHint) };
 }
 
 /** Decodes the body of a call. Throws CodecError. The peer is authenticated, so its shape is trusted. */
 export function decodeCall<T>({ bytes, version }: EncodedCall): T {
-  const call = codecOf(version).decodeValue(bytes);
+  const call = decode(bytes, version);
   if (!isRecord(call)) throw new CodecError('a call must be a record');
   return call as T;
 }
@@ -157,17 +157,17 @@ export function decodeCall<T>({ bytes, version }: EncodedCall): T {
 /** Encodes a response. */
 export function encodeResponse({ index, value }: PeerResponse, version: number): Uint8Array {
   const sent = version >= SINCE_VERSION.batchEntries ? packPop(value) : value;
-  return codecOf(version).encodeValue({ index, value: sent }, RESPONSE_SIZE_HINT);
+  return encode({ index, value: sent }, version, RESPONSE_SIZE_HINT);
 }
 
 /** Encodes a BrokerError as a response, which the calling node throws. */
 export function encodeError({ code, message, details }: BrokerError, version: number): Uint8Array {
-  return codecOf(version).encodeValue({ code, message, details });
+  return encode({ code, message, details }, version);
 }
 
 /** Decodes a response. Throws the BrokerError that it carries, or CodecError. */
 export function decodeResponse(bytes: Uint8Array, version: number): PeerResponse {
-  const response = codecOf(version).decodeValue(bytes);
+  const response = decode(bytes, version);
   if (!isRecord(response)) throw new CodecError('a response must be a record');
   if ('code' in response) throw errorOf(response);
   const { index, value } = response;
@@ -175,8 +175,14 @@ export function decodeResponse(bytes: Uint8Array, version: number): PeerResponse
   return { index, value: unpackPop(value) };
 }
 
-function codecOf(version: number): typeof protocol1 {
-  return version === 1 ? protocol1 : messagePack;
+function encode(value: unknown, version: number, sizeHint?: number): Uint8Array {
+  return version === 1
+    ? protocol1.encodeValue(value, sizeHint)
+    : messagePack.encodeValue(value, version);
+}
+
+function decode(bytes: Uint8Array, version: number): unknown {
+  return version === 1 ? protocol1.decodeValue(bytes) : messagePack.decodeValue(bytes, version);
 }
 
 function errorOf({ code, message, details }: Readonly<Record<string, unknown>>): BrokerError {

@@ -1,10 +1,13 @@
 // A changed command or outcome would still be forwarded correctly, but slower: only this test notices.
 
-import { SeededRng, UuidMinter } from '@queen-ts/base';
+import { formatUuid, SeededRng, UuidMinter } from '@queen-ts/base';
+import { SharedRing } from '@queen-ts/base/internal';
 import { DEFAULT_TENANT, parseAck, parsePop, parsePush, partitionIdText } from '@queen-ts/protocol';
+import { parseLeaseAcks, prebuildPush } from '@queen-ts/protocol/internal';
 import { expect, test } from 'vitest';
+import { shareCall } from '../member/shared-call.ts';
 import { TestMembers } from '../testing/test-members.ts';
-import { PREDEFINED_RECORDS } from './peer-records.ts';
+import { PREDEFINED_RECORDS_4 } from './peer-records.ts';
 import { decodeValue } from './peer-values.ts';
 
 const jsonOf = (value) => new TextEncoder().encode(JSON.stringify(value));
@@ -24,7 +27,7 @@ test('a forwarded push, pop and ack use exactly the predefined records', async (
   const request = transport.request.bind(transport);
   transport.request = async (to, call, options) => {
     const response = await request(to, call, options);
-    sent.push([decodeValue(call.bytes), decodeValue(response)]);
+    sent.push([decodeValue(call.bytes, 4), decodeValue(response, 4), call.bytes]);
     return response;
   };
   const ids = new UuidMinter(cluster.time, new SeededRng(1));
@@ -46,9 +49,22 @@ test('a forwarded push, pop and ack use exactly the predefined records', async (
   const ack = { transactionId: 't', partitionId: partitionIdText(claims[0].partitionNumber) };
   await cluster.finish(broker.submit(parseAck(jsonOf(ack), context).command, options));
 
+  const batch = Array.from({ length: 50 }, () => ({ queue: 'q', payload: 'x'.repeat(200) }));
+  const prebuilt = prebuildPush(parsePush(jsonOf({ items: batch }), context));
+  const requestId = { words: [1, 2, 3, 4], isClientKey: false };
+  const { command, encodedCall } = shareCall(prebuilt, requestId, SharedRing.ofSize(2 ** 20));
+  expect(command).toEqual(prebuilt);
+  await cluster.finish(broker.submit(command, { ...options, requestId, encodedCall }));
+  const { leaseId } = await cluster.finish(
+    broker.pop({ ...pop.command, leaseId: ids.mint(1) }, options),
+  );
+  const leases = parseLeaseAcks(jsonOf({ leases: [{ leaseId: formatUuid(leaseId) }] }));
+  await cluster.finish(broker.submit({ kind: 'ackLeases', leases, acceptsLate: false }, options));
+
   const forwarded = sent.filter(([call]) => 'command' in call);
-  expect(forwarded).toHaveLength(3);
+  expect(forwarded).toHaveLength(6);
+  expect(forwarded[3][2]).toBe(encodedCall);
   expect(new Set(recordsOf(forwarded))).toEqual(
-    new Set(PREDEFINED_RECORDS.map((names) => names.join(' '))),
+    new Set(PREDEFINED_RECORDS_4.map((names) => names.join(' '))),
   );
 });

@@ -18,8 +18,25 @@ const FIELDS = [
   'kind errors leaseReleased deadLettered noops statuses',
 ];
 
+/** Added by peer protocol 4: prebuilt pushes, and acks by lease. */
+const FIELDS_4 = [
+  'kind itemCount queues body text itemColumns txnHashes groupColumns order idBase producerSub prebuilt',
+  'start end flags frameBytes maxTimestamp usesAppendTime',
+  'kind statuses offsets messageIds errors baseOffsets',
+  'kind leases acceptsLate',
+  'leaseId only except',
+  'kind leases queues next',
+  'completed rejected',
+  'queue acked failed',
+];
+
 /**
  * The field names of each record, in order; the first has id 0x40. The list is part of the protocol and never
  * changes. An object with other fields is still sent, with a definition of its own.
  */
 export const PREDEFINED_RECORDS: readonly (readonly string[])[] = FIELDS.map((it) => it.split(' '));
+
+/** The same from peer protocol 4 on. */
+export const PREDEFINED_RECORDS_4: typeof PREDEFINED_RECORDS = [...FIELDS, ...FIELDS_4].map((it) =>
+  it.split(' '),
+);

@@ -66,6 +66,13 @@ describe('a value of a peer call', () => {
     );
   });
 
+  test('has eight more predefined records in protocol 4, and defines its own after them', () => {
+    const value = [{ queue: 1, acked: 2, failed: 3 }, { a: 4 }];
+    expect(hex(encodeValue(value, 4))).toBe('92' + '55010203' + 'd4725691a16104');
+    expect(decodeValue(encodeValue(value, 4), 4)).toStrictEqual(value);
+    expect(hex(encodeValue(value, 3))).toMatch(/^92d4724e/);
+  });
+
   test('of a predefined record is its id and its values', () => {
     const values = PREDEFINED_RECORDS.map((names) =>
       Object.fromEntries(names.map((it) => [it, 1])),

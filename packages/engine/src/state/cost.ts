@@ -150,10 +150,14 @@ export function laneCost(command: PushCommand, queues: readonly (QueueState | un
   return { bytes, work: touched * WORK.PARTITION };
 }
 
-function messageBytes({ groupColumns, itemColumns, order }: PushCommand, group: number): number {
+function messageBytes(
+  { groupColumns, itemColumns, order, prebuilt }: PushCommand,
+  group: number,
+): number {
   const from = groupColumns[group + PUSH_GROUP.ORDER_START]!;
   const count = groupColumns[group + PUSH_GROUP.ORDER_COUNT]!;
   let bytes = count * MESSAGE_BYTES;
+  if (prebuilt !== undefined) return bytes + prebuilt[group / PUSH_GROUP.WIDTH]!.frameBytes;
   for (let i = from; i < from + count; i += 1) {
     const item = order[i]! * PUSH_ITEM.WIDTH;
     const txnLength = itemColumns[item + PUSH_ITEM.TXN_LENGTH]!;

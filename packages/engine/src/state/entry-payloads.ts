@@ -3,6 +3,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { ByteWriter } from '@queen-ts/base';
+import { unshared } from '@queen-ts/base/internal';
 import type { StoredBlocks, StoredRange } from '@queen-ts/base/internal';
 import type { BlockSource } from '../tables/block-index.ts';
 
@@ -64,7 +65,7 @@ export class EntryPayloads implements BlockSource {
       range.from <= range.toExclusive && range.toExclusive <= bytes.length,
       () => `payload [${range.from}, ${range.toExclusive}) of ${bytes.length} bytes`,
     );
-    return bytes.subarray(range.from, range.toExclusive);
+    return unshared(bytes.subarray(range.from, range.toExclusive));
   }
 }
 

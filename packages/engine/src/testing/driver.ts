@@ -226,7 +226,9 @@ export class EngineDriver {
     this.nowUs += 1000;
     const index = this.#index + 1;
     const { isDiskFull, nowUs } = this;
-    this.engine.openCycle({ index, nowUs, payloadSizeHint: 64, isDiskFull });
+    // Like shared memory, it has old content and does not begin its buffer.
+    const payloadBuffer = new Uint8Array(520).fill(0xa5).subarray(8);
+    this.engine.openCycle({ index, nowUs, payloadSizeHint: 64, payloadBuffer, isDiskFull });
     const result = run();
     const parts = this.engine.closeCycle();
     this.#isOpen = false;

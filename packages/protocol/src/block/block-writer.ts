@@ -13,7 +13,7 @@ import {
 import type { ByteWriter } from '@queen-ts/base';
 import { varintSize } from '@queen-ts/base/internal';
 import { ID_WORDS, MINTED_TXN, PUSH_ITEM } from '../commands/commands.ts';
-import type { PushCommand } from '../commands/commands.ts';
+import type { PrebuiltBody, PushCommand } from '../commands/commands.ts';
 import type { Id128 } from '../commands/ids.ts';
 import { PRODUCER_SUB_BYTES_MAX } from '../limits.ts';
 import { hasClientId } from '../messaging/push/client-ids.ts';
@@ -32,13 +32,19 @@ import {
   SINGLE_TXN_SIZE_MAX,
 } from './block.ts';
 
-/** The messages of one block and what the planner decided for them. */
-export interface BlockSource {
+/** The messages of one block. */
+export interface BlockItems {
   readonly command: PushCommand;
   /** Item positions of the command; those at [from, toExclusive) are stored, in offset order. */
   readonly positions: Uint32Array;
   readonly from: number;
   readonly toExclusive: number;
+}
+
+/** The messages of one block and what the planner decided for them. */
+export interface BlockSource extends BlockItems {
+  /** The body of exactly these messages, if the command has it. */
+  readonly prebuilt?: PrebuiltBody | undefined;
   readonly partitionNumber: number;
   readonly baseOffset: number;
   /** Log time in microseconds. */
@@ -66,6 +72,8 @@ const NO_LINKS: EncodedLinks = { bytes: NO_BYTES, size: 0 };
 const shape = {
   isSingle: false,
   flags: 0,
+  txnBytes: 0,
+  payloadBytes: 0,
   subText: null as string | null,
   sub: NO_BYTES as Uint8Array,
 };
@@ -81,7 +89,7 @@ export function writeBlock(writer: ByteWriter, source: BlockSource): number {
   const start = writer.reserve(size);
   const { bytes, view } = writer;
   const { isSingle, flags, sub } = shape;
-  const { links = NO_LINKS } = source;
+  const { links = NO_LINKS, prebuilt } = source;
   bytes[start] = isSingle ? SINGLE_BLOCK_FORMAT_VERSION : BLOCK_FORMAT_VERSION;
   bytes[start + 1] = flags;
   view.setUint16(start + 2, sub.length, true);
@@ -90,15 +98,61 @@ export function writeBlock(writer: ByteWriter, source: BlockSource): number {
     : writeFullHeader(writer, start, source, links.size);
   copyBytes(links.bytes, 0, links.size, bytes, at);
   at += links.size;
+  if (prebuilt !== undefined) {
+    copyBytes(source.command.body, prebuilt.start, prebuilt.end, bytes, at);
+    return size;
+  }
   if (!isSingle) at = writeTables(writer, at, source, flags);
-  copyBytes(sub, 0, sub.length, bytes, at);
-  const end = writeFrames(bytes, at + sub.length, source);
+  if (!isSingle && flags & BLOCK_FLAG.HAS_CLIENT_IDS) at = writeMessageIds(view, at, source);
+  const end = writeContent(bytes, at, source);
   if (end !== start + size) assert(false, `a block of ${size} bytes took ${end - start}`);
   return size;
 }
 
+/** Appends what follows the links in a full block, and returns its flags. Ids that a client chose need the planner. */
+export function writeBlockBody(writer: ByteWriter, items: BlockItems): number {
+  assert(items.command.clientIds === undefined, 'message ids cannot be prebuilt');
+  const start = writer.reserve(blockBodySize(items));
+  const end = writeContent(writer.bytes, writeTables(writer, start, items, shape.flags), items);
+  assert(end === writer.length, 'a block body has another size than was measured');
+  return shape.flags;
+}
+
 /** Chooses the layout, fills {@link shape} and returns the size of the block. */
 function measure(source: BlockSource): number {
+  const { prebuilt } = source;
+  const bodySize =
+    prebuilt === undefined ? blockBodySize(source) : measurePrebuilt(source.command, prebuilt);
+  if (source.isSealed === true) shape.flags |= BLOCK_FLAG.ENCRYPTED;
+  const { flags, txnBytes, payloadBytes } = shape;
+  const contentBytes = shape.sub.length + payloadBytes;
+  shape.isSingle =
+    source.allowsSingle === true &&
+    prebuilt === undefined &&
+    source.toExclusive - source.from === 1 &&
+    txnBytes <= SINGLE_TXN_SIZE_MAX &&
+    contentBytes <= SINGLE_CONTENT_SIZE_MAX &&
+    (flags & BLOCK_FLAG.HAS_TRACE_IDS) === 0;
+  const linksSize = source.links?.size ?? 0;
+  if (!shape.isSingle) return BLOCK_HEADER_SIZE + linksSize + bodySize;
+  const frameSizes =
+    varintSize(payloadBytes) + (flags & BLOCK_FLAG.ALL_MINTED ? 0 : varintSize(txnBytes));
+  const place = varintSize(source.partitionNumber) + varintSize(source.baseOffset);
+  const headerSize = SINGLE_HEADER.VARINTS + frameSizes + place + varintSize(linksSize);
+  return headerSize + linksSize + txnBytes + contentBytes;
+}
+
+function measurePrebuilt(
+  { producerSub }: PushCommand,
+  { start, end, flags }: PrebuiltBody,
+): number {
+  if (producerSub !== shape.subText) setSub(producerSub);
+  shape.flags = flags;
+  return end - start;
+}
+
+/** Returns the size of a full block without its header and links. */
+export function blockBodySize(source: BlockItems): number {
   const { clientIds, itemColumns, producerSub } = source.command;
   const count = source.toExclusive - source.from;
   assert(count >= 1, 'a block needs a message');
@@ -118,22 +172,13 @@ function measure(source: BlockSource): number {
   shape.flags =
     (isAllMinted ? BLOCK_FLAG.ALL_MINTED : 0) |
     (hasTraceIds ? BLOCK_FLAG.HAS_TRACE_IDS : 0) |
-    (clientIds === undefined ? 0 : BLOCK_FLAG.HAS_CLIENT_IDS) |
-    (source.isSealed === true ? BLOCK_FLAG.ENCRYPTED : 0);
-  const contentBytes = shape.sub.length + payloadBytes;
-  const isSmall = txnBytes <= SINGLE_TXN_SIZE_MAX && contentBytes <= SINGLE_CONTENT_SIZE_MAX;
-  shape.isSingle = source.allowsSingle === true && count === 1 && isSmall && !hasTraceIds;
-  const linksSize = source.links?.size ?? 0;
-  const bodySize = linksSize + txnBytes + contentBytes;
-  if (shape.isSingle) {
-    const frameSizes = varintSize(payloadBytes) + (isAllMinted ? 0 : varintSize(txnBytes));
-    const place = varintSize(source.partitionNumber) + varintSize(source.baseOffset);
-    return SINGLE_HEADER.VARINTS + frameSizes + place + varintSize(linksSize) + bodySize;
-  }
+    (clientIds === undefined ? 0 : BLOCK_FLAG.HAS_CLIENT_IDS);
+  shape.txnBytes = txnBytes;
+  shape.payloadBytes = payloadBytes;
   const keySize = isAllMinted ? 0 : BLOCK_KEY_SIZE;
   const idSize = clientIds === undefined ? 0 : BLOCK_MESSAGE_ID_SIZE;
   const perMessage = BLOCK_FRAME_SIZE + keySize + idSize + (hasTraceIds ? BLOCK_TRACE_ID_SIZE : 0);
-  return BLOCK_HEADER_SIZE + count * perMessage + bodySize;
+  return count * perMessage + shape.sub.length + txnBytes + payloadBytes;
 }
 
 function setSub(text: string | null): void {
@@ -144,7 +189,7 @@ function setSub(text: string | null): void {
 }
 
 /** Whether any of the messages has a trace id. */
-function isTraced({ command, positions, from, toExclusive }: BlockSource): boolean {
+function isTraced({ command, positions, from, toExclusive }: BlockItems): boolean {
   const { traceIds } = command;
   if (traceIds === undefined) return false;
   for (let i = from; i < toExclusive; i++) {
@@ -196,20 +241,19 @@ function putId(view: DataView, at: number, id: Id128): void {
   for (let word = 0; word < ID_WORDS; word++) view.setUint32(at + word * 4, id[word]!);
 }
 
-/** Writes the tables of a full block and returns their end. */
+/** Writes the tables of a full block, except for message ids, and returns their end. */
 function writeTables(
   { bytes, view }: ByteWriter,
   start: number,
-  source: BlockSource,
+  source: BlockItems,
   flags: number,
 ): number {
   let at = flags & BLOCK_FLAG.ALL_MINTED ? start : writeKeys(view, start, source);
   at = writeFrameTable(view, at, source);
-  if (flags & BLOCK_FLAG.HAS_TRACE_IDS) at = writeTraceIds(bytes, at, source);
-  return flags & BLOCK_FLAG.HAS_CLIENT_IDS ? writeMessageIds(view, at, source) : at;
+  return flags & BLOCK_FLAG.HAS_TRACE_IDS ? writeTraceIds(bytes, at, source) : at;
 }
 
-function writeKeys(view: DataView, start: number, source: BlockSource): number {
+function writeKeys(view: DataView, start: number, source: BlockItems): number {
   const { txnHashes } = source.command;
   let at = start;
   for (let i = source.from; i < source.toExclusive; i++) {
@@ -223,7 +267,7 @@ function writeKeys(view: DataView, start: number, source: BlockSource): number {
   return at;
 }
 
-function writeFrameTable(view: DataView, start: number, source: BlockSource): number {
+function writeFrameTable(view: DataView, start: number, source: BlockItems): number {
   const { itemColumns } = source.command;
   let at = start;
   for (let i = source.from; i < source.toExclusive; i++) {
@@ -235,7 +279,7 @@ function writeFrameTable(view: DataView, start: number, source: BlockSource): nu
   return at;
 }
 
-function writeTraceIds(target: Uint8Array, start: number, source: BlockSource): number {
+function writeTraceIds(target: Uint8Array, start: number, source: BlockItems): number {
   const traceIds = source.command.traceIds!;
   let at = start;
   for (let i = source.from; i < source.toExclusive; i++) {
@@ -259,9 +303,11 @@ function writeMessageIds(view: DataView, start: number, source: BlockSource): nu
   return at;
 }
 
-function writeFrames(target: Uint8Array, start: number, source: BlockSource): number {
+/** Writes the `sub` and the frames, and returns their end. */
+function writeContent(target: Uint8Array, start: number, source: BlockItems): number {
   const { body, itemColumns, text } = source.command;
-  let at = start;
+  copyBytes(shape.sub, 0, shape.sub.length, target, start);
+  let at = start + shape.sub.length;
   for (let i = source.from; i < source.toExclusive; i++) {
     const row = source.positions[i]! * PUSH_ITEM.WIDTH;
     const txnSize = itemColumns[row + PUSH_ITEM.TXN_LENGTH]!;

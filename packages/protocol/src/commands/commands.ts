@@ -44,6 +44,20 @@ export const PUSH_GROUP = {
   WIDTH: 5,
 } as const;
 
+/** What follows the links in the block of one group, and what the planner must know about its messages. */
+export interface PrebuiltBody {
+  /** Its span in {@link PushCommand.body}. */
+  readonly start: number;
+  readonly end: number;
+  /** `BLOCK_FLAG` bits. */
+  readonly flags: number;
+  /** Size of its transaction ids and payloads. */
+  readonly frameBytes: number;
+  /** The highest Kafka timestamp in its headers, and whether a message has none. */
+  readonly maxTimestamp: number;
+  readonly usesAppendTime: boolean;
+}
+
 /**
  * One push request (wire contract §1). Items of one (queue, partition) form a group; groups
  * are in first-seen order and independent of each other: each becomes one append of its own.
@@ -95,6 +109,11 @@ export interface PushCommand {
   readonly rest?: { readonly queues: readonly string[]; readonly bytes: number };
   /** An earlier part of the same push stored messages: a rate quota counts this part, but admits it. */
   readonly isContinuation?: boolean;
+  /**
+   * One for each group, if `body` consists of their block bodies (`prebuilt.ts`). Code that
+   * changes the items or the body must remove it.
+   */
+  readonly prebuilt?: readonly PrebuiltBody[] | undefined;
 }
 
 /** Where a cursor that does not exist yet starts (wire contract §2.4). */

@@ -35,6 +35,11 @@ export interface PushOutcome {
   /** Text for items with status ERROR, by position; undefined when there is none. */
   readonly errors:
     ReadonlyMap<number, { readonly code: ErrorCode; readonly message: string }> | undefined;
+  /**
+   * Only for a prebuilt push: every item was stored, each group from this offset on. The columns above are then empty,
+   * and `withItemResults` fills them.
+   */
+  readonly baseOffsets?: readonly number[];
 }
 
 /**

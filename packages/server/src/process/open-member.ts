@@ -21,6 +21,7 @@ import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
 import { appendBlocksOf } from '@queen-ts/protocol/internal';
 import { ENTRY_CACHE_BYTES, WRITE_BUFFER_BYTES } from '@queen-ts/storage';
 import type { DataDirectory } from '@queen-ts/storage';
+import { SHARED_CACHE_SHARE } from '@queen-ts/storage/internal';
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
 import type { Logger } from 'pino';
@@ -34,7 +35,9 @@ import { storeLimitsOf } from '../node/disk/store-limits.ts';
 import { keyIdsOf, sealedBytesFinder } from '../security/encryption/sealed-bytes.ts';
 import type { NodeTls } from '../security/tls/node-tls.ts';
 import type { TransportSettings } from '../threads/peer-messages.ts';
+import { addBallast } from '../threads/ballast.ts';
 import { PeerThread } from '../threads/peer-thread.ts';
+import type { Rings } from '../threads/rings.ts';
 import { startThread } from '../threads/start-thread.ts';
 import { BreakableLoading } from './breakable-loading.ts';
 import { dataVersionOf } from './data-version.ts';
@@ -79,8 +82,8 @@ export interface MemberParts extends MemberRuntime {
   readonly directory: DataDirectory;
   readonly disk: DiskWatch;
   readonly tls: NodeTls;
-  /** Whether the node has HTTP workers. Only then is a further thread likely to find a free core. */
-  readonly hasWorkers: boolean;
+  /** Present if the node has HTTP workers. Only then is a further thread likely to find a free core. */
+  readonly rings: Rings | undefined;
   /** A node in someone else's process starts no thread at all. */
   readonly isEmbedded?: boolean;
   /** Breaks the loading of the state off; opening then rejects. */
@@ -92,12 +95,13 @@ export interface MemberParts extends MemberRuntime {
  * where the node is to be alone and its log says that it is not.
  */
 export async function openMember(config: Config, parts: MemberParts): Promise<Member> {
-  const { directory } = parts;
+  const { directory, rings } = parts;
   const keyIds = keyIdsOf(config);
   const isSealed = sealedBytesFinder(keyIds);
-  const thread = parts.hasWorkers ? { start: () => startThread('log', keyIds) } : undefined;
-  // Older entries have been moved to segments, which have their own cache.
-  const cacheBytes = Math.min(fitted(config, ENTRY_CACHE_BYTES), config.checkpointEveryBytes);
+  const thread = rings && { start: () => startThread('log', keyIds), ring: rings.entries };
+  const cacheBytes = entryCacheBytesOf(config);
+  // V8 does not count the shared part of the cache.
+  if (rings !== undefined) addBallast(cacheBytes * SHARED_CACHE_SHARE);
   const writeBufferBytes = fitted(config, WRITE_BUFFER_BYTES);
   const growthBytes = Math.max(STORE_GARBAGE_BYTES / 8, fitted(config, STORE_GARBAGE_BYTES));
   const messages = {
@@ -131,6 +135,11 @@ export async function openMember(config: Config, parts: MemberParts): Promise<Me
   return member;
 }
 
+/** The size of the log's cache. Older entries have been moved to segments, which have their own. */
+export function entryCacheBytesOf(config: Config): number {
+  return Math.min(fitted(config, ENTRY_CACHE_BYTES), config.checkpointEveryBytes);
+}
+
 function open(config: Config, parts: MemberParts, loading: BreakableLoading): Promise<Member> {
   const { cluster } = config;
   const nodeId = nodeIdOf(config);
@@ -144,6 +153,7 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
     clusterVersionMax: config.clusterVersionMax,
     snapshots: directory.snapshots,
     diskGate: disk.gate,
+    entryRing: parts.rings?.entries,
     dedupMemory: {
       memoryBytesMax: config.dedupMemoryBytes,
       // Ids then take at most about a quarter as many bytes in a checkpoint as the log grows between two.
@@ -176,10 +186,10 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
 }
 
 function openTransport(parts: MemberParts, settings: TransportSettings): Transport {
-  const { clock, scheduler, rng, onFailure } = parts;
+  const { clock, scheduler, rng, rings, onFailure } = parts;
   const tls = parts.tls.peer;
   const onEvent = (event: TransportEvent): void => logEvent(parts.log, event);
-  if (parts.hasWorkers) return new PeerThread(settings, { tls, clock, onEvent, onFailure });
+  if (rings) return new PeerThread(settings, { tls, rings, clock, onEvent, onFailure });
   return new TcpTransport({ ...settings, tls, clock, scheduler, rng, randomBytes, onEvent });
 }
 

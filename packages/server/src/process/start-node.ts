@@ -27,6 +27,7 @@ import { addInternalErrors } from '../metrics/internal-errors.ts';
 import { addMessageStore } from '../metrics/message-store.ts';
 import type { MonitoredNode } from '../metrics/monitor.ts';
 import { createRegistry } from '../metrics/registry.ts';
+import { addRings } from '../metrics/rings.ts';
 import { addRuntime } from '../metrics/runtime.ts';
 import { ClockWatch } from '../node/clock/clock-watch.ts';
 import { ConversionWatch } from '../node/disk/conversion-watch.ts';
@@ -36,10 +37,12 @@ import { openTls } from '../security/tls/node-tls.ts';
 import type { NodeTls } from '../security/tls/node-tls.ts';
 import { EdgeThreads } from '../threads/edge/edge-threads.ts';
 import { canSharePort } from '../threads/edge/shared-port.ts';
+import { createRings } from '../threads/rings.ts';
+import type { Rings } from '../threads/rings.ts';
 import { logContainerLimits } from './container-limits.ts';
 import { fitToFileLimit, kafkaShareOf, readFileLimit } from './file-limit.ts';
 import { InternalErrors } from './internal-errors.ts';
-import { nodeIdOf, openMember } from './open-member.ts';
+import { entryCacheBytesOf, nodeIdOf, openMember } from './open-member.ts';
 import { peerListenRefusal } from './refusal.ts';
 import { createLoadingApp, createWaitingApp } from './starting-app.ts';
 import { runAfter, SYSTEM_CLOCK, SYSTEM_SCHEDULER, SystemRng } from './system.ts';
@@ -116,10 +119,11 @@ export async function startNode(
     { log, crash, onInternalError, counters: new EdgeCounters() },
     accessControl,
   );
+  const rings = workerCount === 0 ? undefined : createRings(entryCacheBytesOf(config));
   const server =
-    workerCount === 0
+    rings === undefined
       ? new HttpServer(fetch, limits, !isEmbedded)
-      : new EdgeThreads(fetch, { config, workerCount, limits, log, crash, onInternalError });
+      : new EdgeThreads(fetch, { config, workerCount, rings, limits, log, crash, onInternalError });
   const tls = await openTls(config, log);
   try {
     const { port, bindAddress: host } = config;
@@ -128,6 +132,7 @@ export async function startNode(
     const parts = {
       signal,
       server,
+      rings,
       address,
       tls,
       accessControl,
@@ -157,6 +162,7 @@ async function usableWorkerCount(config: Config, log: Logger): Promise<number> {
 interface OpenOptions extends NodeOptions {
   readonly signal: AbortSignal;
   readonly server: HttpServer | EdgeThreads;
+  readonly rings: Rings | undefined;
   readonly tls: NodeTls;
   readonly accessControl: AccessControl;
   readonly address: AddressInfo;
@@ -200,7 +206,6 @@ async function openNode(config: Config, options: OpenOptions): Promise<RunningNo
     member = await openMember(config, {
       ...parts,
       onInternalError: parts.internalErrors.report,
-      hasWorkers: parts.server instanceof EdgeThreads,
     });
   } catch (error) {
     await directory.close();
@@ -287,6 +292,7 @@ function registryOf(edge: Edge, member: Member, parts: NodeParts, config: Config
   const { server, disk } = parts;
   const registry = createRegistry(edge, server instanceof EdgeThreads ? server : undefined);
   addDisk(registry, disk);
+  addRings(registry, parts.rings);
   addMessageStore(registry, member.broker);
   addBackup(registry, member.increments!);
   parts.tls.addMetrics(registry);

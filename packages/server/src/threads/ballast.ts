@@ -8,6 +8,6 @@
 const BALLAST_BYTES = 96 * 1024 * 1024;
 
 /** Allocates the buffer for the life of this thread. */
-export function addBallast(): void {
-  Object.defineProperty(globalThis, Symbol('ballast'), { value: new ArrayBuffer(BALLAST_BYTES) });
+export function addBallast(sizeBytes = BALLAST_BYTES): void {
+  Object.defineProperty(globalThis, Symbol('ballast'), { value: new ArrayBuffer(sizeBytes) });
 }

@@ -1,6 +1,7 @@
+import { SharedRing } from '@queen-ts/base/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { BatchReader, BatchWriter } from './batch-codec.ts';
+import { BatchReader, BatchWriter, JoinedBytes } from './batch-codec.ts';
 
 const readers = new WeakMap();
 
@@ -84,3 +85,27 @@ test.each([() => {}, 1n, new Set([1]), new Int16Array(1)])('refuses %s and adds 
   writer.add(Uint8Array.of(2));
   expect(readAll(writer)).toEqual([Uint8Array.of(2)]);
 });
+
+test.each([true, false])(
+  'shared bytes cross by reference, and are released once read (borrowed: %s)',
+  (borrows) => {
+    const ring = SharedRing.ofSize(2 ** 20);
+    const sharing = { rings: [SharedRing.ofSize(4096), ring], borrows };
+    const writer = new BatchWriter(sharing);
+    const view = ring.allocate(8192).fill(7);
+    expect(() => writer.add([view, 1n])).toThrow('another thread');
+    writer.add([view, new JoinedBytes([Uint8Array.of(1), view.subarray(-2), Uint8Array.of(2)])]);
+    ring.release(view);
+    const batch = writer.finish();
+    expect(batch[0].byteLength).toBeLessThan(256);
+    let seen;
+    new BatchReader(sharing).read(batch, (value) => (seen = [...value, ring.usedBytes]));
+    view.fill(9);
+    expect(seen).toEqual([
+      new Uint8Array(8192).fill(borrows ? 9 : 7),
+      Uint8Array.of(1, 7, 7, 2),
+      8192,
+    ]);
+    expect(ring.usedBytes).toBe(0);
+  },
+);

@@ -4,8 +4,12 @@
 // The buffer holds the typed arrays, each aligned to 8 bytes, and then a tape of float64 pairs: a tag and its
 // operand. Strings travel beside it, each once. Field names and `kind` values are sent only in the first batch
 // that uses them, because V8 must intern every new copy of a string before it can be a key.
+//
+// Bytes in a shared ring stay there. The batch has their address, and a reference that the reader releases (ADR 0076).
 
 import { assert, InvariantError } from '@queen-ts/base';
+import { setBytes } from '@queen-ts/base/internal';
+import type { SharedRing } from '@queen-ts/base/internal';
 
 const TAG = {
   UNDEFINED: 0,
@@ -25,6 +29,10 @@ const TAG = {
   FLOATS: 11,
   /** The typed arrays of the next value get buffers of their own. */
   DETACHED: 12,
+  /** The next pair is the number of a ring, and the start in it. */
+  SHARED: 13,
+  /** Byte arrays that the reader joins, because some are shared. */
+  PARTS: 14,
 } as const;
 
 const ALIGNMENT = Float64Array.BYTES_PER_ELEMENT;
@@ -51,11 +59,21 @@ export class JoinedBytes {
   /** Copies the parts to `target`, from position `at` on. */
   copyTo(target: Uint8Array, at: number): void {
     for (const part of this.parts) {
-      target.set(part, at);
+      setBytes(target, part, at);
       at += part.length;
     }
   }
 }
+
+/** How one end of a link uses shared memory. */
+export interface Sharing {
+  /** In the same order at both ends. */
+  readonly rings: readonly SharedRing[];
+  /** If true, the receiver gets views that it must retain to use after it has returned. Otherwise it gets copies. */
+  readonly borrows: boolean;
+}
+
+const NO_SHARING: Sharing = { rings: [], borrows: false };
 
 /** What `postMessage` carries. */
 export type Batch = readonly [
@@ -75,6 +93,13 @@ export class BatchWriter {
   #strings = new Map<string, number>();
   readonly #names = new Map<string, number>();
   #newNames: string[] = [];
+  readonly #rings: Sharing['rings'];
+  /** The shared arrays of the value that is being added. */
+  readonly #shared: Uint8Array[] = [];
+
+  constructor({ rings }: Sharing = NO_SHARING) {
+    this.#rings = rings;
+  }
 
   get isEmpty(): boolean {
     return this.#length === 0;
@@ -100,7 +125,11 @@ export class BatchWriter {
       this.#length = length;
       this.#columns.length = columnCount;
       this.#columnBytes = columnBytes;
+      this.#shared.length = 0;
       throw error;
+    }
+    for (let view = this.#shared.pop(); view; view = this.#shared.pop()) {
+      this.#rings[ringOf(this.#rings, view)]!.retain(view);
     }
   }
 
@@ -165,15 +194,17 @@ export class BatchWriter {
     if (Array.isArray(value)) {
       this.#put(TAG.ARRAY, value.length);
       for (const item of value) this.#write(item);
+    } else if (value instanceof Uint8Array && ringOf(this.#rings, value) >= 0) {
+      this.#put(TAG.SHARED, value.length);
+      this.#put(ringOf(this.#rings, value), value.byteOffset);
+      this.#shared.push(value);
     } else if (ArrayBuffer.isView(value)) {
       const column = value as Column;
       this.#put(tagOf(column), column.length);
       this.#columns.push(column);
       this.#columnBytes += aligned(column.byteLength);
     } else if (value instanceof JoinedBytes) {
-      this.#put(TAG.BYTES, value.byteLength);
-      this.#columns.push(value);
-      this.#columnBytes += aligned(value.byteLength);
+      this.#writeJoined(value);
     } else if (value instanceof Map) {
       this.#put(TAG.MAP, value.size);
       for (const [key, item] of value) {
@@ -191,6 +222,17 @@ export class BatchWriter {
         else this.#write(item);
       }
     }
+  }
+
+  #writeJoined(joined: JoinedBytes): void {
+    if (joined.parts.some((part) => ringOf(this.#rings, part) >= 0)) {
+      this.#put(TAG.PARTS, joined.parts.length);
+      for (const part of joined.parts) this.#writeObject(part);
+      return;
+    }
+    this.#put(TAG.BYTES, joined.byteLength);
+    this.#columns.push(joined);
+    this.#columnBytes += aligned(joined.byteLength);
   }
 
   #put(tag: number, operand: number): void {
@@ -214,6 +256,15 @@ export class BatchReader {
   #position = 0;
   #columnStart = 0;
   #isDetaching = false;
+  readonly #rings: Sharing['rings'];
+  #borrows: boolean;
+  /** The shared arrays of the batch that is being read. */
+  readonly #shared: Uint8Array[] = [];
+
+  constructor({ rings, borrows }: Sharing = NO_SHARING) {
+    this.#rings = rings;
+    this.#borrows = borrows;
+  }
 
   /** Passes each value of the next batch to `receive`. */
   read([buffer, tapeStart, strings, newNames]: Batch, receive: (value: unknown) => void): void {
@@ -224,6 +275,9 @@ export class BatchReader {
     this.#position = 0;
     this.#columnStart = 0;
     while (this.#position < this.#tape.length) receive(this.#next());
+    for (let view = this.#shared.pop(); view; view = this.#shared.pop()) {
+      this.#rings[ringOf(this.#rings, view)]!.release(view);
+    }
     // An idle channel must not keep a large batch alive.
     this.#buffer = NO_TAPE.buffer;
     this.#strings = [];
@@ -261,6 +315,10 @@ export class BatchReader {
         return new Map(Array.from({ length: operand }, () => [this.#next(), this.#next()]));
       case TAG.DETACHED:
         return this.#readDetached();
+      case TAG.SHARED:
+        return this.#readShared(operand);
+      case TAG.PARTS:
+        return this.#readParts(operand | 0);
       default:
         throw new InvariantError(`a batch has the unknown tag ${tag}`);
     }
@@ -288,6 +346,22 @@ export class BatchReader {
     return object;
   }
 
+  #readShared(length: number): Uint8Array {
+    const { memory } = this.#rings[this.#tape[this.#position]!]!;
+    const view = new Uint8Array(memory.bytes, this.#tape[this.#position + 1], length);
+    this.#position += 2;
+    this.#shared.push(view);
+    return this.#borrows ? view : joined([view]);
+  }
+
+  #readParts(count: number): Uint8Array {
+    const borrows = this.#borrows;
+    this.#borrows = true;
+    const parts = this.#readArray(count) as Uint8Array[];
+    this.#borrows = borrows;
+    return joined(parts);
+  }
+
   #readDetached(): unknown {
     this.#isDetaching = true;
     const value = this.#next();
@@ -299,6 +373,19 @@ export class BatchReader {
     this.#columnStart += aligned(column.byteLength);
     return this.#isDetaching ? column.slice() : column;
   }
+}
+
+/** The position of the ring that has these bytes, or -1. */
+function ringOf(rings: Sharing['rings'], view: Uint8Array): number {
+  for (let i = 0; i < rings.length; i += 1) if (rings[i]!.contains(view)) return i;
+  return -1;
+}
+
+function joined(parts: readonly Uint8Array[]): Uint8Array {
+  const all = new JoinedBytes(parts);
+  const bytes = new Uint8Array(Buffer.allocUnsafeSlow(all.byteLength).buffer);
+  all.copyTo(bytes, 0);
+  return bytes;
 }
 
 /** The copy of `name` that V8 compares by identity. */

@@ -4,6 +4,7 @@
 import type { MessagePort } from 'node:worker_threads';
 import { BatchReader, BatchWriter } from './batch-codec.ts';
 import type { Batch } from './batch-codec.ts';
+import type { Rings } from './rings.ts';
 
 /** A batch of this size leaves at once: its slowest request keeps all of it in memory. */
 const BATCH_BYTES_MAX = 256 * 1024;
@@ -27,19 +28,25 @@ export interface ChannelOptions<In> {
   readonly receive: (message: In) => void;
   /** Runs `flush` once the messages of this turn have been added. */
   readonly defer: (flush: () => void) => void;
+  /** Bytes in these cross by reference. Both ends must have them. */
+  readonly rings?: Rings | undefined;
+  /** See `Sharing.borrows`. */
+  readonly borrows?: boolean;
 }
 
 /** Sends `Out` and receives `In`. */
 export class Channel<Out, In> implements Sender<Out> {
   readonly #port: Port;
   readonly #defer: ChannelOptions<In>['defer'];
-  readonly #writer = new BatchWriter();
+  readonly #writer: BatchWriter;
   #isFlushDeferred = false;
 
-  constructor(port: Port, { receive, defer }: ChannelOptions<In>) {
+  constructor(port: Port, { receive, defer, rings, borrows = false }: ChannelOptions<In>) {
     this.#port = port;
     this.#defer = defer;
-    const reader = new BatchReader();
+    const sharing = { rings: rings ? [rings.entries, rings.calls] : [], borrows };
+    this.#writer = new BatchWriter(sharing);
+    const reader = new BatchReader(sharing);
     port.on('message', (batch) => reader.read(batch, receive as (value: unknown) => void));
   }
 

@@ -1,5 +1,6 @@
 // What the core thread and the peer thread exchange besides the transport's own messages.
 
+import type { RingMemory } from '@queen-ts/base/internal';
 import type {
   PeerTls,
   TcpTransportOptions,
@@ -7,6 +8,7 @@ import type {
   TransportEvent,
 } from '@queen-ts/cluster';
 import type { FromTransport, ToTransport } from '@queen-ts/cluster/internal';
+import type { Rings } from './rings.ts';
 
 /** The options of a transport that are plain data. */
 export type TransportSettings = Pick<
@@ -28,6 +30,7 @@ export interface PeerThreadSettings {
   readonly tls: PeerTls | undefined;
   /** In shared memory: the number of `tick` messages that the core thread has handled. */
   readonly ticksHandled: Int32Array;
+  readonly rings: Rings<RingMemory>;
 }
 
 /** From the core thread. */

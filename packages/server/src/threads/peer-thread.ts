@@ -11,12 +11,15 @@ import type {
   ToPeerThread,
   TransportSettings,
 } from './peer-messages.ts';
+import { memoryOf } from './rings.ts';
+import type { Rings } from './rings.ts';
 import { startThread } from './start-thread.ts';
 
 /** What a {@link PeerThread} needs on the core thread. */
 export interface PeerThreadParts {
   readonly tls: PeerTls | undefined;
   readonly clock: Clock;
+  readonly rings: Rings;
   readonly onEvent: (event: TransportEvent) => void;
   readonly onFailure: (error: unknown) => void;
 }
@@ -39,9 +42,16 @@ export class PeerThread extends TransportProxy {
       ...parts.tls,
       credentials: { current: parts.tls.credentials.current },
     };
-    const settings: PeerThreadSettings = { transport, tls, ticksHandled: this.#ticksHandled };
+    const settings: PeerThreadSettings = {
+      transport,
+      tls,
+      ticksHandled: this.#ticksHandled,
+      rings: memoryOf(parts.rings),
+    };
     this.#worker = startThread('peer', settings);
     this.#channel = new Channel(this.#worker, {
+      rings: parts.rings,
+      borrows: true,
       receive: (message) => this.#receive(message),
       // Responses settle in microtasks. A tick runs after all of them, and before the next I/O event.
       defer: (flush) => process.nextTick(flush),

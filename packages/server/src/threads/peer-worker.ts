@@ -9,15 +9,18 @@ import { SYSTEM_CLOCK, SYSTEM_SCHEDULER, SystemRng } from '../process/system.ts'
 import { addBallast } from './ballast.ts';
 import { Channel } from './channel.ts';
 import type { FromPeerThread, PeerThreadSettings, ToPeerThread } from './peer-messages.ts';
+import { openRings } from './rings.ts';
 
 /** The core thread's copy of the transport's counters is at most this old. */
 const TICK_MS = 250;
 
 addBallast();
 
-const { transport: settings, tls, ticksHandled } = workerData as PeerThreadSettings;
+const { transport: settings, tls, ticksHandled, rings: memory } = workerData as PeerThreadSettings;
+const rings = openRings(memory);
 const core = new Channel<FromPeerThread, ToPeerThread>(parentPort!, {
   receive,
+  rings,
   defer: setImmediate,
 });
 const transport = new TcpTransport({
@@ -32,7 +35,12 @@ const transport = new TcpTransport({
     queueMicrotask(() => host.sendStatus());
   },
 });
-const host = new TransportHost({ transport, link: core, clock: SYSTEM_CLOCK });
+const host = new TransportHost({
+  transport,
+  link: core,
+  clock: SYSTEM_CLOCK,
+  entryRing: rings.entries,
+});
 let ticksSent = 0;
 
 setInterval(tick, TICK_MS);

@@ -1,6 +1,7 @@
 // The bound of the cache, and what it may not drop.
 
 import { randomBelow, SeededRng } from '@queen-ts/base';
+import { SharedRing } from '@queen-ts/base/internal';
 import type { Entry } from '@queen-ts/raft';
 import { describe, expect, it } from 'vitest';
 
@@ -10,6 +11,34 @@ import { entryOf } from '../testing/fixtures.ts';
 const entryAt = (index: number) => entryOf({ index, headBytes: 44, payloadBytes: 700 });
 
 describe('EntryCache', () => {
+  it('holds shared payloads by reference, returns copies, and releases what it drops', () => {
+    const ring = SharedRing.ofSize(131_072);
+    const cache = new EntryCache(131_072, ring);
+    const expected = (index: number) =>
+      entryOf({ index, headBytes: 500, payloadBytes: index % 3 === 0 ? 3000 : 9000 });
+    const read = [];
+    for (let index = 1; index <= 40; index++) {
+      const entry = expected(index);
+      const shared = ring.copyOf(entry.payload);
+      cache.push({ ...entry, payload: shared ?? entry.payload });
+      if (shared !== undefined) ring.release(shared);
+      cache.trim(index);
+      expect(cache.borrow({ index, from: 0, toExclusive: 1 }) === undefined).toBe(index % 3 === 0);
+      for (const at of [index, Math.max(1, index - 9)]) {
+        read.push([cache.get(at), cache.payload({ index: at, from: 5, toExclusive: 900 })]);
+      }
+    }
+    expect(ring.usedBytes).toBe(98_304);
+    cache.truncate(35);
+    cache.compact(Infinity);
+    expect([ring.usedBytes, cache.sizeBytes]).toEqual([0, 0]);
+    for (const [entry, part] of read) {
+      const { head, payload } = expected(entry.index);
+      const all = Buffer.concat([head, payload, payload.subarray(5, 900)]);
+      expect(all.equals(Buffer.concat([entry.head, entry.payload, part]))).toBe(true);
+    }
+  });
+
   it('lets go of the buffers of an entry sooner when large heads follow it', () => {
     const isKeptBehind = (sizes) => {
       const cache = new EntryCache(8 * 2 ** 20);

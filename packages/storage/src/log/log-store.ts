@@ -145,6 +145,10 @@ export class LevelLogStore implements LogStore, ColdReader {
     );
   }
 
+  borrow(range: StoredRange): Uint8Array | undefined {
+    return this.#log.cache.borrow(range);
+  }
+
   isCold(index: number, from: number, toExclusive: number): boolean {
     const { cache, reader } = this.#log;
     return cache.sizeOf(index) === undefined && !reader.isCached(index, from, toExclusive);
@@ -369,6 +373,8 @@ export class LevelLogStore implements LogStore, ColdReader {
     await this.#log.messages?.close();
     await guard.close();
     await thread?.close();
+    // The shared ring outlives this log when a snapshot replaces it.
+    this.#log.cache.compact(Infinity);
     try {
       if (latch.failure === undefined) await bound.flush();
     } finally {

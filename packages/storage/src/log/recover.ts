@@ -113,7 +113,7 @@ async function walkLog(
   const reader = new RecordReader(level, path, { guard, cacheBytes: options.cacheBytes });
   const from = walkStart(options, { bound, reader });
   const terms = new TermRanges(from);
-  const cache = new EntryCache(options.cacheBytes);
+  const cache = new EntryCache(options.cacheBytes, options.thread?.ring);
   const walk = new LogWalk(path, from);
   const iterator = level.iterator({
     gte: logKey(from.index + 1, 0),

@@ -3,8 +3,10 @@
 
 import { InvariantError, unreachable } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
+import type { SharedRing } from '@queen-ts/base/internal';
 import type { Message, NodeId } from '@queen-ts/raft';
 import { Cancellation } from '../../broker/cancellation.ts';
+import { CALL } from '../peer-calls.ts';
 import { PeerRequestError } from '../transport.ts';
 import type { PeerRequest, Transport, TransportHandler } from '../transport.ts';
 import type {
@@ -20,6 +22,8 @@ export interface TransportHostParts {
   readonly transport: Transport;
   readonly link: ThreadLink<FromTransport>;
   readonly clock: Clock;
+  /** Takes the payloads of received entries. The link must pass its bytes by reference. */
+  readonly entryRing?: SharedRing;
 }
 
 interface ServedRequest {
@@ -101,7 +105,15 @@ export class TransportHost implements TransportHandler {
 
   receive(message: Message): void {
     this.#updateVersions(message.from);
-    this.#parts.link.send({ kind: 'message', message }, true);
+    const { link, entryRing: ring } = this.#parts;
+    if (message.kind !== 'append' || ring === undefined)
+      return link.send({ kind: 'message', message }, true);
+    const entries = message.entries.map((it) => ({
+      ...it,
+      payload: ring.copyOf(it.payload) ?? it.payload,
+    }));
+    link.send({ kind: 'message', message: { ...message, entries } }, true);
+    for (const { payload } of entries) if (ring.contains(payload)) ring.release(payload);
   }
 
   unreachable(peer: NodeId): void {
@@ -121,7 +133,11 @@ export class TransportHost implements TransportHandler {
     const id = ++this.#lastId;
     const timeoutUs = deadlineUs - clock.monotonicUs();
     this.#updateVersions(peer);
-    link.send({ kind: 'request', id, peer, version, callKind, bytes, timeoutUs }, true);
+    // A write lives until its commit, like one from a worker. Other calls may wait for minutes.
+    link.send(
+      { kind: 'request', id, peer, version, callKind, bytes, timeoutUs },
+      callKind !== CALL.SUBMIT,
+    );
     signal.addEventListener('abort', () => link.send({ kind: 'cancel', id }), { once: true });
     return new Promise((resolve, reject) => this.#served.set(id, { resolve, reject }));
   }

@@ -84,7 +84,7 @@ export class LaneWriter {
   readonly #plan: PushPlan;
   /** By position in `command.queues`. */
   readonly #topics: (Noted | undefined)[];
-  /** The positions of the stored items, block after block. Only when the command names its lanes. */
+  /** The positions of the stored items, block after block. Only if {@link mayInterleave}. */
   readonly #items: number[] = [];
 
   constructor(context: PlanContext, plan: PushPlan) {
@@ -107,7 +107,7 @@ export class LaneWriter {
     noted.blocks.push(nameStart, nameLength, blockStart, blockSize, count, lane, END, items.length);
     const appendMs = Math.floor(this.#context.state.calendar.dateUs(createdUs) / 1000);
     noted.maxTimestamps.push(maxTimestampOf(plan, appendMs));
-    if (command.lanes === undefined) return;
+    if (!mayInterleave(command)) return;
     for (let i = 0; i < count; i += 1) items.push(survivors[i]!);
   }
 
@@ -165,13 +165,13 @@ export class LaneWriter {
   /** Writes `BLOCK` with the chain of pointers from `first` on, and returns its size. */
   #write(blocks: readonly number[], first: number, pointerCount: number): number {
     const { payload } = this.#context;
-    const { text, lanes } = this.#plan.command;
+    const { command } = this.#plan;
     const start = payload.length;
     writeLaneHeader(payload, BLOCK, LINKS, pointerCount);
     for (let at = first; at !== END; at = blocks[at + NOTED.NEXT]!) {
-      writeLanePointer(payload, text, blocks, at);
+      writeLanePointer(payload, command.text, blocks, at);
     }
-    if (lanes !== undefined && !this.#isInOrder(blocks, first)) {
+    if (mayInterleave(command) && !this.#isInOrder(blocks, first)) {
       this.#writeRuns(blocks, first, pointerCount);
     }
     return payload.length - start;
@@ -208,8 +208,18 @@ export class LaneWriter {
   }
 }
 
+/** Whether a lane's order, which is that of the items if the command names its lanes, can differ from that of the blocks. */
+function mayInterleave({ lanes }: PushCommand): boolean {
+  return lanes !== undefined && lanes.length > 1;
+}
+
 /** The highest timestamp of the items that the plan's current group stores. */
-function maxTimestampOf({ command, survivors, count }: PushPlan, appendMs: number): number {
+function maxTimestampOf(
+  { command, survivors, count, prebuilt }: PushPlan,
+  appendMs: number,
+): number {
+  if (prebuilt !== undefined)
+    return Math.max(prebuilt.maxTimestamp, prebuilt.usesAppendTime ? appendMs : NO_TIMESTAMP);
   let max = NO_TIMESTAMP;
   for (let i = 0; i < count; i += 1) {
     max = Math.max(max, itemTimestamp(command, survivors[i]!) ?? appendMs);

@@ -4,7 +4,7 @@
 import { EFFECT, SEALING, writeBlock } from '@queen-ts/protocol';
 import type { BlockSource, EncodedLinks, LinkedBlock, PushCommand } from '@queen-ts/protocol';
 import { splitAppends, SINCE_VERSION } from '@queen-ts/protocol/internal';
-import type { AppendsEffect } from '@queen-ts/protocol/internal';
+import type { AppendsEffect, PrebuiltBody } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { laneWriterOf } from '../lanes/lane-writer.ts';
 import type { LaneWriter } from '../lanes/lane-writer.ts';
@@ -23,6 +23,7 @@ export class NextBlock implements BlockSource, LinkedBlock {
   readonly positions: Uint32Array;
   readonly from = 0;
   toExclusive = 0;
+  prebuilt: PrebuiltBody | undefined = undefined;
   partitionNumber = 0;
   baseOffset = 0;
   createdUs: number;
@@ -68,6 +69,7 @@ export class NextBlock implements BlockSource, LinkedBlock {
     const plan = this.#plan;
     this.partitionNumber = partition;
     this.toExclusive = plan.count;
+    this.prebuilt = plan.prebuilt;
     this.messageId[3] = this.command.idBase[3] + plan.stored;
     this.isSealed = sealingOf(this.command, plan.queuePosition) === SEALING.SEALED;
   }

@@ -2,8 +2,10 @@
 // item. A group is the items of one (queue, partition). Nothing here changes the state, so the same code serves
 // the push itself, a transaction's check of it, and a quota's measurement.
 
+import { assert } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM, PUSH_STATUS } from '@queen-ts/protocol';
 import type { ErrorCode, PushCommand } from '@queen-ts/protocol';
+import type { PrebuiltBody } from '@queen-ts/protocol/internal';
 import type { DelayedItems, PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { NameColumns } from '../../tables/name-index.ts';
@@ -14,6 +16,12 @@ export const SLICE_GROUPS = 1024;
 
 /** Planning is synchronous, so all engines of a thread can share this. */
 const NAMES = new NameColumns(SLICE_GROUPS);
+
+const NO_ITEMS = {
+  statuses: new Uint8Array(0),
+  offsets: new Float64Array(0),
+  messageIds: new Uint32Array(0),
+};
 
 /** Why an item was not stored. */
 export interface ItemError {
@@ -48,26 +56,41 @@ export class PushPlan {
   /** Undefined unless the push involves delayed messages. */
   readonly delayed: DelayedItems | undefined;
 
+  /** The base offset of each stored group, in place of the columns. Undefined unless the push is known to be stored whole. */
+  readonly baseOffsets: number[] | undefined;
+
   readonly #context: PlanContext;
   #hasRepeats = false;
 
-  /** @param isFiring whether it is the push of a timer, which must not find itself pending. */
-  constructor(context: PlanContext, command: PushCommand, isFiring = false) {
+  /**
+   * @param isFiring whether it is the push of a timer, which must not find itself pending.
+   * @param isWhole whether no item can be a duplicate, delayed or refused. The plan then looks at none of them.
+   */
+  constructor(context: PlanContext, command: PushCommand, isFiring = false, isWhole = false) {
     const { slab, scope } = context;
     this.#context = context;
     this.command = command;
     this.isFiring = isFiring;
     this.queues = command.queues.map((name) => scope.queueNamed(name));
-    this.statuses = slab.bytes(command.itemCount);
-    this.offsets = slab.floats(command.itemCount);
-    this.messageIds = slab.words(command.itemCount * ID_WORDS);
+    this.statuses = isWhole ? NO_ITEMS.statuses : slab.bytes(command.itemCount);
+    this.offsets = isWhole ? NO_ITEMS.offsets : slab.floats(command.itemCount);
+    this.messageIds = isWhole ? NO_ITEMS.messageIds : slab.words(command.itemCount * ID_WORDS);
+    this.baseOffsets = isWhole ? [] : undefined;
     this.survivors = context.items(command.itemCount);
-    this.delayed = isFiring ? undefined : context.delays.itemsOf(context, this);
+    this.delayed = isFiring || isWhole ? undefined : context.delays.itemsOf(context, this);
   }
 
   /** The name of the current group's queue. */
   get queueName(): string {
     return this.command.queues[this.queuePosition]!;
+  }
+
+  /** The current group's prebuilt body, if all its items are stored. One message gets a smaller layout instead. */
+  get prebuilt(): PrebuiltBody | undefined {
+    const { prebuilt, groupColumns } = this.command;
+    if (prebuilt === undefined || this.count === 1) return undefined;
+    const isComplete = this.count === groupColumns[this.group + PUSH_GROUP.ORDER_COUNT];
+    return isComplete ? prebuilt[this.group / PUSH_GROUP.WIDTH] : undefined;
   }
 
   /** Moves to the next group that has something to store, and settles the duplicates on the way. */
@@ -87,16 +110,20 @@ export class PushPlan {
 
   /** Assigns offsets and ids to the current group's items that will be stored. */
   accept(baseOffset: number): void {
-    for (let i = 0; i < this.count; i += 1) {
-      const position = this.survivors[i]!;
-      this.offsets[position] = baseOffset + i;
-      this.#setId(position, this.stored + i);
+    if (this.baseOffsets !== undefined) this.baseOffsets.push(baseOffset);
+    else {
+      for (let i = 0; i < this.count; i += 1) {
+        const position = this.survivors[i]!;
+        this.offsets[position] = baseOffset + i;
+        this.#setId(position, this.stored + i);
+      }
     }
     this.stored += this.count;
   }
 
   /** Fails the current group's items that would have been stored. */
   refuse(error: ItemError): void {
+    assert(this.baseOffsets === undefined, 'a part of a whole push was refused');
     this.errors ??= new Map();
     for (const position of this.survivors.subarray(0, this.count)) {
       this.statuses[position] = PUSH_STATUS.ERROR;
@@ -164,6 +191,11 @@ export class PushPlan {
     const { groupColumns, itemColumns, order } = this.command;
     const from = groupColumns[this.group + PUSH_GROUP.ORDER_START]!;
     const toExclusive = from + groupColumns[this.group + PUSH_GROUP.ORDER_COUNT]!;
+    if (this.baseOffsets !== undefined) {
+      this.survivors.set(order.subarray(from, toExclusive));
+      this.count = toExclusive - from;
+      return;
+    }
     const queue = this.queues[this.queuePosition];
     const isDeduplicating = queue !== undefined && this.row !== 0 && queue.dedupUs > 0;
     this.count = 0;

@@ -4,6 +4,7 @@
 import { decodeUtf8 } from '@queen-ts/base';
 import {
   applyClientIds,
+  BLOCK_FLAG,
   BLOCK_HEADER_SIZE,
   blockSize,
   EFFECT,
@@ -48,7 +49,7 @@ export function planUnchargedPush(context: PlanContext, command: PushCommand): P
 }
 
 function storeGroups(context: PlanContext, command: PushCommand, isCharged: boolean): PushOutcome {
-  const plan = new PushPlan(context, command, !isCharged);
+  const plan = new PushPlan(context, command, !isCharged, isStoredWhole(context, command));
   const appender = new Appender(context, plan);
   while (plan.nextGroup()) {
     const refusal = refusalOf(context, plan, 0);
@@ -60,8 +61,19 @@ function storeGroups(context: PlanContext, command: PushCommand, isCharged: bool
   if (isCharged) context.quotas.chargeMessages(context, plan.stored + delayedCount);
   applyClientIds(command, plan);
   plan.settleRepeats();
-  const { statuses, offsets, messageIds, errors } = plan;
-  return { kind: 'push', statuses, offsets, messageIds, errors };
+  const { statuses, offsets, messageIds, errors, baseOffsets } = plan;
+  if (baseOffsets === undefined) return { kind: 'push', statuses, offsets, messageIds, errors };
+  return { kind: 'push', statuses, offsets, messageIds, errors, baseOffsets };
+}
+
+/** Whether a push is prebuilt, has no transaction id, and gives {@link refusalOf} no reason. */
+function isStoredWhole({ scope, spent, limits }: PlanContext, command: PushCommand): boolean {
+  const { prebuilt, sealings, body, queues } = command;
+  if (prebuilt === undefined || sealings !== undefined) return false;
+  if (spent.partition || spent.partitionBudget) return false;
+  if (BLOCK_HEADER_SIZE + body.length > limits.entryBytesMax) return false;
+  if (prebuilt.some(({ flags }) => (flags & BLOCK_FLAG.ALL_MINTED) === 0)) return false;
+  return queues.every((name) => scope.queueNamed(name) !== undefined);
 }
 
 /** Creates the partition of the current group, and its queue if that is new too. Returns its row. */

@@ -42,7 +42,8 @@ export function writePushOutcome(
   writer.u8((isWhole ? FORM.WHOLE : FORM.ITEMS) | (isSameCommand ? 0 : HAS_ID));
   writer.varint(command.itemCount);
   if (!isSameCommand) writeId(writer, command.idBase);
-  if (isWhole) writeWhole(writer, outcome, command);
+  if (outcome.baseOffsets) for (const offset of outcome.baseOffsets) writer.varint(offset);
+  else if (isWhole) writeWhole(writer, outcome, command);
   else writeItems(writer, outcome, command);
 }
 

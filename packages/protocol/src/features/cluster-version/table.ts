@@ -37,6 +37,7 @@ export const SINCE_VERSION = {
   batchEntries: 3,
   segments: 4,
   attachments: 4,
+  prebuiltPushes: 4,
   failureOptions: 4,
   attempts: 4,
   streamClaims: 4,

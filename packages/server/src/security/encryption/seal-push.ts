@@ -55,7 +55,13 @@ export function* sealPush(
     }
   }
   assert(at === body.length, () => `sealed payloads end at ${at} of ${body.length}`);
-  return { ...command, body, itemColumns, sealings };
+  return {
+    ...command,
+    ...(command.prebuilt && { prebuilt: undefined }),
+    body,
+    itemColumns,
+    sealings,
+  };
 }
 
 /** Size of all payloads once they are sealed, in bytes. */

@@ -2,6 +2,7 @@
 // clients had left.
 
 import { unreachable } from '@queen-ts/base';
+import type { SharedRing } from '@queen-ts/base/internal';
 import type { RequestOptions, WriteCommand } from '@queen-ts/cluster';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Outcome } from '@queen-ts/protocol';
@@ -23,8 +24,10 @@ export class BrokerService {
   readonly #worker: Sender<BrokerReply<JoinedBytes>>;
   readonly #pops = new Map<number, ClientPresence>();
   readonly #newestKeys: NewestKeys;
+  readonly #calls: SharedRing;
 
-  constructor(edge: ServiceParts, worker: Sender<BrokerReply<JoinedBytes>>) {
+  constructor(edge: ServiceParts, worker: Sender<BrokerReply<JoinedBytes>>, calls: SharedRing) {
+    this.#calls = calls;
     this.#edge = edge;
     this.#worker = worker;
     this.#newestKeys = new NewestKeys(edge.broker, edge.clock);
@@ -34,7 +37,7 @@ export class BrokerService {
     const { broker } = this.#edge;
     switch (call.kind) {
       case 'submit':
-        return this.#reply(call.id, this.#submit(call.command, this.#optionsOf(call)));
+        return this.#reply(call.id, this.#submitCall(call));
       case 'pop':
         return void this.#pop(call);
       case 'cancel':
@@ -56,6 +59,16 @@ export class BrokerService {
   #optionsOf(call: Extract<BrokerCall, { timeoutUs: number }>): RequestOptions {
     const deadlineUs = this.#edge.clock.monotonicUs() + call.timeoutUs;
     return { deadlineUs, requestId: call.requestId };
+  }
+
+  #submitCall(call: Extract<BrokerCall, { kind: 'submit' }>): Promise<Outcome> {
+    const { command, encodedCall } = call;
+    const options = this.#optionsOf(call);
+    if (encodedCall === undefined) return this.#submit(command, options);
+    this.#calls.retain(encodedCall);
+    return this.#submit(command, { ...options, encodedCall }).finally(() =>
+      this.#calls.release(encodedCall),
+    );
   }
 
   async #submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {

@@ -1,3 +1,4 @@
+import { SharedRing } from '@queen-ts/base/internal';
 import { describe, expect, it } from 'vitest';
 import { BatchReader, BatchWriter } from '../batch-codec.ts';
 import { ClaimedPayloads, readClaimed } from './claimed-payloads.ts';
@@ -61,6 +62,17 @@ describe('the payloads of a pop', () => {
     const { reads, payloads } = logOf({ failsOnThread: true });
     await deliver(MIXED, payloads);
     expect(reads.own).toEqual([3, 4, 1, 2]);
+  });
+
+  it('do not stay borrowed while the log thread reads', async () => {
+    const { reads, payloads } = logOf();
+    const shared = SharedRing.ofSize(2 ** 20).copyOf(payloadOf(3));
+    payloads.coldReader.borrow = ({ index, from, toExclusive }) =>
+      index === 3 ? shared.subarray(from, toExclusive) : undefined;
+    const delivered = deliver(MIXED, payloads);
+    shared.fill(0);
+    await delivered;
+    expect(reads.own).toEqual([4]);
   });
 
   it('are read in few ranges if their blocks are adjacent', async () => {

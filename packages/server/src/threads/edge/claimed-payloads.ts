@@ -1,6 +1,7 @@
 // The log bytes that rendering a pop needs. The core thread collects them, from memory or through the log
 // thread, and the worker serves them again as a PayloadReader.
 
+import { unshared } from '@queen-ts/base/internal';
 import type { PopPayloads } from '@queen-ts/cluster/internal';
 import { BlockReader } from '@queen-ts/protocol';
 import type { BlockSpan, PayloadReader, PopOutcome } from '@queen-ts/protocol';
@@ -25,7 +26,7 @@ export interface ClaimedBytes<Bytes = Uint8Array> {
 
 /**
  * Reads the tables and the claimed frames of every block of `outcome`. It returns a promise only if some
- * must come from disk. Throws and rejects as the reader throws.
+ * must come from disk. Otherwise the result may borrow shared memory, so send it at once. Throws and rejects as the reader throws.
  */
 export function readClaimed(
   { claims }: PopOutcome,
@@ -77,7 +78,7 @@ class Reading {
 
   /** Reads a range now, and records it. */
   payload(range: Parameters<PayloadReader['payload']>[0]): Uint8Array {
-    const bytes = this.#payloads.payload(range);
+    const bytes = this.#payloads.coldReader?.borrow?.(range) ?? this.#payloads.payload(range);
     this.#ranges.push(range.index, range.from, range.toExclusive);
     this.#parts.push(bytes);
     return bytes;
@@ -99,6 +100,8 @@ class Reading {
   }
 
   async #readCold(): Promise<void> {
+    // The cache may drop borrowed bytes during the read.
+    for (const [i, part] of this.#parts.entries()) this.#parts[i] = unshared(part);
     const ranges = new Float64Array(this.#cold.length * RANGE_WIDTH);
     for (let i = 0; i < ranges.length; i += 1) {
       const position = this.#cold[Math.floor(i / RANGE_WIDTH)]!;

@@ -9,6 +9,8 @@ import type { Config } from '../../config/config.ts';
 import type { Edge } from '../../edge.ts';
 import { HttpServer } from '../../http/http-server.ts';
 import type { FetchCallback, HttpLimits, ListenOptions } from '../../http/http-server.ts';
+import { memoryOf } from '../rings.ts';
+import type { Rings } from '../rings.ts';
 import { ADDED_HEADER_BYTES } from './core-proxy.ts';
 import type { ClusterFacts } from './messages.ts';
 import { allocateLimits, limitsOf } from './shared-limits.ts';
@@ -33,6 +35,7 @@ const RESTART_DELAY_MS = { min: 50, max: 5000 };
 export interface EdgeThreadsParts {
   readonly config: Config;
   readonly workerCount: number;
+  readonly rings: Rings;
   /** Of the whole node. */
   readonly limits: HttpLimits;
   readonly log: Logger;
@@ -58,7 +61,7 @@ export class EdgeThreads {
   #isClosing = false;
 
   constructor(fetch: FetchCallback, parts: EdgeThreadsParts) {
-    const { config, workerCount, limits, log, crash, onInternalError } = parts;
+    const { config, workerCount, rings, limits, log, crash, onInternalError } = parts;
     const headBytesMax = limits.headBytesMax + ADDED_HEADER_BYTES;
     this.#server = new HttpServer(fetch, { ...limits, headBytesMax });
     this.#workerCount = workerCount;
@@ -66,7 +69,8 @@ export class EdgeThreads {
     const limitMemory = allocateLimits(workerCount + 1);
     this.sharedLimits = limitsOf(limitMemory, 0);
     this.#host = {
-      settings: { config, limits: { ...limits, overflowMax }, limitMemory },
+      settings: { config, limits: { ...limits, overflowMax }, limitMemory, rings: memoryOf(rings) },
+      rings,
       log,
       crash,
       onInternalError,
@@ -194,7 +198,9 @@ export class EdgeThreads {
     }
     if (this.#serving === undefined) return;
     const { edge, facts } = this.#serving;
-    if (edge.admin.view().clusterVersion !== facts.clusterVersion) this.#publish(edge);
+    const { clusterVersion, isFollower } = roleOf(edge);
+    if (clusterVersion !== facts.clusterVersion || isFollower !== facts.isFollower)
+      this.#publish(edge);
     else this.#refreshFacts();
   }
 
@@ -214,9 +220,13 @@ export class EdgeThreads {
 
   #publish(edge: Edge): void {
     const { hashKey, receiptKeys, calendar } = edge.broker;
-    const { clusterVersion } = edge.admin.view();
-    const facts = { hashKey, receiptKeys, clockSteps: calendar.steps, clusterVersion };
+    const facts = { hashKey, receiptKeys, clockSteps: calendar.steps, ...roleOf(edge) };
     this.#serving = { edge, facts };
     for (const link of this.#links) link.serve(edge, facts);
   }
+}
+
+function roleOf({ admin }: Edge): Pick<ClusterFacts, 'clusterVersion' | 'isFollower'> {
+  const { clusterVersion, leaderId, nodeId } = admin.view();
+  return { clusterVersion, isFollower: leaderId !== nodeId };
 }

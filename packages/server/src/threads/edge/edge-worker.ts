@@ -12,6 +12,7 @@ import type { Sides } from '../../http/detach.ts';
 import { HttpServer } from '../../http/http-server.ts';
 import { addBallast } from '../ballast.ts';
 import { Channel } from '../channel.ts';
+import { openRings } from '../rings.ts';
 import { CoreProxy } from './core-proxy.ts';
 import type { ClusterFacts, ToCore, ToWorker, WorkerSettings } from './messages.ts';
 import { passAsCaller } from './pass-as-caller.ts';
@@ -27,9 +28,10 @@ const REPORT_INTERVAL_MS = 1000;
 
 addBallast();
 
-const { config, limits, limitMemory, thread } = workerData as WorkerSettings;
+const { config, limits, limitMemory, thread, rings: ringMemory } = workerData as WorkerSettings;
+const rings = openRings(ringMemory);
 const sharedLimits = limitsOf(limitMemory, thread);
-const core = new Channel<ToCore, ToWorker>(parentPort!, { receive, defer: setImmediate });
+const core = new Channel<ToCore, ToWorker>(parentPort!, { receive, defer: setImmediate, rings });
 const tunnels = new Tunnels(core);
 const proxy = new CoreProxy(tunnels);
 const server = new HttpServer((_request, sides) => pass(sides as Sides), limits);
@@ -78,7 +80,7 @@ async function listen({ host, port }: { host: string; port: number }): Promise<v
 }
 
 function serve(facts: ClusterFacts): void {
-  const broker = new RemoteBroker(core, facts);
+  const broker = new RemoteBroker(core, facts, rings.calls);
   const edge = createWorkerEdge({ broker, config, log, crash, onInternalError, sharedLimits });
   const passOn = (request: ReceivedRequest): Response | Promise<Response> =>
     passAsCaller(edge, request, pass);

@@ -1,10 +1,12 @@
 // What the core thread and a worker send each other. Both run the same build, so nothing here has a version.
 
+import type { RingMemory } from '@queen-ts/base/internal';
 import type { TlsCredentials, WriteCommand } from '@queen-ts/cluster';
 import type { ErrorCode, Id128, PopCommand, ReceiptKey, RequestId } from '@queen-ts/protocol';
 import type { ClockStep } from '@queen-ts/protocol/internal';
 import type { Config } from '../../config/config.ts';
 import type { HttpLimits } from '../../http/http-server.ts';
+import type { Rings } from '../rings.ts';
 import type { ClaimedBytes } from './claimed-payloads.ts';
 import type { LimitMemory } from './shared-limits.ts';
 import type { ThreadReport } from './thread-counters.ts';
@@ -16,6 +18,7 @@ export interface WorkerSettings {
   /** Of the node, but with the worker's own share of `overflowMax`. */
   readonly limits: HttpLimits;
   readonly limitMemory: LimitMemory;
+  readonly rings: Rings<RingMemory>;
   /** From 1; the core thread is 0. A replacement takes the number of the dead worker. */
   readonly thread: number;
 }
@@ -26,6 +29,8 @@ export interface ClusterFacts {
   readonly receiptKeys: readonly ReceiptKey[];
   readonly clockSteps: readonly ClockStep[];
   readonly clusterVersion: number;
+  /** Whether another member leads. It may be stale, which costs only time. */
+  readonly isFollower: boolean;
 }
 
 /** A BrokerError as plain data. */
@@ -45,7 +50,12 @@ interface Call {
 
 /** A worker's use of the broker. Each {@link Call} gets one {@link BrokerReply}, also after `cancel`. */
 export type BrokerCall =
-  | (Call & { readonly kind: 'submit'; readonly command: WriteCommand })
+  | (Call & {
+      readonly kind: 'submit';
+      readonly command: WriteCommand;
+      /** See `RequestOptions.encodedCall`. It is in the ring of calls, and contains the command's body. */
+      readonly encodedCall?: Uint8Array;
+    })
   | (Call & { readonly kind: 'pop'; readonly command: PopCommand; readonly wait: boolean })
   | (Call & { readonly kind: 'readReceiptKeys' })
   | { readonly kind: 'cancel'; readonly id: number }

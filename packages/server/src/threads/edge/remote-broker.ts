@@ -1,7 +1,9 @@
 // The broker of a worker: every call goes to the core thread.
 
 import { assert } from '@queen-ts/base';
+import type { SharedRing } from '@queen-ts/base/internal';
 import type { PopOptions, RequestOptions, WriteCommand } from '@queen-ts/cluster';
+import { mintRequestId, shareCall } from '@queen-ts/cluster/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import type {
   Id128,
@@ -9,14 +11,20 @@ import type {
   PayloadReader,
   PopCommand,
   PopOutcome,
+  PushCommand,
   ReceiptKey,
 } from '@queen-ts/protocol';
-import { Calendar, unpackPop } from '@queen-ts/protocol/internal';
+import {
+  Calendar,
+  prebuildPush,
+  SINCE_VERSION,
+  unpackPop,
+  withItemResults,
+} from '@queen-ts/protocol/internal';
 import type { HotBroker } from '../../edge.ts';
-import { SYSTEM_CLOCK } from '../../process/system.ts';
+import { SYSTEM_CLOCK, SystemRng } from '../../process/system.ts';
 import type { Sender } from '../channel.ts';
 import { ClaimedPayloads } from './claimed-payloads.ts';
-import { withJoinedPayloads } from './joined-payloads.ts';
 import type { BrokerCall, BrokerReply, ClusterFacts } from './messages.ts';
 
 const NO_PAYLOADS = new ClaimedPayloads();
@@ -28,10 +36,13 @@ export class RemoteBroker implements HotBroker {
   readonly #core: Sender<BrokerCall>;
   readonly #pending = new Map<number, PromiseWithResolvers<unknown>>();
   readonly #payloads = new WeakMap<PopOutcome, PayloadReader>();
+  readonly #calls: SharedRing;
+  readonly #rng = new SystemRng();
   #calendar = Calendar.UNCORRECTED;
   #lastId = 0;
 
-  constructor(core: Sender<BrokerCall>, facts: ClusterFacts) {
+  constructor(core: Sender<BrokerCall>, facts: ClusterFacts, calls: SharedRing) {
+    this.#calls = calls;
     this.#core = core;
     this.facts = facts;
   }
@@ -50,12 +61,10 @@ export class RemoteBroker implements HotBroker {
     return this.facts.receiptKeys;
   }
 
-  submit(given: WriteCommand, options: RequestOptions): Promise<Outcome> {
-    const command = given.kind === 'push' ? withJoinedPayloads(given) : given;
-    const id = ++this.#lastId;
-    const timeoutUs = timeUntil(options.deadlineUs);
-    this.#core.send({ kind: 'submit', id, timeoutUs, requestId: options.requestId, command });
-    return this.#replyTo(id);
+  submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
+    const mayPrebuild =
+      command.kind === 'push' && this.facts.clusterVersion >= SINCE_VERSION.prebuiltPushes;
+    return mayPrebuild ? this.#push(command, options) : this.#send(command, options);
   }
 
   async pop(command: PopCommand, options: PopOptions): Promise<Outcome> {
@@ -111,6 +120,30 @@ export class RemoteBroker implements HotBroker {
     if (payloads !== undefined)
       this.#payloads.set(value as PopOutcome, new ClaimedPayloads(payloads));
     call.resolve(value);
+  }
+
+  async #push(given: PushCommand, options: RequestOptions): Promise<Outcome> {
+    const outcome = await this.#sendPush(prebuildPush(given), options);
+    return outcome.kind === 'push' ? withItemResults(outcome, given) : outcome;
+  }
+
+  /** On a follower it also encodes the call to the leader, so that the core thread only passes a reference on. */
+  #sendPush(command: PushCommand, options: RequestOptions): Promise<Outcome> {
+    if (!this.facts.isFollower) return this.#send(command, options);
+    const requestId = options.requestId ?? mintRequestId(this.#rng);
+    const shared = shareCall(command, requestId, this.#calls);
+    if (shared === undefined) return this.#send(command, options);
+    const id = ++this.#lastId;
+    const timeoutUs = timeUntil(options.deadlineUs);
+    this.#core.send({ kind: 'submit', id, timeoutUs, requestId, ...shared });
+    this.#calls.release(shared.encodedCall);
+    return this.#replyTo(id);
+  }
+
+  #send(command: WriteCommand, { deadlineUs, requestId }: RequestOptions): Promise<Outcome> {
+    const id = ++this.#lastId;
+    this.#core.send({ kind: 'submit', id, timeoutUs: timeUntil(deadlineUs), requestId, command });
+    return this.#replyTo(id);
   }
 
   #replyTo<T>(id: number): Promise<T> {

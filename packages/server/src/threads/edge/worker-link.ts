@@ -8,6 +8,7 @@ import type { Level, Logger } from 'pino';
 import type { Edge } from '../../edge.ts';
 import type { JoinedBytes } from '../batch-codec.ts';
 import { Channel } from '../channel.ts';
+import type { Rings } from '../rings.ts';
 import { BrokerService } from './broker-service.ts';
 import type { ClusterFacts, ToCore, ToWorker, WorkerSettings } from './messages.ts';
 import { releaseLimits } from './shared-limits.ts';
@@ -21,6 +22,7 @@ const ENTRY = new URL(`edge-worker${extname(import.meta.filename)}`, import.meta
 /** What a link needs from its node. */
 export interface LinkHost {
   readonly settings: Omit<WorkerSettings, 'thread'>;
+  readonly rings: Rings;
   readonly log: Logger;
   readonly crash: (error: unknown) => void;
   readonly onInternalError: ReportInternalError;
@@ -56,6 +58,8 @@ export class WorkerLink {
     this.thread = thread;
     this.#worker = new Worker(ENTRY, { name: 'edge', workerData: settings });
     this.#channel = new Channel(this.#worker, {
+      rings: host.rings,
+      borrows: true,
       receive: (message) => this.#receive(message),
       // Outcomes settle in microtasks. A tick runs after all of them, and before the next planning cycle.
       defer: (flush) =>
@@ -96,7 +100,10 @@ export class WorkerLink {
 
   /** Lets the worker run its own routes against `edge`, with these facts. */
   serve(edge: Edge, facts: ClusterFacts): void {
-    this.#serving ??= { edge, service: new BrokerService(edge, this.#channel) };
+    this.#serving ??= {
+      edge,
+      service: new BrokerService(edge, this.#channel, this.#host.rings.calls),
+    };
     // In one batch, so that no request finds the worker serving without the keys.
     this.#channel.send({ kind: 'facts', facts }, true);
     const text = edge.accessControl.authenticator?.keySet?.text;

@@ -4,6 +4,7 @@
 
 import type { Worker } from 'node:worker_threads';
 
+import type { SharedRing } from '@queen-ts/base/internal';
 import type { Entry } from '@queen-ts/raft';
 
 import type { FailureLatch } from '../../failure-latch.ts';
@@ -20,6 +21,8 @@ export interface LogThreadOptions {
   readonly start: () => Worker;
   /** The caller's thread writes appends of fewer bytes itself; 2 KiB if absent. */
   readonly appendBytesMin?: number;
+  /** Payloads in this ring are neither copied to the thread nor into the cache. */
+  readonly ring?: SharedRing | undefined;
 }
 
 interface OpenJob {
@@ -31,6 +34,7 @@ interface OpenJob {
 export class LogThread {
   readonly #worker: Worker;
   readonly #appendBytesMin: number;
+  readonly #ring: SharedRing | undefined;
   readonly #jobs = new Map<number, OpenJob>();
   readonly #exited: Promise<void>;
   /** Set while the thread still guards its reads. */
@@ -42,12 +46,13 @@ export class LogThread {
 
   /** The database at `path` must be open, and stay open until {@link close} has resolved. */
   constructor(
-    { start, appendBytesMin = APPEND_BYTES_MIN }: LogThreadOptions,
+    { start, ring, appendBytesMin = APPEND_BYTES_MIN }: LogThreadOptions,
     log: { readonly path: string; readonly latch: FailureLatch; readonly guard: TableGuard },
   ) {
     const { path, latch, guard } = log;
     const fail = (error: unknown): void => void latch.trip(`the log thread of ${path}`, error);
     this.#appendBytesMin = appendBytesMin;
+    this.#ring = ring;
     this.#guard = guard;
     this.#worker = start();
     this.#worker.on('message', (result: JobResult) => this.#settle(result));
@@ -69,9 +74,12 @@ export class LogThread {
     return sizeOf(entries) >= this.#appendBytesMin;
   }
 
-  /** Runs `writeAppendBatch` on the thread, with a copy of the entries. */
+  /** Runs `writeAppendBatch` on the thread, with a copy of what is not shared. The log's cache retains the rest meanwhile. */
   append(batch: AppendBatch): Promise<number> {
-    const { buffer } = Buffer.allocUnsafeSlow(sizeOf(batch.entries));
+    const isShared = (bytes: Uint8Array): boolean => this.#ring?.contains(bytes) === true;
+    let size = sizeOf(batch.entries);
+    for (const { payload } of batch.entries) if (isShared(payload)) size -= payload.length;
+    const { buffer } = Buffer.allocUnsafeSlow(size);
     let at = 0;
     const copyOf = (bytes: Uint8Array): Uint8Array => {
       const copy = new Uint8Array(buffer, at, bytes.length);
@@ -80,7 +88,13 @@ export class LogThread {
       return copy;
     };
     const entries = batch.entries.map(({ term, index, type, head, payload }) => {
-      return { term, index, type, head: copyOf(head), payload: copyOf(payload) };
+      return {
+        term,
+        index,
+        type,
+        head: copyOf(head),
+        payload: isShared(payload) ? payload : copyOf(payload),
+      };
     });
     return this.#run({ kind: 'append', batch: { ...batch, entries } }, [buffer]) as Promise<number>;
   }

@@ -1,0 +1,79 @@
+import fc from 'fast-check';
+import { once } from 'node:events';
+import { Worker } from 'node:worker_threads';
+import { expect, test } from 'vitest';
+import { setBytes } from './bytes.ts';
+import { SharedRing, unshared } from './shared-ring.ts';
+
+const KIB = 1024;
+
+test('an allocation keeps its bytes until its last release, in any order of releases', () => {
+  const step = fc.record({ size: fc.integer({ min: 8 * KIB, max: 32 * KIB }), freed: fc.nat(20) });
+  fc.assert(
+    fc.property(fc.array(step, { size: 'large', maxLength: 200 }), (steps) => {
+      const ring = SharedRing.ofSize(256 * KIB);
+      const held = [];
+      const release = ({ view, mark }) => {
+        expect(Buffer.alloc(view.length, mark).equals(view)).toBe(true);
+        ring.release(view);
+      };
+      for (const [mark, { size, freed }] of steps.entries()) {
+        const view = ring.allocate(size)?.fill(mark);
+        if (view !== undefined) {
+          ring.retain(view.subarray(-1));
+          ring.release(view);
+          held.push({ view, mark });
+        }
+        expect(view !== undefined || held.length > 3).toBe(true);
+        held.splice(freed, 1).forEach(release);
+      }
+      held.forEach(release);
+      expect(ring.usedBytes).toBe(0);
+    }),
+  );
+});
+
+test('sizes have limits, and a use after the release is noticed', () => {
+  const ring = SharedRing.ofSize(256 * KIB);
+  expect(ring.allocate(8 * KIB - 1)).toBeUndefined();
+  expect(ring.allocate(32 * KIB + 1)).toBeUndefined();
+  const [first, second] = [ring.allocate(8 * KIB + 1), ring.allocate(32 * KIB)];
+  expect(ring.usedBytes).toBe(44 * KIB);
+  ring.release(first);
+  ring.release(second);
+  expect(() => ring.retain(first)).toThrow('after their release');
+  expect(() => ring.release(second)).toThrow('twice');
+  expect(() => ring.release(new Uint8Array(1))).toThrow('not in the ring');
+});
+
+test('threads that allocate at once never get the same bytes', async () => {
+  const ring = SharedRing.ofSize(128 * KIB);
+  const program = `
+    import { workerData as data } from 'node:worker_threads';
+    import { SharedRing } from '${import.meta.resolve('./shared-ring.ts')}';
+    const ring = new SharedRing(data.memory);
+    const own = Buffer.alloc(7000 + 3000 * data.mark, data.mark);
+    const held = [];
+    for (let i = 0; i < 50_000 || held.length > 0; i++) {
+      const view = i < 50_000 && ring.copyOf(own);
+      if (view && held.push(view) < 3 || held.length === 0) continue;
+      if (!own.equals(held[0])) process.exit(1);
+      ring.release(held.shift());
+    }`;
+  const url = new URL(`data:text/javascript,${encodeURIComponent(program)}`);
+  const exits = [1, 2, 3].map((mark) =>
+    once(new Worker(url, { workerData: { memory: ring.memory, mark } }), 'exit'),
+  );
+  expect(await Promise.all(exits)).toEqual([[0], [0], [0]]);
+  expect(ring.usedBytes).toBe(0);
+});
+
+test.each([0, 1, 511, 512, 5000])('%i bytes are copied to and from shared memory', (size) => {
+  const source = Uint8Array.from({ length: size + 3 }, (_, i) => i % 251).subarray(3);
+  const target = new Uint8Array(new SharedArrayBuffer(size + 10), 5);
+  setBytes(target, source, 2);
+  const copy = unshared(target);
+  target.fill(1);
+  expect([...copy]).toEqual([0, 0, ...source, 0, 0, 0]);
+  expect(() => setBytes(target, source, 6)).toThrow(RangeError);
+});
