@@ -8,7 +8,8 @@ import { putZigzag, zigzagSize } from './varints.ts';
 
 /** Buffers double from the first size to the second. A larger record gets a buffer of its own. */
 const BUFFER_BYTES_MIN = 4 * 1024;
-const BUFFER_BYTES_MAX = 256 * 1024;
+/** The largest buffer that records share. */
+export const BUFFER_BYTES_MAX = 256 * 1024;
 
 /** A control record of 16 bytes. Its key is version 0 and the type commit, and its value is version 0 and epoch 0. */
 const COMMIT_MARKER = Uint8Array.of(32, 0, 0, 0, 8, 0, 0, 0, 1, 12, 0, 0, 0, 0, 0, 0, 0);

@@ -1,12 +1,11 @@
 // Builds the response of a planned Fetch.
 
-import { BrokerError } from '@queen-ts/protocol';
 import type { RequestContext } from '../port/route.ts';
 import type { FETCH } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded, Encodable } from '../wire/schema.ts';
-import type { FetchPlan, PlannedLane, PlannedTopic } from './fetch-plan.ts';
-import type { LaneRenderer } from './lane-renderer.ts';
+import type { FetchPlan, PlannedLane } from './fetch-plan.ts';
+import type { Rendered, RenderedLane } from './render-lanes.ts';
 
 /** Older clients do not know KAFKA_STORAGE_ERROR. */
 const STORAGE_ERROR_VERSION = 6;
@@ -30,17 +29,19 @@ export function failedLane(partitionIndex: number, errorCode: number): LaneRespo
   return { partitionIndex, errorCode, highWatermark: -1, abortedTransactions: null, records: [] };
 }
 
-/** Renders the topics of a response, in steps. */
-export function* renderTopics(
+/** Builds the topics of a response, in steps. */
+export function* topicResponses(
   plan: FetchPlan,
-  renderer: LaneRenderer,
+  rendered: Rendered,
   rules: ResponseRules,
 ): Generator<undefined, TopicResponse[]> {
   const responses: TopicResponse[] = [];
+  let next = 0;
   for (const topic of plan.topics) {
     const partitions: LaneResponse[] = [];
     for (const lane of topic.lanes) {
-      partitions.push(yield* renderLane(topic, lane, renderer, rules));
+      const batches = lane.read?.slices.length ? rendered.lanes[next++]! : { chunks: [] };
+      partitions.push(laneResponse(topic.name, lane, batches, rules));
       yield;
     }
     responses.push({ topic: topic.name, partitions });
@@ -48,21 +49,16 @@ export function* renderTopics(
   return responses;
 }
 
-function* renderLane(
-  { name: topic, hasAppendTimes }: PlannedTopic,
+function laneResponse(
+  topic: string,
   { asked, errorCode, read }: PlannedLane,
-  renderer: LaneRenderer,
+  { chunks, keyMismatch }: RenderedLane,
   rules: ResponseRules,
-): Generator<undefined, LaneResponse> {
+): LaneResponse {
   if (read === undefined) return failedLane(asked.partition, errorCode);
-  const bytesMax = Math.min(asked.partitionMaxBytes, rules.bytesMax - renderer.size);
-  const chunks: Uint8Array[] = [];
-  try {
-    yield* renderer.render({ topic, slices: read.slices, hasAppendTimes, bytesMax, chunks });
-  } catch (error) {
-    if (!(error instanceof BrokerError) || error.code !== 'encryption_key_mismatch') throw error;
+  if (keyMismatch !== undefined) {
     const { port, version } = rules.context;
-    port.warnings.warn('sealed', { topic }, `a Kafka consumer cannot go on: ${error.message}`);
+    port.warnings.warn('sealed', { topic }, `a Kafka consumer cannot go on: ${keyMismatch}`);
     // The records before the sealed one go out. The consumer then stays at it, and skips nothing.
     if (chunks.length === 0) {
       const isKnown = version >= STORAGE_ERROR_VERSION;

@@ -7,9 +7,9 @@ import { FETCH } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import { askedTopics, planFetch } from './fetch-plan.ts';
 import type { AskedTopics, FetchPlan, FetchRequest } from './fetch-plan.ts';
-import { failedLane, renderTopics } from './fetch-response.ts';
+import { failedLane, topicResponses } from './fetch-response.ts';
 import type { ResponseRules } from './fetch-response.ts';
-import { LaneRenderer } from './lane-renderer.ts';
+import { renderPlan } from './render-plan.ts';
 
 /** The longest wait, as over HTTP. */
 const WAIT_MS_MAX = 30_000;
@@ -34,21 +34,16 @@ export const FETCH_ROUTE = route({
     // We open no sessions, so a request that continues one began it with another broker.
     if (request.sessionEpoch > 0) return { errorCode: ERROR.FETCH_SESSION_ID_NOT_FOUND };
     const fetching = fetchingOf(request, context);
-    const { broker, encryption, port } = context;
+    const { port } = context;
     for (;;) {
       const plan = await waitForRecords(fetching);
-      let wantedBytes = 0;
-      const renderer = new LaneRenderer({
-        payloads: broker.payloads,
-        calendar: broker.calendar,
-        opener: encryption.opener,
-        takeRoom: (bytes) => context.reserveNow((wantedBytes = bytes)),
-      });
-      const responses = await port.paced(renderTopics(plan, renderer, fetching));
-      port.counters.fetchedRecords += renderer.recordCount;
-      if (renderer.recordCount > 0 || !renderer.isOutOfMemory) return { responses };
+      const rendered = await renderPlan(plan, fetching.bytesMax, context);
+      port.counters.fetchedRecords += rendered.recordCount;
+      if (rendered.recordCount > 0 || !rendered.isOutOfMemory) {
+        return { responses: await port.paced(topicResponses(plan, rendered, fetching)) };
+      }
       // This wait may be long, so the plan is made again after it.
-      await context.reserve(wantedBytes);
+      await context.reserve(rendered.wantedBytes);
     }
   },
   refuse: (request, { errorCode }) => ({

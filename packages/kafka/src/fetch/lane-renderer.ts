@@ -1,7 +1,7 @@
 // Follows the runs of lanes to their messages and writes those as record batches, in short steps.
 
 import { decodeUtf8 } from '@queen-ts/base';
-import type { LaneRead, LaneSlice } from '@queen-ts/engine/internal';
+import type { LaneSlice } from '@queen-ts/engine/internal';
 import { BLOCK_FRAME, BlockReader, isSealed } from '@queen-ts/protocol';
 import type { PayloadOpener, PayloadReader } from '@queen-ts/protocol';
 import { LANE_RUN, openFrames } from '@queen-ts/protocol/internal';
@@ -27,15 +27,19 @@ export interface RendererParts {
   readonly takeRoom: (bytes: number) => boolean;
 }
 
-/** The records of one lane, and where they go. */
-export interface LaneOutput {
+/** What the renderer needs of a slice. */
+export interface RunSlice extends Omit<LaneSlice, 'runs' | 'endOffset'> {
+  readonly runs: ArrayLike<number>;
+}
+
+/** The records of one lane. */
+export interface LaneInput {
   readonly topic: string;
-  readonly slices: LaneRead['slices'];
+  readonly slices: readonly RunSlice[];
   /** Whether the topic has `message.timestamp.type=LogAppendTime`. */
   readonly hasAppendTimes: boolean;
   /** The most bytes of batches. The first record of a response may exceed it. */
   readonly bytesMax: number;
-  readonly chunks: Uint8Array[];
 }
 
 /** Renders the lanes of one response. */
@@ -69,11 +73,15 @@ export class LaneRenderer {
    * Writes as many records as fit. Throws as {@link PayloadOpener.open} does, and CodecError for a damaged block.
    * The batches that it has written until then are complete.
    */
-  *render(lane: LaneOutput): Generator<undefined, void> {
+  *render(
+    lane: LaneInput,
+    responseBytesMax: number,
+    chunks: Uint8Array[],
+  ): Generator<undefined, void> {
     if (lane.slices.length === 0 || this.isOutOfMemory) return;
     this.#refusal = undefined;
-    this.#sizeMax = this.size + lane.bytesMax;
-    this.#writer.begin(lane.chunks, lane.slices[0]!.baseOffset, lane.hasAppendTimes);
+    this.#sizeMax = Math.min(this.size + lane.bytesMax, responseBytesMax);
+    this.#writer.begin(chunks, lane.slices[0]!.baseOffset, lane.hasAppendTimes);
     try {
       for (const slice of lane.slices) {
         yield* this.#renderSlice(lane.topic, slice);
@@ -85,7 +93,7 @@ export class LaneRenderer {
     }
   }
 
-  *#renderSlice(topic: string, slice: LaneSlice): Generator<undefined, void> {
+  *#renderSlice(topic: string, slice: RunSlice): Generator<undefined, void> {
     const { names, runs } = slice;
     const readers = new Map<number, BlockReader>();
     for (let run = 0; run < runs.length && this.#refusal === undefined; run += LANE_RUN.WIDTH) {
@@ -118,7 +126,7 @@ export class LaneRenderer {
     }
   }
 
-  #openBlock(slice: LaneSlice, run: number, readers: Map<number, BlockReader>): BlockReader {
+  #openBlock(slice: RunSlice, run: number, readers: Map<number, BlockReader>): BlockReader {
     const { entryIndex, runs, stream } = slice;
     const blockStart = runs[run + LANE_RUN.BLOCK_START]!;
     const blockSize = runs[run + LANE_RUN.BLOCK_SIZE]!;

@@ -13,6 +13,9 @@ import type {
 } from '@queen-ts/cluster';
 import type { Access, Outcome, PayloadOpener } from '@queen-ts/protocol';
 import type { ProduceCommand } from '@queen-ts/protocol/internal';
+import type { Rendered } from '../fetch/render-lanes.ts';
+import type { RenderTask } from '../fetch/render-task.ts';
+import type { DecodeResult, DecodeTask } from '../produce/decode-task.ts';
 import type { KafkaSettings } from './settings.ts';
 
 /** The access levels of the HTTP API. */
@@ -55,6 +58,15 @@ export type Log = Readonly<
   Record<'debug' | 'info' | 'warn' | 'error', (fields: object, message: string) => void>
 >;
 
+/** Runs the functions of `tasks.ts` on other threads. A task rejects with `shutting_down` if its thread ends. */
+export interface TaskRunner {
+  decode(task: DecodeTask): Promise<DecodeResult[]>;
+  /** Takes the task's buffers away from the caller. */
+  render(task: RenderTask): Promise<Rendered>;
+  /** Ends the threads. */
+  close(): Promise<void>;
+}
+
 /** The server, as the port sees it. */
 export interface Host {
   readonly settings: KafkaSettings;
@@ -72,6 +84,8 @@ export interface Host {
   readonly budget: { readonly usedBytes: number; open(caller: Caller): Reservation };
   /** The node's budget for pushed messages, which decoded records share with HTTP bodies. */
   readonly pushBudget: { open(caller: Caller): Reservation };
+  /** Undefined on a node without workers. The listener closes them. */
+  readonly threads?: TaskRunner | undefined;
   /** Verifies a token. Rejects with BrokerError. */
   logIn(token: string): Promise<Session>;
   /** This node's view of the cluster. */

@@ -107,6 +107,7 @@ export class KafkaListener {
     });
     await closed;
     cancel();
+    await this.#host.threads?.close();
   }
 
   #accept(raw: Socket): void {

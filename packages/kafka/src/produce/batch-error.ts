@@ -1,6 +1,12 @@
 // Why a record batch is refused. The other batches of its request are not affected.
 
+import type { Failure } from '../port/errors.ts';
 import { ERROR } from '../wire/error-codes.ts';
+
+/** Why a batch has failed, with the position of the record at fault if there is one. */
+export interface BatchFailure extends Failure {
+  readonly recordIndex?: number | undefined;
+}
 
 /** A refusal with Kafka's error code, and a message that newer clients show. */
 export class BatchError extends Error {

@@ -6,6 +6,9 @@ import { AT, ATTRIBUTE, MAGIC } from '../wire/batch-layout.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import { BatchError, invalidBatch } from './batch-error.ts';
 
+/** What a compressed batch is assumed to hold: a multiple of its size, and at least so many bytes for each record. */
+const ASSUMED = { RATIO: 4, RECORD_BYTES: 64 } as const;
+
 /** The header of a batch. */
 export interface BatchHeader {
   readonly codec: number;
@@ -49,6 +52,18 @@ export function readBatchHeader(
     producer,
     records: batch.subarray(AT.RECORDS),
   };
+}
+
+/** Whether an unchecked batch names a codec. */
+export function isCompressed(batch: Uint8Array): boolean {
+  return batch.length >= AT.RECORDS && (batch[AT.ATTRIBUTES + 1]! & ATTRIBUTE.CODEC) !== 0;
+}
+
+/** Estimates the size of an unchecked batch after decompression. */
+export function estimatedBytesOf(batch: Uint8Array): number {
+  if (!isCompressed(batch)) return batch.length;
+  const count = new DataView(batch.buffer, batch.byteOffset).getInt32(AT.COUNT);
+  return Math.max(ASSUMED.RATIO * batch.length, ASSUMED.RECORD_BYTES * count);
 }
 
 function checkFrame(batch: Uint8Array, view: DataView): void {

@@ -9,6 +9,7 @@ const FREE_BYTES_MAX = 8 * 1024 * 1024;
 export class BodyPool {
   /** By the logarithm of their size. */
   readonly #free: (ArrayBufferLike[] | undefined)[] = [];
+  readonly #own = new WeakSet<ArrayBufferLike>();
   #freeBytes = 0;
 
   /** A copy of `bytes`. */
@@ -18,15 +19,16 @@ export class BodyPool {
     const reused = this.#free[log]?.pop();
     this.#freeBytes -= reused?.byteLength ?? 0;
     const copy = new Uint8Array(reused ?? new ArrayBuffer(2 ** log), 0, bytes.length);
+    if (reused === undefined) this.#own.add(copy.buffer);
     copy.set(bytes);
     return copy;
   }
 
-  /** Takes back a result of {@link copyOf} that nothing reads any more. */
-  giveBack({ buffer, length }: Uint8Array): void {
-    if (!isPooled(length) || this.#freeBytes + buffer.byteLength > FREE_BYTES_MAX) return;
+  /** Takes back a result of {@link copyOf} that nothing reads any more. It ignores other buffers. */
+  giveBack({ buffer }: Uint8Array): void {
+    if (!this.#own.has(buffer) || this.#freeBytes + buffer.byteLength > FREE_BYTES_MAX) return;
     this.#freeBytes += buffer.byteLength;
-    (this.#free[logOf(length)] ??= []).push(buffer);
+    (this.#free[logOf(buffer.byteLength)] ??= []).push(buffer);
   }
 }
 

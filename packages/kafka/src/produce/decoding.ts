@@ -1,4 +1,4 @@
-// Runs the decoding of batches on one node. A batch that takes one step is decoded at once. Longer ones take turns,
+// Runs the decoding of batches on one thread. A batch that takes one step is decoded at once. Longer ones take turns,
 // so only one of them holds its inflated records at a time, and the event loop runs between its steps.
 
 import type { PushCommand } from '@queen-ts/protocol';
@@ -9,7 +9,7 @@ import type { BatchHeader } from './batch-header.ts';
 import { BodyPool } from './body-pool.ts';
 import type { Steps } from './steps.ts';
 
-/** The decoders that all connections of a node share. */
+/** The decoders that all connections share on one thread. */
 export class Decoding {
   /** Has the `body` of each push. */
   readonly bodies = new BodyPool();

@@ -5,7 +5,7 @@ import { inflatedMaxOf } from './batch-decoder.ts';
 import type { BatchTarget } from './batch-decoder.ts';
 import { InflatesBeyond } from './compression/output.ts';
 
-/** The first room. It needs no reservation, because a node inflates one batch at a time. */
+/** The first room. It needs no reservation, because a thread inflates one batch at a time. */
 export const FREE_ROOM_BYTES = 2 * 1024 * 1024;
 
 const GROWTH = 4;

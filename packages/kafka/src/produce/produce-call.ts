@@ -6,6 +6,7 @@ import type { RequestContext } from '../port/route.ts';
 import type { PRODUCE } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded } from '../wire/schema.ts';
+import type { BatchFailure } from './batch-error.ts';
 import { FREE_ROOM_BYTES } from './inflation-room.ts';
 
 /** A decoded Produce request. */
@@ -20,11 +21,6 @@ export interface PartitionResult {
   logAppendTimeMs: number;
   logStartOffset: number;
   recordErrors?: { readonly batchIndex: number; readonly batchIndexErrorMessage: string }[];
-}
-
-/** Why a batch has failed, with the position of the record at fault if there is one. */
-export interface BatchFailure extends Failure {
-  readonly recordIndex?: number | undefined;
 }
 
 /** A Produce response. */

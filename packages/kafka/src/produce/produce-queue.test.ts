@@ -15,7 +15,7 @@ const { INVALID_RECORD, KAFKA_STORAGE_ERROR, NOT_LEADER_OR_FOLLOWER, REQUEST_TIM
 const PUSH = { itemCount: 16_384, groupColumns: [], body: [], text: [] };
 
 /** A connection whose commands each take `commandS`. The first one fails with `error`, if that is given. */
-function connectionWith({ commandS = 0, error, decode = () => PUSH }) {
+function connectionWith({ commandS = 0, error, decode = () => PUSH, threads }) {
   const time = { nowUs: 0 };
   const reservation = {
     bytes: 0,
@@ -25,6 +25,8 @@ function connectionWith({ commandS = 0, error, decode = () => PUSH }) {
   };
   const port = {
     clock: { monotonicUs: () => time.nowUs },
+    threads,
+    broker: {},
     settings: { storedBytesMax: 2 ** 26 },
     pushBudget: { open: () => reservation },
   };
@@ -95,6 +97,15 @@ it.each([
   connection.isClientGone = true;
   await send(4, { acks });
   expect(submit).toHaveBeenCalledTimes(stored);
+});
+
+it('sends many small batches to a thread as one task, and stores none after its death', async () => {
+  const decode = vi.fn(() => Promise.reject(new BrokerError('shutting_down', 'died')));
+  const { send, submit, connection } = connectionWith({ threads: { decode } });
+  expect(await send(3, { batchCount: 10 })).toEqual(Array(30).fill(NOT_LEADER_OR_FOLLOWER));
+  expect(decode.mock.calls.map(([{ inputs }]) => inputs.length)).toEqual([30]);
+  expect(submit).not.toHaveBeenCalled();
+  expect(connection.drain).toHaveBeenCalledOnce();
 });
 
 it('inflates more than 2 MiB only while it holds three times as much of the budget', async () => {

@@ -4,8 +4,8 @@
 
 import { assert } from '@queen-ts/base';
 import { BrokerError, isGranted, PUSH_GROUP } from '@queen-ts/protocol';
-import type { PushCommand, Refused } from '@queen-ts/protocol';
-import type { BatchResult, ProduceBatch } from '@queen-ts/protocol/internal';
+import type { Refused } from '@queen-ts/protocol';
+import type { BatchResult } from '@queen-ts/protocol/internal';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { INTERNAL_TOPICS } from '../admin/topic-commands.ts';
 import { caughtFailure, failure, failureOf } from '../port/errors.ts';
@@ -13,20 +13,17 @@ import type { Failure } from '../port/errors.ts';
 import type { Reservation } from '../port/host.ts';
 import type { Port, RequestContext } from '../port/route.ts';
 import { ERROR } from '../wire/error-codes.ts';
-import type { BatchTarget } from './batch-decoder.ts';
-import { BatchError } from './batch-error.ts';
-import { readBatchHeader } from './batch-header.ts';
 import { batchTargetOf } from './batch-target.ts';
+import { DecodeAhead } from './decode-ahead.ts';
+import { heldBytesOf } from './decode-task.ts';
+import type { DecodedBatch, DecodeInput, DecodeResult } from './decode-task.ts';
 import type { Decoding } from './decoding.ts';
-import { nextRoomBytes, reservedBytesOf } from './inflation-room.ts';
-import type { BatchFailure, Job, ProduceCall } from './produce-call.ts';
+import { reservedBytesOf } from './inflation-room.ts';
+import type { Job, ProduceCall } from './produce-call.ts';
 import type { ProduceMonitor } from './produce-monitor.ts';
 
 /** A command takes no further batch once it has reached one of these. */
 const COMMAND_MAX = { batches: 256, records: 16_384, keys: 4096, bytes: 4 * 1024 * 1024 } as const;
-
-/** The memory of a record in a command's columns. */
-const RECORD_BYTES = 48;
 
 /** How long a connection may decode before others get their turn. */
 const STRETCH_US = 2000;
@@ -94,17 +91,14 @@ export interface QueueParts {
 }
 
 /** A batch that is ready for the leader. */
-interface Prepared extends ProduceBatch {
+interface Prepared extends DecodedBatch {
   readonly job: Job;
-  readonly target: BatchTarget;
 }
-
-/** Undefined if the batch must be decoded again with more room. */
-type Preparation = Prepared | Failure | undefined;
 
 /** Stores the batches of one connection. All its requests have one caller, since a login waits for them. */
 export class ProduceQueue {
   readonly #parts: QueueParts;
+  readonly #ahead: DecodeAhead;
   /** The batches that are not part of a command, last first. */
   #next: Job[] = [];
   readonly #arrived: ProduceCall[] = [];
@@ -113,6 +107,14 @@ export class ProduceQueue {
 
   constructor(parts: QueueParts) {
     this.#parts = parts;
+    this.#ahead = new DecodeAhead({
+      ...parts,
+      waiting: () => this.#waiting(),
+      inputOf: (job) => {
+        const input = deniedOf(job) ?? this.#inputOf(job);
+        return input && 'batch' in input ? input : undefined;
+      },
+    });
   }
 
   /** Adds the batches of a request. */
@@ -143,6 +145,7 @@ export class ProduceQueue {
         while (lacking > 0 && (await this.#waitForRoom(reservation, lacking))) {
           lacking = await this.#collect(batches, reservation);
         }
+        this.#ahead.clear();
         if (batches.length > 0) await this.#submit(batches);
       } finally {
         reservation.release();
@@ -167,20 +170,26 @@ export class ProduceQueue {
       if (neededBytes > reservation.bytes) return neededBytes;
       const pending = this.#prepare(job);
       const prepared = pending instanceof Promise ? await pending : pending;
-      if (prepared === undefined) continue;
+      if ('roomBytes' in prepared) {
+        job.roomBytes = prepared.roomBytes;
+        continue;
+      }
       if ('errorCode' in prepared) {
         // The leader may leave some of the earlier batches undecided, so they go first.
         if (batches.length > 0 && UNSERVED.has(prepared.errorCode)) break;
         this.#failInOrder([this.#take()!], prepared);
+        if (!reservation.widenNow(size.bytes + this.#ahead.heldBytes)) this.#ahead.clear();
       } else {
         const { push } = prepared;
         size.records += push.itemCount;
         size.keys += push.groupColumns.length / PUSH_GROUP.WIDTH;
-        size.bytes += push.body.length + push.text.length + push.itemCount * RECORD_BYTES;
+        size.bytes += heldBytesOf(prepared);
+        // The results of a task share one buffer.
+        const bytes = size.bytes + this.#ahead.heldBytes;
         // Without room the batch is dropped, and decoded again later.
-        if (!reservation.widenNow(size.bytes)) return batches.length === 0 ? size.bytes : 0;
+        if (!reservation.widenNow(bytes)) return batches.length === 0 ? bytes : 0;
         this.#take();
-        batches.push(prepared);
+        batches.push({ ...prepared, job });
         if (isFull(batches.length, size)) break;
       }
       if (clock.monotonicUs() < stretchEndUs) continue;
@@ -191,6 +200,7 @@ export class ProduceQueue {
   }
 
   async #waitForRoom(reservation: Reservation, bytes: number): Promise<boolean> {
+    this.#ahead.clear();
     // A reservation that holds a part could exceed the budget.
     reservation.release();
     const refusal = await reservation.widen(bytes)?.catch(asRefusal);
@@ -198,44 +208,38 @@ export class ProduceQueue {
     return refusal === undefined;
   }
 
-  #prepare(job: Job): Preparation | Promise<Preparation> {
-    const { topic: name, call, result } = job;
-    const { context } = call;
-    if (!isGranted(context.access?.grants, name)) return FAILURES.forbidden;
-    if (INTERNAL_TOPICS.has(name)) return FAILURES.internal;
+  #prepare(job: Job): DecodeResult | Promise<DecodeResult> {
+    const denied = deniedOf(job);
+    if (denied !== undefined) return denied;
     // A small request can hold minutes of decompression.
-    if (call.isLate(this.#parts.port.clock.monotonicUs())) return FAILURES.late;
+    if (job.call.isLate(this.#parts.port.clock.monotonicUs())) return FAILURES.late;
+    const input = this.#inputOf(job);
+    if (input === undefined) return job.call.unknownLane ?? this.#prepareCaughtUp(job);
+    return 'batch' in input ? this.#ahead.decode(job, input) : input;
+  }
+
+  /** Undefined if this node does not know the topic or the partition. */
+  #inputOf({
+    topic: name,
+    batch,
+    call,
+    result,
+    roomBytes,
+  }: Job): DecodeInput | Failure | undefined {
+    const { context, transactionalId } = call;
     const topic = context.broker.topic(name);
     const lane = result.index;
-    if (topic === undefined || lane < 0 || lane >= topic.partitions) {
-      return call.unknownLane ?? this.#prepareCaughtUp(job);
-    }
+    if (topic === undefined || lane < 0 || lane >= topic.partitions) return undefined;
     const { storedBytesMax } = this.#parts.port.settings;
     const own = { producerSub: context.subject, storedBytesMax };
-    const target = { ...batchTargetOf(topic, lane, own), roomBytes: job.roomBytes };
-    const failed = (error: unknown): Preparation => {
-      const roomBytes = nextRoomBytes(error, target);
-      if (roomBytes === undefined) return refusalOf(error);
-      job.roomBytes = roomBytes;
-      return undefined;
-    };
-    try {
-      if (job.batch.length > target.batchBytesMax) {
-        const message = `the batch has ${job.batch.length} bytes, and the topic's max.message.bytes is ${target.batchBytesMax}`;
-        return failure(ERROR.MESSAGE_TOO_LARGE, message);
-      }
-      const header = readBatchHeader(job.batch, call.transactionalId);
-      const { producer } = header;
-      const prepared = (push: PushCommand): Prepared => ({ push, lane, producer, job, target });
-      const push = this.#parts.decoding.decode(header, target);
-      return push instanceof Promise ? push.then(prepared, failed) : prepared(push);
-    } catch (error) {
-      return failed(error);
-    }
+    const target = { ...batchTargetOf(topic, lane, own), roomBytes };
+    if (batch.length <= target.batchBytesMax) return { batch, transactionalId, target };
+    const message = `the batch has ${batch.length} bytes, and the topic's max.message.bytes is ${target.batchBytesMax}`;
+    return failure(ERROR.MESSAGE_TOO_LARGE, message);
   }
 
   /** The topic or partition may have been created through another member a moment ago. */
-  async #prepareCaughtUp(job: Job): Promise<Preparation> {
+  async #prepareCaughtUp(job: Job): Promise<DecodeResult> {
     const { call } = job;
     const { broker, caller } = call.context;
     call.unknownLane = await broker
@@ -253,7 +257,11 @@ export class ProduceQueue {
     const { call } = batches[0]!.job;
     const command = {
       kind: 'produce',
-      batches: batches.map(({ push, lane, producer }) => ({ push, lane, producer })),
+      batches: batches.map(({ push, job, producer }) => ({
+        push,
+        lane: job.result.index,
+        producer,
+      })),
     } as const;
     const outcome = await call.context.encryption.submit(command, call.options()).catch(asRefusal);
     if (outcome.kind === 'refused') {
@@ -266,13 +274,13 @@ export class ProduceQueue {
     if (throttleMs > 0) this.#throttle(throttleMs);
     // After an error, a copy of the command might still wait somewhere.
     for (const { push } of batches) this.#parts.decoding.bodies.giveBack(push.body);
-    batches.splice(0, results.length).forEach(({ job, push, target }, i) => {
+    batches.splice(0, results.length).forEach(({ job, push, usesAppendTime }, i) => {
       const result = results[i]!;
       const problem = problemOf(result);
       if (problem !== undefined) return this.#fail(job, problem);
       job.result.baseOffset = result.baseOffset;
       job.result.logStartOffset = result.startOffset;
-      if (target.usesAppendTime) job.result.logAppendTimeMs = dateMs;
+      if (usesAppendTime) job.result.logAppendTimeMs = dateMs;
       this.#parts.monitor.noteStored(job, push.itemCount, result);
       this.#settle(job);
     });
@@ -328,6 +336,11 @@ export class ProduceQueue {
     return this.#next.at(-1);
   }
 
+  *#waiting(): Generator<Job> {
+    for (let i = this.#next.length - 1; i >= 0; i -= 1) yield this.#next[i]!;
+    for (const { jobs } of this.#arrived) yield* jobs;
+  }
+
   #take(): Job | undefined {
     return this.#peek() && this.#next.pop();
   }
@@ -347,9 +360,9 @@ function problemOf({ verdict, refusal }: BatchResult): Failure | undefined {
   return verdict === 'refused' ? failureOf(refusal!, 'produce') : FAILURES[verdict];
 }
 
-function refusalOf(error: unknown): BatchFailure {
-  if (!(error instanceof BatchError)) throw error;
-  return { ...failure(error.code, error.message), recordIndex: error.recordIndex };
+function deniedOf({ topic, call }: Job): Failure | undefined {
+  if (!isGranted(call.context.access?.grants, topic)) return FAILURES.forbidden;
+  return INTERNAL_TOPICS.has(topic) ? FAILURES.internal : undefined;
 }
 
 function asRefusal(error: unknown): Refused {
