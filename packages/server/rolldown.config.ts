@@ -34,6 +34,7 @@ export default defineConfig(
   [
     'src/main.ts',
     'src/threads/edge/edge-worker.ts',
+    'src/threads/kafka-worker.ts',
     'src/threads/log-worker.ts',
     'src/threads/peer-worker.ts',
     'src/threads/store-worker.ts',

@@ -65,6 +65,7 @@ async function buildModules(): Promise<OutputChunk[]> {
       main: 'packages/server/src/main.ts',
       'edge-worker': 'packages/server/src/threads/edge/edge-worker.ts',
       'store-worker': 'packages/server/src/threads/store-worker.ts',
+      'kafka-worker': 'packages/server/src/threads/kafka-worker.ts',
       'log-worker': 'packages/server/src/threads/log-worker.ts',
       'peer-worker': 'packages/server/src/threads/peer-worker.ts',
       cli: 'packages/cli/src/index.ts',

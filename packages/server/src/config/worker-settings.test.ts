@@ -14,6 +14,11 @@ test.each([
   expect(readHttpWorkers({}, { cores, memoryBytes: gibibytes * GIB })).toBe(workers);
 });
 
+test('the default leaves memory for the Kafka threads', () => {
+  const machine = { cores: 16, memoryBytes: 2 * GIB };
+  expect(readHttpWorkers({ QUEEN_KAFKA_EMBEDDED: 'true' }, machine)).toBe(2);
+});
+
 test('the variable overrides the machine, within its range', () => {
   const machine = { cores: 16, memoryBytes: 64 * GIB };
   expect(readHttpWorkers({ QUEEN_HTTP_WORKERS: '0' }, machine)).toBe(0);

@@ -110,7 +110,8 @@ export async function startNode(
   const accessControl = new AccessControl(config, SYSTEM_CLOCK, log);
   const fileLimit = readFileLimit();
   const workerCount = isEmbedded ? 0 : await usableWorkerCount(config, log);
-  const threadFiles = workerCount === 0 ? 0 : workerCount * FILES_PER_WORKER + FILES_OF_THREADS;
+  const threadCount = config.kafka === undefined ? workerCount : 2 * workerCount;
+  const threadFiles = workerCount === 0 ? 0 : threadCount * FILES_PER_WORKER + FILES_OF_THREADS;
   const kafkaConnectionsMax = kafkaShareOf(config.kafka?.connectionsMax ?? 0, fileLimit);
   const limits = fitToFileLimit(HTTP_LIMITS_DEFAULT, fileLimit - threadFiles - kafkaConnectionsMax);
   const internalErrors = new InternalErrors({ ...config, log, crash });
@@ -305,14 +306,28 @@ function registryOf(edge: Edge, member: Member, parts: NodeParts, config: Config
 }
 
 async function listenForKafka(
-  { kafka }: Config,
+  config: Config,
   edge: Edge,
-  { scheduler, tls, registry, kafkaConnectionsMax }: NodeParts & { readonly registry: Registry },
+  {
+    server,
+    scheduler,
+    tls,
+    registry,
+    kafkaConnectionsMax,
+  }: NodeParts & { readonly registry: Registry },
 ): Promise<KafkaListener | undefined> {
-  if (kafka === undefined) return undefined;
-  const settings = { ...kafka, connectionsMax: kafkaConnectionsMax };
+  if (config.kafka === undefined) return undefined;
+  const workerCount = server instanceof EdgeThreads ? config.httpWorkers : 0;
+  const settings = { ...config.kafka, connectionsMax: kafkaConnectionsMax };
   const { openKafka } = await import('../node/kafka/open-kafka.ts');
-  return openKafka(edge, { settings, scheduler, certificate: tls.client, registry });
+  return openKafka(edge, {
+    settings,
+    scheduler,
+    certificate: tls.client,
+    registry,
+    config,
+    workerCount,
+  });
 }
 
 function monitoredNode(config: Config, member: Member, parts: NodeParts): MonitoredNode {

@@ -6,6 +6,8 @@ import type { CredentialSource, Scheduler } from '@queen-ts/cluster';
 import { KafkaListener } from '@queen-ts/kafka';
 import type { Host, KafkaSettings, Session } from '@queen-ts/kafka';
 import type { Registry } from 'prom-client';
+import type { Config } from '../../config/config.ts';
+import { fitted } from '../../config/memory-fit.ts';
 import type { Edge } from '../../edge.ts';
 import { ByteBudget } from '../../http/byte-budget.ts';
 import { paced } from '../../http/paced.ts';
@@ -19,6 +21,10 @@ import { ANONYMOUS, callerOf } from '../../security/auth/principal.ts';
 import { SATISFIED_BY } from '../../security/auth/roles.ts';
 import { ScopedBroker } from '../../security/tenancy/scoped-broker.ts';
 import { accessOf } from '../../security/tenancy/scoped-handler.ts';
+import { KafkaThreads } from '../../threads/kafka-threads.ts';
+
+/** The dead buffers that may gather on each Kafka thread. */
+const THREAD_GARBAGE_BYTES = 48 * 1024 * 1024;
 
 /** How long a handler waits for room in the budget. */
 const HOLD_MS = 10_000;
@@ -32,13 +38,17 @@ export interface KafkaParts {
   readonly scheduler: Scheduler;
   readonly certificate: CredentialSource | undefined;
   readonly registry: Registry;
+  readonly config: Config;
+  /** The node's HTTP workers. It gets as many Kafka threads. */
+  readonly workerCount: number;
 }
 
 /** Binds the port, which does not serve yet. Rejects with StartRefusal if the address cannot be used. */
 export async function openKafka(edge: Edge, parts: KafkaParts): Promise<KafkaListener> {
-  const host = hostOf(edge, parts);
+  const host = { ...hostOf(edge, parts), threads: startThreads(edge, parts) };
   const listener = new KafkaListener(host);
-  await listener.listen().catch((error: unknown) => {
+  await listener.listen().catch(async (error: unknown) => {
+    await host.threads?.close();
     if (!isListenError(error)) throw error;
     const { host: name, port } = parts.settings.listen;
     throw new StartRefusal(
@@ -48,6 +58,14 @@ export async function openKafka(edge: Edge, parts: KafkaParts): Promise<KafkaLis
   edge.monitor.kafkaAddress = () => listener.members?.get(edge.admin.view().nodeId) ?? null;
   addMetrics(parts.registry, listener, host);
   return listener;
+}
+
+function startThreads({ log }: Edge, { config, workerCount }: KafkaParts): Host['threads'] {
+  if (workerCount === 0) return undefined;
+  const { encryptionKey, encryptionReadKeys = [] } = config;
+  const encryption = { encryptionKey, encryptionReadKeys };
+  const growthBytes = fitted(config, THREAD_GARBAGE_BYTES);
+  return new KafkaThreads(workerCount, { encryption, growthBytes }, log);
 }
 
 function hostOf(edge: Edge, { settings, scheduler, certificate }: KafkaParts): Host {
