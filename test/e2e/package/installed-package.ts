@@ -3,7 +3,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeAll, expect, it } from 'vitest';
-import { expectCompressedBatches } from './compressed-batches.ts';
+import { expectBatchesOnThread, expectCompressedBatches } from './compressed-batches.ts';
 import { ROOT } from './project.ts';
 import type { Project } from './project.ts';
 
@@ -58,6 +58,8 @@ export function itWorksWhenInstalled(getProject: () => Project): void {
 
   it('takes Snappy and LZ4 on the Kafka port, as ES modules and as CommonJS', () =>
     expectCompressedBatches(getProject()));
+
+  it('decodes and renders on a Kafka thread', () => expectBatchesOnThread(getProject()));
 
   it('has complete type declarations', async () => {
     const project = getProject();

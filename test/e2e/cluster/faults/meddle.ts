@@ -14,7 +14,7 @@ export interface Meddling {
   /** Added to each synced write of the log, in milliseconds. */
   readonly syncDelayMs?: number;
   /** Ends its oldest thread of this name, wherever that is in its work. */
-  readonly killsThread?: 'edge' | 'log' | 'peer';
+  readonly killsThread?: 'edge' | 'kafka' | 'log' | 'peer';
   /** Blocks its main thread until this file exists. */
   readonly blocksUntil?: string;
 }
