@@ -19,6 +19,7 @@ import { startKafka } from '../peers/kafka/apache-kafka.ts';
 import type { KafkaServer } from '../peers/kafka/apache-kafka.ts';
 import { NotInstalled } from '../peers/programs.ts';
 import { cpuMeter } from '../probes/node-use.ts';
+import { threadUse } from '../probes/process-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
 import { atMost } from '../runner/figure.ts';
 import { closedLoop, prebuiltPushes } from '../runner/loads.ts';
@@ -27,6 +28,7 @@ import type { Run, Turn, Turns } from '../runner/run.ts';
 import type { Server, Stage } from '../runner/stage.ts';
 
 const CPU = 'CPU per message (µs)';
+const CORE = 'core thread per message (µs)';
 /** The default number of a topic's partitions. */
 const LANES = 16;
 /** The partitions that a fetch reads in turn. */
@@ -35,62 +37,77 @@ const FETCHED_LANES = 256;
 interface Sizes {
   readonly seconds: number;
   readonly records: number;
+  readonly workers: number;
+}
+
+interface Setup {
+  readonly stage: Stage;
+  readonly workers: number;
 }
 
 const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
-  keyless: async (run, { seconds }) => {
+  keyless: async (run, { seconds, workers }) => {
     await ownTurns(run, seconds, async (stage) => ({
-      'batch push': await overHttp(stage, prebuiltPushes(BATCH, LANES)),
-      'keyless produce': await overKafka(stage, LANES, keylessProduces(LANES)),
+      'batch push': await overHttp({ stage, workers }, prebuiltPushes(BATCH, LANES)),
+      'keyless produce': await overKafka({ stage, workers }, LANES, keylessProduces(LANES)),
     }));
     run.ratio(CPU, ['keyless produce', 'batch push'], atMost(1.5));
   },
-  fetch: async (run, { seconds }) => {
+  fetch: async (run, { seconds, workers }) => {
     const lanes = FETCHED_LANES;
     await ownTurns(run, seconds, async (stage) => ({
-      'HTTP fetch': await overHttp(stage, httpFetches(lanes), prebuiltPushes(BATCH, lanes)),
-      'Kafka fetch': await overKafka(stage, lanes, kafkaFetches(lanes), keylessProduces(lanes)),
+      'HTTP fetch': await overHttp(
+        { stage, workers },
+        httpFetches(lanes),
+        prebuiltPushes(BATCH, lanes),
+      ),
+      'Kafka fetch': await overKafka(
+        { stage, workers },
+        lanes,
+        kafkaFetches(lanes),
+        keylessProduces(lanes),
+      ),
     }));
     run.ratio(CPU, ['Kafka fetch', 'HTTP fetch'], atMost(1.5));
   },
-  keyed: async (run, { seconds }) => {
+  keyed: async (run, { seconds, workers }) => {
     await ownTurns(run, seconds, async (stage) => ({
-      'entity push': await overHttp(stage, entityPushes()),
-      'keyed produce': await overKafka(stage, LANES, keyedProduces(LANES)),
+      'entity push': await overHttp({ stage, workers }, entityPushes()),
+      'keyed produce': await overKafka({ stage, workers }, LANES, keyedProduces(LANES)),
     }));
     run.ratio(CPU, ['keyed produce', 'entity push'], atMost(1.2));
   },
-  transactions: async (run, { seconds }) => {
+  transactions: async (run, { seconds, workers }) => {
     for (const load of ['keyless', 'keyed']) {
       const [plain, atomic] = [`${load} idempotent`, `${load} transactions`];
       const step = (isTransactional: boolean) =>
         thousands(LANES, { isKeyed: load === 'keyed', isTransactional });
       await ownTurns(run, seconds, async (stage) => ({
-        [plain]: await overKafka(stage, LANES, step(false)),
-        [atomic]: await overKafka(stage, LANES, step(true)),
+        [plain]: await overKafka({ stage, workers }, LANES, step(false)),
+        [atomic]: await overKafka({ stage, workers }, LANES, step(true)),
       }));
       run.ratio(CPU, [atomic, plain], atMost(1.5));
     }
   },
-  topic: async (run, { seconds }) => {
+  topic: async (run, { seconds, workers }) => {
     const loads = { batches: () => prebuiltPushes(BATCH, LANES), entities: entityPushes };
     for (const [load, pushes] of Object.entries(loads)) {
       const [plain, topic] = [`${load} to a plain queue`, `${load} to a topic`];
       await run.turns({ seconds }, async (stage) => {
-        const turns: Turns = { [plain]: await overHttp(stage, pushes()) };
+        const turns: Turns = { [plain]: await overHttp({ stage, workers }, pushes()) };
         if (!stage.isOwnBuild) return turns;
-        const node = await startTopic(stage, LANES);
+        const node = await startTopic({ stage, workers }, LANES);
         return { ...turns, [topic]: await cpuTurn(node, () => stage.connect(node), pushes()) };
       });
       run.ratio(CPU, [topic, plain], atMost(1.15));
       run.targetAgainst(plain, CPU, atMost(1.03));
     }
   },
-  tools: (run, { records }) =>
+  tools: (run, { records, workers }) =>
     ownTurns(run, 0, async (stage) => {
       try {
         const kafka = await startKafka(stage, { syncsEveryWrite: true });
-        const queen = await startNode(stage);
+        const queen = await startNode({ stage, workers });
         const sizes = { lanes: LANES, records };
         return { queen: toolsTurn(stage, queen, sizes), kafka: toolsTurn(stage, kafka, sizes) };
       } catch (error) {
@@ -107,6 +124,7 @@ export const benchmark = defineBenchmark({
     only: someOf(Object.keys(PARTS)),
     seconds: whole(3, 'length of a turn'),
     records: whole(500_000, "records of one turn of Kafka's tools", 1000),
+    workers: whole(0, 'HTTP workers of each node, and so its Kafka threads', 0),
   },
   quick: '--seconds=1 --records=1000',
   measure: async (run, { only, ...sizes }) => {
@@ -123,33 +141,40 @@ function ownTurns(
   return run.turns({ seconds }, async (stage) => (stage.isOwnBuild ? start(stage) : {}));
 }
 
-async function startNode(stage: Stage): Promise<KafkaServer> {
+async function startNode({ stage, workers }: Setup): Promise<KafkaServer> {
   const port = await reservePort();
   const address = `127.0.0.1:${port}`;
-  const environment = { QUEEN_KAFKA_EMBEDDED: 'true', QUEEN_KAFKA_ADDR: address };
+  const environment = {
+    QUEEN_KAFKA_EMBEDDED: 'true',
+    QUEEN_KAFKA_ADDR: address,
+    QUEEN_HTTP_WORKERS: String(workers),
+  };
   const { url, pid } = await stage.node({ environment });
   return { url, pid, port, address };
 }
 
-async function startTopic(stage: Stage, kafkaPartitions: number): Promise<KafkaServer> {
-  const node = await startNode(stage);
+async function startTopic(
+  { stage, workers }: Setup,
+  kafkaPartitions: number,
+): Promise<KafkaServer> {
+  const node = await startNode({ stage, workers });
   const topic = { queue: QUEUE, options: { kafkaPartitions } };
   await stage.connect(node).request('POST', '/api/v1/configure', topic);
   return node;
 }
 
-async function overHttp(stage: Stage, step: Step, fill?: Step): Promise<Turn> {
-  const node = await stage.node();
+async function overHttp({ stage, workers }: Setup, step: Step, fill?: Step): Promise<Turn> {
+  const node = await stage.node({ environment: { QUEEN_HTTP_WORKERS: String(workers) } });
   return cpuTurn(node, () => stage.connect(node), step, fill);
 }
 
 async function overKafka(
-  stage: Stage,
+  { stage, workers }: Setup,
   lanes: number,
   step: Step<KafkaConnection>,
   fill?: Step<KafkaConnection>,
 ): Promise<Turn> {
-  const node = await startTopic(stage, lanes);
+  const node = await startTopic({ stage, workers }, lanes);
   return cpuTurn(node, () => new KafkaConnection(node.port), step, fill);
 }
 
@@ -169,8 +194,12 @@ async function cpuTurn<Connection extends { close(): void }>(
     connection.close();
   }
   const [load, cpuUs] = [closedLoop(connect, step), cpuMeter([node])];
+  const coreUs = (): number => threadUse(node.pid!)['core']! * 1e6;
+  let lastUs = coreUs();
   return async (seconds) => {
     const { operations } = await load(seconds);
-    return { [CPU]: cpuUs() / (operations * BATCH) };
+    const [messages, beforeUs] = [operations * BATCH, lastUs];
+    lastUs = coreUs();
+    return { [CPU]: cpuUs() / messages, [CORE]: (lastUs - beforeUs) / messages };
   };
 }

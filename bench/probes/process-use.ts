@@ -26,6 +26,7 @@ export function processUse(pids: readonly number[]): { cpuSeconds: number; memor
 
 const THREAD_KINDS: Record<string, string> = {
   edge: 'workers',
+  kafka: 'workers',
   log: 'log',
   peer: 'peer',
   store: 'store',
@@ -35,6 +36,7 @@ const THREAD_KINDS: Record<string, string> = {
 /**
  * Returns a broker's CPU seconds by kind of thread. `runtime` is V8's background compilation and
  * garbage collection. `storage` is every other thread: libuv's pool and LevelDB's compaction.
+ * `workers` includes the Kafka threads.
  */
 export function threadUse(pid: number): Record<string, number> {
   const sums: Record<string, number> = {
