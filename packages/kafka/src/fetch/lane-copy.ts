@@ -1,6 +1,7 @@
 // Copies the blocks and names that a Fetch needs into one buffer, and points its runs there. It looks into no block.
 
 import { assert } from '@queen-ts/base';
+import { setBytes } from '@queen-ts/base/internal';
 import type { PopPayloads } from '@queen-ts/cluster/internal';
 import { LANE_RUN } from '@queen-ts/protocol/internal';
 import type { LaneInput, RunSlice } from './lane-renderer.ts';
@@ -97,9 +98,10 @@ export function* copyLanes(
       // Segments can be read only block by block.
       if (index > (payloads.stored?.movedIndex ?? 0)) i = lastAdjacent(blocks, i);
       const toExclusive = blocks[i + 1]!;
-      const part = payloads.payload({ index, from, toExclusive, stream });
+      const range = { index, from, toExclusive, stream };
+      const part = payloads.coldReader?.borrow?.(range) ?? payloads.payload(range);
       assert(part.length === toExclusive - from, 'a block was read with another size');
-      bytes.set(part, at);
+      setBytes(bytes, part, at);
       at += part.length;
       if (at % STEP.BYTES < part.length) yield;
     }

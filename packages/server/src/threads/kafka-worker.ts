@@ -2,8 +2,9 @@
 
 import { UuidMinter } from '@queen-ts/base';
 import { decodeTask, Decoding, renderTask } from '@queen-ts/kafka/tasks';
-import type { DecodeTask, RenderTask } from '@queen-ts/kafka/tasks';
+import type { DecodeResult, DecodeTask, RenderTask } from '@queen-ts/kafka/tasks';
 import { NO_OPENER } from '@queen-ts/protocol';
+import { prebuildPush } from '@queen-ts/protocol/internal';
 import { parentPort, workerData } from 'node:worker_threads';
 import type { MessagePort } from 'node:worker_threads';
 import { paced } from '../http/paced.ts';
@@ -37,8 +38,14 @@ parentPort!.once('message', (decodePort: MessagePort) => {
 async function decode({ id, task }: Call<DecodeTask>): Promise<void> {
   decoding ??= new Decoding({ hashKey: task.hashKey.slice(), mintIds: (count) => ids.mint(count) });
   const result = await decodeTask(decoding, task);
-  channel.send({ id, result });
+  channel.send({ id, result: result.map(prebuilt) });
   for (const it of result) if ('push' in it) decoding.bodies.giveBack(it.push.body);
+}
+
+/** The batch of a transaction is staged as it is, and gets its blocks when it commits. */
+function prebuilt(result: DecodeResult): DecodeResult {
+  if (!('push' in result) || result.producer?.transactionalId !== undefined) return result;
+  return { ...result, push: prebuildPush(result.push) };
 }
 
 async function render({ id, task }: Call<RenderTask>): Promise<void> {

@@ -15,6 +15,9 @@ const BLOCK_ITEMS_MIN = 8;
 /** Each block stores the producer's `sub`, so many blocks can be far larger than the request that the budgets counted. */
 const GROWTH_MAX = 2;
 
+/** The bodies are one more copy, which the memory budgets have no room for in the largest pushes. */
+const BYTES_MAX = 4 * 1024 * 1024;
+
 /**
  * Returns an equivalent push whose `body` consists of block bodies, or the same push if that would not pay.
  * Pass its outcome to {@link withItemResults}.
@@ -29,7 +32,7 @@ export function prebuildPush(command: PushCommand): PushCommand {
     return { command, positions: order, from, toExclusive: from + count };
   });
   const capacity = groups.reduce((sum, items) => sum + blockBodySize(items), 0);
-  if (capacity > GROWTH_MAX * command.body.length) return command;
+  if (capacity > Math.min(BYTES_MAX, GROWTH_MAX * command.body.length)) return command;
   const writer = new ByteWriter({ capacity });
   const itemColumns = command.itemColumns.slice();
   const prebuilt = groups.map((items) => buildBody(writer, items, itemColumns));
