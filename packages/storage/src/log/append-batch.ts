@@ -22,7 +22,7 @@ export interface AppendBatch {
   readonly hasSegments: boolean;
 }
 
-/** Resolves with the checksum of the last record once the batch is durable. */
+/** Resolves with the checksum of the last record once the batch is durable. Calls must not overlap. */
 export async function writeAppendBatch(
   { db, packer }: { readonly db: Pick<LogDatabase, 'batch'>; readonly packer: Packer },
   { truncated, entries, previousChecksum, isPacked, hasSegments }: AppendBatch,
@@ -36,7 +36,8 @@ export async function writeAppendBatch(
     const { header, chunk0 } = encodeRecord(entry, checksum);
     checksum = header.checksum;
     if (isPacked) {
-      packer.pushEntry(operations, header, entry, hasSegments);
+      if (packer.isForPool(entry)) await packer.pushPooled(operations, header, entry, hasSegments);
+      else packer.pushEntry(operations, header, entry, hasSegments);
       continue;
     }
     operations.push({ type: 'put', key: logKey(entry.index, 0), value: chunk0 });

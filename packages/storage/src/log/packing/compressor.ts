@@ -1,6 +1,7 @@
 // Decides for each value whether compressing it pays, and stops trying for a while where it does not.
 
-import { createZstd } from './zstd.ts';
+import type { PooledZstd } from './zstd-pool.ts';
+import { createZstd, frameBytesMax } from './zstd.ts';
 import type { Level, Zstd } from './zstd.ts';
 
 /** Smaller values are stored uncompressed. */
@@ -11,6 +12,11 @@ const VALUE_BYTES_MAX = 1_048_576;
 const SHARE_MAX = 0.7;
 /** The limit of the backoff, which doubles with each value that does not compress well. */
 const SKIPPED_MAX = 128;
+/** Handing a smaller value to the pool costs about as much as compressing it. */
+const POOLED_BYTES_MIN = 8192;
+
+/** Gives the frames of values; see {@link Compressor.compress}. */
+export type FrameSource = Pick<Compressor, 'compress'>;
 
 let shared: Zstd | undefined;
 
@@ -23,6 +29,7 @@ function zstd(): Zstd {
 export class Compressor {
   readonly #level: Level;
   #scratch = new Uint8Array(0);
+  #frames = new Uint8Array(0);
   #backoff = 0;
   #toSkip = 0;
 
@@ -32,20 +39,61 @@ export class Compressor {
 
   /** The compressed value, valid until the next call; `undefined` if it is to be stored as it is. */
   compress(value: Uint8Array): Uint8Array | undefined {
-    if (value.length < VALUE_BYTES_MIN || value.length > VALUE_BYTES_MAX) return undefined;
-    if (this.#toSkip > 0) {
-      this.#toSkip -= 1;
-      return undefined;
-    }
-    // Allocate more than any frame needs, because running out of space would discard the zstd
-    // context.
-    const sizeMax = value.length + (value.length >> 7) + 512;
+    if (!this.#shouldTry(value)) return undefined;
+    // Running out of space would discard the zstd context.
+    const sizeMax = frameBytesMax(value.length);
     if (this.#scratch.length < sizeMax) this.#scratch = new Uint8Array(sizeMax);
     const size = zstd().compress(value, this.#scratch, this.#level) ?? Infinity;
+    return this.#judge(value, size) ? this.#scratch.subarray(0, size) : undefined;
+  }
+
+  /**
+   * Like {@link compress} for each value, but in parallel. The frames are valid until the next call,
+   * and calls must not overlap. No value is read after the result has settled.
+   */
+  async compressAll(
+    values: readonly Uint8Array[],
+    pool: readonly PooledZstd[],
+  ): Promise<(Uint8Array | undefined)[]> {
+    const sizeMax = values.reduce((sum, { length }) => sum + length, 0);
+    if (this.#frames.length < sizeMax) this.#frames = new Uint8Array(sizeMax);
+    const frames = values.map((): Uint8Array | undefined => undefined);
+    let at = 0;
+    const keep = (i: number, frame: Uint8Array | undefined): void => {
+      if (frame === undefined) return;
+      this.#frames.set(frame, at);
+      frames[i] = this.#frames.subarray(at, (at += frame.length));
+    };
+    // All contexts take their values from this one iterator.
+    const waiting = values.entries();
+    const work = async (context: PooledZstd): Promise<void> => {
+      for (const [i, value] of waiting) {
+        if (value.length < POOLED_BYTES_MIN) keep(i, this.compress(value));
+        else if (this.#shouldTry(value)) {
+          const frame = await context.compress(value);
+          if (this.#judge(value, frame.length)) keep(i, frame);
+        }
+      }
+    };
+    for (const result of await Promise.allSettled(pool.map(work))) {
+      if (result.status === 'rejected') throw result.reason;
+    }
+    return frames;
+  }
+
+  #shouldTry({ length }: Uint8Array): boolean {
+    if (length < VALUE_BYTES_MIN || length > VALUE_BYTES_MAX) return false;
+    if (this.#toSkip === 0) return true;
+    this.#toSkip -= 1;
+    return false;
+  }
+
+  /** Returns whether a frame of `size` bytes is worth storing, and updates the backoff. */
+  #judge(value: Uint8Array, size: number): boolean {
     const isWorthwhile = size <= value.length * SHARE_MAX;
     this.#backoff = isWorthwhile ? 0 : Math.min(SKIPPED_MAX, this.#backoff * 2 + 1);
     this.#toSkip = this.#backoff >> 1;
-    return isWorthwhile ? this.#scratch.subarray(0, size) : undefined;
+    return isWorthwhile;
   }
 }
 

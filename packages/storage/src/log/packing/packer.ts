@@ -1,15 +1,19 @@
 // Encodes entries as packed records: whole entries for the log, and the kept parts of archived
 // ones.
 
+import { assert } from '@queen-ts/base';
 import type { Entry, PayloadRange } from '@queen-ts/raft';
 import { logKey, PAYLOAD_CHUNK_BYTES, SMALL_SLICE_BYTES, sliceChunk } from '../keys.ts';
 import type { LogWrite } from '../log-database.ts';
 import type { RecordHeader } from '../record-fields.ts';
 import { Compressor } from './compressor.ts';
+import type { FrameSource } from './compressor.ts';
 import { encodePackedRecord } from './packed-record.ts';
-import { LARGE_BLOCK_BYTES } from './parts.ts';
+import { LARGE_BLOCK_BYTES, splitAt } from './parts.ts';
 import { encodeSlice } from './slice.ts';
 import type { Slice } from './slice.ts';
+import { createZstdPool } from './zstd-pool.ts';
+import type { PooledZstd } from './zstd-pool.ts';
 import { LEVEL } from './zstd.ts';
 
 /**
@@ -26,6 +30,9 @@ const SMALL_RANGE_BYTES = 16_384;
 
 /** Compressing a larger payload would delay heartbeats. */
 const COMPRESSED_PAYLOAD_BYTES_MAX = 8_388_608;
+
+/** A smaller payload has too few parts to make up for the thread switches of the pool. */
+const POOLED_PAYLOAD_BYTES_MIN = 131_072;
 
 /** What the log's owner knows about the content of entries. */
 export interface ContentHints {
@@ -57,8 +64,11 @@ export class Packer {
    * Payloads use the fast level, because a cold read decompresses a whole slice for one message.
    */
   readonly #payloads = new Compressor(LEVEL.FAST);
+  readonly #pool: readonly PooledZstd[];
 
-  constructor(policy: PackingPolicy) {
+  /** With `hasPool`, libuv's threads compress large payloads. That pays only with spare cores. */
+  constructor(policy: PackingPolicy, { hasPool = false } = {}) {
+    this.#pool = hasPool ? createZstdPool(LEVEL.FAST) : [];
     this.#policy = policy;
   }
 
@@ -77,27 +87,41 @@ export class Packer {
    * @param hasSegments whether segments will serve the reads of single messages, so that slices can be large.
    */
   pushEntry(operations: LogWrite[], header: RecordHeader, entry: Entry, hasSegments = false): void {
-    const { head, payload } = entry;
-    const hasSmallItems = !hasSegments && payload.length < head.length * SMALL_ITEMS_RATIO;
-    const sliceBytes = hasSmallItems ? SMALL_SLICE_BYTES : PAYLOAD_CHUNK_BYTES;
-    const slices = new Map<number, Slice>();
-    for (let from = 0; from < payload.length; from += sliceBytes) {
-      slices.set(from / sliceBytes, {
-        bytes: payload.subarray(from, from + sliceBytes),
-        runs: undefined,
-      });
-    }
-    const mayCompress =
-      payload.length <= COMPRESSED_PAYLOAD_BYTES_MAX && !this.#policy.isSealed(payload);
-    const keptBytes = payload.length;
-    this.#push(operations, header, {
-      head,
-      sliceBytes,
-      slices,
-      keptBytes,
-      mayCompress,
-      isSparse: false,
-      cuts: hasSegments && mayCompress ? this.#cutsOf(entry) : [],
+    this.#push(operations, header, this.#contentOf(entry, hasSegments));
+  }
+
+  /** Whether there is a pool, and the entry is large enough for it. */
+  isForPool({ payload }: Entry): boolean {
+    return this.#pool.length > 0 && payload.length >= POOLED_PAYLOAD_BYTES_MIN;
+  }
+
+  /**
+   * Like {@link pushEntry}, but the pool compresses the payload. Calls must not overlap, and the
+   * entry's bytes must not change until the result has settled.
+   */
+  async pushPooled(
+    operations: LogWrite[],
+    header: RecordHeader,
+    entry: Entry,
+    hasSegments: boolean,
+  ): Promise<void> {
+    const content = this.#contentOf(entry, hasSegments);
+    const values = content.mayCompress
+      ? [...content.slices].flatMap(([number, { bytes }]) =>
+          splitAt(bytes, cutsIn(content, number, bytes)),
+        )
+      : [];
+    const frames = await this.#payloads.compressAll(values, this.#pool);
+    let next = 0;
+    this.#push(operations, header, content, {
+      compress: ({ byteOffset, length }) => {
+        const value = values[next];
+        assert(
+          value?.byteOffset === byteOffset && value.length === length,
+          'a frame of other bytes',
+        );
+        return frames[next++];
+      },
     });
   }
 
@@ -127,6 +151,31 @@ export class Packer {
     });
   }
 
+  #contentOf(entry: Entry, hasSegments: boolean): Content {
+    const { head, payload } = entry;
+    const hasSmallItems = !hasSegments && payload.length < head.length * SMALL_ITEMS_RATIO;
+    const sliceBytes = hasSmallItems ? SMALL_SLICE_BYTES : PAYLOAD_CHUNK_BYTES;
+    const slices = new Map<number, Slice>();
+    for (let from = 0; from < payload.length; from += sliceBytes) {
+      slices.set(from / sliceBytes, {
+        bytes: payload.subarray(from, from + sliceBytes),
+        runs: undefined,
+      });
+    }
+    const mayCompress =
+      payload.length <= COMPRESSED_PAYLOAD_BYTES_MAX && !this.#policy.isSealed(payload);
+    const keptBytes = payload.length;
+    return {
+      head,
+      sliceBytes,
+      slices,
+      keptBytes,
+      mayCompress,
+      isSparse: false,
+      cuts: hasSegments && mayCompress ? this.#cutsOf(entry) : [],
+    };
+  }
+
   #cutsOf({ type, head, payload }: Entry): number[] {
     const bytesMin = Math.max(LARGE_BLOCK_BYTES, head.length * LARGE_BLOCKS_RATIO);
     if (type !== 'command' || payload.length < bytesMin) return [];
@@ -136,10 +185,15 @@ export class Packer {
     return [...cuts].toSorted((a, b) => a - b);
   }
 
-  #push(operations: LogWrite[], header: RecordHeader, content: Content): number {
+  #push(
+    operations: LogWrite[],
+    header: RecordHeader,
+    content: Content,
+    frames: FrameSource = this.#payloads,
+  ): number {
     const { index, checksum } = header;
-    const { head, sliceBytes, slices, keptBytes, mayCompress, isSparse, cuts } = content;
-    const compressor = mayCompress ? this.#payloads : undefined;
+    const { head, sliceBytes, slices, keptBytes, mayCompress, isSparse } = content;
+    const compressor = mayCompress ? frames : undefined;
     let slicesBytes = 0;
     for (const [number, { bytes, runs }] of slices) {
       const chunk = sliceChunk(sliceBytes, number);
@@ -147,7 +201,7 @@ export class Packer {
         { index, chunk },
         { bytes, runs, recordChecksum: checksum },
         compressor,
-        cuts.map((at) => at - number * sliceBytes).filter((at) => at > 0 && at < bytes.length),
+        cutsIn(content, number, bytes),
       );
       operations.push({ type: 'put', key: logKey(index, chunk), value });
       slicesBytes += value.length;
@@ -173,6 +227,11 @@ interface Content {
   readonly isSparse: boolean;
   /** The payload positions at which large blocks begin or end, ascending. */
   readonly cuts: readonly number[];
+}
+
+/** The cuts inside slice `number`, counted from its start. */
+function cutsIn({ cuts, sliceBytes }: Content, number: number, bytes: Uint8Array): number[] {
+  return cuts.map((at) => at - number * sliceBytes).filter((at) => at > 0 && at < bytes.length);
 }
 
 /** Sorts ranges, merges those that overlap or touch, and drops empty ones. */

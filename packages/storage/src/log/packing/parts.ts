@@ -8,7 +8,7 @@
 
 import { viewOf } from '../../big-endian.ts';
 import { decompress } from './compressor.ts';
-import type { Compressor } from './compressor.ts';
+import type { FrameSource } from './compressor.ts';
 
 /** A smaller block compresses badly alone, and shares a page of a segment. */
 export const LARGE_BLOCK_BYTES = 8192;
@@ -21,6 +21,11 @@ export interface Part {
   readonly stored: Uint8Array;
 }
 
+/** Returns views of the bytes before, between and after ascending `cuts`. */
+export function splitAt(bytes: Uint8Array, cuts: readonly number[]): Uint8Array[] {
+  return [0, ...cuts].map((from, i) => bytes.subarray(from, cuts.at(i)));
+}
+
 /**
  * Encodes a body. The result is valid until the next call.
  * @param cuts where one part ends and the next begins, ascending.
@@ -28,13 +33,12 @@ export interface Part {
 export function encodeParts(
   bytes: Uint8Array,
   cuts: readonly number[],
-  compressor: Compressor,
+  compressor: FrameSource,
 ): Uint8Array {
   let at = 1 + 4 * (cuts.length + 1);
   if (scratch.length < at + bytes.length) scratch = Buffer.alloc(at + bytes.length);
   scratch.writeUInt8(cuts.length + 1);
-  for (let i = 0; i <= cuts.length; i += 1) {
-    const content = bytes.subarray(i === 0 ? 0 : cuts[i - 1], cuts.at(i));
+  for (const [i, content] of splitAt(bytes, cuts).entries()) {
     const stored = compressor.compress(content) ?? content;
     scratch.writeUInt16BE(content.length, 1 + 4 * i);
     scratch.writeUInt16BE(stored.length, 3 + 4 * i);

@@ -14,7 +14,7 @@ import { crc32 } from '@node-rs/crc32';
 import { viewOf } from '../../big-endian.ts';
 import type { LogKey } from '../keys.ts';
 import { decompress } from './compressor.ts';
-import type { Compressor } from './compressor.ts';
+import type { FrameSource } from './compressor.ts';
 import { decodeParts, encodeParts, readParts } from './parts.ts';
 import type { Part } from './parts.ts';
 
@@ -60,7 +60,7 @@ export function isKept(runs: Slice['runs'], from: number, toExclusive: number): 
 export function encodeSlice(
   key: LogKey,
   { bytes, runs, recordChecksum }: StoredSlice,
-  compressor: Compressor | undefined,
+  compressor: FrameSource | undefined,
   cuts: readonly number[] = [],
 ): Uint8Array {
   const content = runs === undefined ? bytes : gather(bytes, runs);

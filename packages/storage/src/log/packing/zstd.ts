@@ -105,7 +105,13 @@ function roundTrips(zstd: Zstd): boolean {
   }
 }
 
-function optionsOf(level: Level): zlib.ZstdOptions {
+/** More bytes than any frame with `size` bytes of content has. */
+export function frameBytesMax(size: number): number {
+  return size + (size >> 7) + 512;
+}
+
+/** Node's options for a level. */
+export function optionsOf(level: Level): zlib.ZstdOptions {
   return { params: { [zlib.constants.ZSTD_c_compressionLevel]: level } };
 }
 

@@ -52,7 +52,7 @@ class LogService {
     { path, tables }: Extract<Job, { kind: 'open' }>,
     hints: ContentHints,
   ): Promise<LogService> {
-    const packer = new Packer({ isEnabled: () => true, ...hints });
+    const packer = new Packer({ isEnabled: () => true, ...hints }, { hasPool: true });
     return new LogService(await shareLogDatabase(path), packer, new UncheckedTables(tables));
   }
 

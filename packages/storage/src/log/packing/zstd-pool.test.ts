@@ -1,0 +1,95 @@
+import { createHash } from 'node:crypto';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import zlib from 'node:zlib';
+import { afterEach, expect, it, vi } from 'vitest';
+import { writeAppendBatch } from '../append-batch.ts';
+import { Compressor } from './compressor.ts';
+import { Packer } from './packer.ts';
+import { createZstdPool, PooledZstd } from './zstd-pool.ts';
+import { LEVEL } from './zstd.ts';
+
+const TEXT = Buffer.from(
+  JSON.stringify(Array.from({ length: 80_000 }, (_, n) => ({ n, of: 'item' }))),
+);
+const NOISE = createHash('shake128', { outputLength: TEXT.length }).digest();
+const BLOCKS = Array.from({ length: 30 }, (_, i) => ({
+  from: 26_100 * i,
+  toExclusive: 26_100 * i + 26_000,
+}));
+
+afterEach(() => vi.restoreAllMocks());
+
+/** Appends payloads from shared memory, which is then overwritten. Returns a digest of each put. */
+async function stored(
+  hasPool,
+  { bytes = TEXT, hasSegments = true, isSealed = false, headBytes = 100 },
+) {
+  const policy = { isEnabled: () => true, isSealed: () => isSealed, blocksOf: () => BLOCKS };
+  const shared = new Uint8Array(new SharedArrayBuffer(bytes.length));
+  shared.set(bytes);
+  const entries = [170_000, 600, 1_500_000, 131_072].map((size, i) => ({
+    term: 1,
+    index: i + 1,
+    type: 'command',
+    head: shared.subarray(0, headBytes),
+    payload: shared.subarray(7 * i, 7 * i + size),
+  }));
+  const batch = vi.fn();
+  await writeAppendBatch(
+    { db: { batch }, packer: new Packer(policy, { hasPool }) },
+    { truncated: [], entries, previousChecksum: 0, isPacked: true, hasSegments },
+  );
+  shared.fill(0);
+  return batch.mock.calls[0][0].map(({ key, value }) =>
+    createHash('sha1').update(key).update(value).digest('hex'),
+  );
+}
+
+it.each([
+  ['split slices', {}, true],
+  ['whole slices', { hasSegments: false }, true],
+  ['small slices', { hasSegments: false, headBytes: 2000 }, true],
+  ['incompressible slices', { bytes: NOISE, hasSegments: false }, true],
+  ['sealed payloads', { isSealed: true }, false],
+])('stores the same bytes with and without a pool: %s', async (_, options, isPooled) => {
+  const compress = vi.spyOn(PooledZstd.prototype, 'compress');
+  const expected = await stored(false, options);
+  expect(compress).not.toHaveBeenCalled();
+  expect(await stored(true, options)).toEqual(expected);
+  expect(compress.mock.calls.length > 0).toBe(isPooled);
+});
+
+it('writes every frame to the start of one buffer in this version of Node', async () => {
+  const context = new PooledZstd(LEVEL.FAST);
+  const first = await context.compress(NOISE.subarray(0, 65_536));
+  const second = await context.compress(TEXT.subarray(0, 9000));
+  expect(second.buffer).toBe(first.buffer);
+  expect(second.byteOffset).toBe(first.byteOffset);
+});
+
+it('has eight values in flight, and backs off from incompressible ones', async () => {
+  const compress = vi.spyOn(PooledZstd.prototype, 'compress');
+  const values = Array.from({ length: 500 }, () => NOISE.subarray(0, 9000));
+  const frames = new Compressor(LEVEL.FAST).compressAll(values, createZstdPool(LEVEL.FAST));
+  expect(compress).toHaveBeenCalledTimes(8);
+  expect(new Set(await frames)).toEqual(new Set([undefined]));
+  expect(compress.mock.calls.length).toBeLessThan(30);
+});
+
+it('reports a failure only when no context reads the input any more', async () => {
+  const slow = Promise.withResolvers();
+  const pool = [
+    { compress: () => Promise.reject(new Error('no memory')) },
+    { compress: () => slow.promise },
+  ];
+  const value = TEXT.subarray(0, 9000);
+  const frames = new Compressor(LEVEL.FAST).compressAll([value, value], pool);
+  expect(await Promise.race([frames, nextTurn('pending')])).toBe('pending');
+  slow.resolve(value);
+  await expect(frames).rejects.toThrow('no memory');
+});
+
+it('has no contexts in a Node without Zstandard', () => {
+  vi.spyOn(zlib, 'createZstdCompress', 'get').mockReturnValue(undefined);
+  expect(createZstdPool(LEVEL.FAST)).toEqual([]);
+});
