@@ -23,11 +23,31 @@ export interface OutgoingMessage {
   readonly parts: readonly Uint8Array[];
   /** Summed size of the parts. */
   readonly dataSize: number;
+  /** The checksums of its `data` frames so far. Messages with the same parts may share the list. */
+  readonly dataCrcs?: number[];
 }
 
 /** The size that a message is charged in a queue, which is close to its size on the wire. */
 export function outgoingSize(message: OutgoingMessage): number {
   return FRAME_HEADER_SIZE + message.head.length + message.dataSize;
+}
+
+/**
+ * Lets a message share its data checksums with one in `seen` that has the same parts, or else adds it
+ * there. Only numbers are shared, so no queued message keeps the buffers of another alive.
+ */
+export function sharingChecksums(
+  message: OutgoingMessage,
+  seen: Required<OutgoingMessage>[],
+): OutgoingMessage {
+  const { parts, dataSize } = message;
+  if (dataSize <= INLINE_DATA_BYTES_MAX) return message;
+  const twin = seen.find(
+    (it) => it.dataSize === dataSize && it.parts.every((part, i) => part === parts[i]),
+  );
+  const sharing = { ...message, dataCrcs: twin?.dataCrcs ?? [] };
+  if (twin === undefined) seen.push(sharing);
+  return sharing;
 }
 
 /** Produces the frames of one message, in order. */
@@ -79,13 +99,14 @@ export class FrameWriter {
       part = this.#message.parts[this.#part];
     }
     const bodySize = DATA_FRAME_BYTES - room;
+    const number = this.#dataOut / DATA_FRAME_BYTES;
     this.#dataOut += bodySize;
-    if (pieces.length > PIECES_MAX)
-      return [this.#joined({ kind: FRAME_KIND.data, hasMore: false, bodySize }, pieces)];
-    const bodyCrc = pieces.reduce((crc, piece) => crc32(piece, crc), 0);
+    const body = pieces.length > PIECES_MAX ? [this.#copyOf(pieces, 0, bodySize)] : pieces;
+    const { dataCrcs = [] } = this.#message;
+    const bodyCrc = (dataCrcs[number] ??= body.reduce((crc, piece) => crc32(piece, crc), 0));
     const header = this.#slab.bytes(FRAME_HEADER_SIZE);
     writeFrameHeader(header, { kind: FRAME_KIND.data, hasMore: false, bodySize, bodyCrc });
-    return [header, ...pieces];
+    return [header, ...body];
   }
 
   /** A frame in one buffer. */
@@ -93,14 +114,20 @@ export class FrameWriter {
     { kind, hasMore, bodySize }: Omit<FrameHeader, 'bodyCrc'>,
     pieces: readonly Uint8Array[],
   ): Uint8Array {
-    const bytes = this.#slab.bytes(FRAME_HEADER_SIZE + bodySize);
-    let at = FRAME_HEADER_SIZE;
+    const bytes = this.#copyOf(pieces, FRAME_HEADER_SIZE, bodySize);
+    const bodyCrc = crc32(bytes.subarray(FRAME_HEADER_SIZE));
+    writeFrameHeader(bytes, { kind, hasMore, bodySize, bodyCrc });
+    return bytes;
+  }
+
+  /** A new buffer that holds the pieces, `size` bytes in all, at position `from`. */
+  #copyOf(pieces: readonly Uint8Array[], from: number, size: number): Uint8Array {
+    const bytes = this.#slab.bytes(from + size);
+    let at = from;
     for (const piece of pieces) {
       bytes.set(piece, at);
       at += piece.length;
     }
-    const bodyCrc = crc32(bytes.subarray(FRAME_HEADER_SIZE));
-    writeFrameHeader(bytes, { kind, hasMore, bodySize, bodyCrc });
     return bytes;
   }
 }

@@ -14,6 +14,8 @@ import { isLoopbackAddress, peerSecurityProblem } from './addresses.ts';
 import type { HostPort, PeerAddress } from './addresses.ts';
 import { ClusterChoice } from './cluster-choice.ts';
 import { DeferredReports } from './deferred-reports.ts';
+import { sharingChecksums } from './frame-writer.ts';
+import type { OutgoingMessage } from './frame-writer.ts';
 import type { FramedSocket, SocketEnd } from './framed-socket.ts';
 import type { Hello } from './handshake-codec.ts';
 import type { LocalIdentity } from './handshake.ts';
@@ -195,8 +197,9 @@ export class TcpTransport implements Transport {
   }
 
   send(messages: readonly Message[]): void {
+    const seen: Required<OutgoingMessage>[] = [];
     for (const message of messages) {
-      if (channelOf(message) === 'bulk') this.#sendBulk(message);
+      if (channelOf(message) === 'bulk') this.#sendBulk(message, seen);
       else this.#peers.get(message.to)?.control.push(encodeMessage(message));
     }
   }
@@ -292,12 +295,14 @@ export class TcpTransport implements Transport {
     });
   }
 
-  #sendBulk(message: Message): void {
+  #sendBulk(message: Message, seen: Required<OutgoingMessage>[]): void {
     const peer = this.#peers.get(message.to);
     const pieces = message.kind === 'append' ? splitAppend(message) : [message];
     const isQueued =
       peer !== undefined &&
-      pieces.every((piece) => peer.bulk.offer(encodeMessage(piece)) === 'queued');
+      pieces.every(
+        (piece) => peer.bulk.offer(sharingChecksums(encodeMessage(piece), seen)) === 'queued',
+      );
     if (!isQueued) this.#unreachable.add(message.to);
   }
 
