@@ -50,9 +50,17 @@ export class PayloadMaker {
   }
 }
 
+/**
+ * When the machine's monotonic clock began, in µs since the epoch. All processes of a load use their
+ * parent's value, because the order of deliveries is judged by their times.
+ */
+export const clock = {
+  originUs: (performance.timeOrigin + performance.now()) * 1000 - monotonicUs(),
+};
+
 /** Returns the microseconds since the epoch, by a clock that all threads share. */
 export function nowUs(): number {
-  return (performance.timeOrigin + performance.now()) * 1000;
+  return clock.originUs + monotonicUs();
 }
 
 /** Returns a random integer in [0, bound). */
@@ -63,6 +71,10 @@ export function randomBelow(bound: number): number {
 /** Returns the position of a partition, whose name is `p` and that number. */
 export function partitionPosition(name: string): number {
   return Number(name.slice(1));
+}
+
+function monotonicUs(): number {
+  return Number(process.hrtime.bigint()) / 1000;
 }
 
 function payloadText(sequence: number, dueUs: number, filler: string): string {

@@ -20,6 +20,8 @@ it.each([
   ['--url=ftp://127.0.0.1', '--url wants members like http://127.0.0.1:6632, not ftp://'],
   ['--url=localhost:6632', '--url wants members like http://127.0.0.1:6632, not localhost'],
   ['--url=', '--url wants members like http://127.0.0.1:6632, not nothing'],
+  ['--processes=2 --threads=3', '--processes have one thread each'],
+  ['--prefill=yes', '--prefill wants off or on or tiny'],
   ['--size=49', '--size wants a whole number from 50'],
   ['--ack=all', '--ack wants batch or each or lease or transaction, not all'],
 ])('refuses %s', (options, reason) => {

@@ -6,6 +6,10 @@ import type { OptionValues } from '../options.ts';
 import { PAYLOAD_BYTES_MIN, PAYLOAD_KINDS } from './message.ts';
 
 const POP_PARTITIONS = 10;
+const PREFILL = oneOf(
+  ['off', 'on', 'tiny'],
+  'on: each partition gets one message, consumed before the load begins; tiny: a few bytes, which is faster',
+);
 
 /** The options, in the order of the help text. */
 export const LOAD_OPTIONS = {
@@ -40,7 +44,9 @@ export const LOAD_OPTIONS = {
   rate: whole(0, 'messages per second in all; 0: as fast as possible', 0),
   seconds: whole(30, 'length of the measurement'),
   warmupSeconds: whole(3, 'load before the measurement', 0),
-  prefill: onOff('on: each partition gets one message, consumed before the load begins'),
+  prefill: option('off', PREFILL.what, (text, flag) =>
+    PREFILL.parse(text, flag) === 'tiny' ? ('tiny' as const) : text === 'on',
+  ),
   dedup: onOff('on: messages carry transaction ids'),
   keep: onOff('on: the queues are not deleted at the end'),
   ack: oneOf(
@@ -49,6 +55,7 @@ export const LOAD_OPTIONS = {
   ),
   slowConsumers: whole(0, 'consumers of each group that take a second for a batch', 0),
   threads: whole(Math.max(1, Math.floor(availableParallelism() / 2)), 'threads of the generator'),
+  processes: whole(0, 'processes of the generator, in place of its threads', 0),
   pids: wholes('', 'processes of the cluster on this machine, to report their CPU and memory'),
   jsonFile: { ...optional('file for the result'), flag: 'json' },
   htmlFile: { ...optional('file for the report'), flag: 'html' },
@@ -69,14 +76,15 @@ const BULK_SHAPE = ['--partitions=100000', '--producers=64', '--consumers=16', '
 
 /** Parses `argv`, whose flags override those of its shape. Throws with one readable line. */
 export function readOptions(argv: readonly string[]): LoadOptions {
-  const { shape, batch } = parseOptions(argv, LOAD_OPTIONS);
+  const { shape, batch, processes } = parseOptions(argv, LOAD_OPTIONS);
   const implied =
     shape === 'entity'
       ? [...ENTITY_SHAPE, `--push-partitions=${batch}`]
       : shape === 'bulk'
         ? BULK_SHAPE
         : [];
-  const load = parseOptions([...implied, ...argv], LOAD_OPTIONS);
+  const threads = processes > 0 ? [`--threads=${processes}`] : [];
+  const load = parseOptions([...implied, ...threads, ...argv], LOAD_OPTIONS);
   const contradiction = contradictionsOf(load).find(([isWrong]) => isWrong);
   if (contradiction !== undefined) throw new Error(contradiction[1]);
   return load;
@@ -95,10 +103,14 @@ function contradictionsOf(load: LoadOptions): (readonly [isWrong: boolean, reaso
   const isSpread = pushPartitions > 1;
   const isMoving = load.ack === 'transaction';
   const isEphemeral = load.mode === 'ephemeral';
-  const isDurable = load.dedup || load.prefill || isMoving;
+  const isDurable = load.dedup || load.prefill !== false || isMoving;
   const isCrowded = pushPartitions * producers > partitions;
   const isNarrow = load.popPartitions !== POP_PARTITIONS;
   return [
+    [
+      load.processes > 0 && load.threads !== load.processes,
+      '--processes have one thread each: leave out --threads',
+    ],
     [queues > partitions, '--queues wants a partition for each queue'],
     [batch % pushPartitions !== 0, '--push-partitions wants a divisor of --batch'],
     [isSpread && isCrowded, '--push-partitions wants as many partitions for each producer'],

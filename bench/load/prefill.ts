@@ -12,6 +12,8 @@ import { RETRY_MS } from './wire.ts';
 const CONNECTIONS = 4;
 const PER_REQUEST = 1000;
 const RETRIES_MAX = 100;
+const POP_QUERY = `batch=${PER_REQUEST}&partitions=${PER_REQUEST}&wait=false&autoAck=true`;
+const TINY_PAYLOAD = '{"s":0,"t":0}';
 
 type Send = (method: string, path: string, body?: string) => Promise<string>;
 
@@ -19,6 +21,14 @@ type Send = (method: string, path: string, body?: string) => Promise<string>;
 export async function prefill(load: LoadOptions, queue: string): Promise<void> {
   const requests = Math.ceil(load.partitions / PER_REQUEST);
   const payloads = new PayloadMaker(load.size, load.payload);
+  const isTiny = load.prefill === 'tiny';
+  const received = times(load.groups, () => 0);
+  const pop = async (send: Send, group: number): Promise<boolean> => {
+    const body = await send('GET', popPath(load, queue, group, POP_QUERY));
+    // Counting the payloads is much faster than parsing the response.
+    received[group]! += body.split('"data":{"s":').length - 1;
+    return body !== '';
+  };
   await spread(load, requests, async (send, i) => {
     const from = i * PER_REQUEST;
     const items = times(Math.min(PER_REQUEST, load.partitions - from), (k) => {
@@ -26,24 +36,21 @@ export async function prefill(load: LoadOptions, queue: string): Promise<void> {
       const message = {
         position: from + k,
         id: `${from + k}-0`,
-        payload: payloads.make(0, nowUs()),
+        payload: isTiny ? TINY_PAYLOAD : payloads.make(0, nowUs()),
       };
       return itemText(load, queue, message);
     });
     const body = await send('POST', '/api/v1/push', `{"items":[${items.join()}]}`);
     if (body.includes('"status":"error"')) throw new Error(`prefill: ${body.slice(0, 300)}`);
+    // A pop is cheapest while the broker still has the messages in memory.
+    if (isTiny) for (const group of received.keys()) await pop(send, group);
   });
-  const query = `batch=${PER_REQUEST}&partitions=${PER_REQUEST}&wait=false&autoAck=true`;
-  for (let group = 0; group < load.groups; group += 1) {
-    let received = 0;
+  for (const group of received.keys()) {
     await spread(load, 2 * requests + RETRIES_MAX, async (send) => {
-      if (received >= load.partitions) return;
-      const body = await send('GET', popPath(load, queue, group, query));
-      if (body === '') await delay(RETRY_MS);
-      else received += (JSON.parse(body) as { messages: unknown[] }).messages.length;
+      if (received[group]! < load.partitions && !(await pop(send, group))) await delay(RETRY_MS);
     });
-    if (received !== load.partitions) {
-      throw new Error(`prefill: ${received} of ${load.partitions} messages came`);
+    if (received[group] !== load.partitions) {
+      throw new Error(`prefill: ${received[group]} of ${load.partitions} messages came`);
     }
   }
 }

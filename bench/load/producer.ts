@@ -27,7 +27,7 @@ export interface PushedPartition {
   readonly isRepeated: boolean;
 }
 
-/** Pushes as producer number `position` until `signal` is aborted. */
+/** Pushes as producer number `position` until `signal` is aborted. Returns the partitions that it pushed to. */
 export async function produce(
   context: ClientContext & { readonly payloads: PayloadMaker },
   position: number,
@@ -83,12 +83,13 @@ export async function produce(
     for (const place of places) counts[place]! += share;
   }
   connection.close();
-  return partitions.map((partition, i) => ({
-    partition,
-    first,
-    count: counts[i]!,
-    isRepeated: repeated.has(i),
-  }));
+  const pushed: PushedPartition[] = [];
+  counts.forEach((count, i) => {
+    const isRepeated = repeated.has(i);
+    if (count > first || isRepeated)
+      pushed.push({ partition: partitions[i]!, first, count, isRepeated });
+  });
+  return pushed;
 }
 
 /** Chooses the partitions of one push, as positions among the producer's `count` partitions. */

@@ -18,7 +18,7 @@ import { verify } from './verify.ts';
 interface RunOptions {
   readonly onSecond?: OnSecond;
   /** The result of {@link prepareQueue}, if the caller has called it. */
-  readonly queue?: string;
+  readonly queue?: string | undefined;
   /** The number of messages to store before any consumer starts. The run then measures their consumption. */
   readonly backlog?: number | undefined;
 }
@@ -32,18 +32,19 @@ export async function runLoad(load: LoadOptions, options: RunOptions = {}): Prom
     await threads.call('sample');
     const timeline = new Timeline(() => threads.call('sample'), load.pids, onSecond);
     const producing = threads.call('produce').then((it) => it.flat());
+    const haveProducersEnded = hasSettled(producing);
     const stopProducers = (): typeof producing =>
       timeline.until(threads.call('stopProducers').then(() => producing));
     let stored = 0;
     if (backlog !== undefined) {
-      await fill(timeline, backlog, hasSettled(producing));
+      await fill(timeline, backlog, haveProducersEnded);
       stored = sumOf((await stopProducers()).map(({ first, count }) => count - first));
       await threads.call('drain');
     }
     const consuming = threads.call('consume').then((it) => it.flat());
     const isDrained = hasSettled(consuming);
     if (backlog === undefined) await timeline.follow(load.warmupSeconds, false);
-    const summarize = startMeasuring(load, timeline);
+    const summarize = startMeasuring(load, timeline, threads);
     if (backlog === undefined) await timeline.follow(load.seconds, true);
     while (timeline.measured.messages.acked < stored * load.groups && !isDrained()) {
       await timeline.follow(1, true);
@@ -57,6 +58,7 @@ export async function runLoad(load: LoadOptions, options: RunOptions = {}): Prom
     if (load.ack === 'transaction') received.push(await readAll(load, movedQueue(queue), groups++));
     const verification = verify(pushed, received, {
       groups,
+      first: load.prefill ? 1 : 0,
       sharesPartitions: load.mode === 'ephemeral',
     });
     return { ...summary, verification, leftQueues: await deleteQueues(load, queue) };
@@ -77,12 +79,13 @@ async function fill(timeline: Timeline, messages: number, haveEnded: () => boole
 function startMeasuring(
   load: LoadOptions,
   timeline: Timeline,
+  threads: Threads,
 ): () => Omit<LoadResult, 'verification' | 'leftQueues'> {
   const [startedAt, fromMs] = [new Date().toISOString(), performance.now()];
-  const [clusterBefore, generatorBefore] = [processUse(load.pids), process.cpuUsage()];
+  const [clusterBefore, generatorBefore] = [processUse(load.pids), threads.cpuUs];
   return () => {
     const seconds = (performance.now() - fromMs) / 1000;
-    const { user, system } = process.cpuUsage(generatorBefore);
+    const generatorUs = threads.cpuUs - generatorBefore;
     const { cpuSeconds: cpuAfter, memoryBytes } = processUse(load.pids);
     const { pushed, popped, acked } = timeline.measured.messages;
     const cpuSeconds = cpuAfter - clusterBefore.cpuSeconds;
@@ -100,7 +103,7 @@ function startMeasuring(
       latencies: timeline.measured.latencies(),
       errors: timeline.measured.errors,
       timeline: timeline.seconds,
-      generator: { cores: (user + system) / 1e6 / seconds, busiestThread },
+      generator: { cores: generatorUs / 1e6 / seconds, busiestThread },
       cluster:
         load.pids.length === 0 ? undefined : { cpuSeconds, cpuSecondsPerMillion, memoryBytes },
     };

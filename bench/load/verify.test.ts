@@ -65,3 +65,7 @@ it('finds messages in the wrong order within one pop', () => {
   const fields = Float64Array.of(0, 2, 2, atUs, 0, 0, 2, atUs);
   expect(verify(PUSHED, [{ group: 0, fields }], ONE)).toMatchObject({ outOfOrder: 1, lost: 0 });
 });
+
+it('notices a prefilled message that returns in a partition without pushes', () => {
+  expect(verify([], received([0, 1]), { ...ONE, first: 1 })).toMatchObject({ outOfOrder: 1 });
+});

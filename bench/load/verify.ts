@@ -19,11 +19,18 @@ export interface Verification {
 
 type Run = Readonly<Record<'partition' | 'first' | 'end' | 'atUs' | 'consumer', number>>;
 
-/** With `sharesPartitions`, the order is checked for each consumer instead of each group. */
+/**
+ * With `sharesPartitions`, the order is checked for each consumer instead of each group. `first` is the
+ * position of the partitions that got no push.
+ */
 export function verify(
   pushed: readonly PushedPartition[],
   received: readonly ReceivedRuns[],
-  { groups, sharesPartitions = false }: { groups: number; sharesPartitions?: boolean },
+  {
+    groups,
+    sharesPartitions = false,
+    first = 0,
+  }: { groups: number; sharesPartitions?: boolean; first?: number },
 ): Verification {
   const totals = { expected: 0, lost: 0, duplicates: 0, outOfOrder: 0, gaps: 0, inDoubt: 0 };
   for (let group = 0; group < groups; group += 1) {
@@ -32,7 +39,10 @@ export function verify(
     for (const it of pushed) {
       if (it.isRepeated) totals.inDoubt += 1;
       else judge(runs.get(it.partition) ?? [], it, sharesPartitions, totals);
+      runs.delete(it.partition);
     }
+    for (const stray of runs.values())
+      judge(stray, { first, count: first }, sharesPartitions, totals);
   }
   return totals;
 }
@@ -56,7 +66,7 @@ function runsOf({ fields }: ReceivedRuns, consumer: number): Run[] {
 
 function judge(
   runs: Run[],
-  pushed: PushedPartition,
+  pushed: Pick<PushedPartition, 'first' | 'count'>,
   sharesPartitions: boolean,
   totals: Verification,
 ): void {

@@ -28,6 +28,20 @@ it.each(['', '--queues 2', '--ack transaction'])('deletes its queues: %j', async
   expect(await queuesLike(name)).toEqual([]);
 });
 
+it.each([
+  '--partitions 2500 --prefill tiny --groups 2',
+  '--partitions 2500 --prefill on',
+  '--partitions 10000000 --pick random',
+  '--partitions 2',
+])('merges and verifies the load of several processes: %s', async (options) => {
+  const run = await runLoad(
+    broker.queueName('processes'),
+    `--shape bulk --processes 2 --threads 2 ${options}`,
+  );
+  expect(run, run.stderr).toMatchObject({ code: 0 });
+  expect(run.stdout).toMatch(/verified [1-9][\d,]* deliveries: lost 0, [^]* gaps 0\n$/);
+});
+
 it('keeps its queues when it is told to, and names them', async () => {
   const name = broker.queueName('kept');
   const run = await runLoad(name, '--keep on --ack transaction');

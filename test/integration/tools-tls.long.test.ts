@@ -30,6 +30,7 @@ afterAll(async () => {
 
 describe.each([
   ['bench/load/main.ts', SHORT.split(' ')],
+  ['bench/load/main.ts', [...SHORT.split(' '), '--processes=1', '--threads=1']],
   ['bench/demo/main.ts', []],
 ])('%s', (tool, options) => {
   const run = (...more: string[]) => runTool(tool, ['--url', broker.url, ...options, ...more]);
