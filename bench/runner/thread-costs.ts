@@ -1,0 +1,33 @@
+// What follows from a cluster's CPU time by thread.
+
+/** The roles whose costs are measured. */
+export const ROLES = ['leader', 'follower'] as const;
+
+/** Gives µs of CPU time per message by a name such as `leader core`, or NaN if it was not measured. */
+export type CostOf = (thread: string) => number;
+
+/** The name of an `edge` contestant. A shape has its number of partitions in it. */
+export function edgeName(batch: number | string, partitions: number, setup: string): string {
+  const count =
+    typeof batch === 'string' ? `${partitions.toLocaleString('en-US')} partitions, ` : '';
+  return `batch ${batch}, ${count}${setup}`;
+}
+
+/** The highest cost among the threads of which a node has only one, except for the core threads. */
+export function busiestOtherSerial(costOf: CostOf): number {
+  return highest(costOf, ['log', 'peer', 'store']);
+}
+
+/** The limits in messages per second for nodes with `cores` cores each, if the costs stay the same. */
+export function projection(
+  costOf: CostOf,
+  cores: number,
+): Record<'serial' | 'allCores' | 'lower', number> {
+  const serial = 1e6 / Math.max(highest(costOf, ['core']), busiestOtherSerial(costOf));
+  const allCores = (cores * 1e6) / highest(costOf, ['total']);
+  return { serial, allCores, lower: Math.min(serial, allCores) };
+}
+
+function highest(costOf: CostOf, kinds: readonly string[]): number {
+  return Math.max(...ROLES.flatMap((role) => kinds.map((kind) => costOf(`${role} ${kind}`))));
+}
