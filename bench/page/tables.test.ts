@@ -16,3 +16,20 @@ it('a run replaces only its own figures, and each table names its runs', () => {
   const page = fillPage('<!-- table: latency --><!-- end -->', results);
   expect(page).toMatch(/\| Redis Streams \| +3 \| +2 \|\n\nVersion 1 on B: .*\nVersion 1 on A: /);
 });
+
+it('projects from the saved thread costs, and only if none is missing', () => {
+  const name = 'batch bulk, 10,000,000 partitions, prefilled cluster';
+  const costs = Object.entries({ core: 0.9, log: 0.5, peer: 0.4, store: 0.3, total: 20 });
+  const pageOf = (table, roles) => {
+    const figures = Object.fromEntries(
+      roles.flatMap((role) => costs.map(([kind, us]) => [`${name}: ${role} ${kind} (µs)`, us])),
+    );
+    const run = { version: '1', machine: 'A', method: 'one run', flags: '', figures };
+    return fillPage(`<!-- table: ${table} --><!-- end -->`, { edge: [run] }).replaceAll(/ +/g, ' ');
+  };
+  expect(pageOf('threads', ['leader'])).toContain('| Ten million partitions, leader | 0.9 | 0.5 |');
+  expect(pageOf('projection', ['leader'])).toContain('Not measured.');
+  expect(pageOf('projection', ['leader', 'follower'])).toContain(
+    '| Ten million partitions | 1,100,000 | 800,000 | 800,000 |\n\nVersion 1 on A',
+  );
+});

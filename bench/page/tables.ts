@@ -3,9 +3,16 @@
 import { amount } from '../runner/figure.ts';
 import type { Results, SavedRun } from '../runner/results.ts';
 import { textTable } from '../runner/text-table.ts';
+import { edgeName, projection, ROLES } from '../runner/thread-costs.ts';
 
-/** Each row has a label and cells. A cell names a benchmark and its figure: `start/clean stop: start (s)`. */
-type Table = readonly [head: readonly string[], rows: Record<string, readonly string[]>];
+/**
+ * A cell names a benchmark and its figure, as in `start/clean stop: start (s)`, or computes a number from
+ * such figures. A missing figure is NaN.
+ */
+type Cell = string | ((figureOf: (name: string) => number) => number);
+
+/** Each row has a label and cells. */
+type Table = readonly [head: readonly string[], rows: Record<string, readonly Cell[]>];
 
 const OURS = { queen: 'One node', sdk: 'One node, through the SDK', 'queen-3': 'Three nodes' };
 const OTHERS = {
@@ -17,9 +24,20 @@ const OTHERS = {
 const LOADS = ['Entity load', '1 per push', '100 per push'];
 const RATES = ['entity load', 'batch 1', 'batch 100'].map((load) => `${load}, acked (msg/s)`);
 const RANKS = ['p50', 'p99'].map((rank) => `500 msg/s, push ${rank} (ms)`);
+const BULK_CLUSTERS = Object.entries({
+  '100,000 partitions': edgeName('bulk', 100_000, 'cluster'),
+  'Ten million partitions': edgeName('bulk', 10_000_000, 'prefilled cluster'),
+});
+const THREADS = ['Core', 'Log', 'Peer', 'Store', 'Workers', 'Storage', 'Runtime', 'Total'];
+const PROJECTED_CORES = 16;
 
 const TABLES: Record<string, Table> = {
   throughput: [['Messages per second', ...LOADS], peers(OURS, RATES)],
+  threads: [['CPU per message (µs)', ...THREADS], threadCosts()],
+  projection: [
+    ['Messages per second', 'Serial limit', `Limit of ${PROJECTED_CORES} cores`, 'Projection'],
+    Object.fromEntries(BULK_CLUSTERS.map(([label, name]) => [label, projected(name)])),
+  ],
   brokers: [['Messages per second', ...LOADS], peers(OTHERS, RATES)],
   latency: [['Milliseconds', 'p50', 'p99'], peers({ ...OURS, ...OTHERS }, RANKS)],
   kafkaCosts: [
@@ -97,6 +115,26 @@ function peers(brokers: Record<string, string>, values: readonly string[]): Tabl
   return Object.fromEntries(Object.entries(brokers).map(([key, label]) => [label, cellsOf(key)]));
 }
 
+function threadCosts(): Table[1] {
+  const rows = BULK_CLUSTERS.flatMap(([label, name]) =>
+    ROLES.map((role) => {
+      const cells = THREADS.map((kind) => `edge/${name}: ${role} ${kind.toLowerCase()} (µs)`);
+      return [`${label}, ${role}`, cells] as const;
+    }),
+  );
+  return Object.fromEntries(rows);
+}
+
+function projected(name: string): Cell[] {
+  return (['serial', 'allCores', 'lower'] as const).map((limit) => (figureOf) => {
+    const limits = projection(
+      (thread) => figureOf(`edge/${name}: ${thread} (µs)`),
+      PROJECTED_CORES,
+    );
+    return Number(limits[limit].toPrecision(2));
+  });
+}
+
 function cpu(kafka: string, other: string): string[] {
   const costs = [kafka, other].map((contestant) => `kafka/${contestant}: CPU per message (µs)`);
   return [...costs, `kafka/${kafka} ÷ ${other}: CPU per message`];
@@ -119,11 +157,15 @@ function tools(value: string): string[] {
 /** A row without figures is left out. The lines below the table say where the figures came from. */
 function tableText([head, rows]: Table, results: Results): string {
   const used = new Map<SavedRun, string>();
-  const cellOf = (cell: string): string => {
-    const [, benchmark = '', figure = ''] = /^(.*?)\/(.*)$/.exec(cell)!;
+  const figureOf = (name: string): number => {
+    const [, benchmark = '', figure = ''] = /^(.*?)\/(.*)$/.exec(name)!;
     const run = results[benchmark]?.find(({ figures }) => figure in figures);
     if (run !== undefined) used.set(run, `\`${`${benchmark} ${run.flags}`.trim()}\``);
-    return run === undefined ? '' : amount(run.figures[figure]!);
+    return run?.figures[figure] ?? Number.NaN;
+  };
+  const cellOf = (cell: Cell): string => {
+    const value = typeof cell === 'string' ? figureOf(cell) : cell(figureOf);
+    return Number.isNaN(value) ? '' : amount(value);
   };
   const lines = Object.entries(rows).map(([label, cells]) => [label, ...cells.map(cellOf)]);
   const sources = Map.groupBy(used, ([run]) => `Version ${run.version} on ${run.machine}`);
