@@ -31,8 +31,8 @@ const SMALL_RANGE_BYTES = 16_384;
 /** Compressing a larger payload would delay heartbeats. */
 const COMPRESSED_PAYLOAD_BYTES_MAX = 8_388_608;
 
-/** A smaller payload has too few parts to make up for the thread switches of the pool. */
-const POOLED_PAYLOAD_BYTES_MIN = 131_072;
+/** The pool adds CPU time. Entries grow to this size when requests wait for the log, and then it pays. */
+const POOLED_PAYLOAD_BYTES_MIN = 524_288;
 
 /** What the log's owner knows about the content of entries. */
 export interface ContentHints {

@@ -6,6 +6,7 @@
 //   4n    for each part: the size of its content, and its stored size
 //   …     the parts. One that is stored in fewer bytes than it has is a Zstandard frame
 
+import { setBytes } from '@queen-ts/base/internal';
 import { viewOf } from '../../big-endian.ts';
 import { decompress } from './compressor.ts';
 import type { FrameSource } from './compressor.ts';
@@ -42,7 +43,7 @@ export function encodeParts(
     const stored = compressor.compress(content) ?? content;
     scratch.writeUInt16BE(content.length, 1 + 4 * i);
     scratch.writeUInt16BE(stored.length, 3 + 4 * i);
-    scratch.set(stored, at);
+    setBytes(scratch, stored, at);
     at += stored.length;
   }
   return scratch.subarray(0, at);

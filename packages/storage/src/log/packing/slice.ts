@@ -11,6 +11,7 @@
 //                 if split, see parts.ts
 
 import { crc32 } from '@node-rs/crc32';
+import { setBytes } from '@queen-ts/base/internal';
 import { viewOf } from '../../big-endian.ts';
 import type { LogKey } from '../keys.ts';
 import { decompress } from './compressor.ts';
@@ -76,7 +77,7 @@ export function encodeSlice(
     for (const [i, at] of runs.entries())
       value.writeUInt16BE(at - (i & 1), HEADER_BYTES + 2 + 2 * i);
   }
-  value.set(frame ?? content, bodyAt);
+  setBytes(value, frame ?? content, bodyAt);
   value.writeUInt32BE(checksumOf(key, value), 0);
   return value;
 }

@@ -27,7 +27,7 @@ async function stored(
   const policy = { isEnabled: () => true, isSealed: () => isSealed, blocksOf: () => BLOCKS };
   const shared = new Uint8Array(new SharedArrayBuffer(bytes.length));
   shared.set(bytes);
-  const entries = [170_000, 600, 1_500_000, 131_072].map((size, i) => ({
+  const entries = [570_000, 600, 1_500_000, 524_288].map((size, i) => ({
     term: 1,
     index: i + 1,
     type: 'command',
