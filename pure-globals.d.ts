@@ -13,10 +13,3 @@ interface TextDecoder {
 declare const TextDecoder: {
   new (label?: string, options?: { fatal?: boolean; ignoreBOM?: boolean }): TextDecoder;
 };
-
-/** Only for copying shared memory; see `setBytes`. */
-declare const Buffer: {
-  readonly prototype: {
-    fill(this: Uint8Array, source: Uint8Array, from: number, to: number): void;
-  };
-};

@@ -28,13 +28,20 @@ export function cloneBytes(bytes: Uint8Array): Uint8Array<ArrayBuffer> {
 /** From this size on, a native call beats `set` on shared memory. */
 const NATIVE_COPY_SIZE = 512;
 
+let nativeCopy: typeof setBytes | undefined;
+
+/** Gives {@link setBytes} a `memcpy` on this thread, which ECMAScript does not have. It changes no result. */
+export function provideNativeCopy(copy: typeof setBytes): void {
+  nativeCopy = copy;
+}
+
 /**
- * As `target.set(source, at)`; the two must not overlap. V8 copies shared memory with relaxed atomics, which takes 7 to
- * 20 times as long as `memcpy`. Node's `fill` is a `memcpy` when the pattern is as long as the range.
+ * As `target.set(source, at)`; the two must not overlap. Use it where either may be in shared memory: V8 copies that
+ * with relaxed atomics, which takes 7 to 20 times as long as `memcpy`.
  */
 export function setBytes(target: Uint8Array, source: Uint8Array, at: number): void {
-  if (source.length >= NATIVE_COPY_SIZE && (isShared(target) || isShared(source))) {
-    Buffer.prototype.fill.call(target, source, at, at + source.length);
+  if (source.length >= NATIVE_COPY_SIZE && nativeCopy && (isShared(target) || isShared(source))) {
+    nativeCopy(target, source, at);
   } else target.set(source, at);
 }
 

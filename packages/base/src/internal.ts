@@ -3,7 +3,7 @@
 export { isError } from './is-error.ts';
 export { shareOf, Shares } from './shares.ts';
 export type { Caller, Tally } from './shares.ts';
-export { isShared, setBytes, varintSize } from './bytes.ts';
+export { provideNativeCopy, setBytes, varintSize } from './bytes.ts';
 export { substringTest } from './text-search.ts';
 export type {
   BlockQuery,

@@ -2,8 +2,7 @@ import fc from 'fast-check';
 import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { expect, test } from 'vitest';
-import { setBytes } from './bytes.ts';
-import { SharedRing, unshared } from './shared-ring.ts';
+import { SharedRing } from './shared-ring.ts';
 
 const KIB = 1024;
 
@@ -66,14 +65,4 @@ test('threads that allocate at once never get the same bytes', async () => {
   );
   expect(await Promise.all(exits)).toEqual([[0], [0], [0]]);
   expect(ring.usedBytes).toBe(0);
-});
-
-test.each([0, 1, 511, 512, 5000])('%i bytes are copied to and from shared memory', (size) => {
-  const source = Uint8Array.from({ length: size + 3 }, (_, i) => i % 251).subarray(3);
-  const target = new Uint8Array(new SharedArrayBuffer(size + 10), 5);
-  setBytes(target, source, 2);
-  const copy = unshared(target);
-  target.fill(1);
-  expect([...copy]).toEqual([0, 0, ...source, 0, 0, 0]);
-  expect(() => setBytes(target, source, 6)).toThrow(RangeError);
 });

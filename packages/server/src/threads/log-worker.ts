@@ -5,8 +5,10 @@ import { serveLog } from '@queen-ts/storage/internal';
 import { parentPort, workerData } from 'node:worker_threads';
 import { sealedBytesFinder } from '../security/encryption/sealed-bytes.ts';
 import { addBallast } from './ballast.ts';
+import { useNativeCopy } from './rings.ts';
 
 addBallast();
+useNativeCopy();
 serveLog(parentPort!, {
   isSealed: sealedBytesFinder(workerData as Uint8Array[]),
   blocksOf: appendBlocksOf,

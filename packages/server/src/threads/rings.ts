@@ -1,6 +1,6 @@
 // The shared memory through which the threads of a node pass payloads (ADR 0076).
 
-import { SharedRing } from '@queen-ts/base/internal';
+import { provideNativeCopy, SharedRing } from '@queen-ts/base/internal';
 import type { RingMemory } from '@queen-ts/base/internal';
 
 /** Entries are cached for long and requests are not, so one ring for both would fragment. */
@@ -13,6 +13,7 @@ export interface Rings<Ring = SharedRing> {
 
 /** Creates the rings for a log cache of this size. */
 export function createRings(cacheBytes: number): Rings {
+  useNativeCopy();
   return { entries: SharedRing.ofSize(cacheBytes), calls: SharedRing.ofSize(cacheBytes / 8) };
 }
 
@@ -23,5 +24,13 @@ export function memoryOf({ entries, calls }: Rings): Rings<RingMemory> {
 
 /** Reverses {@link memoryOf}. */
 export function openRings({ entries, calls }: Rings<RingMemory>): Rings {
+  useNativeCopy();
   return { entries: new SharedRing(entries), calls: new SharedRing(calls) };
+}
+
+/** Speeds up this thread's copies of shared memory. Node's `fill` is a `memcpy` when the pattern is as long as the range. */
+export function useNativeCopy(): void {
+  provideNativeCopy((target, source, at) => {
+    Buffer.prototype.fill.call(target, source, at, at + source.length);
+  });
 }
