@@ -11,7 +11,7 @@ import {
   METADATA,
   requestFrame,
 } from '@queen-ts/kafka/testing';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { GroupMember } from './groups/requests.ts';
 import { KafkaNodes, metricOf } from './nodes.ts';
@@ -228,11 +228,21 @@ test('surplus, slow and idle connections are closed, and a waiting request is no
   });
   const { first } = small;
   await first.client.queue('t').config({ kafkaPartitions: 1 }).create();
+  // The node's clock stands still until it has read from every connection, however long that takes.
+  using clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
   const waiting = await first.connect();
   const fetched = waitingFetch(waiting, 't', 60_000);
-  const [idle, slow, surplus] = await Promise.all([1, 2, 3].map(() => first.connect()));
+  await expect.poll(() => metricOf(first, 'queen_kafka_requests_total{api="Fetch"}')).toBe(1);
+  const [idle, slow, surplus] = [
+    await first.connect(),
+    await first.connect(),
+    await first.connect(),
+  ];
   await surplus.closed;
+  const held = await metricOf(first, INFLIGHT);
   slow.socket.write(hex('00000020 00'));
+  await expect.poll(() => metricOf(first, INFLIGHT)).toBeGreaterThan(held);
+  clock.mockRestore();
   await Promise.all([slow.closed, idle.closed]);
   const reasons = ['too_many', 'slow', 'idle'];
   expect(await Promise.all(reasons.map((it) => closedFor(first, it)))).toEqual([1, 1, 1]);

@@ -18,7 +18,15 @@ const authority = new TestAuthority();
 const other = new TestAuthority('other-ca');
 const MEMBER = { ...authority.issue(), ca: authority.cert };
 const FOREIGN = { ...other.issue(), ca: authority.cert };
-const LIMITS = { redialUsMin: 5_000, redialUsMax: 50_000 };
+/** Longer than any test, so that a slow machine ends no handshake, connection or request. */
+const NEVER_US = 600_000_000;
+const LIMITS = {
+  redialUsMin: 5_000,
+  redialUsMax: 50_000,
+  handshakeUs: NEVER_US,
+  controlSilentPingsMax: Infinity,
+  bulkSilentPingsMax: Infinity,
+};
 
 const closers: (() => Promise<void>)[] = [];
 
@@ -44,7 +52,7 @@ async function pair(dialer: PeerTls | undefined, acceptor: PeerTls | undefined) 
 }
 
 function echo(from: TcpNode, to: number, bytes: Uint8Array): Promise<Uint8Array> {
-  const deadlineUs = from.time.monotonicUs() + 30_000_000;
+  const deadlineUs = from.time.monotonicUs() + NEVER_US;
   return from.transport.request(toNodeId(to), { kind: 1, bytes }, { deadlineUs });
 }
 

@@ -20,7 +20,7 @@ import { RealTime } from './real-time.ts';
 import { RecordingHandler } from './recording-handler.ts';
 import { TcpProxy } from './tcp-proxy.ts';
 
-const DEADLINE_MS = 15_000;
+const DEADLINE_MS = 60_000;
 const POLL_MS = 3;
 
 // Real sockets on a busy machine: a test that waits must end by its own deadline, not by the runner's.
