@@ -40,6 +40,8 @@ export interface Exit {
 /** A broker that runs one process at a time. Its owner must call {@link kill} or {@link dispose}. */
 export class BrokerProcess {
   readonly url: string;
+  /** The folder of the cgroup that the next process runs in. */
+  cgroup: string | undefined;
   readonly #setup: BrokerSetup;
   readonly #name: string;
   #dataDirectory: string;
@@ -88,6 +90,7 @@ export class BrokerProcess {
     const child = launchBroker({
       entry,
       preload,
+      cgroup: this.cgroup,
       environment: { ...place, ...environment, ...overrides },
       stdio: ['ignore', 'pipe', 'pipe', ...(preload === undefined ? [] : ['ipc' as const])],
     });

@@ -38,15 +38,20 @@ export interface Launch {
   readonly environment: Readonly<Record<string, string>>;
   /** A module that Node loads before the broker. */
   readonly preload?: string | undefined;
+  /** The folder of a cgroup. The process joins it before Node starts and sizes its heap. */
+  readonly cgroup?: string | undefined;
   readonly stdio: StdioOptions;
 }
 
 /** Spawns the process, which the caller must end. Throws if the entry point is not built. */
 export function launchBroker(launch: Launch): ChildProcess {
-  const { entry, args = [], environment, preload, stdio } = launch;
+  const { entry, args = [], environment, preload, cgroup, stdio } = launch;
   if (!existsSync(entry)) throw new Error(`${entry} is missing: run "npm run setup" to build it`);
   const preloads = preload === undefined ? [] : ['--import', preload];
-  return spawn(process.execPath, [...BROKER_NODE_FLAGS, ...preloads, entry, ...args], {
+  const command = [process.execPath, ...BROKER_NODE_FLAGS, ...preloads, entry, ...args];
+  if (cgroup !== undefined)
+    command.unshift('sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', cgroup);
+  return spawn(command[0]!, command.slice(1), {
     env: {
       PATH: process.env['PATH'] ?? '',
       // Vitest sets it: the suites start hundreds of brokers.

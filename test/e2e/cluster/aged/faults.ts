@@ -4,7 +4,7 @@ import { randomBelow } from '@queen-ts/base';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../../../support/eventually.ts';
-import { FAULTS } from '../chaos/faults.ts';
+import { FAULTS, WORKER_FAULTS } from '../chaos/faults.ts';
 import type { Fault } from '../chaos/faults.ts';
 import type { Happening } from '../chaos/happening.ts';
 import { logStatus } from '../harness/log-start.ts';
@@ -15,11 +15,16 @@ import { metricOf } from '../harness/numbered.ts';
 const DEADLINE_MS = 900_000;
 
 /** The upgrade comes first. Later it is a rolling restart. */
-export function agedFaults(gapMs: number, onUpgrade: () => void): readonly Fault[] {
+export function agedFaults(
+  gapMs: number,
+  workers: number,
+  onUpgrade: () => void,
+): readonly Fault[] {
   const faults: readonly Fault[] = [
     { name: 'restart with this build', inject: (cluster) => upgrade(cluster).finally(onUpgrade) },
     { name: 'away past the hold', inject: stayAway },
     ...FAULTS.filter(({ name }) => name === 'kill leader' || name === 'kill follower'),
+    ...(workers > 0 ? WORKER_FAULTS : []),
   ];
   return faults.map((fault) => ({
     name: fault.name,

@@ -43,7 +43,8 @@ export class GroupCheck {
     try {
       await Promise.race([worker, end]);
     } finally {
-      await queen.close();
+      // The default is no longer than one request to a member that does not respond.
+      await queen.close({ timeoutMillis: STALLED_MS });
     }
   }
 

@@ -4,7 +4,7 @@
 import { SeededRng } from '@queen-ts/base';
 import { reservePort } from '@queen-ts/base/testing';
 import { positiveNumber, readToolOptions, wholeNumber } from '@queen-ts/bench/tool-options';
-import { cp, rm, writeFile } from 'node:fs/promises';
+import { cp, rm, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { makeDataDir } from '../../../support/broker-process.ts';
@@ -23,28 +23,29 @@ import { damage, deletions, fullDisk } from './chores.ts';
 import { Entities } from './entities.ts';
 import type { Shape } from './entity-queue.ts';
 import { agedFaults } from './faults.ts';
+import { createMemoryGroup, describePressure } from './memory-group.ts';
 
 const GIB = 2 ** 30;
 const MEMBERS = [1, 2, 3];
 const IS_UNSHARED = 'QUEEN_TEST_UNSHARED';
 
-const { minutes, rate, seed, settings } = readToolOptions(
+const { minutes, rate, seed, holdSeconds, memoryBytes, workers } = readToolOptions(
   'npm run chaos:aged -- [options]',
   {
     minutes: { type: 'string', default: '60', what: 'length of the load' },
     rate: { type: 'string', default: '2000', what: 'messages per second of each queue' },
     'hold-seconds': { type: 'string', default: '600', what: 'QUEEN_RAFT_PURGE_HOLD_S' },
-    'memory-mib': { type: 'string', default: '1024', what: 'the memory that members budget for' },
+    'memory-mib': { type: 'string', default: '1024', what: 'memory limit of each member' },
+    workers: { type: 'string', default: '0', what: 'HTTP worker threads of each member' },
     seed: { type: 'string', what: 'seed of the choices; otherwise a random one' },
   },
   (values) => ({
     minutes: positiveNumber('minutes', values.minutes),
     rate: wholeNumber('rate', values.rate, 100),
     seed: values.seed === undefined ? freshSeed() : wholeNumber('seed', values.seed, 0),
-    settings: {
-      QUEEN_RAFT_PURGE_HOLD_S: `${wholeNumber('hold-seconds', values['hold-seconds'], 0)}`,
-      QUEEN_MEMORY_LIMIT_BYTES: `${wholeNumber('memory-mib', values['memory-mib'], 512) * 2 ** 20}`,
-    },
+    holdSeconds: wholeNumber('hold-seconds', values['hold-seconds'], 0),
+    memoryBytes: wholeNumber('memory-mib', values['memory-mib'], 512) * 2 ** 20,
+    workers: wholeNumber('workers', values.workers, 0),
   }),
 );
 
@@ -80,19 +81,30 @@ for (const _ of MEMBERS) kafkaAddresses.push(`127.0.0.1:${await reservePort()}`)
 const cluster = await MemberCluster.found({
   size: MEMBERS.length,
   checkout: await buildRelease(RELEASES.at(-1)!),
-  environment: { ...settings, QUEEN_KAFKA_EMBEDDED: 'true' },
+  environment: {
+    QUEEN_RAFT_PURGE_HOLD_S: String(holdSeconds),
+    QUEEN_MEMORY_LIMIT_BYTES: String(memoryBytes),
+    QUEEN_HTTP_WORKERS: String(workers),
+    QUEEN_KAFKA_EMBEDDED: 'true',
+  },
   environmentOf: Object.fromEntries(
     MEMBERS.map((id, i) => [id, { QUEEN_KAFKA_ADDR: kafkaAddresses[i]! }]),
   ),
 });
 const disk = hasDisk ? await moveToOwnDisk(3) : undefined;
+// The limits apply from each member's next start, which is its upgrade.
+try {
+  for (const id of MEMBERS) cluster.member(id).cgroup = await createMemoryGroup(memoryBytes);
+} catch (error) {
+  say(`the kernel does not enforce --memory-mib: ${(error as Error).message}`);
+}
 const startMs = performance.now();
 try {
   const report = await runChaos({
     cluster,
     kafkaAddresses,
     workloads: workloads(),
-    faults: agedFaults(timing.gapMs, upgrade.resolve),
+    faults: agedFaults(timing.gapMs, workers, upgrade.resolve),
     durationMs: 1000 * seconds,
     rng,
     fork: () => new SeededRng(rng.u32()),
@@ -108,6 +120,11 @@ try {
 await rm(folder, { recursive: true });
 for (const id of MEMBERS) {
   await cluster.member(id).kill();
+  const { cgroup } = cluster.member(id);
+  if (cgroup !== undefined) {
+    say(`member ${id}: ${await describePressure(cgroup)}`);
+    await rmdir(cgroup);
+  }
   if (process.exitCode === 0) continue;
   await writeFile(`${folder}-${id}.log`, cluster.member(id).log);
   say(`the log of member ${id} is in ${folder}-${id}.log`);
