@@ -12,11 +12,13 @@ export class CommittedLog {
   readonly #terms: number[] = [];
   /** Digest of the reference engine after the entry with this index, where it had effects. */
   readonly #digests = new Map<number, string>();
+  readonly #numberMin: number;
   readonly engine: Engine;
   /** The term of the newest entry with a time stamp. */
   stampedTerm = 0;
 
   constructor(numberMin = 1) {
+    this.#numberMin = numberMin;
     this.engine = new Engine(engineOptions(this.#entries, numberMin));
   }
 
@@ -36,6 +38,14 @@ export class CommittedLog {
   /** What the digest of an engine must be that contains the entries up to `index`, the last included. */
   digest(index: number): string | undefined {
     return this.#digests.get(index);
+  }
+
+  /** A new engine that has applied the entries up to `index`. */
+  engineAt(index: number): Engine {
+    const engine = new Engine(engineOptions(this.#entries, this.#numberMin));
+    for (const entry of this.#entries.slice(0, index))
+      if (entry.type === 'command') engine.apply(entry);
+    return engine;
   }
 
   /** Adds the next entry. */

@@ -3,6 +3,7 @@
 
 import { ROW, RowList } from '@queen-ts/base/internal';
 import { liveRanges } from '@queen-ts/engine';
+import type { Engine } from '@queen-ts/engine';
 import { collectRows } from '@queen-ts/engine/internal';
 import type { Entry, Membership, Message } from '@queen-ts/raft';
 import { isMajority } from '../facts/memberships.ts';
@@ -46,7 +47,7 @@ export class NothingAcknowledgedIsLost implements Invariant {
   }
 
   finished(): string | undefined {
-    return this.#missingEntry() ?? this.#missingMessage();
+    return this.#missingEntry() ?? this.#missingAtCheckpoint() ?? this.#missingMessage();
   }
 
   /** Whether the voters of one of the memberships decided for an entry. */
@@ -88,11 +89,30 @@ export class NothingAcknowledgedIsLost implements Invariant {
     return undefined;
   }
 
+  /** A node may have to start from its older checkpoint, so its segments must hold what that state retains. */
+  #missingAtCheckpoint(): string | undefined {
+    const { memberships, committed } = this.#facts;
+    for (const node of memberships.members()) {
+      const {
+        droppedIndex,
+        checkpoints: [older],
+      } = node.disk;
+      if (droppedIndex === 0 || older === undefined) continue;
+      const { state } = committed.engineAt(older.meta.index);
+      for (let index = 1; index <= droppedIndex; index += 1) {
+        const entry = committed.entry(index)!;
+        const missing = entry.type === 'command' && this.#missingMoved(node, entry, state);
+        if (missing) return `${missing}, which its checkpoint at ${older.meta.index} retains`;
+      }
+    }
+    return undefined;
+  }
+
   /** What the state refers to must be readable, also where the log was cut. */
   #missingArchived(node: SimNode, entry: Entry): string | undefined {
     if (entry.type !== 'command') return undefined;
-    if (entry.index <= node.disk.droppedIndex) return this.#missingMoved(node, entry);
     const { state } = this.#facts.committed.engine;
+    if (entry.index <= node.disk.droppedIndex) return this.#missingMoved(node, entry, state);
     const missing = liveRanges(state, entry).find((range) => {
       return !node.disk.keeps({ index: entry.index, ...range });
     });
@@ -102,8 +122,7 @@ export class NothingAcknowledgedIsLost implements Invariant {
   }
 
   /** The segments must return every byte that the archive would have kept. */
-  #missingMoved(node: SimNode, entry: Entry): string | undefined {
-    const { state } = this.#facts.committed.engine;
+  #missingMoved(node: SimNode, entry: Entry, state: Engine['state']): string | undefined {
     const { index, payload } = entry;
     const rows = new RowList();
     Array.from(collectRows(state, entry, rows));

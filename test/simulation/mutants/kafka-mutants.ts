@@ -53,4 +53,29 @@ export const KAFKA_MUTANTS: readonly Mutant[] = [
         };
       }),
   },
+  {
+    name: 'commit-without-offsets',
+    what: 'a Kafka transaction stores its records and loses its offsets',
+    install: () =>
+      replaceMethod(Engine.prototype, 'plan', (plan) => {
+        return function (this: Engine, command, request) {
+          const hasOffsets = command.kind === 'kafkaTransaction' && command.op === 'offsets';
+          return plan.call(this, hasOffsets ? { ...command, commits: [] } : command, request);
+        };
+      }),
+  },
+  {
+    name: 'confirm-fenced-transaction',
+    what: 'a fenced producer is told that its transaction has committed',
+    install: () =>
+      replaceMethod(Engine.prototype, 'plan', (plan) => {
+        return function (this: Engine, command, request) {
+          const outcome = plan.call(this, command, request);
+          const isCommit = command.kind === 'kafkaTransaction' && command.op === 'commit';
+          const isFenced =
+            outcome.kind === 'kafkaTransaction' && outcome.error === 'PRODUCER_FENCED';
+          return isCommit && isFenced ? { ...outcome, error: 'NONE' } : outcome;
+        };
+      }),
+  },
 ];
