@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 import { StoreHistory } from '../../testing/store-history.ts';
 import { StoreNode } from '../../testing/store-node.ts';
@@ -8,14 +8,16 @@ import type { Manifest } from '../format/manifest.ts';
 const ENTRIES = 120;
 const SEEDS = [1, 2, 3, 4, 5, 6];
 
-/** Three members that cut, share and merge their files differently. */
-async function clusterOf(seed: number) {
+/** Three members that cut, share and merge their files differently. The first may be behind. */
+async function clusterOf(seed: number, firstIndex = ENTRIES) {
   const history = new StoreHistory({
     seed,
     entries: ENTRIES,
     partitions: seed % 2 ? 6 : 40,
     blockBytesMax: 900,
   });
+  // Only a term that begins with its no-op gets a checksum.
+  history.entries[0] = { ...history.entries[0]!, type: 'noop' };
   const scrub = { scrubUs: 1000, scrubBytesPerSecond: 1e12 };
   const nodes = [
     { mergeCount: 1000 },
@@ -24,7 +26,7 @@ async function clusterOf(seed: number) {
   ].map((limits) => new StoreNode(history, { ...limits, ...scrub }));
   for (const node of nodes) {
     node.peers = nodes.filter((it) => it !== node);
-    await (await node.start()).applyTo(ENTRIES);
+    await (await node.start()).applyTo(node === nodes[0] ? firstIndex : ENTRIES);
     await node.erase();
   }
   return nodes as [StoreNode, StoreNode, StoreNode];
@@ -51,12 +53,16 @@ async function expectWhole(nodes: StoreNode[]) {
   }
 }
 
+async function loseFiles(node: StoreNode) {
+  const files = node.disk.open();
+  for (const { id } of segmentsOf(node)) await files.remove(id);
+  return node.start();
+}
+
 it.each(SEEDS)('replaces every file of a member that has lost them all (%i)', async (seed) => {
   const nodes = await clusterOf(seed);
   const node = nodes[seed % 3]!;
-  const files = node.disk.open();
-  for (const { id } of segmentsOf(node)) await files.remove(id);
-  await node.start();
+  await loseFiles(node);
   expect(() => node.check()).toThrow('being repaired');
   await expectWhole(nodes);
 });
@@ -64,9 +70,7 @@ it.each(SEEDS)('replaces every file of a member that has lost them all (%i)', as
 it('lets a load wait for the repair of a missing file', async () => {
   const nodes = await clusterOf(1);
   const [node] = nodes;
-  const files = node.disk.open();
-  for (const { id } of segmentsOf(node)) await files.remove(id);
-  const { store, history } = await node.start();
+  const { store, history } = await loseFiles(node);
   const piece = history.liveAt(ENTRIES).find((it) => it.block && !it.isPointer)!;
   const [bytes] = await Promise.all([
     store.load([piece]).then(() => store.blocks.read(piece)),
@@ -143,4 +147,48 @@ it('goes on after a power cut at any write', async () => {
     await node.start();
     await expectWhole(nodes);
   }
+});
+
+/** Plants a bug in the listings that a member gets from the others. */
+function changeListings({ host }: StoreNode, change: object) {
+  const { ask } = host;
+  host.ask = async (peer, call) => {
+    const response = await ask(peer, call);
+    return response instanceof Object && 'segments' in response
+      ? { ...response, ...change }
+      : response;
+  };
+}
+
+describe.each([
+  {
+    rule: 'takes no copy that a later state has judged',
+    arrange: () => undefined,
+    plant: (node: StoreNode) => changeListings(node, { judgedIndex: 0 }),
+  },
+  {
+    rule: 'lists no replacement before its checkpoints cover it',
+    arrange: ({ host }: StoreNode) => {
+      host.index = ENTRIES;
+      host.cover = () => undefined;
+    },
+    plant: ({ host }: StoreNode) => (host.coveredIndex = host.committedIndex),
+  },
+  {
+    rule: 'takes no copy from another history',
+    arrange: async (node: StoreNode) => node.peers!.fill((await clusterOf(3, ENTRIES / 2))[0]),
+    plant: (node: StoreNode) => changeListings(node, { term: undefined }),
+  },
+])('a member that is behind $rule', ({ arrange, plant }) => {
+  it.each([
+    ['and waits', () => undefined, 'being repaired'],
+    ['or else loses data (planted bug)', plant, 'lost: '],
+  ])('%s', async (_, change, error) => {
+    const node = await loseFiles((await clusterOf(1, ENTRIES / 2))[0]);
+    await arrange(node);
+    change(node);
+    await run([node], 200);
+    await node.start();
+    expect(() => node.check()).toThrow(error);
+  });
 });

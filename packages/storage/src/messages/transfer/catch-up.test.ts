@@ -1,8 +1,10 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 
 import { StoreHistory } from '../../testing/store-history.ts';
 import { StoreNode } from '../../testing/store-node.ts';
+import { CatchUp } from './catch-up.ts';
 import { IncomingSegments } from './incoming.ts';
+import type { SegmentTarget } from './incoming.ts';
 
 const [AWAY, ENTRIES] = [70, 120];
 
@@ -46,27 +48,63 @@ async function send(sender: StoreNode, receiver: StoreNode, partsMax = Infinity)
   return sent;
 }
 
+async function resumeAtEachPart(seed: number) {
+  const history = historyOf(seed);
+  const first = await nodeAt(history, ENTRIES - 10, { mergeCount: 3 });
+  const second = await nodeAt(history, ENTRIES, { moveBytes: 6000 });
+  const resumed = new Set<number>();
+  for (let parts = 1; ; parts += 1) {
+    const receiver = await nodeAt(history, AWAY);
+    const sent = await send(first, receiver, parts);
+    expect(sent.afterIndex).toBe(AWAY);
+    if (sent.isWhole) break;
+    const rest = await send(second, receiver);
+    expect(rest.isWhole).toBe(true);
+    resumed.add(rest.afterIndex);
+    await receiver.erase();
+    receiver.checkErased();
+  }
+  expect(resumed.size).toBeGreaterThan(3);
+}
+
 it.each([1, 2, 3])(
   'goes on with another sender after a power cut at any part (%i)',
-  async (seed) => {
-    const history = historyOf(seed);
-    const first = await nodeAt(history, ENTRIES - 10, { mergeCount: 3 });
-    const second = await nodeAt(history, ENTRIES, { moveBytes: 6000 });
-    const resumed = new Set<number>();
-    for (let parts = 1; ; parts += 1) {
-      const receiver = await nodeAt(history, AWAY);
-      const sent = await send(first, receiver, parts);
-      expect(sent.afterIndex).toBe(AWAY);
-      if (sent.isWhole) break;
-      const rest = await send(second, receiver);
-      expect(rest.isWhole).toBe(true);
-      resumed.add(rest.afterIndex);
-      await receiver.erase();
-      receiver.checkErased();
-    }
-    expect(resumed.size).toBeGreaterThan(3);
-  },
+  resumeAtEachPart,
 );
+
+it.each<[string, (target: SegmentTarget) => Partial<SegmentTarget>, RegExp]>([
+  [
+    'received segments are not synced',
+    ({ files }) => ({
+      files: {
+        ...files,
+        create: async (id) => ({ ...(await files.create(id)), sync: async () => {} }),
+      },
+    }),
+    /the file is missing/,
+  ],
+  [
+    'progress includes an entry that has not arrived',
+    (target) => ({
+      record: (received, isComplete) =>
+        target.record(
+          { ...received, movedIndex: received.movedIndex + (isComplete ? 0 : 1) },
+          isComplete,
+        ),
+    }),
+    /^lost: /,
+  ],
+])('finds a planted bug: %s', async (_, changesOf, finding) => {
+  // oxlint-disable-next-line typescript/unbound-method -- called with the receiver of the spy
+  const { targetAfter } = CatchUp.prototype;
+  const spy = vi.spyOn(CatchUp.prototype, 'targetAfter');
+  onTestFinished(() => spy.mockRestore());
+  spy.mockImplementation(async function (this: CatchUp, ...args) {
+    const target = await targetAfter.apply(this, args);
+    return target && { ...target, ...changesOf(target) };
+  });
+  await expect(resumeAtEachPart(1)).rejects.toThrow(finding);
+});
 
 it('asks for a checkpoint that is not older than the one whose segments are staged', async () => {
   const history = historyOf(1);
