@@ -15,8 +15,8 @@ import type { Shape } from './entity-queue.ts';
 import { repeat } from './timing.ts';
 import type { Timing } from './timing.ts';
 
-/** Above the default high watermark. */
-const FULL_SHARE = 0.88;
+/** Above the default high watermark, even with the allowance for the copies of a conversion. */
+const FULL_SHARE = 0.9;
 const FULL_MS = 10_000;
 const REPAIRED = 'a damaged segment was repaired';
 

@@ -61,7 +61,9 @@ async function stayAway(cluster: MemberCluster): Promise<Happening> {
   const { committedIndex } = await ofLeader();
   await away.start();
   await until('the catch-up', async () => (await logStatus(away)).appliedIndex >= committedIndex);
-  const evidence = `member ${away.id} missed entries ${lastLogIndex} to ${committedIndex}`;
+  await until('the entries after the snapshot', () => away.healthy().then(() => true));
+  const snapshots = await metricOf(away, 'queen_raft_snapshots_total{outcome="installed"}');
+  const evidence = `member ${away.id} missed entries ${lastLogIndex} to ${committedIndex}; snapshots: ${snapshots}`;
   return { happened: true, evidence };
 }
 

@@ -117,7 +117,6 @@ try {
   say(inspect(error));
   process.exitCode = 1;
 }
-await rm(folder, { recursive: true });
 for (const id of MEMBERS) {
   await cluster.member(id).kill();
   const { cgroup } = cluster.member(id);
@@ -131,6 +130,8 @@ for (const id of MEMBERS) {
 }
 await disk?.dispose();
 await cluster.dispose();
+// A backup may write to the folder for as long as a member runs.
+await rm(folder, { recursive: true, maxRetries: 10 });
 // A workload that did not settle may still have clients running.
 process.exit();
 
