@@ -154,7 +154,7 @@ function changeListings({ host }: StoreNode, change: object) {
   const { ask } = host;
   host.ask = async (peer, call) => {
     const response = await ask(peer, call);
-    return response instanceof Object && 'segments' in response
+    return typeof response === 'object' && 'segments' in response!
       ? { ...response, ...change }
       : response;
   };
