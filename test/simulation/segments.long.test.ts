@@ -29,7 +29,7 @@ it('a seed with segments plays the same history twice', async () => {
 
 it('a compacted topic keeps the newest record of each key', async () => {
   let reads = 0;
-  for (const seed of SEEDS.filter(hasTopics)) {
+  for (const seed of [...SEEDS.filter(hasTopics), 3_000_042, 3_000_067]) {
     const usual = profileOf(seed);
     const limits = { ...usual.limits, retentionIntervalUs: 100_000 };
     const { violation, faults } = await runSeed({

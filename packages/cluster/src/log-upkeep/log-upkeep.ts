@@ -253,7 +253,8 @@ export class LogUpkeep {
   #heldIndex(): number {
     if (this.#sender === undefined) return Infinity;
     for (const peer of this.#parts.raft.status.peers) {
-      if (peer.state === 'replicate') this.#sender.followed(peer.id);
+      if (peer.state === 'replicate')
+        this.#sender.followed(peer.id, peer.matchIndex, this.#committedIndex);
     }
     return this.#sender.heldIndex;
   }

@@ -9,7 +9,7 @@ import { encodeSnapshotResponse } from './snapshot-calls.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import type { SnapshotReport } from './snapshot-sender.ts';
 
-function senderOf(snapshot: Partial<OutgoingSnapshot>, response?: Uint8Array) {
+function senderOf(snapshot: Partial<OutgoingSnapshot>, response?: Uint8Array, giveUpUs = 0) {
   const time = new ManualTime();
   const failures: unknown[] = [];
   const reports: SnapshotReport[] = [];
@@ -25,7 +25,7 @@ function senderOf(snapshot: Partial<OutgoingSnapshot>, response?: Uint8Array) {
     clock: time,
     scheduler: time,
     rng: new SeededRng(1),
-    limits: { ...LOG_LIMITS_DEFAULT, pieceUs: 1, giveUpUs: 0 },
+    limits: { ...LOG_LIMITS_DEFAULT, pieceUs: 1, giveUpUs },
     report: (report) => reports.push(report),
     onFailure: (error) => failures.push(error),
   });
@@ -67,3 +67,25 @@ it('closes a refused snapshot at once, and pauses before Raft may ask again', as
   await time.pass(6_000_000);
   expect(reports).toEqual([{ to: 2, outcome: 'failed', index: 0 }]);
 });
+
+it.each([
+  ['has caught up', 1, 130, 130],
+  ['no longer gains on the leader', 1, 130, 170],
+  ['has made no progress for too long', 11, 100, 130],
+])(
+  'holds the entries after a snapshot until its receiver %s',
+  async (_, seconds, match, commit) => {
+    const done = encodeSnapshotResponse({ status: 'done', next: 0 });
+    const { sender, time } = senderOf({ close: () => Promise.resolve() }, done, 10_000_000);
+    const heldAfter = async (passed: number, matchIndex: number, committedIndex: number) => {
+      await time.pass(passed * 1_000_000);
+      sender.followed(REQUEST.to, matchIndex, committedIndex);
+      return sender.heldIndex;
+    };
+    sender.send(REQUEST);
+    expect(await heldAfter(1, 9, 100)).toBe(9);
+    expect(await heldAfter(8, 10, 120)).toBe(10);
+    expect(await heldAfter(8, 100, 130)).toBe(100);
+    expect(await heldAfter(seconds, match, commit)).toBe(Infinity);
+  },
+);

@@ -61,10 +61,12 @@ interface Transfer {
   done: Promise<void>;
 }
 
-/** Keeps the entries after a sent snapshot until the peer replicates again or `untilUs` passes. */
+/** Keeps the entries after a sent snapshot while the peer fetches them. Each progress extends `untilUs`. */
 interface Hold {
-  readonly index: number;
-  readonly untilUs: number;
+  index: number;
+  untilUs: number;
+  /** The commit index when the current round began, and how many entries the peer lacked then. */
+  round: { readonly endIndex: number; readonly lag: number };
 }
 
 /** Sends snapshots for one node. */
@@ -127,9 +129,22 @@ export class SnapshotSender {
     transfer.done = this.#run(transfer).catch(onFailure);
   }
 
-  /** Releases the hold of a peer that is replicating again. */
-  followed(to: NodeId): void {
-    this.#holds.delete(to);
+  /**
+   * Advances the hold of a peer that is replicating again. Without the entries from the time of the transfer, it would
+   * need another snapshot. The hold ends once the peer has caught up, or has gained nothing in a whole round.
+   */
+  followed(to: NodeId, matchIndex: number, committedIndex: number): void {
+    const { clock, limits } = this.#parts;
+    const hold = this.#holds.get(to);
+    if (hold === undefined) return;
+    if (matchIndex > hold.index) {
+      hold.index = matchIndex;
+      hold.untilUs = clock.monotonicUs() + limits.giveUpUs;
+    }
+    if (matchIndex < hold.round.endIndex) return;
+    const lag = committedIndex - matchIndex;
+    if (lag > 0 && lag < hold.round.lag) hold.round = { endIndex: committedIndex, lag };
+    else this.#holds.delete(to);
   }
 
   /** Aborts all transfers; resolves when none is reading any more. */
@@ -148,7 +163,8 @@ export class SnapshotSender {
     if (index === undefined) this.#failedTotal += 1;
     else {
       this.#finishedTotal += 1;
-      this.#holds.set(to, { index, untilUs: clock.monotonicUs() + limits.giveUpUs });
+      const round = { endIndex: index, lag: Infinity };
+      this.#holds.set(to, { index, untilUs: clock.monotonicUs() + limits.giveUpUs, round });
     }
     if (transfer.controller.signal.aborted) return;
     report({ to, outcome: index === undefined ? 'failed' : 'finished', index: index ?? 0 });
