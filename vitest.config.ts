@@ -36,6 +36,8 @@ export default defineConfig({
   ssr: { resolve: { conditions: ['source'] } },
   test: {
     reporters: ['default', new TotalsReporter()],
+    // Many tests make a handler fail on purpose. What is logged shows only if the test fails too.
+    silent: 'passed-only',
     setupFiles: ['test/support/fix-seeds.ts', 'test/support/fail-on-internal-errors.ts'],
     expect: { poll: { timeout: 60_000 } },
     sequence: { sequencer: SlowFirstSequencer },
