@@ -1,3 +1,5 @@
+// Checks that `edge --prefill` fills a node, grows it to a cluster and measures that.
+
 import { benchmark } from '@queen-ts/bench/edge';
 import { expect, it } from 'vitest';
 
