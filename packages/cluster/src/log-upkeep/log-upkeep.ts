@@ -83,6 +83,8 @@ export class LogUpkeep {
   /** The state's `releasedBytes` at the last poll. */
   #releasedBytes = 0;
   #isStopped = false;
+  /** While a snapshot replaces the log, the log refuses every call. */
+  #isInstalling = false;
   /** The message store from the moment at which it takes over from the sweep. */
   #store: Promise<MessageStore> | undefined;
   /** An index whose state has a cluster version that allows the store. */
@@ -170,7 +172,7 @@ export class LogUpkeep {
     }
     if (state !== undefined) this.#store ??= this.#startStore(state);
     this.#coverage.poll(this.#committedIndex);
-    this.#start.poll();
+    if (!this.#isInstalling) this.#start.poll();
   }
 
   /** Sends the snapshot that Raft requests for a member. */
@@ -201,6 +203,7 @@ export class LogUpkeep {
 
   /** Resolves when no maintenance is using the log, so that a snapshot can replace it. */
   async beforeInstall(): Promise<void> {
+    this.#isInstalling = true;
     const stopped = this.#store?.then((store) => store.stop());
     this.#store = undefined;
     await Promise.all([
@@ -215,6 +218,7 @@ export class LogUpkeep {
   async installed(index: number): Promise<void> {
     this.#committedIndex = index;
     this.#start.replaced(index);
+    this.#isInstalling = false;
     await this.#receiver?.installed();
     this.start();
   }
