@@ -31,3 +31,4 @@ export type { InternalError, ReportInternalError } from './node/internal-errors.
 export { RepairPending } from './broker/refusals.ts';
 export type { IncrementHeader, IncrementSource } from './recovery/increment-source.ts';
 export { mintRequestId, shareCall } from './member/shared-call.ts';
+export { MERGED_BYTES_MAX } from './limits.ts';

@@ -117,3 +117,6 @@ export const BROKER_LIMITS_DEFAULT: BrokerLimits = {
   checkpointRestFactor: 9,
   stopUs: 8_000_000,
 };
+
+/** Adjacent blocks are read as one range up to this size, which the log still serves from its small slices. */
+export const MERGED_BYTES_MAX = 4096;

@@ -2,15 +2,13 @@
 
 import { assert } from '@queen-ts/base';
 import { setBytes } from '@queen-ts/base/internal';
+import { MERGED_BYTES_MAX } from '@queen-ts/cluster/internal';
 import type { PopPayloads } from '@queen-ts/cluster/internal';
 import { LANE_RUN } from '@queen-ts/protocol/internal';
 import type { LaneInput, RunSlice } from './lane-renderer.ts';
 
 /** The work of one step. */
 const STEP = { BYTES: 64 * 1024, RUNS: 1024 } as const;
-
-/** Adjacent blocks are read as one range up to this size, which the log still serves from its small slices. */
-const MERGED_BYTES_MAX = 4096;
 
 /** A lane whose slices are joined into the part [runsStart, runsEnd) of all runs. */
 interface CopiedLane extends Omit<LaneInput, 'slices'> {

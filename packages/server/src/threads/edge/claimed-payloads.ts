@@ -2,6 +2,7 @@
 // thread, and the worker serves them again as a PayloadReader.
 
 import { unshared } from '@queen-ts/base/internal';
+import { MERGED_BYTES_MAX } from '@queen-ts/cluster/internal';
 import type { PopPayloads } from '@queen-ts/cluster/internal';
 import { BlockReader } from '@queen-ts/protocol';
 import type { BlockSpan, PayloadReader, PopOutcome } from '@queen-ts/protocol';
@@ -9,9 +10,6 @@ import { JoinedBytes } from '../batch-codec.ts';
 
 /** Up to this size a block is sent whole, without looking into it. */
 const WHOLE_BLOCK_BYTES_MAX = 64 * 1024;
-
-/** Adjacent blocks are read as one range up to this size, which the log still serves from its small slices. */
-const MERGED_BYTES_MAX = 4096;
 
 /** The numbers of one range: its entry's index, its start and its exclusive end. */
 const RANGE_WIDTH = 3;
