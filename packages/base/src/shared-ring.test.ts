@@ -66,3 +66,27 @@ test('threads that allocate at once never get the same bytes', async () => {
   expect(await Promise.all(exits)).toEqual([[0], [0], [0]]);
   expect(ring.usedBytes).toBe(0);
 });
+
+test("a dead owner's references are released, and those of others stay", () => {
+  const ring = SharedRing.ofSize(256 * KIB);
+  const [dead, alive] = [ring.forOwner(), ring.forOwner()];
+  dead.release(dead.allocate(8 * KIB));
+  dead.retain(dead.allocate(32 * KIB));
+  const kept = alive.allocate(16 * KIB);
+  dead.retain(kept);
+  dead.releaseOwned();
+  expect(ring.usedBytes).toBe(16 * KIB);
+  alive.release(kept);
+  expect(ring.usedBytes).toBe(0);
+});
+
+test('an owner that dies during an allocation gives up the lock', () => {
+  const ring = SharedRing.ofSize(256 * KIB);
+  const dead = ring.forOwner();
+  const interrupted = new SharedRing({ ...dead.memory, starts: undefined });
+  expect(() => interrupted.allocate(8 * KIB)).toThrow(TypeError);
+  ring.forOwner().releaseOwned();
+  expect(ring.allocate(8 * KIB)).toBeUndefined();
+  dead.releaseOwned();
+  expect(ring.allocate(8 * KIB)).toHaveLength(8 * KIB);
+});

@@ -13,7 +13,10 @@ const SHARED_BYTES_MIN = 2 * PAGE_BYTES;
 /** One allocation takes at most this part of a ring. */
 const SHARE_MAX = 1 / 8;
 
-const CONTROL = { LOCK: 0, NEXT_PAGE: 1, WIDTH: 2 } as const;
+/** The lock is 0, or the id of the owner that holds it. */
+const CONTROL = { LOCK: 0, NEXT_PAGE: 1, LAST_OWNER: 2, WIDTH: 3 } as const;
+
+const NO_OWNER = -1;
 
 /** The memory of a ring, which can be sent to another thread. */
 export interface RingMemory {
@@ -24,6 +27,8 @@ export interface RingMemory {
   readonly ends: Int32Array;
   /** At each page of an allocation: its first page. */
   readonly starts: Int32Array;
+  /** See {@link SharedRing.forOwner}. `counts` has the owner's part of each reference count. */
+  readonly owner?: { readonly id: number; readonly counts: Int32Array };
 }
 
 /** One thread's handle on a ring. An array from it may be used only while its user holds a reference. */
@@ -46,6 +51,25 @@ export class SharedRing {
     });
   }
 
+  /**
+   * Returns a handle for a thread that may die. References that are added through it must be released through it, by any
+   * thread. The owner's count rises last and falls first, so a death between the two counts frees nothing too early.
+   */
+  forOwner(): SharedRing {
+    const { control, counts } = this.memory;
+    const id = Atomics.add(control, CONTROL.LAST_OWNER, 1) + 1;
+    return new SharedRing({ ...this.memory, owner: { id, counts: sharedWords(counts.length) } });
+  }
+
+  /** Releases the owner's references, and the lock if the owner died with it. Call it after the thread has exited. */
+  releaseOwned(): void {
+    const { control, counts, owner } = this.memory;
+    assert(owner !== undefined, 'this handle has no owner');
+    for (let page = 0; page < counts.length; page += 1)
+      Atomics.sub(counts, page, Atomics.exchange(owner.counts, page, 0));
+    Atomics.compareExchange(control, CONTROL.LOCK, owner.id, 0);
+  }
+
   /** The size of all allocations that have a reference. It reads every page's count. */
   get usedBytes(): number {
     const { counts, ends } = this.memory;
@@ -62,9 +86,10 @@ export class SharedRing {
    * if there is no room, or if another thread is allocating.
    */
   allocate(size: number): Uint8Array | undefined {
-    const { bytes, control } = this.memory;
+    const { bytes, control, owner } = this.memory;
     if (!this.takes(size)) return undefined;
-    if (Atomics.compareExchange(control, CONTROL.LOCK, 0, 1) !== 0) return undefined;
+    if (Atomics.compareExchange(control, CONTROL.LOCK, 0, owner?.id ?? NO_OWNER) !== 0)
+      return undefined;
     const page = this.#takePages(Math.ceil(size / PAGE_BYTES));
     Atomics.store(control, CONTROL.LOCK, 0);
     return page < 0 ? undefined : new Uint8Array(bytes, page * PAGE_BYTES, size);
@@ -84,13 +109,19 @@ export class SharedRing {
 
   /** Adds a reference to an allocation that has one. */
   retain(view: Uint8Array): void {
-    const count = Atomics.add(this.memory.counts, this.#startOf(view), 1);
+    const { counts, owner } = this.memory;
+    const start = this.#startOf(view);
+    const count = Atomics.add(counts, start, 1);
+    if (owner !== undefined) Atomics.add(owner.counts, start, 1);
     assert(count > 0, 'shared bytes were retained after their release');
   }
 
   /** Removes a reference. After the last, any thread may overwrite the bytes. */
   release(view: Uint8Array): void {
-    const count = Atomics.sub(this.memory.counts, this.#startOf(view), 1);
+    const { counts, owner } = this.memory;
+    const start = this.#startOf(view);
+    if (owner !== undefined) Atomics.sub(owner.counts, start, 1);
+    const count = Atomics.sub(counts, start, 1);
     assert(count > 0, 'shared bytes were released twice');
   }
 
@@ -107,7 +138,7 @@ export class SharedRing {
 
   /** Returns the first page, or -1. */
   #takePages(count: number): number {
-    const { control, counts, ends, starts } = this.memory;
+    const { control, counts, ends, starts, owner } = this.memory;
     let start = this.#findPages(control[CONTROL.NEXT_PAGE]!, count);
     if (start < 0) start = this.#findPages(0, count);
     if (start < 0) return -1;
@@ -115,6 +146,7 @@ export class SharedRing {
     ends[start] = start + count;
     control[CONTROL.NEXT_PAGE] = start + count;
     Atomics.store(counts, start, 1);
+    if (owner !== undefined) Atomics.store(owner.counts, start, 1);
     return start;
   }
 

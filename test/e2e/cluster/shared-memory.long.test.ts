@@ -3,6 +3,7 @@
 
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
+import { killWorker } from './chaos/meddling-faults.ts';
 import { MemberCluster } from './harness/member-cluster.ts';
 
 const RING_BYTES = 2 ** 20;
@@ -59,7 +60,7 @@ async function usedBytes(id, ring) {
   );
 }
 
-it('payloads stay intact through leader changes and a kill, and their memory is released', async () => {
+it('payloads stay intact through leader changes and kills, and their memory is released', async () => {
   await send(1, 'configure', { queue: 'secret', options: { encryptionEnabled: true } });
   const streams = cluster.members.flatMap((id) =>
     QUEUES.map((queue) => ({ id, queue, partition: `${queue}${id}`, end: 0 })),
@@ -82,6 +83,7 @@ it('payloads stay intact through leader changes and a kill, and their memory is 
     for (const fault of [
       () => cluster.lead(2),
       () => cluster.lead(3),
+      () => Promise.all(cluster.members.map((id) => killWorker(cluster.member(id)))),
       () => cluster.kill(3).then(() => cluster.start(3)),
     ]) {
       await fault();

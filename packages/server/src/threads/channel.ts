@@ -40,6 +40,7 @@ export class Channel<Out, In> implements Sender<Out> {
   readonly #defer: ChannelOptions<In>['defer'];
   readonly #writer: BatchWriter;
   #isFlushDeferred = false;
+  #isClosed = false;
 
   constructor(port: Port, { receive, defer, rings, borrows = false }: ChannelOptions<In>) {
     this.#port = port;
@@ -51,6 +52,7 @@ export class Channel<Out, In> implements Sender<Out> {
   }
 
   send(message: Out, isLongLived = false): void {
+    if (this.#isClosed) return;
     this.#writer.add(message, isLongLived);
     if (this.#writer.columnBytes >= BATCH_BYTES_MAX) this.flush();
     else if (!this.#isFlushDeferred) {
@@ -60,6 +62,11 @@ export class Channel<Out, In> implements Sender<Out> {
         this.flush();
       });
     }
+  }
+
+  /** Drops later messages, whose references to shared bytes no receiver would release. */
+  close(): void {
+    this.#isClosed = true;
   }
 
   /** Sends what has been added, now. */

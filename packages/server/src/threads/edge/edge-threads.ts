@@ -9,7 +9,6 @@ import type { Config } from '../../config/config.ts';
 import type { Edge } from '../../edge.ts';
 import { HttpServer } from '../../http/http-server.ts';
 import type { FetchCallback, HttpLimits, ListenOptions } from '../../http/http-server.ts';
-import { memoryOf } from '../rings.ts';
 import type { Rings } from '../rings.ts';
 import { ADDED_HEADER_BYTES } from './core-proxy.ts';
 import type { ClusterFacts } from './messages.ts';
@@ -69,7 +68,7 @@ export class EdgeThreads {
     const limitMemory = allocateLimits(workerCount + 1);
     this.sharedLimits = limitsOf(limitMemory, 0);
     this.#host = {
-      settings: { config, limits: { ...limits, overflowMax }, limitMemory, rings: memoryOf(rings) },
+      settings: { config, limits: { ...limits, overflowMax }, limitMemory },
       rings,
       log,
       crash,

@@ -8,6 +8,7 @@ import type { Level, Logger } from 'pino';
 import type { Edge } from '../../edge.ts';
 import type { JoinedBytes } from '../batch-codec.ts';
 import { Channel } from '../channel.ts';
+import { memoryOf } from '../rings.ts';
 import type { Rings } from '../rings.ts';
 import { BrokerService } from './broker-service.ts';
 import type { ClusterFacts, ToCore, ToWorker, WorkerSettings } from './messages.ts';
@@ -21,7 +22,7 @@ const ENTRY = new URL(`edge-worker${extname(import.meta.filename)}`, import.meta
 
 /** What a link needs from its node. */
 export interface LinkHost {
-  readonly settings: Omit<WorkerSettings, 'thread'>;
+  readonly settings: Omit<WorkerSettings, 'thread' | 'rings'>;
   readonly rings: Rings;
   readonly log: Logger;
   readonly crash: (error: unknown) => void;
@@ -53,12 +54,13 @@ export class WorkerLink {
   #following: Promise<undefined> | undefined;
 
   constructor(host: LinkHost, thread: number) {
-    const settings: WorkerSettings = { ...host.settings, thread };
+    const rings = { entries: host.rings.entries.forOwner(), calls: host.rings.calls.forOwner() };
+    const settings: WorkerSettings = { ...host.settings, thread, rings: memoryOf(rings) };
     this.#host = host;
     this.thread = thread;
     this.#worker = new Worker(ENTRY, { name: 'edge', workerData: settings });
     this.#channel = new Channel(this.#worker, {
-      rings: host.rings,
+      rings,
       borrows: true,
       receive: (message) => this.#receive(message),
       // Outcomes settle in microtasks. A tick runs after all of them, and before the next planning cycle.
@@ -73,6 +75,9 @@ export class WorkerLink {
     this.#worker.on('error', (error: Error) => (failure = error));
     this.exited = new Promise((resolve) => {
       this.#worker.once('exit', (code) => {
+        // Node has delivered the worker's last batches by now.
+        this.#channel.close();
+        for (const ring of Object.values(rings)) ring.releaseOwned();
         releaseLimits(settings.limitMemory, thread);
         this.#serving?.service.close();
         this.#tunnels.destroyAll();
