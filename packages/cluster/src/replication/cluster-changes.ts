@@ -16,7 +16,7 @@ import type { Leadership } from './leadership.ts';
 /** Dependencies of {@link ClusterChanges}, all owned by the broker. */
 export interface ClusterChangeParts {
   readonly raft: RaftNode;
-  readonly log: Pick<LogReader, 'term'>;
+  readonly log: Pick<LogReader, 'term' | 'firstIndex'>;
   readonly leadership: Leadership;
   readonly clock: Clock;
   readonly lifecycle: Lifecycle;
@@ -78,8 +78,10 @@ export class ClusterChanges {
     readonly term: number;
   }): 'open' | 'committed' | 'lost' | 'unknown' {
     const { raft, log } = this.#parts;
-    const { commitIndex, persistedIndex } = raft.status;
+    const { commitIndex, persistedIndex, firstIndex } = raft.status;
     if (Math.min(commitIndex, persistedIndex) < proposed.index) return 'open';
+    // Raft has accepted a snapshot, and the store still has the log that it replaces.
+    if (firstIndex !== log.firstIndex) return 'unknown';
     const term = log.term(proposed.index);
     if (term === undefined) return 'unknown';
     return term === proposed.term ? 'committed' : 'lost';
