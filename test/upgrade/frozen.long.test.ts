@@ -10,6 +10,7 @@ import type { Fetched } from './frozen/contents.ts';
 import { clockAt, Deployment, sizesOf } from './frozen/deployment.ts';
 import { produceAt, readKafka } from './frozen/kafka.ts';
 import { expectResponses, readRecording } from './frozen/recording.ts';
+import { expectTransaction } from './frozen/version-4.ts';
 import { metric } from './metric.ts';
 import { clusterVersionOf, RECORDED } from './releases.ts';
 
@@ -19,7 +20,14 @@ const CASES = RECORDED.flatMap((commit) =>
 );
 
 describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
-  const { path, frozenAtMs, clients, reads, topics = [] } = readRecording(commit, name);
+  const {
+    path,
+    frozenAtMs,
+    clients,
+    reads,
+    topics = [],
+    transactions = [],
+  } = readRecording(commit, name);
   const hasKafka = topics.length > 0;
   const fetches = reads.filter((read) => read.path === '/api/v1/fetch');
   const stored = fetches.flatMap(({ response }) => (response as Fetched).entries);
@@ -54,6 +62,10 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
         await expectResponses(node.client, reads);
       }
       await expectTopics(deployment);
+    });
+
+    it.each(transactions)('commits the open transaction on $transactionalId', async (open) => {
+      await expectTransaction(await deployment.connectKafka(), open);
     });
 
     it.each(clients)('remembers the idempotency key in the $namespace', async ({ keyed }) => {
@@ -107,7 +119,9 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
     });
 
     it('takes new writes, and has old and new data after a crash', async () => {
-      await client.push(stored.map(({ queue, partition }) => ({ queue, partition, payload: 1 })));
+      // A compacted topic would go on changing after the push.
+      const written = stored.filter(({ queue }) => !queue.endsWith('.compacted'));
+      await client.push(written.map(({ queue, partition }) => ({ queue, partition, payload: 1 })));
       await client.push([{ queue: 'created-after-upgrade', payload: 2 }]);
       const before = await readContents(client);
       await deployment.kill();

@@ -5,17 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import {
-  ADD_PARTITIONS_TO_TXN,
-  batchOf,
-  END_TXN,
   ERROR,
   FIND_COORDINATOR,
   INIT_PRODUCER_ID,
   LEAVE_GROUP,
   METADATA,
   OFFSET_FETCH,
-  PRODUCE,
-  TXN_OFFSET_COMMIT,
 } from '@queen-ts/kafka/testing';
 import { startBroker } from '@queen-ts/server/embed';
 import { restoreBackup } from '@queen-ts/server/testing';
@@ -24,10 +19,9 @@ import { eventually } from '../../support/eventually.ts';
 import { GroupMember } from './groups/requests.ts';
 import { fetchFrom, listOffset } from './lane-client.ts';
 import { KafkaNodes, metricOf } from './nodes.ts';
-import { makeTopic, popped, produceRequest } from './producing.ts';
+import { makeTopic, popped } from './producing.ts';
 import { RawClient } from './raw-client.ts';
-
-const TRANSACTIONAL = 16;
+import { begin } from './transacting.ts';
 
 let cluster: KafkaNodes;
 
@@ -35,38 +29,6 @@ beforeAll(async () => {
   cluster = await KafkaNodes.start(3);
 });
 afterAll(() => cluster.close());
-
-/** Begins a transaction whose id is the name of its topic. The methods resolve with error codes. */
-async function begin(client, name, transactionTimeoutMs = 120_000) {
-  const init = { transactionalId: name, transactionTimeoutMs };
-  const { producerId, producerEpoch } = await client.request(INIT_PRODUCER_ID, init);
-  const claim = { transactionalId: name, producerId, producerEpoch };
-  await client.request(ADD_PARTITIONS_TO_TXN, {
-    v3AndBelowTransactionalId: name,
-    v3AndBelowProducerId: producerId,
-    v3AndBelowProducerEpoch: producerEpoch,
-    v3AndBelowTopics: [{ name, partitions: [0] }],
-  });
-  let sequence = 0;
-  return {
-    send: async (value, via = client) => {
-      const producer = [producerId, producerEpoch, sequence++];
-      const batch = batchOf([{ key: 'k', value }], { attributes: TRANSACTIONAL, producer });
-      const { responses } = await via.request(PRODUCE, {
-        ...claim,
-        ...produceRequest(name, batch),
-      });
-      return responses[0].partitionResponses[0].errorCode;
-    },
-    offset: async (member, committedOffset) => {
-      const topics = [{ name, partitions: [{ committedOffset }] }];
-      const response = await client.request(TXN_OFFSET_COMMIT, { ...claim, ...member, topics });
-      return response.topics[0].partitions[0].errorCode;
-    },
-    commit: async (via = client, version = 3) =>
-      (await via.request(END_TXN, { ...claim, committed: true }, version)).errorCode,
-  };
-}
 
 async function valuesOf(client, topic) {
   return (await fetchFrom(client, topic)).records.map(({ value }) => String(value));

@@ -51,6 +51,21 @@ export async function send(client: HttpClient, read: Omit<Read, 'response'>): Pr
   });
 }
 
+/** Sends a request that changes data; throws unless it succeeds. */
+export async function write(
+  client: HttpClient,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<void> {
+  const { status, text } = await client.request(
+    method,
+    path,
+    body && { body: JSON.stringify(body) },
+  );
+  if (status >= 300) throw new Error(`${path}: ${status} ${text}`);
+}
+
 /** Reads every queue, option, message, group, cursor, delivery and dead letter. */
 export async function readContents(client: HttpClient): Promise<Read[]> {
   const reads: Read[] = [];

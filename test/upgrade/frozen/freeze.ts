@@ -1,4 +1,4 @@
-// Has real processes of a release write data directories with a checkpoint, a purged archive and a
+// Has real processes of a release write data directories with a checkpoint, segments or a purged archive, and a
 // log tail, and packs them.
 
 import assert from 'node:assert/strict';
@@ -17,6 +17,8 @@ import type { KafkaState } from './kafka.ts';
 import { growLog, populate } from './scenario.ts';
 import type { ClientState } from './scenario.ts';
 import { populateVersion3 } from './version-3.ts';
+import { populateTransaction, populateVersion4 } from './version-4.ts';
+import type { OpenTransaction } from './version-4.ts';
 
 const DEADLINE_MS = 120_000;
 const FREQUENT_CHECKPOINTS = {
@@ -32,6 +34,8 @@ export interface Recording {
   readonly reads: readonly Read[];
   /** From cluster version 3 on. */
   readonly topics?: readonly KafkaState[];
+  /** From cluster version 4 on. */
+  readonly transactions?: readonly OpenTransaction[];
 }
 
 /** What is recorded. */
@@ -53,6 +57,7 @@ export async function freeze(
     const { client } = nodes[0]!;
     const features: Omit<Read, 'response'>[] = [];
     const topics: KafkaState[] = [];
+    const transactions: OpenTransaction[] = [];
     const hasKafka = clusterVersion >= 3;
     const fill = async (namespace: string): Promise<ClientState> => {
       const state = await populate(client, namespace);
@@ -61,12 +66,18 @@ export async function freeze(
         features.push(...(await populateVersion3(client, namespace)));
         topics.push(await populateKafka(client, await deployment.connectKafka(), namespace));
       }
+      if (clusterVersion >= 4) {
+        features.push(...(await populateVersion4(client, namespace)));
+        transactions.push(
+          await populateTransaction(client, await deployment.connectKafka(), namespace),
+        );
+      }
       return state;
     };
     await deployment.start(FREQUENT_CHECKPOINTS, hasKafka);
     if (clusterVersion >= 2) await untilStateIsServed(client);
     const checkpointed = await fill('checkpoint');
-    await purgeArchive(nodes);
+    await cutLog(nodes, clusterVersion >= 4);
     await deployment.kill();
     // With the default distance between checkpoints, what follows is in the log tail only.
     await deployment.start({ RETENTION_INTERVAL: '100' }, hasKafka);
@@ -84,18 +95,20 @@ export async function freeze(
       assert.equal(status, 200);
       await writeFile(`${path}.backup`, bytes!);
     }
-    return { frozenAtMs, clients: [checkpointed, tail], reads, ...(hasKafka && { topics }) };
+    return { frozenAtMs, clients: [checkpointed, tail], reads, topics, transactions };
   } finally {
     await deployment.dispose();
   }
 }
 
-/** Grows the log until every node has archived all that is in it now and purged some records. */
-async function purgeArchive(nodes: readonly MemberProcess[]): Promise<void> {
+/** Grows the log until every node has moved all that is in it now to segments, or archived it and purged some records. */
+async function cutLog(nodes: readonly MemberProcess[], hasSegments: boolean): Promise<void> {
   const { lastLogIndex } = await logStatus(nodes[0]!);
   const isPurged = async (node: MemberProcess): Promise<boolean> =>
     (await logStatus(node)).firstLogIndex > lastLogIndex &&
-    (await metric(node, 'queen_raft_archive_purged_records_total')) > 0;
+    (hasSegments
+      ? (await metric(node, 'queen_store_moved_index')) >= lastLogIndex
+      : (await metric(node, 'queen_raft_archive_purged_records_total')) > 0);
   let round = 0;
   const attempt = async (): Promise<boolean> => {
     await growLog(nodes[0]!.client, round++);
@@ -103,5 +116,5 @@ async function purgeArchive(nodes: readonly MemberProcess[]): Promise<void> {
     await new Promise((resolve) => setTimeout(resolve, 500));
     return (await Promise.all(nodes.map(isPurged))).every(Boolean);
   };
-  await eventually('a purged archive on every node', attempt, DEADLINE_MS);
+  await eventually('a cut log on every node', attempt, DEADLINE_MS);
 }

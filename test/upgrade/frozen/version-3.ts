@@ -1,8 +1,8 @@
 // The HTTP state that came with cluster version 3: schedules, delayed messages, limits, pauses, last errors,
 // and the entries that push, lease and complete in many partitions at once.
 
-import assert from 'node:assert/strict';
 import type { HttpClient } from '../../support/http-client.ts';
+import { write } from './contents.ts';
 import type { Read } from './contents.ts';
 
 /** Long enough that nothing has fired or expired when a test opens the directory. */
@@ -13,10 +13,6 @@ export async function populateVersion3(
   client: HttpClient,
   namespace: string,
 ): Promise<Omit<Read, 'response'>[]> {
-  const write = async (method: string, path: string, body: object): Promise<void> => {
-    const { status, text } = await client.request(method, path, { body: JSON.stringify(body) });
-    assert.ok(status < 300, text);
-  };
   const queue = `${namespace}.entities`;
   const group = (name: string) => `/api/v1/consumer-groups/${name}/queues/${queue}`;
   const partitions = ['a', 'b', 'c', 'd', 'e', 'f'];
@@ -29,14 +25,14 @@ export async function populateVersion3(
   const { leaseId, partitionId } = (await client.pop(queue, query))!.messages[0]!;
   const except = [{ partitionId, offset: 1, status: 'failed', error: 'no such account' }];
   await client.pop(queue, query);
-  await write('POST', '/api/v1/ack/leases', { leases: [{ leaseId, except }] });
+  await write(client, 'POST', '/api/v1/ack/leases', { leases: [{ leaseId, except }] });
 
   const delayed = { queue, partition: 'g', transactionId: 'later', payload: 2, delayMs: DAY_MS };
-  await write('POST', '/api/v1/push/delayed', { items: [delayed] });
+  await write(client, 'POST', '/api/v1/push/delayed', { items: [delayed] });
   const schedule = { queue, cron: '0 0 29 2 *', timezone: 'Europe/Rome', payload: 3 };
-  await write('PUT', `/api/v1/schedules/${namespace}`, schedule);
-  await write('PUT', `${group('ledger')}/limits`, { rate: { count: 700, perMs: 1000 } });
-  await write('POST', `${group('mailer')}/pause`, { reason: 'maintenance' });
+  await write(client, 'PUT', `/api/v1/schedules/${namespace}`, schedule);
+  await write(client, 'PUT', `${group('ledger')}/limits`, { rate: { count: 700, perMs: 1000 } });
+  await write(client, 'POST', `${group('mailer')}/pause`, { reason: 'maintenance' });
 
   return [
     { path: `/api/v1/timers/${queue}` },
