@@ -36,6 +36,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   soak: () => import('./benchmarks/soak.ts'),
   start: () => import('./benchmarks/start.ts'),
   state: () => import('./benchmarks/state.ts'),
+  steady: () => import('./benchmarks/steady.ts'),
   sustained: () => import('./benchmarks/sustained.ts'),
   'test-broker': () => import('./benchmarks/test-broker.ts'),
   timers: () => import('./benchmarks/timers.ts'),

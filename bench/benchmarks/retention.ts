@@ -3,10 +3,9 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { prepareQueue } from '../load/queue-setup.ts';
+import { startCheckedTraffic } from '../load/checked-traffic.ts';
 import { Recorder } from '../load/recorder.ts';
-import { RunningCheck } from '../load/running-check.ts';
-import { Traffic } from '../load/traffic.ts';
+import type { Traffic } from '../load/traffic.ts';
 import { someOf, whole } from '../options.ts';
 import { cpuMeter, diskBytes, memoryOf, metricOf, MIB } from '../probes/node-use.ts';
 import { writtenBytes } from '../probes/process-use.ts';
@@ -66,9 +65,7 @@ function steady(place: 'process' | 'container'): Part {
     const nodes = await startNodes(stage, [stage.folder()], place === 'container');
     const load = loadOn(nodes, `--shape=entity --rate=${rate}`);
     const options = { retentionEnabled: true, retentionSeconds: seconds };
-    const traffic = new Traffic(load, await prepareQueue(load, options));
-    const check = (traffic.check = new RunningCheck(load.partitions));
-    const [producing, consuming] = [traffic.produce(), traffic.consume()];
+    const { traffic, finish } = await startCheckedTraffic(load, options);
     for (const phase of ['before', 'during']) {
       await delay(warmupSeconds * 1000);
       for (let round = 0; round < rounds; round += 1) {
@@ -80,11 +77,8 @@ function steady(place: 'process' | 'container'): Part {
     const { totals } = JSON.parse(await stage.connect(nodes[0]!).request('GET', path)) as {
       totals: { total: number };
     };
-    traffic.stopProducers();
-    const pushed = await producing;
-    traffic.drain();
-    await consuming;
-    if (!run.settings.quick) requireVerified(check.verify(pushed));
+    const verification = await finish();
+    if (!run.settings.quick) requireVerified(verification);
     return { 'retained at the end ÷ one period': totals.total / (rate * seconds) };
   };
 }

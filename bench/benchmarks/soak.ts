@@ -1,13 +1,12 @@
 // Three nodes carry the entity load at half of their capacity for an hour, with retention, deduplication,
-// timers and a backup. The run has six parts. The first fills the nodes, and the later ones are compared.
+// timers and a backup. A first minute is followed by six parts, of which the first fills the nodes.
 
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { BrokerProcess } from '../broker-process.ts';
-import { prepareQueue } from '../load/queue-setup.ts';
+import { startCheckedTraffic } from '../load/checked-traffic.ts';
 import { Recorder } from '../load/recorder.ts';
-import { RunningCheck } from '../load/running-check.ts';
-import { Traffic } from '../load/traffic.ts';
+import type { Traffic } from '../load/traffic.ts';
 import { option, toggle, whole } from '../options.ts';
 import { diskBytes, leaderOf, memoryOf, metricOf, MIB } from '../probes/node-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
@@ -31,6 +30,13 @@ const TIMERS = { count: 20, everyMs: 100 };
 /** What one part measured. Memory and disk are means over the part and the nodes, in MiB. */
 type Part = Record<'memory' | 'disk' | 'push' | 'endToEnd' | 'rate', number>;
 
+interface Soak {
+  readonly rate: number;
+  readonly seconds: number;
+  readonly warmupSeconds: number;
+  readonly isContinuous: boolean;
+}
+
 export const benchmark = defineBenchmark({
   what: 'memory, disk and latency of three nodes over an hour at half of their capacity',
   options: {
@@ -49,16 +55,14 @@ export const benchmark = defineBenchmark({
       const rate = Math.ceil(ackedPerSecond / 2);
       return {
         'capacity (msg/s)': ackedPerSecond,
-        ...(await soak(stage, rate, minutes * 60, isContinuous)),
+        ...(await soak(stage, { rate, seconds: minutes * 60, warmupSeconds, isContinuous })),
       };
     }),
 });
 
 async function soak(
   stage: Stage,
-  rate: number,
-  seconds: number,
-  isContinuous: boolean,
+  { rate, seconds, warmupSeconds, isContinuous }: Soak,
 ): Promise<Values> {
   const nodes = await stage.cluster(3);
   const leader = await leaderOf(nodes);
@@ -75,21 +79,29 @@ async function soak(
     options: { ...options, retentionSeconds: keptSeconds },
   });
   const load = loadOn(nodes, `${ENTITY} --rate=${rate}`);
-  const traffic = new Traffic(load, await prepareQueue(load, options));
-  const check = (traffic.check = new RunningCheck(load.partitions));
-  const [producing, consuming] = [traffic.produce(), traffic.consume()];
+  const { traffic, finish } = await startCheckedTraffic(load, options);
 
   const all = new Recorder();
   const parts: Part[] = [];
-  const followParts = async (): Promise<void> => {
-    while (parts.length < PARTS) {
-      parts.push(await follow(nodes, traffic, all, seconds / PARTS));
-      const figures = Object.entries(parts.at(-1)!).map(([it, n]) => `${it} ${Math.round(n)}`);
-      console.error(`part ${parts.length}: ${figures.join(', ')}`);
-    }
+  const firstSeconds = Math.min(60, seconds / PARTS);
+  const leadSeconds = warmupSeconds + firstSeconds;
+  const report = async (name: string, length: number): Promise<Part> => {
+    const part = await follow(nodes, traffic, all, length);
+    const figures = Object.entries(part).map(([it, n]) => `${it} ${Math.round(n)}`);
+    console.error(`${name}: ${figures.join(', ')}`);
+    return part;
+  };
+  /** Returns the first minute. */
+  const followParts = async (): Promise<Part> => {
+    await report('warm-up', warmupSeconds);
+    const first = await report('first minute', firstSeconds);
+    while (parts.length < PARTS)
+      parts.push(await report(`part ${parts.length + 1}`, seconds / PARTS));
+    return first;
   };
   const backUp = async (): Promise<Values> => {
-    await delay((1000 * seconds * (BACKUP_PART - 1)) / PARTS, undefined, { ref: false });
+    const startSeconds = leadSeconds + (seconds * (BACKUP_PART - 1)) / PARTS;
+    await delay(1000 * startSeconds, undefined, { ref: false });
     const values = await backupCommand(stage, [
       'create',
       join(stage.folder(), 'backup'),
@@ -98,15 +110,12 @@ async function soak(
     ]);
     return { 'backup (s)': values['create (s)']! };
   };
-  const [timers, backup] = await Promise.all([
-    fireTimers(stage, follower, seconds),
-    isContinuous ? backupLag(stage, follower, seconds) : backUp(),
+  const [timers, backup, first] = await Promise.all([
+    fireTimers(stage, follower, leadSeconds + seconds),
+    isContinuous ? backupLag(stage, follower, leadSeconds + seconds) : backUp(),
     followParts(),
   ]).finally(() => traffic.stopProducers());
-  const pushed = await producing;
-  traffic.drain();
-  await consuming;
-  const verification = check.verify(pushed);
+  const verification = await finish();
   requireSound({ verification, errors: all.errors, latencies: all.latencies() });
   return {
     'messages verified': verification.expected,
@@ -116,6 +125,11 @@ async function soak(
     ],
     ...growth(parts, 'memory'),
     ...growth(parts, 'disk'),
+    'push p99, first minute (ms)': first.push,
+    'push p99, highest part ÷ first minute': [
+      Math.max(...parts.map((part) => part.push)) / first.push,
+      atMost(5),
+    ],
     ...slowing(parts, 'push', 'push p99'),
     ...slowing(parts, 'endToEnd', 'end-to-end p99'),
     ...timers,

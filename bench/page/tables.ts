@@ -32,6 +32,10 @@ const THREADS = ['Core', 'Log', 'Peer', 'Store', 'Workers', 'Storage', 'Runtime'
 const PROJECTED_CORES = 16;
 
 const TABLES: Record<string, Table> = {
+  steady: [
+    ['Entity load', 'Messages per second', 'Push p99 (ms)', 'Memory (MiB)', 'Disk (MiB)'],
+    { 'One node': steady('node'), 'Three nodes': steady('cluster') },
+  ],
   throughput: [['Messages per second', ...LOADS], peers(OURS, RATES)],
   threads: [['CPU per message (µs)', ...THREADS], threadCosts()],
   projection: [
@@ -113,6 +117,16 @@ export function fillPage(page: string, results: Results): string {
 function peers(brokers: Record<string, string>, values: readonly string[]): Table[1] {
   const cellsOf = (key: string): string[] => values.map((value) => `peers/${key}: ${value}`);
   return Object.fromEntries(Object.entries(brokers).map(([key, label]) => [label, cellsOf(key)]));
+}
+
+function steady(name: string): string[] {
+  const values = [
+    'acked (msg/s)',
+    'push p99 (ms)',
+    'memory at the end (MiB)',
+    'disk at the end (MiB)',
+  ];
+  return values.map((value) => `steady/${name}: ${value}`);
 }
 
 function threadCosts(): Table[1] {
