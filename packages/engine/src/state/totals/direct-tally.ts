@@ -96,14 +96,25 @@ export function tallyCursorPut(
   addToGroup(own, 1, retained, after, next);
   if (after === 0) own.lagging.remove(ordinal);
   else indexPending(state, next, own.lagging, row, cursorRow === 0 ? CREATED : MOVED);
-  tallySlowest(state, group, row, cursorRow === 0, before, after);
+  // Whichever other group lags is at least one message behind, so its cursor need not be read.
+  if (before > 1 || !isAnotherLagging(group, ordinal))
+    tallySlowest(state, group, row, cursorRow === 0, before, after);
   return true;
 }
 
 function isAnyTimed({ groups }: QueueState, ordinal: number): boolean {
-  let flags = 0;
-  for (const { tally } of groups) flags |= tally.cursors.flags(bucketOf(ordinal));
-  return (flags & bitOf(ordinal)) !== 0;
+  for (const { tally } of groups)
+    if ((tally.cursors.flags(bucketOf(ordinal)) & bitOf(ordinal)) !== 0) return true;
+  return false;
+}
+
+/** Whether another named group has pending messages behind its cursor. */
+function isAnotherLagging(group: GroupState, ordinal: number): boolean {
+  for (const other of group.queue.groups) {
+    if (other !== group && other.tally.lagging.has(ordinal) && other.name !== QUEUE_MODE_GROUP)
+      return true;
+  }
+  return false;
 }
 
 /**
