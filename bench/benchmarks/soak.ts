@@ -119,6 +119,14 @@ async function soak(
   requireSound({ verification, errors: all.errors, latencies: all.latencies() });
   return {
     'messages verified': verification.expected,
+    ...trends(first, parts, rate),
+    ...timers,
+    ...backup,
+  };
+}
+
+function trends(first: Part, parts: readonly Part[], rate: number): Values {
+  return {
     'slowest part ÷ rate asked for': [
       Math.min(...parts.map((part) => part.rate)) / rate,
       atLeast(0.95),
@@ -132,8 +140,6 @@ async function soak(
     ],
     ...slowing(parts, 'push', 'push p99'),
     ...slowing(parts, 'endToEnd', 'end-to-end p99'),
-    ...timers,
-    ...backup,
   };
 }
 
