@@ -64,10 +64,6 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
       await expectTopics(deployment);
     });
 
-    it.each(transactions)('commits the open transaction on $transactionalId', async (open) => {
-      await expectTransaction(await deployment.connectKafka(), open);
-    });
-
     it.each(clients)('remembers the idempotency key in the $namespace', async ({ keyed }) => {
       const headers = { 'Idempotency-Key': keyed.key };
       const { text } = await client.request('POST', '/api/v1/push', { body: keyed.body, headers });
@@ -125,7 +121,7 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
       await client.push([{ queue: 'created-after-upgrade', payload: 2 }]);
       const before = await readContents(client);
       await deployment.kill();
-      await deployment.start(clock);
+      await deployment.start(clock, hasKafka);
       await expectResponses(client, before);
     });
 
@@ -136,8 +132,13 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
       await client.deleteQueue('scratch');
       const exits = await Promise.all(deployment.nodes.map((node) => node.terminate()));
       expect(exits.map(({ code }) => code)).toEqual(deployment.nodes.map(() => 0));
-      await deployment.start(clock);
+      await deployment.start(clock, hasKafka);
       await expectResponses(client, before);
+    });
+
+    // It comes last, because compaction changes the topic's size some time after the commit.
+    it.each(transactions)('commits the open transaction on $transactionalId', async (open) => {
+      await expectTransaction(await deployment.connectKafka(), open);
     });
   });
 

@@ -11,7 +11,7 @@ import { promisify } from 'node:util';
 export const RELEASES: readonly string[] = ['9fd54b0', 'e925def8', '42eedf68'];
 
 /** The releases with recordings. A checkout cannot know its own commit, so it is added by its version. */
-export const RECORDED: readonly string[] = [...RELEASES];
+export const RECORDED: readonly string[] = [...RELEASES, '0.3.0'];
 
 /** The cluster version of a release: each has one more than the last. */
 export function clusterVersionOf(release: string): number {

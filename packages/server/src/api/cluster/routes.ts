@@ -97,7 +97,7 @@ const NODE = {
   durableIndex: 120,
   quorumAgeMs: 0,
   identityRefused: false,
-  version: '0.2.0',
+  version: '0.3.0',
   supportedVersion: 4,
   uptimeSeconds: 60,
   error: null,
