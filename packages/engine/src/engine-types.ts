@@ -1,5 +1,6 @@
 // The types of the engine's arguments and results.
 
+import type { Clock } from '@queen-ts/base';
 import type { NextCronMs } from './features/schedules/state.ts';
 import type { Activity } from './inspect/monitoring/activity.ts';
 import type { EngineLimits } from './state/limits.ts';
@@ -49,6 +50,8 @@ export interface CycleStart {
   readonly activity?: Activity | undefined;
   /** The work that background jobs must skip. Default: none. */
   readonly quarantine?: Quarantine;
+  /** Times the reads from the log; see `Engine.isCycleStalled`. It changes only how much the cycle plans. */
+  readonly clock?: Clock;
 }
 
 /** Labels of a queue, for pops by label. */

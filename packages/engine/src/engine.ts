@@ -141,6 +141,7 @@ export class Engine {
     });
     this.#payloads.openPlanned(cycle.index, this.#context.payload);
     this.#state.openBlocks.startCycle();
+    this.#state.blocks.waits.reset(cycle.clock);
   }
 
   /** Fixes the cluster's identity. Inside a cycle, once, before any other effect. */
@@ -169,6 +170,11 @@ export class Engine {
    */
   get cycleCostBytes(): number {
     return this.#state.openBlocks.costBytes;
+  }
+
+  /** Whether the open cycle has waited so long for the disk that it should end. */
+  get isCycleStalled(): boolean {
+    return this.#state.blocks.waits.isStalled;
   }
 
   /** Size of the open cycle's entry so far, in bytes. */
@@ -306,6 +312,7 @@ export class Engine {
       assert(payload.length === 0, () => `${payload.length} bytes of payload without an effect`);
     }
     this.#state.openBlocks.endCycle();
+    this.#state.blocks.waits.reset();
     this.#payloads.close();
     this.#context.payload = new ByteWriter({ capacity: 0 });
     return parts;

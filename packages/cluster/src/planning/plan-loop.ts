@@ -92,6 +92,7 @@ export class PlanLoop {
       parked,
       loading,
       guard,
+      clock,
       limits,
       isDiskFull,
       versions,
@@ -167,6 +168,10 @@ export class PlanLoop {
   run(): boolean {
     const { driver, scheduler, sharedEntries } = this.#parts;
     driver.pump();
+    if (this.#parts.clock.monotonicUs() < this.#planner.pausedUntilUs) {
+      this.#deadlines.arm(this.#planner.pausedUntilUs);
+      return false;
+    }
     // Due timers and long commands get one cycle per call. The next timer handles what is still
     // due, and the next step runs after the pending I/O events.
     let isDue = this.#isTimerDue() || this.#planner.longCommandCount > 0;

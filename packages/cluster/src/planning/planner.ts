@@ -3,9 +3,11 @@
 // pops that the cycle woke, so that a push and the pop that it wakes share one entry.
 
 import { assert } from '@queen-ts/base';
+import type { Clock } from '@queen-ts/base';
 import type { Activity, ClusterIdentity, Engine, EntryParts } from '@queen-ts/engine';
 import { clusterVersionOf } from '@queen-ts/protocol';
 import type { Outcome } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Priority } from '@queen-ts/protocol/internal';
 import { tooManyLongPolls, notPlanned } from '../broker/refusals.ts';
 import { emptyOutcome, isEmptyPop, PopRequest } from '../broker/request.ts';
@@ -36,6 +38,12 @@ export interface PlannedCycle {
 /** The most wake-up rounds in one cycle. Pops that are still due wait for the next cycle. */
 const WAKE_ROUNDS_MAX = 4;
 
+/**
+ * The pause after a cycle that was stalled by reads from the log. Those end once the messages are in segments, and moving
+ * them takes many short turns of the event loop, as does sending a snapshot.
+ */
+const STALL_PAUSE_US = 30_000;
+
 /** The log position and time of a cycle. */
 export interface CycleTime {
   /** The log index that the cycle's entry will have. */
@@ -56,6 +64,7 @@ export interface PlannerParts {
   readonly parked: ParkedPops;
   readonly loading: LoadingPops;
   readonly guard: CycleGuard;
+  readonly clock: Clock;
   readonly limits: BrokerLimits;
   readonly isDiskFull: () => boolean;
   readonly activity?: Activity | undefined;
@@ -64,6 +73,8 @@ export interface PlannerParts {
 
 /** Plans cycles. Synchronous: nothing else touches the engine while one runs. */
 export class Planner {
+  /** No cycle should start before this monotonic time. */
+  pausedUntilUs = -Infinity;
   readonly #parts: PlannerParts;
   #cycleEngine: Engine | undefined;
   #settlements: Settlement[] = [];
@@ -184,7 +195,7 @@ export class Planner {
   }
 
   #runCycle(engine: Engine, time: CycleTime): PlannedCycle {
-    const { versions, activity } = this.#parts;
+    const { versions, activity, clock } = this.#parts;
     const { quarantine } = this.#parts.guard;
     this.#settlements = [];
     this.#monotonicUs = time.monotonicUs;
@@ -200,6 +211,7 @@ export class Planner {
       isDiskFull,
       activity,
       quarantine,
+      clock,
     });
     if (time.genesis !== undefined) engine.planGenesis(time.genesis);
     const version = versions.raiseFrom(engine.clusterVersion);
@@ -208,6 +220,8 @@ export class Planner {
     this.#isEntryWanted = false;
     this.#runPhases();
     this.#retryEmptyPops();
+    if (engine.isCycleStalled && engine.clusterVersion >= SINCE_VERSION.segments)
+      this.pausedUntilUs = clock.monotonicUs() + STALL_PAUSE_US;
     const entry = engine.closeCycle(this.#isEntryWanted);
     // Busy upkeep may wait for a read, and without an entry nothing else lets that end.
     this.#isCostly ||= entry === undefined && this.#upkeep.urgentUs < Infinity;
@@ -239,7 +253,7 @@ export class Planner {
 
   /** Whether the cycle has reached its size or cost limit. */
   get #isFull(): boolean {
-    if (this.#parts.guard.isCycleFull) return true;
+    if (this.#parts.guard.isCycleFull || this.#engine.isCycleStalled) return true;
     const { cycleEntryBytesMax, cycleCostBytesMax } = this.#parts.limits;
     const { cycleEntryBytes, cycleCostBytes } = this.#engine;
     return cycleEntryBytes >= cycleEntryBytesMax || cycleCostBytes >= cycleCostBytesMax;

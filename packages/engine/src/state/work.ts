@@ -1,4 +1,4 @@
-// Work is counted, never timed, so that planning stays deterministic. One unit is about a microsecond on a slow
+// Work is counted, and only waits for the disk are timed (`ReadWaits`). One unit is about a microsecond on a slow
 // core. Most of it comes from the groups of a queue: a change to a partition visits all of them.
 
 import type { OpenBlocks } from './open-blocks.ts';

@@ -11,6 +11,7 @@ import { BlockRuns } from './block-runs.ts';
 import type { ListedBlocks, RunTarget } from './block-runs.ts';
 import { BlockTails } from './block-tails.ts';
 import type { PackedRows } from './packed-rows.ts';
+import { ReadWaits } from './read-waits.ts';
 import { emptyBlock, RecentBlocks } from './recent-blocks.ts';
 import type { MutableBlock } from './recent-blocks.ts';
 
@@ -70,6 +71,7 @@ export interface NewestBlocks {
  */
 export class BlockIndex {
   readonly tails: BlockTails;
+  readonly waits = new ReadWaits();
   readonly #payloads: BlockSource;
   readonly #partitions: PartitionBounds;
   readonly #recent: RecentBlocks;
@@ -389,7 +391,9 @@ export class BlockIndex {
     const known = this.#runs.read(partition, block.baseOffset);
     if (known !== undefined) return known;
     this.#reads += 1;
-    const { records, page } = readBlockLinks(this.#payloads, partition, this.#keyed(row, block));
+    const { records, page } = this.waits.timed(() =>
+      readBlockLinks(this.#payloads, partition, this.#keyed(row, block)),
+    );
     const newest = records[0];
     if (newest === undefined) throw unexpected(row, block, 'has no link to the block before it');
     this.#runs.add(partition, records.toReversed(), { page });

@@ -66,7 +66,7 @@ const kept: Shape = {
   name: 'kept',
   partitions: 100_000,
   rate,
-  hashBytes: 1024,
+  hashBytes: 1536,
   encoding: 'base64',
   keptSeconds: 0,
 };

@@ -44,7 +44,8 @@ export class Candidates {
     for (;;) {
       if (group.walkFrom < partitions.end) claiming.scansLeft -= walk(state, group);
       if (!group.mayHaveWork) return 0;
-      if (claiming.scansLeft <= 0 || !letters.hasRoom) return this.#cut();
+      if (claiming.scansLeft <= 0 || state.blocks.waits.isStalled || !letters.hasRoom)
+        return this.#cut();
       const hasRing = group.ready.size > 0 && (this.#deferralsLeft > 0 || group.coldCount === 0);
       const isCold = group.coldCount > 0 && (!hasRing || group.cold!.hasTurn);
       if (!isCold && !hasRing) continue;

@@ -27,7 +27,7 @@ export interface TakenSpans {
  * Takes at least one message at `from`, and further ones below `toExclusive` while they fit into `sizeBytesMax`. All
  * of them must be retained.
  * @param range `blockOverheadBytes` is what each block counts for besides its messages. The search for further blocks
- * ends after reading `headersReadMax` block headers.
+ * ends after reading `headersReadMax` block headers or, unless that is infinite, when the cycle is stalled.
  */
 export function takeSpans(
   state: State,
@@ -58,6 +58,7 @@ export function takeSpans(
     sizeBytes += part.sizeBytes + blockOverheadBytes;
     offset += count;
     if (count < wanted || offset === toExclusive || blocks.reads >= readsEnd) break;
+    if (readsEnd < Infinity && blocks.waits.isStalled) break;
     block = storedBlock(blocks.next(row, block), offset);
   }
   return { spans, toExclusive: offset, sizeBytes };

@@ -47,7 +47,8 @@ export function planRetention(context: PlanContext, budget: number): boolean {
 function trimPartitions(context: PlanContext, budget: number): boolean {
   const { state, coldRetention: cold } = context;
   const costEnd = state.openBlocks.costBytes + COST_BYTES_PER_CALL;
-  const isSpent = (): boolean => state.openBlocks.costBytes >= costEnd;
+  const isSpent = (): boolean =>
+    state.openBlocks.costBytes >= costEnd || state.blocks.waits.isStalled;
   cold.isOnlyRest ||= context.retention.run(state, budget, {
     wants: (queue) => queue.retainedMessages > 0 && hasRule(cutoffsOf(queue, state.nowUs)),
     visit: (queue, row) => {
