@@ -40,12 +40,12 @@ export class LoopDisk {
   }
 
   /** Mounts the file system, which replays its journal. */
-  async mount(directory: string): Promise<void> {
+  async mount(directory: string, ...flags: string[]): Promise<void> {
     // Direct I/O: what the device has completed is on the disk below, and in no other cache.
     const options = ['--find', '--show', '--direct-io=on'];
     const device = await runTool('losetup', ...options, this.#image);
     try {
-      await runTool('mount', '-t', 'ext4', device, directory);
+      await runTool('mount', '-t', 'ext4', ...flags, device, directory);
       this.#mountPoint = directory;
     } finally {
       // Of a mounted device this means: let go of the file once it is unmounted, whoever does that.

@@ -48,8 +48,9 @@ export class Backups implements Workload {
 
   async prepare(): Promise<void> {
     const { cluster, timing } = this.#plan;
-    const period = `${Math.ceil((4 * timing.gapMs) / 1000)}s`;
-    const flags = ['--url', cluster.urls.join(), '--full-every', period, '--keep', period];
+    const gaps = (count: number): string => `${Math.ceil((count * timing.gapMs) / 1000)}s`;
+    // A second chain begins late in the run, and the first is soon deleted: each is as large as a member's data.
+    const flags = ['--url', cluster.urls.join(), '--full-every', gaps(7), '--keep', gaps(0.2)];
     void timing.upgraded.then(() => {
       const follower = startCli(['backup', 'follow', this.#target, ...flags]);
       outputOf(follower);

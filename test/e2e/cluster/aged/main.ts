@@ -175,7 +175,8 @@ async function moveToOwnDisk(id: number): Promise<LoopDisk> {
   const own = await LoopDisk.create(4 * GIB + 4 * kept.hashBytes * rate * seconds);
   await member.kill();
   await cp(member.dataDirectory, copy, { recursive: true });
-  await own.mount(member.dataDirectory);
+  // Otherwise its file would keep the space of every deleted segment.
+  await own.mount(member.dataDirectory, '-o', 'discard');
   await cp(copy, member.dataDirectory, { recursive: true });
   await member.start();
   await cluster.healthy();
