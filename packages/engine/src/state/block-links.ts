@@ -57,6 +57,8 @@ function pageLinks(index: BlockIndex, row: number): PageLinks {
   const middle = jumpOf(links);
   if (middle === undefined || !index.isRetained(row, middle) || index.isMoved(middle)) return plain;
   const far = index.readPage(row, middle);
+  // An earlier leader had moved `middle`, and began a new chain after it. The depths of two chains do not compare.
+  if (far.depth !== links.jumpDepth) return plain;
   const target = jumpOf(far);
   if (target === undefined || !index.isRetained(row, target)) return plain;
   const isEven = links.depth - links.jumpDepth === far.depth - far.jumpDepth;

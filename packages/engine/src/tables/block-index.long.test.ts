@@ -7,7 +7,7 @@ import {
   BLOCK_LINKS_SIZE_MAX,
 } from '@queen-ts/protocol';
 import type { BlockRecord, PayloadReader } from '@queen-ts/protocol';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { writeNextLinks } from '../state/block-links.ts';
 import { BLOCK_CACHE_SIZES_DEFAULT, BlockIndex } from './block-index.ts';
 import type { BlockCacheSizes } from './block-index.ts';
@@ -301,4 +301,18 @@ describe('a link that leads to anything but its block is corruption', () => {
     log.entries.get(newest.entryIndex)![newest.blockStart + BLOCK_HEADER_SIZE + 4] = 60;
     expect(() => log.index.oldest(1)).toThrow(CodecError);
   });
+});
+
+test.for([1, 2, 3, 4, 5])('leaders that have moved more or less take turns, seed %i', (seed) => {
+  const rng = new SeededRng(seed);
+  const log = new Log(NOTHING);
+  for (let leader = 0; leader < 40; leader += 1) {
+    const lag = [0, 40, 200, Infinity][rng.u32() % 4]!;
+    const isMoved = vi
+      .spyOn(log.index, 'isMoved')
+      .mockImplementation(({ entryIndex }) => entryIndex < log.entryIndex - lag);
+    for (let left = rng.u32() % 200; left > 0; left -= 1) log.append([1], 1);
+    isMoved.mockRestore();
+    log.check(rng, 1);
+  }
 });
