@@ -33,7 +33,11 @@ const { minutes, rate, seed, holdSeconds, memoryBytes, workers } = readToolOptio
   'npm run chaos:aged -- [options]',
   {
     minutes: { type: 'string', default: '60', what: 'length of the load' },
-    rate: { type: 'string', default: '2000', what: 'messages per second of each queue' },
+    rate: {
+      type: 'string',
+      default: '2000',
+      what: 'messages per second of the queue with retention',
+    },
     'hold-seconds': { type: 'string', default: '600', what: 'QUEEN_RAFT_PURGE_HOLD_S' },
     'memory-mib': { type: 'string', default: '1024', what: 'memory limit of each member' },
     workers: { type: 'string', default: '0', what: 'HTTP worker threads of each member' },
@@ -65,13 +69,21 @@ const timing = { gapMs: 100 * seconds, upgraded: upgrade.promise };
 const kept: Shape = {
   name: 'kept',
   partitions: 100_000,
-  rate,
-  hashBytes: 1536,
+  // Few large messages reach the size without using up the CPU.
+  rate: rate / 4,
+  hashBytes: 5632,
   encoding: 'base64',
   keptSeconds: 0,
 };
 const keptSeconds = Math.ceil(seconds / 5);
-const expiring: Shape = { ...kept, name: 'expiring', hashBytes: 128, encoding: 'hex', keptSeconds };
+const expiring: Shape = {
+  ...kept,
+  name: 'expiring',
+  rate,
+  hashBytes: 128,
+  encoding: 'hex',
+  keptSeconds,
+};
 
 say(`seed ${seed}: the choices repeat, the timing does not`);
 const rng = new SeededRng(seed);
@@ -172,7 +184,7 @@ function workloads(): WorkloadKind[] {
 async function moveToOwnDisk(id: number): Promise<LoopDisk> {
   const member = cluster.member(id);
   const copy = join(folder, 'copy');
-  const own = await LoopDisk.create(4 * GIB + 4 * kept.hashBytes * rate * seconds);
+  const own = await LoopDisk.create(4 * GIB + 4 * kept.hashBytes * kept.rate * seconds);
   await member.kill();
   await cp(member.dataDirectory, copy, { recursive: true });
   // Otherwise its file would keep the space of every deleted segment.
