@@ -58,6 +58,20 @@ test('a client that leaves ends its long polls on the core thread, pipelined one
   await eventually(() => expect(responses.map(({ closed }) => closed)).toEqual([true, true]));
 });
 
+test.for([
+  'DELETE /api/v1/resources/queues/q/partitions/p',
+  'GET /api/v1/find/entity?name=p',
+  'GET /api/v1/find/messages?text=a',
+])('a client that leaves ends its search on the core thread: %s', async (line) => {
+  const responses = [];
+  const { port } = await proxyTo((_incoming, outgoing) => responses.push(outgoing));
+  const socket = connect(port, '127.0.0.1');
+  socket.write(`${line} HTTP/1.1\r\nHost: a\r\n\r\n`);
+  await eventually(() => expect(responses).toHaveLength(1));
+  socket.destroy();
+  await eventually(() => expect(responses[0].closed).toBe(true));
+});
+
 test('passes on a request that announces trailers and has no body', async () => {
   const { port } = await proxyTo((_incoming, outgoing) => outgoing.end());
   const socket = connect(port, '127.0.0.1');

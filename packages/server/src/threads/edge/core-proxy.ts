@@ -20,6 +20,15 @@ export const ADDED_HEADER_BYTES = 64;
 const WAITING_ROUTES = /\/api\/v1\/(ephemeral\/pop|fetch|system\/backup)\/?(\?|#|$)/;
 
 /**
+ * The requests that search, and stop when their client has left. An erasure that went on could remove messages
+ * that were pushed after its client had repeated it on another member.
+ */
+const SEARCHES = /^GET .*\/api\/v1\/find\/|^DELETE .*\/partitions\//;
+
+/** How long a search may miss that its client has left. */
+const SEARCH_PAUSE_MS = 500;
+
+/**
  * Headers about one connection. A request keeps its `Transfer-Encoding`, which Node's client applies again,
  * but trailers are not passed on.
  */
@@ -100,7 +109,12 @@ function pauseUntilResponded({ incoming, outgoing }: Sides): void {
   const pause = (): void => {
     if (outgoing.writableEnded) return;
     socket.pause();
-    outgoing.once('finish', () => socket.resume());
+    const isSearch = SEARCHES.test(`${incoming.method} ${incoming.url}`);
+    const timer = isSearch ? setTimeout(() => socket.resume(), SEARCH_PAUSE_MS) : undefined;
+    outgoing.once('finish', () => {
+      clearTimeout(timer);
+      socket.resume();
+    });
   };
   // The parser resumes the socket at the end of the request, which without a body is later in this tick.
   if (hasBody(incoming)) incoming.once('end', pause);
