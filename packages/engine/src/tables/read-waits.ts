@@ -1,12 +1,12 @@
 // Block headers are read from the log synchronously. Budgets count such a read as if it were cached, but on a log that
-// is larger than memory it takes a hundred times as long. So a cycle also ends when it has waited too long for the disk.
+// is larger than memory it takes much longer. So a cycle also ends when it has waited too long for the disk.
 
 import type { Clock } from '@queen-ts/base';
 
 /** A read that takes this long was not cached. */
 const SLOW_READ_US = 500;
 
-/** A cycle is stalled when it has reached both. One pause of the process therefore does not stall it. */
+/** A cycle is stalled when it has so many slow reads and has waited so long. One pause of the process is not enough. */
 const STALL = { READS: 8, US: 25_000 } as const;
 
 /** The slow reads of one planning cycle. */
