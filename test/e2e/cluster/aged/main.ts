@@ -16,6 +16,7 @@ import { formatReport } from '../chaos/report.ts';
 import { isGreen, runChaos } from '../chaos/run.ts';
 import type { WorkloadKind } from '../chaos/workloads.ts';
 import { MemberCluster } from '../harness/member-cluster.ts';
+import { Findings } from '../history/verdict.ts';
 import { KafkaWorkload } from '../workloads/kafka-workload.ts';
 import { TimerWorkload } from '../workloads/timer-workload.ts';
 import { Backups } from './backups.ts';
@@ -111,6 +112,9 @@ try {
   say(`the kernel does not enforce --memory-mib: ${(error as Error).message}`);
 }
 const startMs = performance.now();
+const announce = (text: string): void =>
+  say(`${Math.round((performance.now() - startMs) / 1000)} s  ${text}`);
+Findings.listener = (detail) => announce(`FAIL: ${detail}`);
 try {
   const report = await runChaos({
     cluster,
@@ -120,8 +124,7 @@ try {
     durationMs: 1000 * seconds,
     rng,
     fork: () => new SeededRng(rng.u32()),
-    onFault: (name, { evidence }) =>
-      say(`${Math.round((performance.now() - startMs) / 1000)} s  ${name}: ${evidence}`),
+    onFault: (name, { evidence }) => announce(`${name}: ${evidence}`),
   });
   say(`\n${formatReport(report)}`);
   process.exitCode = isGreen(report) ? 0 : 1;

@@ -16,6 +16,8 @@ const DETAILS_MAX = 5;
 
 /** Collects what a checker compares and finds. */
 export class Findings {
+  /** Hears of a finding at once, so that a long run can be examined while its cluster is up. */
+  static listener: ((detail: string) => void) | undefined;
   readonly #details: string[] = [];
   #checked = 0;
   #failed = 0;
@@ -25,7 +27,10 @@ export class Findings {
     this.#checked += 1;
     if (isTrue) return;
     this.#failed += 1;
-    if (this.#details.length < DETAILS_MAX) this.#details.push(describe());
+    if (this.#details.length === DETAILS_MAX) return;
+    const detail = describe();
+    this.#details.push(detail);
+    Findings.listener?.(detail);
   }
 
   /** `required` counts what must have happened for the comparison to mean anything. */
