@@ -3,7 +3,7 @@
 import { TestAuthority } from '@queen-ts/base/testing';
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer } from 'node:http';
+import { createServer, request as forward } from 'node:http';
 import type { RequestListener } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
@@ -42,6 +42,31 @@ async function withRelay() {
   });
   return { relay, queen, left };
 }
+
+test('logs a node that fails a binary push, which is then sent again as JSON', async () => {
+  let hasFailed = false;
+  const failing = await serve((request, response) => {
+    const { url, method, headers } = request;
+    if (headers['content-type'] === 'application/x-queen-push') {
+      hasFailed = true;
+      return void request.socket.destroy();
+    }
+    const relay = (it) => it.pipe(response.writeHead(it.statusCode, it.headers));
+    request.pipe(forward(broker.process.url + url, { method, headers }, relay));
+  });
+  const left = [];
+  const queen = connect({
+    urls: [failing, broker.process.url],
+    loadBalancingStrategy: 'round-robin',
+    structuredLogs: true,
+    logger: { info() {}, warn: ({ url }) => left.push(url), error() {} },
+  });
+  const items = Array.from({ length: 100 }, (_, data) => ({ data }));
+  const queue = queen.queue(queueName());
+  // Only a busy queue gets binary pushes.
+  await eventually('a binary push', () => queue.push(items).then(() => hasFailed));
+  expect(left).toEqual([failing]);
+});
 
 describe('a node that goes silent', () => {
   test('costs only the first call a connection attempt, also one that cannot be repeated', async () => {

@@ -174,7 +174,8 @@ export class HttpClient {
           error.status === 429 ||
           error.code === 'token_unavailable' ||
           (isOptional && isRefusalOfForm(error));
-        if (error.retryable && !isNodeWell) {
+        const hasNodeFailed = error.retryable && !isNodeWell;
+        if (hasNodeFailed) {
           this.#nodes.markFailed(baseUrl, isUnreachable(error));
           // Behind a load balancer, the open connections lead to the node that has failed.
           this.#transport.reconnect?.(baseUrl);
@@ -183,8 +184,12 @@ export class HttpClient {
           ? mayBeCausedByForm(error)
           : isInDoubt && request.repeat === 'unsafe';
         pauseMs = isFinal ? undefined : retries.next(error);
+        // The caller repeats an optional request in its basic form.
+        if (pauseMs !== undefined || (isOptional && isFinal && hasNodeFailed)) {
+          const fields = { url: baseUrl, code: error.code, pauseMs: pauseMs ?? 0 };
+          this.#log('warn', 'retrying a request', fields);
+        }
         if (pauseMs === undefined) throw isInDoubt ? withUnknownOutcome(error) : error;
-        this.#log('warn', 'retrying a request', { url: baseUrl, code: error.code, pauseMs });
       }
     }
   }
