@@ -1,11 +1,17 @@
+import { readFileSync } from 'node:fs';
 import { getHeapStatistics } from 'node:v8';
-import { expect, it } from 'vitest';
-import { bufferCollector } from './dead-buffers.ts';
+import { runInNewContext } from 'node:vm';
+import { expect, it, onTestFinished, vi } from 'vitest';
+import { bufferCollector, collectNearLimit } from './dead-buffers.ts';
+
+vi.mock('node:fs', { spy: true });
+vi.mock('node:v8', { spy: true });
+vi.mock('node:vm', { spy: true });
 
 const MEBIBYTE = 2 ** 20;
 
 it('bounds the dead buffers of a thread that allocates few objects', () => {
-  const collect = bufferCollector(4 * MEBIBYTE);
+  const collect = bufferCollector(() => 4 * MEBIBYTE);
   const sizes = Array.from({ length: 40 }, () => {
     Buffer.alloc(MEBIBYTE);
     collect();
@@ -15,7 +21,7 @@ it('bounds the dead buffers of a thread that allocates few objects', () => {
 });
 
 it('bounds those that have outlived a minor collection', () => {
-  const collect = bufferCollector(4 * MEBIBYTE);
+  const collect = bufferCollector(() => 4 * MEBIBYTE);
   const alive = [];
   const sizes = Array.from({ length: 80 }, (_, i) => {
     alive[i % 8] = Buffer.alloc(MEBIBYTE);
@@ -23,4 +29,21 @@ it('bounds those that have outlived a minor collection', () => {
     return getHeapStatistics().external_memory;
   });
   expect(Math.max(...sizes) - sizes[0]!).toBeLessThan((20 + alive.length) * MEBIBYTE);
+});
+
+it.each([
+  { limit: 512, resident: 400, collects: true },
+  { limit: 2048, resident: 1950, collects: true },
+  { limit: 2048, resident: 1600, collects: false },
+])('with $resident of $limit MiB, collects 40 MiB of buffers: $collects', (node) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  vi.spyOn(process.memoryUsage, 'rss').mockReturnValue(Infinity);
+  vi.mocked(readFileSync).mockReturnValue(`RssAnon: ${node.resident * 1024} kB`);
+  const gc = vi.fn();
+  vi.mocked(runInNewContext).mockReturnValueOnce(gc);
+  vi.mocked(getHeapStatistics).mockReturnValueOnce({ external_memory: 40 * MEBIBYTE });
+  collectNearLimit(node.limit * MEBIBYTE);
+  vi.advanceTimersToNextTimer();
+  expect(gc.mock.calls.length > 0).toBe(node.collects);
 });

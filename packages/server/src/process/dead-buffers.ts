@@ -10,11 +10,14 @@ const CHECK_MS = 25;
 /** A full collection stops the core thread for 25 ms or more, so it runs only above this share of the memory limit. */
 const CORE = { LIMIT_SHARE: 0.75, GROWTH_BYTES: 24 * 1024 * 1024 } as const;
 
+/** The core thread's garbage may take half of the memory that is free beyond this reserve. */
+const RESERVE_BYTES = 80 * 1024 * 1024;
+
 /** A full collection follows a minor one that leaves this share of the growth. */
 const SURVIVING_SHARE = 0.75;
 
-/** Returns a function that collects this thread's garbage if its buffers have grown by `growthBytes`. */
-export function bufferCollector(growthBytes: number): () => void {
+/** Returns a function that collects this thread's garbage if its buffers have grown by `allowedBytes()`. */
+export function bufferCollector(allowedBytes: () => number): () => void {
   setFlagsFromString('--expose-gc');
   // Between two turns, short-lived classes have no instance. V8 would drop their maps, and all code optimised for them.
   setFlagsFromString('--retain-maps-for-n-gc=256');
@@ -27,7 +30,7 @@ export function bufferCollector(growthBytes: number): () => void {
   };
   let leastBytes = 0;
   return () => {
-    const bytes = getHeapStatistics().external_memory;
+    const [bytes, growthBytes] = [getHeapStatistics().external_memory, allowedBytes()];
     leastBytes = Math.min(leastBytes, bytes);
     if (bytes - leastBytes < growthBytes) return;
     if (bytesAfter({ type: 'minor' }) - leastBytes >= SURVIVING_SHARE * growthBytes)
@@ -37,10 +40,16 @@ export function bufferCollector(growthBytes: number): () => void {
 
 /** Collects on this thread whenever the process is near its memory limit. */
 export function collectNearLimit(limitBytes: number): void {
-  const collect = bufferCollector(CORE.GROWTH_BYTES);
+  let usedBytes = 0;
+  // The resident size seldom falls, so a fixed growth would slow a node down for good after one peak.
+  const collect = bufferCollector(() =>
+    Math.max(CORE.GROWTH_BYTES, (limitBytes - usedBytes - RESERVE_BYTES) / 2),
+  );
   const bytesMax = CORE.LIMIT_SHARE * limitBytes;
   setInterval(() => {
-    if (process.memoryUsage.rss() > bytesMax && anonymousBytes() > bytesMax) collect();
+    if (process.memoryUsage.rss() <= bytesMax) return;
+    usedBytes = anonymousBytes();
+    if (usedBytes > bytesMax) collect();
   }, CHECK_MS).unref();
 }
 

@@ -22,7 +22,7 @@ const { encryption, growthBytes } = workerData as KafkaThreadData;
 const { encryptionKey, encryptionReadKeys = [] } = encryption;
 const cipher = encryptionKey && new KeyRing(encryptionKey, encryptionReadKeys);
 const ids = new UuidMinter(SYSTEM_CLOCK, new SystemRng());
-const collect = bufferCollector(growthBytes);
+const collect = bufferCollector(() => growthBytes);
 let channel: Channel<Reply, Call<DecodeTask>>;
 let decoding: Decoding | undefined;
 

@@ -4,5 +4,8 @@ import { serveStore } from '@queen-ts/storage/internal';
 import { parentPort, workerData } from 'node:worker_threads';
 import { bufferCollector } from '../process/dead-buffers.ts';
 
-parentPort!.on('message', bufferCollector((workerData as { growthBytes: number }).growthBytes));
+parentPort!.on(
+  'message',
+  bufferCollector(() => (workerData as { growthBytes: number }).growthBytes),
+);
 serveStore(parentPort!);
