@@ -7,6 +7,7 @@ import type { RecordFilter } from '@queen-ts/raft/internal';
 import { SNAPSHOT_PIECE_BYTES_MAX } from '@queen-ts/raft';
 
 import type { OpenCheckpoint } from '../checkpoint/checkpoint-export.ts';
+import { ChunkPacker } from '../chunk-packer.ts';
 import { StorageError } from '../errors.ts';
 import { HOLES_CHUNK, logKey, purgePageKey } from '../log/keys.ts';
 import type { LogWrite } from '../log/log-database.ts';
@@ -123,24 +124,14 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
       afterIndex: this.#segments.afterIndex,
       expectedBytes: this.expectedBytes,
     });
-    let pending: Uint8Array[] = [];
-    let pendingBytes = 0;
+    const packer = new ChunkPacker(this.#bodyBytes);
+    const pieceOf = (chunk: Uint8Array[]): Uint8Array =>
+      this.#chain.encode({ kind: 'values', bytes: Buffer.concat(chunk) });
     for (const value of this.#values()) {
       this.#valueCount++;
-      for (let rest = value; rest.byteLength > 0;) {
-        const part = rest.subarray(0, this.#bodyBytes - pendingBytes);
-        pending.push(part);
-        pendingBytes += part.byteLength;
-        rest = rest.subarray(part.byteLength);
-        if (pendingBytes < this.#bodyBytes) continue;
-        yield this.#chain.encode({ kind: 'values', bytes: Buffer.concat(pending) });
-        pending = [];
-        pendingBytes = 0;
-      }
+      for (const chunk of packer.add(value)) yield pieceOf(chunk);
     }
-    if (pendingBytes > 0) {
-      yield this.#chain.encode({ kind: 'values', bytes: Buffer.concat(pending) });
-    }
+    for (const chunk of packer.flush()) yield pieceOf(chunk);
   }
 
   /** Framed values in the order of their keys. */

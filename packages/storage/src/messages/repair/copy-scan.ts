@@ -8,7 +8,8 @@ import { openPage } from '../format/page.ts';
 import { RowTable } from '../format/row-table.ts';
 import type { Copy } from './copies.ts';
 
-const READ_AHEAD_BYTES = 64 * 1024;
+/** Each read waits for a turn of the event loop, and nearly all payloads come from the damaged segment itself. */
+const READ_AHEAD_BYTES = { DAMAGED: 1024 * 1024, OTHER: 64 * 1024 } as const;
 const NO_ROWS: Rows = new RowList();
 
 /** A stream and an entry, by which rows are sorted. */
@@ -59,6 +60,7 @@ export class CopyScan implements Key {
   stream = 0;
   index = 0;
   readonly rows = new RowList();
+  readonly #isDamaged: boolean;
   #pages: Rows | undefined;
   #nextPage = 0;
   #table = NO_ROWS;
@@ -69,7 +71,8 @@ export class CopyScan implements Key {
   > = {};
   #payload: { readonly at: number; readonly content: Uint8Array | undefined } | undefined;
 
-  constructor(copy: Copy, segment: Segment) {
+  constructor(copy: Copy, segment: Segment, isDamaged: boolean) {
+    this.#isDamaged = isDamaged;
     this.copy = copy;
     this.segment = segment;
   }
@@ -148,10 +151,11 @@ export class CopyScan implements Key {
     const { copy, segment } = this;
     let buffer = this.#buffers[kind];
     if (buffer === undefined || at < buffer.at || at + size > buffer.at + buffer.bytes.length) {
+      const { DAMAGED, OTHER } = READ_AHEAD_BYTES;
+      const aheadBytes = this.#isDamaged && kind === 'payload' ? DAMAGED : OTHER;
       // A bad block behind the page must not cost the page.
       const bytes =
-        (await copy.read(segment, at, size + READ_AHEAD_BYTES)) ??
-        (await copy.read(segment, at, size));
+        (await copy.read(segment, at, size + aheadBytes)) ?? (await copy.read(segment, at, size));
       if (bytes === undefined) return undefined;
       buffer = this.#buffers[kind] = { at, bytes };
     }

@@ -45,7 +45,7 @@ export async function* rebuildSegment(
   const scans = copies.flatMap((copy) =>
     copy.segments
       .filter((it) => mayShareRows(it.family, family))
-      .map((it) => new CopyScan(copy, it)),
+      .map((it) => new CopyScan(copy, it, it === segment)),
   );
   /** The scans that have rows left, in descending order of their keys. */
   const waiting: CopyScan[] = [];

@@ -5,6 +5,7 @@ import { StoreNode } from '../../testing/store-node.ts';
 import { CatchUp } from './catch-up.ts';
 import { IncomingSegments } from './incoming.ts';
 import type { SegmentTarget } from './incoming.ts';
+import { KIND } from './part.ts';
 
 const [AWAY, ENTRIES] = [70, 120];
 
@@ -128,4 +129,16 @@ it('removes what is staged when the node follows the log again', async () => {
   await receiver.erase();
   receiver.check();
   receiver.checkErased();
+});
+
+it('fills the parts of a segment that it cuts, because each part costs a round trip', async () => {
+  const history = new StoreHistory({ seed: 1, entries: 60, partitions: 3, blockBytesMax: 200_000 });
+  const sender = await nodeAt(history, 60, { moveBytes: 1e8, moveAgeUs: 1e12, pageBytes: 16_384 });
+  let rows = 0;
+  const outgoing = sender.store.export({ stateIndex: 60, isLive: () => rows++ % 4 > 0 });
+  const parts = await Array.fromAsync(outgoing.parts(200_000));
+  const inner = parts.filter((part, i) => part[0] === KIND.BYTES && parts[i + 1][0] === KIND.BYTES);
+  expect(new Set(inner.map(({ length }) => length))).toEqual(new Set([200_000]));
+  const incoming = new IncomingSegments();
+  for (const part of parts) expect(await incoming.accept(part)).toBeUndefined();
 });

@@ -3,6 +3,7 @@
 import { ROW } from '@queen-ts/base/internal';
 import type { IsLive } from '@queen-ts/base/internal';
 
+import { ChunkPacker } from '../../chunk-packer.ts';
 import { corruption, StorageError } from '../../errors.ts';
 import { completeIndexOf } from '../format/manifest.ts';
 import type { Manifest, Segment } from '../format/manifest.ts';
@@ -143,11 +144,13 @@ export class OutgoingSegments {
     const outputs = isCopy
       ? this.#copy(segment, size)
       : jobs.run('rewrite', { selections: [selection], salt, limits });
+    // Each part costs a round trip, so small outputs share one.
+    const packer = new ChunkPacker(size);
     for await (const output of outputs) {
-      if (!(output instanceof Uint8Array)) yield jsonPart(KIND.SHAPE, output);
-      else
-        for (let at = 0; at < output.length; at += size)
-          yield Buffer.concat([header, output.subarray(at, at + size)]);
+      const isBytes = output instanceof Uint8Array;
+      for (const chunk of isBytes ? packer.add(output) : packer.flush())
+        yield Buffer.concat([header, ...chunk]);
+      if (!isBytes) yield jsonPart(KIND.SHAPE, output);
       this.#check();
     }
   }
