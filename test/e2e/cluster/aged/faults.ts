@@ -64,7 +64,7 @@ async function stayAway(cluster: MemberCluster): Promise<Happening> {
   await until('the entries after the snapshot', () => away.healthy().then(() => true));
   const snapshots = await metricOf(away, 'queen_raft_snapshots_total{outcome="installed"}');
   const evidence = `member ${away.id} missed entries ${lastLogIndex} to ${committedIndex}; snapshots: ${snapshots}`;
-  return { happened: true, evidence };
+  return { happened: snapshots > 0, evidence };
 }
 
 async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {

@@ -112,6 +112,7 @@ try {
   say(`the kernel does not enforce --memory-mib: ${(error as Error).message}`);
 }
 const startMs = performance.now();
+process.on('SIGUSR2', () => void Promise.all(MEMBERS.map(saveLog)));
 const announce = (text: string): void =>
   say(`${Math.round((performance.now() - startMs) / 1000)} s  ${text}`);
 Findings.listener = (detail) => announce(`FAIL: ${detail}`);
@@ -134,14 +135,13 @@ try {
 }
 for (const id of MEMBERS) {
   await cluster.member(id).kill();
-  const { cgroup } = cluster.member(id);
+  const { cgroup, dataDirectory } = cluster.member(id);
+  say(`member ${id}: ${await runTool('du', '-sh', dataDirectory)}`);
   if (cgroup !== undefined) {
     say(`member ${id}: ${await describePressure(cgroup)}`);
     await rmdir(cgroup);
   }
-  if (process.exitCode === 0) continue;
-  await writeFile(`${folder}-${id}.log`, cluster.member(id).log);
-  say(`the log of member ${id} is in ${folder}-${id}.log`);
+  if (process.exitCode !== 0) await saveLog(id);
 }
 await disk?.dispose();
 await cluster.dispose();
@@ -152,6 +152,11 @@ process.exit();
 
 function say(text: string): void {
   process.stdout.write(`${text}\n`);
+}
+
+async function saveLog(id: number): Promise<void> {
+  await writeFile(`${folder}-${id}.log`, cluster.member(id).log);
+  say(`the log of member ${id} is in ${folder}-${id}.log`);
 }
 
 function workloads(): WorkloadKind[] {
