@@ -152,6 +152,8 @@ export interface MessageStore {
   start(host: StoreHost): void;
   /** Responds to a call of another member's store, which is repairing a segment. */
   serve(call: object): Promise<unknown>;
+  /** Reads all segments of a store that is not started. Resolves with the first damage, if there is any. */
+  findDamage(): Promise<string | undefined>;
   /** Whether any segment waits for its repair. */
   readonly isDamaged: boolean;
   /** Counts a committed entry's bytes. */

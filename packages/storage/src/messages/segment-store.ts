@@ -15,7 +15,7 @@ import type { StoreParts } from './parts.ts';
 import { SegmentReader } from './reading/segment-reader.ts';
 import { serveCall } from './repair/copies.ts';
 import type { StoreCall } from './repair/copies.ts';
-import { Damage } from './repair/damage.ts';
+import { Damage, isUnreadable } from './repair/damage.ts';
 import type { Repairs } from './repair/damage.ts';
 import { Repairer } from './repair/repairer.ts';
 import { CatchUp } from './transfer/catch-up.ts';
@@ -78,6 +78,18 @@ export class SegmentStore implements MessageStore {
 
   get isDamaged(): boolean {
     return this.#parts.damage.segments.size > 0;
+  }
+
+  async findDamage(): Promise<string | undefined> {
+    const { catalog, jobs } = this.#parts;
+    try {
+      for (const segment of catalog.manifest.segments)
+        for await (const _ of jobs.run('verify', segment));
+      return undefined;
+    } catch (error) {
+      if (isUnreadable(error)) return error.summary;
+      throw error;
+    }
   }
 
   async load(ranges: readonly StoredRange[]): Promise<void> {

@@ -109,6 +109,13 @@ export async function recoverMember(
         `${directory.path}: this node never received the data of a cluster, so there is nothing to recover: use the directory of another member, or restore a backup`,
       );
     }
+    // A cluster of one cannot repair a segment, and the operator is about to empty the other members.
+    const damage = await log.messages?.findDamage();
+    if (damage !== undefined) {
+      throw new StartRefusal(
+        `${damage}: keep all directories, and recover another member or restore a backup`,
+      );
+    }
     const report = {
       dir: directory.path,
       nodeId: directory.identity.nodeId,
