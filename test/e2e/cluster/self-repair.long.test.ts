@@ -4,6 +4,7 @@ import { readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
+import { cli } from './backup/operator.ts';
 import { logStatus } from './harness/log-start.ts';
 import { MemberCluster } from './harness/member-cluster.ts';
 import { expectNumbered, metricOf, pushNumbered } from './harness/numbered.ts';
@@ -102,6 +103,10 @@ test('a pop that commits on delivery loses nothing while a repair waits for a me
     60_000,
   );
   expect((await member.client.request('GET', path)).status).toBe(503);
+  const printed = (...args) => cli(...args, '--url', member.url);
+  expect.soft((await printed('doctor')).stdout).toMatch(/disks +warn .*damaged segment/);
+  expect.soft((await printed('cluster', 'status')).stdout).toMatch(/damaged segment/);
+  expect.soft((await printed('backup', 'create', '-')).stderr).toContain('another member');
 
   await cluster.start(away);
   const numbers = [];
@@ -112,6 +117,20 @@ test('a pop that commits on delivery loses nothing while a repair waits for a me
   };
   await eventually('all messages', popMore, 90_000);
   expect(numbers.toSorted((a, b) => a - b)).toEqual([...Array(COUNT).keys()]);
+});
+
+test('recover refuses a survivor with a damaged segment, which its cluster can still repair', async () => {
+  const cluster = await filledCluster();
+  await cluster.kill(1);
+  flip(segmentsOf(cluster, 1)[0], 0.5);
+  for (const flags of [[], ['--yes']]) {
+    expect(await cli('recover', '--dir', cluster.member(1).dataDirectory, ...flags)).toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/\.segment: .*another member/),
+    });
+  }
+  await cluster.start(1);
+  await expectNumbered(cluster.member(1), 'g', COUNT);
 });
 
 test('a member stops when nobody has a good copy', async () => {

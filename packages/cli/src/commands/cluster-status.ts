@@ -25,7 +25,10 @@ const COLUMNS: readonly Column<MemberFacts>[] = [
   },
   {
     header: 'PROBLEM',
-    value: (it) => (it.identityRefused ? 'identity_refused' : it.error),
+    value: (it) =>
+      it.identityRefused
+        ? 'identity_refused'
+        : (it.error ?? (it.damagedSegments ? 'damaged segments' : null)),
     isElastic: true,
   },
 ];

@@ -58,6 +58,8 @@ function exitCodeOf({ status, code, retryable }: QueenError): number {
 function hintFor({ status, code, message }: QueenError): string {
   if (status === 401) return '. Pass a valid token with --token or QUEEN_TOKEN';
   if (code !== 'network') return '';
+  if (message.startsWith('the download was cut off'))
+    return '. The node’s log may say why. Try again, or ask another member';
   if (/wrong version number|EPROTO/.test(message)) return '. This port has no TLS: use http://';
   return /certificate/i.test(message)
     ? '. Name the certificate authority with --ca or QUEEN_CA'

@@ -145,8 +145,15 @@ function checkDisks({ members }: ClusterMembers): Finding {
   const tight = disks.filter(isDiskFilling);
   const fix = 'Enlarge the disk, or free space with retention rules and `queen-ts dlq purge`.';
   const finding = warnOf(tight.map(describe), describe(disks[0]!), fix);
-  if (!disks.some(({ full }) => full)) return finding;
-  return { status: 'fail', detail: `pushes are refused: ${finding.detail}`, fix };
+  if (disks.some(({ full }) => full))
+    return { status: 'fail', detail: `pushes are refused: ${finding.detail}`, fix };
+  const damaged = members.flatMap(({ nodeId, damagedSegments: count }) =>
+    count ? `node ${nodeId} has ${plural(count, 'damaged segment')}` : [],
+  );
+  if (damaged.length === 0) return finding;
+  const repair =
+    'The repair needs free space, and may need every member (docs/operating/runbook.md#queensegmentdamaged).';
+  return warnOf([...damaged, ...tight.map(describe)], finding.detail, repair);
 }
 
 function checkCounters({ members }: ClusterMembers): Finding {

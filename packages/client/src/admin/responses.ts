@@ -461,6 +461,8 @@ export type MemberFacts = {
   memory: { rssBytes: number; heapUsedBytes: number; limitBytes: number } | null;
   /** Only while it converts the messages of an older release to segments: the part that is done. */
   convertedRatio?: number;
+  /** Only while segment files wait for their repair. */
+  damagedSegments?: number;
   /** The release of its time zone data, such as `2026c`. */
   zoneData?: string;
   /** The used part of the numbers for queues, groups, partitions and dead letters, from 0 to 1. */

@@ -38,6 +38,8 @@ export interface NodeFacts {
   readonly numbersUsed?: Record<string, number> | undefined;
   /** Absent unless the node is converting an older release's messages to segments. */
   readonly convertedRatio?: number | undefined;
+  /** Absent unless segments wait for their repair. */
+  readonly damagedSegments?: number | undefined;
   /** A member of an older release does not report them. */
   readonly internalErrors?: {
     readonly count: number;
@@ -81,7 +83,7 @@ export async function readNodeFacts({
 }): Promise<NodeFacts> {
   const openFiles = host === undefined ? null : await readOpenFiles();
   const numbersUsed = await numbersUsedOf(broker, clock);
-  const convertedRatio = broker.status().log.store?.convertedRatio;
+  const { convertedRatio, damagedSegments } = broker.status().log.store ?? {};
   const { rss, heapUsed } = process.memoryUsage();
   const limitBytes = Math.min(host?.memoryLimitBytes ?? memoryLimitBytes(), totalmem());
   return {
@@ -93,6 +95,7 @@ export async function readNodeFacts({
     zoneData: process.versions['tz'],
     numbersUsed,
     convertedRatio: convertedRatio === 1 ? undefined : convertedRatio,
+    damagedSegments: damagedSegments === 0 ? undefined : damagedSegments,
     memory: { rssBytes: rss, heapUsedBytes: heapUsed, limitBytes },
     exposure: host === undefined ? null : exposureOf(host),
   };

@@ -44,6 +44,7 @@ export async function showMembers(edge: Edge): Promise<Response> {
       catchUp: leader?.members.find(({ nodeId }) => nodeId === member.nodeId)?.catchUp,
       ...showFacts(probes[i]!),
       convertedRatio: probes[i]!.facts?.convertedRatio,
+      damagedSegments: probes[i]!.facts?.damagedSegments,
       zoneData: probes[i]!.facts?.zoneData,
       numbersUsed: probes[i]!.facts?.numbersUsed,
     })),

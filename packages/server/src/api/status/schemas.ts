@@ -68,6 +68,7 @@ const MemberFacts = z
     convertedRatio: Amount.optional().describe(
       'Only while it converts the messages of an older release to segments: the part that is done.',
     ),
+    damagedSegments: Amount.optional().describe('Only while segment files wait for their repair.'),
     zoneData: z.string().optional().describe('The release of its time zone data, such as `2026c`.'),
     numbersUsed: z
       .record(z.string(), Amount)
