@@ -89,6 +89,9 @@ const TABLES: Record<string, Table> = {
     {
       'Memory of an idle node (MiB)': ['parked/memory of an idle node (MiB)'],
       'Memory per partition with one cursor (B)': ['start/clean stop: memory per partition (B)'],
+      'The same before a restart, with the buffers of filling (B)': [
+        'start/clean stop: the same before the stop, with the buffers of filling (B)',
+      ],
       'Memory per empty queue (B)': ['engine/queue-memory: empty queue (B)'],
       'The same with a message (B)': ['engine/queue-memory: with a message (B)'],
       'The same with a message and a group (B)': [
