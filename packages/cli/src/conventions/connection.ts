@@ -53,6 +53,8 @@ export interface Target {
 /** What the action of a command works with. */
 export interface Session {
   readonly queen: Queen;
+  /** Returns one more client for each URL. They are closed with the session. */
+  readonly connectEach: () => Queen[];
   readonly out: Output;
   readonly target: Target;
 }
@@ -99,29 +101,37 @@ export async function withBroker(
   let isForeign = false;
   const log = (...parts: unknown[]): void => context.writeError(`${format(...parts)}\n`);
   const verbose = context.env['QUEEN_CLIENT_LOG'] === 'true' ? log : (): void => {};
-  const queen = new Queen({
-    retryAttempts: options.retryAttempts ?? RETRY_ATTEMPTS,
-    retryDelayMillis: RETRY_DELAY_MS,
-    parseJson: (text) => {
-      isForeign ||= !/^\s*[[{]/.test(text);
-      return options.parsesPayloads === true ? JSON.parse(text) : parseJson(text);
-    },
-    urls: target.urls,
-    bearerToken: target.token,
-    ca: target.ca,
-    timeoutMillis: options.timeout === 0 ? Infinity : options.timeout,
-    fetch: context.fetch,
-    handleSignals: false,
-    logger: { info: verbose, warn: verbose, error: log },
-  });
+  const connect = (urls: readonly string[]): Queen =>
+    new Queen({
+      retryAttempts: options.retryAttempts ?? RETRY_ATTEMPTS,
+      retryDelayMillis: RETRY_DELAY_MS,
+      parseJson: (text) => {
+        isForeign ||= !/^\s*[[{]/.test(text);
+        return options.parsesPayloads === true ? JSON.parse(text) : parseJson(text);
+      },
+      urls,
+      bearerToken: target.token,
+      ca: target.ca,
+      timeoutMillis: options.timeout === 0 ? Infinity : options.timeout,
+      fetch: context.fetch,
+      handleSignals: false,
+      logger: { info: verbose, warn: verbose, error: log },
+    });
+  const queen = connect(target.urls);
+  const clients = [queen];
+  const connectEach = (): Queen[] => {
+    const added = target.urls.map((url) => connect([url]));
+    clients.push(...added);
+    return added;
+  };
   try {
-    await action({ queen, out: new Output(context, options), target });
+    await action({ queen, connectEach, out: new Output(context, options), target });
   } catch (error) {
     if (!isForeign) throw error;
     const message = `${target.urls.join(', ')} did not respond with JSON: check that the URL is that of a broker`;
     throw new CliError(message, EXIT.BROKER);
   } finally {
-    await queen.close();
+    await Promise.all(clients.map((client) => client.close()));
   }
 }
 

@@ -3,11 +3,13 @@
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import { join } from 'node:path';
+import { setTimeout as pause } from 'node:timers/promises';
 import { reservePort } from '@queen-ts/base/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { BrokerProcess, makeDataDir } from '../../../support/broker-process.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { outputOf } from '../../../support/output-of.ts';
+import { logStatus } from '../harness/log-start.ts';
 import { MemberCluster } from '../harness/member-cluster.ts';
 import { metricOf } from '../harness/numbered.ts';
 import { cli, ended, pushSome, startCli, stored } from './operator.ts';
@@ -101,6 +103,44 @@ test('restores the moment before a deletion, across kills of the leader and of t
   expect(
     JSON.parse((await cli('backup', 'verify', target, '-o', 'json')).stdout).contents.messages,
   ).toBe(3);
+});
+
+test('continues its chain from another member if the first has compacted its log', async () => {
+  const cluster = await MemberCluster.found({ size: 3, environmentOf: { 1: SHORT_LOG } });
+  onTestFinished(() => cluster.dispose());
+  const [nodes, target] = [cluster.members.map((id) => cluster.member(id)), await newFolder()];
+  let backup = follow(target, [nodes[1]]);
+  await backup.caughtUp();
+  await backup.stop();
+  const { lastLogIndex } = await logStatus(nodes[1]);
+  const pushed = [];
+  const isCompacted = async () => {
+    const name = `m${pushed.length}`;
+    pushed.push(...(await pushSome(nodes[1].client, { name, count: 1, sizeBytes: 20_000 })));
+    await pause(200);
+    return (await logStatus(nodes[0])).firstLogIndex > lastLogIndex + 2;
+  };
+  await eventually('a compaction', isCompacted, 120_000);
+  backup = follow(target, nodes);
+  await backup.caughtUp();
+  await backup.stop();
+  expect(backup.output.stderr).not.toContain('a new chain');
+  expect(await restored(target)).toEqual(pushed);
+});
+
+test('takes its full backup from another member if the first is sending one already', async () => {
+  const [broker, port] = [await launch(), await reservePort()];
+  const busy = createServer(({ url }, response) => {
+    if (url.includes('/increment'))
+      return void request(broker.url + url, (it) => it.pipe(response)).end();
+    response.writeHead(429, { 'retry-after': '0' }).end('{"error":"busy","code":"overloaded"}');
+  }).listen(port, '127.0.0.1');
+  onTestFinished(() => busy.close().closeAllConnections());
+  const target = await newFolder();
+  const backup = follow(target, [{ url: `http://127.0.0.1:${port}` }, broker]);
+  await backup.caughtUp();
+  await backup.stop();
+  expect(filesOf(target, /full.*json/)).toHaveLength(1);
 });
 
 test("leaves out a deletion just after the moment, while a new leader's log time is behind", async () => {

@@ -54,12 +54,13 @@ export function addFollow(parent: Command, context: CliContext): void {
     'queen-ts backup follow backups',
     'queen-ts backup follow s3://acme/queen --keep 30d',
   ]).action((name: string, flags: FollowFlags) =>
-    withBroker(context, flags, async ({ queen, out }) => {
+    withBroker(context, flags, async ({ queen, connectEach, out }) => {
       if (!IS_URL.test(name) && name !== '-' && !existsSync(name))
         await mkdir(name, { recursive: true });
       const progress = new Progress(context);
       const follower = new Follower({
         admin: queen.admin,
+        members: connectEach().map(({ admin }) => admin),
         target: await openTarget(context, name),
         intervalMs: flags.interval ?? INTERVAL_MS.USUAL,
         fullEveryMs: flags.fullEvery ?? DAY_MS,

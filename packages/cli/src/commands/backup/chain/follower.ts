@@ -20,9 +20,19 @@ const PRUNE_MS = 3_600_000;
 /** The pause after a failed full backup doubles up to this. */
 const RETRY_MS_MAX = 300_000;
 
+type Source = Pick<Queen['admin'], 'backup' | 'backupIncrement'>;
+
+interface Increment {
+  readonly bytes: Buffer;
+  readonly header: NonNullable<ReturnType<typeof headerOf>>;
+}
+
 /** What a follower works with. */
 export interface FollowOptions {
-  readonly admin: Pick<Queen['admin'], 'backup' | 'backupIncrement'>;
+  /** Stays with one member for as long as that responds. */
+  readonly admin: Source;
+  /** One for each URL, for what that member cannot deliver. */
+  readonly members: readonly Source[];
   readonly target: BackupTarget;
   readonly intervalMs: number;
   readonly fullEveryMs: number;
@@ -51,6 +61,8 @@ export class Follower {
   /** The full backup or pruning that runs beside the increments. It never rejects. */
   #task: Promise<void> | undefined;
   #retry = { atMs: 0, pauseMs: 0 };
+  /** The full backups that have begun since the last complete one. */
+  #fullAttempts = 0;
   #pruneAtMs = 0;
   #hasStored = false;
   #problem: string | undefined;
@@ -99,21 +111,49 @@ export class Follower {
     return hasMore;
   }
 
-  async #storeIncrement(chain: OpenChain): Promise<boolean> {
-    const { admin, target, signal, say, show } = this.#options;
-    const { index: after, term, untilMs } = chain.end;
+  /** Each member compacts its log at its own time, so all are asked before a chain is given up. */
+  async #findIncrement(chain: OpenChain): Promise<Increment | undefined> {
+    const { admin, members, signal } = this.#options;
+    const continues = ({ header }: Increment): boolean =>
+      header.clusterId === chain.clusterId && header.afterTerm === chain.end.term;
+    const first = await this.#readIncrement(admin, chain);
+    if (continues(first)) return first;
+    if (first.header.clusterId !== chain.clusterId || first.header.afterTerm !== null)
+      return undefined;
+    for (const member of members) {
+      try {
+        const other = await this.#readIncrement(member, chain);
+        if (continues(other)) return other;
+      } catch (error) {
+        if (signal.aborted || describeFailure(error) === undefined) throw error;
+      }
+    }
+    return undefined;
+  }
+
+  async #readIncrement(source: Source, chain: OpenChain): Promise<Increment> {
+    const { signal } = this.#options;
+    const { index: after, untilMs } = chain.end;
     const bytes = await buffer(
-      admin.backupIncrement({ after, signal, storedUntil: chain.fullAtMs && untilMs }),
+      source.backupIncrement({ after, signal, storedUntil: chain.fullAtMs && untilMs }),
     );
     const header = headerOf(bytes);
     if (header === undefined) throw new CliError('an increment arrived damaged', EXIT.BROKER);
-    if (header.clusterId !== chain.clusterId || header.afterTerm !== term) {
+    return { bytes, header };
+  }
+
+  async #storeIncrement(chain: OpenChain): Promise<boolean> {
+    const { target, say, show } = this.#options;
+    const { index: after, untilMs } = chain.end;
+    const increment = await this.#findIncrement(chain);
+    if (increment === undefined) {
       say(
         `the cluster's log does not continue ${chain.name}, which ends at ${new Date(untilMs).toISOString()}: starting a new chain`,
       );
       this.#chain = undefined;
       return false;
     }
+    const { bytes, header } = increment;
     if (header.lastIndex > after)
       await target.write(
         nameOf.increment(chain.name, header),
@@ -129,7 +169,10 @@ export class Follower {
   }
 
   async #takeFull(): Promise<void> {
-    const { admin, target, bytesPerSecond, signal, say, show } = this.#options;
+    const { admin, members, target, bytesPerSecond, signal, say, show } = this.#options;
+    // A member sends one backup at a time, and none while it repairs a segment.
+    const attempt = this.#fullAttempts++;
+    const source = attempt === 0 ? admin : members[attempt % members.length]!;
     let [chain, atMs] = [this.#chain, 0];
     const onStart = async ({ clusterId, ...end }: FullStart): Promise<string> => {
       atMs = end.untilMs;
@@ -144,12 +187,13 @@ export class Follower {
       return chain.name;
     };
     const onProgress = (size: number): void => show(`full backup: ${formatBytes(size)}`);
-    const sizeBytes = await uploadFull(admin.backup({ bytesPerSecond, signal }), {
+    const sizeBytes = await uploadFull(source.backup({ bytesPerSecond, signal }), {
       target,
       onStart,
       onProgress,
     });
     chain!.fullAtMs = atMs;
+    this.#fullAttempts = 0;
     say(`stored a full backup of ${formatBytes(sizeBytes)} in ${target.name}/${chain!.name}`);
     await this.#prune(chain!.end.untilMs);
   }
