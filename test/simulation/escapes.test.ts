@@ -1,7 +1,7 @@
 // What is thrown or left rejected during a run is that run's violation: it ends no process, no pool, and is not
 // blamed on the next run.
 
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished } from 'vitest';
 import { RaftNode } from '@queen-ts/raft';
 import { Leases } from './invariants/i4-leases.ts';
 import { replaceMethod } from './mutants/mutant.ts';
@@ -10,6 +10,7 @@ import { DiskImage } from './nodes/disk-image.ts';
 import { runSeed } from './run-seed.ts';
 import { describeFailure } from './runner/failure.ts';
 import { runPool, WORKERS_SURVIVE } from './runner/pool.ts';
+import { runTask } from './runner/worker.ts';
 import type { WorkerReport, WorkerTask } from './runner/worker.ts';
 import { NOTHING_ESCAPES } from './world/escapes.ts';
 
@@ -27,6 +28,16 @@ describe('a run', () => {
     const { violation } = await runSeed({ seed: 1, mutant });
     expect(violation?.property).toBe(NOTHING_ESCAPES);
     expect(violation?.message).toMatch(/boom\n\s+at .*boom .*escapes.test.ts/);
+  });
+
+  it('that throws counts as reproduced, though its stack names another caller', async () => {
+    const { stackTraceLimit } = Error;
+    Error.stackTraceLimit = Infinity;
+    onTestFinished(() => void (Error.stackTraceLimit = stackTraceLimit));
+    const restore = replaceMethod(DiskImage.prototype, 'append', () => boom);
+    const report = await runTask({ seed: 1, mutant: undefined }).finally(restore);
+    expect(report.result.violation?.message).toContain('runTask');
+    expect(report.isReproduced).toBe(true);
   });
 
   it('whose core breaks at the end of a write fails at once, not by what follows', async () => {

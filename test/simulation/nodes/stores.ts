@@ -39,15 +39,15 @@ export class FailureLatch {
     }
   }
 
+  /** Returns the error to throw. Writes that fail together all reject with the first failure, as in the real stores. */
   #note(error: unknown): unknown {
     const isFatal =
       error instanceof DiskError &&
       (error.code === 'STORAGE_FAILED' || error.code === 'CORRUPTION');
-    if (isFatal) {
-      this.#error ??= error;
-      this.#user.storageFailed(error);
-    }
-    return error;
+    if (!isFatal) return error;
+    this.#error ??= error;
+    this.#user.storageFailed(error);
+    return error.code === 'STORAGE_FAILED' ? this.#error : error;
   }
 }
 

@@ -93,4 +93,9 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'I7 no answer from old state',
     what: 'the check took a long poll that timed out during its search for a stale read',
   },
+  {
+    seed: 130539401,
+    property: 'nodes stop for a reason',
+    what: 'two writes failed at once, and the check knew only the first error',
+  },
 ];

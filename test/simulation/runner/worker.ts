@@ -34,9 +34,13 @@ export async function runTask(task: WorkerTask): Promise<WorkerReport> {
   if (result.violation === undefined) return { task, result, cpuUs, isReproduced: true };
   const again = await runSeed({ seed, mutant, isTraced: true });
   const isReproduced =
-    again.fingerprint === result.fingerprint &&
-    again.violation?.message === result.violation.message;
+    again.fingerprint === result.fingerprint && withoutStack(again) === withoutStack(result);
   return { task, result: again, cpuUs, isReproduced };
+}
+
+/** Returns the violation's message. Its stack frames differ between the two runs, which start on different lines. */
+function withoutStack({ violation }: RunResult): string | undefined {
+  return violation?.message.replaceAll(/\n +at .*/g, '');
 }
 
 // Only in a worker: the tests call runTask themselves.
