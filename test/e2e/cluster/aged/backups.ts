@@ -1,6 +1,7 @@
 // The backups of an aged cluster: full ones that are verified, and a continuous one that is restored and read.
 
 import { randomBelow } from '@queen-ts/base';
+import { reservePort } from '@queen-ts/base/testing';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
@@ -14,7 +15,6 @@ import type { MemberCluster } from '../harness/member-cluster.ts';
 import { metricOf } from '../harness/numbered.ts';
 import { Findings } from '../history/verdict.ts';
 import type { NamedVerdict, Workload, WorkloadContext } from '../workloads/workload.ts';
-import type { Entities } from './entities.ts';
 import { repeat } from './timing.ts';
 import type { Timing } from './timing.ts';
 
@@ -27,7 +27,7 @@ export interface BackupPlan {
   readonly timing: Timing;
   readonly folder: string;
   /** What the restored node must hold. */
-  readonly loads: readonly Entities[];
+  readonly workloads: readonly Workload[];
 }
 
 /** The backups of one run. */
@@ -83,9 +83,14 @@ export class Backups implements Workload {
       const failure = await failureOf('restore', this.#target, '--dir', directory);
       if (failure !== undefined) throw new Error(failure);
     };
-    const node = await BrokerProcess.launch({ fillDataDir });
+    const kafkaAddress = `127.0.0.1:${await reservePort()}`;
+    const env = { QUEEN_KAFKA_EMBEDDED: 'true', QUEEN_KAFKA_ADDR: kafkaAddress };
+    const node = await BrokerProcess.launch({ env, fillDataDir });
     try {
-      for (const load of this.#plan.loads) verdicts.push(await load.readAll(node.url, 'restored'));
+      for (const workload of this.#plan.workloads) {
+        if (workload.judgeRestore)
+          verdicts.push(await workload.judgeRestore(node.url, kafkaAddress));
+      }
     } finally {
       await node.dispose();
     }

@@ -70,12 +70,16 @@ export class Entities implements Workload {
     const verdicts = [{ checker: `${shape.name}: pushes`, ...findings.verdict(required) }];
     verdicts.push(...this.#groups.map((group) => group.verdict()));
     for (const [i, url] of this.#urls.entries())
-      verdicts.push(await this.readAll(url, `member-${i + 1}`));
+      verdicts.push(await this.#readAll(url, `member-${i + 1}`));
     return verdicts;
   }
 
+  judgeRestore(url: string): Promise<NamedVerdict> {
+    return this.#readAll(url, 'restored');
+  }
+
   /** Reads every retained message from one node. */
-  async readAll(url: string, group: string): Promise<NamedVerdict> {
+  async #readAll(url: string, group: string): Promise<NamedVerdict> {
     const check = new GroupCheck(this.#queue, group, this.#removable);
     await check.drain([url]);
     const verdict = check.verdict();

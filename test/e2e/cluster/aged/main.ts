@@ -160,13 +160,9 @@ async function saveLog(id: number): Promise<void> {
 }
 
 function workloads(): WorkloadKind[] {
-  const loads: Entities[] = [];
   const entities = (shape: Shape): WorkloadKind => ({
     name: shape.name,
-    make: (context, { urls }) => {
-      loads.push(new Entities(context, urls, timing, shape));
-      return loads.at(-1)!;
-    },
+    make: (context, { urls }) => new Entities(context, urls, timing, shape),
   });
   return [
     entities(kept),
@@ -181,7 +177,8 @@ function workloads(): WorkloadKind[] {
     ...(hasDisk ? [fullDisk(timing, cluster.member(3))] : []),
     {
       name: 'backups',
-      make: (context) => new Backups(context, { cluster, timing, folder, loads }),
+      make: (context, { earlier }) =>
+        new Backups(context, { cluster, timing, folder, workloads: earlier }),
     },
     // It comes last, because the final reads may be the first to meet the damage.
     damage(timing, cluster.member(1 + (seed % MEMBERS.length))),

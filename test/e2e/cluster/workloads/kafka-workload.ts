@@ -112,6 +112,11 @@ export class KafkaWorkload implements Workload {
     ];
   }
 
+  async judgeRestore(_url: string, address: string): Promise<NamedVerdict> {
+    const pushes = this.#writers.flatMap((writer) => writer.pushes);
+    return { checker: 'Kafka: restored', ...checkLog(pushes, [await readLanes(address, 0)]) };
+  }
+
   #checkCommits(): Verdict {
     const findings = new Findings();
     findings.expect(this.#crash === undefined, () => `a consumer gave up: ${this.#crash?.stack}`);

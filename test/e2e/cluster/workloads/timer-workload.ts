@@ -10,7 +10,8 @@ import type { Firings, JudgedTimer } from '../checkers/timers.ts';
 import { partitionKey } from '../history/records.ts';
 import type { NodeContents } from '../history/records.ts';
 import { createQueue, insist, whileRunning } from './consuming.ts';
-import type { MemberClient } from './member-client.ts';
+import { readContents } from './contents.ts';
+import { MemberClient } from './member-client.ts';
 import type { NamedVerdict, Workload, WorkloadContext } from './workload.ts';
 
 const QUEUE = 'chaos-timers';
@@ -70,6 +71,12 @@ export class TimerWorkload implements Workload {
       return { node, messages: partitions.get(partitionKey(QUEUE, PARTITION)) ?? [] };
     });
     return [{ checker: 'timers', ...checkTimers(this.#timers, nodes) }];
+  }
+
+  async judgeRestore(url: string): Promise<NamedVerdict> {
+    const client = new MemberClient([url], this.#rng);
+    const contents = await readContents(client, this.reads).finally(() => client.close());
+    return { ...this.judge(contents)[0]!, checker: 'timers: restored' };
   }
 
   /** Of four timers, one is cancelled and one is rescheduled. */

@@ -32,6 +32,8 @@ export interface Workload {
   judge(
     contents: readonly NodeContents[],
   ): readonly NamedVerdict[] | Promise<readonly NamedVerdict[]>;
+  /** Judges the messages of a node that was restored to a moment after {@link settle}. */
+  judgeRestore?(url: string, kafkaAddress: string): Promise<NamedVerdict>;
   /** One record for each message in {@link reads}, if a backup can be compared with them. */
   readonly pushes?: readonly PushRecord[];
   /** Queues whose contents {@link judge} needs, with their partitions. */
