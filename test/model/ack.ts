@@ -134,6 +134,7 @@ function isNamedBy(message: ModelMessage, item: Item): boolean {
 /**
  * Without dedup an id can occur several times in a batch. Which occurrence an item means is open; here
  * the items that name it take them in offset order, and what they name beyond that is the last one.
+ * The id of a conflated delivery always means that message.
  */
 function resolve(target: Place, item: Item, before: readonly Item[]): Named {
   const { cursor, partition, nowUs } = target;
@@ -143,7 +144,10 @@ function resolve(target: Place, item: Item, before: readonly Item[]): Named {
     (it) => it.offset >= cursor.next && it.offset < end && isNamedBy(it, item),
   );
   const mentions = before.filter(({ txn }) => txn === item.txn).length;
-  const found = occurrences[mentions] ?? occurrences.at(-1);
+  const delivered = occurrences.find(
+    ({ offset }) => cursor.lease?.isConflated && offset === end - 1,
+  );
+  const found = delivered ?? occurrences[mentions] ?? occurrences.at(-1);
   if (found !== undefined) return { kind: 'leased', item, offset: found.offset };
   const isCommitted = retained.some((it) => it.offset < cursor.next && isNamedBy(it, item));
   if (isCommitted && item.status === ACK_STATUS.COMPLETED) return { kind: 'committed', item };

@@ -21,7 +21,7 @@ import type { Sequence, Step } from './operations.ts';
 import { ParkedPops } from './parked-pops.ts';
 import { packCommand } from './plain-commands.ts';
 import type { PlainAck, PlainCommand, PlainPush, PlainTransaction } from './plain-commands.ts';
-import { modelPop } from './pop.ts';
+import { conflateOlderLeases, modelPop } from './pop.ts';
 import { modelCleanup, modelRetention } from './retention.ts';
 import { runAdmin } from './run-admin.ts';
 import type { AdminOperation, Paused } from './run-admin.ts';
@@ -277,6 +277,7 @@ export class SequenceRun {
     const described = describeCommand(command, this.#model);
     this.trace.push(described);
     const { leader } = this.#replicas;
+    if (leader.clusterVersion < 3) conflateOlderLeases(this.#model);
     const mayUseLease = command.kind === 'ack' && leader.clusterVersion >= 3;
     const byLease = mayUseLease ? asLeaseAck(this.#model, command, this.#nowUs) : undefined;
     if (mayUseLease && byLease !== undefined) return this.#planByLease(command, byLease);

@@ -7,6 +7,7 @@ import { searchBatch } from '../../messaging/ack/ack-search.ts';
 import { settle } from '../../messaging/ack/settle.ts';
 import { deadLetterCostMax } from '../../messaging/dead-letters/file.ts';
 import { readCursor, released, withRetries } from '../../messaging/groups/cursor-row.ts';
+import { isConflated } from '../../messaging/pop/leases.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 
@@ -62,12 +63,15 @@ export function prepareBatchAck(
   const open = { partitionRow, from: Math.max(next, leaseFrom), toExclusive: leaseToExclusive };
   const isCompleted = item.statuses[0] === ACK_STATUS.COMPLETED;
   const isPartial = isCompleted && !ack.releasesLease;
-  const end = isPartial ? admittedEnd(context, ack, { ...open, leaseFrom }) : leaseToExclusive;
+  const isSingle = isConflated(context.state, group!, cursorRow);
+  // A gate that admits the one delivered message of a conflated batch admits all of the batch.
+  const isWhole = !isPartial || (isSingle && ack.count !== 0);
+  const end = isWhole ? leaseToExclusive : admittedEnd(context, ack, { ...open, leaseFrom });
   if (end === undefined) return 'the message is not in the unsettled part of the leased batch';
   return () => {
     const count = end - open.from;
-    // Completing a message completes those before it. A failure is reported for each one.
-    const length = isCompleted ? Math.min(count, 1) : count;
+    // Completing a message completes those before it. A failure is reported for each delivered one.
+    const length = isCompleted || isSingle ? Math.min(count, 1) : count;
     const offsets = Array.from({ length }, (_, i) => end - length + i);
     const marks = { offsets, items: offsets.map(() => 0), statuses: item.statuses };
     const settling = { queue, cursorRow, marks, command: item };
@@ -86,9 +90,11 @@ export function letterBytesMax(
   { queue, partitionRow }: Source,
 ): number {
   if (item.statuses[0] === ACK_STATUS.COMPLETED) return 0;
-  const cursorRow = state.cursors.find(partitionRow, queue.groupByName(item.group)!.number);
+  const group = queue.groupByName(item.group)!;
+  const cursorRow = state.cursors.find(partitionRow, group.number);
   const { partition, next, leaseToExclusive } = readCursor(state, cursorRow);
-  const from = Math.max(next, state.partitions.logStart.get(partitionRow));
+  const delivered = isConflated(state, group, cursorRow) ? leaseToExclusive - 1 : next;
+  const from = Math.max(delivered, state.partitions.logStart.get(partitionRow));
   const error = item.errors?.[0] ?? '';
   let [total, largest] = [0, 0];
   for (let offset = from; offset < leaseToExclusive; offset += 1) {

@@ -7,7 +7,7 @@ import type { DeadLetterRange } from '../../state/dead-letters.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
-import { holdsLease } from '../pop/leases.ts';
+import { holdsLease, isConflated } from '../pop/leases.ts';
 import { searchAhead, searchBatch, searchConsumed } from './ack-search.ts';
 import type { AckVerdicts, AckWork } from './ack-work.ts';
 import { deadLettersCostMax, settle } from './settle.ts';
@@ -156,8 +156,11 @@ function resolveTarget(
   context.matcher.start(command, target.items);
   let isWhole = true;
   const range = { partitionRow, from, toExclusive };
+  // The delivered message comes first, because one that the pop skipped may have the same id.
+  if (isLeased && isConflated(context.state, group, cursorRow))
+    searchBatch(context, { ...range, from: Math.max(from, toExclusive - 1) });
   if (isLeased && !group.conflation) searchBatch(context, range);
-  else isWhole = searchAhead(context, work, range);
+  else if (context.matcher.unresolved > 0) isWhole = searchAhead(context, work, range);
   const heldFrom = Math.max(from, cursors.deliveries.leaseFrom.get(cursorRow));
   const removedTo = Math.min(partitions.logStart.get(partitionRow), toExclusive);
   const isLive = cursors.isLeased(cursorRow, context.state.nowUs);

@@ -258,3 +258,31 @@ describe('dlq', () => {
     expect(dead(driver)).toBe(1);
   });
 });
+
+describe('a conflated delivery whose id also belongs to a message that it superseded', () => {
+  function deliver() {
+    const driver = new EngineDriver();
+    driver.configure('q', { dedupWindowSeconds: 0 });
+    for (const [n, id] of ['same', 'other', 'same'].entries())
+      driver.push([{ queue: 'q', id, data: n }]);
+    const pop = () => driver.pop({ queue: 'q', group: GROUP, conflation: true });
+    return { driver, pop, popped: pop() };
+  }
+
+  test('is completed by its ack', () => {
+    const { driver, pop, popped } = deliver();
+    expect(driver.ack([item(popped, 0)], GROUP)).toMatchObject([{ ok: true, released: true }]);
+    driver.push([{ queue: 'q', data: 3 }]);
+    expect(data(pop())).toEqual([3]);
+  });
+
+  test.each([1, 2])('is the only dead letter of an ack with %i items for it', (length) => {
+    const { driver, pop, popped } = deliver();
+    driver.ack(
+      Array.from({ length }, () => item(popped, 0, 'dlq')),
+      GROUP,
+    );
+    expect(driver.engine.listDeadLetters({ limit: 3 }).deadLetters).toMatchObject([{ offset: 2 }]);
+    expect(pop().messages).toEqual([]);
+  });
+});

@@ -70,6 +70,30 @@ test.each([
   expect(await left()).toEqual([2, 3]);
 });
 
+test.each([
+  ['dlq', { status: 'dlq' }, true, [3]],
+  ['last failure', { status: 'failed' }, true, [3]],
+  ['admission', { count: 1 }, false, []],
+])(
+  'the %s of a conflated batch applies to the delivered message',
+  async (_, ack, release_lease, dead) => {
+    const { cycle, send } = await leased({}, { retryLimit: 0 });
+    const path =
+      '/pop/queue/in/partition/p?wait=false&consumerGroup=g&subscriptionMode=all&conflation=true';
+    const [{ transactionId, leaseId }] = (await send('GET', path)).body.messages;
+    const { body } = await cycle({
+      consumer_group: 'g',
+      ack: { ...ack, transactionId, leaseId },
+      release_lease,
+    });
+    expect(body.ack_result).toMatchObject({ count: 4, lease_released: true });
+    expect((await send('GET', '/dlq?queue=in')).body.messages.map(({ data }) => data)).toEqual(
+      dead,
+    );
+    expect((await send('GET', path)).body.messages).toEqual([]);
+  },
+);
+
 test("a gate's back-off uses up no deliveries", async () => {
   const { cycle, pop, advance, send } = await leased({}, { maxDeliveries: 2 });
   for (let round = 0; round < 4; round += 1) {
