@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
+import { testFiles } from '../../scripts/test-files.ts';
 import { reportOf, runCampaign } from './campaign.ts';
 import { execute } from './execute.ts';
 import { PARTS } from './parts.ts';
@@ -26,10 +27,11 @@ describe('a campaign', () => {
     expect(Object.keys(scripts)).toEqual(expect.arrayContaining(used));
   });
 
-  it('names only test files that exist', () => {
+  it('names only test files that the long suite runs', () => {
     const files = PARTS.flatMap((part) => part.command(1).args).filter((it) => it.endsWith('.ts'));
     expect(files).not.toEqual([]);
-    expect(files.filter((it) => !existsSync(new URL(`../../${it}`, import.meta.url)))).toEqual([]);
+    const long = testFiles(join(import.meta.dirname, '../..'), 'long').map(({ path }) => path);
+    expect(files.filter((it) => !long.includes(it))).toEqual([]);
   });
 
   it('divides the time by weight, however long a run takes', async () => {
@@ -59,7 +61,11 @@ describe('a campaign', () => {
 describe('a run', () => {
   const checkout = mkdtempSync(join(tmpdir(), 'queen-campaign-'));
   const logFile = join(checkout, 'run.log');
-  const scripts = { exit: 'echo $WORD; exit', hang: 'sleep 600 & echo $! > pid; wait' };
+  const scripts = {
+    exit: 'echo $WORD; exit',
+    save: 'echo cause > $TMPDIR/member-1.log; exit 1',
+    hang: 'sleep 600 & echo $! > pid; wait',
+  };
   writeFileSync(join(checkout, 'package.json'), JSON.stringify({ scripts }));
   afterAll(() => rmSync(checkout, { recursive: true }));
 
@@ -73,6 +79,11 @@ describe('a run', () => {
     expect(readFileSync(logFile, 'utf8')).toContain('seeded');
     expect(await run('exit', ['0'])).toMatchObject({ isGreen: true });
     expect(existsSync(logFile)).toBe(false);
+  });
+
+  it('keeps the logs that it saved in its temporary folder', async () => {
+    await run('save', []);
+    expect(readFileSync(logFile, 'utf8')).toContain('member-1.log:\ncause');
   });
 
   it('fails when it hangs', async () => {

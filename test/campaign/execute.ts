@@ -2,7 +2,15 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  globSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+  writeSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Ending } from './campaign.ts';
@@ -48,7 +56,10 @@ export async function execute(
   try {
     const [code] = await once(child, 'exit');
     const elapsedMs = performance.now() - startMs;
-    if (code !== 0 && !signal.aborted) return { isGreen: false, elapsedMs, logFile };
+    if (code !== 0 && !signal.aborted) {
+      appendSavedLogs(log, temporary);
+      return { isGreen: false, elapsedMs, logFile };
+    }
     rmSync(logFile);
     return signal.aborted ? undefined : { isGreen: true, elapsedMs };
   } finally {
@@ -57,5 +68,13 @@ export async function execute(
     killGroup();
     closeSync(log);
     rmSync(temporary, { recursive: true, force: true, maxRetries: 5 });
+  }
+}
+
+/** Copies the members' logs that a tool has saved in its temporary folder, which is about to be removed. */
+function appendSavedLogs(log: number, folder: string): void {
+  for (const name of globSync('*.log', { cwd: folder })) {
+    writeSync(log, `\n${name}:\n`);
+    writeSync(log, readFileSync(join(folder, name)));
   }
 }

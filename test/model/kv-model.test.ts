@@ -16,6 +16,7 @@ import {
   renderTransaction,
 } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
+import { testSeed } from '../support/seeds.ts';
 import { AWKWARD_KEYS } from '../support/awkward-texts.ts';
 import { NaiveStore } from './kv/naive-store.ts';
 import type { WireOp } from './kv/naive-store.ts';
@@ -88,7 +89,7 @@ function restoredDump({ engine, payloads }: EngineDriver) {
   return dump(restorer.finish());
 }
 
-test.each(Array.from({ length: caseCount(60) }, (_, i) => i + 1))(
+test.each(Array.from({ length: caseCount(60) }, (_, i) => testSeed(1) + i))(
   'KV follows its model (seed %i)',
   (seed) => {
     const rng = new SeededRng(seed);

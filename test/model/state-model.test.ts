@@ -2,6 +2,7 @@
 // also compares leader and replica after every entry.
 
 import { encodeUtf8, randomBelow, SeededRng } from '@queen-ts/base';
+import { caseCount } from '@queen-ts/base/testing';
 import { EngineDriver } from '@queen-ts/engine/testing';
 import { DEFAULT_TENANT, LOCKS_NAMESPACE, parseTransaction } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
@@ -132,7 +133,9 @@ class Run {
   }
 }
 
-test.each([1, testSeed()])('locks and timers follow their model (seed %i)', (seed) => {
+const SEEDS = [1, ...Array.from({ length: caseCount(10) }, (_, i) => testSeed() + i)];
+
+test.each(SEEDS)('locks and timers follow their model (seed %i)', (seed) => {
   const run = new Run(seed);
   const steps = ['acquire', 'settle', 'transact', 'transact', 'wait'] as const;
   for (let i = 0; i < STEPS; i += 1) run[steps[run.below(steps.length)]]();
