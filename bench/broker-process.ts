@@ -123,8 +123,12 @@ export class BrokerProcess {
   }
 
   /** Waits until the broker reports that it is healthy. */
-  healthy(): Promise<void> {
-    return until(`${this.#name} to be healthy`, () => this.#serves('/health'), START_DEADLINE_MS);
+  async healthy(): Promise<void> {
+    try {
+      await until(`${this.#name} to be healthy`, () => this.#serves('/health'), START_DEADLINE_MS);
+    } catch (cause) {
+      throw new Error(`${this.#name} is not healthy:\n${this.#log.slice(-4000)}`, { cause });
+    }
   }
 
   /** Sends a message to the preloaded module and returns its reply. */

@@ -16,7 +16,7 @@ export async function writeSegments(
   reason: keyof StoreParts['writtenBytes'],
   outputs: AsyncIterable<Uint8Array | SegmentShape>,
 ): Promise<Segment[]> {
-  const { files, catalog, jobs, writtenBytes } = parts;
+  const { files, catalog, jobs, writtenBytes, damage } = parts;
   const segments: Segment[] = [];
   const ids: number[] = [];
   let file: NewFile | undefined;
@@ -36,11 +36,12 @@ export async function writeSegments(
       writtenBytes[reason] += output.fileBytes;
     }
     for (const segment of segments) for await (const _ of jobs.run('verify', segment)) check();
+    if (segments.length > 0) damage.noteGoodWrite();
     return segments;
   } catch (error) {
     // The first error names the cause.
     await file?.close().catch(() => undefined);
     await catalog.discard(ids);
-    throw error;
+    throw damage.ofWrite(error, ids);
   }
 }

@@ -7,12 +7,20 @@ import type { Segment } from '../format/manifest.ts';
 import { isShortage } from '../segment-files.ts';
 import type { SegmentFiles } from '../segment-files.ts';
 
+/** A member stops when so many writes in a row cannot be read back. */
+const BAD_WRITES_MAX = 3;
+
+/** A new file could not be read back. Its sources are intact, so the work can be repeated. */
+export class BadWrite extends Error {
+  override readonly name = 'BadWrite';
+}
+
 /** What the store needs to go on with a damaged segment. A node without it stops instead. */
 export interface Repairs {
   /** Builds the error of a read that needs the damaged part. */
   readonly unavailable: () => Error;
-  /** Gets the file and its fault when they are found, and again when the segment is replaced. */
-  readonly onChange: (state: 'damaged' | 'repaired', fault: string) => void;
+  /** Gets the file and its fault when they are found, and again when the segment is replaced. A new file is discarded instead. */
+  readonly onChange: (state: 'damaged' | 'repaired' | 'discarded', fault: string) => void;
 }
 
 interface DamageParts {
@@ -28,6 +36,7 @@ export class Damage {
   readonly segments = new Map<Segment, StorageError>();
   repairsTotal = 0;
   readonly #parts: DamageParts;
+  #badWrites = 0;
 
   constructor(parts: DamageParts) {
     this.#parts = parts;
@@ -59,6 +68,23 @@ export class Damage {
     if (this.report(error) || repairs !== undefined) throw repairs!.unavailable();
     latch.trip('reading a segment', error);
     throw error;
+  }
+
+  /** Returns the error of a job that has written the files `ids`. Damage in those is a failed write, not lost data. */
+  ofWrite(error: unknown, ids: readonly number[]): unknown {
+    const { files, repairs } = this.#parts;
+    if (!isUnreadable(error) || !ids.some((id) => files.pathOf(id) === error.details['where']))
+      return error;
+    const message = `a new file cannot be read back: ${error.summary}`;
+    this.#badWrites += 1;
+    if (repairs === undefined || this.#badWrites >= BAD_WRITES_MAX)
+      return new StorageError({ code: 'STORAGE_FAILED', message });
+    repairs.onChange('discarded', error.summary);
+    return new BadWrite(message);
+  }
+
+  noteGoodWrite(): void {
+    this.#badWrites = 0;
   }
 
   /** Notes that a segment is no longer listed. */

@@ -8,7 +8,7 @@ import type { Segment, Staged } from '../format/manifest.ts';
 import { markOf } from '../format/terms.ts';
 import type { TermMark } from '../format/terms.ts';
 import type { StoreParts } from '../parts.ts';
-import { isUnreadable } from '../repair/damage.ts';
+import { BadWrite, isUnreadable } from '../repair/damage.ts';
 import { isShortage } from '../segment-files.ts';
 import { select } from '../upkeep/selection.ts';
 import { newSalt, writeSegments } from '../write-segments.ts';
@@ -39,7 +39,7 @@ export class CatchUp {
    */
   async held(own: Position): Promise<Held[]> {
     await this.#trim().catch((error: unknown) => {
-      if (!isUnreadable(error) && !isShortage(error)) throw error;
+      if (!(isUnreadable(error) || isShortage(error) || error instanceof BadWrite)) throw error;
       return this.#stage(undefined);
     });
     const { manifest } = this.#parts.catalog;

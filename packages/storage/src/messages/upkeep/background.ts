@@ -4,6 +4,7 @@ import type { StoreHost } from '@queen-ts/base/internal';
 
 import { StorageError } from '../../errors.ts';
 import type { StoreParts } from '../parts.ts';
+import { BadWrite } from '../repair/damage.ts';
 import { isShortage } from '../segment-files.ts';
 
 /** How long a task may compute in one turn of the event loop. */
@@ -112,7 +113,7 @@ export class Background {
         if (pauseUs > 0) await this.sleep(pauseUs);
         pauseUs = (await step()) ? 0 : limits.pollUs;
       } catch (error) {
-        const isRepairable = damage.report(error);
+        const isRepairable = error instanceof BadWrite || damage.report(error);
         pauseUs = isRepairable ? limits.pollUs : limits.surveyUs;
         if (!isRepairable) this.#failed(error);
       }
