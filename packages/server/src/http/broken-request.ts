@@ -73,6 +73,9 @@ interface SocketWithResponse extends Socket {
 /** Sockets whose error response waits for an earlier response. Further errors on them are ignored. */
 const waiting = new WeakSet<Socket>();
 
+/** Sockets that have been ended, and discard what still arrives. */
+const lingering = new WeakSet<Socket>();
+
 /**
  * Handles the server's `clientError`. Earlier complete requests on the connection get their responses first, so that
  * the client matches the error to the right request.
@@ -81,14 +84,16 @@ export function respondToBrokenRequest(
   error: Error & { readonly code?: string },
   socket: Socket,
 ): void {
-  if (waiting.has(socket)) return;
+  if (waiting.has(socket) || lingering.has(socket)) return;
   if (!socket.writable || error.code === 'ECONNRESET') {
     socket.destroy();
     return;
   }
   const { _httpMessage: message } = socket as SocketWithResponse;
-  if (message?.req.complete === true && !message.writableFinished) {
+  if (message?.req.complete === true) {
     waiting.add(socket);
+    // Node calls this after a connection's last response.
+    socket.destroySoon = () => linger(socket);
     // A response emits `close` once it is sent and the next one has the socket, or when the client disconnects.
     message.once('close', () => {
       waiting.delete(socket);
@@ -145,7 +150,13 @@ function refuse({ status, code, text, retryAfterSeconds }: Verdict, socket: Sock
     `Content-Length: ${Buffer.byteLength(body)}`,
     ...(retryAfterSeconds === undefined ? [] : [`Retry-After: ${retryAfterSeconds}`]),
   ];
-  socket.end(`${head.join('\r\n')}\r\n\r\n${body}`);
-  // Closing with unread bytes would reset the connection before the client has read the response.
+  socket.write(`${head.join('\r\n')}\r\n\r\n${body}`);
+  linger(socket);
+}
+
+/** Ends a connection. Closing it with unread bytes would reset it before the client has read the response. */
+function linger(socket: Socket): void {
+  lingering.add(socket);
+  socket.end();
   setTimeout(() => socket.destroy(), LINGER_MS).unref();
 }
