@@ -4,7 +4,6 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, describe, expect, it, vi } from 'vitest';
-import { testFiles } from '../../scripts/test-files.ts';
 import { reportOf, runCampaign } from './campaign.ts';
 import { execute } from './execute.ts';
 import { PARTS } from './parts.ts';
@@ -30,8 +29,8 @@ describe('a campaign', () => {
   it('names only test files that the long suite runs', () => {
     const files = PARTS.flatMap((part) => part.command(1).args).filter((it) => it.endsWith('.ts'));
     expect(files).not.toEqual([]);
-    const long = testFiles(join(import.meta.dirname, '../..'), 'long').map(({ path }) => path);
-    expect(files.filter((it) => !long.includes(it))).toEqual([]);
+    const sourceOf = (file) => readFileSync(new URL(`../../${file}`, import.meta.url), 'utf8');
+    expect(files.filter((it) => !sourceOf(it).includes('caseCount'))).toEqual([]);
   });
 
   it('divides the time by weight, however long a run takes', async () => {
