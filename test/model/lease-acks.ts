@@ -55,6 +55,15 @@ export function asLeaseAck(
   return { kind: 'ackLeases', leases: [{ leaseId, only, except }], acceptsLate };
 }
 
+/** An ack by lease also passes what retention has removed before the batch, which ends the count of a removed message. */
+export function forgetRemovedFailures(queues: ModelQueues, ack: PlainAck): void {
+  for (const { partition } of ack.items) {
+    const cursor = findPartition(queues, partition)!.partition.cursors.get(ack.group)!;
+    const isRemoved = (cursor.failed?.offsets[0] ?? Infinity) < cursor.next;
+    if (isRemoved && !cursor.lease!.isConflated) delete cursor.failed;
+  }
+}
+
 /** Throws unless every exception took effect, and every other partition was completed. */
 export function compareLeaseAck(
   { leases }: AckLeasesCommand,

@@ -224,6 +224,34 @@ describe('engine and model agree', () => {
     );
   });
 
+  it('when an ack by lease follows the removal of a failed message', () => {
+    // Only every other lease is acked by lease.
+    for (const others of [[], [push({ partition: 1 })]]) {
+      expectAgreement(
+        configure({ maxWaitTimeSeconds: 10 }),
+        push({}),
+        pop(),
+        ack({ status: 'failed' }),
+        ...others,
+        { op: 'wait', ms: 11_000 },
+        push({}),
+        { op: 'retire', budget: 100, idleSeconds: null },
+        pop(),
+        ack({ status: 'retry' }),
+      );
+    }
+  });
+
+  it('when the last partition is removed just as its delay ends', () => {
+    expectAgreement(
+      configure({ maxWaitTimeSeconds: 10, delayedProcessing: 10 }),
+      push({}),
+      pop({ waitSeconds: 600 }),
+      { op: 'wait', ms: 9998.5 },
+      { op: 'retire', budget: 100, idleSeconds: 1 },
+    );
+  });
+
   it('when no engine has the many appends in memory that a pop takes', () => {
     // Appends of other partitions in between push the older ones out: blocks then list only one before them.
     const rounds = Array.from({ length: 40 }, () =>

@@ -83,6 +83,7 @@ export function modelPop(queues: ModelQueues, pop: PopCommand, choices: PopChoic
     }
   }
   noteSolo(queues, pop, claims);
+  if (reasons.size === 0) reasons.add('empty');
   if (pop.scope.kind !== 'partition') {
     for (const queue of scope.queues) {
       for (const reason of holdsOf(queue, choices.nowUs - TICK_US)) reasons.add(reason);
@@ -90,8 +91,7 @@ export function modelPop(queues: ModelQueues, pop: PopCommand, choices: PopChoic
     }
   }
   if (isHeldBack) reasons.delete('empty');
-  const emptyReasons: EmptyReason[] = reasons.size === 0 ? ['empty'] : [...reasons];
-  return { claims, emptyReasons, conflations };
+  return { claims, emptyReasons: [...reasons], conflations };
 }
 
 function noteSolo(queues: ModelQueues, pop: PopCommand, claims: readonly ModelClaim[]): void {
