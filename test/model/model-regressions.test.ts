@@ -252,6 +252,17 @@ describe('engine and model agree', () => {
     );
   });
 
+  it('when a pop gives up the only message of a waiting partition', () => {
+    expectAgreement(
+      configure({ leaseTime: 1, maxDeliveries: 1 }),
+      push({}, { partition: 1 }, { partition: 1 }),
+      pop(),
+      { op: 'wait', ms: 2000 },
+      pop({ autoAck: true }),
+      pop(),
+    );
+  });
+
   it('when no engine has the many appends in memory that a pop takes', () => {
     // Appends of other partitions in between push the older ones out: blocks then list only one before them.
     const rounds = Array.from({ length: 40 }, () =>

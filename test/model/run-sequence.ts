@@ -397,6 +397,8 @@ export class SequenceRun {
     ok(this.#sequence.isTight || !outcome.isCut, 'a pop was cut short far from any limit');
     const choices = { nowUs: this.#nowUs, leaseId, visited, mayStopEarly };
     followExpiries(this.#replicas.leader, this.#model, this.#nowUs);
+    // A partition stops waiting when this pop has given up its last message.
+    this.#fairness.refresh(this.#nowUs);
     const expected = modelPop(this.#model, pop, choices);
     deepStrictEqual(
       outcome.claims.map((it) => ({
