@@ -51,7 +51,7 @@ export class Entities implements Workload {
     const catchUp = () =>
       behind!.consume(this.#urls, Promise.race([pause(timing.gapMs), untilAborted(signal)]));
     await Promise.all([
-      this.#queue.produce(context.client(), context.rng(), signal),
+      this.#produce(signal),
       live!.consume(this.#urls, untilAborted(signal)),
       repeat(timing, context.rng(), signal, catchUp),
       repeat(timing, context.rng(), signal, () => (this.#queue.erasuresWanted = ERASURES)),
@@ -59,8 +59,6 @@ export class Entities implements Workload {
   }
 
   async settle(): Promise<void> {
-    await this.#configure({ retentionEnabled: false });
-    this.#removable = this.#queue.removable();
     await Promise.all(this.#groups.map((group) => group.drain(this.#urls)));
   }
 
@@ -76,6 +74,13 @@ export class Entities implements Workload {
 
   judgeRestore(url: string): Promise<NamedVerdict> {
     return this.#readAll(url, 'restored');
+  }
+
+  /** Retention ends with the pushes. Otherwise it could empty the queue while the last backup finishes. */
+  async #produce(signal: AbortSignal): Promise<void> {
+    await this.#queue.produce(this.#context.client(), this.#context.rng(), signal);
+    await this.#configure({ retentionEnabled: false });
+    this.#removable = this.#queue.removable();
   }
 
   /** Reads every retained message from one node. */
