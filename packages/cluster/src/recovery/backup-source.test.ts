@@ -1,10 +1,11 @@
 // A backup waits for its checkpoint, but not for one that keeps failing.
 
 import { expect, it } from 'vitest';
+import { nodeStopping } from '../broker/refusals.ts';
 import { ManualTime } from '../testing/manual-scheduler.ts';
 import { BackupSource } from './backup-source.ts';
 
-it('is refused with the cause while checkpoints fail, and works again afterwards', async () => {
+function sourceOf(next?) {
   const time = new ManualTime();
   const status = { checkpoints: { isFailing: false } };
   const checkpoints = { newest: { index: 3 } };
@@ -17,10 +18,15 @@ it('is refused with the cause while checkpoints fail, and works again afterwards
       status: () => status,
     },
     checkpoints,
-    snapshots: { open: async () => ({ position: checkpoints.newest }) },
+    snapshots: { open: async () => ({ position: checkpoints.newest, next }) },
     clock: time,
     scheduler: time,
   });
+  return { source, time, status, checkpoints };
+}
+
+it('is refused with the cause while checkpoints fail, and works again afterwards', async () => {
+  const { source, time, status, checkpoints } = sourceOf();
   let refusal;
   source.open(Infinity).catch((error) => (refusal = error));
   await time.settle();
@@ -37,4 +43,14 @@ it('is refused with the cause while checkpoints fail, and works again afterwards
   status.checkpoints.isFailing = false;
   checkpoints.newest = { index: 7 };
   expect((await source.open(Infinity)).position).toEqual({ index: 7 });
+});
+
+it('names a stop of the node as the cause of a failed read', async () => {
+  const { source, checkpoints } = sourceOf(() => Promise.reject(new Error('closed')));
+  checkpoints.newest = { index: 7 };
+  const backup = await source.open(Infinity);
+  await expect(backup.next()).rejects.toThrow('closed');
+
+  source.stop();
+  await expect(backup.next()).rejects.toThrow(nodeStopping().message);
 });

@@ -115,7 +115,10 @@ export class BackupSource {
     return {
       position: snapshot.position,
       dataVersion: this.#parts.local.versions.range.min,
-      next: () => snapshot.next(),
+      next: () =>
+        snapshot.next().catch((error: unknown) => {
+          throw this.#isStopped ? nodeStopping() : error;
+        }),
       close: () => {
         if (closing === undefined) this.#isBusy = false;
         return (closing ??= snapshot.close());
