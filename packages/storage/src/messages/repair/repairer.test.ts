@@ -1,9 +1,11 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 
 import { StoreHistory } from '../../testing/store-history.ts';
 import { StoreNode } from '../../testing/store-node.ts';
 import { decodeManifest } from '../format/manifest.ts';
 import type { Manifest } from '../format/manifest.ts';
+import { openCopy } from './copies.ts';
+import { CopyScan } from './copy-scan.ts';
 
 const ENTRIES = 120;
 const SEEDS = [1, 2, 3, 4, 5, 6];
@@ -191,4 +193,19 @@ describe.each([
     await node.start();
     expect(() => node.check()).toThrow(error);
   });
+});
+
+it('reads the payloads of a damaged segment in large pieces', async () => {
+  const history = new StoreHistory({ seed: 1, entries: 400, partitions: 6, blockBytesMax: 40_000 });
+  const large = { moveBytes: 2 ** 30, moveAgeUs: 1e12, directoryRows: 1000 };
+  const node = await new StoreNode(history, large).start();
+  await node.applyTo(400);
+  await node.erase();
+  const [segment] = segmentsOf(node).toSorted((a, b) => b.fileBytes - a.fileBytes);
+  const copy = await openCopy((call) => node.store.serve(call), segment);
+  const read = vi.spyOn(copy, 'read');
+
+  const scan = new CopyScan(copy, segment, true);
+  while (await scan.next()) expect(await scan.payloads()).toBeDefined();
+  expect(segment.fileBytes / read.mock.calls.length).toBeGreaterThan(128 * 1024);
 });
