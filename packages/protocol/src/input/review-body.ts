@@ -85,6 +85,8 @@ class Walk {
   readonly #path: (string | number)[] = [];
   /** For each field, the start of the last object that had it. */
   readonly #lastSeen = new Map<KnownFields, Int32Array>();
+  /** Sees the body only up to the bound of a misplaced value. */
+  #bounded: JsonScanner | undefined;
   #elementCount = 0;
   #unusedCount = 0;
 
@@ -95,9 +97,10 @@ class Walk {
 
   value(start: number, shape: BodyShape): number {
     const first = this.scanner.bytes[start];
-    if (first !== OPEN_OBJECT && first !== OPEN_ARRAY) return this.scanner.skipValue(start);
-    const end = this.#container(start, shape);
-    if (end - start >= LARGE_VALUE_BYTES) this.ends.set(start, end);
+    const isContainer = first === OPEN_OBJECT || first === OPEN_ARRAY;
+    const end = isContainer ? this.#container(start, shape) : this.scanner.skipValue(start);
+    // A parser must scan a string itself, to learn whether it has an escape.
+    if (end - start >= LARGE_VALUE_BYTES && first !== QUOTE) this.ends.set(start, end);
     return end;
   }
 
@@ -110,10 +113,13 @@ class Walk {
 
   /** Reads no further than the bound: the parser would scan all of it again, only to refuse it. */
   #skipMisplaced(start: number): number {
-    const { scanner } = this;
-    const { bytes } = scanner;
+    const { bytes } = this.scanner;
     const bound = start + BODY_BOUNDS.misplacedBytes;
-    if (bytes.length <= bound) return scanner.skipValue(start);
+    if (bytes.length <= bound) return this.scanner.skipValue(start);
+    const scanner = (this.#bounded ??= new JsonScanner());
+    // Most values also end before the bound of an earlier one.
+    const nearEnd = scanner.skipValue(start);
+    if (nearEnd >= 0) return nearEnd;
     scanner.reset(bytes.subarray(0, bound));
     const end = scanner.skipValue(start);
     // The failure is at the start of the token that the bound cuts.
@@ -122,7 +128,6 @@ class Walk {
       const message = `${place} is an array or object of more than ${BODY_BOUNDS.misplacedBytes} bytes: see /docs for what belongs there`;
       throw new BrokerError('bad_request', message);
     }
-    scanner.reset(bytes);
     return end;
   }
 

@@ -83,3 +83,8 @@ describe('readDocument', () => {
     );
   });
 });
+
+test('counts the values of a large body before it decodes one', () => {
+  const body = Buffer.from(`["${'a'.repeat(2 ** 20)}"${',0'.repeat(2 ** 19)}]`);
+  expect(() => readDocument(body)).toThrow('more than 524288 JSON values');
+});

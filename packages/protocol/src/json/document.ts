@@ -48,7 +48,9 @@ type Open =
 export function readDocument(body: Uint8Array): DocumentResult {
   const scanner = new JsonScanner();
   scanner.reset(body);
-  const value = new DocumentReader(scanner).read();
+  // Counting is much cheaper than building, and a value takes at least two bytes.
+  if (body.length > 2 * BODY_BOUNDS.documentValues) new DocumentReader(scanner, 'count').read();
+  const value = new DocumentReader(scanner, 'build').read();
   if (value !== undefined) return { ok: true, value };
   return { ok: false, problem: scanner.problem };
 }
@@ -63,9 +65,11 @@ export function isJsonObject(value: unknown): value is Readonly<Members> {
 class DocumentReader {
   readonly #scanner: JsonScanner;
   readonly #open: Open[] = [];
+  readonly #builds: boolean;
   #root: unknown;
 
-  constructor(scanner: JsonScanner) {
+  constructor(scanner: JsonScanner, task: 'count' | 'build') {
+    this.#builds = task === 'build';
     this.#scanner = scanner;
   }
 
@@ -96,7 +100,7 @@ class DocumentReader {
     if (first === OPEN_OBJECT || first === OPEN_ARRAY) return this.#openContainer(at, first);
     const end = scanner.skipValue(at);
     if (end < 0) return FAILED;
-    this.#put(readScalar(scanner.bytes, at, end));
+    if (this.#builds) this.#put(readScalar(scanner.bytes, at, end));
     return this.#next(end);
   }
 
@@ -107,7 +111,7 @@ class DocumentReader {
     }
     const container: Open =
       first === OPEN_ARRAY ? { kind: 'array', value: [] } : { kind: 'object', value: {} };
-    this.#put(container.value);
+    if (this.#builds) this.#put(container.value);
     this.#open.push(container);
     return first === OPEN_ARRAY ? scanner.firstElement(at) : scanner.firstMember(at);
   }

@@ -24,7 +24,9 @@ export function skipNumber(bytes: Uint8Array, start: number): number {
 }
 
 function skipDigits(bytes: Uint8Array, start: number): number {
+  const size = bytes.length;
   let at = start;
-  while (isDigit(bytes[at])) at += 1;
+  // Literals, because V8 loads an imported name anew in each round.
+  while (at < size && bytes[at]! >= 0x30 && bytes[at]! <= 0x39) at += 1;
   return at;
 }

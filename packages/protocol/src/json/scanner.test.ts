@@ -1,5 +1,5 @@
 import { SeededRng } from '@queen-ts/base';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { JSON_DEPTH_MAX } from '../limits.ts';
 import { DONE, FAILED, JsonScanner } from './scanner.ts';
 
@@ -32,6 +32,30 @@ function verdict(text: string | Uint8Array): string {
 }
 
 describe('JsonScanner', () => {
+  it('judges the elements of a long array like those of a short one', () => {
+    const letters = '0 1 - . e " \\ , [ ] { } : ä \n'.split(' ');
+    const extend = (texts) => texts.flatMap((text) => ['', ...letters].map((it) => text + it));
+    const first = `"${'a'.repeat(1100)}"`;
+    const differing = [...new Set(extend(extend(extend(extend(['']))))), '[[{}]]', '{{}}'].filter(
+      (text) => {
+        const long = `[${first},${text},0]`;
+        const short = `[0,${text},0]`.padStart(long.length);
+        const isValid = parseNaively(ENCODER.encode(long)) !== undefined;
+        return verdict(long) !== verdict(short) || isValid !== (verdict(long) === 'ok');
+      },
+    );
+    expect(differing).toEqual([]);
+  });
+
+  it('makes no call for each simple element of a long array', () => {
+    const scanner = new JsonScanner();
+    const skipSpace = vi.spyOn(scanner, 'skipSpace');
+    expect(isAccepted(scanner, ENCODER.encode(`[${'-1.5,"a",{},[],'.repeat(10_000)}0]`))).toBe(
+      true,
+    );
+    expect(skipSpace.mock.calls.length).toBeLessThan(2000);
+  });
+
   it.each([
     'null',
     'true',

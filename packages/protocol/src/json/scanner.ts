@@ -23,6 +23,7 @@ import {
   STRING_CLASS,
 } from './characters.ts';
 import { skipNumber } from './number.ts';
+import { skipPlainElements } from './plain-elements.ts';
 import { valueEndsOf } from './value-ends.ts';
 import type { ValueEnds } from './value-ends.ts';
 
@@ -31,6 +32,9 @@ export const FAILED = -1;
 
 /** Returned instead of a position: no further member or element. */
 export const DONE = -2;
+
+/** The arrays of a shorter value are too short to gain from `skipPlainElements`. */
+const LONG_VALUE_BYTES = 1024;
 
 const NO_BYTES = new Uint8Array(0);
 const NO_VIEW = new DataView(NO_BYTES.buffer);
@@ -121,8 +125,9 @@ export class JsonScanner {
         // Both closing brackets are two above their opening one.
         const closer = first + 2;
         if (depth === JSON_DEPTH_MAX) return this.failDepth(at);
-        closers[depth++] = closer;
-        at = this.skipSpace(at + 1);
+        do closers[depth++] = closer;
+        while (bytes[++at] === first && first === OPEN_ARRAY && depth < JSON_DEPTH_MAX);
+        at = this.skipSpace(at);
         if (bytes[at] !== closer) {
           at = first === OPEN_OBJECT ? this.#skipName(at) : at;
           continue;
@@ -132,10 +137,12 @@ export class JsonScanner {
       if (depth > 0 && closers[depth - 1] === CLOSE_OBJECT) at = this.#skipPlainMembers(at);
       // A value ended here, or an empty container is about to.
       while (depth > 0 && bytes[(at = this.skipSpace(at))] === closers[depth - 1]) {
-        depth -= 1;
-        at += 1;
+        do at += 1;
+        while (--depth > 0 && bytes[at] === closers[depth - 1]);
       }
       if (depth === 0) return at;
+      if (at - start > LONG_VALUE_BYTES && closers[depth - 1] === CLOSE_ARRAY)
+        at = skipPlainElements(bytes, at);
       at = this.#skipComma(at, closers[depth - 1]!);
     }
     return FAILED;

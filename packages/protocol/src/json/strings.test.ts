@@ -76,3 +76,12 @@ describe('NameSet', () => {
     expect(match('\\u0070'.repeat(1000))).toBe(-1);
   });
 });
+
+it('unescapes runs of any length between escapes', () => {
+  for (let length = 230; length < 530; length += 1) {
+    const text = ['', '\n', '\u0001', '€\\'].map((it) => it + 'a'.repeat(length)).join('');
+    const json = Buffer.from(`${JSON.stringify(text)}b\\`);
+    const target = Buffer.alloc(json.length);
+    expect(target.toString('utf8', 0, unescape(json, 1, json.length - 3, target, 0))).toBe(text);
+  }
+});

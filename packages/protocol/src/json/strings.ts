@@ -14,6 +14,9 @@ const ESCAPES: ReadonlyMap<number, number> = new Map(
   ),
 );
 
+/** After so many bytes without an escape, the bytes up to the next one are copied at once. */
+const LONG_RUN_BYTES = 256;
+
 /**
  * Writes the UTF-8 of the JSON string whose bytes between the quotes are [from, toExclusive) to
  * `target[at]`. Returns its size, or UNPAIRED. The string has been scanned; `target` has room for
@@ -28,13 +31,23 @@ export function unescape(
 ): number {
   let to = at;
   let next = from;
-  while (next < toExclusive) {
+  for (let runStart = from; next < toExclusive;) {
+    if (next - runStart === LONG_RUN_BYTES) {
+      const rest = bytes.subarray(next, toExclusive);
+      const escapeAt = rest.indexOf(BACKSLASH);
+      const run = escapeAt < 0 ? rest : rest.subarray(0, escapeAt);
+      target.set(run, to);
+      to += run.length;
+      runStart = next += run.length;
+      continue;
+    }
     const byte = bytes[next]!;
     if (byte !== BACKSLASH) {
       target[to++] = byte;
       next += 1;
       continue;
     }
+    runStart = next;
     const escaped = bytes[next + 1]!;
     if (escaped !== LETTER_U) {
       target[to++] = ESCAPES.get(escaped)!;

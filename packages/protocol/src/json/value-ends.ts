@@ -1,4 +1,4 @@
-// Where the large arrays and objects of a large body end. The review finds that out once; a parser that
+// Where the large arrays, objects and numbers of a large body end. The review finds that out once; a parser that
 // descends level by level would otherwise scan the same megabytes again at each level.
 
 /** End by start, of values that were found valid. */
