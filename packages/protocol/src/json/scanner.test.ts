@@ -34,7 +34,8 @@ function verdict(text: string | Uint8Array): string {
 describe('JsonScanner', () => {
   it('judges the elements of a long array like those of a short one', () => {
     const letters = '0 1 - . e " \\ , [ ] { } : ä \n'.split(' ');
-    const extend = (texts) => texts.flatMap((text) => ['', ...letters].map((it) => text + it));
+    const extend = (texts: string[]) =>
+      texts.flatMap((text) => ['', ...letters].map((it) => text + it));
     const first = `"${'a'.repeat(1100)}"`;
     const differing = [...new Set(extend(extend(extend(extend(['']))))), '[[{}]]', '{{}}'].filter(
       (text) => {
