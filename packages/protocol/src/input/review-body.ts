@@ -22,6 +22,10 @@ export interface BodyShape {
   readonly fields?: KnownFields;
   /** Present where the value may be an array. */
   readonly element?: BodyShape;
+  /** Most elements that the route's parser takes in an array. */
+  readonly elementsMax?: number;
+  /** JSON Schema type names. */
+  readonly types?: ReadonlySet<string>;
   /** True where the value is not a payload. */
   readonly isTyped?: boolean;
 }
@@ -31,6 +35,7 @@ export class KnownFields {
   readonly names: readonly string[];
   readonly shapes: readonly BodyShape[];
   readonly matcher: NameSet;
+  readonly holdsName: readonly boolean[];
   /** True when the route's parser decides about other fields by itself. */
   readonly decidesItself: boolean;
 
@@ -38,6 +43,7 @@ export class KnownFields {
     this.names = [...shapes.keys()];
     this.shapes = [...shapes.values()];
     this.matcher = new NameSet(this.names);
+    this.holdsName = this.names.map((name) => NAME_FIELDS.has(name));
     this.decidesItself = decidesItself;
   }
 }
@@ -104,10 +110,11 @@ class Walk {
     return end;
   }
 
-  #container(start: number, { fields, element, isTyped }: BodyShape): number {
+  #container(start: number, { fields, element, elementsMax, isTyped }: BodyShape): number {
     const first = this.scanner.bytes[start];
     if (first === OPEN_OBJECT && fields !== undefined) return this.#object(start, fields);
-    if (first === OPEN_ARRAY && element !== undefined) return this.#array(start, element);
+    if (first === OPEN_ARRAY && element !== undefined)
+      return this.#array(start, element, elementsMax);
     return isTyped === true ? this.#skipMisplaced(start) : this.scanner.skipValue(start);
   }
 
@@ -124,26 +131,47 @@ class Walk {
     const end = scanner.skipValue(start);
     // The failure is at the start of the token that the bound cuts.
     if (end < 0 && scanner.failedAt > bound - TOKEN_BYTES_MAX) {
-      const place = this.#path.length === 0 ? 'the body' : quoted(placeOf(this.#path));
-      const message = `${place} is an array or object of more than ${BODY_BOUNDS.misplacedBytes} bytes: see /docs for what belongs there`;
+      const message = `${this.#place()} is an array or object of more than ${BODY_BOUNDS.misplacedBytes} bytes: see /docs for what belongs there`;
       throw new BrokerError('bad_request', message);
     }
     return end;
   }
 
-  #array(start: number, element: BodyShape): number {
+  #array(start: number, element: BodyShape, elementsMax = Infinity): number {
     const { scanner } = this;
+    const refusesStrings =
+      elementsMax < Infinity && element.isTyped === true && element.types?.has('string') === false;
+    let stringBytes = 0;
     let at = scanner.firstElement(start);
     for (let position = 0; at >= 0; position += 1) {
-      this.#elementCount += 1;
-      if (this.#elementCount > BODY_BOUNDS.elements) {
-        const message = `the lists of the body have more than ${BODY_BOUNDS.elements} elements: split it into smaller requests`;
-        throw new BrokerError(this.#reviewer.tooManyCode ?? 'bad_request', message);
-      }
+      this.#countElement(position, elementsMax);
       const end = this.#child(position, at, element);
-      at = end < 0 ? FAILED : scanner.nextElement(end);
+      if (end < 0) return FAILED;
+      if (refusesStrings && scanner.bytes[at] === QUOTE) stringBytes += end - at;
+      if (stringBytes > BODY_BOUNDS.misplacedBytes) {
+        const message = `${this.#place()} must not be a list of strings: see /docs for what belongs there`;
+        throw new BrokerError('bad_request', message);
+      }
+      at = scanner.nextElement(end);
     }
     return at === FAILED ? FAILED : scanner.position;
+  }
+
+  #countElement(position: number, elementsMax: number): void {
+    this.#elementCount += 1;
+    const isFarTooLong = position >= elementsMax + BODY_BOUNDS.excessElements;
+    if (!isFarTooLong && this.#elementCount <= BODY_BOUNDS.elements) return;
+    const problem = isFarTooLong
+      ? `${this.#place()} may have at most ${elementsMax} elements`
+      : `the lists of the body have more than ${BODY_BOUNDS.elements} elements`;
+    throw new BrokerError(
+      this.#reviewer.tooManyCode ?? 'bad_request',
+      `${problem}: split it into smaller requests`,
+    );
+  }
+
+  #place(): string {
+    return this.#path.length === 0 ? 'the body' : quoted(placeOf(this.#path));
   }
 
   #object(start: number, fields: KnownFields): number {
@@ -163,12 +191,16 @@ class Walk {
       const name = isKnown
         ? fields.names[field]!
         : stringAt(scanner.bytes, scanner.nameStart - 1, scanner.nameEnd + 1);
-      const end = this.#child(name, at, fields.shapes[field] ?? this.#reviewer.unknownShape ?? {});
+      const end = this.#child(
+        name,
+        at,
+        isKnown ? fields.shapes[field]! : (this.#reviewer.unknownShape ?? {}),
+      );
       if (end < 0) return FAILED;
       if (isKnown) {
         if (!isUsed) this.#reviewer.repeatedField(this.#sent(name, fields, at, end));
         lastSeen[field] = start;
-        if (NAME_FIELDS.has(name)) this.#checkName(name, at, end);
+        if (fields.holdsName[field]!) this.#checkName(name, at, end);
       } else if (!fields.decidesItself)
         this.#reviewer.unknownField(this.#sent(name, fields, at, end));
       at = scanner.nextMember(end);
@@ -189,6 +221,8 @@ class Walk {
   }
 
   #child(step: string | number, start: number, shape: BodyShape): number {
+    // Nothing is reported from within a string, so it needs no path.
+    if (this.scanner.bytes[start] === QUOTE) return this.scanner.skipValue(start);
     this.#path.push(step);
     const end = this.value(start, shape);
     this.#path.pop();

@@ -8,6 +8,8 @@ import { BrokerError } from '../errors.ts';
 export const BODY_BOUNDS = {
   /** Elements of all lists that a route reads. */
   elements: 2 ** 20,
+  /** Elements past the limit of one list. Up to here, the route's parser refuses it with its own error. */
+  excessElements: 2 ** 17,
   /** Unknown and repeated fields. */
   unusedFields: 2 ** 20,
   /** Those of one object. */

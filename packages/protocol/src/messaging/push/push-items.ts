@@ -67,23 +67,27 @@ export class PushItems extends PushColumns {
     return this.append(start, context);
   }
 
-  /** As {@link read}, but yields after every {@link ITEMS_PER_STEP} items. */
+  /** As {@link read}, but yields after every {@link ITEMS_PER_STEP} items, and throws soon after the limit of a push. */
   readInSteps(start: number, context: PushItemsContext): Generator<void, number> {
     this.clear();
-    return this.#appendInSteps(start, context);
+    return this.#appendInSteps(start, context, PUSH_ITEMS_MAX);
   }
 
   /** Reads the array that starts at `start` as {@link read} does, behind what was read before. */
   append(start: number, context: PushItemsContext): number {
-    return allSteps(this.#appendInSteps(start, context));
+    return allSteps(this.#appendInSteps(start, context, BODY_BOUNDS.elements));
   }
 
-  *#appendInSteps(start: number, context: PushItemsContext): Generator<void, number> {
+  *#appendInSteps(
+    start: number,
+    context: PushItemsContext,
+    scannedMax: number,
+  ): Generator<void, number> {
     const { scanner } = this;
     let at = this.#appendSome(scanner.firstElement(start), context);
     for (let passed = 0; at >= 0; passed += ITEMS_PER_STEP) {
       // The request is refused anyway, so the rest of a very long list is not scanned.
-      if (passed > BODY_BOUNDS.elements) throw new BrokerError('too_large', tooManyItems());
+      if (passed > scannedMax) throw new BrokerError('too_large', tooManyItems());
       yield;
       at = this.#appendSome(at, context);
     }

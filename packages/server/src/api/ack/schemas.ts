@@ -1,6 +1,7 @@
 // `POST /ack` and `/ack/batch` (wire contract §3). The scanner of the protocol package reads these
 // bodies: what does not fit the description of an item fails that item, not the request.
 
+import { ACK_ITEMS_MAX } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Milliseconds, Uuid } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
@@ -57,7 +58,7 @@ const SingleAckBody = AckItem.extend({ consumerGroup: ConsumerGroup, answer: Res
 
 /** Acknowledgements in the batch form, of one group. */
 const BatchAckBody = z.object({
-  acknowledgments: z.array(AckItem),
+  acknowledgments: z.array(AckItem).max(ACK_ITEMS_MAX),
   consumerGroup: ConsumerGroup,
   answer: ResponseForm,
 });

@@ -1,6 +1,7 @@
 // Bodies and responses of ephemeral queues (wire contract §15). The protocol package parses the bodies, and a test
 // checks that the schemas agree with it.
 
+import { PUSH_ITEMS_MAX } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Payload } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
@@ -21,7 +22,7 @@ const Message = z.object({
 export const EphemeralPushBody = z.object({
   queue: QueueName,
   partition: Name.nullish().describe('Absent, null and "" mean `Default`.'),
-  messages: z.array(Message),
+  messages: z.array(Message).max(PUSH_ITEMS_MAX),
 });
 
 export const EphemeralPushAnswer = z.object({ pushed: Count });

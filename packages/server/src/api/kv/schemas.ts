@@ -50,8 +50,8 @@ export const KvOperation = z.union([
 
 /** The body of a call. */
 export const KvBody = z.union([
-  z.array(KvOperation),
-  z.object({ operations: z.array(KvOperation) }),
+  z.array(KvOperation).max(KV_LIMITS.call.ops),
+  z.object({ operations: z.array(KvOperation).max(KV_LIMITS.call.ops) }),
 ]);
 
 /** The body of a put through the path. */

@@ -1,5 +1,6 @@
 // `POST /ack/leases` (wire contract §3.5).
 
+import { LEASE_ACK_LIMITS } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
 import { Count, Offset, PartitionId, Uuid } from '../fields.ts';
 import { PopAnswer } from '../pop/schemas.ts';
@@ -28,13 +29,14 @@ const LeaseAck = z.object({
   leaseId: Uuid,
   only: z
     .array(SentPartitionId)
+    .max(LEASE_ACK_LIMITS.entries)
     .nullish()
     .describe('The partitions to complete. Default: all of the lease that have no exception.'),
-  except: z.array(LeaseException).nullish(),
+  except: z.array(LeaseException).max(LEASE_ACK_LIMITS.entries).nullish(),
 });
 
 /** The leases to settle. */
-export const LeaseAcksBody = z.object({ leases: z.array(LeaseAck) });
+export const LeaseAcksBody = z.object({ leases: z.array(LeaseAck).max(LEASE_ACK_LIMITS.leases) });
 
 const LeaseAckResult = z.object({
   leaseId: Uuid,

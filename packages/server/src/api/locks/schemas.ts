@@ -23,8 +23,8 @@ const LockOperation = z.union([
 
 /** The body of a call. */
 export const LocksBody = z.union([
-  z.array(LockOperation),
-  z.object({ operations: z.array(LockOperation) }),
+  z.array(LockOperation).max(LOCK_LIMITS.ops),
+  z.object({ operations: z.array(LockOperation).max(LOCK_LIMITS.ops) }),
 ]);
 
 const LockHolder = z

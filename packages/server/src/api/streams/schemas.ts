@@ -1,5 +1,6 @@
 // Bodies and responses of the stream routes.
 
+import { PUSH_ITEMS_MAX, STREAM_LIMITS } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { Count, Microseconds, PartitionId, SentHeaders, Uuid } from '../fields.ts';
 import type { NamedSchemas } from '../route.ts';
@@ -151,6 +152,7 @@ export const StreamCycleBody = z.object({
         value: z.unknown().optional(),
       }),
     )
+    .max(STREAM_LIMITS.ops)
     .nullish(),
   push_items: z
     .array(
@@ -164,6 +166,7 @@ export const StreamCycleBody = z.object({
         headers: SentHeaders,
       }),
     )
+    .max(PUSH_ITEMS_MAX)
     .nullish(),
   ack: z
     .object({

@@ -1,5 +1,6 @@
 // `POST /transaction` (wire contract §5). The scanner of the protocol package reads these bodies.
 
+import { ACK_ITEMS_MAX, PUSH_ITEMS_MAX } from '@queen-ts/protocol';
 import { z } from 'zod';
 import { AckItem } from '../ack/schemas.ts';
 import { Count, Uuid } from '../fields.ts';
@@ -45,7 +46,10 @@ const RIDER_RESULT = {
 
 /** The body: everything or nothing. */
 export const TransactionBody = z.object({
-  operations: z.array(z.union([PushOperation, AckOperation])).optional(),
+  operations: z
+    .array(z.union([PushOperation, AckOperation]))
+    .max(PUSH_ITEMS_MAX + ACK_ITEMS_MAX)
+    .optional(),
   requiredLeases: z
     .array(z.string())
     .optional()

@@ -17,7 +17,9 @@ function start() {
 }
 
 test.each([
-  ['fetch', () => `{"entries":${list('{}', MIB + 1)}}`, 400, 'more than 1048576 elements'],
+  ['fetch', () => `{"entries":${list('{}', MIB + 1)}}`, 400, 'at most 1024 elements'],
+  ['timers', () => list('{}', MIB + 1), 413, 'more than 1048576 elements'],
+  ['fetch', () => `{"entries":${list(`"${'a'.repeat(10_000)}"`, 1000)}}`, 400, 'list of strings'],
   ['push', () => `{"items":${list('0', 2 * MIB)}}`, 413, 'at most 262144'],
   ['transaction', () => `{"requiredLeases":${list('""', MIB + 1)}}`, 413, '1048576 elements'],
   ['fetch', () => `{"entries":${list('{}', 100_000)}}`, 400, 'entries has 100000, the maximum'],
@@ -41,6 +43,29 @@ test.each([
 ])('%s refuses body %#', async (path, bodyOf, status, words) => {
   const response = await start()(path, bodyOf());
   expect([response.status, response.text]).toEqual([status, expect.stringContaining(words)]);
+});
+
+// A parser that went on would report the malformed end instead.
+test.each([
+  ['push', 'items', '{"queue":"q","payload":1}', 262_144, 413],
+  ['ack', 'acknowledgments', '{"transactionId":"t"}', 65_536, 413],
+  ['ack/batch', 'acknowledgments', '{"transactionId":"t"}', 65_536, 413],
+  ['ack/leases', 'leases', '{"only":[]}', 64, 413],
+  ['transaction', 'operations', '{}', 327_680, 413],
+  ['fetch', 'entries', '{}', 1024, 400],
+  ['kv', 'operations', '{"op":"get"}', 256, 413],
+  ['locks', 'operations', '{"op":"get"}', 64, 413],
+  ['ephemeral/push', 'messages', '{}', 262_144, 400],
+  ['../../streams/v1/cycle', 'push_items', '{}', 262_144, 413],
+])('%s stops reading a list that is far too long', async (path, field, item, limit, status) => {
+  const response = await start()(path, `{"${field}":[${`${item},`.repeat(limit + 140_000)}?`);
+  expect(response.status).toBe(status);
+  expect(response.body.error).toContain(`at most ${limit}`);
+});
+
+test('a large ack may have as many items as its limit', async () => {
+  const body = `{"answer":"counts","acknowledgments":${list('{"transactionId":"t"}', 65_536)}}`;
+  expect((await start()('ack/batch', body)).status).toBe(200);
 });
 
 test('a payload may hold any number of values, also in a transaction', async () => {
