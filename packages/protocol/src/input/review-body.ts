@@ -139,17 +139,17 @@ class Walk {
 
   #array(start: number, element: BodyShape, elementsMax = Infinity): number {
     const { scanner } = this;
-    const refusesStrings =
-      elementsMax < Infinity && element.isTyped === true && element.types?.has('string') === false;
-    let stringBytes = 0;
+    // The parser of every list with a limit refuses an element of another type.
+    const types = elementsMax < Infinity && element.isTyped === true ? element.types : undefined;
+    let misplacedBytes = 0;
     let at = scanner.firstElement(start);
     for (let position = 0; at >= 0; position += 1) {
       this.#countElement(position, elementsMax);
       const end = this.#child(position, at, element);
       if (end < 0) return FAILED;
-      if (refusesStrings && scanner.bytes[at] === QUOTE) stringBytes += end - at;
-      if (stringBytes > BODY_BOUNDS.misplacedBytes) {
-        const message = `${this.#place()} must not be a list of strings: see /docs for what belongs there`;
+      if (types !== undefined && isMisplaced(scanner.bytes[at], types)) misplacedBytes += end - at;
+      if (misplacedBytes > BODY_BOUNDS.misplacedBytes) {
+        const message = `${this.#place()} has elements of the wrong type: see /docs for what belongs there`;
         throw new BrokerError('bad_request', message);
       }
       at = scanner.nextElement(end);
@@ -275,4 +275,11 @@ class WalkedField implements SentField {
 function placeOf(path: FieldSource['path']): string {
   const steps = path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`));
   return steps.join('').replace(/^\./, '');
+}
+
+/** Whether the value that starts with `first` is a string, array or object that `types` does not allow. */
+function isMisplaced(first: number | undefined, types: ReadonlySet<string>): boolean {
+  if (first === OPEN_OBJECT) return !types.has('object');
+  if (first === OPEN_ARRAY) return !types.has('array');
+  return first === QUOTE && !types.has('string');
 }

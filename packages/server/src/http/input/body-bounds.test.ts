@@ -19,7 +19,8 @@ function start() {
 test.each([
   ['fetch', () => `{"entries":${list('{}', MIB + 1)}}`, 400, 'at most 1024 elements'],
   ['timers', () => list('{}', MIB + 1), 413, 'more than 1048576 elements'],
-  ['fetch', () => `{"entries":${list(`"${'a'.repeat(10_000)}"`, 1000)}}`, 400, 'list of strings'],
+  ['fetch', () => `{"entries":${list(`"${'a'.repeat(10_000)}"`, 1000)}}`, 400, 'the wrong type'],
+  ['fetch', () => `{"entries":${list(list('0', 5000), 1000)}}`, 400, 'the wrong type'],
   ['push', () => `{"items":${list('0', 2 * MIB)}}`, 413, 'at most 262144'],
   ['transaction', () => `{"requiredLeases":${list('""', MIB + 1)}}`, 413, '1048576 elements'],
   ['fetch', () => `{"entries":${list('{}', 100_000)}}`, 400, 'entries has 100000, the maximum'],
