@@ -23,10 +23,12 @@ const RATE = 'drained (msg/s)';
 const CPU = 'CPU per message (µs)';
 const P99 = "another client's push p99 (ms)";
 const START = ['start (s)', 'memory (MiB)', 'open files'] as const;
+const REMOVES_COMPLETED = { retentionEnabled: true, completedRetentionSeconds: 1 };
 
 /** Each drain has a reader, what its backlog differs in, and whether it has targets. */
 const DRAINS: Record<string, readonly [Reader, Partial<Backlog>, boolean]> = {
   entities: [workers(), {}, true],
+  retention: [workers(), { queueOptions: REMOVES_COMPLETED }, true],
   million: [workers(), { partitions: 1_000_000 }, true],
   kafka: [kafkaConsumers, { queueOptions: { kafkaPartitions: LANES } }, true],
   cluster: [workers(), { nodes: 3 }, true],

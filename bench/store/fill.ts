@@ -19,7 +19,7 @@ export interface Backlog {
   readonly messages: number;
   readonly partitions: number;
   readonly nodes: number;
-  readonly queueOptions: Readonly<Record<string, number>>;
+  readonly queueOptions: Readonly<Record<string, number | boolean>>;
 }
 
 /** Where backlogs are kept, and how they are made. */
