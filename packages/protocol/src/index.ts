@@ -253,7 +253,6 @@ export { DONE, FAILED, JsonScanner } from './json/scanner.ts';
 export { shown } from './json/shown.ts';
 export {
   ACK_ERROR_TEXT_LENGTH_MAX,
-  ACK_ITEMS_MAX,
   BODY_BYTES_MAX_DEFAULT,
   CONFLATED_PARTITIONS_MAX,
   DEFAULT_PARTITION,

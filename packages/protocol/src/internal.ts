@@ -125,3 +125,4 @@ export { bodyObject, requiredText } from './input/text-field.ts';
 export { appendBlocksOf } from './entry/append-blocks.ts';
 export type { PrebuiltBody } from './commands/commands.ts';
 export { prebuildPush, withItemResults } from './messaging/push/prebuilt.ts';
+export { ACK_ITEMS_MAX } from './limits.ts';

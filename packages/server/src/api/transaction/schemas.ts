@@ -1,6 +1,7 @@
 // `POST /transaction` (wire contract §5). The scanner of the protocol package reads these bodies.
 
-import { ACK_ITEMS_MAX, PUSH_ITEMS_MAX } from '@queen-ts/protocol';
+import { PUSH_ITEMS_MAX } from '@queen-ts/protocol';
+import { ACK_ITEMS_MAX } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
 import { AckItem } from '../ack/schemas.ts';
 import { Count, Uuid } from '../fields.ts';
