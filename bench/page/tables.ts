@@ -68,6 +68,7 @@ const TABLES: Record<string, Table> = {
     ['Drain', 'Cold (msg/s)', 'Cached (msg/s)', 'Cold push p99 (ms)', 'Cached push p99 (ms)'],
     {
       '100,000 partitions': drain('entities'),
+      'The same with retention': drain('retention'),
       'A million partitions': drain('million'),
       'Kafka fetch': drain('kafka'),
       'Three nodes': drain('cluster'),
