@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { defineConfig } from 'rolldown';
 import type { BuildOptions } from 'rolldown';
 import { constantBindings } from './build/constant-bindings.ts';
+import { plainFields } from './build/plain-fields.ts';
 
 const STAND_INS = join(import.meta.dirname, 'src/process/stand-ins.ts');
 
@@ -42,7 +43,7 @@ export default defineConfig(
   ].map((input) => ({
     ...BUNDLE_OPTIONS,
     input,
-    plugins: [constantBindings()],
+    plugins: [plainFields(), constantBindings()],
     output: { ...BUNDLE_OPTIONS.output, dir: 'dist' },
   })),
 );

@@ -9,6 +9,7 @@ import { build } from 'rolldown';
 import type { OutputChunk } from 'rolldown';
 import { minifySync } from 'rolldown/utils';
 import { constantBindings } from '../../packages/server/build/constant-bindings.ts';
+import { plainFields } from '../../packages/server/build/plain-fields.ts';
 import { BUNDLE_OPTIONS } from '../../packages/server/rolldown.config.ts';
 import { copyDeclarations } from './declarations.ts';
 import { dependencyProblems } from './dependencies.ts';
@@ -76,7 +77,7 @@ async function buildModules(): Promise<OutputChunk[]> {
       'peer-worker': 'packages/server/src/threads/peer-worker.ts',
       cli: 'packages/cli/src/index.ts',
     },
-    plugins: [constantBindings()],
+    plugins: [plainFields(), constantBindings()],
     // One copy of the SDK serves every entry point, so that `instanceof` works across them.
     external: [...BUNDLE_OPTIONS.external, CLIENT],
     output: {

@@ -5,9 +5,8 @@ import { posix } from 'node:path';
 import type { OutputChunk, Plugin } from 'rolldown';
 import { parseSync } from 'rolldown/utils';
 import type { ESTree } from 'rolldown/utils';
-
-/** Replaces the code at [start, end). No edit adds a line, so the lines of a source map stay right. */
-type Edit = readonly [start: number, end: number, text: string];
+import { edited } from './edits.ts';
+import type { Edit } from './edits.ts';
 
 interface Module {
   readonly chunk: OutputChunk;
@@ -86,14 +85,4 @@ function constantExports(
 
 function nameOf(node: ESTree.ModuleExportName): string {
   return node.type === 'Identifier' ? node.name : node.value;
-}
-
-function edited(code: string, edits: readonly Edit[]): string {
-  let result = '';
-  let at = 0;
-  for (const [start, end, text] of edits.toSorted((a, b) => a[0] - b[0])) {
-    result += code.slice(at, start) + text;
-    at = end;
-  }
-  return result + code.slice(at);
 }

@@ -9,6 +9,8 @@ export function tuneRuntime(): void {
   // A row is read through several layers of small accessors, which use up the default budget of 920 bytes.
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=2000');
   setFlagsFromString('--max-inlined-bytecode-size-small=70');
+  // With the default of 3,000, code that runs once for a request or an entry is still being compiled after minutes.
+  setFlagsFromString('--invocation-count-for-turbofan=1000');
 }
 
 /**
