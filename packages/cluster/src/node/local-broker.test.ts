@@ -364,14 +364,19 @@ describe('a waiting pop that takes what is new', () => {
   });
 });
 
-it('gives a pop that stands in for a long poll the pushes of its own cycle', async () => {
-  const node = await TestNode.start();
-  const command = { ...popCommand({ queue: 'orders' }, [1, 2, 3, 4]), prefersFullBatch: true };
-  const { signal } = new AbortController();
-  const pop = node.broker.pop(command, { deadlineUs: Infinity, wait: false, signal });
-  await node.finish(node.push(ONE));
-  expect(expectKind(await pop, 'pop').messageCount).toBe(1);
-});
+it.each([0, 1])(
+  'gives a pop that stands in for a long poll the pushes of its own cycle, after %i older ones',
+  async (older) => {
+    const node = await TestNode.start();
+    if (older > 0) await node.finish(node.push(ONE));
+    const plain = popCommand({ queue: 'orders', batch: 10 }, [1, 2, 3, 4]);
+    const { signal } = new AbortController();
+    const options = { deadlineUs: Infinity, wait: false, signal };
+    const pop = node.broker.pop({ ...plain, prefersFullBatch: true }, options);
+    await node.finish(node.push(ONE));
+    expect(expectKind(await pop, 'pop').messageCount).toBe(older + 1);
+  },
+);
 
 describe('minPopWaitTime', () => {
   async function nodeWithWait(): Promise<TestNode> {

@@ -1,7 +1,7 @@
 // Commands that wait for the next planning cycle. There are three priorities, so that no kind starves
 // another: commands that settle leases, then pops, then commands that store messages. Within a priority
 // each caller has a share of the capacity, and callers take turns. Large commands that store messages wait in a
-// lane of their own, so that small ones can pass them.
+// lane of their own, so that small ones can pass them. So do the pops that stand in for long polls, which are planned last.
 
 import { Fifo } from '@queen-ts/base';
 import { Shares } from '@queen-ts/base/internal';
@@ -10,10 +10,10 @@ import { priorityOf } from '@queen-ts/protocol/internal';
 import type { Priority } from '@queen-ts/protocol/internal';
 import type { Request } from '../broker/request.ts';
 
-/** A priority, or the large commands of the priority `store`. */
-export type Lane = Priority | 'large';
+/** A priority, the large commands of the priority `store`, or the pops with `prefersFullBatch`. */
+export type Lane = Priority | 'large' | 'poll';
 
-const LANES: readonly Lane[] = ['settle', 'pop', 'store', 'large'];
+const LANES: readonly Lane[] = ['settle', 'pop', 'store', 'large', 'poll'];
 
 const LARGE_BYTES_MIN = 128 * 1024;
 
@@ -35,23 +35,24 @@ export class CommandQueue {
       commands: new Shares(limits.commands),
       bytes: new Shares(limits.bytes),
     });
-    const store = capacity();
+    const [pop, store] = [capacity(), capacity()];
     this.#byLane = {
       settle: new FairQueue(capacity()),
-      pop: new FairQueue(capacity()),
+      pop: new FairQueue(pop),
       store: new FairQueue(store),
       large: new FairQueue(store),
+      poll: new FairQueue(pop),
     };
   }
 
   get commandCount(): number {
-    const { settle, pop, store, large } = this.#byLane;
-    return settle.count + pop.count + store.count + large.count;
+    const { settle, pop, store, large, poll } = this.#byLane;
+    return settle.count + pop.count + store.count + large.count + poll.count;
   }
 
   get sizeBytes(): number {
-    const { settle, pop, store, large } = this.#byLane;
-    return settle.sizeBytes + pop.sizeBytes + store.sizeBytes + large.sizeBytes;
+    const { settle, pop, store, large, poll } = this.#byLane;
+    return settle.sizeBytes + pop.sizeBytes + store.sizeBytes + large.sizeBytes + poll.sizeBytes;
   }
 
   /**
@@ -96,6 +97,7 @@ export class CommandQueue {
 }
 
 function laneOf({ command, sizeBytes }: Request): Lane {
+  if (command.kind === 'pop' && command.prefersFullBatch === true) return 'poll';
   const priority = priorityOf(command.kind);
   return priority === 'store' && sizeBytes >= LARGE_BYTES_MIN ? 'large' : priority;
 }

@@ -83,7 +83,6 @@ export class Planner {
   readonly #parts: PlannerParts;
   #cycleEngine: Engine | undefined;
   #settlements: Settlement[] = [];
-  readonly #emptyPops: Settlement[] = [];
   #monotonicUs = 0;
   readonly #upkeep: Upkeep;
   readonly #long: LongCommands;
@@ -108,6 +107,7 @@ export class Planner {
     () => this.#planLarge(),
     () => this.#engine.planRoutes(),
     () => this.#wakeParked(),
+    () => this.#planPolls(),
     () =>
       (this.#isEntryWanted = this.#upkeep.run(
         this.#engine,
@@ -120,7 +120,7 @@ export class Planner {
 
   constructor(parts: PlannerParts) {
     this.#parts = parts;
-    this.#upkeep = new Upkeep(parts.limits, parts.isDiskFull, parts.guard.quarantine, parts.pacer);
+    this.#upkeep = new Upkeep(parts, parts.guard.quarantine);
     this.#long = new LongCommands(parts.limits.longCommandsMax);
   }
 
@@ -200,7 +200,6 @@ export class Planner {
       if (request instanceof PopRequest) parked.remove(request);
     }
     queue.putBack([...begun, ...requests, ...this.#parts.loading.drain()]);
-    this.#emptyPops.length = 0;
     parked.notifyAll();
   }
 
@@ -238,7 +237,6 @@ export class Planner {
     engine.advanceTo(time.stampUs);
     this.#isEntryWanted = false;
     this.#runPhases();
-    this.#retryEmptyPops();
     if (engine.isCycleStalled && engine.clusterVersion >= SINCE_VERSION.segments)
       this.pausedUntilUs = clock.monotonicUs() + STALL_PAUSE_US;
     const entry = engine.closeCycle(this.#isEntryWanted);
@@ -347,14 +345,14 @@ export class Planner {
     }
   }
 
-  #planRequest(request: Request, isLastTry = false): void {
+  #planRequest(request: Request): void {
     if (request.state === 'finished') return;
     const { guard } = this.#parts;
-    if (guard.enter(request)) this.#planEntered(request, isLastTry);
+    if (guard.enter(request)) this.#planEntered(request);
     guard.leave();
   }
 
-  #planEntered(request: Request, isLastTry: boolean): void {
+  #planEntered(request: Request): void {
     if (request.lastPlanUs <= this.#monotonicUs) {
       request.refuse(notPlanned(true));
       return;
@@ -387,17 +385,13 @@ export class Planner {
       return;
     }
     if (this.#long.keep(request, outcome)) return;
-    if (wouldWait && isEmptyPop(outcome) && !isLastTry) this.#emptyPops.push({ request, outcome });
-    else this.#settle(request, outcome);
+    this.#settle(request, outcome);
   }
 
-  /** Retries the pops that cannot park, so that they get the messages that this cycle has stored. */
-  #retryEmptyPops(): void {
-    if (this.#emptyPops.length === 0) return;
-    for (const { request, outcome } of this.#emptyPops.splice(0)) {
-      if (this.#isFull) this.#settle(request, outcome);
-      else this.#planRequest(request, true);
-    }
+  /** Plans the pops that stand in for long polls. Like parked ones, they get the messages that this cycle has stored. */
+  #planPolls(): void {
+    if (this.#parts.queue.sizeBytesOf('poll') === 0) return;
+    this.#planLane('poll');
     this.#notifySignals();
   }
 

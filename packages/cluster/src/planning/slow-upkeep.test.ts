@@ -1,8 +1,9 @@
-// A step of upkeep may wait for a read, and take so long that the next one is due when it ends.
+// Steps of upkeep that take time.
 
 import { Engine } from '@queen-ts/engine';
 import { expect, test, vi } from 'vitest';
 import { TestCluster } from '../testing/test-cluster.ts';
+import { TestNode } from '../testing/test-node.ts';
 
 test('other events run between busy steps that write no entry', async () => {
   const { time } = await TestCluster.start({ retentionIntervalUs: 500_000 });
@@ -22,4 +23,29 @@ test('other events run between busy steps that write no entry', async () => {
   });
   await time.pass(1_000_000);
   expect(steps).toBe(1);
+});
+
+test('a slow retention step is split over the cycles of requests, and keeps its rate', async () => {
+  const node = await TestNode.start({ limits: { retentionIntervalUs: 100_000 } });
+  const { time } = node;
+  const steps: number[] = [];
+  let workUs = 0;
+  const monotonicUs = time.monotonicUs.bind(time);
+  vi.spyOn(time, 'monotonicUs').mockImplementation(() => monotonicUs() + workUs);
+  using _ = vi.spyOn(Engine.prototype, 'planRetention').mockImplementation((visits) => {
+    steps.push(visits);
+    workUs += 4 * visits;
+    return false;
+  });
+  await time.pass(500_000);
+  expect(new Set(steps)).toEqual(new Set([4096]));
+  const pushFor = async (us: number): Promise<void> => {
+    for (const endUs = time.monotonicUs() + us; time.monotonicUs() < endUs; await time.pass(3000))
+      await node.finish(node.push([{ queue: 'orders' }]));
+  };
+  await pushFor(100_000);
+  steps.length = 0;
+  await pushFor(1_000_000);
+  expect(Math.max(...steps)).toBeLessThan(1024);
+  expect(steps.reduce((sum, it) => sum + it) / 4096).toBeCloseTo(10, 0);
 });

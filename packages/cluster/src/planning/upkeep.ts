@@ -3,6 +3,8 @@
 // followers see only effects. While a disk is full it also appends empty entries, because deleted
 // data leaves the disk only after two newer checkpoints.
 
+import type { Clock } from '@queen-ts/base';
+import { PACED_STEP_US } from '@queen-ts/base/internal';
 import type { Pacer } from '@queen-ts/base/internal';
 import type { Engine } from '@queen-ts/engine';
 import type { Quarantine } from '@queen-ts/engine/internal';
@@ -17,6 +19,17 @@ const BUSY_STEP_SPEEDUP = 10;
 
 /** While requests arrive, a busy step waits this part of the usual interval to share their entry and its fsync. */
 const SHARING_PART = 0.25;
+
+/** The least part of a retention step that shares a cycle with requests. */
+const STEP_PART_MIN = 1 / 16;
+
+/** Dependencies of {@link Upkeep}. */
+interface UpkeepParts {
+  readonly limits: BrokerLimits;
+  readonly isDiskFull: () => boolean;
+  readonly clock: Clock;
+  readonly pacer: Pacer;
+}
 
 /** A pass over all partitions that starts at intervals and runs in steps. */
 interface Pass {
@@ -33,6 +46,8 @@ interface RetentionPass extends Pass {
   isBusy: boolean;
   /** How long a due step waits for the cycle of a request before it starts one. */
   slackUs: number;
+  /** The part of a step's visits that fits into one step of the pacer. */
+  part: number;
 }
 
 const RETENTION_JOBS: readonly Pick<RetentionPass, 'job' | 'step'>[] = [
@@ -52,21 +67,19 @@ export class Upkeep {
     startedUs: 0,
     isBusy: false,
     slackUs: 0,
+    part: 1,
   }));
   readonly #cleanup: Pass = { dueUs: 0, startedUs: 0 };
   readonly #isDiskFull: () => boolean;
   readonly #quarantine: Quarantine;
+  readonly #clock: Clock;
   readonly #pacer: Pacer;
   #nextEntryUs = 0;
   /** When the hand-outs of pop mode groups are next swept. */
   #sweepUs = 0;
 
-  constructor(
-    limits: BrokerLimits,
-    isDiskFull: () => boolean,
-    quarantine: Quarantine,
-    pacer: Pacer,
-  ) {
+  constructor({ limits, isDiskFull, clock, pacer }: UpkeepParts, quarantine: Quarantine) {
+    this.#clock = clock;
     this.#pacer = pacer;
     this.#quarantine = quarantine;
     this.#limits = limits;
@@ -130,16 +143,29 @@ export class Upkeep {
     return this.#nextEntryUs <= nowUs && this.#isDiskFull();
   }
 
+  /** A slow step is split over the cycles of requests. A late part is larger, so the pass keeps its rate. */
   #stepRetention(engine: Engine, pass: RetentionPass, nowUs: number, hasRequests: boolean): void {
     if (pass.dueUs > nowUs) return;
     const { upkeepVisitsMax, upkeepStepUs, retentionIntervalUs } = this.#limits;
-    const costBefore = engine.cycleCostBytes;
-    const isComplete = this.#step(pass.job, () => pass.step(engine, upkeepVisitsMax));
-    if (engine.cycleCostBytes > costBefore) this.#pacer.noteStep('retention');
-    pass.isBusy = !isComplete && engine.cycleCostBytes - costBefore >= BUSY_STEP_COST_BYTES;
-    pass.slackUs = pass.isBusy && hasRequests ? upkeepStepUs * SHARING_PART : 0;
+    const part = pass.isBusy ? 1 : Math.min(1, pass.part + (nowUs - pass.dueUs) / upkeepStepUs);
+    const [costBefore, startUs] = [engine.cycleCostBytes, this.#clock.monotonicUs()];
+    const visits = Math.ceil(part * upkeepVisitsMax);
+    const isComplete = this.#step(pass.job, () => pass.step(engine, visits));
+    const cost = engine.cycleCostBytes - costBefore;
+    if (cost > 0) this.#pacer.noteStep('retention');
+    pass.isBusy = !isComplete && cost >= part * BUSY_STEP_COST_BYTES;
+    if (pass.isBusy) {
+      pass.dueUs = nowUs + upkeepStepUs / BUSY_STEP_SPEEDUP;
+      pass.slackUs = hasRequests ? upkeepStepUs * SHARING_PART : 0;
+      return;
+    }
     if (isComplete) this.#endPass(pass, nowUs, retentionIntervalUs);
-    else pass.dueUs = nowUs + upkeepStepUs / (pass.isBusy ? BUSY_STEP_SPEEDUP : 1);
+    else {
+      const fitting = (part * PACED_STEP_US) / (this.#clock.monotonicUs() - startUs);
+      pass.part = Math.max(STEP_PART_MIN, Math.min(1, fitting));
+      pass.dueUs = nowUs + pass.part * upkeepStepUs;
+    }
+    pass.slackUs = (1 - pass.part) * upkeepStepUs;
   }
 
   #endPass(pass: Pass, nowUs: number, intervalUs: number): void {

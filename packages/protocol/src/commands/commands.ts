@@ -184,7 +184,7 @@ export interface PopCommand extends Scoped {
   readonly readKeyIds?: readonly Uint8Array[];
   /**
    * The pop stands in for a long poll, but may not wait. It is empty where that would be held for a fuller batch, and
-   * is tried again after the pushes of its cycle. Needs cluster version 3.
+   * is planned after the pushes of its cycle. Needs cluster version 3.
    */
   readonly prefersFullBatch?: boolean;
   /** The group's filter, as the JSON text of its normal form. Needs cluster version 5. */
