@@ -33,9 +33,9 @@ export function statusOf(core: Core): RaftStatus {
 function peersOf(core: Core): PeerStatus[] {
   const { leadership } = core;
   if (leadership === undefined) return [];
-  return [...leadership.peers.values()]
-    .sort((a, b) => a.id - b.id)
-    .map((peer) => ({
+  const peers: PeerStatus[] = [];
+  for (const peer of leadership.peers.values()) {
+    peers.push({
       id: peer.id,
       state: peer.state,
       matchIndex: peer.matchIndex,
@@ -43,5 +43,9 @@ function peersOf(core: Core): PeerStatus[] {
       inflightBytes: peer.inflightBytes,
       ticksSinceHeard: leadership.tick - peer.heardAtTick,
       isIdentityRefused: isPeerRefused(core, peer),
-    }));
+    });
+  }
+  // A leader asks several times for each entry, and sorting even two peers costs more than all the rest.
+  const isSorted = peers.every(({ id }, i) => i === 0 || peers[i - 1]!.id < id);
+  return isSorted ? peers : peers.sort((a, b) => a.id - b.id);
 }

@@ -56,7 +56,7 @@ const CLOSERS = new Uint8Array(JSON_DEPTH_MAX);
 /** Reusable: `reset` gives it other bytes. */
 export class JsonScanner {
   bytes: Uint8Array = NO_BYTES;
-  /** The same bytes, to look at eight at a time. */
+  /** The same bytes, to look at four at a time. */
   #view: DataView = NO_VIEW;
   #ends: ValueEnds | undefined;
   /** The position of the syntax error. It is valid after FAILED. */
@@ -324,29 +324,21 @@ export class JsonScanner {
 }
 
 /**
- * Returns the first position from `start` on whose byte is not plain (`IN_STRING`), or stops earlier within eight
+ * Returns the first position from `start` on whose byte is not plain (`IN_STRING`), or stops earlier within four
  * bytes of `end`. It computes the position from bits, because a loop over bytes mispredicts its end in every string.
  */
 function skipPlain(view: DataView, start: number, end: number): number {
   let at = start;
-  for (; at + 8 <= end; at += 8) {
-    const stops = stopBits(view.getInt32(at, true)) | (stopBits(view.getInt32(at + 4, true)) << 4);
-    if (stops !== 0) return at + 31 - Math.clz32(stops & -stops);
+  for (const last = (end - 4) | 0; at <= last; at = (at + 4) | 0) {
+    const word = view.getInt32(at, true);
+    // Flipping bit 1 puts the quote right after the control characters. A byte from 0x80 on keeps its high bit in one of
+    // the two differences. Only the lowest set bit is exact, because a subtraction may borrow from the next byte.
+    const controlOrQuote = (word ^ 0x02020202) - 0x21212121;
+    const backslash = (word ^ 0x5c5c5c5c) - 0x01010101;
+    const stops = (controlOrQuote | backslash) & ALL_HIGH_BITS;
+    if (stops !== 0) return at + 3 - (Math.clz32(stops ^ (stops - 1)) >> 3);
   }
   return at;
-}
-
-/**
- * Looks at four bytes of a string at once, and returns a bit for each that is not plain (`IN_STRING`). Only the
- * lowest set bit is exact: a byte from 0x80 on may carry into the next one, but it also sets its own bit.
- */
-function stopBits(word: number): number {
-  const isNoControl = (word + 0x60606060) | 0;
-  const isNoQuote = ((word ^ 0x22222222) + 0x7f7f7f7f) | 0;
-  const isNoBackslash = ((word ^ 0x5c5c5c5c) + 0x7f7f7f7f) | 0;
-  const highBits = (~(isNoControl & isNoQuote & isNoBackslash) | word) & ALL_HIGH_BITS;
-  // The product gathers the four high bits in its top four bits.
-  return Math.imul(highBits, 0x00204081) >>> 28;
 }
 
 function asciiBytes(text: string): Uint8Array {

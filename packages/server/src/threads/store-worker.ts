@@ -3,7 +3,9 @@
 import { serveStore } from '@queen-ts/storage/internal';
 import { parentPort, workerData } from 'node:worker_threads';
 import { bufferCollector } from '../system/dead-buffers.ts';
+import { addBallast } from './ballast.ts';
 
+addBallast();
 parentPort!.on(
   'message',
   bufferCollector(() => (workerData as { growthBytes: number }).growthBytes),

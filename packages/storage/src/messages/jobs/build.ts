@@ -58,17 +58,32 @@ export function* buildSegments(
 
 /** Sorts by address, which the rows nearly are, and then by series with a stable radix sort. */
 function sortRows(rows: RowList, members: number[]): Uint32Array {
-  members.sort(
-    (a, b) =>
-      rows.get(a, ROW.INDEX) - rows.get(b, ROW.INDEX) ||
-      rows.get(a, ROW.FROM) - rows.get(b, ROW.FROM),
-  );
-  const series = new Float64Array(rows.count);
-  let most = 0;
-  for (const row of members) most = Math.max(most, (series[row] = rows.get(row, ROW.SERIES)));
+  if (!isInAddressOrder(rows, members)) members.sort((a, b) => compareAddresses(rows, a, b));
   let sorted: Uint32Array = new Uint32Array(members);
+  const series = new Float64Array(rows.count);
+  const most = copySeries(rows, sorted, series);
   for (let unit = 1; unit <= most; unit *= RADIX) sorted = sortByDigit(sorted, series, 1 / unit);
   return sorted;
+}
+
+function compareAddresses(rows: RowList, a: number, b: number): number {
+  return (
+    rows.get(a, ROW.INDEX) - rows.get(b, ROW.INDEX) || rows.get(a, ROW.FROM) - rows.get(b, ROW.FROM)
+  );
+}
+
+function isInAddressOrder(rows: RowList, members: readonly number[]): boolean {
+  for (let i = 1; i < members.length; i += 1)
+    if (compareAddresses(rows, members[i - 1]!, members[i]!) > 0) return false;
+  return true;
+}
+
+/** Returns the highest series. */
+function copySeries(rows: RowList, members: Uint32Array, series: Float64Array): number {
+  let most = 0;
+  for (let i = 0; i < members.length; i += 1)
+    most = Math.max(most, (series[members[i]!] = rows.get(members[i]!, ROW.SERIES)));
+  return most;
 }
 
 function sortByDigit(order: Uint32Array, keys: Float64Array, scale: number): Uint32Array {
@@ -81,22 +96,27 @@ function sortByDigit(order: Uint32Array, keys: Float64Array, scale: number): Uin
   return sorted;
 }
 
-function familiesOf(
-  rows: RowList,
-  ownBytesMin: number,
-): Map<number, { members: number[]; bytes: number }> {
-  const families = new Map<number, { members: number[]; bytes: number }>();
-  const add = (name: number, row: number): void => {
-    let family = families.get(name);
-    if (family === undefined) families.set(name, (family = { members: [], bytes: 0 }));
-    family.members.push(row);
-    family.bytes += rows.get(row, ROW.LENGTH);
-  };
-  for (let row = 0; row < rows.count; row += 1) add(rows.get(row, ROW.FAMILY), row);
+/** The rows of one file. */
+interface Family {
+  readonly members: number[];
+  bytes: number;
+}
+
+function familiesOf(rows: RowList, ownBytesMin: number): Map<number, Family> {
+  const families = new Map<number, Family>();
+  for (let row = 0; row < rows.count; row += 1)
+    addMember(families, rows.get(row, ROW.FAMILY), rows, row);
   for (const [name, { members, bytes }] of families) {
     if (name <= FAMILY.SMALL_QUEUES || bytes >= ownBytesMin) continue;
     families.delete(name);
-    for (const row of members) add(FAMILY.SMALL_QUEUES, row);
+    for (const row of members) addMember(families, FAMILY.SMALL_QUEUES, rows, row);
   }
   return families;
+}
+
+function addMember(families: Map<number, Family>, name: number, rows: RowList, row: number): void {
+  let family = families.get(name);
+  if (family === undefined) families.set(name, (family = { members: [], bytes: 0 }));
+  family.members.push(row);
+  family.bytes += rows.get(row, ROW.LENGTH);
 }
