@@ -179,7 +179,9 @@ export class PlanLoop {
     }
     // Due timers and long commands get one cycle per call. The next timer handles what is still
     // due, and the next step runs after the pending I/O events.
-    let isDue = this.#isTimerDue() || this.#planner.longCommandCount > 0;
+    // Every feature is asked for its deadline, so that is done only if the answer matters.
+    const isWaiting = !this.#isHeldUp && this.#queue.commandCount === 0;
+    let isDue = (isWaiting && this.#isTimerDue()) || this.#planner.longCommandCount > 0;
     for (; this.#mayPlan(isDue); isDue = false) {
       if (scheduler.shouldYield?.() === true) return true;
       const buffer = sharedEntries?.ring.allocate(this.#planner.payloadSizeHint());
