@@ -32,6 +32,7 @@ import { addTail } from './tail.ts';
 import { addTimer } from './timer.ts';
 import { addToken } from './token.ts';
 import { addTrace } from './trace.ts';
+import { addWatch } from './watch.ts';
 import { addWhy } from './why.ts';
 
 /** Adds one command, with its subcommands, to the program. */
@@ -46,6 +47,7 @@ export const COMMANDS: Readonly<Record<string, readonly AddCommand[]>> = {
     addPop,
     addAck,
     addTail,
+    addWatch,
     addFeed,
     addFind,
     addDlq,

@@ -24,6 +24,13 @@ export const CONTENT_COLUMNS: readonly Column<ShownMessage>[] = [
   { header: 'DATA', value: (message) => stringifyJson(message.data), isElastic: true },
 ];
 
+/** A message that was read by its offset. */
+export const STORED_COLUMNS: readonly Column<ShownMessage & { readonly createdAt: string }>[] = [
+  { header: 'TIME', value: (message) => shortTime(message.createdAt) },
+  ...PLACE_COLUMNS,
+  ...CONTENT_COLUMNS,
+];
+
 /** A timestamp of the broker, to the second. */
 export function shortTime(time: string | null | undefined): string | undefined {
   return time?.replace(/\.\d+Z$/, 'Z');

@@ -7,22 +7,14 @@ import { brokerCommand, withBroker } from '../conventions/connection.ts';
 import type { ConnectionOptions, Session } from '../conventions/connection.ts';
 import { EXIT } from '../conventions/exit.ts';
 import { withExamples } from '../conventions/help.ts';
-import type { Column } from '../conventions/output.ts';
 import { pause } from '../conventions/pause.ts';
 import { parseName, wholeNumber } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
 import { requireQueue } from './lookups.ts';
-import { CONTENT_COLUMNS, PLACE_COLUMNS, shortTime } from './message-columns.ts';
+import { STORED_COLUMNS } from './message-columns.ts';
 import { QueueReader } from './queue-reader.ts';
-import type { StoredMessage } from './queue-reader.ts';
 
 const POLL_MS = 250;
-
-const COLUMNS: readonly Column<StoredMessage>[] = [
-  { header: 'TIME', value: (message) => shortTime(message.createdAt) },
-  ...PLACE_COLUMNS,
-  ...CONTENT_COLUMNS,
-];
 
 interface TailOptions extends ConnectionOptions {
   readonly partition?: string;
@@ -57,7 +49,7 @@ async function tail(
   await requireQueue(queen, queue);
   const reader = new QueueReader(queen.queue(queue), partition);
   const signal = context.interrupts();
-  const stream = out.stream(COLUMNS);
+  const stream = out.stream(STORED_COLUMNS);
   const printNew = async (): Promise<void> => {
     for await (const messages of reader.readNew()) {
       stream.write(messages);

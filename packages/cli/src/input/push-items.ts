@@ -6,12 +6,12 @@ import { isObject, membersOf } from '../conventions/json.ts';
 
 const ENVELOPE_FIELDS = ['data', 'payload', 'partition', 'transactionId', 'headers'];
 
-/** Further fields in the output of `pop`, `tail` and `dlq list`, so that it can be pushed again. */
+/** Further fields in the output of `pop`, `tail`, `watch` and `dlq list`, so that it can be pushed again. */
 const OUTPUT_FIELDS = [
   'id queue offset messageId partitionId traceId producerSub createdAt consumerGroup leaseId',
   'deliveryAttempt receipt failureCount redelivered deliveredAt visibleAt remainingMs errorMessage',
   'retryCount failedAt mode reason firstDeliveredAt lastDeliveredAt lastError lastWorker errorStack',
-  'originalTransactionId',
+  'originalTransactionId position',
 ].flatMap((names) => names.split(' '));
 
 /** The options that shape a message. */
