@@ -442,3 +442,47 @@ test('the commands manage a key, and export and apply carry it without undoing a
   await run('key revoke shop --yes');
   expect(await first.json('key list', host)).toEqual([]);
 });
+
+describe('apply checks keys before its first change', () => {
+  const key = { name: 'new', key_hash: 'a'.repeat(64), grants: GRANTS };
+  const fileOf = (...keys: object[]) =>
+    JSON.stringify([{ name: 'q' }, ...keys.map((it) => ({ kind: 'Key', ...key, ...it }))]);
+
+  test('against the rules and the other keys', async () => {
+    const { run } = await startCli(JWT_ENV);
+    const env = { QUEEN_TOKEN: await sign({ role: 'admin' }) };
+    const old = { name: 'old', key_hash: 'b'.repeat(64) };
+    const gone = { name: 'gone', key_hash: 'c'.repeat(64) };
+    await run('apply -f -', { env, input: fileOf(old, gone) });
+    await run('key revoke gone --yes', { env });
+    await run('queue delete q --yes', { env });
+    const before = await run('export --keys', { env });
+    for (const [input, problem] of [
+      [fileOf({ grants: [{ queue: 'q', ops: ['write'] }] }), 'grants[0]'],
+      [fileOf({ ...old, grants: [{ ops: ['read'] }] }), 'grants[0]'],
+      [fileOf({ limits: { sub_burst: 1 } }), 'a burst needs a rate'],
+      [fileOf({ key_hash: 'x' }), '64 hex digits'],
+      [fileOf(gone), 'revoked'],
+      [fileOf({ key_hash: old.key_hash }), 'belongs to key "old"'],
+      [fileOf({}, { name: 'twin', tenant: 'acme' }), 'belongs to key "new"'],
+    ] as const) {
+      for (const flag of [' --dry-run', ''])
+        expect((await run(`apply -f -${flag}`, { env, input })).error).toContain(problem);
+    }
+    const input = fileOf({}, { name: 'old', key_hash: undefined, grants: [] });
+    expect(await run('apply -f - --dry-run', { env, input })).toMatchObject({ code: 0 });
+    expect(await run('export --keys', { env })).toEqual(before);
+  });
+
+  test('on a broker without authentication', async () => {
+    const { run } = await startCli();
+    const host = { input: fileOf({}) };
+    expect((await run('apply -f - --dry-run', host)).error).toContain('JWT_ENABLED');
+  });
+
+  test('only for a caller who may manage keys', async () => {
+    const { call } = await start();
+    for (const claims of [{ role: 'read-write' }, { role: 'admin', queues: ['q'] }])
+      expect((await call(await sign(claims), 'POST configure/check', { key })).status).toBe(403);
+  });
+});

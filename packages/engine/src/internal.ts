@@ -70,6 +70,7 @@ export type { Loss } from './store/salvage/survey.ts';
 export { readFeed } from './inspect/routing/feed.ts';
 export type { FeedQuery } from './inspect/routing/feed.ts';
 export { readCopyHolders, readRoute, readRouteHealth } from './inspect/routing/route-view.ts';
+export { withoutNewKey } from './features/keys/plan.ts';
 export { readKeyTable } from './features/keys/state.ts';
 export { readLinkSources } from './inspect/messages/link-sources.ts';
 export { listenToPartitions, readWatched } from './inspect/messages/watch.ts';

@@ -134,3 +134,10 @@ test('the broker also checks the options that a file resets', async () => {
   const { error } = await run('apply -f - --dry-run', { input: 'name: q' });
   expect(error).toContain('QUEEN_ENCRYPTION_FORBID_OFF');
 });
+
+test.each(['--check', '--dry-run'])('%s does not report a change as made', async (flag) => {
+  const { run, queen } = await startCli();
+  await queen.queue('q').config({ leaseTime: 9 }).create();
+  const { out } = await run(`apply -f - ${flag}`, { input: '[{ name: q }, { name: r }]' });
+  expect(out).toMatch(/q +would configure .*\nr +would create /);
+});

@@ -17,11 +17,11 @@ interface ApplyOptions extends ConnectionOptions {
   readonly yes?: boolean;
 }
 
-const COLUMNS: readonly Column<Applied>[] = [
-  { header: 'QUEUE', value: (row) => row.queue },
-  { header: 'RESULT', value: (row) => row.result },
-  { header: 'CHANGES', value: (row) => row.changes.join(', ') },
-];
+const DRY_RESULTS: Readonly<Record<Applied['result'], string>> = {
+  created: 'would create',
+  configured: 'would configure',
+  unchanged: 'unchanged',
+};
 
 const OTHER_COLUMNS: readonly Column<Applied>[] = [
   { header: 'GROUP', value: (row) => row.group },
@@ -86,7 +86,15 @@ async function apply(
     const isMixed = manifests.some(({ kind }) => kind !== 'queue');
     const rare = RARE_COLUMNS.filter(({ value }) => applied.some(value));
     if (applied.length > 0)
-      out.list(applied, isMixed ? COLUMNS.toSpliced(1, 0, ...OTHER_COLUMNS, ...rare) : COLUMNS);
+      out.list(applied, [
+        { header: 'QUEUE', value: (row) => row.queue },
+        ...(isMixed ? [...OTHER_COLUMNS, ...rare] : []),
+        {
+          header: 'RESULT',
+          value: ({ result }) => (options.isDryRun ? DRY_RESULTS[result] : result),
+        },
+        { header: 'CHANGES', value: (row) => row.changes.join(', ') },
+      ]);
   }
   for (const { name } of manifests.filter((it) => it.kind === 'queue')) {
     if (name !== name.trim()) out.note(`The name "${name}" begins or ends with white space.`);

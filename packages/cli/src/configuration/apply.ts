@@ -101,6 +101,7 @@ async function refuseNoticeCycles(
 function plannerOf(queen: Queen, force: boolean): (manifest: Manifest) => Promise<Plan> {
   let declarations: Declarations | undefined;
   let quotas: TenantQuotas | undefined;
+  const newKeyNames = new Map<string, string>();
   return async ({ source, line, ...it }) => {
     switch (it.kind) {
       case 'queue':
@@ -112,7 +113,7 @@ function plannerOf(queen: Queen, force: boolean): (manifest: Manifest) => Promis
       case 'ephemeral':
         return planEphemeral(queen, it, (declarations ??= await fetchDeclarations(queen)));
       case 'key':
-        return planKey(queen, it);
+        return planKey(queen, it, newKeyNames);
       case 'quota':
         return planQuota(queen, it, (quotas ??= await fetchQuotas(queen)));
     }

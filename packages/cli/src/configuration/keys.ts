@@ -3,6 +3,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { QueenError } from '@queen-ts/client';
 import type { Grant, KeyPolicy, Queen } from '@queen-ts/client';
+import { checkValues } from './changes.ts';
 import type { Plan } from './changes.ts';
 import { checked, mapping, text, whole } from './yaml-fields.ts';
 import type { Reading } from './yaml-fields.ts';
@@ -46,29 +47,36 @@ export async function fetchKeys(queen: Queen): Promise<object[]> {
   });
 }
 
-/** Compares a key with the file. */
-export async function planKey(queen: Queen, manifest: KeyManifest): Promise<Plan> {
+/** Compares a key with the file. `newNames` collects the names of the file's new keys, by hash. */
+export async function planKey(
+  queen: Queen,
+  manifest: KeyManifest,
+  newNames: Map<string, string>,
+): Promise<Plan> {
   const { name, tenant = DEFAULT_TENANT, key_hash } = manifest;
   const { grants, limits = {}, token_ttl_max_s = TTL_SECONDS_DEFAULT } = manifest;
   const policy = { grants, limits, token_ttl_max_s };
-  const [key, other] = (await queen.keys.list()).filter(
-    (it) => it.name === name && it.cluster_id === tenant,
-  );
+  const keys = await queen.keys.list();
+  const [key, other] = keys.filter((it) => it.name === name && it.cluster_id === tenant);
   if (other !== undefined)
     throw new QueenError(
       'invalid_argument',
       `several keys are named "${name}": revoke all but one`,
     );
-  const check = (): Promise<void> => Promise.resolve();
+  const hash = key?.key_hash ?? key_hash?.toLowerCase();
+  if (hash === undefined)
+    throw new QueenError('invalid_argument', 'key_hash is missing: a new key needs it');
+  const body = { name, cluster_id: tenant, key_hash: hash, ...policy };
+  const check = (): Promise<void> => checkValues(queen, { key: body });
   if (key === undefined) {
-    if (key_hash === undefined)
-      throw new QueenError('invalid_argument', 'key_hash is missing: a new key needs it');
-    return {
-      isNew: true,
-      changes: [],
-      check,
-      execute: () => queen.keys.register({ name, cluster_id: tenant, key_hash, ...policy }),
-    };
+    const owner = newNames.get(hash) ?? keys.find((it) => it.key_hash === hash)?.name;
+    if (owner !== undefined)
+      throw new QueenError(
+        'invalid_argument',
+        `key_hash belongs to key "${owner}": make a new secret`,
+      );
+    newNames.set(hash, name);
+    return { isNew: true, changes: [], check, execute: () => queen.keys.register(body) };
   }
   const changes = (['grants', 'limits', 'token_ttl_max_s'] as const)
     .filter((field) => !isDeepStrictEqual(key[field], policy[field]))

@@ -109,7 +109,14 @@ export class QueueOperations {
   async checkConfiguration(
     bodies: Partial<
       Record<
-        'configure' | 'kafkaConfigs' | 'mode' | 'limits' | 'schedule' | 'ephemeral' | 'quota',
+        | 'configure'
+        | 'kafkaConfigs'
+        | 'mode'
+        | 'limits'
+        | 'schedule'
+        | 'ephemeral'
+        | 'quota'
+        | 'key',
         object
       >
     > & {

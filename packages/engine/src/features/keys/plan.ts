@@ -48,18 +48,27 @@ export function planChangeKey(
   return done(id, false);
 }
 
-function create(context: PlanContext, id: string, change: Change<'create'>): Result {
-  const { tenant, name, hash, signingKey, policy } = change;
-  const { keys } = context.state.feature(Keys).table;
+/** The result of a registration that adds no key, because it is refused or a repeat. */
+export function withoutNewKey(
+  keys: readonly StoredKey[],
+  { tenant, hash }: Change<'create'>,
+): Result | undefined {
   const known = keys.find((key) => key.hash === hash || key.oldHash === hash);
   if (known !== undefined) {
     const isSame = known.hash === hash && known.signingKey !== '' && known.tenant === tenant;
     return isSame ? done(known.id, true) : refuse('bad_request', HASH_IN_USE);
   }
+  if (keys.length < KEYS_MAX || keys.some((key) => key.signingKey === '')) return undefined;
+  return refuse('bad_request', `there are ${KEYS_MAX} keys: revoke one that is unused`);
+}
+
+function create(context: PlanContext, id: string, change: Change<'create'>): Result {
+  const { tenant, name, hash, signingKey, policy } = change;
+  const { keys } = context.state.feature(Keys).table;
+  const result = withoutNewKey(keys, change);
+  if (result !== undefined) return result;
   if (keys.length >= KEYS_MAX) {
-    const revoked = keys.find((key) => key.signingKey === '');
-    if (revoked === undefined)
-      return refuse('bad_request', `there are ${KEYS_MAX} keys: revoke one that is unused`);
+    const revoked = keys.find((key) => key.signingKey === '')!;
     context.emit({ kind: 'keyRemove', id: revoked.id });
   }
   const fresh = { oldHash: '', oldUntilUs: 0, createdUs: dateUs(context) };

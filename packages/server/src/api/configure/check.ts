@@ -28,6 +28,7 @@ import type { Exchange } from '../../http/exchange.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
 import { json } from '../../http/response/responses.ts';
 import { readLimits } from '../flow-control/flow-control.ts';
+import { checkKey } from '../keys/keys.ts';
 import { checkedName } from '../schedules/reads.ts';
 import { readDefinition } from '../schedules/writes.ts';
 import { ModeBody } from '../pop-mode/schemas.ts';
@@ -46,6 +47,7 @@ export const CheckBody = z.object({
   schedule: bodyOf('PUT /schedules/{name}'),
   ephemeral: bodyOf('POST /ephemeral/configure'),
   quota: bodyOf('POST /resources/quota'),
+  key: bodyOf('POST /api/cp/keys'),
   where: Where,
   name: z.string().optional().describe('The name of the group or schedule.'),
   queue: z.string().optional().describe('The queue of the group.'),
@@ -65,6 +67,7 @@ const BODIES = [
   'schedule',
   'ephemeral',
   'quota',
+  'key',
   'where',
 ] as const;
 const FIELDS = new FieldNames(CheckBody.keyof().options);
@@ -81,7 +84,7 @@ export async function checkConfiguration(
     const it = sent.source(field);
     return it && it.scanner.bytes.subarray(it.start, it.scanner.skipValue(it.start));
   });
-  const [configure, kafkaConfigs, mode, limits, schedule, ephemeral, quota, filter] = bodies;
+  const [configure, kafkaConfigs, mode, limits, schedule, ephemeral, quota, key, filter] = bodies;
   if (!bodies.some(Boolean))
     throw new BrokerError(
       'bad_request',
@@ -100,6 +103,7 @@ export async function checkConfiguration(
   if (declaration && 'kind' in declaration)
     throw new BrokerError(declaration.code, declaration.message);
   if (quota) readQuotaBody(quota);
+  if (key) await checkKey(edge, { exchange, body: key });
   const where = filter && whereText(readWhere(readJsonBody(Where, filter)));
   return json({ valid: true, queueExists, where });
 }

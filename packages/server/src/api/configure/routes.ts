@@ -72,7 +72,7 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'checkConfiguration',
     section: 'Queues',
-    summary: 'Checks the settings of a queue, group or schedule, and changes nothing.',
+    summary: 'Checks the settings of a queue, group, schedule or key, and changes nothing.',
     body: {
       schema: CheckBody,
       isRequired: true,
@@ -87,6 +87,7 @@ const ROUTES: readonly RouteRecord[] = [
       'payload_too_large',
       'bad_where',
       'too_many_sources',
+      'not_configured',
     ],
     handler: (edge) =>
       bodyHandler(edge, (exchange, body) => checkConfiguration(edge, exchange, body)),

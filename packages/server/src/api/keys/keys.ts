@@ -2,17 +2,21 @@
 
 import { randomBytes } from 'node:crypto';
 import { formatUuid } from '@queen-ts/base';
+import { withoutNewKey } from '@queen-ts/engine/internal';
 import { BrokerError, DEFAULT_TENANT, parseTenant } from '@queen-ts/protocol';
 import type { OutcomeFor } from '@queen-ts/protocol';
-import { Calendar } from '@queen-ts/protocol/internal';
+import { Calendar, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { KeyChange, KeyTable } from '@queen-ts/protocol/internal';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
 import type { Exchange } from '../../http/exchange.ts';
+import { principalOf } from '../../http/request/principal.ts';
 import { pathSegment } from '../../http/request/target.ts';
 import { json } from '../../http/response/responses.ts';
 import { auditChange } from '../../security/auth/audit.ts';
+import { isConfined } from '../../security/auth/claims.ts';
+import { requireRole } from '../../security/auth/operation-role.ts';
 import type { KeyCopy } from '../../security/keys/key-copy.ts';
 import { checkGrants, SUBJECT } from '../../security/keys/policy.ts';
 import type { Policy } from '../../security/keys/policy.ts';
@@ -31,14 +35,28 @@ type Body = Write & { readonly body: Uint8Array };
 /** `POST /api/cp/keys`. */
 export async function createKey(edge: Edge, write: Body): Promise<Response> {
   const sent = readJsonBody(KeyBody, write.body);
-  const tenant = sent.cluster_id === undefined ? DEFAULT_TENANT : tenantOf(sent.cluster_id);
-  const name = checkedText('name', sent.name, 128);
-  const signingKey = randomBytes(32).toString('hex');
-  const [hash, policy] = [hashOf(sent), policyOf(sent)];
-  auditChange(write.exchange, { tenant, name, grants: sent.grants });
-  const change = { op: 'create', tenant, name, hash, signingKey, policy } as const;
+  const change = creationOf(sent);
+  auditChange(write.exchange, { tenant: change.tenant, name: change.name, grants: sent.grants });
   const { id, existed } = await submit(edge, write, change, formatUuid(edge.ids.mint(1)));
   return json({ id, existed, ...warningOf(sent) }, existed ? 200 : 201);
+}
+
+/** Throws if {@link createKey} would refuse the body or its caller. Changes nothing. */
+export async function checkKey(edge: Edge, { exchange, body }: Body): Promise<void> {
+  requireRole(exchange, 'admin', 'checking a key');
+  if (isConfined(principalOf(exchange)))
+    throw new BrokerError(
+      'forbidden',
+      'checking a key needs a token without a tenant or "queues" claim',
+    );
+  const change = creationOf(readJsonBody(KeyBody, body));
+  keysOf(edge);
+  const result = withoutNewKey((await tableOf(edge)).keys, change);
+  if (result?.kind === 'refused') throw new BrokerError(result.code, result.message);
+  if (!edge.hasClusterVersion(SINCE_VERSION.clientTokens)) {
+    const message = `keys need cluster version ${SINCE_VERSION.clientTokens}: upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION`;
+    throw new BrokerError('cluster_version', message);
+  }
 }
 
 /** `PUT /api/cp/keys/:keyId/policy`. */
@@ -150,6 +168,13 @@ async function submit(
   const outcome = await submitCommand(edge, write, { kind: 'changeKey', id, change });
   keys.expire();
   return outcome;
+}
+
+function creationOf(sent: z.infer<typeof KeyBody>): Extract<KeyChange, { op: 'create' }> {
+  const tenant = sent.cluster_id === undefined ? DEFAULT_TENANT : tenantOf(sent.cluster_id);
+  const name = checkedText('name', sent.name, 128);
+  const signingKey = randomBytes(32).toString('hex');
+  return { op: 'create', tenant, name, hash: hashOf(sent), signingKey, policy: policyOf(sent) };
 }
 
 function policyOf({ grants, limits = {}, token_ttl_max_s }: z.infer<typeof KeyPolicyBody>): string {
