@@ -29,7 +29,8 @@ test.each([1, 3, 5000])('items over %i queues', (queueCount) => {
     messageIds: Uint32Array.from(items.flatMap((_, i) => [0, 0, 0, i])),
   };
   const rendered = run(renderPushInSteps(outcome, parsed.value));
-  expect(rendered.yields).toBe(2);
+  // With a queue for each item, finding their queues takes steps too.
+  expect(rendered.yields).toBe(queueCount > count ? 4 : 2);
   const elements = JSON.parse(new TextDecoder().decode(rendered.value));
   expect(elements.map(({ index, offset, queueName }) => [index, offset, queueName])).toEqual(
     items.map(({ queue }, i) => [i, i, queue]),

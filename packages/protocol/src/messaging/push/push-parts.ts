@@ -6,10 +6,13 @@ import { assert, ByteWriter, copyBytes, idPlus } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '../../commands/commands.ts';
 import type { PushCommand } from '../../commands/commands.ts';
 import type { PushOutcome } from '../../commands/outcomes.ts';
+import { allSteps } from '../../input/steps.ts';
 import { PUSH_PART } from '../../limits.ts';
 
 /** Why an item was not stored. */
 type ItemError = NonNullable<ReturnType<NonNullable<PushOutcome['errors']>['get']>>;
+
+type PartOutcomes = readonly { readonly positions: Uint32Array; readonly outcome: PushOutcome }[];
 
 /** First size of a part's buffers, in bytes. */
 const CAPACITY = 64 * 1024;
@@ -37,7 +40,6 @@ export function* partsOfPush(push: PushCommand): Generator<PushPart, void> {
   const isPlain = push.sealings === undefined && push.traceIds === undefined;
   assert(isPlain, 'a sealed push, or one of a transaction, is not cut');
   const places = new Uint32Array(push.itemCount);
-  for (const [place, position] of push.order.entries()) places[position] = place;
   const groupCount = push.groupColumns.length / PUSH_GROUP.WIDTH;
   for (let from = 0; from < groupCount;) {
     const toExclusive = endOfPart(push, from);
@@ -47,10 +49,15 @@ export function* partsOfPush(push: PushCommand): Generator<PushPart, void> {
 }
 
 /** Combines the outcomes of all parts into the outcome of the push. */
-export function joinPushOutcomes(
+export function joinPushOutcomes(itemCount: number, parts: PartOutcomes): PushOutcome {
+  return allSteps(joinPushOutcomesInSteps(itemCount, parts));
+}
+
+/** As {@link joinPushOutcomes}, but yields after each part. */
+export function* joinPushOutcomesInSteps(
   itemCount: number,
-  parts: readonly { readonly positions: Uint32Array; readonly outcome: PushOutcome }[],
-): PushOutcome {
+  parts: PartOutcomes,
+): Generator<void, PushOutcome> {
   const statuses = new Uint8Array(itemCount);
   const offsets = new Float64Array(itemCount);
   const messageIds = new Uint32Array(itemCount * ID_WORDS);
@@ -62,6 +69,7 @@ export function joinPushOutcomes(
       copyWords(outcome.messageIds, i, messageIds, position);
     }
     for (const [i, error] of outcome.errors ?? []) errors.set(positions[i]!, error);
+    yield;
   }
   return {
     kind: 'push',
@@ -91,7 +99,7 @@ function endOfPart({ groupColumns, itemColumns, order }: PushCommand, from: numb
   return groupCount;
 }
 
-/** The groups [from, toExclusive) as a push of their own. @param places in `order`, by position */
+/** The groups [from, toExclusive) as a push of their own. @param places gets each item's place in the part, by position */
 function partOf(
   push: PushCommand,
   places: Uint32Array,
@@ -114,6 +122,8 @@ function partOf(
   const txnHashes = new Uint32Array(positions.length * ID_WORDS);
   const clientIds = push.clientIds && new Uint32Array(positions.length * ID_WORDS);
   for (const [i, position] of positions.entries()) {
+    // A repeat follows its first item in the same group, so that item has its place by then.
+    places[position] = i;
     const row = i * PUSH_ITEM.WIDTH;
     const old = position * PUSH_ITEM.WIDTH;
     itemColumns.set(push.itemColumns.subarray(old, old + PUSH_ITEM.WIDTH), row);
@@ -124,7 +134,7 @@ function partOf(
     }
     takeSpan(itemColumns, row + PUSH_ITEM.PAYLOAD_START, push.body, body);
     itemColumns[row + PUSH_ITEM.FIRST_POSITION] =
-      places[itemColumns[row + PUSH_ITEM.FIRST_POSITION]!]! - firstPlace;
+      places[itemColumns[row + PUSH_ITEM.FIRST_POSITION]!]!;
   }
   const command: PushCommand = {
     kind: 'push',

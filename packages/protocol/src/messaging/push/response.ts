@@ -63,9 +63,17 @@ export function* renderPushInSteps(
   outcome: PushOutcome,
   command: PushCommand,
 ): Generator<void, Uint8Array> {
-  const { itemCount, text } = command;
+  const { groupColumns, itemCount, text } = command;
   const writer = new JsonWriter(2 + itemCount * ELEMENT_SIZE_HINT + text.length);
-  const elements = new Elements(writer, outcome, command);
+  const queueOf = command.queues.length > 1 ? new Uint32Array(itemCount) : undefined;
+  if (queueOf !== undefined) {
+    const stepWords = ITEMS_PER_STEP * PUSH_GROUP.WIDTH;
+    for (let row = 0; row < groupColumns.length; row += stepWords) {
+      if (row > 0) yield;
+      fillQueues(queueOf, command, row, Math.min(groupColumns.length, row + stepWords));
+    }
+  }
+  const elements = new Elements(writer, outcome, command, queueOf);
   writer.raw(OPEN_ARRAY);
   for (let from = 0; from < itemCount; from += ITEMS_PER_STEP) {
     if (from > 0) yield;
@@ -87,11 +95,16 @@ class Elements {
   #textStart = 0;
   #textEnd = 0;
 
-  constructor(writer: JsonWriter, outcome: PushOutcome, command: PushCommand) {
+  constructor(
+    writer: JsonWriter,
+    outcome: PushOutcome,
+    command: PushCommand,
+    queueOf: Uint32Array | undefined,
+  ) {
     this.#writer = writer;
     this.#outcome = outcome;
     this.#command = command;
-    this.#queueOf = command.queues.length > 1 ? queueOfItems(command) : undefined;
+    this.#queueOf = queueOf;
   }
 
   /** Writes the elements of the items at [from, toExclusive). */
@@ -197,13 +210,23 @@ function writeNext(writer: JsonWriter, from: number, toExclusive: number, positi
 }
 
 /** Position in `queues` of each item's queue. */
-export function queueOfItems({ groupColumns, itemCount, order }: PushCommand): Uint32Array {
-  const queueOf = new Uint32Array(itemCount);
-  for (let row = 0; row < groupColumns.length; row += PUSH_GROUP.WIDTH) {
+export function queueOfItems(command: PushCommand): Uint32Array {
+  const queueOf = new Uint32Array(command.itemCount);
+  fillQueues(queueOf, command, 0, command.groupColumns.length);
+  return queueOf;
+}
+
+/** Sets the queue of the items whose groups are at the words [from, toExclusive) of `groupColumns`. */
+function fillQueues(
+  queueOf: Uint32Array,
+  { groupColumns, order }: PushCommand,
+  from: number,
+  toExclusive: number,
+): void {
+  for (let row = from; row < toExclusive; row += PUSH_GROUP.WIDTH) {
     const start = groupColumns[row + PUSH_GROUP.ORDER_START]!;
     const end = start + groupColumns[row + PUSH_GROUP.ORDER_COUNT]!;
     const queue = groupColumns[row + PUSH_GROUP.QUEUE]!;
     for (let i = start; i < end; i++) queueOf[order[i]!] = queue;
   }
-  return queueOf;
 }

@@ -1,9 +1,22 @@
 // A push that the leader gets in parts: what the client sees of it.
 
-import { BrokerError, PUSH_PART } from '@queen-ts/protocol';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import {
+  BrokerError,
+  DEFAULT_TENANT,
+  ID_WORDS,
+  parsePush,
+  PUSH_ITEM,
+  PUSH_PART,
+  renderPushInSteps,
+} from '@queen-ts/protocol';
 import type { ErrorCode } from '@queen-ts/protocol';
+import { Context } from 'hono';
 import { expect, test } from 'vitest';
+import { paced, STRETCH_US } from '../../system/paced.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
+import { testEdge } from '../../testing/test-edge.ts';
+import { submitPush } from './submit-push.ts';
 
 const COUNT = PUSH_PART.GROUPS_MAX + 10;
 const PATH = '/api/v1/push';
@@ -65,4 +78,63 @@ test.each([
   const stored = verdicts.filter(({ status }) => status === 'duplicate');
   expect(stored).toHaveLength(PUSH_PART.GROUPS_MAX);
   expect(verdicts.at(-1)).toMatchObject({ status: 'queued' });
+});
+
+test('no turn of the event loop visits all the queues, items or results of a wide push', async () => {
+  const count = 12 * PUSH_PART.GROUPS_MAX;
+  const { edge, broker } = testEdge();
+  const items = Array.from({ length: count }, (_, i) => ({ queue: `q${i}`, payload: 1 }));
+  const push = parsePush(Buffer.from(JSON.stringify({ items })), {
+    hashKey: broker.hashKey,
+    mintIds: (n) => edge.ids.mint(n),
+    producerSub: null,
+    tenant: DEFAULT_TENANT,
+  });
+  const visited = new Set<number>();
+  let visitedMax = 0;
+  const counted = (column, width = 1, first = 0) =>
+    new Proxy(column, {
+      get(target, key) {
+        if (/^\d+$/.test(String(key))) {
+          if (visited.size === 0) setImmediate(() => visited.clear());
+          visited.add(first + Math.floor(Number(key) / width));
+          visitedMax = Math.max(visitedMax, visited.size);
+        }
+        return key === 'subarray' ? target.subarray.bind(target) : target[key];
+      },
+    });
+  let stored = 0;
+  broker.onSubmit = async ({ itemCount }) => {
+    await nextTurn();
+    const offsets = counted(new Float64Array(itemCount).fill(7), 1, stored);
+    stored += itemCount;
+    const messageIds = new Uint32Array(itemCount * ID_WORDS);
+    return { kind: 'push', statuses: new Uint8Array(itemCount), offsets, messageIds };
+  };
+  // Each step seems to use up a whole stretch.
+  let nowUs = 0;
+  const clock = { ...edge.clock, monotonicUs: () => (nowUs += STRETCH_US) };
+  const access = {
+    tenant: DEFAULT_TENANT,
+    grants: ['q*'],
+    narrowing: { layers: [[{ kind: 'queue', name: '*', partition: '*', ops: ['produce'] }]] },
+  };
+  const outcome = await submitPush(
+    { ...edge, clock, access },
+    {
+      ...push,
+      queues: counted(push.queues),
+      itemColumns: counted(push.itemColumns, PUSH_ITEM.WIDTH),
+    },
+    { exchange: new Context(new Request('http://localhost')) },
+  );
+  const body = await paced(
+    clock,
+    renderPushInSteps(outcome, { ...push, order: counted(push.order) }),
+  );
+  const verdicts = JSON.parse(Buffer.from(body).toString());
+  expect(verdicts.map((it) => `${it.queueName} ${it.offset}`)).toEqual(
+    items.map((it) => `${it.queue} 7`),
+  );
+  expect(visitedMax).toBeLessThanOrEqual(count / 2);
 });

@@ -6,21 +6,22 @@ import {
   ERRORS,
   isCutPush,
   isGranted,
-  joinPushOutcomes,
   notGranted,
   partsOfPush,
+  PUSH_PART,
   PUSH_STATUS,
 } from '@queen-ts/protocol';
 import type { Outcome, PushCommand } from '@queen-ts/protocol';
-import { needsOfPush } from '@queen-ts/protocol/internal';
+import { joinPushOutcomesInSteps, needsOfPush } from '@queen-ts/protocol/internal';
 import { deadlineIn } from '../../edge.ts';
 import type { HotEdge } from '../../edge.ts';
+import { paced } from '../../system/paced.ts';
 import { requestIds } from '../request-options.ts';
 import type { Write } from '../request-options.ts';
 import { isQuotaRefusal, refusedPart, restAfter } from '../quotas/large-push.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
 
-type Parts = Parameters<typeof joinPushOutcomes>[1][number][];
+type Parts = Parameters<typeof joinPushOutcomesInSteps>[1][number][];
 
 /**
  * Stores the items of a push. A refusal means that nothing was stored. After the first part is stored, a failure is
@@ -37,15 +38,14 @@ export async function submitPush(edge: HotEdge, push: PushCommand, write: Write)
   };
   if (!isCutPush(push)) return submit(push, '');
   // The leader checks grants for each part, but by then the earlier parts would be stored.
-  requireGrants(edge, needsOfPush(push));
-  const outside = push.queues.find((queue) => !isGranted(edge.access?.grants, queue));
-  if (outside !== undefined) return notGranted(outside);
+  const refusal = await paced(edge.clock, checkGrants(edge, push));
+  if (refusal !== undefined) return refusal;
   const done: Parts = [];
   let hasStored = false;
   for (const { command, positions } of partsOfPush(push)) {
     const part = `part ${done.length}`;
     let outcome: Outcome = await (done.length === 0
-      ? submit({ ...command, rest: restAfter(push, positions) }, part)
+      ? submit({ ...command, rest: await paced(edge.clock, restAfter(push, positions)) }, part)
       : submit({ ...command, isContinuation: hasStored }, part).catch(rethrowInDoubt));
     if (outcome.kind === 'refused' && isQuotaRefusal(outcome)) {
       if (!hasStored) return outcome;
@@ -60,7 +60,22 @@ export async function submitPush(edge: HotEdge, push: PushCommand, write: Write)
       outcome.statuses.includes(PUSH_STATUS.SCHEDULED);
     done.push({ positions, outcome });
   }
-  return joinPushOutcomes(push.itemCount, done);
+  return paced(edge.clock, joinPushOutcomesInSteps(push.itemCount, done));
+}
+
+/** Throws `scope_denied`, or returns the refusal of a queue outside the token's grants. */
+function* checkGrants(edge: HotEdge, push: PushCommand): Generator<void, Outcome | undefined> {
+  const { narrowing, grants } = edge.access ?? {};
+  let count = 0;
+  for (const need of narrowing === undefined ? [] : needsOfPush(push)) {
+    requireGrants(edge, [need]);
+    if (++count % PUSH_PART.GROUPS_MAX === 0) yield;
+  }
+  for (const queue of grants === undefined ? [] : push.queues) {
+    if (!isGranted(grants, queue)) return notGranted(queue);
+    if (++count % PUSH_PART.GROUPS_MAX === 0) yield;
+  }
+  return undefined;
 }
 
 function rethrowInDoubt(error: unknown): never {

@@ -1,6 +1,6 @@
 // What a push that is submitted in parts needs so that a quota treats it as one request.
 
-import { BLOCK_FRAME_SIZE, ID_WORDS, PUSH_ITEM, PUSH_STATUS } from '@queen-ts/protocol';
+import { BLOCK_FRAME_SIZE, ID_WORDS, PUSH_ITEM, PUSH_PART, PUSH_STATUS } from '@queen-ts/protocol';
 import type { ErrorCode, PushCommand, PushOutcome, Refused } from '@queen-ts/protocol';
 
 const QUOTA_CODES: ReadonlySet<ErrorCode> = new Set([
@@ -16,14 +16,16 @@ export function isQuotaRefusal({ code }: Refused): boolean {
 }
 
 /** The `rest` of the first part of `push`, which holds the items at `positions`. */
-export function restAfter(
+export function* restAfter(
   push: PushCommand,
   positions: Uint32Array,
-): NonNullable<PushCommand['rest']> {
+): Generator<void, NonNullable<PushCommand['rest']>> {
   const { itemColumns, order, queues } = push;
   let bytes = 0;
   // Parts take their items from `order`, front to back.
-  for (const position of order.subarray(positions.length)) {
+  for (let place = positions.length; place < order.length; place += 1) {
+    if (place % PUSH_PART.GROUPS_MAX === 0) yield;
+    const position = order[place]!;
     const item = position * PUSH_ITEM.WIDTH;
     const isRepeat = itemColumns[item + PUSH_ITEM.FIRST_POSITION] !== position;
     if (!isRepeat) bytes += BLOCK_FRAME_SIZE + itemColumns[item + PUSH_ITEM.PAYLOAD_LENGTH]!;
