@@ -29,6 +29,9 @@ import type { Route, RouteCipher } from '../../state/routing/routes.ts';
 import { checkPush, planUnchargedPush } from '../push/push.ts';
 import { Copies } from './copies.ts';
 
+/** How many times a payload counts when it is parsed for the digits of a number. */
+const EXACT_PARSE_COST = 8;
+
 /** A stalled route is tried again after this time. */
 const RETRY_US = 1_000_000;
 
@@ -145,11 +148,21 @@ export class Pass {
     }
   }
 
-  #copy(reader: Reader, { partitionOf }: Rule<QueueState>): void {
+  /** The value of `partitionBy`, with a number as text. */
+  #keyOf({ partitionOf, stored }: Rule<QueueState>): unknown {
+    const value = partitionOf!(this.#message);
+    if (typeof value !== 'number') return value;
+    if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return JSON.stringify(value);
+    // Parsing has rounded it, which would put different entities into one partition.
+    this.#budget.left -= EXACT_PARSE_COST * this.#message.payload.length;
+    return this.#message.numberText(stored.partitionBy);
+  }
+
+  #copy(reader: Reader, rule: Rule<QueueState>): void {
     const message = this.#message;
     const { queue } = reader.route;
     const partition =
-      partitionOf === undefined ? message.partition : nameOf(partitionOf(message), queue);
+      rule.partitionOf === undefined ? message.partition : nameOf(this.#keyOf(rule), queue);
     if (partition === undefined) {
       reader.unrouted += 1;
       return;
@@ -238,10 +251,7 @@ function ruleFor(
 }
 
 /** The name of a partition for the value of `partitionBy`, if it gives one. */
-function nameOf(value: unknown, queue: QueueState): string | undefined {
-  // Parsing rounds larger numbers, which would put different entities into one partition.
-  const isExact = typeof value === 'number' && Math.abs(value) <= Number.MAX_SAFE_INTEGER;
-  const name = isExact ? JSON.stringify(value) : value;
+function nameOf(name: unknown, queue: QueueState): string | undefined {
   if (typeof name !== 'string' || name === '' || !name.isWellFormed()) return undefined;
   const sizes = {
     tenant: DEFAULT_TENANT.length,

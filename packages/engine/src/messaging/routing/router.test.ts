@@ -160,11 +160,18 @@ it('history of several stretches keeps the commit order, in a route and in the f
   expect(drain('r')).toEqual(kept);
 });
 
-it('a number that parsing may have rounded names no partition, so that two entities never share one', () => {
-  const { driver, read, drain, routeOf } = setUp();
-  read('r', ['a'], { partitionBy: 'data.to' });
-  const ids = [2 ** 53 - 1, 2 ** 53, -(2 ** 53), 1e30];
-  driver.push(ids.map((to, n) => ({ queue: 'a', data: { n, to } })));
-  expect(drain('r')).toEqual([0]);
-  expect(routeOf('r').unrouted).toBe(3);
+it('a number that parsing would round names its partition by its digits, so that two entities never share one', () => {
+  const { driver, read, step } = setUp();
+  read('r', ['a'], { partitionBy: 'data.to.0' });
+  const ids = [
+    '9007199254740991',
+    '9007199254740992',
+    '9007199254740993',
+    '-9007199254740993',
+    '1e999',
+  ];
+  driver.push(ids.map((id) => ({ queue: 'a', data: { n: 1e30, to: [JSON.rawJSON(id)] } })));
+  step();
+  const counts = ids.map((partition) => driver.pop({ queue: 'r', partition }).messages.length);
+  expect(counts).toEqual([1, 1, 1, 1, 1]);
 });

@@ -78,6 +78,14 @@ export class Candidate {
     return this.block.baseOffset + this.ordinal;
   }
 
+  /** The source text of the number in a field of `data`. It parses the payload again, several times slower. */
+  numberText(field: string): unknown {
+    const data = parsed(this.payload, (_key, value, context) =>
+      typeof value === 'number' ? context?.source : value,
+    );
+    return field.split('.').slice(1).reduce(member, data);
+  }
+
   /** What the sealed payload is bound to in this partition. */
   bindingIn(queue: string, partition: string): Uint8Array {
     const { bytes, txnStart, txnLength } = this.block;
@@ -161,9 +169,12 @@ function compare(a: unknown, b: unknown): number {
   return (a.codePointAt(at) ?? -1) - (b.codePointAt(at) ?? -1);
 }
 
-function parsed(json: Uint8Array): unknown {
+function parsed(
+  json: Uint8Array,
+  reviver?: (key: string, value: unknown, context?: { source?: string }) => unknown,
+): unknown {
   try {
-    return JSON.parse(decodeUtf8(json, 0, json.length) ?? '');
+    return JSON.parse(decodeUtf8(json, 0, json.length) ?? '', reviver);
   } catch {
     return undefined;
   }
