@@ -159,7 +159,8 @@ export class LogRows {
         // Only `explain` reads them.
         return;
       case 'messagesRemoved':
-        // Only the feed reads it.
+      case 'queueLost':
+        // Only the feed reads them.
         return;
       case EFFECT.LANE_APPENDS:
       case 'laneTrim':

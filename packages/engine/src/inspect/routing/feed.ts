@@ -1,7 +1,7 @@
 // Reads a page of the feed: the pushes of a tenant in commit order (wire contract §27.2, ADR 0091).
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { accessKey, BrokerError } from '@queen-ts/protocol';
+import { accessKey, BrokerError, isGranted } from '@queen-ts/protocol';
 import type { Id128, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
 import { Candidate, FeedWriter } from '@queen-ts/protocol/internal';
 import type { Filter, LogPosition } from '@queen-ts/protocol/internal';
@@ -57,7 +57,7 @@ export interface FeedPage {
   /** No message from `next` on is this old. */
   readonly resolvedUs: number;
   readonly clusterId: Id128;
-  /** The selected queues that have lost a message at or after `from`, each with the newest such entry. */
+  /** The selected queues that have lost a message at or after `from`, each with the newest such entry. `*` is any queue. */
   readonly removedThrough: readonly (readonly [string, number])[];
 }
 
@@ -118,15 +118,22 @@ class FeedRead {
   }
 
   *#removedFrom(from: number): Read<FeedPage['removedThrough']> {
-    const { through, newest } = this.#view.state.feature(Removals);
-    const found: [string, number][] = [];
-    if (newest < from) return found;
-    for (const [queue, entry] of through) {
+    const { state, scope } = this.#view;
+    const removals = state.feature(Removals);
+    if (removals.newest < from) return [];
+    const found = new Map<string, number>();
+    for (const [queue, entry] of removals.through) {
       const isLost = entry >= from && this.#isSelected(queue);
-      if (isLost) found.push([queue.name, entry]);
+      if (isLost) found.set(queue.name, entry);
       if (this.#view.spend(entry >= from ? MESSAGE_UNITS : 1)) yield;
     }
-    return found;
+    for (const [name, entry] of removals.deletedOf(scope.tenant)) {
+      if (entry < from) continue;
+      if (name === undefined || (isGranted(scope.grants, name) && this.#query.hasQueue(name)))
+        found.set(name ?? '*', Math.max(entry, found.get(name ?? '*') ?? 0));
+      if (this.#view.spend(MESSAGE_UNITS)) yield;
+    }
+    return [...found];
   }
 
   get #isFull(): boolean {

@@ -5,6 +5,7 @@ import { EFFECT } from '@queen-ts/protocol';
 import type { DeleteQueueCommand, DeleteQueueOutcome, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { chargeWork } from '../../state/work.ts';
+import { noteDeleted } from '../routing/expiry.ts';
 
 /** Plans one step. The queue goes in the last, after the messages that features hold for it. A queue that does not exist is no error. */
 export function planDeleteQueue(
@@ -31,6 +32,7 @@ export function planDeleteQueue(
     return { ...outcome, next: from };
   // Lanes are removed at once.
   chargeWork(context.state, queue.laneCount);
+  noteDeleted(context, queue);
   for (const { number } of queue.withHidden.reverse())
     context.emit({ kind: EFFECT.QUEUE_DELETE, queue: number });
   return outcome;

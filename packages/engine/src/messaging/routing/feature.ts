@@ -19,7 +19,7 @@ import { planRoutes, ROUTING_JOB } from './router.ts';
 /** Fixes the order of keys in a dump: the leader keeps the objects that it has emitted. */
 const DUMPED_KEYS = (
   'kind queue group rules source where partitionBy sinceUs from until origins isSame ends position ' +
-  'entry start ordinal floorUs stall unrouted expired through'
+  'entry start ordinal floorUs stall unrouted expired tenant name through'
 ).split(' ');
 
 /** Reading queues and filtered groups. A route's memory counts with its queue. */
@@ -29,6 +29,10 @@ export const ROUTING: EngineFeature = {
     routePut: { apply: applyRoutePut, livePayload: null },
     routesAdvanced: { apply: applyRoutesAdvanced, livePayload: null },
     routeHealth: { apply: applyRouteHealth, livePayload: null },
+    queueLost: {
+      apply: (state, it) => state.feature(Removals).applyDeleted(it),
+      livePayload: null,
+    },
     messagesRemoved: {
       apply: (state, it) => state.feature(Removals).apply(queueByNumber(state, it.queue), it),
       livePayload: null,
@@ -47,7 +51,11 @@ export const ROUTING: EngineFeature = {
   data: {
     stateBytes: null,
     otherBytes: null,
-    removeTenant: null,
+    removeTenant(context, tenant) {
+      if (context.state.feature(Removals).deleted.has(tenant))
+        context.emit({ kind: 'queueLost', tenant, name: undefined, through: 0 });
+      return true;
+    },
     messages: null,
     queueDeleted(state, queue) {
       forgetRoutes(state, queue);

@@ -75,6 +75,14 @@ const MESSAGES_REMOVED = storedRecord('messagesRemoved', {
   through: field.uint,
 });
 
+const QUEUE_LOST = storedRecord('queueLost', {
+  /** Each is absent in a checkpoint's row for the queues whose tenant or name is forgotten. */
+  tenant: field.optional(field.text),
+  name: field.optional(field.text),
+  /** The newest entry with a message of the deleted queue. 0 forgets all queues of the tenant. */
+  through: field.uint,
+});
+
 /** Changes the filter of a filtered group. */
 export interface SetFilterCommand {
   readonly kind: 'setFilter';
@@ -100,5 +108,5 @@ const SET_FILTER: FeatureCommandTraits<SetFilterCommand, RecordOf<typeof SET_FIL
 /** The command and effects of routes. A pop and a configuration create them. */
 export const ROUTING = {
   commands: [SET_FILTER],
-  effects: [ROUTE_PUT, ROUTES_ADVANCED, ROUTE_HEALTH, MESSAGES_REMOVED],
+  effects: [ROUTE_PUT, ROUTES_ADVANCED, ROUTE_HEALTH, MESSAGES_REMOVED, QUEUE_LOST],
 } as const satisfies ProtocolFeature;
