@@ -302,6 +302,41 @@ describe('a filtered group', () => {
     });
   });
 
+  it.each([undefined, 'data.total > 100'])(
+    'leaves its dead letters when it is deleted, with the filter %s',
+    async (where) => {
+      const { broker, queen, send, push, take } = await setUp(KEY, {
+        encryptionEnabled: true,
+        retryLimit: 0,
+      });
+      const plain = () => queen.queue('orders').group('g');
+      const group = () => (where ? plain().where(where) : plain());
+      const letters = async () => (await queen.queue('orders').dlq('g').get()).messages;
+      const remove = () => queen.admin.deleteConsumerGroupForQueue('g', 'orders');
+      for (const total of [101, 102, 103]) {
+        await push(total);
+        await queen.ack(await take(group()), false);
+      }
+      const before = await letters();
+      expect(before).toHaveLength(3);
+      await remove();
+      expect(await letters()).toEqual(before);
+      expect((await send('GET', '/consumer-groups')).json).toEqual([]);
+      for (const again of [group, plain]) {
+        expect(totals(await take(again())).sort()).toEqual([101, 102, 103]);
+        expect(await letters()).toEqual(before);
+        await remove();
+      }
+      await queen.admin.erasePartition('orders', 'c0');
+      expect(totals(await letters())).toEqual([103, 101]);
+      await send('POST', `/dlq/${before[0].id}/replay`, {});
+      expect(totals(await take(plain()))).toEqual([101, 103, 103]);
+      await queen.queue('orders').config({ dlqRetentionSeconds: 5 }).create();
+      await broker.clock.advance(20_000);
+      expect(await letters()).toEqual([]);
+    },
+  );
+
   it('follows the options, pause, purge and deletion of its queue, and has dead letters and seeks', async () => {
     const { queen, send, push, take, large } = await setUp();
     await take(large());

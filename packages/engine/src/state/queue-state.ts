@@ -140,14 +140,15 @@ export class QueueState {
 
   /** The source of a hidden queue, and otherwise the queue itself. */
   get base(): QueueState {
-    return (this.isHidden && this.routing!.route!.sources[0]) || this;
+    return (this.isHidden && this.routing!.route!.sources[0]) || this.routing?.retiredFrom || this;
   }
 
-  /** The queue itself, and the hidden queues of its filtered groups. */
+  /** The queue itself, and the hidden queues of its filtered groups, also of deleted ones. */
   get withHidden(): QueueState[] {
     return [
       this,
       ...(this.routing?.readers ?? []).map((it) => it.queue).filter((it) => it.isHidden),
+      ...(this.routing?.retired ?? []),
     ];
   }
 
@@ -160,6 +161,11 @@ export class QueueState {
   /** The queue that a group consumes: this one, unless the group is filtered. */
   queueOfGroup(name: string): QueueState {
     return this.routing?.filtered.get(name) ?? this;
+  }
+
+  /** The hidden queue that holds the dead letters of a deleted filtered group. */
+  retiredQueueOf(group: string): QueueState | undefined {
+    return this.routing?.retired.find((it) => it.routing!.route!.group === group);
   }
 
   /** The group of a name. */

@@ -76,7 +76,7 @@ export function* readGroups(
     for (const group of queue.groups) {
       const hasMode = group.isPopMode || Object.keys(group.consumption.options).length > 0;
       const isSetUp = group.isRegistered || hasMode || view.state.flow.groups.has(group);
-      const isListed = group.cursors > 0 || queue.isHidden || (withTotals && isSetUp);
+      const isListed = group.cursors > 0 || ((queue.isHidden || withTotals) && isSetUp);
       if (isListed && (name === '' || group.name === name)) page.offer(group);
     }
     if (view.spend(2 + queue.groups.length * 8)) yield;

@@ -75,10 +75,19 @@ export function* readTotals(
   const totals: QueueTotals[] = [];
   for (const queue of queues) {
     if (queue.isDeleted || queue.isHidden) continue;
-    const groups: GroupTotals[] = [];
+    const groups = new Map<string, GroupTotals>();
     for (const group of queue.withHidden.flatMap((it) => it.groups)) {
       const isInUse = group.isRegistered || group.cursors > 0 || group.deadLetters > 0;
-      if (isInUse) groups.push(yield* readGroupTotals(view, group));
+      if (isInUse) {
+        // A deleted group may have left dead letters under the same name, with or without a filter.
+        const other = groups.get(group.name);
+        const own = yield* readGroupTotals(view, group);
+        const deadLetters = own.deadLetters + (other?.deadLetters ?? 0);
+        groups.set(
+          group.name,
+          other ? { ...(group.queue.isReader ? own : other), deadLetters } : own,
+        );
+      }
       if (view.spend(16)) yield;
     }
     const { oldestUs, lagSeconds } = yield* readQueueLag(view, queue);
@@ -99,7 +108,7 @@ export function* readTotals(
       partitionsWithLag: partitions,
       oldestUs,
       lagSeconds,
-      groups,
+      groups: [...groups.values()],
       ...(isKafkaOnly(view.state, queue) && NO_BACKLOG),
     });
     if (view.spend(16)) yield;

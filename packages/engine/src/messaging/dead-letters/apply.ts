@@ -4,6 +4,7 @@
 import { assert } from '@queen-ts/base';
 import type { DeadLetterDeleteEffect, DeadLetterPutEffect } from '@queen-ts/protocol';
 import { groupByNumber, partitionRowByNumber, queueByNumber } from '../../state/invariants.ts';
+import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 
 /** Files a dead letter. */
@@ -22,6 +23,7 @@ export function addDeadLetter(state: State, entryIndex: number, effect: DeadLett
   const queue = queueByNumber(state, state.partitions.queue.get(partitionRow));
   groupByNumber(state, effect.group).deadLetters += 1;
   queue.deadLetters += 1;
+  if (queue.isHidden) state.feature(Routes).noteUse(queue);
   queue.addDeadLetterBytes(effect.recordSize);
   state.deadLetterExpiry.add(queue, state.deadLetters.add(partitionRow, entryIndex, effect));
 }
@@ -38,6 +40,7 @@ export function forgetDeadLetter(state: State, row: number): void {
   const partitionRow = state.deadLetters.partitionRow.get(row);
   const queue = queueByNumber(state, state.partitions.queue.get(partitionRow));
   queue.deadLetters -= 1;
+  if (queue.isHidden) state.feature(Routes).noteUse(queue);
   queue.addDeadLetterBytes(-state.deadLetters.recordSize.get(row));
   state.deadLetterExpiry.remove(queue, row);
   groupByNumber(state, state.deadLetters.group.get(row)).deadLetters -= 1;

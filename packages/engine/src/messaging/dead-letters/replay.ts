@@ -15,6 +15,7 @@ import {
 import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
 import { NO_LANE, withOriginalId, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
+import type { QueueState } from '../../state/queue-state.ts';
 import { planPush } from '../push/push.ts';
 import { encryptionRequired } from '../push/sealing.ts';
 import { singlePush } from '../push/single-push.ts';
@@ -42,7 +43,7 @@ export function planReplayDeadLetter(
   const isReserved = command.onlyFailedGroup === true;
   const refusal =
     refuseLongNames(command, queue, partition) ??
-    (isReserved ? refuseReservation(context, queue === source.name) : undefined);
+    (isReserved ? refuseReservation(context, source, queue) : undefined);
   if (refusal !== undefined) return refusal;
   // A sealed payload is bound to its origin, so the copy must be sealed again.
   if (record.isEncrypted && command.sealing !== SEALING.SEALED) return encryptionRequired(queue);
@@ -107,8 +108,17 @@ function refuseLongNames(
   return message === undefined ? undefined : { kind: 'refused', code: 'name_too_long', message };
 }
 
-function refuseReservation(context: PlanContext, isSameQueue: boolean): Refused | undefined {
-  if (isSameQueue) return context.quotas.refuseStateGrowth(context, RUN_BYTES);
+function refuseReservation(
+  context: PlanContext,
+  source: QueueState,
+  queue: string,
+): Refused | undefined {
+  if (source.routing?.retiredFrom !== undefined) {
+    const message =
+      'the filtered group of this dead letter was deleted: create it again, or omit onlyFailedGroup';
+    return { kind: 'refused', code: 'bad_request', message };
+  }
+  if (queue === source.name) return context.quotas.refuseStateGrowth(context, RUN_BYTES);
   const message = 'onlyFailedGroup needs the queue of that group: omit it or the destination queue';
   return { kind: 'refused', code: 'bad_request', message };
 }

@@ -11,21 +11,47 @@ import { partitionsPerStep } from '../../state/work.ts';
 import { clearControl } from '../flow-control/plan.ts';
 import { clearHandouts } from '../pop-mode/forget.ts';
 import { revokeReceipts } from '../pop-mode/set-mode.ts';
+import { trimPartition } from '../retention/retention.ts';
+import { putRoute } from '../routing/rules.ts';
 
 /** Plans one step of the deletion. Deleting a group that does not exist succeeds. */
 export function planDeleteGroup(
   context: PlanContext,
   command: DeleteGroupCommand,
 ): DeleteGroupOutcome {
-  const { state } = context;
-  const group = context.scope.queueNamed(command.queue, command.group)?.groupByName(command.group);
-  const countedBefore = command.countedBefore ?? 0;
-  if (group === undefined) return outcome(countedBefore, false, undefined);
-  if (group.queue.isHidden && command.withRegistration) {
-    const { cursors, queue } = group;
-    context.emit({ kind: EFFECT.QUEUE_DELETE, queue: queue.number });
-    return outcome(cursors, true, undefined);
+  const { group: name, withRegistration, countedBefore = 0 } = command;
+  const queue = context.scope.queueNamed(command.queue, name);
+  const group = queue?.groupByName(name);
+  const retiring = queue?.retiredQueueOf(name)?.groupByName(name);
+  if (withRegistration && retiring?.isRegistered === true) {
+    const step = deleteRows(context, command, retiring);
+    // A pop between two steps may have created a plain group of this name.
+    return group?.isRegistered === true ? { ...step, next: step.next ?? 0 } : step;
   }
+  if (group === undefined) return outcome(countedBefore, false, undefined);
+  if (group.queue.isHidden && withRegistration) {
+    const { cursors, deadLetters } = group;
+    if (deadLetters === 0) {
+      context.emit({ kind: EFFECT.QUEUE_DELETE, queue: group.queue.number });
+      return outcome(cursors, true, undefined);
+    }
+    // The hidden queue stays for the dead letters, without its route and its copies.
+    putRoute(context, group.queue, [], {
+      group: group.queue.routing!.route!.group!,
+      sinceUs: undefined,
+    });
+  }
+  return deleteRows(context, command, group);
+}
+
+function deleteRows(
+  context: PlanContext,
+  command: DeleteGroupCommand,
+  group: GroupState,
+): DeleteGroupOutcome {
+  const { state } = context;
+  const { countedBefore = 0 } = command;
+  const isRetired = group.queue.isHidden && command.withRegistration;
   const { partitions } = group.queue;
   const pauses = state.feature(PartitionPauses);
   const step = stepOf(context, command);
@@ -42,6 +68,7 @@ export function planDeleteGroup(
     if (!isCleared) return outcome(deleted, false, ordinal);
     budget.left -= 1;
     if (row === 0) continue;
+    if (isRetired) trimPartition(context, group.queue, row, { anyUs: Infinity, completedUs: 0 });
     const partition = state.partitions.number.get(row);
     if (command.withRegistration && pauses.get(group, row, 0) !== undefined) {
       context.emit({ kind: 'partitionPauseSet', partition, group: group.number, pause: undefined });
@@ -56,6 +83,12 @@ export function planDeleteGroup(
   }
   // A pop between two steps may have created a cursor in a partition already visited. Start over.
   if (group.cursors > 0 || pauses.covers(group)) return outcome(deleted, false, 0);
+  if (isRetired && group.queue.retainedMessages > 0) return outcome(deleted, false, 0);
+  return outcome(deleted, deleteRegistration(context, group), undefined);
+}
+
+/** Returns whether the group was registered. */
+function deleteRegistration(context: PlanContext, group: GroupState): boolean {
   clearControl(context, group);
   const wasRegistered = group.isRegistered;
   if (group.deadLetters === 0) context.emit({ kind: EFFECT.GROUP_DELETE, group: group.number });
@@ -63,7 +96,7 @@ export function planDeleteGroup(
     revokeReceipts(context, group, true);
     if (wasRegistered) unregister(context, group);
   }
-  return outcome(deleted, wasRegistered, undefined);
+  return wasRegistered;
 }
 
 /** Unregisters a group that still has dead letters. Its row stays, because they need its name. */

@@ -55,6 +55,22 @@ export function applyRoutePut(state: State, effect: EffectOf<'routePut'>): void 
     return { stored, source, matches: filterOf(JSON.parse(stored.where)), partitionOf };
   });
   setRules(state, route, rules);
+  const isRetired = group !== undefined && rules.length === 0;
+  const source = isRetired ? state.queues.get(origins[0]!.source) : undefined;
+  setRetired(state, queue, source?.isDeleted === false ? source : undefined);
+}
+
+/** Lists the hidden queue of a deleted group with its former source, or with none. */
+function setRetired(state: State, queue: QueueState, source: QueueState | undefined): void {
+  const routes = state.feature(Routes);
+  const before = queue.routing!.retiredFrom?.routing;
+  if (before !== undefined) before.retired = before.retired.filter((it) => it !== queue);
+  if (source !== undefined) {
+    const routing = (source.routing ??= new Routing(routes.due));
+    routing.retired = [...routing.retired, queue].sort((a, b) => a.number - b.number);
+  }
+  queue.routing!.retiredFrom = source;
+  routes.noteUse(queue);
 }
 
 export function applyRoutesAdvanced(state: State, effect: EffectOf<'routesAdvanced'>): void {
@@ -82,7 +98,8 @@ export function applyRouteHealth(state: State, effect: EffectOf<'routeHealth'>):
 /** Ends the route of a deleted queue, and the rules that read it. */
 export function forgetRoutes(state: State, queue: QueueState): void {
   if (queue.routing === undefined) return;
-  const { route, readers } = queue.routing;
+  const { route, readers, retired } = queue.routing;
+  for (const it of [queue, ...retired]) setRetired(state, it, undefined);
   for (const reader of readers.slice())
     setRules(
       state,

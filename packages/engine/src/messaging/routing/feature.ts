@@ -1,5 +1,6 @@
 // Routing as an engine feature.
 
+import { EFFECT } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
 import type { EngineFeature } from '../../state/feature.ts';
 import { queueByNumber } from '../../state/invariants.ts';
@@ -43,10 +44,15 @@ export const ROUTING: EngineFeature = {
   deadlines: {
     job: ROUTING_JOB,
     nextUs(state) {
-      const { due, notBeforeUs } = state.feature(Routes);
+      const { due, notBeforeUs, unused } = state.feature(Routes);
+      if (unused.size > 0) return 0;
       return due.size === 0 ? Infinity : notBeforeUs;
     },
-    planDue: planRoutes,
+    planDue(context) {
+      const [unused] = context.state.feature(Routes).unused;
+      if (unused !== undefined) context.emit({ kind: EFFECT.QUEUE_DELETE, queue: unused.number });
+      planRoutes(context);
+    },
   },
   data: {
     stateBytes: null,

@@ -47,7 +47,7 @@ export function planSetFilter(
 ): OutcomeFor<'setFilter'> | Refused {
   const hidden = context.scope.queueNamed(queue, group);
   const found = { kind: 'setFilter', found: true } as const;
-  if (hidden?.isHidden !== true || hidden.routing!.route!.group !== group) {
+  if (hidden?.isHidden !== true || !hidden.isReader || hidden.routing!.route!.group !== group) {
     if (start === undefined) return { ...found, found: false };
     const subscription: Subscription = { mode: start === 'all' ? 'all' : 'new' };
     return (
@@ -71,7 +71,13 @@ function createGroup(context: PlanContext, source: QueueState, pop: NewGroup): R
     );
   if (group === QUEUE_MODE_GROUP || group === '')
     return refused('bad_request', 'where needs a consumerGroup');
-  if (source.isHidden || state.tenants.queuesOf(source.tenant).has(key))
+  const retired = source.retiredQueueOf(group);
+  if (retired?.groupByName(group)?.isRegistered === true)
+    return refused(
+      'retry',
+      'the group is being deleted: retry, or repeat its deletion if that has failed',
+    );
+  if (source.isHidden || state.tenants.queuesOf(source.tenant).get(key) !== retired)
     return refused(
       'bad_request',
       `a queue has the name ${JSON.stringify(key)}, which this group needs: rename the group`,
@@ -85,19 +91,10 @@ function createGroup(context: PlanContext, source: QueueState, pop: NewGroup): R
   // The caller's grants cover the source, but not the name of the hidden queue.
   return context.within({ access: { tenant: source.tenant } }, () => {
     const refusal =
-      refuseNewQueue(context, key) ??
-      (context.spent.group ? noNumberLeft('group') : refuseRules(context, undefined, wanted));
+      (retired ? undefined : refuseNewQueue(context, key)) ??
+      (context.spent.group ? noNumberLeft('group') : refuseRules(context, retired, wanted));
     if (refusal !== undefined) return refusal;
-    context.emit({
-      kind: EFFECT.QUEUE_PUT,
-      queue: state.nextQueue,
-      ...tenantField(source.tenant),
-      name: key,
-      id: implicitQueueId(state),
-      createdUs: state.nowUs,
-      options: hiddenOptions(source),
-    });
-    const hidden = context.scope.queueNamed(key)!;
+    const hidden = retired ?? createHidden(context, source, key);
     const sinceUs =
       subscription.mode === 'from' ? subscriptionStartUs(state, subscription.fromUs) : 0;
     putRoute(context, hidden, wanted, {
@@ -110,6 +107,20 @@ function createGroup(context: PlanContext, source: QueueState, pop: NewGroup): R
     if (context.payload.length === 0) planRoutes(context);
     return undefined;
   });
+}
+
+function createHidden(context: PlanContext, source: QueueState, key: string): QueueState {
+  const { state } = context;
+  context.emit({
+    kind: EFFECT.QUEUE_PUT,
+    queue: state.nextQueue,
+    ...tenantField(source.tenant),
+    name: key,
+    id: implicitQueueId(state),
+    createdUs: state.nowUs,
+    options: hiddenOptions(source),
+  });
+  return context.scope.queueNamed(key)!;
 }
 
 /** A deleted group may have left a row for its dead letters. */

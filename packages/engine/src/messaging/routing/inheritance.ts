@@ -41,10 +41,10 @@ export function areEqualOptions(a: QueueOptions, b: QueueOptions): boolean {
 
 /** Passes a change of a queue's options on to its readers, and to theirs. */
 export function updateReaders(context: PlanContext, source: QueueState): void {
-  for (const route of source.routing?.readers ?? []) {
-    const { queue } = route;
-    const sources = currentRules(route).map((rule) => rule.source);
-    if (sources.length === 0) continue;
+  const { readers = [], retired = [] } = source.routing ?? {};
+  for (const queue of [...readers.map((it) => it.queue), ...retired]) {
+    const sources = currentRules(queue.routing!.route).map((rule) => rule.source);
+    if (sources.length === 0 && !queue.isHidden) continue;
     const options = queue.isHidden
       ? hiddenOptions(source)
       : { ...queue.options, ...inheritedOptions(sources) };

@@ -5,6 +5,7 @@ import { readWhere } from '@queen-ts/protocol/internal';
 import { expect, it } from 'vitest';
 import { readFeed } from '../../inspect/routing/feed.ts';
 import { readRoute } from '../../inspect/routing/route-view.ts';
+import { readTotals } from '../../inspect/totals/queries.ts';
 import { completed } from '../../state/view.ts';
 import { restoredFrom } from '../../testing/deliveries.ts';
 import { EngineDriver } from '../../testing/driver.ts';
@@ -175,3 +176,39 @@ it('a number that parsing would round names its partition by its digits, so that
   const counts = ids.map((partition) => driver.pop({ queue: 'r', partition }).messages.length);
   expect(counts).toEqual([1, 1, 1, 1, 1]);
 });
+
+it.each(['purgeDeadLetters', 'deleteQueue'] as const)(
+  'a deleted filtered group keeps only its dead letters, until %s',
+  (kind) => {
+    const { driver, push } = setUp();
+    const at = { queue: 'a', group: 'g' };
+    const create = () => driver.plan({ kind: 'setFilter', ...at, where: '[]', start: 'all' });
+    push('a', 1, 2, 3);
+    create();
+    const {
+      messages: [first],
+      lease,
+    } = driver.pop(at);
+    driver.ack([{ partition: first!.partitionNumber, id: first!.id, lease, status: 'dlq' }], 'g');
+    const hidden = [...driver.engine.state.queues.values()].at(-1)!;
+    for (let from: number | undefined = 0; from !== undefined;) {
+      from = driver.admin(
+        { kind: 'deleteGroup', ...at, withRegistration: true, from, budget: 1 },
+        'deleteGroup',
+      ).next;
+      expect(dump(restoredFrom(driver))).toEqual(dump(driver.engine));
+      if (from !== undefined) expect(create()).toMatchObject({ code: 'retry' });
+    }
+    push('a', 4);
+    driver.cycle(() => driver.engine.planDue());
+    expect([hidden.isDeleted, hidden.retainedMessages]).toEqual([false, 0]);
+    expect(restoredFrom(driver).view(0).queueNamed('a')!.allDeadLetters).toBe(1);
+    driver.pop(at);
+    const [totals] = completed(readTotals(driver.engine.view(driver.nowUs)));
+    expect(totals!.groups).toMatchObject([{ group: 'g', pending: 4, deadLetters: 1 }]);
+    driver.plan({ kind, ...at });
+    driver.cycle(() => driver.engine.planDue());
+    expect(hidden.isDeleted).toBe(true);
+    expect(dump(restoredFrom(driver))).toEqual(dump(driver.engine));
+  },
+);

@@ -31,13 +31,14 @@ export function refuseRules(
   const { readersMax, routesMax, bytesMax } = ROUTE_LIMITS;
   const route = reader?.routing?.route;
   const full = wanted.find(({ source }) => {
+    const { readers = [], retired = [] } = source.routing ?? {};
     return (
       route?.sources.includes(source) !== true &&
-      (source.routing?.readers.length ?? 0) >= readersMax
+      readers.length + retired.filter((it) => it !== reader).length >= readersMax
     );
   });
   if (full !== undefined) {
-    const message = `queue "${full.source.name}" has ${readersMax} reading queues and filtered groups, which is the limit`;
+    const message = `queue "${full.source.name}" has ${readersMax} reading queues and filtered groups, which is the limit; a deleted group counts while it has dead letters`;
     return refused('too_many_readers', message);
   }
   const count = context.state.feature(Routes).byTenant.get(context.scope.tenant)?.size ?? 0;

@@ -40,6 +40,10 @@ export class Routing<Q> {
   readonly readers: RouteOf<Q>[] = [];
   /** The hidden queues of its filtered groups, by group. */
   readonly filtered = new Map<string, Q>();
+  /** Those of its deleted groups, which stay while they have dead letters. Ordered by number. */
+  retired: readonly Q[] = [];
+  /** For such a queue: its former source. */
+  retiredFrom: Q | undefined = undefined;
   /** Undefined without readers. */
   journal: AppendJournal | undefined = undefined;
   readonly #due: Set<RouteOf<Q>>;

@@ -24,8 +24,16 @@ export class Routes {
   notBeforeUs = 0;
   /** The older messages that routes are reading, and a key of their sources. Derived. */
   backlog: { readonly key: string; readonly history: History } | undefined = undefined;
+  /** The hidden queues of deleted groups that have no dead letters left. Derived. */
+  readonly unused = new Set<QueueState>();
   /** Undefined on a node without a key. */
   cipherOf: ((tenant: string) => RouteCipher) | undefined = undefined;
+
+  /** Updates a queue's place in {@link unused}. */
+  noteUse(queue: QueueState): void {
+    if (queue.routing?.retiredFrom !== undefined && queue.deadLetters === 0) this.unused.add(queue);
+    else this.unused.delete(queue);
+  }
 
   /** All routes, by the numbers of their queues. */
   get all(): Route[] {
