@@ -171,7 +171,9 @@ it('a number that parsing would round names its partition by its digits, so that
     '-9007199254740993',
     '1e999',
   ];
-  driver.push(ids.map((id) => ({ queue: 'a', data: { n: 1e30, to: [JSON.rawJSON(id)] } })));
+  driver.push(
+    ids.map((id) => ({ queue: 'a', data: { n: 1e30, s: '1"2\\', to: [JSON.rawJSON(id)] } })),
+  );
   step();
   const counts = ids.map((partition) => driver.pop({ queue: 'r', partition }).messages.length);
   expect(counts).toEqual([1, 1, 1, 1, 1]);

@@ -11,6 +11,8 @@ import type { Where } from './where.ts';
 
 const UNREAD = Symbol('unread');
 const INDEX = /^\d+$/;
+/** An escape, a quote or a number of JSON. */
+const TOKEN = /\\.|"|-?\d[\d.eE+-]*/g;
 
 /** One message at a time. Set the names, open {@link block}, and call {@link moveTo}. */
 export class Candidate {
@@ -80,10 +82,13 @@ export class Candidate {
 
   /** The source text of the number in a field of `data`. It parses the payload again, several times slower. */
   numberText(field: string): unknown {
-    const data = parsed(this.payload, (_key, value, context) =>
-      typeof value === 'number' ? context?.source : value,
-    );
-    return field.split('.').slice(1).reduce(member, data);
+    // A reviver does not get the source text in Node 20, so this puts every number in quotes.
+    let isInString = false;
+    const json = decodeUtf8(this.payload, 0, this.payload.length)!.replace(TOKEN, (token) => {
+      if (token === '"') isInString = !isInString;
+      return isInString || token === '"' ? token : `"${token}"`;
+    });
+    return field.split('.').slice(1).reduce(member, JSON.parse(json));
   }
 
   /** What the sealed payload is bound to in this partition. */
@@ -169,12 +174,9 @@ function compare(a: unknown, b: unknown): number {
   return (a.codePointAt(at) ?? -1) - (b.codePointAt(at) ?? -1);
 }
 
-function parsed(
-  json: Uint8Array,
-  reviver?: (key: string, value: unknown, context?: { source?: string }) => unknown,
-): unknown {
+function parsed(json: Uint8Array): unknown {
   try {
-    return JSON.parse(decodeUtf8(json, 0, json.length) ?? '', reviver);
+    return JSON.parse(decodeUtf8(json, 0, json.length) ?? '');
   } catch {
     return undefined;
   }
