@@ -73,5 +73,5 @@ export { readCopyHolders, readRoute, readRouteHealth } from './inspect/routing/r
 export { withoutNewKey } from './features/keys/plan.ts';
 export { readKeyTable } from './features/keys/state.ts';
 export { readLinkSources } from './inspect/messages/link-sources.ts';
-export { listenToPartitions, readWatched } from './inspect/messages/watch.ts';
+export { listenToPartitions, needsLeader, readWatched } from './inspect/messages/watch.ts';
 export type { PartitionListener, WatchedPage, WatchedPlace } from './inspect/messages/watch.ts';

@@ -58,6 +58,16 @@ export function listenToPartitions(
   return true;
 }
 
+/** Whether the first page of a watcher must be read again at the leader's commit, because this member may lag. */
+export function needsLeader(
+  { log, offset }: Pick<WatchedPlace, 'log' | 'offset'>,
+  page: WatchedPage,
+): boolean {
+  // It must not take a partition that it has not seen yet for a removed one, nor send the messages of a removed one
+  // to a watcher that has had its reset.
+  return page.isReset || offset === 'end' || (log === '' && offset === 0);
+}
+
 /** Reads about `bytesMax` of messages, and at least one unless that is 0. */
 export function* readWatched(
   view: EngineView,

@@ -55,3 +55,32 @@ test('a leader that is cut off sends nothing uncommitted, and a member that lags
   await until(() => refused.isOver);
   expect([refused.status, cluster.failures]).toEqual([503, []]);
 });
+
+test('a member that lags does not repeat removed messages to a watcher that has had its reset', async () => {
+  const cluster = await TestMembers.start();
+  const pass = async () => {
+    for (let i = 0; i < 5; i += 1) await setImmediate(await cluster.time.pass(20_000));
+  };
+  const request = async (member, path, init) => {
+    const edge = memberEdge(cluster, member);
+    return (await createApp(edge, createRegistry(edge)).request(path, init)).text();
+  };
+  const { leader } = cluster;
+  const [lagging] = cluster.followers;
+  void cluster.push(leader, 'removed');
+  await pass();
+  await pass();
+  cluster.isolate(lagging);
+  void request(leader, '/api/v1/resources/queues/q', { method: 'DELETE' }).then(() =>
+    cluster.push(leader, 'new'),
+  );
+  await pass();
+  const texts: string[] = [];
+  void request(lagging, `${PATH}?wait=false`, { headers: { 'last-event-id': ':0' } }).then((text) =>
+    texts.push(text),
+  );
+  for (let i = 0; i < 10; i += 1) await setImmediate();
+  cluster.heal(lagging);
+  while (texts.length === 0) await pass();
+  expect(texts[0]!.match(/(?<="transactionId":")\w+/g)).toEqual(['new']);
+});

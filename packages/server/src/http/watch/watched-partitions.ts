@@ -5,7 +5,7 @@ import type { Clock } from '@queen-ts/base';
 import type { Broker } from '@queen-ts/cluster';
 import type { ReportInternalError } from '@queen-ts/cluster/internal';
 import type { EngineView, Read } from '@queen-ts/engine';
-import { listenToPartitions, readWatched } from '@queen-ts/engine/internal';
+import { listenToPartitions, needsLeader, readWatched } from '@queen-ts/engine/internal';
 import type { PartitionListener, WatchedPage } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import type { PayloadOpener } from '@queen-ts/protocol';
@@ -120,10 +120,8 @@ export class WatchedPartitions implements PartitionListener {
         deadlineUs: clock.monotonicUs() + READ_TIMEOUT_US,
       });
     let pages = await read('node');
-    // A member that lags must not take a partition that it has not seen yet for a removed one.
-    const needsLeader =
-      isOpening && pages.some((page, i) => page.isReset || requests[i]!.offset === 'end');
-    if (needsLeader) pages = await read('leader');
+    if (isOpening && pages.some((page, i) => needsLeader(requests[i]!, page)))
+      pages = await read('leader');
     return paced(clock, this.#render(pages, requests));
   }
 
