@@ -6,6 +6,7 @@ import { TimerClient } from './clients/timer-client.ts';
 import type { CheckCounts } from './invariants/suite.ts';
 import { Client } from './clients/client.ts';
 import { Drain } from './clients/drain.ts';
+import { EntityClients } from './clients/entity-clients.ts';
 import { KafkaClients } from './clients/kafka/kafka-clients.ts';
 import { KvClients } from './clients/kv-clients.ts';
 import { LaneClient } from './clients/lane-client.ts';
@@ -105,6 +106,7 @@ class Run {
   readonly #sharers: readonly Sharer[];
   readonly #timers: TimerClient | undefined;
   readonly #routes: RouteClient | undefined;
+  readonly #entities: EntityClients | undefined;
   readonly #kafka: KafkaClients | undefined;
   readonly #kv: KvClients | undefined;
   readonly #stream: StreamRunners | undefined;
@@ -126,6 +128,7 @@ class Run {
     });
     this.#timers = features.timers ? new TimerClient(cluster, this) : undefined;
     this.#routes = features.routes ? new RouteClient(cluster) : undefined;
+    this.#entities = features.entities ? new EntityClients(cluster, this) : undefined;
     this.#topics = features.topics ? new LaneClient(cluster, this) : undefined;
     this.#kafka = features.kafka ? new KafkaClients(cluster, this) : undefined;
     this.#kv = features.kv ? new KvClients(cluster) : undefined;
@@ -147,7 +150,15 @@ class Run {
     if (lastingFault === undefined) nemesis.start();
     for (const client of this.#clients) client.start();
     for (const sharer of this.#sharers) sharer.start();
-    const others = [this.#timers, this.#topics, this.#kv, this.#stream, this.#kafka, this.#routes];
+    const others = [
+      this.#timers,
+      this.#topics,
+      this.#kv,
+      this.#stream,
+      this.#kafka,
+      this.#routes,
+      this.#entities,
+    ];
     for (const client of others) client?.start();
     if (lastingFault !== undefined) {
       await playLastingFault(cluster);
@@ -160,6 +171,13 @@ class Run {
     await this.#recover();
     for (const sharer of this.#sharers) sharer.stop();
     nemesis.restore();
+    await this.#settle();
+    await this.#agree();
+    if (world.violation === undefined) cluster.observer.suite.tell('finished');
+  }
+
+  /** Every client finishes its work. */
+  async #settle(): Promise<void> {
     if (this.#kafka !== undefined) {
       await this.#until('the Kafka clients settle', DRAIN_US, () => this.#kafka!.isDone);
       this.#kafka.judge();
@@ -171,6 +189,9 @@ class Run {
     if (this.#routes !== undefined) {
       await this.#until('every match is copied', DRAIN_US, () => this.#routes!.isDone);
     }
+    if (this.#entities !== undefined) {
+      await this.#until('every watcher reaches the end', DRAIN_US, () => this.#entities!.isDone);
+    }
     if (this.#kv !== undefined) {
       await this.#until('every KV request ends', DRAIN_US, () => this.#kv!.isDone);
       this.#kv.judge();
@@ -179,8 +200,6 @@ class Run {
       await this.#until('every stream request ends', DRAIN_US, () => this.#stream!.isDone);
       this.#stream.judge();
     }
-    await this.#agree();
-    if (world.violation === undefined) cluster.observer.suite.tell('finished');
   }
 
   readonly #isFounded = (): boolean => this.#cluster.isFounded;

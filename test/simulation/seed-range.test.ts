@@ -63,3 +63,18 @@ it('clusters make progress beside a killed, paused or slow member @slow', async 
   const total = await runSeeds(seeds, 'degraded');
   expect(total('lastingFaultSurvived')).toBe(seeds.length);
 });
+
+it('links, grants and watchers violate nothing on any member', async () => {
+  const total = await runSeeds([211, ...range(2)], 'entities');
+  const expected = [
+    'linkStored',
+    'linkRepeated',
+    'linkSourceGone',
+    'grantUsed',
+    'grantDenied',
+    'watchDelivered',
+    'watchRemoved',
+    'watchReset',
+  ];
+  expect(expected.filter((name) => total(name) === 0)).toEqual([]);
+});

@@ -2,7 +2,14 @@
 // of every partition, the cursors of every group. The invariants compare everything else with it.
 
 import { assert, decodeUtf8 } from '@queen-ts/base';
-import { BLOCK_FRAME, BlockReader, EFFECT, EntryHeadReader, payloadOf } from '@queen-ts/protocol';
+import {
+  BLOCK_FRAME,
+  BlockReader,
+  EFFECT,
+  EntryHeadReader,
+  headersSizeAt,
+  payloadOf,
+} from '@queen-ts/protocol';
 import type { AppendEffect, CursorPutEffect, Effect, QueueOptions } from '@queen-ts/protocol';
 import { singleEffects } from '@queen-ts/protocol/internal';
 import type { Entry } from '@queen-ts/raft';
@@ -11,6 +18,9 @@ import { valueOf } from './message-value.ts';
 
 /** The names of reading queues start with it. */
 export const READER_PREFIX = 'reader';
+
+/** The queue that links go to. */
+export const LINKED_QUEUE = 'linked';
 
 /** A cursor as its last effect left it, and every lease that it ever carried. */
 export interface CursorFacts {
@@ -25,7 +35,7 @@ export interface PartitionFacts {
   readonly queue: string;
   readonly queueNumber: number;
   readonly name: string;
-  /** Whether its messages are copies, which a route has made. */
+  /** Whether its messages are copies, which a route or a link has made. */
   readonly isCopy: boolean;
   /** Its queue was deleted, and with it all that it holds. */
   isDeleted: boolean;
@@ -148,7 +158,7 @@ export class Ledger {
       queue,
       queueNumber,
       name: decodeUtf8(name, 0, name.length) ?? '',
-      isCopy: queue.startsWith(READER_PREFIX),
+      isCopy: queue.startsWith(READER_PREFIX) || queue === LINKED_QUEUE,
       isDeleted: false,
       logStart: 0,
       values: [],
@@ -195,7 +205,9 @@ export function valuesOf(effect: AppendEffect, entry: Entry): number[] {
   const address = { entryIndex: entry.index, blockStart, blockSize };
   const { bytes, spans } = new BlockReader(payloadOf(entry.payload), address).frames(0, count);
   return Array.from({ length: count }, (_, i) => {
-    return valueOf(bytes, spans[i * BLOCK_FRAME.WIDTH + BLOCK_FRAME.PAYLOAD_START]!);
+    const start = spans[i * BLOCK_FRAME.WIDTH + BLOCK_FRAME.PAYLOAD_START]!;
+    const size = spans[i * BLOCK_FRAME.WIDTH + BLOCK_FRAME.PAYLOAD_LENGTH]!;
+    return valueOf(bytes, start + headersSizeAt(bytes, start, size));
   });
 }
 

@@ -7,7 +7,8 @@ import type { Entry } from '@queen-ts/raft';
 import { valuesOf } from '../facts/ledger.ts';
 import type { ConfirmedPop, Facts, Invariant } from './invariant.ts';
 
-const DEDUP_WINDOW_US = CONFIGURED_QUEUE_DEFAULTS.dedupWindowSeconds * 1_000_000;
+/** How long a queue with the default options deduplicates. */
+export const DEDUP_WINDOW_US = CONFIGURED_QUEUE_DEFAULTS.dedupWindowSeconds * 1_000_000;
 
 /** Watches appends and deliveries. */
 export class Offsets implements Invariant {

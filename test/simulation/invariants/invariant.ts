@@ -10,7 +10,7 @@ import type { CommittedLog } from '../facts/committed-log.ts';
 import type { HandoutFacts } from '../facts/handouts.ts';
 import type { Tie } from '../facts/history.ts';
 import type { Leaders } from '../facts/leader-facts.ts';
-import type { Ledger } from '../facts/ledger.ts';
+import type { Ledger, Place } from '../facts/ledger.ts';
 import type { Memberships } from '../facts/memberships.ts';
 import type { Process } from '../nodes/process.ts';
 import type { SimNode } from '../nodes/sim-node.ts';
@@ -150,6 +150,24 @@ export interface Invariant {
   settledByReceipt?(settled: SettledMessages): string | undefined;
   timersAnswered?(results: readonly TimerResult[]): string | undefined;
   laneRead?(response: LaneResponse): string | undefined;
+  linked?(link: ConfirmedLink): string | undefined;
+  /** A caller with the grants of one entity got an outcome. */
+  narrowed?(isGranted: boolean, isDenied: boolean): string | undefined;
+  watched?(page: WatchedEvents): string | undefined;
   /** Faults are over, everything was drained, all nodes agree. */
   finished?(): string | undefined;
+}
+
+/** The result of a link. */
+export interface ConfirmedLink {
+  readonly source: Place;
+  /** Its offset in the target, or the reason of the rollback. */
+  readonly result: number | string;
+}
+
+/** What the one watcher of a partition has received. */
+export interface WatchedEvents {
+  readonly partition: string;
+  /** Server-sent events. */
+  readonly text: string;
 }

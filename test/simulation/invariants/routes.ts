@@ -45,7 +45,7 @@ export class RoutesCopyOnce implements Invariant {
     if (effect.kind !== EFFECT.APPEND) return undefined;
     const { ledger } = this.#facts;
     const partition = ledger.partition(effect.partition);
-    if (partition?.isCopy !== true) return undefined;
+    if (partition?.queue.startsWith(READER_PREFIX) !== true) return undefined;
     const { baseOffset, count } = effect;
     const due = matchesOf(ledger, partition.queue, partition.name).slice(
       baseOffset,

@@ -25,6 +25,7 @@ import { LogMatching } from './log-matching.ts';
 import { MemberChanges } from './member-changes.ts';
 import { PopMode } from './pop-mode.ts';
 import { QueueTiming } from './queue-timing.ts';
+import { Grants, Links, Watches } from './entities.ts';
 import { RoutesCopyOnce } from './routes.ts';
 import { RunningTotals } from './running-totals.ts';
 import { StateMachineSafety } from './state-machine-safety.ts';
@@ -67,6 +68,9 @@ export class InvariantSuite {
       new EntrySize(world.profile),
       new TimersFireOnce(facts),
       new RoutesCopyOnce(facts),
+      new Links(facts),
+      new Grants(facts),
+      new Watches(facts),
       new Lanes(facts),
       new Reads(facts),
       new Digests(facts),

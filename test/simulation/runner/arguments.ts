@@ -36,7 +36,7 @@ export function readArguments(tool: 'sim' | 'sim:mutants'): SimArguments {
       mutant: { type: 'string', what: 'planted bug to run with' },
       profile: {
         type: 'string',
-        what: 'current (the default), degraded, impatient, legacy or recorded',
+        what: 'current (the default), degraded, entities, impatient, legacy or recorded',
       },
     },
     ({ seed, seeds, base, minutes, workers, failures, mutant, profile }): SimArguments => ({

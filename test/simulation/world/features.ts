@@ -11,6 +11,8 @@ export interface Features {
   readonly timers?: boolean;
   /** Queues that read the queue of the timers. */
   readonly routes?: boolean;
+  /** Links, narrowed callers and watchers. Only the profile of this name has them. */
+  readonly entities?: boolean;
   readonly kv?: boolean;
   readonly stream?: boolean;
   /** Pushes to several partitions at once, and acks by lease. */

@@ -11,7 +11,7 @@ const AGE_STREAM = 72;
 const STORE_STREAM = 73;
 
 /** Every profile. `current` is the default. */
-export const PROFILES = { current, degraded, impatient, legacy, recorded } as const;
+export const PROFILES = { current, degraded, entities, impatient, legacy, recorded } as const;
 export type ProfileName = keyof typeof PROFILES;
 
 /** The product as it ships. */
@@ -38,6 +38,20 @@ function degraded(seed: number): Profile {
     foundsInPeace: true,
     closesConnections: true,
     lastingFault: { kind, isOnLeader: seed % 16 < 12 },
+  };
+}
+
+/** Links, narrowed callers and watchers take the place of the other optional clients. */
+function entities(seed: number): Profile {
+  const profile = current(seed);
+  return {
+    ...profile,
+    features: { entities: true },
+    workload: { ...profile.workload, clients: 1, readers: 0 },
+    safetyUs: 3 * profile.safetyUs,
+    faultEveryUs: 2 * profile.faultEveryUs,
+    foundsInPeace: true,
+    store: { ...profile.store!, upgradeAtUs: 0 },
   };
 }
 
