@@ -36,6 +36,8 @@ const ACCESS: Access = {
   narrowing: { id: OWN, layers: [[GRANT, { ...GRANT, name: LINKED_QUEUE, partition: '*' }]] },
 };
 
+const PURGE: Command = { kind: 'purgeQueue', queue, withDeadLetters: false, isDryRun: false };
+
 /** An erasure without counts removes nothing. */
 const FOUND = { messages: 0, deadLetters: 0, timers: 0, streamKeys: 0, traces: 0 };
 
@@ -128,7 +130,7 @@ export class EntityClients {
       if (this.#dice.chance(0.6))
         return this.#push(broker, [this.#item(partition), this.#item(partition)]);
       return this.#dice.chance(0.5)
-        ? { kind: 'purgeQueue', queue, withDeadLetters: false, isDryRun: false }
+        ? PURGE
         : { kind: 'erase', queue, partition, counts: FOUND, inLanes: [], inTraces: [] };
     };
     this.#submit(make, done, ({ kind }) => (this.#hasQueue ||= kind === 'configure'));
@@ -206,7 +208,18 @@ export class EntityClients {
         const push = withLinkedMessages({ ...this.#push(broker!, [item]), links }, messages);
         command = { kind: 'transaction', transactionId: this.#ids.mint(1), acks: [], push, access };
       },
-      done: (found) => (found ? this.#submit(() => command, done, tell) : done()),
+      done: (found) => {
+        if (found === undefined) return done();
+        const submit = (): void => this.#submit(() => command, done, tell);
+        // A removal may come between the two.
+        if (found[0] && this.#dice.chance(0.2))
+          this.#submit(
+            () => PURGE,
+            submit,
+            () => {},
+          );
+        else submit();
+      },
     });
   }
 
@@ -238,7 +251,8 @@ export class EntityClients {
         if (page.isReset) world.count('watchReset');
         if (page.removedFrom < page.from) world.count('watchRemoved');
         if (page.from < page.to) world.count('watchDelivered');
-        done();
+        // At once, so that the next member may not have these events yet.
+        this.#watch(partition, done);
       },
     });
   }

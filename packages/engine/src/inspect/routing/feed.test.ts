@@ -30,7 +30,11 @@ it('reports the unread messages of a deleted queue to those who may see it', () 
     });
     return driver.entries.at(-1)!.index;
   };
-  const lost = (from: number, as: Access = access, hasQueue = (_: string) => true) =>
+  const lost = (
+    from: number,
+    as: Access = access,
+    hasQueue: (name: string) => boolean = () => true,
+  ) =>
     Object.fromEntries(
       completed(readFeed(driver.replica.view(driver.nowUs).as(as), { ...ALL, from, hasQueue }))
         .removedThrough,
