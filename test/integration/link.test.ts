@@ -207,3 +207,22 @@ test.each([5, 4])('at cluster version %i, a cycle links or stores its payload', 
   expect((await cycle(1, 'other')).reason).toBe(version === 5 ? 'source_gone' : undefined);
   expect((await commit([linkOf('a')])).reason).toBe(version === 5 ? undefined : 'cluster_version');
 });
+
+test.each([
+  ['t', 3600],
+  [undefined, 3600],
+  ['t', 0],
+])(
+  'a link into its own partition is a duplicate, with id %s and a window of %i s',
+  async (given, dedupWindowSeconds) => {
+    const { call, commit, pop } = await start();
+    await call('POST configure', { queue: 'in', options: { dedupWindowSeconds } });
+    await commit([pushOf('a', { transactionId: given })]);
+    const [{ id, transactionId }] = await pop('in');
+    const { results } = await commit([
+      { ...linkOf('a', { transactionId }), queue: 'in', partition: 'a' },
+    ]);
+    expect(results).toMatchObject([{ duplicate: true, messageId: id }]);
+    expect(await pop('in', 'other')).toHaveLength(1);
+  },
+);

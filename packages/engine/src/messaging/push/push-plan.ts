@@ -5,6 +5,7 @@
 import { assert } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM, PUSH_STATUS } from '@queen-ts/protocol';
 import type { ErrorCode, PushCommand } from '@queen-ts/protocol';
+import type { PushLink } from '@queen-ts/protocol/internal';
 import { ANY_OFFSET, repeatStatus } from '@queen-ts/protocol/internal';
 import type { PrebuiltBody } from '@queen-ts/protocol/internal';
 import type { DelayedItems, PlanContext } from '../../state/plan-context.ts';
@@ -59,8 +60,8 @@ export class PushPlan {
   readonly baseOffsets: number[] | undefined;
 
   readonly #context: PlanContext;
-  /** The positions of the items that are links. */
-  readonly #links: ReadonlySet<number> | undefined;
+  /** The items that are links, by position. */
+  readonly #links: ReadonlyMap<number, PushLink> | undefined;
   #hasRepeats = false;
 
   /**
@@ -71,7 +72,7 @@ export class PushPlan {
     const { slab, scope } = context;
     this.#context = context;
     this.command = command;
-    this.#links = command.links && new Set(command.links.map(({ position }) => position));
+    this.#links = command.links && new Map(command.links.map((link) => [link.position, link]));
     this.queues = command.queues.map((name) => scope.queueNamed(name));
     this.statuses = isWhole ? NO_ITEMS.statuses : slab.bytes(command.itemCount);
     this.offsets = isWhole ? NO_ITEMS.offsets : slab.floats(command.itemCount);
@@ -223,6 +224,7 @@ export class PushPlan {
         this.#hasRepeats = true;
         continue;
       }
+      if (this.#links !== undefined && this.#settleOwnLink(position)) continue;
       const hasId = itemColumns[item + PUSH_ITEM.TXN_LENGTH] !== MINTED_TXN;
       if (isDeduplicating && hasId && this.#settleDuplicate(queue, position)) continue;
       if (this.delayed && queue?.isReader !== true && this.delayed.takes(position, this.group))
@@ -281,6 +283,17 @@ export class PushPlan {
     if (offset < 0) return false;
     this.statuses[position] = PUSH_STATUS.DUPLICATE;
     this.offsets[position] = offset;
+    return true;
+  }
+
+  /** The same for a link into the partition of its source. The index lacks minted ids, and those outside the window. */
+  #settleOwnLink(position: number): boolean {
+    const link = this.#links!.get(position);
+    if (link?.source !== this.#context.state.partitions.number.get(this.row)) return false;
+    const at = position * ID_WORDS;
+    this.messageIds.set(this.command.clientIds!.subarray(at, at + ID_WORDS), at);
+    this.statuses[position] = PUSH_STATUS.DUPLICATE;
+    this.offsets[position] = link.offset;
     return true;
   }
 
