@@ -14,6 +14,17 @@ import type { PackedRows } from './packed-rows.ts';
 import { ReadWaits } from './read-waits.ts';
 import { emptyBlock, RecentBlocks } from './recent-blocks.ts';
 import type { MutableBlock } from './recent-blocks.ts';
+import { keepShape } from './stable-shape.ts';
+
+keepShape<BlockRecord>({
+  baseOffset: null,
+  count: null,
+  entryIndex: null,
+  blockStart: null,
+  blockSize: null,
+  createdUs: null,
+  stream: null,
+});
 
 /** Sizes of the two caches in bytes. The newest block of each partition is stored in its row instead. */
 export interface BlockCacheSizes {

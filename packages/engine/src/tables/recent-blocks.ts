@@ -4,6 +4,7 @@
 import type { BlockRecord } from '@queen-ts/protocol';
 import { PackedRows } from './packed-rows.ts';
 import type { PackedU32 } from './packed-rows.ts';
+import { keepShape } from './stable-shape.ts';
 
 /** Size of a record in bytes. It is half a cache line, because each step back in a partition reads another one. */
 const RECORD_SIZE = 32;
@@ -22,6 +23,15 @@ const CAPACITY_BITS_MAX = 26;
 
 /** A block whose fields are set in place. */
 export type MutableBlock = { -readonly [K in keyof BlockRecord]: BlockRecord[K] };
+
+keepShape<Omit<MutableBlock, 'stream'>>({
+  baseOffset: null,
+  count: null,
+  entryIndex: null,
+  blockStart: null,
+  blockSize: null,
+  createdUs: null,
+});
 
 /** Returns a block of zeros for the caller to fill in. */
 export function emptyBlock(): MutableBlock {

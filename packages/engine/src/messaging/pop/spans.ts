@@ -6,6 +6,16 @@ import type { BlockRecord, BlockSpan } from '@queen-ts/protocol';
 import { HEADERS_READ_MAX_DEFAULT } from '../../state/limits.ts';
 import type { State } from '../../state/state.ts';
 import { openBlock } from '../stored-blocks.ts';
+import { keepShape } from '../../tables/stable-shape.ts';
+
+keepShape<Omit<BlockSpan, 'stream'>>({
+  entryIndex: null,
+  blockStart: null,
+  blockSize: null,
+  baseOffset: null,
+  first: null,
+  count: null,
+});
 
 /** What a message counts for besides its stored bytes: its fields in the response. */
 export const MESSAGE_OVERHEAD_BYTES = 256;

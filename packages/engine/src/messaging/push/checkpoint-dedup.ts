@@ -41,7 +41,7 @@ export function writeDedupSegment(
   writer.u8(RECORD.DEDUP_SEGMENT);
   writer.u8(segment.depth);
   writer.varint(live.length);
-  let at = writer.reserve(live.length * DEDUP_SLOT_SIZE);
+  let at = writer.reserve(live.length * DEDUP_SLOT_SIZE) | 0;
   const { view } = writer;
   for (const slot of live) {
     segment.copySlot(slot, view, at);
