@@ -4,7 +4,7 @@
 import { resolve } from 'node:path';
 import { HttpConnection } from '../http/connection.ts';
 import { optional, toggle, whole } from '../options.ts';
-import { cpuMeter } from '../probes/node-use.ts';
+import { cpuMeter, memoryOf, MIB } from '../probes/node-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
 import { atLeast } from '../runner/figure.ts';
 import type { Measure } from '../runner/run.ts';
@@ -47,7 +47,11 @@ export const benchmark = defineBenchmark({
         const ms = await timed(() =>
           until('the reader', () => isLate() || hasEnded() || count() >= messages, Infinity),
         );
-        const values = { [RATE]: (1000 * count()) / ms, 'CPU per message (µs)': cpuUs() / count() };
+        const values = {
+          [RATE]: (1000 * count()) / ms,
+          'CPU per message (µs)': cpuUs() / count(),
+          'memory (MiB)': memoryOf(nodes[0]!) / MIB,
+        };
         stop.abort();
         await done;
         return values;

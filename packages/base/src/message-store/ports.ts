@@ -65,6 +65,39 @@ export interface StoredBlocks {
   prefetch(query: BlockQuery, end: PrefetchEnd): boolean;
   /** The same for the bytes of one range. */
   prefetchRange(range: StoredRange): boolean;
+  /**
+   * Starts to copy the blocks of some moved entries, in one pass over their segments and off this thread. Returns undefined
+   * if those segments are small, or the store cannot do it now.
+   */
+  gather?(query: GatherQuery): Gathering | undefined;
+}
+
+/** The entries [from, toExclusive), or as many of the first as have about so many blocks or bytes. */
+export interface GatherRange {
+  readonly from: number;
+  readonly toExclusive: number;
+  readonly rowsMax: number;
+  readonly bytesMax: number;
+}
+
+/** The result may also have older blocks, removed ones, and those of other queues. */
+export interface GatherQuery extends GatherRange {
+  readonly sinceUs: number;
+  readonly hasQueue: (queue: number) => boolean;
+}
+
+/** The blocks of the entries before `toExclusive`, in commit order. A row's `PLACE` is its block's start in `bytes`. */
+export interface Gathered {
+  readonly toExclusive: number;
+  readonly blocks: readonly RowList[];
+  readonly bytes: Uint8Array;
+}
+
+/** A copy in progress. */
+export interface Gathering {
+  readonly result: Gathered | 'failed' | undefined;
+  /** Calls `wake` once: when more has been copied, or there is a result. */
+  onProgress(wake: () => void): void;
 }
 
 /** A prefetch ends with the first block that reaches any of these. */

@@ -74,7 +74,10 @@ export class StateReads {
     const view = leadership.view();
     const pause = (): Promise<void> | undefined => {
       if (!view.progress.isLoading) return undefined;
+      const { gathering } = view.progress;
       view.progress.isLoading = false;
+      view.progress.gathering = undefined;
+      if (gathering !== undefined) return new Promise((resolve) => gathering.onProgress(resolve));
       return this.#parts.log.messages?.loaded();
     };
     const result = await this.#turns.run(read(view), { deadlineUs, check, caller, pause });

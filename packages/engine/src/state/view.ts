@@ -2,6 +2,7 @@
 // schedules the slices and no read blocks the core thread for long. Rows, the partition at an
 // ordinal and lists may change while a read is suspended; numbers and names do not.
 
+import type { Gathering } from '@queen-ts/base/internal';
 import { BrokerError, isGranted, notGranted } from '@queen-ts/protocol';
 import type { Access } from '@queen-ts/protocol';
 import { LoadWait } from './cold-sweep.ts';
@@ -29,8 +30,8 @@ export class EngineView {
   readonly nowUs: number;
   /** The queues that the caller may see. */
   readonly scope: Scope;
-  /** Set when a slice ends because segments are being loaded. The caller waits for them, and clears it. */
-  progress: { isLoading: boolean } = { isLoading: false };
+  /** Set when a slice ends because segments are being loaded. The caller waits for them or for `gathering`, and clears both. */
+  progress: { isLoading: boolean; gathering?: Gathering | undefined } = { isLoading: false };
   #unitsLeft = SLICE_UNITS;
   /** Block headers that were read when work was counted last. */
   #headersRead: number;

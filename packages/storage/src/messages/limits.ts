@@ -14,6 +14,8 @@ export interface StoreLimits {
   /** How many segments one merge joins, and the most payload bytes of the result. */
   readonly mergeCount: number;
   readonly segmentBytesMax: number;
+  /** History in a queue's segment of this size is read in one pass, and not partition by partition. */
+  readonly gatherBytesMin: number;
   /** Memory for cached parts of segments. */
   readonly cacheBytes: number;
   /** How often background work looks for something to do. */
@@ -37,6 +39,7 @@ export const STORE_LIMITS_DEFAULT: StoreLimits = {
   directoryRows: 512,
   mergeCount: 16,
   segmentBytesMax: 512 * MEBIBYTE,
+  gatherBytesMin: 16 * MEBIBYTE,
   cacheBytes: 96 * MEBIBYTE,
   pollUs: 100_000,
   surveyUs: 10_000_000,

@@ -1,3 +1,4 @@
+import { isLaneSeries, ROW } from '@queen-ts/base/internal';
 import { describe, expect, it } from 'vitest';
 
 import { StorageError } from '../errors.ts';
@@ -54,6 +55,38 @@ describe.each<[number, Partial<StoreLimits>]>([
     }
     const { segments } = decodeManifest(node.disk.manifest!) as Manifest;
     expect(new Set(segments.map(({ family }) => family))).toEqual(new Set([-2, -1, 0, 1, 2, 3]));
+  });
+
+  it.each([1, 20, 10_000])('give all blocks in commit order, %i at a time', async (rowsMax) => {
+    const node = await nodeOf(seed, { ...limits, gatherBytesMin: 0 });
+    await node.applyTo(ENTRIES);
+    const { history, store } = node;
+    const toExclusive = store.blocks.movedIndex + 1;
+    const query = { toExclusive, rowsMax, bytesMax: 200 * rowsMax, sinceUs: 0, hasQueue: Boolean };
+    let checkedCount = 0;
+    for (let from = 1, end = 0; from < toExclusive; from = Math.max(from + 1, end)) {
+      const gathering = store.blocks.gather({ ...query, from });
+      if (gathering === undefined) continue;
+      while (gathering.result === undefined) await node.host.tick();
+      const { blocks, bytes } = gathering.result;
+      end = gathering.result.toExclusive;
+      const found = blocks.flatMap((rows) =>
+        Array.from({ length: rows.count }, (_, row) => {
+          const [place, size] = [rows.get(row, ROW.PLACE), rows.get(row, ROW.BLOCK_SIZE)];
+          const text = Buffer.from(bytes.subarray(place, place + size)).toString('hex');
+          return `${rows.get(row, ROW.INDEX)} ${rows.get(row, ROW.FROM)} ${text}`;
+        }),
+      );
+      const wanted = history
+        .liveAt(ENTRIES)
+        .filter((it) => it.block && !isLaneSeries(it.stream) && it.index >= from && it.index < end)
+        .sort((a, b) => a.index - b.index || a.from - b.from)
+        .map((it) => `${it.index} ${it.from} ${history.bytesOf(it).toString('hex')}`);
+      expect(found.filter((it) => wanted.includes(it))).toEqual(wanted);
+      expect(end === from + 1 || found.length <= 1.25 * rowsMax).toBe(true);
+      checkedCount += wanted.length;
+    }
+    expect(checkedCount).toBeGreaterThan(20);
   });
 
   it('do not wait for the disk after a prefetch or a load', async () => {

@@ -12,6 +12,7 @@ import { Catalog, wrongSizes } from './catalog.ts';
 import type { CatalogBounds } from './catalog.ts';
 import type { Segment } from './format/manifest.ts';
 import type { StoreParts } from './parts.ts';
+import { Gatherer } from './reading/gatherer.ts';
 import { SegmentReader } from './reading/segment-reader.ts';
 import { serveCall } from './repair/copies.ts';
 import type { StoreCall } from './repair/copies.ts';
@@ -40,7 +41,9 @@ export type StoreOptions = Omit<StoreParts, 'catalog' | 'damage' | 'writtenBytes
 export class SegmentStore implements MessageStore {
   readonly blocks: SegmentReader;
   readonly #parts: StoreParts;
-  #running: { readonly background: Background; readonly mover: Mover } | undefined;
+  #running:
+    | { readonly background: Background; readonly mover: Mover; readonly gatherer: Gatherer }
+    | undefined;
   #requestedIndex = 0;
   #move: Promise<boolean> | undefined;
   #isCatchingUp = false;
@@ -51,7 +54,12 @@ export class SegmentStore implements MessageStore {
     this.#parts = parts;
     const queueOf = (series: number): number | undefined =>
       this.#running?.background.host.queueOf(series);
-    this.blocks = new SegmentReader({ ...parts, cacheBytes: parts.limits.cacheBytes, queueOf });
+    this.blocks = new SegmentReader({
+      ...parts,
+      cacheBytes: parts.limits.cacheBytes,
+      queueOf,
+      gather: (query) => this.#running?.gatherer.start(query),
+    });
   }
 
   /** Opens a store. It reads only the manifest and the sizes of the files. Throws CORRUPTION. */
@@ -147,7 +155,7 @@ export class SegmentStore implements MessageStore {
     const [mover, compactor] = [new Mover(background), new Compactor(background)];
     const eraser = new Eraser(background, mover, compactor);
     const repairer = new Repairer(background, compactor);
-    this.#running = { background, mover };
+    this.#running = { background, mover, gatherer: new Gatherer(background) };
     background.isUrgent = () =>
       mover.isUrgent ||
       eraser.isUrgent(this.#requestedIndex) ||

@@ -1,19 +1,18 @@
 // Reads a page of the feed: the pushes of a tenant in commit order (wire contract §27.2, ADR 0091).
 
-import { encodeUtf8 } from '@queen-ts/base';
 import { accessKey, BrokerError, isGranted } from '@queen-ts/protocol';
 import type { Id128, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
 import { Candidate, FeedWriter } from '@queen-ts/protocol/internal';
 import type { Filter, LogPosition } from '@queen-ts/protocol/internal';
-import type { QueueState } from '../../state/queue-state.ts';
 import { AppendJournal, STAMP_SLACK_US } from '../../state/routing/append-list.ts';
 import type { Append } from '../../state/routing/append-list.ts';
 import { Feeds } from '../../state/routing/feeds.ts';
 import type { Stretch } from '../../state/routing/feeds.ts';
-import { History, partitionsOf, retainingRow } from '../../state/routing/history.ts';
+import { History, retainingRow } from '../../state/routing/history.ts';
 import { Removals } from '../../state/routing/removals.ts';
-import { partitionRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
+import { FeedSelection } from './feed-selection.ts';
+import type { SelectedNames } from './feed-selection.ts';
 
 /** The newest appends that are listed in memory. A reader that is further behind reads history. */
 const JOURNAL_ROWS_MAX = 131_072;
@@ -24,6 +23,9 @@ const TENANT_STRETCHES_MAX = 4;
 const STRETCH_WEIGHT_MIN = 1 / 32;
 const STRETCH_IDLE_US = 5_000_000;
 
+/** A memory limit that lowers the store's cache below this size leaves room for fewer stretches. */
+const SMALL_NODE = { CACHE_BYTES: 48 * 1024 * 1024, STRETCHES_MAX: 3.5 } as const;
+
 /** A page ends after so many slices of work, even if it is empty. */
 const SLICES_MAX = 512;
 
@@ -32,15 +34,13 @@ const MESSAGE_UNITS = 8;
 const BYTES_PER_UNIT = 64;
 
 /** What a page asks for. */
-export interface FeedQuery {
+export interface FeedQuery extends SelectedNames {
   /** The first log index; undefined for the next one. */
   readonly from: number | undefined;
   /** Log time of the oldest message to return. */
   readonly sinceUs: number;
   /** Equal for queries with the same `hasQueue` and `partitions`. */
   readonly key: string;
-  readonly hasQueue: (name: string) => boolean;
-  readonly partitions: ReadonlySet<string> | undefined;
   readonly inShard: (queue: string, partition: string) => boolean;
   readonly matches: Filter;
   readonly maxRecords: number;
@@ -75,7 +75,7 @@ class FeedRead {
   readonly #feeds: Feeds<History>;
   readonly #writer: FeedWriter;
   readonly #message = new Candidate();
-  readonly #selected = new Map<QueueState, boolean>();
+  readonly #selection: FeedSelection;
   /** The state may be ahead of the commit, but the read returns only when what it saw is committed. */
   readonly #applied: number;
   #next: number;
@@ -86,6 +86,7 @@ class FeedRead {
     const { state } = view;
     this.#view = view;
     this.#query = query;
+    this.#selection = new FeedSelection(view, query);
     this.#applied = state.closedIndex;
     this.#next = Math.max(1, query.from ?? this.#applied + 1);
     state.feeds ??= new Feeds(new AppendJournal(startOf(this.#applied + 1), JOURNAL_ROWS_MAX));
@@ -123,7 +124,7 @@ class FeedRead {
     if (removals.newest < from) return [];
     const found = new Map<string, number>();
     for (const [queue, entry] of removals.through) {
-      const isLost = entry >= from && this.#isSelected(queue);
+      const isLost = entry >= from && this.#selection.has(queue);
       if (isLost) found.set(queue.name, entry);
       if (this.#view.spend(entry >= from ? MESSAGE_UNITS : 1)) yield;
     }
@@ -168,9 +169,11 @@ class FeedRead {
     while (!history.isReady) {
       if (this.#isFull) return;
       view.progress.isLoading = !history.step();
-      this.#slices += view.progress.isLoading ? 1 : 4;
+      view.progress.gathering = history.gathering;
+      this.#slices += view.progress.isLoading && history.gathering === undefined ? 1 : 4;
       yield;
     }
+    if (history.isGathered) this.#readAhead(stretch);
     // Another read may have built it when more was applied.
     const end = Math.min(history.end.entry, this.#applied + 1);
     for (let rank = history.rankAt(startOf(this.#next)); this.#next < end && !this.#isFull;) {
@@ -189,31 +192,51 @@ class FeedRead {
 
   /** The stretch that holds the next position. Readers of the same queues share it. */
   #stretch(): Stretch<History> {
-    const { state, scope } = this.#view;
     const { stretches, usedUs } = this.#feeds;
-    const key = `${accessKey(scope)}\n${this.#query.key}`;
-    const own = [...stretches].filter((it) => it.key === key);
-    let stretch = own.find(
-      ({ history }) => history.from.entry <= this.#next && this.#next < history.end.entry,
+    const key = `${accessKey(this.#view.scope)}\n${this.#query.key}`;
+    const before = [...stretches].find(
+      (it) => it.key === key && it.history.isReady && it.history.end.entry === this.#next,
     );
+    if (before !== undefined) stretches.delete(before);
+    const stretch = this.#find(key, this.#next) ?? this.#add(key, this.#next, before?.history);
     if (stretch === undefined) {
-      const before = own.find(({ history }) => history.isReady && history.end.entry === this.#next);
-      if (before !== undefined) stretches.delete(before);
-      this.#makeRoom();
-      const range = { from: startOf(this.#next), end: startOf(this.#applied + 1) };
-      const history = new History(
-        state,
-        this.#partitions(),
-        range,
-        before?.history.nextHint ?? { floorUs: 0 },
-      );
-      stretches.add((stretch = { key, tenant: scope.tenant, history, usedUs }));
+      const message = "too many readers are in the feed's history: retry, or use another node";
+      throw new BrokerError('overloaded', message);
     }
     stretch.usedUs = usedUs;
     return stretch;
   }
 
-  #makeRoom(): void {
+  /** Lets the store copy the next stretch while this one is read, unless another reader has a stretch. */
+  #readAhead({ key, history }: Stretch<History>): void {
+    const { stretches, usedUs } = this.#feeds;
+    const { entry } = history.end;
+    const movedIndex = this.#view.state.payload.stored?.movedIndex ?? 0;
+    const isMoved = entry <= Math.min(this.#applied, movedIndex);
+    const next = this.#find(key, entry);
+    if (next !== undefined) next.usedUs = usedUs;
+    else if (isMoved && stretches.size === 1) this.#add(key, entry, history);
+  }
+
+  #find(key: string, entry: number): Stretch<History> | undefined {
+    return [...this.#feeds.stretches].find(
+      (it) => it.key === key && it.history.from.entry <= entry && entry < it.history.end.entry,
+    );
+  }
+
+  /** Begins a stretch at an entry; undefined if there is no room for it. */
+  #add(key: string, entry: number, before: History | undefined): Stretch<History> | undefined {
+    if (!this.#makeRoom()) return undefined;
+    const { state, scope } = this.#view;
+    const source = this.#selection.source();
+    const range = { from: startOf(entry), end: startOf(this.#applied + 1) };
+    const history = new History(state, source, range, before?.nextHint ?? { floorUs: 0 });
+    const stretch = { key, tenant: scope.tenant, history, usedUs: this.#feeds.usedUs };
+    this.#feeds.stretches.add(stretch);
+    return stretch;
+  }
+
+  #makeRoom(): boolean {
     const { stretches, usedUs } = this.#feeds;
     let [total, own] = [1, 1];
     for (const stretch of stretches) {
@@ -225,32 +248,9 @@ class FeedRead {
           own + (stretch.tenant === this.#view.scope.tenant ? weight : 0),
         ];
     }
-    if (total <= STRETCHES_MAX && own <= TENANT_STRETCHES_MAX) return;
-    throw new BrokerError(
-      'overloaded',
-      "too many readers are in the feed's history: retry, or use another node",
-    );
-  }
-
-  /** The numbers of the selected partitions, and 0 for other work. */
-  *#partitions(): Generator<number> {
-    const { state, scope } = this.#view;
-    const names =
-      this.#query.partitions && [...this.#query.partitions].map((name) => encodeUtf8(name));
-    for (const queue of state.tenants.queuesOf(scope.tenant).values()) {
-      if (!this.#isSelected(queue)) yield 0;
-      else if (names === undefined) yield* partitionsOf(state, [queue]);
-      else {
-        for (const name of names) {
-          const row = partitionRow(this.#view, queue, name);
-          yield row === 0 ? 0 : state.partitions.number.get(row);
-        }
-      }
-    }
-  }
-
-  #isSelected(queue: QueueState): boolean {
-    return !queue.isHidden && this.#view.scope.has(queue) && this.#query.hasQueue(queue.name);
+    const cacheBytes = this.#view.state.payload.stored?.cacheBytes ?? Infinity;
+    const max = cacheBytes < SMALL_NODE.CACHE_BYTES ? SMALL_NODE.STRETCHES_MAX : STRETCHES_MAX;
+    return total <= max && own <= TENANT_STRETCHES_MAX;
   }
 
   /** Adds the matches of one entry, by queue, partition and offset. */
@@ -304,8 +304,7 @@ class FeedRead {
     const row = retainingRow(state, block);
     if (row === 0) return undefined;
     const queue = state.queueOf(row)!;
-    if (!this.#selected.has(queue)) this.#selected.set(queue, this.#isSelected(queue));
-    if (this.#selected.get(queue) === false) return undefined;
+    if (!this.#selection.hasCached(queue)) return undefined;
     const partition = state.partitions.names.nameText(row);
     const isWanted =
       this.#query.partitions?.has(partition) !== false &&

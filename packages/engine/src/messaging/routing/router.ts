@@ -10,6 +10,7 @@ import {
 } from '../../state/routing/append-list.ts';
 import type { Append } from '../../state/routing/append-list.ts';
 import { History, partitionsOf } from '../../state/routing/history.ts';
+import type { HistorySource } from '../../state/routing/history.ts';
 import { endOf, Routes } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import { Pass, progressAt } from './pass.ts';
@@ -130,10 +131,12 @@ function historyFor({ state }: PlanContext, route: Route): History | undefined {
     floorUs: route.floorUs,
   };
   const range = { from: route.position, end: endOf(route) };
-  routes.backlog = {
-    key,
-    history: new History(state, partitionsOf(state, route.sources), range, hint),
+  const { sources } = route;
+  const source: HistorySource = {
+    partitions: partitionsOf(state, sources),
+    hasQueue: (queue) => sources.includes(queue),
   };
+  routes.backlog = { key, history: new History(state, source, range, hint) };
   return routes.backlog.history;
 }
 

@@ -1,6 +1,9 @@
 // Reads a stretch of retained messages in commit order (ADR 0091). Segments are sorted by partition, so it lists and
-// copies the blocks of the stretch partition by partition, and sorts them in memory.
+// copies the blocks of the stretch partition by partition, and sorts them in memory. For large segments, the message
+// store does that in one pass over the files.
 
+import { ROW } from '@queen-ts/base/internal';
+import type { Gathered, Gathering } from '@queen-ts/base/internal';
 import type { BlockRecord, PayloadReader } from '@queen-ts/protocol';
 import type { LogPosition } from '@queen-ts/protocol/internal';
 import { LoadWait } from '../cold-sweep.ts';
@@ -27,7 +30,15 @@ const STEP_BYTES = 1024 * 1024;
 
 const NO_BYTES = new Uint8Array(0);
 
-type Tables = Pick<State, 'partitions' | 'blocks' | 'payload' | 'queueOf'>;
+type Tables = Pick<State, 'partitions' | 'blocks' | 'payload' | 'queueOf' | 'queues'>;
+
+/** What a stretch holds. */
+export interface HistorySource {
+  /** The numbers of its partitions, and 0 for other work. */
+  readonly partitions: Iterator<number>;
+  /** Set if those are all partitions of the queues that pass this test. */
+  readonly hasQueue: ((queue: QueueState) => boolean) | undefined;
+}
 
 /** What a stretch can learn from the one before it. */
 export interface HistoryHint {
@@ -85,8 +96,12 @@ export class History {
   /** Older blocks are left out. */
   readonly floorUs: number;
   isReady = false;
+  /** The store's copy, until its blocks are listed here. */
+  gathering: Gathering | undefined;
+  /** Whether the store has copied the blocks. */
+  isGathered = false;
   readonly #state: Tables;
-  readonly #partitions: Iterator<number>;
+  readonly #source: HistorySource;
   readonly #wait = new LoadWait();
   /** Blocks from this entry on are left out. */
   #entryEnd: number;
@@ -103,17 +118,18 @@ export class History {
   #order: Uint32Array | undefined = undefined;
   #places = new Uint32Array(0);
   #bytes: Uint8Array = NO_BYTES;
+  /** The rows that were copied, or the parts of the store's copy that were listed. */
   #copied = 0;
 
   /** @param range the state must have every block before `range.end`. */
   constructor(
     state: Tables,
-    partitions: Iterator<number>,
+    source: HistorySource,
     range: { readonly from: LogPosition; readonly end: LogPosition },
     { floorUs, span }: HistoryHint,
   ) {
     this.#state = state;
-    this.#partitions = partitions;
+    this.#source = source;
     this.from = { ...range.from, ordinal: 0 };
     this.end = range.end;
     this.floorUs = floorUs;
@@ -121,6 +137,7 @@ export class History {
     const share = ROWS_MAX / Math.max(1, state.blocks.blockCount);
     const guess = Math.ceil(share * (range.end.entry + 1 - range.from.entry));
     this.#entryEnd = range.from.entry + Math.min(span ?? Math.max(1, guess), SPAN_MAX);
+    this.gathering = this.#gather();
   }
 
   get count(): number {
@@ -129,7 +146,7 @@ export class History {
 
   /** The part of its limits that it uses; 1 until it is ready. */
   get weight(): number {
-    return this.isReady ? this.#fullness : 1;
+    return this.isReady ? Math.max(this.#fullness, this.#bytes.length / BYTES_MAX) : 1;
   }
 
   /** For the stretch that starts at {@link end}. */
@@ -161,6 +178,7 @@ export class History {
   /** Does a bounded part of the work. Returns false if it has to wait for segments first. */
   step(): boolean {
     if (this.isReady) return true;
+    if (this.gathering !== undefined) return this.#takeGathered(this.gathering);
     if (this.#order !== undefined) return this.#copy();
     if (this.#visits.length > 0 || this.#hasMorePartitions) return this.#visit();
     this.#cut();
@@ -172,6 +190,61 @@ export class History {
 
   get #fullness(): number {
     return Math.max(this.#sizeBytes / BYTES_MAX, this.count / ROWS_MAX);
+  }
+
+  #gather(): Gathering | undefined {
+    const { payload, queues } = this.#state;
+    const { stored } = payload;
+    const { hasQueue } = this.#source;
+    if (stored === undefined || hasQueue === undefined) return undefined;
+    const toExclusive = Math.min(this.end.entry, stored.movedIndex + 1);
+    if (toExclusive <= this.from.entry) return undefined;
+    return stored.gather?.({
+      from: this.from.entry,
+      toExclusive,
+      rowsMax: ROWS_MAX,
+      bytesMax: BYTES_MAX,
+      sinceUs: this.floorUs,
+      hasQueue: (number) => queues.has(number) && hasQueue(queues.get(number)!),
+    });
+  }
+
+  /** After a failure, the next steps visit the partitions, and so report or await the repair of any damage. */
+  #takeGathered({ result }: Gathering): boolean {
+    if (result === undefined) return false;
+    if (result !== 'failed') this.#listGathered(result);
+    if (result === 'failed' || this.isReady) this.gathering = undefined;
+    return true;
+  }
+
+  /** Lists the wanted blocks of the next part. */
+  #listGathered({ blocks, bytes, toExclusive }: Gathered): void {
+    if (this.#order === undefined) {
+      this.#order = new Uint32Array(blocks.reduce((sum, { count }) => sum + count, 0));
+      this.#places = new Uint32Array(this.#order.length);
+      this.#bytes = bytes;
+      this.end = { entry: toExclusive, start: 0, ordinal: 0 };
+    }
+    const rows = blocks[this.#copied++]!;
+    for (let i = 0; i < rows.count; i += 1) {
+      const block: Append = {
+        entryIndex: rows.get(i, ROW.INDEX),
+        blockStart: rows.get(i, ROW.FROM),
+        blockSize: rows.get(i, ROW.BLOCK_SIZE),
+        partition: rows.get(i, ROW.SERIES),
+        baseOffset: rows.get(i, ROW.OFFSET),
+        count: rows.get(i, ROW.COUNT),
+        createdUs: rows.get(i, ROW.CREATED_US),
+      };
+      if (block.createdUs < this.floorUs || isBefore(block, this.from)) continue;
+      const row = retainingRow(this.#state, block);
+      if (row === 0 || !this.#source.hasQueue!(this.#state.queueOf(row)!)) continue;
+      this.#order[this.count] = this.count;
+      this.#places[this.count] = rows.get(i, ROW.PLACE);
+      this.#list.add(block.partition, block);
+      this.#sizeBytes += block.blockSize;
+    }
+    this.isReady = this.isGathered = this.#copied === blocks.length;
   }
 
   #visit(): boolean {
@@ -203,7 +276,7 @@ export class History {
       seen < 16 * STEP_PARTITIONS && this.#visits.length < STEP_PARTITIONS;
       seen += 1
     ) {
-      const next = this.#partitions.next();
+      const next = this.#source.partitions.next();
       this.#hasMorePartitions = next.done !== true;
       if (next.done === true) return;
       const row = next.value === 0 ? 0 : partitions.numbers.get(next.value);

@@ -25,6 +25,7 @@ export function storeLimitsOf(config: Config): StoreLimits {
   return {
     ...defaults,
     moveBytes,
+    gatherBytesMin: moveBytes / 2,
     eraseWithinUs,
     cacheBytes: Math.max(CACHE_BYTES_MIN, fitted(config, defaults.cacheBytes)),
     moveAgeUs: defaults.moveAgeUs * scale,

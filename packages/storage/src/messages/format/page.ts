@@ -50,8 +50,13 @@ export function contentSizeOf(page: Uint8Array): number {
   return viewOf(page).getUint32(8);
 }
 
-/** Verifies a page and returns its content, which may be a view of it. Returns a string if the page is damaged. */
-export function openPage(page: Uint8Array, salt: number, at: number): Uint8Array | string {
+/** Verifies a page and returns its content, which may be a view of it or of `scratch`. Returns a string if the page is damaged. */
+export function openPage(
+  page: Uint8Array,
+  salt: number,
+  at: number,
+  scratch?: Uint8Array,
+): Uint8Array | string {
   const problem = checkPage(page, salt, at);
   if (problem !== undefined) return problem;
   const body = new Uint8Array(
@@ -60,7 +65,8 @@ export function openPage(page: Uint8Array, salt: number, at: number): Uint8Array
     page.length - HEADER_BYTES,
   );
   const size = contentSizeOf(page);
-  return size === body.length ? body : decompress(body, size);
+  if (size === body.length) return body;
+  return decompress(body, size, size < (scratch?.length ?? 0) ? scratch : undefined);
 }
 
 /** Verifies every page of a segment whose bytes arrive in order. Its methods return what is wrong, or undefined. */

@@ -6,6 +6,7 @@ import type { EntryHead } from '@queen-ts/base/internal';
 
 import type { TermStart } from '../format/terms.ts';
 import { buildSegments } from './build.ts';
+import { gatherBlocks } from './gather.ts';
 import type { JobInputs, SourceRecord } from './inputs.ts';
 import { rewriteSegments, verifySegment } from './rewrite.ts';
 
@@ -38,6 +39,7 @@ export const JOBS = {
   keys: readKeys,
   build: buildSegments,
   rewrite: rewriteSegments,
+  gather: gatherBlocks,
   verify: verifySegment,
 } as const;
 

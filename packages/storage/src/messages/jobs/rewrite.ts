@@ -7,15 +7,14 @@ import { corruption } from '../../errors.ts';
 import { LEVEL } from '../../log/packing/zstd.ts';
 import type { Segment } from '../format/manifest.ts';
 import { checkPage, contentSizeOf, PageVerifier } from '../format/page.ts';
-import { RowTable } from '../format/row-table.ts';
+import type { RowTable } from '../format/row-table.ts';
 import { SegmentWriter } from '../format/segment-writer.ts';
 import type { SegmentShape } from '../format/segment-writer.ts';
 import type { StoreLimits } from '../limits.ts';
-import { contentOf } from '../reading/page-cache.ts';
 import type { SegmentFiles } from '../segment-files.ts';
 import type { JobInputs } from './inputs.ts';
+import { PageReader, READ_BYTES } from './page-reader.ts';
 
-const READ_BYTES = 128 * 1024;
 const STEP_ROWS = 2048;
 const NO_BYTES = new Uint8Array(0);
 
@@ -93,24 +92,20 @@ export function* verifySegment(
 class Scan {
   /** The series of the current row; Infinity after the last. */
   series = 0;
-  readonly #files: SegmentFiles;
+  readonly #pages: PageReader;
   readonly #selection: Selection;
   readonly #pageBytes: number;
-  readonly #index: RowTable;
-  #nextPage = 0;
+  readonly #directory: Iterator<RowTable, undefined>;
   #rows!: RowTable;
   #row = 0;
   /** The current row's number in the segment. */
   #number = 0;
-  #buffer: { readonly at: number; readonly bytes: Uint8Array } = { at: 0, bytes: NO_BYTES };
-  #content: { readonly at: number; readonly bytes: Uint8Array } = { at: -1, bytes: NO_BYTES };
 
   constructor(files: SegmentFiles, selection: Selection, pageBytes: number) {
-    const { indexAt, fileBytes } = selection.segment;
-    this.#files = files;
+    this.#pages = new PageReader(files, selection.segment);
     this.#selection = selection;
     this.#pageBytes = pageBytes;
-    this.#index = this.#table(indexAt, fileBytes - indexAt);
+    this.#directory = this.#pages.directory();
     this.#openNextPage();
   }
 
@@ -130,44 +125,20 @@ class Scan {
     const row = this.#row;
     const length = rows.get(row, ROW.LENGTH);
     const at = rows.get(row, ROW.PAGE_AT);
-    if (length > 0 && at !== this.#content.at) {
-      const page = this.#read(at, rows.get(row, ROW.PAGE_SIZE));
-      const isWhole = 2 * length >= this.#pageBytes && contentSizeOf(page) === length;
-      if (isWhole && checkPage(page, segment.salt, at) === undefined)
+    const size = rows.get(row, ROW.PAGE_SIZE);
+    if (2 * length >= this.#pageBytes && at !== this.#pages.openedAt) {
+      const page = this.#pages.stored(at, size);
+      if (contentSizeOf(page) === length && checkPage(page, segment.salt, at) === undefined)
         return writer.addPage(rows, row, new Uint8Array(page));
-      this.#content = { at, bytes: contentOf(this.#files, segment, at, page) };
     }
-    writer.add(rows, row, this.#content.bytes, rows.get(row, ROW.PLACE));
+    const content = length === 0 ? NO_BYTES : this.#pages.content(at, size);
+    writer.add(rows, row, content, rows.get(row, ROW.PLACE));
   }
 
   #openNextPage(): void {
-    const page = this.#nextPage++;
-    this.series = Infinity;
-    if (page === this.#index.count) return;
-    this.#rows = this.#table(
-      this.#index.get(page, ROW.PAGE_AT),
-      this.#index.get(page, ROW.PAGE_SIZE),
-    );
+    const rows = this.#directory.next().value;
+    this.series = rows?.get(0, ROW.SERIES) ?? Infinity;
+    if (rows !== undefined) this.#rows = rows;
     this.#row = 0;
-    this.series = this.#rows.get(0, ROW.SERIES);
-  }
-
-  #table(at: number, size: number): RowTable {
-    const { segment } = this.#selection;
-    return new RowTable(
-      contentOf(this.#files, segment, at, this.#files.readSync(segment.id, at, size)),
-    );
-  }
-
-  /** Payload pages are asked for in the order of the file. */
-  #read(at: number, size: number): Uint8Array {
-    if (at + size > this.#buffer.at + this.#buffer.bytes.length) {
-      const { id, fileBytes } = this.#selection.segment;
-      this.#buffer = {
-        at,
-        bytes: this.#files.readSync(id, at, Math.min(size + READ_BYTES, fileBytes - at)),
-      };
-    }
-    return this.#buffer.bytes.subarray(at - this.#buffer.at, at - this.#buffer.at + size);
   }
 }

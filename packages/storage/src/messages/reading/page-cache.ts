@@ -14,8 +14,9 @@ export function contentOf(
   segment: Segment,
   at: number,
   page: Uint8Array,
+  scratch?: Uint8Array,
 ): Uint8Array {
-  const content = openPage(page, segment.salt, at);
+  const content = openPage(page, segment.salt, at, scratch);
   if (typeof content === 'string') throw corruption(files.pathOf(segment.id), content);
   return content;
 }

@@ -5,6 +5,8 @@ import { FAMILY, isLaneSeries, RECORD_SERIES, ROW } from '@queen-ts/base/interna
 import type {
   BlockQuery,
   FoundBlock,
+  Gathering,
+  GatherQuery,
   PrefetchEnd,
   StoredBlocks,
   StoredRange,
@@ -29,6 +31,7 @@ export interface ReaderParts {
   readonly damage: Damage;
   readonly cacheBytes: number;
   readonly queueOf: (series: number) => number | undefined;
+  readonly gather?: StoredBlocks['gather'];
 }
 
 /** Reads the segments that the catalog lists. A read of damaged bytes throws as `Damage.fail` does. */
@@ -108,6 +111,10 @@ export class SegmentReader implements StoredBlocks {
       this.#parts.catalog.isClosed ||
       this.#verified(() => this.#prefetchRange(range))
     );
+  }
+
+  gather(query: GatherQuery): Gathering | undefined {
+    return this.#parts.gather?.(query);
   }
 
   /** See `MessageStore.loaded`. */

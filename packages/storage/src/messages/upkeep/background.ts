@@ -17,7 +17,7 @@ export class Background {
   readonly parts: StoreParts;
   /** Whether somebody waits for the store, so that its tasks neither rest nor wait for this member's turn. */
   isUrgent = (): boolean => false;
-  readonly #tasks: Promise<void>[] = [];
+  readonly #tasks = new Set<Promise<void>>();
   readonly #sleepers = new Set<() => void>();
   #isStopped = false;
   #turnEndUs = 0;
@@ -34,7 +34,17 @@ export class Background {
 
   /** Calls `step` again and again: at once if it returns true, and otherwise after a pause. */
   repeat(step: () => Promise<boolean>): void {
-    this.#tasks.push(this.#repeat(step));
+    this.#tasks.add(this.#repeat(step));
+  }
+
+  /** Starts work that a stop waits for, and reports its failure. */
+  once(work: () => Promise<void>): void {
+    const task = work()
+      .catch((error: unknown) => {
+        if (!this.parts.damage.report(error)) this.#failed(error);
+      })
+      .finally(() => this.#tasks.delete(task));
+    this.#tasks.add(task);
   }
 
   async stop(): Promise<void> {
