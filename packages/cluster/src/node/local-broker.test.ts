@@ -368,7 +368,7 @@ it.each([0, 1])(
   'gives a pop that stands in for a long poll the pushes of its own cycle, after %i older ones',
   async (older) => {
     const node = await TestNode.start();
-    if (older > 0) await node.finish(node.push(ONE));
+    if (older > 0) await node.finish(node.push([{ ...ONE[0], id: 'older' }]));
     const plain = popCommand({ queue: 'orders', batch: 10 }, [1, 2, 3, 4]);
     const { signal } = new AbortController();
     const options = { deadlineUs: Infinity, wait: false, signal };

@@ -24,7 +24,7 @@ const STRETCH_WEIGHT_MIN = 1 / 32;
 const STRETCH_IDLE_US = 5_000_000;
 
 /** A memory limit that lowers the store's cache below this size leaves room for fewer stretches. */
-const SMALL_NODE = { CACHE_BYTES: 48 * 1024 * 1024, STRETCHES_MAX: 3.5 } as const;
+const SMALL_NODE = { CACHE_BYTES: 48 * 1024 * 1024, STRETCHES_MAX: 2.5 } as const;
 
 /** A page ends after so many slices of work, even if it is empty. */
 const SLICES_MAX = 512;
@@ -172,6 +172,7 @@ class FeedRead {
       view.progress.gathering = history.gathering;
       this.#slices += view.progress.isLoading && history.gathering === undefined ? 1 : 4;
       yield;
+      stretch.usedUs = this.#feeds.usedUs;
     }
     if (history.isGathered) this.#readAhead(stretch);
     // Another read may have built it when more was applied.
@@ -200,6 +201,7 @@ class FeedRead {
     if (before !== undefined) stretches.delete(before);
     const stretch = this.#find(key, this.#next) ?? this.#add(key, this.#next, before?.history);
     if (stretch === undefined) {
+      this.#feeds.refusedUs = usedUs;
       const message = "too many readers are in the feed's history: retry, or use another node";
       throw new BrokerError('overloaded', message);
     }
@@ -207,21 +209,23 @@ class FeedRead {
     return stretch;
   }
 
-  /** Lets the store copy the next stretch while this one is read, unless another reader has a stretch. */
+  /** Lets the store copy the next stretch while this one is read, unless another reader needs the memory. */
   #readAhead({ key, history }: Stretch<History>): void {
-    const { stretches, usedUs } = this.#feeds;
+    const { stretches, usedUs, refusedUs } = this.#feeds;
+    const isAlone = stretches.size === 1 && refusedUs + STRETCH_IDLE_US < usedUs;
     const { entry } = history.end;
     const movedIndex = this.#view.state.payload.stored?.movedIndex ?? 0;
     const isMoved = entry <= Math.min(this.#applied, movedIndex);
     const next = this.#find(key, entry);
     if (next !== undefined) next.usedUs = usedUs;
-    else if (isMoved && stretches.size === 1) this.#add(key, entry, history);
+    else if (isMoved && isAlone) this.#add(key, entry, history);
   }
 
+  /** The end of an unfinished stretch is not known yet. */
   #find(key: string, entry: number): Stretch<History> | undefined {
-    return [...this.#feeds.stretches].find(
-      (it) => it.key === key && it.history.from.entry <= entry && entry < it.history.end.entry,
-    );
+    const holds = ({ from, end, isReady }: History): boolean =>
+      from.entry === entry || (isReady && from.entry < entry && entry < end.entry);
+    return [...this.#feeds.stretches].find((it) => it.key === key && holds(it.history));
   }
 
   /** Begins a stretch at an entry; undefined if there is no room for it. */
@@ -241,7 +245,9 @@ class FeedRead {
     let [total, own] = [1, 1];
     for (const stretch of stretches) {
       const weight = Math.max(STRETCH_WEIGHT_MIN, stretch.history.weight);
-      if (stretch.usedUs + STRETCH_IDLE_US < usedUs) stretches.delete(stretch);
+      const { gathering } = stretch.history;
+      const isCopying = gathering !== undefined && gathering.result === undefined;
+      if (!isCopying && stretch.usedUs + STRETCH_IDLE_US < usedUs) stretches.delete(stretch);
       else
         [total, own] = [
           total + weight,

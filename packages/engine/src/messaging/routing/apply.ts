@@ -112,7 +112,20 @@ export function forgetRoutes(state: State, queue: QueueState): void {
   queue.name = queue.key;
   const { byTenant } = state.feature(Routes);
   byTenant.get(queue.tenant)!.delete(route);
+  if (route.group === undefined)
+    for (const other of byTenant.get(queue.tenant)!) inheritOrigins(other, route);
   if (byTenant.get(queue.tenant)!.size === 0) byTenant.delete(queue.tenant);
+}
+
+/** A queue that has read a deleted one has copies from that queue's sources, which an erasure must still find. */
+function inheritOrigins(route: Route, deleted: Route): void {
+  const link = route.origins.find(({ source }) => source === deleted.queue.number);
+  if (link === undefined || route.group !== undefined) return;
+  const origins = new Map(route.origins.map(({ source, isSame }) => [source, isSame]));
+  origins.delete(link.source);
+  for (const { source, isSame } of deleted.origins)
+    origins.set(source, isSame && link.isSame && origins.get(source) !== false);
+  route.origins = Array.from(origins, ([source, isSame]) => ({ source, isSame }));
 }
 
 /** The effects that rebuild all routes. */

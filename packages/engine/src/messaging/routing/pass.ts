@@ -42,6 +42,9 @@ const BATCH_BYTES = 1024 * 1024;
 const MESSAGE_BYTES = 384;
 const TEST_BYTES = 16;
 
+/** The cost of sealing a copy. */
+const SEAL_BYTES = 2048;
+
 /** What may still be read and written in this step, in bytes. */
 export interface Budget {
   left: number;
@@ -182,7 +185,7 @@ export class Pass {
     );
     const bytes = MESSAGE_BYTES + message.block.frameSize(message.ordinal);
     this.#batchBytes += bytes;
-    this.#budget.left -= bytes;
+    this.#budget.left -= bytes + (mustSeal ? SEAL_BYTES : 0);
   }
 
   #store(progress: Progress): void {

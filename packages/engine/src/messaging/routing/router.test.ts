@@ -4,7 +4,7 @@ import type { RouteChange } from '@queen-ts/protocol';
 import { readWhere } from '@queen-ts/protocol/internal';
 import { expect, it } from 'vitest';
 import { readFeed } from '../../inspect/routing/feed.ts';
-import { readRoute } from '../../inspect/routing/route-view.ts';
+import { readCopyHolders, readRoute } from '../../inspect/routing/route-view.ts';
 import { readTotals } from '../../inspect/totals/queries.ts';
 import { completed } from '../../state/view.ts';
 import { restoredFrom } from '../../testing/deliveries.ts';
@@ -70,6 +70,45 @@ it('a change applies from its own place, and a new source brings its history wit
   push('a', 14);
   expect(dump(restoredFrom(driver))).toEqual(dump(driver.engine));
   expect(drain('r')).toEqual([1, 4, 12, 13, 14]);
+});
+
+it('history is copied in small steps, which grow with the pushes of their cycle', () => {
+  const { driver, read, push, step } = setUp();
+  const values = Array.from({ length: 3000 }, (_, n) => n);
+  push('a', ...values);
+  read('r', ['a'], { start: 'all' });
+  const copied = () => driver.engine.view(driver.nowUs).queueNamed('r').retainedMessages;
+  while (copied() === 0) step();
+  expect(copied()).toBeLessThan(400);
+  driver.cycle(() => {
+    push('a', ...values.slice(0, 1000));
+    driver.engine.planRoutes();
+  });
+  expect(copied()).toBeGreaterThan(1400);
+});
+
+it('an erasure still finds the copies behind a deleted reading queue', () => {
+  const { driver, read } = setUp();
+  read('middle', ['a']);
+  read('same', ['middle']);
+  read('other', ['middle'], { partitionBy: 'data.to' });
+  driver.plan({ kind: 'deleteQueue', queue: 'middle', isForced: true });
+  const holders = completed(readCopyHolders(driver.engine.view(driver.nowUs), 'a'));
+  expect(holders).toEqual({ same: ['same'], others: ['other'] });
+  expect(dump(restoredFrom(driver))).toEqual(dump(driver.engine));
+});
+
+it('a reader of the feed does not work on the unfinished history of an earlier one', () => {
+  const { driver, push } = setUp();
+  for (const n of [1, 2, 3]) push('a', n);
+  const { state } = driver.engine;
+  const all = { key: '', sinceUs: 0, hasQueue: Boolean, inShard: Boolean, matches: Boolean };
+  const query = { ...all, maxRecords: 10, maxBytes: 1e6, opener: NO_OPENER };
+  const readFrom = (from) => readFeed(driver.engine.view(driver.nowUs), { ...query, from });
+  readFrom(1).next();
+  const [earlier] = state.feeds.stretches;
+  expect(completed(readFrom(state.closedIndex)).count).toBe(1);
+  expect(earlier.history.isReady).toBe(false);
 });
 
 it('a route stalls at a full disk, holds completed retention, and goes on without a gap', () => {

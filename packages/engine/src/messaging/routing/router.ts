@@ -26,6 +26,18 @@ const STEP_BYTES = 6 * 1024 * 1024;
 const TURN_BYTES = 2048;
 const HISTORY_STEP_BYTES = STEP_BYTES / 6;
 
+/**
+ * Requests wait while history is copied, so a step copies little of it. For each byte that its cycle has stored, and for each
+ * route, it may spend this much more, which lets a route catch up with a busy source.
+ */
+const HISTORY_COPY = { BYTES: 256 * 1024, PER_STORED_BYTE: 48 } as const;
+
+/** The budget of a step, its part for history, and the bytes that its cycle has stored since the step before. */
+interface StepBudget extends Budget {
+  historyLeft: number;
+  readonly storedBytes: number;
+}
+
 /** The most blocks of one source in a pass. */
 const PASS_BLOCKS = 4096;
 
@@ -34,9 +46,14 @@ const PAUSE_US = 1000;
 
 /** Plans one bounded step. */
 export function planRoutes(context: PlanContext): void {
-  const { nowUs } = context.state;
+  const { nowUs, entryIndex } = context.state;
   const routes = context.state.feature(Routes);
-  const budget = { left: STEP_BYTES };
+  const stepEnd = routes.lastStep.entryIndex === entryIndex ? routes.lastStep.payloadBytes : 0;
+  const budget = {
+    left: STEP_BYTES,
+    historyLeft: HISTORY_COPY.BYTES,
+    storedBytes: context.payload.length - stepEnd,
+  };
   const effectCount = context.head.effectCount;
   const waiting = new Set<Route>();
   // A set's iterator also visits what is added meanwhile, such as the readers of a reader.
@@ -53,6 +70,7 @@ export function planRoutes(context: PlanContext): void {
       else if (routes.due.delete(it)) routes.due.add(it);
     }
   }
+  routes.lastStep = { entryIndex, payloadBytes: context.payload.length };
   let nextUs = Infinity;
   for (const { retryUs } of routes.due) nextUs = Math.min(nextUs, retryUs);
   const hasWritten = context.head.effectCount > effectCount;
@@ -72,7 +90,7 @@ function keyOf({ sources }: Route): string {
 }
 
 /** Returns false if the routes have to wait for their history. */
-function takeTurn(context: PlanContext, routes: readonly Route[], budget: Budget): boolean {
+function takeTurn(context: PlanContext, routes: readonly Route[], budget: StepBudget): boolean {
   const { state } = context;
   const [route] = routes as [Route];
   const movedIndex = state.payload.stored?.movedIndex ?? 0;
@@ -84,12 +102,22 @@ function takeTurn(context: PlanContext, routes: readonly Route[], budget: Budget
   while (history?.isReady === false && budget.left > 0 && history.step())
     budget.left -= HISTORY_STEP_BYTES;
   if (history?.isReady !== true) return false;
-  const pass = new Pass(context, routes, budget);
-  for (let rank = history.rankAt(route.position); rank < history.count; rank += 1) {
-    if (!pass.read(history.at(rank), history.payloadsAt(rank))) return true;
+  const extraBytes = HISTORY_COPY.PER_STORED_BYTE * budget.storedBytes * routes.length;
+  // The routes that are up to date go on with the rest of the budget.
+  const own = { left: Math.min(budget.left, budget.historyLeft + extraBytes) };
+  const before = own.left;
+  if (budget.historyLeft + extraBytes <= 0) return false;
+  copyHistory(new Pass(context, routes, own), history, route);
+  budget.left -= before - own.left;
+  budget.historyLeft -= before - own.left;
+  return true;
+}
+
+function copyHistory(pass: Pass, history: History, { position }: Route): void {
+  for (let rank = history.rankAt(position); rank < history.count; rank += 1) {
+    if (!pass.read(history.at(rank), history.payloadsAt(rank))) return;
   }
   pass.finish({ position: history.end, floorUs: history.nextHint.floorUs });
-  return true;
 }
 
 function readJournals(context: PlanContext, routes: readonly Route[], budget: Budget): void {

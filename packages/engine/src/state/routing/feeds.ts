@@ -18,6 +18,8 @@ export class Feeds<H> {
   readonly journal: AppendJournal;
   readonly stretches = new Set<Stretch<H>>();
   usedUs = 0;
+  /** When a reader last found no room for its stretch. */
+  refusedUs = -Infinity;
 
   constructor(journal: AppendJournal) {
     this.journal = journal;

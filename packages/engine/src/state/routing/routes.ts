@@ -24,6 +24,8 @@ export class Routes {
   notBeforeUs = 0;
   /** The older messages that routes are reading, and a key of their sources. Derived. */
   backlog: { readonly key: string; readonly history: History } | undefined = undefined;
+  /** Where the leader's last step of copying ended. Derived. */
+  lastStep = { entryIndex: 0, payloadBytes: 0 };
   /** The hidden queues of deleted groups that have no dead letters left. Derived. */
   readonly unused = new Set<QueueState>();
   /** Undefined on a node without a key. */
