@@ -27,7 +27,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'forget-sequences': [219, 'stores message'],
   'free-before-checkpoint': [219, 'I1 nothing acknowledged is lost'],
   'half-transaction': [275, 'I5 transactions apply all or nothing'],
-  'install-without-fsync': [232, 'I1 nothing acknowledged is lost'],
+  'install-without-fsync': [521, 'I1 nothing acknowledged is lost'],
   'keep-deposed-state': [222, 'I9 replicas are identical'],
   'keep-old-assignments': [219, 'gets the assignment'],
   'lane-end-uncommitted': [292, 'lanes hold every message of their topic'],
