@@ -51,7 +51,7 @@ export function withPlainFields(code: string): string {
     PrivateIdentifier({ start, end, name }) {
       edits.push([start, end, scopes.findLast((names) => names.has(name))!.get(name)!]);
     },
-    BinaryExpression({ left }) {
+    BinaryExpression({ left }: ESTree.BinaryExpression | ESTree.PrivateInExpression) {
       if (left.type === 'PrivateIdentifier')
         throw new Error(`"#${left.name} in" cannot be bundled: use instanceof`);
     },

@@ -29,6 +29,9 @@ const SMALL_NODE = { CACHE_BYTES: 48 * 1024 * 1024, STRETCHES_MAX: 2.5 } as cons
 /** A page ends after so many slices of work, even if it is empty. */
 const SLICES_MAX = 512;
 
+/** About the size of a small message in a page. */
+const RECORD_BYTES_HINT = 640;
+
 /** The work of a message, in the units of a view: for itself, and for so many of its bytes. */
 const MESSAGE_UNITS = 8;
 const BYTES_PER_UNIT = 64;
@@ -92,7 +95,10 @@ class FeedRead {
     state.feeds ??= new Feeds(new AppendJournal(startOf(this.#applied + 1), JOURNAL_ROWS_MAX));
     this.#feeds = state.feeds as Feeds<History>;
     this.#feeds.usedUs = Math.max(view.nowUs, state.nowUs);
-    this.#writer = new FeedWriter(state.calendar);
+    // A page of history is usually full, and a buffer that grows to its size leaves as much garbage.
+    const isBehind = this.#next <= (state.payload.stored?.movedIndex ?? 0);
+    const fullBytes = Math.min(2 * query.maxBytes, query.maxRecords * RECORD_BYTES_HINT);
+    this.#writer = new FeedWriter(state.calendar, isBehind ? fullBytes : undefined);
     this.#message.opener = query.opener;
   }
 

@@ -21,14 +21,15 @@ export class FeedWriter {
   count = 0;
   /** The stored size of the messages. */
   sizeBytes = 0;
-  readonly #writer = new JsonWriter(4096);
+  readonly #writer: JsonWriter;
   readonly #calendar: Calendar;
   readonly #id = new Uint32Array(4);
   /** The start and the end of the last entry, which the next one usually shares. */
   #head = { position: 0, queue: '', bytes: NULL };
   #tail = { createdUs: -1, bytes: NULL };
 
-  constructor(calendar: Calendar) {
+  constructor(calendar: Calendar, sizeHint = 4096) {
+    this.#writer = new JsonWriter(sizeHint);
     this.#calendar = calendar;
   }
 
