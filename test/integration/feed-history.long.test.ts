@@ -36,8 +36,10 @@ test('history in large segments arrives whole, in commit order and without erase
   await eventually('the move', isMoved, 60_000);
   const payloadsOf = (isWanted) => items.filter(isWanted).map(({ payload }) => payload);
 
+  // Only the sweep over partitions reads through the cache that this counts.
+  const readBytes = await metric(broker, 'queen_store_read_bytes_total');
   expect(await feedOf(['plain', 'topic', 'small'])).toEqual(payloadsOf(() => true));
-  expect(await metric(broker, 'queen_store_read_bytes_total')).toBe(0);
+  expect(await metric(broker, 'queen_store_read_bytes_total')).toBe(readBytes);
 
   await call('resources/queues/plain/partitions/p3', undefined, 'DELETE');
   const kept = payloadsOf((it) => it.queue === 'plain' && it.partition !== 'p3');
