@@ -66,7 +66,8 @@ function sortRows(rows: RowList, members: number[]): Uint32Array {
   return sorted;
 }
 
-function compareAddresses(rows: RowList, a: number, b: number): number {
+/** Orders two rows by their addresses in the log. */
+export function compareAddresses(rows: RowList, a: number, b: number): number {
   return (
     rows.get(a, ROW.INDEX) - rows.get(b, ROW.INDEX) || rows.get(a, ROW.FROM) - rows.get(b, ROW.FROM)
   );

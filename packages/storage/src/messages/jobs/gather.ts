@@ -7,6 +7,7 @@ import type { GatherRange } from '@queen-ts/base/internal';
 
 import type { Segment } from '../format/manifest.ts';
 import type { RowTable } from '../format/row-table.ts';
+import { compareAddresses } from './build.ts';
 import type { JobInputs } from './inputs.ts';
 import { PageReader } from './page-reader.ts';
 
@@ -75,18 +76,18 @@ function outputSizeAt(rows: RowList, first: number): number {
 
 /** The pieces of a block are neighbours in their file, and so in the copy. */
 function* blocksInOrder(rows: RowList): Generator<Float64Array> {
-  const byAddress = (a: number, b: number): number =>
-    rows.get(a, ROW.INDEX) - rows.get(b, ROW.INDEX) ||
-    rows.get(a, ROW.FROM) - rows.get(b, ROW.FROM);
   // A row that points to a lane's piece comes right before it.
   const order = Array.from({ length: rows.count }, (_, row) => row).sort(
-    (a, b) => byAddress(a, b) || rows.get(a, ROW.LENGTH) - rows.get(b, ROW.LENGTH),
+    (a, b) => compareAddresses(rows, a, b) || rows.get(a, ROW.LENGTH) - rows.get(b, ROW.LENGTH),
   );
   let blocks = new RowList();
   for (const [rank, row] of order.entries()) {
     if (rows.get(row, ROW.BLOCK_SIZE) === 0 || isLaneSeries(rows.get(row, ROW.SERIES))) continue;
     const piece = rows.get(row, ROW.LENGTH) > 0 ? row : order[rank + 1];
-    assert(piece !== undefined && byAddress(row, piece) === 0, 'a row points to no piece');
+    assert(
+      piece !== undefined && compareAddresses(rows, row, piece) === 0,
+      'a row points to no piece',
+    );
     blocks.set(blocks.addCopy(rows, row), ROW.PLACE, rows.get(piece, ROW.PLACE));
     if (blocks.count < OUTPUT_ROWS) continue;
     yield blocks.written();
