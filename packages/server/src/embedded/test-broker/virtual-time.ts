@@ -5,6 +5,7 @@ import type { Clock } from '@queen-ts/base';
 import type { Scheduler } from '@queen-ts/cluster';
 // Named imports of built-in modules are not replaced by the fake timers of test frameworks.
 import { setImmediate } from 'node:timers';
+import { awaitBackgroundCalls } from '../../system/background-calls.ts';
 
 /** Turns of the event loop without any activity after which the broker and its clients are idle. */
 const IDLE_TURNS = 3;
@@ -136,6 +137,7 @@ export class VirtualTime implements Clock, Scheduler {
       }
       const before = this.#activityCount;
       await new Promise((resolve) => setImmediate(resolve));
+      if (await awaitBackgroundCalls()) this.noteActivity();
       idleTurns = this.#activityCount === before ? idleTurns + 1 : 0;
     }
   }

@@ -4,6 +4,7 @@
 
 import { BrokerError, ignoredValue, quoted } from '@queen-ts/protocol';
 import { createGunzip } from 'node:zlib';
+import { inBackground } from '../../system/background-calls.ts';
 import { BodyBytes } from './body-bytes.ts';
 import { bodyTooLarge } from './body.ts';
 import type { Reservation } from '../budgets/byte-budget.ts';
@@ -59,8 +60,11 @@ async function inflate(
   const body = new BodyBytes(undefined, bytesMax);
   const gunzip = createGunzip({ chunkSize: INFLATE_CHUNK_BYTES });
   gunzip.end(compressed);
+  const chunks: AsyncIterator<Uint8Array, undefined> = gunzip[Symbol.asyncIterator]();
   try {
-    for await (const chunk of gunzip as AsyncIterable<Uint8Array>) {
+    for (;;) {
+      const chunk = (await inBackground(chunks.next())).value;
+      if (chunk === undefined) return body.finish();
       const sizeBytes = body.sizeBytes + chunk.byteLength;
       if (sizeBytes > bytesMax) throw bodyTooLarge(bytesMax);
       await reservation.widen(compressed.byteLength + sizeBytes);
@@ -70,8 +74,9 @@ async function inflate(
   } catch (cause) {
     if (cause instanceof BrokerError) throw cause;
     throw new BrokerError('bad_body', 'the gzip body is damaged or truncated', { cause });
+  } finally {
+    gunzip.destroy();
   }
-  return body.finish();
 }
 
 async function toUtf8(body: Uint8Array, { bytesMax, reservation }: Limits): Promise<Uint8Array> {

@@ -5,6 +5,7 @@ import type { Clock } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Logger } from 'pino';
 import type { JwtSettings } from '../../config/jwt-settings.ts';
+import { inBackground } from '../../system/background-calls.ts';
 import { Clients } from '../keys/clients.ts';
 import { AccessError } from './access-error.ts';
 import { readIdentity } from './claims.ts';
@@ -72,7 +73,9 @@ export class Authenticator {
       return Promise.reject(new BrokerError('overloaded', message));
     }
     this.#evict(header);
-    verifying = this.#verify(header, refresh).finally(() => this.#verifying.delete(header));
+    verifying = inBackground(this.#verify(header, refresh)).finally(() =>
+      this.#verifying.delete(header),
+    );
     this.#verifying.set(header, verifying);
     return verifying;
   }

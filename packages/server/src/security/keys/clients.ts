@@ -7,6 +7,7 @@ import { BrokerError } from '@queen-ts/protocol';
 import type { StoredKey } from '@queen-ts/protocol/internal';
 import { decodeJwt, errors, jwtVerify, SignJWT } from 'jose';
 import type { ClientSession } from '../../http/request/principal.ts';
+import { inBackground } from '../../system/background-calls.ts';
 import { AccessError } from '../auth/access-error.ts';
 import type { Identity } from '../auth/claims.ts';
 import { KeyCopy } from './key-copy.ts';
@@ -65,7 +66,7 @@ export async function signToken(key: StoredKey, claims: TokenClaims): Promise<st
     ...claims,
   };
   const jwt = new SignJWT(all).setProtectedHeader({ alg: 'HS256' });
-  return TOKEN_PREFIX + (await jwt.sign(Buffer.from(key.signingKey, 'hex')));
+  return TOKEN_PREFIX + (await inBackground(jwt.sign(Buffer.from(key.signingKey, 'hex'))));
 }
 
 /** The keys and client tokens of one thread. */
@@ -142,8 +143,8 @@ export class Clients {
   async #claimsOf(jwt: string, key: StoredKey): Promise<TokenClaims> {
     const options = { algorithms: ['HS256'], currentDate: new Date(this.#clock.wallUs() / 1000) };
     try {
-      return (await jwtVerify<TokenClaims>(jwt, Buffer.from(key.signingKey, 'hex'), options))
-        .payload;
+      const secret = Buffer.from(key.signingKey, 'hex');
+      return (await inBackground(jwtVerify<TokenClaims>(jwt, secret, options))).payload;
     } catch (error) {
       throw new AccessError(error instanceof errors.JWTExpired ? 'expired' : 'signature');
     }
