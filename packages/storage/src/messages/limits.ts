@@ -41,7 +41,7 @@ export const STORE_LIMITS_DEFAULT: StoreLimits = {
   segmentBytesMax: 512 * MEBIBYTE,
   gatherBytesMin: 16 * MEBIBYTE,
   cacheBytes: 96 * MEBIBYTE,
-  pollUs: 100_000,
+  pollUs: 250_000,
   surveyUs: 10_000_000,
   dropUs: 20_000_000,
   eraseWithinUs: 86_400_000_000,

@@ -27,6 +27,8 @@ const readAsync = promisify(read);
 /** A segment file that is being written. */
 export interface NewFile {
   append(bytes: Uint8Array): Promise<void>;
+  /** Lets another thread append through the descriptor. Await `appended` after that, with the number of bytes. */
+  readonly shared?: { readonly fd: number; appended(size: number): Promise<void> };
   /** Makes the file durable, with its name. */
   sync(): Promise<void>;
   close(): Promise<void>;
@@ -36,7 +38,8 @@ export interface NewFile {
 export interface SegmentFiles {
   /** The path of a segment, or without an id that of the manifest. */
   pathOf(id?: number): string;
-  readSync(id: number, at: number, size: number): Uint8Array;
+  /** @param memory may be used for the result, and has room for it. */
+  readSync(id: number, at: number, size: number, memory?: Uint8Array): Uint8Array;
   read(id: number, at: number, size: number): Promise<Uint8Array>;
   create(id: number): Promise<NewFile>;
   /** Removes a file, if it exists. */
@@ -77,9 +80,9 @@ export class SegmentDirectory implements SegmentFiles {
     );
   }
 
-  readSync(id: number, at: number, size: number): Uint8Array {
+  readSync(id: number, at: number, size: number, memory?: Uint8Array): Uint8Array {
     try {
-      const bytes = Buffer.allocUnsafe(size);
+      const bytes = memory?.subarray(0, size) ?? Buffer.allocUnsafe(size);
       return this.#whole(id, bytes, readSync(this.#open(id).fd, bytes, 0, size, at));
     } catch (error) {
       throw this.#readError(id, error);
@@ -104,14 +107,15 @@ export class SegmentDirectory implements SegmentFiles {
     await this.#make();
     const handle = await openSyncable(this.pathOf(id), 'wx');
     let unsyncedBytes = 0;
+    const appended = async (size: number): Promise<void> => {
+      unsyncedBytes += size;
+      if (unsyncedBytes < SYNC_BYTES) return;
+      unsyncedBytes = 0;
+      await handle.datasync();
+    };
     return {
-      append: async (bytes) => {
-        await handle.appendFile(bytes);
-        unsyncedBytes += bytes.length;
-        if (unsyncedBytes < SYNC_BYTES) return;
-        unsyncedBytes = 0;
-        await handle.datasync();
-      },
+      append: (bytes) => handle.appendFile(bytes).then(() => appended(bytes.length)),
+      shared: { fd: handle.fd, appended },
       sync: () => handle.sync().then(() => this.sync()),
       close: () => handle.close(),
     };

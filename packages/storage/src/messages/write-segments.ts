@@ -4,7 +4,7 @@ import { assert } from '@queen-ts/base';
 
 import type { Segment } from './format/manifest.ts';
 import type { SegmentShape } from './format/segment-writer.ts';
-import type { Pace } from './jobs/jobs.ts';
+import type { OpenFile, Pace } from './jobs/jobs.ts';
 import type { StoreParts } from './parts.ts';
 import type { NewFile } from './segment-files.ts';
 
@@ -17,15 +17,19 @@ export function newSalt({ catalog }: StoreParts): number {
 export async function writeSegments(
   { parts, check }: { readonly parts: StoreParts; readonly check: () => void },
   reason: keyof StoreParts['writtenBytes'],
-  outputs: AsyncIterable<Uint8Array | SegmentShape>,
+  start: (openFile: OpenFile) => AsyncIterable<Uint8Array | SegmentShape>,
   pace?: Pace,
 ): Promise<Segment[]> {
   const { files, catalog, jobs, writtenBytes, damage } = parts;
   const segments: Segment[] = [];
   const ids: number[] = [];
   let file: NewFile | undefined;
+  const openFile: OpenFile = () => {
+    check();
+    return file;
+  };
   try {
-    for await (const output of outputs) {
+    for await (const output of start(openFile)) {
       check();
       if (file === undefined) ids.push(catalog.nextId());
       file ??= await files.create(ids.at(-1)!);

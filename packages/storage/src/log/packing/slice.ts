@@ -12,7 +12,7 @@
 
 import { crc32 } from '@node-rs/crc32';
 import { setBytes } from '@queen-ts/base/internal';
-import { viewOf } from '../../big-endian.ts';
+import { u32At, viewOf } from '../../big-endian.ts';
 import type { LogKey } from '../keys.ts';
 import { decompress } from './compressor.ts';
 import type { FrameSource } from './compressor.ts';
@@ -128,12 +128,6 @@ export function recordChecksumOf(value: Uint8Array): number {
 /** The checksum is seeded with the key, so that a value stored under the wrong key fails it. */
 function checksumOf({ index, chunk }: LogKey, value: Uint8Array): number {
   return crc32(value.subarray(4), (index ^ Math.imul(chunk, 0x9e3779b1)) >>> 0);
-}
-
-function u32At(bytes: Uint8Array, at: number): number {
-  return (
-    ((bytes[at]! << 24) | (bytes[at + 1]! << 16) | (bytes[at + 2]! << 8) | bytes[at + 3]!) >>> 0
-  );
 }
 
 function readRuns(value: Uint8Array, sliceBytes: number): number[] | string {

@@ -6,10 +6,11 @@ import { ROW, RowList } from '@queen-ts/base/internal';
 import type { Rows } from '@queen-ts/base/internal';
 
 import { Compressor } from '../../log/packing/compressor.ts';
+import type { Part } from '../../log/packing/parts.ts';
 import { LEVEL } from '../../log/packing/zstd.ts';
 import type { Level } from '../../log/packing/zstd.ts';
 import type { StoreLimits } from '../limits.ts';
-import { buildPage, sealPage } from './page.ts';
+import { packPage, writePage } from './page.ts';
 import { encodeRows } from './row-table.ts';
 
 /** So many directory pages lie side by side, so that a pass over the directory reads no payloads. */
@@ -58,13 +59,12 @@ export class SegmentWriter {
   /** The rows that are in no directory page yet. The first `#placed` know their payload page. */
   readonly #rows = new RowList();
   #placed = 0;
-  #directoryPages: Uint8Array[] = [];
+  #directoryPages: Part[] = [];
   /** The last row of each directory page, with the place of that page. */
   readonly #index = new RowList();
   readonly #sample = new RowList();
   #nextSampleAt = 0;
-  #output: Uint8Array[] = [];
-  #takenBytes = 0;
+  readonly #output = new ByteWriter({ capacity: 4096 });
   /** Where the piece of the previous row ends. */
   readonly #previous = { series: 0, index: 0, end: 0 };
   readonly #shape = {
@@ -83,7 +83,7 @@ export class SegmentWriter {
 
   /** Whether enough bytes wait for {@link take}. */
   get hasOutput(): boolean {
-    return this.#shape.fileBytes - this.#takenBytes >= OUTPUT_BYTES;
+    return this.#output.length >= OUTPUT_BYTES;
   }
 
   get rowCount(): number {
@@ -101,23 +101,17 @@ export class SegmentWriter {
     this.#page.raw(bytes.subarray(start, start + length));
   }
 
-  /** Adds a row whose piece is the whole content of a verified page, without compressing it again. The writer owns the page. */
-  addPage(rows: Rows, row: number, page: Uint8Array): void {
+  /** Adds a row whose piece is in its stored form and verified, as a page of its own. */
+  addPage(rows: Rows, row: number, page: Part): void {
     this.#endPayloadPage();
     this.#addRow(rows, row);
     this.#place(page);
   }
 
-  /** Returns the next bytes of the file, in a buffer of their own. */
+  /** Returns the next bytes of the file. They are valid until the writer's next call. */
   take(): Uint8Array {
-    const bytes = Buffer.allocUnsafeSlow(this.#shape.fileBytes - this.#takenBytes);
-    let at = 0;
-    for (const page of this.#output) {
-      bytes.set(page, at);
-      at += page.length;
-    }
-    this.#output = [];
-    this.#takenBytes += at;
+    const bytes = this.#output.written();
+    this.#output.clear();
     return bytes;
   }
 
@@ -127,8 +121,8 @@ export class SegmentWriter {
     this.#endPayloadPage();
     if (this.#rows.count > 0) this.#endDirectoryPage(this.#rows.count);
     this.#endDirectoryGroup();
-    const sampleAt = this.#emit(buildPage(encodeRows(this.#sample), this.#rowCompressor));
-    const indexAt = this.#emit(buildPage(encodeRows(this.#index), this.#rowCompressor));
+    const sampleAt = this.#emit(packPage(encodeRows(this.#sample), this.#rowCompressor));
+    const indexAt = this.#emit(packPage(encodeRows(this.#index), this.#rowCompressor));
     const { salt, family } = this.#options;
     yield this.take();
     yield { ...this.#shape, salt, family, sampleAt, indexAt };
@@ -166,18 +160,18 @@ export class SegmentWriter {
   }
 
   #endPayloadPage(): void {
-    const content = this.#page.written();
-    this.#place(content.length === 0 ? undefined : buildPage(content, this.#payloadCompressor));
+    const page = this.#page;
+    this.#place(page.length === 0 ? undefined : packPage(page.written(), this.#payloadCompressor));
     this.#page.clear();
   }
 
   /** Emits a payload page, and notes its place in the rows that wait for it. */
-  #place(page: Uint8Array | undefined): void {
+  #place(page: Part | undefined): void {
     const rows = this.#rows;
     const at = page === undefined ? 0 : this.#emit(page);
     for (let row = this.#placed; row < rows.count; row += 1) {
       rows.set(row, ROW.PAGE_AT, at);
-      rows.set(row, ROW.PAGE_SIZE, page?.length ?? 0);
+      rows.set(row, ROW.PAGE_SIZE, page === undefined ? 0 : this.#shape.fileBytes - at);
     }
     const { directoryRows } = this.#options;
     while (rows.count >= directoryRows) this.#endDirectoryPage(directoryRows);
@@ -185,7 +179,8 @@ export class SegmentWriter {
   }
 
   #endDirectoryPage(count: number): void {
-    this.#directoryPages.push(buildPage(encodeRows(this.#rows, count), this.#rowCompressor));
+    const { size, stored } = packPage(encodeRows(this.#rows, count), this.#rowCompressor);
+    this.#directoryPages.push({ size, stored: new Uint8Array(stored) });
     this.#index.addCopy(this.#rows, count - 1);
     this.#rows.shift(count);
     if (this.#directoryPages.length === DIRECTORY_GROUP_PAGES) this.#endDirectoryGroup();
@@ -194,18 +189,17 @@ export class SegmentWriter {
   #endDirectoryGroup(): void {
     let row = this.#index.count - this.#directoryPages.length;
     for (const page of this.#directoryPages) {
-      this.#index.set(row, ROW.PAGE_AT, this.#emit(page));
-      this.#index.set(row++, ROW.PAGE_SIZE, page.length);
+      const at = this.#emit(page);
+      this.#index.set(row, ROW.PAGE_AT, at);
+      this.#index.set(row++, ROW.PAGE_SIZE, this.#shape.fileBytes - at);
     }
     this.#directoryPages = [];
   }
 
   /** Appends a page to the file, and returns its place. */
-  #emit(page: Uint8Array): number {
+  #emit(page: Part): number {
     const at = this.#shape.fileBytes;
-    sealPage(page, this.#options.salt, at);
-    this.#output.push(page);
-    this.#shape.fileBytes += page.length;
+    this.#shape.fileBytes += writePage(this.#output, page, this.#options.salt, at);
     return at;
   }
 }

@@ -13,6 +13,7 @@ import { RowTable } from '../format/row-table.ts';
 import { sourceRecordsOf } from '../level-source.ts';
 import { STORE_LIMITS_DEFAULT } from '../limits.ts';
 import { buildSegments } from './build.ts';
+import { owned } from './jobs.ts';
 
 /** A log of one entry that consists of blocks. */
 function logOf(sizes, { hasSegments = true, isCompressible = true } = {}) {
@@ -43,7 +44,10 @@ function move({ reader, payload }, blocks) {
     return source.payload(range);
   };
   const options = { rows: rows.written(), salt: 7, limits: STORE_LIMITS_DEFAULT };
-  const outputs = [...buildSegments({ records: { ...source, payload: counted } }, options)];
+  const outputs = Array.from(
+    buildSegments({ records: { ...source, payload: counted } }, options),
+    owned,
+  );
   const { salt, indexAt } = outputs.pop();
   const file = Buffer.concat(outputs.filter(Boolean));
   const pageAt = (at) => openPage(file.subarray(at, at + file.readUInt32BE(at + 4)), salt, at);

@@ -1,10 +1,12 @@
 // The store's work per byte, as generators that read synchronously and write nothing. They run on the store's
-// thread, or in short steps on the core thread of a node that may start none.
+// thread, or in short steps on the core thread of a node that may start none. Bytes that a job yields are valid until
+// its next step.
 
 import { crc32 } from '@node-rs/crc32';
 import type { EntryHead } from '@queen-ts/base/internal';
 
 import type { TermStart } from '../format/terms.ts';
+import type { NewFile } from '../segment-files.ts';
 import { buildSegments } from './build.ts';
 import { gatherBlocks } from './gather.ts';
 import type { JobInputs, SourceRecord } from './inputs.ts';
@@ -51,12 +53,17 @@ export type JobOutput<N extends JobName> =
 /** Awaited between the steps of a task. It resolves with false if the task is urgent, and should take long steps. */
 export type Pace = () => Promise<boolean>;
 
+/** Called before a job's steps. Returns the file that its next bytes belong to, if that is open. Throws to end the job. */
+export type OpenFile = () => NewFile | undefined;
+
 /** Runs jobs. A job advances only while its output is consumed, and ends when its consumer stops. */
 export interface JobRunner {
+  /** @param openFile lets the runner append bytes itself, instead of yielding them. */
   run<N extends JobName>(
     name: N,
     options: JobOptions<N>,
     pace?: Pace,
+    openFile?: OpenFile,
   ): AsyncGenerator<JobOutput<N>>;
   close(): Promise<void>;
 }
@@ -70,12 +77,17 @@ export function* startJob(inputs: JobInputs, name: JobName, options: unknown): G
   }
 }
 
+/** An output that stays valid. */
+export function owned(output: unknown): unknown {
+  return output instanceof Uint8Array ? new Uint8Array(output) : output;
+}
+
 /** Runs jobs on the caller's thread, and awaits `pause` after each step. */
 export function inlineRunner(inputsOf: () => JobInputs, pause: () => Promise<void>): JobRunner {
   return {
     async *run<N extends JobName>(name: N, options: JobOptions<N>, pace?: Pace) {
       for (const output of startJob(inputsOf(), name, options)) {
-        if (output !== undefined) yield output as JobOutput<N>;
+        if (output !== undefined) yield owned(output) as JobOutput<N>;
         await pause();
         if (pace !== undefined) await pace();
       }

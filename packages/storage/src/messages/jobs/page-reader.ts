@@ -7,7 +7,7 @@ import { RowTable } from '../format/row-table.ts';
 import { contentOf } from '../reading/page-cache.ts';
 import type { SegmentFiles } from '../segment-files.ts';
 
-/** How far a read goes beyond the page that it is for. */
+/** The size of a read, unless its page is larger. */
 export const READ_BYTES = 128 * 1024;
 
 /** A larger content gets a buffer of its own. */
@@ -22,6 +22,7 @@ export class PageReader {
   openedCount = 0;
   openedAt = -1;
   readonly #files: SegmentFiles;
+  #memory: Uint8Array = NO_BYTES;
   #buffer: Uint8Array = NO_BYTES;
   #bufferAt = 0;
   #content: Uint8Array = NO_BYTES;
@@ -40,11 +41,14 @@ export class PageReader {
       yield this.#table(index.get(page, ROW.PAGE_AT), index.get(page, ROW.PAGE_SIZE));
   }
 
-  /** A payload page as it is stored, not verified. */
+  /** A payload page as it is stored, not verified. It is valid until another one is asked for. */
   stored(at: number, size: number): Uint8Array {
     if (at + size > this.#bufferAt + this.#buffer.length) {
       const { id, fileBytes } = this.segment;
-      this.#buffer = this.#files.readSync(id, at, Math.min(size + READ_BYTES, fileBytes - at));
+      const readBytes = Math.min(Math.max(size, READ_BYTES), fileBytes - at);
+      if (this.#memory.length < readBytes) this.#memory = new Uint8Array(readBytes);
+      this.#buffer = this.#files.readSync(id, at, readBytes, this.#memory);
+      this.openedAt = -1;
       this.#bufferAt = at;
     }
     return this.#buffer.subarray(at - this.#bufferAt, at - this.#bufferAt + size);

@@ -6,7 +6,6 @@ import type { RowList } from '@queen-ts/base/internal';
 import { PAYLOAD_CHUNK_BYTES } from '../../log/keys.ts';
 import { LARGE_BLOCK_BYTES } from '../../log/packing/parts.ts';
 import type { Part } from '../../log/packing/parts.ts';
-import { pageOf } from '../format/page.ts';
 import type { SegmentWriter } from '../format/segment-writer.ts';
 import type { StoreLimits } from '../limits.ts';
 import type { JobInputs, SourceRecords } from './inputs.ts';
@@ -130,7 +129,7 @@ export class Pieces {
   #writeParts(row: number, writer: SegmentWriter): boolean {
     for (const part of this.#partsByRow.get(row) ?? []) {
       this.#rows.set(row, ROW.LENGTH, part.size);
-      writer.addPage(this.#rows, row, pageOf(part));
+      writer.addPage(this.#rows, row, part);
       this.#advance(row);
     }
     return this.#partsByRow.delete(row);

@@ -6,7 +6,7 @@ import { ROW } from '@queen-ts/base/internal';
 import { corruption } from '../../errors.ts';
 import { LEVEL } from '../../log/packing/zstd.ts';
 import type { Segment } from '../format/manifest.ts';
-import { checkPage, contentSizeOf, PageVerifier } from '../format/page.ts';
+import { checkPage, PageVerifier, partOf } from '../format/page.ts';
 import type { RowTable } from '../format/row-table.ts';
 import { SegmentWriter } from '../format/segment-writer.ts';
 import type { SegmentShape } from '../format/segment-writer.ts';
@@ -77,11 +77,12 @@ export function* verifySegment(
   { id, salt, fileBytes }: Segment,
 ): Generator<number> {
   const verifier = new PageVerifier(salt);
+  const buffer = new Uint8Array(Math.min(READ_BYTES, fileBytes));
   for (let at = 0; at < fileBytes; at += READ_BYTES) {
     const size = Math.min(READ_BYTES, fileBytes - at);
     const isLast = at + size === fileBytes;
     const problem =
-      verifier.accept(files.readSync(id, at, size)) ??
+      verifier.accept(files.readSync(id, at, size, buffer)) ??
       (isLast ? verifier.finish(fileBytes) : undefined);
     if (problem !== undefined) throw corruption(files.pathOf(id), problem);
     yield size;
@@ -128,8 +129,9 @@ class Scan {
     const size = rows.get(row, ROW.PAGE_SIZE);
     if (2 * length >= this.#pageBytes && at !== this.#pages.openedAt) {
       const page = this.#pages.stored(at, size);
-      if (contentSizeOf(page) === length && checkPage(page, segment.salt, at) === undefined)
-        return writer.addPage(rows, row, new Uint8Array(page));
+      const part = partOf(page);
+      if (part.size === length && checkPage(page, segment.salt, at) === undefined)
+        return writer.addPage(rows, row, part);
     }
     const content = length === 0 ? NO_BYTES : this.#pages.content(at, size);
     writer.add(rows, row, content, rows.get(row, ROW.PLACE));

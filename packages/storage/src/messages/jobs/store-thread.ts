@@ -1,9 +1,11 @@
 // Runs the store's jobs on a thread, which reads the log through a second handle on its LevelDB. The thread holds no
-// state and writes nothing. It starts with the first job, and ends when it has been idle for a while.
+// state. It appends to the files that the core thread creates and syncs.
+// It starts with the first job, and ends when it has been idle for a while.
 //
 // No buffer is transferred. After a thread's first transfer, V8 discards its optimised code, and checks at every
 // access to a typed array whether it is detached.
 
+import { writeSync } from 'node:fs';
 import type { MessagePort, Worker } from 'node:worker_threads';
 
 import { PACED_STEP_US } from '@queen-ts/base/internal';
@@ -16,12 +18,15 @@ import type { LogLevel } from '../../log/log-database.ts';
 import { RecordReader } from '../../log/record-reader.ts';
 import { sourceRecordsOf } from '../level-source.ts';
 import { SegmentDirectory } from '../segment-files.ts';
-import { startJob } from './jobs.ts';
-import type { JobName, JobOptions, JobOutput, JobRunner, Pace } from './jobs.ts';
+import { owned, startJob } from './jobs.ts';
+import type { JobName, JobOptions, JobOutput, JobRunner, OpenFile, Pace } from './jobs.ts';
 
 /** The most outputs of a job in one message, and the time for them unless the job is paced. */
 const PULL_OUTPUTS_MAX = 8;
 const PULL_US = 20_000;
+
+/** The most bytes that are appended for one message, so that the core thread syncs them in time. */
+const PULL_BYTES_MAX = 2 * 1024 * 1024;
 
 const IDLE_MS = 60_000;
 
@@ -32,6 +37,14 @@ export interface ThreadInputs {
   readonly tables: readonly UncheckedTable[];
 }
 
+interface Pull {
+  readonly kind: 'pull';
+  readonly us: number;
+  readonly fd: number | undefined;
+}
+
+const FIRST_PULL: Pull = { kind: 'pull', us: PACED_STEP_US, fd: undefined };
+
 type Call =
   | {
       readonly kind: 'start';
@@ -39,11 +52,13 @@ type Call =
       readonly options: unknown;
       readonly inputs: ThreadInputs;
     }
-  | { readonly kind: 'pull'; readonly us: number }
+  | Pull
   | { readonly kind: 'end' | 'close' };
 
 interface Reply {
   readonly outputs: unknown[];
+  /** The bytes that were appended to the file. They precede the outputs. */
+  appendedBytes: number;
   isDone: boolean;
   error?: { readonly message: string; readonly storage?: Pick<StorageError, 'code' | 'details'> };
 }
@@ -68,6 +83,7 @@ export class StoreThread implements JobRunner {
     name: N,
     options: JobOptions<N>,
     pace?: Pace,
+    openFile?: OpenFile,
   ): AsyncGenerator<JobOutput<N>> {
     clearTimeout(this.#idleTimer);
     if (this.#link?.isAlive !== true) this.#link = new Link(this.#start());
@@ -81,10 +97,10 @@ export class StoreThread implements JobRunner {
         if (reply.error !== undefined) throw errorOf(reply.error);
         yield* reply.outputs as JobOutput<N>[];
         if (reply.isDone) return;
-        reply = await link.call(id, {
-          kind: 'pull',
-          us: (await pace?.()) ? PACED_STEP_US : PULL_US,
-        });
+        const us = (await pace?.()) ? PACED_STEP_US : PULL_US;
+        const file = openFile?.()?.shared;
+        reply = await link.call(id, { kind: 'pull', us, fd: file?.fd });
+        await file?.appended(reply.appendedBytes);
       }
     } finally {
       if (reply?.isDone === false) await link.call(id, { kind: 'end' });
@@ -117,7 +133,7 @@ class Link {
     });
     const ended = (cause: unknown): void => {
       const error = { message: `the store thread ended: ${describeError(cause)}` };
-      this.#end ??= { outputs: [], isDone: true, error };
+      this.#end ??= { outputs: [], appendedBytes: 0, isDone: true, error };
       for (const settle of this.#calls.values()) settle(this.#end);
     };
     worker.on('error', ended).once('exit', ended);
@@ -151,7 +167,11 @@ export function serveStore(port: MessagePort): void {
   const spare = { bytes: new Uint8Array(0) };
   let opened: Promise<LogLevel> | undefined;
   const serve = async (id: number, call: Call): Promise<Reply> => {
-    const reply: Reply = { outputs: [], isDone: call.kind === 'end' || call.kind === 'close' };
+    const reply: Reply = {
+      outputs: [],
+      appendedBytes: 0,
+      isDone: call.kind === 'end' || call.kind === 'close',
+    };
     if (call.kind === 'close') await (await opened)?.close();
     if (call.kind === 'end') jobs.get(id)?.return(undefined);
     if (call.kind === 'start') {
@@ -173,12 +193,7 @@ export function serveStore(port: MessagePort): void {
         ),
       );
     }
-    const endMs = performance.now() + (call.kind === 'pull' ? call.us : PACED_STEP_US) / 1000;
-    while (!reply.isDone && reply.outputs.length < PULL_OUTPUTS_MAX && performance.now() < endMs) {
-      const step = jobs.get(id)!.next();
-      if (step.done === true) reply.isDone = true;
-      else if (step.value !== undefined) reply.outputs.push(step.value);
-    }
+    if (!reply.isDone) advance(jobs.get(id)!, reply, call.kind === 'pull' ? call : FIRST_PULL);
     return reply;
   };
   port.on('message', ([id, call]: [number, Call]) => {
@@ -191,10 +206,37 @@ export function serveStore(port: MessagePort): void {
   });
 }
 
+/** Runs steps until the reply is full or the time is over. */
+function advance(job: Generator<unknown>, reply: Reply, { us, fd }: Pull): void {
+  const { outputs } = reply;
+  const endMs = performance.now() + us / 1000;
+  while (outputs.length < PULL_OUTPUTS_MAX && reply.appendedBytes < PULL_BYTES_MAX) {
+    const step = job.next();
+    reply.isDone = step.done === true;
+    let output: unknown = step.value;
+    if (output instanceof Uint8Array && fd !== undefined && outputs.length === 0) {
+      const size = tryAppend(fd, output);
+      reply.appendedBytes += size;
+      output = size < output.length ? output.subarray(size) : undefined;
+    }
+    if (output !== undefined && !reply.isDone) outputs.push(owned(output));
+    if (reply.isDone || performance.now() >= endMs) return;
+  }
+}
+
+/** Returns how many bytes were written. The core thread appends the rest, and handles the error if it gets one too. */
+function tryAppend(fd: number, bytes: Uint8Array): number {
+  try {
+    return writeSync(fd, bytes);
+  } catch {
+    return 0;
+  }
+}
+
 function failedReply(cause: unknown): Reply {
   const error =
     cause instanceof StorageError
       ? { message: cause.summary, storage: { code: cause.code, details: cause.details } }
       : { message: (cause as Error).stack ?? describeError(cause) };
-  return { outputs: [], isDone: true, error };
+  return { outputs: [], appendedBytes: 0, isDone: true, error };
 }

@@ -98,9 +98,7 @@ export class Repairer {
       const added =
         isLive === undefined
           ? []
-          : await writeSegments(
-              background,
-              'rewrite',
+          : await writeSegments(background, 'rewrite', () =>
               rebuildSegment(background, { segment, copies, isLive }),
             );
       const index = await background.unlessStopped(judge.settle());

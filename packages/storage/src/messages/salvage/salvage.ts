@@ -83,7 +83,10 @@ export class SegmentSalvage {
       source ? readableRows(parts.files, source) : [],
       placeholders,
     );
-    this.#drafts.set(segment, await writeSegments({ parts, check: () => {} }, 'rewrite', outputs));
+    this.#drafts.set(
+      segment,
+      await writeSegments({ parts, check: () => {} }, 'rewrite', () => outputs),
+    );
     await parts.catalog.discard(earlier?.map(({ id }) => id));
   }
 }

@@ -119,10 +119,13 @@ export class CatchUp {
       (rows, row) => rows.get(row, ROW.INDEX) <= lastIndex,
       check,
     );
-    return writeSegments(
-      { parts, check },
-      'rewrite',
-      jobs.run('rewrite', { selections: [selection], salt: newSalt(parts), limits }),
+    return writeSegments({ parts, check }, 'rewrite', (file) =>
+      jobs.run(
+        'rewrite',
+        { selections: [selection], salt: newSalt(parts), limits },
+        undefined,
+        file,
+      ),
     );
   }
 }

@@ -214,7 +214,12 @@ export class Compactor {
     const options = { selections, salt: newSalt(this.#background.parts), limits };
     try {
       const added = await this.#background.run('merge', (pace) =>
-        writeSegments(this.#background, reason, jobs.run('rewrite', options, pace), pace),
+        writeSegments(
+          this.#background,
+          reason,
+          (file) => jobs.run('rewrite', options, pace, file),
+          pace,
+        ),
       );
       await this.replace(selections, added);
     } catch (error) {

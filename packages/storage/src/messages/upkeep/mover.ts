@@ -270,7 +270,12 @@ export class Mover {
     const added =
       rows.count === 0
         ? []
-        : await writeSegments(background, 'move', jobs.run('build', options, pace), pace);
+        : await writeSegments(
+            background,
+            'move',
+            (file) => jobs.run('build', options, pace, file),
+            pace,
+          );
     // The archive of an older release may hold heads that a purge has rewritten, which differ between members.
     const marks = ends
       .filter(({ index }) => index > catalog.manifest.convertIndex)
