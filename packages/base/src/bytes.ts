@@ -45,6 +45,22 @@ export function setBytes(target: Uint8Array, source: Uint8Array, at: number): vo
   } else target.set(source, at);
 }
 
+/** Clearing a smaller buffer costs less than asking for an uncleared one. */
+const UNCLEARED_SIZE_MIN = 8192;
+
+let allocateUncleared: ((size: number) => ArrayBuffer) | undefined;
+
+/** Gives {@link unclearedBytes} a `malloc` on this thread. It changes no result. */
+export function provideAllocator(allocate: typeof allocateUncleared): void {
+  allocateUncleared = allocate;
+}
+
+/** New bytes with any content. The caller must pass on only those that it has written. */
+export function unclearedBytes(size: number): Uint8Array {
+  if (size < UNCLEARED_SIZE_MIN || allocateUncleared === undefined) return new Uint8Array(size);
+  return new Uint8Array(allocateUncleared(size));
+}
+
 /** Whether other threads can see the bytes. */
 export function isShared({ buffer }: Uint8Array): boolean {
   return buffer instanceof SharedArrayBuffer;

@@ -4,7 +4,13 @@ export { BusyMap } from './busy-map.ts';
 export { isError } from './is-error.ts';
 export { shareOf, Shares } from './shares.ts';
 export type { Caller, Tally } from './shares.ts';
-export { provideNativeCopy, setBytes, varintSize } from './bytes.ts';
+export {
+  provideAllocator,
+  provideNativeCopy,
+  setBytes,
+  unclearedBytes,
+  varintSize,
+} from './bytes.ts';
 export { substringTest } from './text-search.ts';
 export type {
   BlockQuery,

@@ -1,12 +1,15 @@
 // Small typed arrays that are cut from a shared buffer. An array with a buffer of its own costs a malloc, a
 // free and bookkeeping in the garbage collector, ten times what a view costs, and a request needs dozens.
 
-import { setBytes } from './bytes.ts';
+import { copyBytes, unclearedBytes } from './bytes.ts';
 
 const SLAB_BYTES = 32 * 1024;
 
 /** A larger array gets a buffer of its own, so that at most an eighth of a slab is left over. */
 const PIECE_BYTES_MAX = SLAB_BYTES / 8;
+
+/** Up to this many, a loop beats `set` of a `subarray`. */
+const LOOP_WORDS_MAX = 32;
 
 const ALIGNMENT = Float64Array.BYTES_PER_ELEMENT;
 
@@ -24,6 +27,11 @@ export class Slab {
     return at < 0 ? new Uint8Array(count) : new Uint8Array(this.#buffer, at, count);
   }
 
+  /** `count` bytes with any content; see {@link unclearedBytes}. */
+  uncleared(count: number): Uint8Array {
+    return count > PIECE_BYTES_MAX ? unclearedBytes(count) : this.bytes(count);
+  }
+
   /** `count` unsigned 32-bit words. */
   words(count: number): Uint32Array {
     const at = this.#take(count * Uint32Array.BYTES_PER_ELEMENT);
@@ -39,14 +47,15 @@ export class Slab {
   /** A copy of the first `count` bytes of `source`. */
   copyBytes(source: Uint8Array, count: number): Uint8Array {
     const copy = this.bytes(count);
-    setBytes(copy, source.subarray(0, count), 0);
+    copyBytes(source, 0, count, copy, 0);
     return copy;
   }
 
   /** A copy of the first `count` words of `source`. */
   copyWords(source: Uint32Array, count: number): Uint32Array {
     const copy = this.words(count);
-    copy.set(source.subarray(0, count));
+    if (count > LOOP_WORDS_MAX) copy.set(source.subarray(0, count));
+    else for (let i = 0; i < count; i += 1) copy[i] = source[i]!;
     return copy;
   }
 

@@ -3,6 +3,7 @@
 // owns no clock, no randomness and no I/O: time and ids come with the calls.
 
 import { assert, ByteWriter, CodecError, InvariantError } from '@queen-ts/base';
+import { unclearedBytes } from '@queen-ts/base/internal';
 import { DEFAULT_TENANT, EFFECT, writeOutcome } from '@queen-ts/protocol';
 import type { Command, Outcome, PopCommand, ReceiptKey, RequestId } from '@queen-ts/protocol';
 import type { Calendar } from '@queen-ts/protocol/internal';
@@ -145,8 +146,7 @@ export class Engine {
     const afterUs = this.#state.nowUs;
     startEntry(this.#state, { index: cycle.index, nowUs: cycle.nowUs, afterUs, timers });
     this.#context.payload = new ByteWriter({
-      capacity: cycle.payloadSizeHint,
-      bytes: cycle.payloadBuffer,
+      bytes: cycle.payloadBuffer ?? unclearedBytes(cycle.payloadSizeHint),
     });
     this.#context.isDiskFull = cycle.isDiskFull === true;
     this.#context.spent.startCycle(this.#state);

@@ -145,6 +145,11 @@ export class BlockReader {
     return readIdWords(WORDS, 0);
   }
 
+  /** Whether the message ids count up from the first. Those of routed copies, or from a client, do not. */
+  get hasConsecutiveIds(): boolean {
+    return (this.flags & BLOCK_FLAG.HAS_CLIENT_IDS) === 0;
+  }
+
   /** Stores the id of a message as four words at `out[at]`. */
   writeMessageId(ordinal: number, out: Uint32Array, at: number): void {
     this.#layout.writeMessageId(this.#tables, ordinal, out, at);

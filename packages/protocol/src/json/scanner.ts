@@ -41,10 +41,15 @@ const NO_VIEW = new DataView(NO_BYTES.buffer);
 const TRUE = asciiBytes('true');
 const FALSE = asciiBytes('false');
 const NULL = asciiBytes('null');
+/** Their first four bytes. */
+const [TRUE_WORD, FALSE_WORD, NULL_WORD] = [TRUE, FALSE, NULL].map(({ buffer }) =>
+  new DataView(buffer).getInt32(0),
+);
 /** The high bits of four bytes, as the number that bitwise operators give. */
 const ALL_HIGH_BITS = 0x80808080 | 0;
 /** Two bytes as a little-endian number. */
 const COMMA_QUOTE = COMMA | (QUOTE << 8);
+const OPEN_QUOTE = OPEN_OBJECT | (QUOTE << 8);
 const QUOTE_COLON = QUOTE | (COLON << 8);
 
 /** 1 for each byte that completes an escape after its backslash. */
@@ -115,8 +120,20 @@ export class JsonScanner {
     const knownEnd = this.#ends?.get(start);
     if (knownEnd !== undefined) return knownEnd;
     const { bytes } = this;
+    if (start < bytes.length && bytes[start] === QUOTE) return this.skipString(start);
+    const at = this.#skipPlainMembers(start, OPEN_QUOTE);
+    if (at === start) return this.#skipNested(start, 0);
+    const next = this.skipSpace(at);
+    if (bytes[next] === CLOSE_OBJECT) return next + 1;
+    CLOSERS[0] = CLOSE_OBJECT;
+    return this.#skipNested(this.#skipComma(next, CLOSE_OBJECT), 1);
+  }
+
+  /** Skips the value at `start`, and the rest of the `openCount` containers around it. */
+  #skipNested(start: number, openCount: number): number {
+    const { bytes } = this;
     const closers = CLOSERS;
-    let depth = 0;
+    let depth = openCount;
     let at = start;
     while (at >= 0) {
       const first = at < bytes.length ? bytes[at]! : 0;
@@ -134,7 +151,8 @@ export class JsonScanner {
         }
       } else at = this.#skipScalar(at, first);
       if (at < 0) return FAILED;
-      if (depth > 0 && closers[depth - 1] === CLOSE_OBJECT) at = this.#skipPlainMembers(at);
+      if (depth > 0 && closers[depth - 1] === CLOSE_OBJECT)
+        at = this.#skipPlainMembers(at, COMMA_QUOTE);
       // A value ended here, or an empty container is about to.
       while (depth > 0 && bytes[(at = this.skipSpace(at))] === closers[depth - 1]) {
         do at += 1;
@@ -228,15 +246,20 @@ export class JsonScanner {
   }
 
   /**
-   * From the end of a value in an object, skips the following members as long as they have no white space or escape,
-   * and a string or a number as their value. Most of a payload is like that. Returns the end of the last value.
+   * Skips members as long as they have no white space, escape or container. Most of a payload is like that. Returns the
+   * end of the last value.
+   * @param firstLead the two bytes before the first name.
    */
-  #skipPlainMembers(start: number): number {
+  #skipPlainMembers(start: number, firstLead: number): number {
     const { bytes } = this;
     const view = this.#view;
     const end = bytes.length;
     let at = start;
-    while (at + 2 <= end && view.getUint16(at, true) === COMMA_QUOTE) {
+    for (
+      let lead = firstLead;
+      at + 2 <= end && view.getUint16(at, true) === lead;
+      lead = COMMA_QUOTE
+    ) {
       const nameEnd = skipPlain(view, at + 2, end);
       if (nameEnd + 3 > end || view.getUint16(nameEnd, true) !== QUOTE_COLON) break;
       if (bytes[nameEnd + 2] === QUOTE) {
@@ -244,9 +267,12 @@ export class JsonScanner {
         if (textEnd === end || bytes[textEnd] !== QUOTE) break;
         at = textEnd + 1;
       } else {
-        const numberEnd = skipNumber(bytes, nameEnd + 2);
-        if (numberEnd < 0) break;
-        at = numberEnd;
+        const valueEnd =
+          bytes[nameEnd + 2]! > COLON
+            ? skipWord(view, nameEnd + 2, end)
+            : skipNumber(bytes, nameEnd + 2);
+        if (valueEnd < 0) break;
+        at = valueEnd;
       }
     }
     return at;
@@ -339,6 +365,14 @@ function skipPlain(view: DataView, start: number, end: number): number {
     if (stops !== 0) return at + 3 - (Math.clz32(stops ^ (stops - 1)) >> 3);
   }
   return at;
+}
+
+/** Returns the position after `true`, `false` or `null`, if one is at `at` and not at the very end; else FAILED. */
+function skipWord(view: DataView, at: number, end: number): number {
+  if (at + FALSE.length > end) return FAILED;
+  const word = view.getInt32(at);
+  if (word === TRUE_WORD || word === NULL_WORD) return at + 4;
+  return word === FALSE_WORD && view.getUint8(at + 4) === FALSE[4] ? at + 5 : FAILED;
 }
 
 function asciiBytes(text: string): Uint8Array {

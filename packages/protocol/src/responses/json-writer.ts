@@ -3,8 +3,10 @@
 
 import { copyBytes, encodeUtf8, TIMESTAMP_US_SIZE, UUID_TEXT_SIZE } from '@queen-ts/base';
 import { parseUuid, writeTimestampUs, writeUtf8, writeUuidText } from '@queen-ts/base';
+import type { Slab } from '@queen-ts/base';
+import { unclearedBytes } from '@queen-ts/base/internal';
 import { partitionIdText } from '../commands/partition-id.ts';
-import { BACKSLASH, IN_STRING, QUOTE, STRING_CLASS } from '../json/characters.ts';
+import { BACKSLASH, DIGIT_0, IN_STRING, QUOTE, STRING_CLASS } from '../json/characters.ts';
 
 /** Up to this size a loop beats `set`: commas and brackets are most of what is written. */
 const LOOP_SIZE_MAX = 8;
@@ -17,6 +19,7 @@ const ESCAPE_SIZE_MAX = 6;
 const UTF8_SIZE_MAX = 3;
 const DIGIT_9 = 0x39;
 const LETTER_A = 0x61;
+const LETTER_F = 0x66;
 const PARTITION_WORDS = Uint32Array.from(parseUuid(partitionIdText(1))!);
 const HEX_DIGITS = encodeUtf8('0123456789abcdef');
 
@@ -32,14 +35,24 @@ export function digitCount(value: number): number {
   return count;
 }
 
+/** Whether an integer has more digits than the one before it. */
+export function isPowerOfTen(value: number): boolean {
+  let power = 10;
+  while (power < value) power *= 10;
+  return power === value;
+}
+
 /** A growing response. */
 export class JsonWriter {
   #bytes: Uint8Array;
   #at = 0;
 
-  /** @param sizeHint expected size in bytes; growing past it costs a copy. */
-  constructor(sizeHint: number) {
-    this.#bytes = new Uint8Array(sizeHint);
+  /**
+   * @param sizeHint expected size in bytes; growing past it costs a copy.
+   * @param slab holds a small response that is sent at once.
+   */
+  constructor(sizeHint: number, slab?: Slab) {
+    this.#bytes = slab?.uncleared(sizeHint) ?? unclearedBytes(sizeHint);
   }
 
   /** Appends bytes as they are. */
@@ -66,10 +79,20 @@ export class JsonWriter {
     this.#bytes.copyWithin(at, from, toExclusive);
   }
 
-  /** Increments the digit at `at`. The caller ensures that there is no carry. */
-  countUp(at: number): void {
-    const digit = this.#bytes[at]!;
-    this.#bytes[at] = digit === DIGIT_9 ? LETTER_A : digit + 1;
+  /** Increments the decimal number that ends before `end`. The caller ensures that it gets no longer. */
+  countUp(end: number): void {
+    const bytes = this.#bytes;
+    let at = end - 1;
+    while (bytes[at] === DIGIT_9) bytes[at--] = DIGIT_0;
+    bytes[at]! += 1;
+  }
+
+  /** The same for a hexadecimal number. */
+  countUpHex(end: number): void {
+    const bytes = this.#bytes;
+    let at = end - 1;
+    while (bytes[at] === LETTER_F) bytes[at--] = DIGIT_0;
+    bytes[at] = bytes[at] === DIGIT_9 ? LETTER_A : bytes[at]! + 1;
   }
 
   /** Writes bytes [from, toExclusive), which are few, over those at `at`. */

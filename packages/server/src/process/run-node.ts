@@ -17,7 +17,7 @@ import { standardOutputSink } from '../logging/log-sink.ts';
 import type { LogSink } from '../logging/log-sink.ts';
 import { createLog } from '../logging/log.ts';
 import { refusalText } from '../system/refusal.ts';
-import { keepTickShape, tuneRuntime } from '../system/tune-runtime.ts';
+import { tuneHttpThread, tuneRuntime } from '../system/tune-runtime.ts';
 import { startNode } from './start-node.ts';
 import type { RunningNode } from './start-node.ts';
 import type { StopSignals } from './stop-signals.ts';
@@ -31,7 +31,7 @@ const FLUSH_MS_MAX = 1000;
 /** Runs a node until a signal or a failure ends the process. */
 export async function runNode(stop: StopSignals): Promise<void> {
   tuneRuntime();
-  keepTickShape();
+  tuneHttpThread();
   const sink = standardOutputSink();
   let config: Config;
   let log: Logger;

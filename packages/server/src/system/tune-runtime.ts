@@ -1,5 +1,6 @@
 // Settings of V8 and Node that save CPU time in a node's own process (ADR 0090). None changes a result.
 
+import { provideAllocator } from '@queen-ts/base/internal';
 import { createHook } from 'node:async_hooks';
 import type { HookCallbacks } from 'node:async_hooks';
 import { setFlagsFromString } from 'node:v8';
@@ -11,6 +12,12 @@ export function tuneRuntime(): void {
   setFlagsFromString('--max-inlined-bytecode-size-small=70');
   // With the default of 3,000, code that runs once for a request or an entry is still being compiled after minutes.
   setFlagsFromString('--invocation-count-for-turbofan=1000');
+}
+
+/** Tunes a thread that serves HTTP. */
+export function tuneHttpThread(): void {
+  provideAllocator((size) => Buffer.allocUnsafeSlow(size).buffer);
+  keepTickShape();
 }
 
 /**

@@ -35,7 +35,7 @@ export class ByteRing {
     const size = toExclusive - from;
     const at = from % this.#sizeBytes;
     const room = this.#sizeBytes - at;
-    const copy = this.#copies.bytes(size);
+    const copy = this.#copies.uncleared(size);
     copy.set(this.#bytes.subarray(at, at + size));
     if (size > room) copy.set(this.#bytes.subarray(0, size - room), room);
     return copy;

@@ -123,7 +123,7 @@ function isNextOfRun(outcome: AckOutcome, echo: AckEcho, position: number): bool
 function writeNext(writer: JsonWriter, from: number, echo: AckEcho, position: number): void {
   const indexEnd = writer.size + COMMA.length + INDEX.length + digitCount(position);
   writer.again(from, writer.size);
-  writer.countUp(indexEnd - 1);
+  writer.countUp(indexEnd);
   const start = echo.spans[position * 2]!;
   const end = start + echo.spans[position * 2 + 1]!;
   writer.overwrite(indexEnd + TRANSACTION_ID.length, echo.body, start, end);

@@ -11,7 +11,7 @@ import type { BlockSpan, Claim } from '../../commands/outcomes.ts';
 import { partitionIdText, writePartitionNumber } from '../../commands/partition-id.ts';
 import type { Calendar } from '../../features/clock/calendar.ts';
 import { writeContent } from '../../responses/content.ts';
-import { fragment } from '../../responses/json-writer.ts';
+import { fragment, isPowerOfTen } from '../../responses/json-writer.ts';
 import type { JsonWriter } from '../../responses/json-writer.ts';
 import type { PopReceipts } from '../pop-mode/pop-receipts.ts';
 
@@ -67,31 +67,38 @@ export class PopMessages {
       this.#attempt = claim.deliveryAttempt;
       this.#delivery = fragment(this.#deliveryText(this.#common.lease, this.#attempt));
     }
-    let headStart = 0;
-    let headEnd = 0;
-    let tailStart = 0;
-    let tailEnd = 0;
-    for (let i = 0; i < count; i++) {
+    open.block.writeMessageId(first, MESSAGE_ID, 0);
+    this.#writeHead(open, first, 0);
+    writeContent(writer, open.frames, 0);
+    // From the payload to the offset, all messages of a block have the same text.
+    const tailStart = writer.size;
+    this.#writeOrigin(claim, open.block);
+    writer.raw(this.#delivery);
+    const tailEnd = writer.size;
+    // The last text between two payloads, and the size of the head at its end.
+    let gapStart = tailStart;
+    let gapEnd = 0;
+    let headSize = 0;
+    for (let i = 1; i < count; i++) {
+      const start = i > 1 ? writer.size : tailStart;
+      const offsetBefore = span.baseOffset + first + i - 1;
       open.block.writeMessageId(first + i, MESSAGE_ID, 0);
-      const start = writer.size;
-      // The first message of a response has no comma, so it cannot be copied.
-      if (i > 1 && isNextOfRun(open, i)) writeNextHead(writer, headStart, headEnd);
-      else this.#writeHead(open, first + i, i);
-      headStart = start;
-      headEnd = writer.size;
-      writeContent(writer, open.frames, i);
-      const payloadEnd = writer.size;
-      // From the payload to the offset, all messages of a block have the same text.
-      if (i > 0) writer.again(tailStart, tailEnd);
-      else {
-        this.#writeOrigin(claim, open.block);
-        writer.raw(this.#delivery);
+      if (i > 1 && isNextOfRun(open, i) && !isPowerOfTen(offsetBefore)) {
+        writer.again(gapStart, gapEnd);
+        countUp(writer, writer.size - headSize);
+      } else {
+        if (i > 1) writer.again(tailStart, tailEnd);
+        this.#writeOffset(offsetBefore);
+        const headStart = writer.size;
+        this.#writeHead(open, first + i, i);
+        headSize = writer.size - headStart;
       }
-      tailStart = payloadEnd;
-      tailEnd = writer.size;
-      writer.integer(span.baseOffset + first + i);
-      writer.raw(CLOSE_OBJECT);
+      gapStart = start;
+      gapEnd = writer.size;
+      writeContent(writer, open.frames, i);
     }
+    if (count > 1) writer.again(tailStart, tailEnd);
+    this.#writeOffset(span.baseOffset + first + count - 1);
   }
 
   /**
@@ -130,6 +137,11 @@ export class PopMessages {
     writer.raw(DATA);
   }
 
+  #writeOffset(offset: number): void {
+    this.#writer.integer(offset);
+    this.#writer.raw(CLOSE_OBJECT);
+  }
+
   /** Writes who pushed a block, when, and to which partition. */
   #writeOrigin(claim: Claim, { producerSub, createdUs }: BlockReader): void {
     if (producerSub !== this.#producer) this.#origin = originTemplate(producerSub);
@@ -152,21 +164,21 @@ function originTemplate(producer: string | null): Uint8Array {
   return fragment(`,"producerSub":${JSON.stringify(producer)}${ORIGIN}`);
 }
 
-/** Whether the message in row `i` and the one before have generated ids that differ only by one in the last digit. */
+/** Whether the message in row `i` and the one before have generated ids that differ only by one in the last word. */
 function isNextOfRun({ block, frames }: OpenSpan, i: number): boolean {
   const row = i * BLOCK_FRAME.WIDTH + BLOCK_FRAME.TXN_LENGTH;
   return (
-    MESSAGE_ID[3]! % 16 !== 0 &&
+    MESSAGE_ID[3] !== 0 &&
+    block.hasConsecutiveIds &&
     (block.flags & BLOCK_FLAG.HAS_TRACE_IDS) === 0 &&
     frames.spans[row] === MINTED_TXN &&
     frames.spans[row - BLOCK_FRAME.WIDTH] === MINTED_TXN
   );
 }
 
-/** Copies the head of the message before, which is at [from, toExclusive), and increments both of its ids. */
-function writeNextHead(writer: JsonWriter, from: number, toExclusive: number): void {
-  const start = writer.size;
-  writer.again(from, toExclusive);
-  writer.countUp(start + ID.length + UUID_TEXT_SIZE - 1);
-  writer.countUp(start + ID_TEMPLATE.length + UUID_TEXT_SIZE - 1);
+/** Increments the offset that precedes a message's head, and both ids in that head. */
+function countUp(writer: JsonWriter, headStart: number): void {
+  writer.countUp(headStart - CLOSE_OBJECT.length);
+  writer.countUpHex(headStart + ID.length + UUID_TEXT_SIZE);
+  writer.countUpHex(headStart + ID_TEMPLATE.length + UUID_TEXT_SIZE);
 }

@@ -17,7 +17,12 @@ class Entry {
   readonly #writer = new ByteWriter();
 
   /** Appends raw items (JSON text) of one group and returns the span of all of them. */
-  append(items: string, baseOffset: number, producerSub: string | null = null): BlockSpan {
+  append(
+    items: string,
+    baseOffset: number,
+    producerSub: string | null = null,
+    { low = 0x5d0c7b83, clientIds }: { low?: number; clientIds?: Uint32Array } = {},
+  ): BlockSpan {
     const command = parsePush(ENCODER.encode(`{"items":[${items}]}`), {
       hashKey: new Uint32Array(4),
       mintIds: () => [0, 0, 0, 0],
@@ -27,14 +32,14 @@ class Entry {
     if (command.kind !== 'push') throw new Error(JSON.stringify(command));
     const blockStart = this.#writer.length;
     const blockSize = writeBlock(this.#writer, {
-      command,
+      command: { ...command, clientIds },
       positions: command.order,
       from: 0,
       toExclusive: command.itemCount,
       partitionNumber: 4,
       baseOffset,
       createdUs: Date.UTC(2026, 6, 30, 11, 2, 44, 512) * 1000 + 873,
-      messageId: [0x0198f2c1, 0x4d3a7c10, 0x9f2b6a1e, 0x5d0c7b83],
+      messageId: [0x0198f2c1, 0x4d3a7c10, 0x9f2b6a1e, low],
     });
     const count = command.itemCount;
     return { entryIndex: 1, blockStart, blockSize, baseOffset, first: 0, count };
@@ -97,6 +102,31 @@ describe('renderPop', () => {
         `"leaseId":"${LEASE}","consumerGroup":"billing","deliveryAttempt":1,"offset":17}` +
         `],"partitionsClaimed":1}`,
     );
+  });
+
+  /** Pops 300 messages without transaction ids, and returns the last word of each id, and the offsets. */
+  function popRun(ids: { low?: number; clientIds?: Uint32Array }, baseOffset = 0) {
+    const entry = new Entry();
+    const items = Array(300).fill('{"queue":"q","payload":1}').join();
+    const span = entry.append(items, baseOffset, null, ids);
+    const { messages } = JSON.parse(entry.render({ claims: [claimOf([span])] })!);
+    expect(messages.filter((it) => it.id !== it.transactionId)).toEqual([]);
+    return messages.map(({ id, offset }) => [Number.parseInt(id.slice(-8), 16), offset]);
+  }
+
+  it.each([
+    [0, 0],
+    [0x9fff_ff80, 999_900],
+    [0xffff_ff80, 1_999_900],
+  ])('counts ids up from %i and offsets from %i, across every carry', (low, offset) => {
+    const expected = Array.from({ length: 300 }, (_, i) => [(low + i) >>> 0, offset + i]);
+    expect(popRun({ low }, offset)).toEqual(expected);
+  });
+
+  it('keeps stored ids that do not count up, as those of routed copies', () => {
+    const lows = Array.from({ length: 300 }, (_, i) => 7 * i + 1);
+    const clientIds = new Uint32Array(lows.flatMap((low) => [1, 0x7000, 0x8000_0000, low]));
+    expect(popRun({ clientIds })).toEqual(lows.map((low, i) => [low, i]));
   });
 
   it('splices payloads verbatim', () => {

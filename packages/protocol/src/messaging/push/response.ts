@@ -1,12 +1,18 @@
 // The response of `POST /api/v1/push`: 201 with one element for each item.
 
-import { formatTimestampMs, readIdWords, UUID_TEXT_SIZE, writeUuidText } from '@queen-ts/base';
+import {
+  formatTimestampMs,
+  readIdWords,
+  Slab,
+  UUID_TEXT_SIZE,
+  writeUuidText,
+} from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '../../commands/commands.ts';
 import type { PushCommand } from '../../commands/commands.ts';
 import { PUSH_STATUS } from '../../commands/outcomes.ts';
 import type { PushOutcome } from '../../commands/outcomes.ts';
 import { allSteps, ITEMS_PER_STEP } from '../../input/steps.ts';
-import { digitCount, fragment, JsonWriter } from '../../responses/json-writer.ts';
+import { digitCount, fragment, isPowerOfTen, JsonWriter } from '../../responses/json-writer.ts';
 import { delayedTimerKey, PENDING_OFFSET, pendingDateUs } from './delays.ts';
 
 const INDEX = fragment('{"index":');
@@ -31,6 +37,8 @@ const STATUS_TEXTS: Readonly<Record<number, Uint8Array>> = {
 
 /** Room for a typical element, apart from a transaction id from the client. */
 const ELEMENT_SIZE_HINT = 200;
+
+const SLAB = new Slab();
 
 /** The response to a push without items. */
 export const EMPTY_PUSH_ANSWER = fragment('[]');
@@ -64,7 +72,7 @@ export function* renderPushInSteps(
   command: PushCommand,
 ): Generator<void, Uint8Array> {
   const { groupColumns, itemCount, text } = command;
-  const writer = new JsonWriter(2 + itemCount * ELEMENT_SIZE_HINT + text.length);
+  const writer = new JsonWriter(2 + itemCount * ELEMENT_SIZE_HINT + text.length, SLAB);
   const queueOf = command.queues.length > 1 ? new Uint32Array(itemCount) : undefined;
   if (queueOf !== undefined) {
     const stepWords = ITEMS_PER_STEP * PUSH_GROUP.WIDTH;
@@ -175,15 +183,15 @@ class Elements {
 }
 
 /**
- * Whether the item's element equals the one before except that index, id and offset are one higher, and only their
- * last digits change. It can then be copied.
+ * Whether the item's element equals the one before except that index, id and offset are one higher, and have as
+ * many digits. It can then be copied.
  */
 function isNextOfRun(outcome: PushOutcome, command: PushCommand, position: number): boolean {
   const { messageIds, offsets, statuses } = outcome;
   const offset = offsets[position]!;
   const id = position * ID_WORDS;
   const low = messageIds[id + 3]!;
-  if (position % 10 === 0 || offset % 10 === 0 || low % 16 === 0) return false;
+  if (isPowerOfTen(position) || isPowerOfTen(offset)) return false;
   const row = position * PUSH_ITEM.WIDTH + PUSH_ITEM.TXN_LENGTH;
   return (
     offset === offsets[position - 1]! + 1 &&
@@ -203,10 +211,10 @@ function writeNext(writer: JsonWriter, from: number, toExclusive: number, positi
   const start = writer.size;
   writer.again(from, toExclusive);
   const indexEnd = start + NEXT_INDEX.length + digitCount(position);
-  writer.countUp(indexEnd - 1);
-  writer.countUp(indexEnd + MESSAGE_ID.length + UUID_TEXT_SIZE - 1);
-  writer.countUp(indexEnd + IDS.length + UUID_TEXT_SIZE - 1);
-  writer.countUp(writer.size - 1);
+  writer.countUp(indexEnd);
+  writer.countUpHex(indexEnd + MESSAGE_ID.length + UUID_TEXT_SIZE);
+  writer.countUpHex(indexEnd + IDS.length + UUID_TEXT_SIZE);
+  writer.countUp(writer.size);
 }
 
 /** Position in `queues` of each item's queue. */

@@ -82,7 +82,8 @@ async function push(
   reportFindings(exchange, findings, body);
   if (command.kind === 'refused') return refusalResponse(command, counters);
   if (command.kind === 'nothing') return jsonBytes(EMPTY_PUSH_ANSWER, 201);
-  await takeItemRoom(reservation, command.itemCount);
+  const room = takeItemRoom(reservation, command.itemCount);
+  if (room !== undefined) await room;
   const outcome = await submitPush(edge, command, { exchange, body });
   if (outcome.kind === 'refused') return refusalResponse(outcome, counters);
   assert(outcome.kind === 'push', () => `a push came to ${outcome.kind}`);

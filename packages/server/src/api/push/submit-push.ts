@@ -28,7 +28,7 @@ type Parts = Parameters<typeof joinPushOutcomesInSteps>[1][number][];
  * thrown as `outcome_unknown`, unless its own code already implies that. A quota instead fails the items of a later
  * part.
  */
-export async function submitPush(edge: HotEdge, push: PushCommand, write: Write): Promise<Outcome> {
+export function submitPush(edge: HotEdge, push: PushCommand, write: Write): Promise<Outcome> {
   const deadlineUs = deadlineIn(edge, edge.config.pushTimeoutMs);
   const requestIdOf = requestIds(edge, write);
   const submit = (command: PushCommand, part: string): Promise<Outcome> => {
@@ -36,7 +36,14 @@ export async function submitPush(edge: HotEdge, push: PushCommand, write: Write)
     const options = requestId === undefined ? { deadlineUs } : { deadlineUs, requestId };
     return edge.encryption.submit(command, options);
   };
-  if (!isCutPush(push)) return submit(push, '');
+  return isCutPush(push) ? submitParts(edge, push, submit) : submit(push, '');
+}
+
+async function submitParts(
+  edge: HotEdge,
+  push: PushCommand,
+  submit: (command: PushCommand, part: string) => Promise<Outcome>,
+): Promise<Outcome> {
   // The leader checks grants for each part, but by then the earlier parts would be stored.
   const refusal = await paced(edge.clock, checkGrants(edge, push));
   if (refusal !== undefined) return refusal;

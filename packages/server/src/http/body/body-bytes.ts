@@ -6,12 +6,14 @@ const FIRST_BUFFER_BYTES = 256 * 1024;
 
 const GROWTH = 4;
 
+const NO_BYTES = new Uint8Array(0);
+
 /** Collects the pieces of a body. */
 export class BodyBytes {
   /** Most bytes that the body may have. */
   readonly sizeBytesMax: number;
   readonly #declaredSize: number | undefined;
-  #bytes: Uint8Array = new Uint8Array(0);
+  #bytes: Uint8Array = NO_BYTES;
   #sizeBytes = 0;
 
   /** @param declaredSize undefined when it is not known; else at most `sizeBytesMax`. */

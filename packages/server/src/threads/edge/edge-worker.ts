@@ -10,7 +10,7 @@ import { pino } from 'pino';
 import type { HotEdge } from '../../edge.ts';
 import type { Sides } from '../../http/sockets/detach.ts';
 import { HttpServer } from '../../http/sockets/http-server.ts';
-import { keepTickShape } from '../../system/tune-runtime.ts';
+import { tuneHttpThread } from '../../system/tune-runtime.ts';
 import { addBallast } from '../ballast.ts';
 import { Channel } from '../channel.ts';
 import { openRings } from '../rings.ts';
@@ -28,7 +28,7 @@ import { createWorkerApp, createWorkerEdge } from './worker-app.ts';
 const REPORT_INTERVAL_MS = 1000;
 
 addBallast();
-keepTickShape();
+tuneHttpThread();
 
 const {
   config,
