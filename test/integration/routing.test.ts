@@ -372,3 +372,32 @@ describe('a filtered group', () => {
     expect(await queen.queue('orders').delete()).toMatchObject({ deleted: true });
   });
 });
+
+describe('copies of messages without a transaction id', () => {
+  /** Routes every third message of one push, so that the ids in the copies' block have gaps. */
+  async function routed() {
+    const { broker, send } = await setUp();
+    const route = { queue: 'some', from: ['orders'], where: [['data.rest', '=', 0]] };
+    expect(await send('POST', '/configure', route)).toMatchObject({ status: 200 });
+    const items = Array.from({ length: 30 }, (_, i) => ({
+      queue: 'orders',
+      payload: { rest: i % 3 },
+    }));
+    const { json } = await send('POST', '/push', { items });
+    await broker.clock.advance(1000);
+    return { broker, send, ids: json.filter((_, i) => i % 3 === 0).map((it) => it.message_id) };
+  }
+
+  it.each([false, true])('are popped with their ids (framed: %s)', async (framedPop) => {
+    const { broker, ids } = await routed();
+    const messages = await broker.connect({ framedPop }).queue('some').batch(100).wait(false).pop();
+    expect(messages.map((it) => [it.id, it.transactionId])).toEqual(ids.map((id) => [id, id]));
+  });
+
+  it('are found by their ids', async () => {
+    const { send, ids } = await routed();
+    const { partitionId } = (await send('GET', '/pop/queue/some')).json;
+    for (const id of ids)
+      expect((await send('GET', `/messages/${partitionId}/${id}`)).json).toMatchObject({ id });
+  });
+});

@@ -170,7 +170,7 @@ function writeRecord(
   /** Where position 0 of the stored bytes is in the response. */
   const stored = at + size - end;
   copyBytes(frames.bytes, from, end, bytes, stored + from);
-  const hasRuns = (block.flags & BLOCK_FLAG.HAS_TRACE_IDS) === 0;
+  const hasRuns = block.hasConsecutiveIds && (block.flags & BLOCK_FLAG.HAS_TRACE_IDS) === 0;
   /** Start of the frame before if its transaction id is minted, else -1. */
   let before = -1;
   for (let i = 0, row = 0; i < span.count; i++, row += BLOCK_FRAME.WIDTH) {

@@ -117,8 +117,11 @@ export function soughtMessageId({ identity }: State, transactionId: string): Sou
 /** Whether a message has the id, from its client or as its message id. */
 export function hasSoughtId(block: BlockReader, ordinal: number, sought: SoughtMessageId): boolean {
   if (block.hasTransactionId(ordinal)) return block.keyEquals(ordinal, sought.words, 0);
-  const { uuid } = sought;
-  return uuid !== undefined && block.messageId(ordinal).every((word, i) => word === uuid[i]);
+  return sought.uuid !== undefined && hasMessageId(block, ordinal, sought.uuid);
+}
+
+function hasMessageId(block: BlockReader, ordinal: number, uuid: Uint32Array): boolean {
+  return block.messageId(ordinal).every((word, i) => word === uuid[i]);
 }
 
 /** The first retained message with the id that the deduplication index knows. */
@@ -147,9 +150,10 @@ function* mintedOffset(view: EngineView, { partition, uuid }: Search): Read<numb
   for (const start of placesOf(state, range, ms)) {
     for (const { record, distance } of blocksAround(state, range, start)) {
       if (distance > BLOCKS_ASIDE_MAX) break;
-      const ordinal = mintedOrdinal(openBlock(state, record), uuid);
+      const block = openBlock(state, record);
+      const ordinal = mintedOrdinal(block, uuid);
       if (ordinal >= 0) return record.baseOffset + ordinal;
-      if (view.spend(BLOCK_READ_UNITS)) yield;
+      if (view.spend(BLOCK_READ_UNITS + (block.hasConsecutiveIds ? 0 : block.count))) yield;
     }
   }
   return undefined;
@@ -201,6 +205,11 @@ function ordinalOf(block: BlockReader, search: Search): number {
 }
 
 function mintedOrdinal(block: BlockReader, uuid: Uint32Array): number {
+  if (!block.hasConsecutiveIds) {
+    for (let ordinal = 0; ordinal < block.count; ordinal += 1)
+      if (!block.hasTransactionId(ordinal) && hasMessageId(block, ordinal, uuid)) return ordinal;
+    return -1;
+  }
   const [a, b, c, d] = block.messageId(0);
   const ordinal = uuid[3]! - d;
   const isInside = a === uuid[0] && b === uuid[1] && c === uuid[2];
