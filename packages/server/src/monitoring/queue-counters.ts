@@ -9,6 +9,8 @@ import type { Row } from './history/timeline.ts';
 /** After this time without activity a queue gives its series up to one that has none. */
 const IDLE_US = 3_600_000_000;
 
+const STEP_ROWS = 512;
+
 /** The counters of one queue: a row of `COUNT`. */
 export interface CountedQueue {
   readonly tenant: string;
@@ -47,11 +49,12 @@ export class QueueCounters {
     return nowUs - this.#leftOut.atUs <= 60_000_000 ? this.#leftOut.count : 0;
   }
 
-  /** Adds a batch of activity at a monotonic time. */
-  add(rows: readonly ActivityRow[], nowUs: number): void {
+  /** Adds a batch of activity at a monotonic time, in steps. */
+  *add(rows: readonly ActivityRow[], nowUs: number): Generator<undefined, void> {
     if (this.#queues.size >= this.#queuesMax && this.leftOut(nowUs) > 0) this.#dropIdle(nowUs);
     let count = 0;
-    for (const { tenant, queue, counts } of rows) {
+    for (const [i, { tenant, queue, counts }] of rows.entries()) {
+      if (i > 0 && i % STEP_ROWS === 0) yield;
       // To Prometheus an empty label is none, so the queue with the empty name belongs to the rest.
       const isNamed = queue !== undefined && queue !== '';
       const counted = isNamed ? this.#seriesOf(tenant, queue) : undefined;

@@ -88,7 +88,7 @@ export class Recorder {
     const atMs = this.#intervalMs();
     this.#drainedMs = this.#wallMs();
     const rows = telemetry.activity.drain();
-    this.totals.add(rows, clock.monotonicUs());
+    await paced(clock, this.totals.add(rows, clock.monotonicUs()));
     await paced(clock, this.queues.recordActivity(atMs, rows));
     await this.#forgetDeleted();
   }
