@@ -223,8 +223,8 @@ export class TimingWheel {
       const slot = this.#nextSlot(level, level === 0 ? digit : digit + 1, digit);
       if (slot < 0) continue;
       const slotsAhead = slot >= digit ? slot - digit : slot - digit + LAST_LEVEL_MASK + 1;
-      const below = low & (2 ** shift - 1);
-      this.#foundTick = this.#tick - below + slotsAhead * 2 ** shift;
+      const below = low & ((1 << shift) - 1);
+      this.#foundTick = this.#tick - below + slotsAhead * (1 << shift);
       return level * SLOTS + slot;
     }
     return -1;

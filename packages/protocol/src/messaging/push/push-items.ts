@@ -53,6 +53,8 @@ export class PushItems extends PushColumns {
   #runQueueEnd = ABSENT;
   #runPartitionStart = ABSENT;
   #runPartitionEnd = ABSENT;
+  /** Whether the object that was read last is a valid item with only names and a payload. */
+  #isAfterPlain = false;
 
   override clear(): void {
     super.clear();
@@ -120,7 +122,8 @@ export class PushItems extends PushColumns {
     if (this.problem !== undefined) return scanner.skipValue(start);
     const end = this.#spans.read(scanner, start);
     if (end < 0) return FAILED;
-    this.#addItem(context);
+    if (this.#isAfterPlain && this.#spans.isLikeBefore) this.#addLikeBefore();
+    else this.#addItem(context);
     return end;
   }
 
@@ -129,6 +132,7 @@ export class PushItems extends PushColumns {
     if (this.count === PUSH_ITEMS_MAX) this.problem = refuse('too_large', tooManyItems());
     if (this.problem !== undefined) return;
     this.#spans.read(this.scanner, start);
+    this.#isAfterPlain = false;
     const group = this.#checkNames() ? this.#groupOfItem(context) : FAILED;
     if (group < 0) return;
     this.beginItem(group, start, start + 1);
@@ -137,7 +141,15 @@ export class PushItems extends PushColumns {
     if (this.#spans.starts[FIELD.HEADERS] === ABSENT || this.#keepHeaders(context)) this.count += 1;
   }
 
+  #addLikeBefore(): void {
+    const { starts, ends } = this.#spans;
+    this.beginItem(this.groupOf[this.count - 1]!, starts[FIELD.PAYLOAD]!, ends[FIELD.PAYLOAD]!);
+    this.setMinted();
+    this.count += 1;
+  }
+
   #addItem(context: PushItemsContext): void {
+    this.#isAfterPlain = false;
     if (!this.#checkTypes()) return;
     const group = this.#groupOfItem(context);
     if (group < 0) return;
@@ -153,6 +165,9 @@ export class PushItems extends PushColumns {
     if (hasDelay && !this.#keepDelay(context)) return;
     if (starts[FIELD.EXPECTED_OFFSET] !== ABSENT && !this.#keepCondition()) return;
     this.count = position + 1;
+    let field = FIELD.PAYLOAD + 1;
+    while (field < starts.length && starts[field] === ABSENT) field += 1;
+    this.#isAfterPlain = field === starts.length && context.keepsTraceIds !== true;
   }
 
   /** False, with a problem, when the expected offset is invalid. */

@@ -34,5 +34,7 @@ export interface JobInputs {
     bytes: Uint8Array;
     /** V8 discards the optimized code for a class when it collects the last instance. */
     instances?: readonly object[];
+    /** The same for the buffers that LevelDB returns. */
+    value?: Uint8Array | undefined;
   };
 }

@@ -11,6 +11,7 @@ import type { MessagePort, Worker } from 'node:worker_threads';
 import { PACED_STEP_US } from '@queen-ts/base/internal';
 
 import { describeError, StorageError } from '../../errors.ts';
+import { logKey, ORIGIN_INDEX } from '../../log/keys.ts';
 import { UncheckedTables } from '../../log/leveldb/table-guard.ts';
 import type { UncheckedTable } from '../../log/leveldb/table-guard.ts';
 import { shareLogDatabase } from '../../log/log-database.ts';
@@ -18,6 +19,7 @@ import type { LogLevel } from '../../log/log-database.ts';
 import { RecordReader } from '../../log/record-reader.ts';
 import { sourceRecordsOf } from '../level-source.ts';
 import { SegmentDirectory } from '../segment-files.ts';
+import type { JobInputs } from './inputs.ts';
 import { owned, startJob } from './jobs.ts';
 import type { JobName, JobOptions, JobOutput, JobRunner, OpenFile, Pace } from './jobs.ts';
 
@@ -164,7 +166,7 @@ function errorOf({ message, storage }: NonNullable<Reply['error']>): Error {
 /** The thread's side: serves the calls that arrive on `port`. */
 export function serveStore(port: MessagePort): void {
   const jobs = new Map<number, Generator<unknown>>();
-  const spare = { bytes: new Uint8Array(0) };
+  const spare: JobInputs['spare'] = { bytes: new Uint8Array(0) };
   let opened: Promise<LogLevel> | undefined;
   const serve = async (id: number, call: Call): Promise<Reply> => {
     const reply: Reply = {
@@ -181,6 +183,7 @@ export function serveStore(port: MessagePort): void {
         throw error;
       });
       const db = await opened;
+      spare.value ??= db.getSync(logKey(ORIGIN_INDEX, 0));
       const records = sourceRecordsOf(
         new RecordReader(db, logPath, { guard: new UncheckedTables(tables) }),
       );
