@@ -22,6 +22,7 @@ const OWN = 'this build';
 const LOADS: Readonly<Record<string, string>> = {
   single: '--batch=1 --producers=64',
   entity: '--shape=entity',
+  batches: '--shape=batch',
   bulk: '--shape=bulk',
 };
 
