@@ -17,14 +17,16 @@ export const UUID_RESERVE_MAX = 2 ** 24;
 
 const HYPHEN = 0x2d;
 const HEX_DIGITS = Uint8Array.from('0123456789abcdef', (digit) => digit.charCodeAt(0));
-const NOT_HEX = 0xff;
+const NOT_HEX = -1;
+/** Where each group of four digits begins in a UUID's text. */
+const HEX4_STARTS = Uint8Array.of(0, 4, 9, 14, 19, 24, 28, 32);
 const HEX_VALUES = hexValues();
+const TEXT = new Uint8Array(UUID_TEXT_SIZE);
 
 /** Returns the 36-character lower-case text of `id`. */
 export function formatUuid(id: Id128): string {
-  const bytes = new Uint8Array(UUID_TEXT_SIZE);
-  writeUuidText(id, 0, bytes, 0);
-  return asciiText(bytes);
+  writeUuidText(id, 0, TEXT, 0);
+  return asciiText(TEXT);
 }
 
 /** Reads a UUID of any version, in either case; undefined unless `text` is exactly one. */
@@ -84,19 +86,24 @@ export function readUuidText(
   out: Uint32Array,
   outAt: number,
 ): boolean {
-  let from = at;
+  for (let i = at + 8; i <= at + 23; i += 5) if (bytes[i] !== HYPHEN) return false;
   for (let word = 0; word < 4; word++) {
-    let value = 0;
-    for (let digit = 0; digit < 8; digit++) {
-      const nibble = HEX_VALUES[bytes[from++]!]!;
-      if (nibble === NOT_HEX) return false;
-      value = (value << 4) | nibble;
-      const isBeforeHyphen = digit === 3 ? word === 1 || word === 2 : digit === 7 && word < 2;
-      if (isBeforeHyphen && bytes[from++] !== HYPHEN) return false;
-    }
-    out[outAt + word] = value;
+    const high = readHex4(bytes, at + HEX4_STARTS[2 * word]!);
+    const low = readHex4(bytes, at + HEX4_STARTS[2 * word + 1]!);
+    if ((high | low) < 0) return false;
+    out[outAt + word] = (high << 16) | low;
   }
   return true;
+}
+
+/** Negative unless all four are digits. */
+function readHex4(bytes: Uint8Array, at: number): number {
+  return (
+    (HEX_VALUES[bytes[at]!]! << 12) |
+    (HEX_VALUES[bytes[at + 1]!]! << 8) |
+    (HEX_VALUES[bytes[at + 2]!]! << 4) |
+    HEX_VALUES[bytes[at + 3]!]!
+  );
 }
 
 /** Returns the id stored as four words at `words[at]`. */
@@ -210,8 +217,8 @@ export class UuidMinter {
   }
 }
 
-function hexValues(): Uint8Array {
-  const values = new Uint8Array(256).fill(NOT_HEX);
+function hexValues(): Int8Array {
+  const values = new Int8Array(256).fill(NOT_HEX);
   for (let i = 0; i < 16; i++) {
     const digit = HEX_DIGITS[i]!;
     values[digit] = i;

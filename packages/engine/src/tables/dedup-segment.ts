@@ -128,10 +128,10 @@ export class DedupSegment {
   copySlot(slot: number, target: DataView, at: number): void {
     const view = this.#view;
     const from = slot * DEDUP_SLOT_SIZE;
-    target.setInt32(at, view.getInt32(from, true), true);
-    target.setInt32(at + 4, view.getInt32(from + 4, true), true);
-    target.setInt32(at + 8, view.getInt32(from + 8, true), true);
-    target.setInt32(at + 11, view.getInt32(from + 11, true), true);
+    target.setUint32(at, view.getInt32(from, true), true);
+    target.setUint32(at + 4, view.getInt32(from + 4, true), true);
+    target.setUint32(at + 8, view.getInt32(from + 8, true), true);
+    target.setUint32(at + 11, view.getInt32(from + 11, true), true);
   }
 
   /** Removes the entries that `isKept` rejects, in place. The segment must not be frozen. */

@@ -323,3 +323,15 @@ function mutated(rng: SeededRng, bytes: Uint8Array): Uint8Array {
 function joined(...parts: readonly Uint8Array[]): Uint8Array {
   return Uint8Array.from(parts.flatMap((part) => [...part]));
 }
+
+it.each([0x00, 0x61, 0xff])('sees no repeat in bytes %i that differ in one bit', (byte) => {
+  const scanner = new JsonScanner();
+  for (let size = 1; size <= 25; size += 1) {
+    for (let bit = 0; bit < 8 * size; bit += 1) {
+      scanner.reset(
+        new Uint8Array(2 * size).fill(byte).with(size + (bit >> 3), byte ^ (1 << (bit % 8))),
+      );
+      expect(scanner.isRepeated(0, size, size)).toBe(false);
+    }
+  }
+});

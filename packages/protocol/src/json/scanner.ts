@@ -219,17 +219,18 @@ export class JsonScanner {
     }
   }
 
-  /** Whether the bytes at `at` equal those at [from, toExclusive). */
+  /** Whether the bytes at `at` equal those at [from, toExclusive). Unless those are valid JSON, it may miss a repeat. */
   isRepeated(from: number, toExclusive: number, at: number): boolean {
     const { bytes } = this;
     const view = this.#view;
     const shift = at - from;
     if (toExclusive + shift > bytes.length) return false;
-    let i = from;
-    for (; i + 4 <= toExclusive; i += 4) {
-      if (view.getInt32(i, true) !== view.getInt32(i + shift, true)) return false;
+    if (toExclusive - from >= 8) {
+      const last = toExclusive - 8;
+      for (let i = from; i < last; i += 8) if (!areEightEqual(view, i, i + shift)) return false;
+      return areEightEqual(view, last, last + shift);
     }
-    for (; i < toExclusive; i += 1) if (bytes[i] !== bytes[i + shift]) return false;
+    for (let i = from; i < toExclusive; i += 1) if (bytes[i] !== bytes[i + shift]) return false;
     return true;
   }
 
@@ -365,6 +366,12 @@ function skipPlain(view: DataView, start: number, end: number): number {
     if (stops !== 0) return at + 3 - (Math.clz32(stops ^ (stops - 1)) >> 3);
   }
   return at;
+}
+
+/** Equal floats have equal bytes, except for the two zeros. No eight bytes of valid JSON are a zero or a NaN. */
+function areEightEqual(view: DataView, a: number, b: number): boolean {
+  const value = view.getFloat64(a, true);
+  return value === view.getFloat64(b, true) && value !== 0;
 }
 
 /** Returns the position after `true`, `false` or `null`, if one is at `at` and not at the very end; else FAILED. */

@@ -4,7 +4,7 @@ import { NO_PARTITION } from '../../commands/commands.ts';
 import { ACK_ERROR } from '../../commands/outcomes.ts';
 import type { AckOutcome } from '../../commands/outcomes.ts';
 import { QUOTE } from '../../json/characters.ts';
-import { digitCount, fragment, JsonWriter } from '../../responses/json-writer.ts';
+import { digitCount, fragment, isPowerOfTen, JsonWriter } from '../../responses/json-writer.ts';
 import { RECEIPT_CODE, receiptCodeName } from '../pop-mode/receipt-codes.ts';
 import {
   ackErrorText,
@@ -106,11 +106,11 @@ export function failureText(
 }
 
 /**
- * Whether an element, with the comma before it, is the one before but for the last digit of its index
- * and a transaction id of the same size.
+ * Whether an element, with the comma before it, is the one before but for an index
+ * and a transaction id of the same sizes.
  */
 function isNextOfRun(outcome: AckOutcome, echo: AckEcho, position: number): boolean {
-  if (position === 1 || position % 10 === 0) return false;
+  if (position === 1 || isPowerOfTen(position)) return false;
   const isSameSize = echo.spans[position * 2 + 1] === echo.spans[position * 2 - 1];
   // An id that was sent as a number is written with quotes that its span lacks.
   const areStrings =
