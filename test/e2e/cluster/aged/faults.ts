@@ -7,30 +7,41 @@ import { eventually } from '../../../support/eventually.ts';
 import { FAULTS, WORKER_FAULTS } from '../chaos/faults.ts';
 import type { Fault } from '../chaos/faults.ts';
 import type { Happening } from '../chaos/happening.ts';
+import { suspend } from '../chaos/process-faults.ts';
 import { logStatus } from '../harness/log-start.ts';
 import type { MemberCluster } from '../harness/member-cluster.ts';
 import { metricOf } from '../harness/numbered.ts';
+import type { Elections } from './elections.ts';
+import { LINK_TOKEN } from './standby.ts';
 
 /** Longer than the default hold of the log, and than a catch-up. */
 const DEADLINE_MS = 900_000;
+
+const UPGRADE = 'restart with this build';
+
+/** The faults that may cause an election. */
+const OF_LEADER = new Set([UPGRADE, 'kill leader', 'suspend leader 5 s', 'slow disk of leader']);
 
 /** The upgrade comes first. Later it is a rolling restart. */
 export function agedFaults(
   gapMs: number,
   workers: number,
+  elections: Elections,
   onUpgrade: () => void,
 ): readonly Fault[] {
   const faults: readonly Fault[] = [
-    { name: 'restart with this build', inject: (cluster) => upgrade(cluster).finally(onUpgrade) },
+    { name: UPGRADE, inject: (cluster) => upgrade(cluster).finally(onUpgrade) },
     { name: 'away past the hold', inject: stayAway },
-    ...FAULTS.filter(({ name }) => name === 'kill leader' || name === 'kill follower'),
+    ...FAULTS.filter(({ name }) => OF_LEADER.has(name) || name === 'kill follower'),
+    { name: 'suspend follower 30 s', inject: suspendFollower },
     ...(workers > 0 ? WORKER_FAULTS : []),
   ];
   return faults.map((fault) => ({
     name: fault.name,
     inject: async (cluster, rng) => {
       await pause(gapMs / 2 + randomBelow(rng, gapMs / 2));
-      return fault.inject(cluster, rng);
+      const inject = () => fault.inject(cluster, rng);
+      return OF_LEADER.has(fault.name) ? elections.provoke(inject) : inject();
     },
   }));
 }
@@ -41,6 +52,7 @@ async function upgrade(cluster: MemberCluster): Promise<Happening> {
     const { code } = await member.terminate(DEADLINE_MS);
     if (code !== 0) throw new Error(`member ${member.id} ended with ${code} after SIGTERM`);
     member.checkout = undefined;
+    member.settings = { QUEEN_LINK_TOKEN: LINK_TOKEN };
     await member.start();
     await cluster.healthy();
   }
@@ -51,9 +63,17 @@ async function upgrade(cluster: MemberCluster): Promise<Happening> {
   return { happened: true, evidence: `cluster version ${CLUSTER_VERSION_MAX}` };
 }
 
+async function followerOf(cluster: MemberCluster): Promise<number> {
+  const leader = await cluster.electedLeader();
+  return cluster.members.find((id) => id !== leader)!;
+}
+
+async function suspendFollower(cluster: MemberCluster): Promise<Happening> {
+  return suspend(cluster, await followerOf(cluster), 30_000);
+}
+
 async function stayAway(cluster: MemberCluster): Promise<Happening> {
-  const first = await cluster.electedLeader();
-  const away = cluster.member(cluster.members.find((id) => id !== first)!);
+  const away = cluster.member(await followerOf(cluster));
   const ofLeader = async () => logStatus(cluster.member(await cluster.electedLeader()));
   await away.crash();
   const { lastLogIndex } = await ofLeader();

@@ -1,4 +1,4 @@
-// `npm run chaos:aged`: three members with default settings begin on 0.2.0, and are upgraded and converted under load.
+// `npm run chaos:aged`: three members with default settings begin on a release, and are upgraded under load.
 // They then meet backups, deletions, erasures and faults at once. Exit code 1 unless everything was judged and holds.
 
 import { SeededRng } from '@queen-ts/base';
@@ -22,16 +22,20 @@ import { KafkaWorkload } from '../workloads/kafka-workload.ts';
 import { TimerWorkload } from '../workloads/timer-workload.ts';
 import { Backups } from './backups.ts';
 import { damage, deletions, fullDisk } from './chores.ts';
+import { Elections } from './elections.ts';
 import { Entities } from './entities.ts';
 import type { Shape } from './entity-queue.ts';
 import { agedFaults } from './faults.ts';
+import { jobs } from './jobs.ts';
+import { Ledger } from './ledger.ts';
 import { createMemoryGroup, describePressure } from './memory-group.ts';
+import { planStandby } from './standby.ts';
 
 const GIB = 2 ** 30;
 const MEMBERS = [1, 2, 3];
 const IS_UNSHARED = 'QUEEN_TEST_UNSHARED';
 
-const { minutes, rate, seed, holdSeconds, memoryBytes, workers } = readToolOptions(
+const { minutes, rate, seed, holdSeconds, memoryBytes, workers, from } = readToolOptions(
   'npm run chaos:aged -- [options]',
   {
     minutes: { type: 'string', default: '60', what: 'length of the load' },
@@ -43,9 +47,11 @@ const { minutes, rate, seed, holdSeconds, memoryBytes, workers } = readToolOptio
     'hold-seconds': { type: 'string', default: '600', what: 'QUEEN_RAFT_PURGE_HOLD_S' },
     'memory-mib': { type: 'string', default: '1024', what: 'memory limit of each member' },
     workers: { type: 'string', default: '0', what: 'HTTP worker threads of each member' },
+    from: { type: 'string', default: RELEASES.at(-1)!, what: 'commit of the first release' },
     seed: { type: 'string', what: 'seed of the choices; otherwise a random one' },
   },
   (values) => ({
+    from: values.from,
     minutes: positiveNumber('minutes', values.minutes),
     rate: wholeNumber('rate', values.rate, 100),
     seed: values.seed === undefined ? freshSeed() : wholeNumber('seed', values.seed, 0),
@@ -94,7 +100,7 @@ const kafkaAddresses: string[] = [];
 for (const _ of MEMBERS) kafkaAddresses.push(`127.0.0.1:${await reservePort()}`);
 const cluster = await MemberCluster.found({
   size: MEMBERS.length,
-  checkout: await buildRelease(RELEASES[2]!),
+  checkout: await buildRelease(from),
   environment: {
     QUEEN_RAFT_PURGE_HOLD_S: String(holdSeconds),
     QUEEN_MEMORY_LIMIT_BYTES: String(memoryBytes),
@@ -112,6 +118,8 @@ try {
 } catch (error) {
   say(`the kernel does not enforce --memory-mib: ${(error as Error).message}`);
 }
+const elections = new Elections(cluster);
+const standby = await planStandby(cluster.urls, timing);
 const startMs = performance.now();
 process.on('SIGUSR2', () => void Promise.all(MEMBERS.map(saveLog)));
 const announce = (text: string): void =>
@@ -122,7 +130,7 @@ try {
     cluster,
     kafkaAddresses,
     workloads: workloads(),
-    faults: agedFaults(timing.gapMs, workers, upgrade.resolve),
+    faults: agedFaults(timing.gapMs, workers, elections, upgrade.resolve),
     durationMs: 1000 * seconds,
     rng,
     fork: () => new SeededRng(rng.u32()),
@@ -144,6 +152,7 @@ for (const id of MEMBERS) {
   }
   if (process.exitCode !== 0) await saveLog(id);
 }
+await standby.node.dispose();
 await disk?.dispose();
 await cluster.dispose();
 // A backup may write to the folder for as long as a member runs.
@@ -174,6 +183,8 @@ function workloads(): WorkloadKind[] {
       make: (context, { urls }) =>
         new KafkaWorkload({ ...context, mayFillDisk: hasDisk }, urls, kafkaAddresses),
     },
+    { name: 'ledger', make: (context, { urls }) => new Ledger(context, urls, timing) },
+    jobs(timing),
     deletions(timing, { ...kept, name: 'deleted', partitions: 1000 }),
     ...(hasDisk ? [fullDisk(timing, cluster.member(3))] : []),
     {
@@ -181,6 +192,8 @@ function workloads(): WorkloadKind[] {
       make: (context, { earlier }) =>
         new Backups(context, { cluster, timing, folder, workloads: earlier }),
     },
+    { name: 'elections', make: () => elections },
+    standby.workload,
     // It comes last, because the final reads may be the first to meet the damage.
     damage(timing, cluster.member(1 + (seed % MEMBERS.length))),
   ];

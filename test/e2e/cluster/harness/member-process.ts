@@ -24,6 +24,8 @@ export class MemberProcess extends BrokerProcess {
   readonly client = new HttpClient(this.url);
   /** The built checkout that the next process starts from; undefined is this one. */
   checkout: string | undefined;
+  /** Added to the environment of each start. */
+  settings: Environment = {};
 
   constructor({ id, httpPort, environment }: MemberOptions) {
     super({
@@ -33,6 +35,10 @@ export class MemberProcess extends BrokerProcess {
       startRoute: '/health/live',
     });
     this.id = id;
+  }
+
+  override spawn(overrides: Environment = {}): Promise<void> {
+    return super.spawn({ ...this.settings, ...overrides });
   }
 
   /** Whether the process responds within so many milliseconds. */

@@ -19,13 +19,6 @@ export const WAIT_MS = 60_000;
 
 /** A node that can be told to die at a step. */
 export class SiteNode extends MemberProcess {
-  /** Added to the environment of each start. */
-  settings: Environment = {};
-
-  override spawn(overrides: Environment = {}): Promise<void> {
-    return super.spawn({ ...this.settings, ...overrides });
-  }
-
   async link(): Promise<LinkStatus> {
     return expectJson(await this.client.request('GET', '/api/v1/system/link'), 200);
   }
