@@ -45,7 +45,7 @@ const RATIOS: readonly (readonly [ours: string, theirs: string, least: Record<nu
   [
     ['sdk', 'queen', { 1: 2.5 }],
     ['sdk', 'redis', { 1: 1 }],
-    ['queen', 'redis', { 100: 0.8 }],
+    ['queen', 'redis', { 100: 1.2 }],
     ['queen', 'rabbitmq', { 1: 1.3, 10: 2, 100: 2 }],
     ['queen', 'bullmq', { 1: 2.5, 10: 2.5, 100: 2.5 }],
     ['queen-3', 'rabbitmq-3', { 1: 1.3, 10: 2, 100: 2 }],
@@ -108,6 +108,7 @@ function compare(run: Run): void {
   }
   for (const rank of ['p50', 'p99'])
     run.ratio(`500 msg/s, push ${rank} (ms)`, ['queen-3', 'rabbitmq-3'], atMost(1));
+  run.ratio('entity load, acked (msg/s)', ['queen', 'redis'], atLeast(0.6));
   run.ratio('entity load, acked (msg/s)', ['sdk-plain', 'sdk']);
   run.targetAgainst('sdk', 'entity load, acked (msg/s)', atLeast(2.5));
 }
