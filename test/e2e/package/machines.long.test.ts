@@ -167,6 +167,7 @@ describe('each version of Node', () => {
       expect(messages.map(({ data }) => data)).toEqual(written);
       await cli('backup', 'create', backup, '--url', broker.url);
       await stop(broker);
+      expect(broker.output.stderr).not.toMatch(/flag/);
     }
   });
 });

@@ -3,13 +3,20 @@ import { expect, it } from 'vitest';
 
 it('keeps a tick object, and leaves promises fast and V8 without a complaint', () => {
   const program = `
-    import { keepTickShape, tuneRuntime } from ${JSON.stringify(import.meta.resolve('./tune-runtime.ts'))};
+    import { keepCodeOfNewThreads, tuneHttpThread, tuneRuntime } from ${JSON.stringify(import.meta.resolve('./tune-runtime.ts'))};
     tuneRuntime();
-    keepTickShape();
+    tuneHttpThread();
+    keepCodeOfNewThreads();
     process.nextTick(() => {});
     const kept = Object.getOwnPropertySymbols(globalThis).filter((it) => it.description === 'tick');
     console.log(kept.map((it) => Object.keys(globalThis[it])).join(';'));`;
-  const flags = ['--trace-protector-invalidation', '--input-type=module', '-e', program];
+  const flags = [
+    '--conditions=source',
+    '--trace-protector-invalidation',
+    '--input-type=module',
+    '-e',
+    program,
+  ];
   const { stdout, stderr } = spawnSync(process.execPath, flags, { encoding: 'utf8' });
   expect(stderr).toBe('');
   expect(stdout).toMatch(/^callback,args$/m);

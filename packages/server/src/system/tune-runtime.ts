@@ -5,20 +5,23 @@ import { createHook } from 'node:async_hooks';
 import type { HookCallbacks } from 'node:async_hooks';
 import { setFlagsFromString } from 'node:v8';
 
+/** The V8 of Node 20 lacks one of the flags, and applies another to running threads too. */
+const IS_OLD_V8 = Number.parseInt(process.versions.v8, 10) < 12;
+
 /** Tunes the process. An embedded broker leaves that to its host. */
 export function tuneRuntime(): void {
   // A row is read through several layers of small accessors, which use up the default budget of 920 bytes.
   setFlagsFromString('--max-inlined-bytecode-size-cumulative=2000');
   setFlagsFromString('--max-inlined-bytecode-size-small=70');
   // With the default of 3,000, code that runs once for a request or an entry is still being compiled after minutes.
-  setFlagsFromString('--invocation-count-for-turbofan=1000');
+  if (!IS_OLD_V8) setFlagsFromString('--invocation-count-for-turbofan=1000');
   // V8 would not record a function's first calls. The second queue or checkpoint would then discard most optimized code.
   setFlagsFromString('--no-lazy-feedback-allocation');
 }
 
 /** Threads that start from now on do not shrink their heap in a pause, which would discard their optimized code. */
 export function keepCodeOfNewThreads(): void {
-  setFlagsFromString('--no-memory-reducer');
+  if (!IS_OLD_V8) setFlagsFromString('--no-memory-reducer');
 }
 
 /** Tunes a thread that serves HTTP. */
@@ -31,7 +34,7 @@ export function tuneHttpThread(): void {
  * Keeps one of the objects of `process.nextTick` alive on this thread. When a full collection finds none, V8 drops their
  * hidden classes, and from then on builds each of them in its runtime. Node makes five for a request.
  */
-export function keepTickShape(): void {
+function keepTickShape(): void {
   if (!canHookWithoutPromises()) return;
   const init = (_id: number, _type: string, _trigger: number, value: object): void => {
     Object.defineProperty(globalThis, Symbol('tick'), { value });
