@@ -27,7 +27,7 @@ export function agedFaults(
   gapMs: number,
   workers: number,
   elections: Elections,
-  onUpgrade: () => void,
+  onUpgrade: () => Promise<void>,
 ): readonly Fault[] {
   const faults: readonly Fault[] = [
     { name: UPGRADE, inject: (cluster) => upgrade(cluster).finally(onUpgrade) },

@@ -119,7 +119,10 @@ try {
   say(`the kernel does not enforce --memory-mib: ${(error as Error).message}`);
 }
 const elections = new Elections(cluster);
-const standby = await planStandby(cluster.urls, timing);
+const standby = await planStandby(cluster.urls);
+// A full disk would end the standby's hold on the log while it is seeded, so everything else begins afterwards.
+let seeded: Promise<void> | undefined;
+const onUpgrade = () => (seeded ??= standby.seed().finally(upgrade.resolve));
 const startMs = performance.now();
 process.on('SIGUSR2', () => void Promise.all(MEMBERS.map(saveLog)));
 const announce = (text: string): void =>
@@ -130,7 +133,7 @@ try {
     cluster,
     kafkaAddresses,
     workloads: workloads(),
-    faults: agedFaults(timing.gapMs, workers, elections, upgrade.resolve),
+    faults: agedFaults(timing.gapMs, workers, elections, onUpgrade),
     durationMs: 1000 * seconds,
     rng,
     fork: () => new SeededRng(rng.u32()),

@@ -3,22 +3,20 @@
 import { reservePort } from '@queen-ts/base/testing';
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../../../support/eventually.ts';
+import { expectJson } from '../../../support/http-client.ts';
 import { cli } from '../backup/operator.ts';
 import type { WorkloadKind } from '../chaos/workloads.ts';
 import { MemberProcess } from '../harness/member-process.ts';
 import type { NamedVerdict } from '../workloads/workload.ts';
-import type { Timing } from './timing.ts';
 
 export const LINK_TOKEN = 'the-link-token-of-an-aged-cluster';
 
-/** Enough for a standby that has to fetch a backup again. */
-const SWITCH_MS = 900_000;
+const DEADLINE_MS = 300_000;
 
 /** Its workload fences the cluster when it is judged, so no later one may write. The caller disposes of the node. */
 export async function planStandby(
   urls: readonly string[],
-  { upgraded }: Timing,
-): Promise<{ node: MemberProcess; workload: WorkloadKind }> {
+): Promise<{ node: MemberProcess; seed: () => Promise<void>; workload: WorkloadKind }> {
   const kafkaAddress = `127.0.0.1:${await reservePort()}`;
   const environment = {
     QUEEN_LINK_STANDBY: 'true',
@@ -28,6 +26,15 @@ export async function planStandby(
     QUEEN_KAFKA_ADDR: kafkaAddress,
   };
   const node = new MemberProcess({ id: 1, httpPort: await reservePort(), environment });
+  const requireFollowing = async (): Promise<boolean> => {
+    const { follower } = expectJson(await node.client.request('GET', '/api/v1/system/link'), 200);
+    if (follower.state !== 'following') throw new Error(`the standby: ${JSON.stringify(follower)}`);
+    return true;
+  };
+  const seed = async (): Promise<void> => {
+    await node.spawn();
+    await eventually('the standby', requireFollowing, DEADLINE_MS);
+  };
   const switchOver = async (): Promise<boolean> => {
     await pause(1000);
     const { code, stderr } = await cli(
@@ -45,12 +52,10 @@ export async function planStandby(
   const make: WorkloadKind['make'] = (_, { earlier }) => ({
     reads: [],
     prepare: async () => {},
-    run: () => upgraded.then(() => node.spawn()),
-    settle: async () => {
-      if (!node.isRunning) throw new Error(`the standby has ended:\n${node.log.slice(-2000)}`);
-    },
+    run: async () => {},
+    settle: async () => void (await eventually('the standby', requireFollowing)),
     judge: async () => {
-      await eventually('the switch', switchOver, SWITCH_MS);
+      await eventually('the switch', switchOver, DEADLINE_MS);
       const verdicts: NamedVerdict[] = [];
       for (const workload of earlier) {
         const verdict = await workload.judgeRestore?.(node.url, kafkaAddress);
@@ -60,5 +65,5 @@ export async function planStandby(
       return verdicts;
     },
   });
-  return { node, workload: { name: 'standby', make } };
+  return { node, seed, workload: { name: 'standby', make } };
 }
