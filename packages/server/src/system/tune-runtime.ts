@@ -5,7 +5,7 @@ import { createHook } from 'node:async_hooks';
 import type { HookCallbacks } from 'node:async_hooks';
 import { setFlagsFromString } from 'node:v8';
 
-/** The V8 of Node 20 lacks one of the flags, and applies another to running threads too. */
+/** The V8 of Node 20 lacks a flag, and would print an error. */
 const IS_OLD_V8 = Number.parseInt(process.versions.v8, 10) < 12;
 
 /** Tunes the process. An embedded broker leaves that to its host. */
@@ -21,7 +21,7 @@ export function tuneRuntime(): void {
 
 /** Threads that start from now on do not shrink their heap in a pause, which would discard their optimized code. */
 export function keepCodeOfNewThreads(): void {
-  if (!IS_OLD_V8) setFlagsFromString('--no-memory-reducer');
+  setFlagsFromString('--no-memory-reducer');
 }
 
 /** Tunes a thread that serves HTTP. */

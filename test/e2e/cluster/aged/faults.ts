@@ -30,7 +30,7 @@ export function agedFaults(
   onUpgrade: () => Promise<void>,
 ): readonly Fault[] {
   const faults: readonly Fault[] = [
-    { name: UPGRADE, inject: (cluster) => upgrade(cluster).finally(onUpgrade) },
+    { name: UPGRADE, inject: (cluster) => upgrade(cluster, onUpgrade) },
     { name: 'away past the hold', inject: stayAway },
     ...FAULTS.filter(({ name }) => OF_LEADER.has(name) || name === 'kill follower'),
     { name: 'suspend follower 30 s', inject: suspendFollower },
@@ -46,7 +46,7 @@ export function agedFaults(
   }));
 }
 
-async function upgrade(cluster: MemberCluster): Promise<Happening> {
+async function upgrade(cluster: MemberCluster, onUpgrade: () => Promise<void>): Promise<Happening> {
   const members = cluster.members.map((id) => cluster.member(id));
   for (const member of members) {
     const { code } = await member.terminate(DEADLINE_MS);
@@ -60,6 +60,7 @@ async function upgrade(cluster: MemberCluster): Promise<Happening> {
   await until('the new version', async () =>
     (await versions()).every((version) => version === CLUSTER_VERSION_MAX),
   );
+  await onUpgrade();
   return { happened: true, evidence: `cluster version ${CLUSTER_VERSION_MAX}` };
 }
 

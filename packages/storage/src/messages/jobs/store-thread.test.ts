@@ -11,6 +11,7 @@ import { createLogDatabase } from '../../log/log-database.ts';
 import { LEVEL } from '../../log/packing/zstd.ts';
 import { PageVerifier } from '../format/page.ts';
 import { SegmentWriter } from '../format/segment-writer.ts';
+import type { SegmentShape } from '../format/segment-writer.ts';
 import { STORE_LIMITS_DEFAULT as limits } from '../limits.ts';
 import { SegmentDirectory } from '../segment-files.ts';
 import { selectAll } from '../upkeep/selection.ts';
@@ -36,7 +37,7 @@ function segmentOf(count: number, size: number) {
       rows.set(row, ROW[name], value);
     writer.add(rows, row, randomBytes(size), 0);
   }
-  return [...writer.finish()];
+  return [...writer.finish()] as [Uint8Array, SegmentShape];
 }
 
 /** Rewrites a segment, and returns the share of its bytes that came to the caller. */
