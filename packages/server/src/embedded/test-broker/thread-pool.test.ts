@@ -1,3 +1,5 @@
+// The clock stands still while a request waits for Node's thread pool.
+
 import { pbkdf2 } from 'node:crypto';
 import { gzipSync } from 'node:zlib';
 import { expect, test } from 'vitest';
