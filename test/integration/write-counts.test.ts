@@ -2,7 +2,7 @@
 // A change that raises a bound must show with `npm run bench:gate` that it costs nothing.
 
 import { hash } from 'node:crypto';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { globSync, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startBroker } from '@queen-ts/server/embed';
@@ -54,7 +54,7 @@ async function startOnDisk() {
   const dir = mkdtempSync(join(tmpdir(), 'queen-ts-counts-'));
   const broker = await startBroker({ dir, port: 0, env: { LOG_LEVEL: 'error' } });
   const close = () => broker.close().then(() => rmSync(dir, { recursive: true }));
-  return { close, fetch: (path, init?) => fetch(broker.url + path, init) };
+  return { dir, close, fetch: (path, init?) => fetch(broker.url + path, init) };
 }
 
 test.each(LOADS)(
@@ -116,3 +116,20 @@ test.each(LOADS)(
     }
   },
 );
+
+test('the log syncs no table of more than 10 MiB, because appends wait for it @slow', async () => {
+  const broker = await startOnDisk();
+  onTestFinished(() => broker.close());
+  for (let i = 0; i < 48; i += 1) {
+    const payload = hash('shake128', String(i), {
+      outputLength: 2 ** 18,
+      outputEncoding: 'base64',
+    });
+    const body = JSON.stringify({ items: [{ queue: 'q', payload }] });
+    expect((await broker.fetch('/api/v1/push', { method: 'POST', body })).ok).toBe(true);
+  }
+  const largestMib = () =>
+    Math.max(...globSync(`${broker.dir}/log/*.ldb`).map((it) => statSync(it).size)) / 2 ** 20;
+  await expect.poll(largestMib, { timeout: 20_000 }).toBeGreaterThan(7);
+  expect(largestMib()).toBeLessThan(10);
+});

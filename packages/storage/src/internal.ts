@@ -6,6 +6,7 @@ export type { MirrorFile } from './directory/mirror-file.ts';
 export { readDiskSpace } from './disk-space.ts';
 export { SEGMENT_REMEDY } from './errors.ts';
 export { openSyncable } from './files.ts';
+export { SMALL_WRITE_BUFFER_BYTES } from './log/log-database.ts';
 export { serveLog } from './log/thread/serve-log.ts';
 export { serveStore } from './messages/jobs/store-thread.ts';
 export { STORE_LIMITS_DEFAULT } from './messages/limits.ts';

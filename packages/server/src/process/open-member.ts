@@ -20,10 +20,10 @@ import type {
 } from '@queen-ts/cluster';
 import type { ElectionNotice } from '@queen-ts/cluster/internal';
 import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
-import { appendBlocksOf } from '@queen-ts/protocol/internal';
+import { appendBlocksOf, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { ENTRY_CACHE_BYTES, WRITE_BUFFER_BYTES } from '@queen-ts/storage';
 import type { DataDirectory } from '@queen-ts/storage';
-import { SHARED_CACHE_SHARE } from '@queen-ts/storage/internal';
+import { SHARED_CACHE_SHARE, SMALL_WRITE_BUFFER_BYTES } from '@queen-ts/storage/internal';
 import type { MirrorFile } from '@queen-ts/storage/internal';
 import { randomBytes } from 'node:crypto';
 import { hostname } from 'node:os';
@@ -98,6 +98,12 @@ export interface MemberParts extends MemberRuntime {
   readonly signal: AbortSignal;
 }
 
+function writeBufferBytesOf(config: Config): number {
+  const bytesMax = fitted(config, WRITE_BUFFER_BYTES);
+  const hasSegments = (config.clusterVersionMax ?? Infinity) >= SINCE_VERSION.segments;
+  return hasSegments ? Math.min(bytesMax, SMALL_WRITE_BUFFER_BYTES) : bytesMax;
+}
+
 /**
  * Loads state and log; the member neither votes nor serves before its start. Rejects with StartRefusal
  * where the node is to be alone and its log says that it is not.
@@ -110,7 +116,7 @@ export async function openMember(config: Config, parts: MemberParts): Promise<Me
   const cacheBytes = entryCacheBytesOf(config);
   // V8 does not count the shared part of the cache.
   if (rings !== undefined) addBallast(cacheBytes * SHARED_CACHE_SHARE);
-  const writeBufferBytes = fitted(config, WRITE_BUFFER_BYTES);
+  const writeBufferBytes = writeBufferBytesOf(config);
   const growthBytes = Math.max(STORE_GARBAGE_BYTES / 8, fitted(config, STORE_GARBAGE_BYTES));
   const startStoreThread = (): ReturnType<typeof startThread> => {
     // The thread pauses between moves, and frees its memory by exiting.

@@ -26,10 +26,17 @@ export const LOG_DIRECTORY = 'log';
 const LOG_FORMAT_VERSION = 1;
 
 /**
- * LevelDB's write buffer, in bytes: one write-ahead file and one level-0 table of this size. Two can
- * be in memory at a time.
+ * LevelDB's largest write buffer, in bytes: one write-ahead file and one level-0 table of this size. Two can
+ * be in memory at a time. It suits a log that holds all messages, as before cluster version 4.
  */
 export const WRITE_BUFFER_BYTES = 33_554_432;
+
+/**
+ * The write buffer of a log whose messages move to segments. Appends wait while LevelDB syncs a table and deletes its
+ * write-ahead file, about 3 ms for each MiB.
+ */
+export const SMALL_WRITE_BUFFER_BYTES = 8_388_608;
+33_554_432;
 
 /**
  * The I/O errors that mean damage: a table is gone, or a block lies beyond its mapped end. LevelDB gives
@@ -44,8 +51,6 @@ const LEVEL_OPTIONS = {
   valueEncoding: 'view',
   // Payload is often compressed or small, and the log is read rarely: Snappy only costs time.
   compression: false,
-  // Tables are as large as the write buffer, so they move between levels whole, without a rewrite.
-  maxFileSize: 33_554_432,
   // Reading a small record costs one block. A payload chunk gets a block of its own.
   blockSize: 16_384,
   cacheSize: 8_388_608,
@@ -101,6 +106,7 @@ export async function openLogDatabase(
     ...LEVEL_OPTIONS,
     multithreading: isShared,
     writeBufferSize: writeBufferBytes,
+    maxFileSize: Math.max(writeBufferBytes, SMALL_WRITE_BUFFER_BYTES),
     createIfMissing: false,
     errorIfExists: false,
   };
