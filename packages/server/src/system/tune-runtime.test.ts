@@ -22,3 +22,24 @@ it('keeps a tick object, and leaves promises fast and V8 without a complaint', (
   expect(stdout).toMatch(/^callback,args$/m);
   expect(stdout).not.toContain('PromiseHook');
 });
+
+it('keeps the hidden class of tick objects through many ticks and collections', () => {
+  const program = `
+    import { tuneHttpThread, tuneRuntime } from ${JSON.stringify(import.meta.resolve('./tune-runtime.ts'))};
+    tuneRuntime();
+    tuneHttpThread();
+    for (let i = 0; i < 20_000; i += 1) {
+      await new Promise((resolve) => process.nextTick(resolve));
+      if (i % 5000 === 0) gc();
+    }
+    %DebugPrint(process.nextTick);`;
+  const flags = [
+    '--conditions=source',
+    '--expose-gc',
+    '--allow-natives-syntax',
+    '--input-type=module',
+  ];
+  const { stdout } = spawnSync(process.execPath, [...flags, '-e', program], { encoding: 'utf8' });
+  const states = stdout.match(/(?<=DefineKeyedOwnPropertyInLiteral )[A-Z]+/g);
+  expect(new Set(states)).toEqual(new Set(['MONOMORPHIC']));
+});

@@ -38,6 +38,10 @@ function keepTickShape(): void {
   if (!canHookWithoutPromises()) return;
   const init = (_id: number, _type: string, _trigger: number, value: object): void => {
     Object.defineProperty(globalThis, Symbol('tick'), { value });
+    // Its ids may be stored as small integers, and the first one that is a float would replace the hidden class.
+    const fields = { ...value };
+    for (const key of Reflect.ownKeys(value)) Reflect.set(value, key, null);
+    Object.assign(value, fields);
   };
   const hook = createHook({ init, trackPromises: false } as HookCallbacks).enable();
   process.nextTick(() => {});
