@@ -66,7 +66,7 @@ export type {
   ProducerSequence,
 } from './features/producers/feature.ts';
 export { pushCommandOf, refuseSub } from './messaging/push/request.ts';
-export { packPop, unpackPop } from './messaging/pop/packed-pop.ts';
+export { dropClaims, packPop, unpackPop } from './messaging/pop/packed-pop.ts';
 export {
   DELAYED_KEY_PREFIX,
   delayedIds,

@@ -31,3 +31,11 @@ export function unpackPop(value: unknown): unknown {
   reader.expectEnd();
   return { ...pop, claims } satisfies PopOutcome;
 }
+
+/**
+ * Empties an outcome after its last use. The promises of a long poll are in V8's old generation, so their result would
+ * survive until the next full collection, and bring that collection about several times sooner.
+ */
+export function dropClaims(pop: PopOutcome): void {
+  (pop.claims as unknown[]).length = 0;
+}

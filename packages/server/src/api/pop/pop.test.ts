@@ -1,7 +1,7 @@
 // The pop routes over a fake broker, and clients that do not stay for the answer.
 
 import { BrokerError } from '@queen-ts/protocol';
-import type { EmptyReason } from '@queen-ts/protocol';
+import type { EmptyReason, PopOutcome } from '@queen-ts/protocol';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterEach, describe, expect, test } from 'vitest';
 import { HTTP_LIMITS_DEFAULT } from '../../http/sockets/http-server.ts';
@@ -51,6 +51,20 @@ describe('a pop', () => {
     });
     expect(edge.counters).toMatchObject({ popRequests: 1, popMessages: 2, popEmpty: 0 });
     expect(broker.released).toEqual([]);
+  });
+
+  test('leaves no claims in the outcome that its promises keep alive', async () => {
+    const { app, broker } = testEdge();
+    const outcomes: PopOutcome[] = [];
+    broker.onPop = (command) => {
+      const { outcome, payloads } = delivered(command, ['1', '2']);
+      broker.payloads = payloads;
+      outcomes.push(outcome);
+      return outcome;
+    };
+    const response = await app.request(`${QUEUE}?wait=true`);
+    expect(await response.json()).toMatchObject({ messages: [{ data: 1 }, { data: 2 }] });
+    expect(outcomes.map(({ claims }) => claims)).toEqual([[]]);
   });
 
   test('names its scope by path, decoded, or by labels', async () => {

@@ -4,6 +4,7 @@
 import { assert } from '@queen-ts/base';
 import { BrokerError, renderFramedPop, renderPop } from '@queen-ts/protocol';
 import type { Outcome, PopOutcome, PopPath, PopRequest, RequestId } from '@queen-ts/protocol';
+import { dropClaims } from '@queen-ts/protocol/internal';
 import type { ServerResponse } from 'node:http';
 import { deadlineIn } from '../../edge.ts';
 import type { HotEdge } from '../../edge.ts';
@@ -101,6 +102,7 @@ export class WaitingPop implements AnyLongWork {
       await pendingEndsSeen();
       watchDelivery(outgoing, () => this.#takeBack(outcome));
     }
+    dropClaims(outcome);
     return rendered;
   }
 

@@ -6,7 +6,7 @@ import type { SharedRing } from '@queen-ts/base/internal';
 import type { RequestOptions, WriteCommand } from '@queen-ts/cluster';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Outcome } from '@queen-ts/protocol';
-import { packPop } from '@queen-ts/protocol/internal';
+import { dropClaims, packPop } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { ClientPresence } from '../../http/sockets/delivery.ts';
 import { NewestKeys } from '../../security/receipts/newest-keys.ts';
@@ -146,7 +146,9 @@ export class BrokerService {
         counters.popUndelivered += 1;
         throw new BrokerError('timeout', 'the client disconnected before the pop completed');
       }
-      this.#worker.send({ kind: 'result', id, value: packPop(value), payloads });
+      const packed = packPop(value);
+      this.#worker.send({ kind: 'result', id, value: packed, payloads });
+      if (packed !== value) dropClaims(value);
     } catch (error) {
       if (!value.autoAck) broker.release(value.leaseId);
       throw error;
