@@ -27,6 +27,12 @@ export const BUNDLE_OPTIONS = {
   output: {
     chunkFileNames: '[name].js',
     comments: { jsdoc: false },
+    // V8 keeps the source in memory, with two bytes for each character if one of them is outside Latin-1.
+    minify: {
+      compress: false,
+      mangle: false,
+      codegen: { removeWhitespace: false, asciiOnly: true },
+    },
     sourcemap: true,
     sourcemapExcludeSources: true,
   },
