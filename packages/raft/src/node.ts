@@ -204,11 +204,11 @@ export class RaftNode {
     const committed = log.takeCommitted(core.limits.maxAppendBytes);
     this.#handedOut = committed.at(-1)?.index ?? log.appliedIndex;
     return {
-      ...persist,
       messages,
       committed,
       readStates: outbox.takeReadStates(),
       snapshotsToSend: outbox.takeSnapshotRequests(),
+      ...persist,
       ...this.#takeSoftState(),
     };
   }
@@ -292,12 +292,12 @@ export class RaftNode {
     const persistUpTo = { term: log.lastTerm, index: log.lastIndex };
     this.#persist = { token: persistUpTo, term, snapshot };
     return {
-      ...(isHardStateNew && { hardState }),
-      ...(snapshot !== undefined && { snapshot }),
       entries,
       mustSync: true,
       persistUpTo,
       messagesAfterPersist,
+      ...(isHardStateNew && { hardState }),
+      ...(snapshot !== undefined && { snapshot }),
     };
   }
 
