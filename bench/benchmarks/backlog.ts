@@ -84,7 +84,6 @@ async function compareDrains(
       // The other build takes part in the first drain only.
       if ((isCold && !options.isLimited) || (!stage.isOwnBuild && name !== 'entities'))
         return undefined;
-      return undefined;
       const nodes = await startNodes(stage, await copyBacklog(stage, backlog, options), isCold);
       return drain(nodes, reader, backlog, options);
     };

@@ -36,7 +36,6 @@ export const WRITE_BUFFER_BYTES = 33_554_432;
  * write-ahead file, about 3 ms for each MiB.
  */
 export const SMALL_WRITE_BUFFER_BYTES = 8_388_608;
-33_554_432;
 
 /**
  * The I/O errors that mean damage: a table is gone, or a block lies beyond its mapped end. LevelDB gives
