@@ -1,11 +1,27 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { mergeRun, readResults } from '../runner/results.ts';
-import { fillPage, PAGES } from './tables.ts';
+import { CHART, drawChart, fillPage, PAGES } from './tables.ts';
 
 it.each(PAGES)('performance page %# shows the results file (npm run bench:page)', (url) => {
   const page = readFileSync(url, 'utf8');
   expect(fillPage(page, readResults())).toBe(page);
+});
+
+it('the chart shows the results file (npm run bench:page)', () => {
+  expect(drawChart(readResults())).toBe(readFileSync(CHART, 'utf8'));
+});
+
+it('bars are in proportion within a column, and a missing figure has none', () => {
+  const figures = {
+    'queen: batch 1, acked (msg/s)': 500,
+    'redis: batch 1, acked (msg/s)': 2000,
+    'redis: batch 100, acked (msg/s)': 9000,
+  };
+  const chart = drawChart({
+    peers: [{ version: '1', machine: 'A', method: '', flags: '', figures }],
+  });
+  expect(chart.match(/\d+(?=" height="16")/g)).toEqual(['35', '140', '140']);
 });
 
 it('a run replaces only its own figures, and each table names its runs', () => {

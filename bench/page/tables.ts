@@ -4,6 +4,7 @@ import { amount } from '../runner/figure.ts';
 import type { Results, SavedRun } from '../runner/results.ts';
 import { textTable } from '../runner/text-table.ts';
 import { edgeName, projection, ROLES } from '../runner/thread-costs.ts';
+import { barChart } from './chart.ts';
 
 /**
  * A cell names a benchmark and its figure, as in `start/clean stop: start (s)`, or computes a number from
@@ -19,11 +20,16 @@ export const PAGES: readonly URL[] = ['performance.md', 'internals/performance/t
   (path) => new URL(`../../docs/${path}`, import.meta.url),
 );
 
-const OURS = { queen: 'One node', sdk: 'One node, through the SDK', 'queen-3': 'Three nodes' };
-const OTHERS = {
+/** The chart of the throughput table. */
+export const CHART = new URL('../../docs/images/throughput.svg', import.meta.url);
+
+const BROKERS = {
+  queen: 'Queen TS, one node',
+  sdk: 'Queen TS, one node, SDK',
   redis: 'Redis Streams',
   bullmq: 'BullMQ',
   rabbitmq: 'RabbitMQ, one node',
+  'queen-3': 'Queen TS, three nodes',
   'rabbitmq-3': 'RabbitMQ, three nodes',
 };
 const LOADS = ['Entity load', '1 per push', '100 per push'];
@@ -41,14 +47,13 @@ const TABLES: Record<string, Table> = {
     ['Entity load', 'Messages per second', 'Push p99 (ms)', 'Memory (MiB)', 'Disk (MiB)'],
     { 'One node': steady('node'), 'Three nodes': steady('cluster') },
   ],
-  throughput: [['Messages per second', ...LOADS], peers(OURS, RATES)],
+  throughput: [['Messages per second', ...LOADS], peers(RATES)],
   threads: [['CPU per message (µs)', ...THREADS], threadCosts()],
   projection: [
     ['Messages per second', 'Serial limit', `Limit of ${PROJECTED_CORES} cores`, 'Projection'],
     Object.fromEntries(BULK_CLUSTERS.map(([label, name]) => [label, projected(name)])),
   ],
-  brokers: [['Messages per second', ...LOADS], peers(OTHERS, RATES)],
-  latency: [['Milliseconds', 'p50', 'p99'], peers({ ...OURS, ...OTHERS }, RANKS)],
+  latency: [['Milliseconds', 'p50', 'p99'], peers(RANKS)],
   delivery: [
     ['Push to delivery (ms)', 'p50', 'p99', 'p99.9'],
     {
@@ -131,9 +136,28 @@ export function fillPage(page: string, results: Results): string {
   return page.replaceAll(marked, fill);
 }
 
-function peers(brokers: Record<string, string>, values: readonly string[]): Table[1] {
+/** The content of {@link CHART}. */
+export function drawChart(results: Results): string {
+  const rows = Object.entries(peers(RATES)).map(([label, cells]) => ({
+    label,
+    values: cells.map((name) => findFigure(results, name).value),
+    isOurs: label.startsWith('Queen TS'),
+  }));
+  return barChart(TABLES['throughput']![0], rows);
+}
+
+function findFigure(
+  results: Results,
+  name: string,
+): { benchmark: string; run: SavedRun | undefined; value: number } {
+  const [, benchmark = '', figure = ''] = /^(.*?)\/(.*)$/.exec(name)!;
+  const run = results[benchmark]?.find(({ figures }) => figure in figures);
+  return { benchmark, run, value: run?.figures[figure] ?? Number.NaN };
+}
+
+function peers(values: readonly string[]): Record<string, string[]> {
   const cellsOf = (key: string): string[] => values.map((value) => `peers/${key}: ${value}`);
-  return Object.fromEntries(Object.entries(brokers).map(([key, label]) => [label, cellsOf(key)]));
+  return Object.fromEntries(Object.entries(BROKERS).map(([key, label]) => [label, cellsOf(key)]));
 }
 
 function steady(name: string): string[] {
@@ -195,10 +219,9 @@ function tools(value: string): string[] {
 function tableText([head, rows]: Table, results: Results): string {
   const used = new Map<SavedRun, string>();
   const figureOf = (name: string): number => {
-    const [, benchmark = '', figure = ''] = /^(.*?)\/(.*)$/.exec(name)!;
-    const run = results[benchmark]?.find(({ figures }) => figure in figures);
+    const { benchmark, run, value } = findFigure(results, name);
     if (run !== undefined) used.set(run, `\`${`${benchmark} ${run.flags}`.trim()}\``);
-    return run?.figures[figure] ?? Number.NaN;
+    return value;
   };
   const cellOf = (cell: Cell): string => {
     const value = typeof cell === 'string' ? figureOf(cell) : cell(figureOf);
