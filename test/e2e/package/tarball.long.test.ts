@@ -1,6 +1,7 @@
 // Packs the checkout, installs the tarball in an empty directory and uses it as a user would.
 
 import { execFileSync } from 'node:child_process';
+import { globSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -46,6 +47,16 @@ describe('the installed tarball', () => {
       await writeFile(join(project.path, 'example.mjs'), code);
       await project.run(['node', 'example.mjs']);
     }
+  });
+
+  it('has modules that V8 can keep with one byte for each character', async () => {
+    const paths = globSync(join(project.path, 'node_modules/queen-ts/dist/*.js'));
+    expect(paths.length).toBeGreaterThan(5);
+    for (const path of paths)
+      expect(
+        (await readFile(path, 'utf8')).match(/.{0,40}[\u0100-\uffff]/)?.[0],
+        path,
+      ).toBeUndefined();
   });
 
   it('passes publint and attw', () => lint(tarball, 'strict'));
