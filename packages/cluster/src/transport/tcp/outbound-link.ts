@@ -61,7 +61,7 @@ export interface OutboundLinkEvents {
   readonly opened: () => void;
   /** Called when an open connection is lost; its queued messages are dropped. */
   readonly lost: (why: { readonly wasSilent: boolean }) => void;
-  /** Called when a connection or an attempt ends, unless the connection was provisional. */
+  /** Called when a connection or an attempt ends, unless the connection was provisional or `reconnect` ended it. */
   readonly failed: () => void;
   /** Called when either side refuses a handshake. */
   readonly refused: (reason: RefusalReason) => void;
@@ -89,6 +89,7 @@ export class OutboundLink {
    * Set if either side had no cluster id at the last handshake; that connection is redialed later.
    */
   #isProvisional = false;
+  #isReconnecting = false;
   #connects = 0;
   #dropped = 0;
   /** The byte totals of closed connections. */
@@ -154,7 +155,9 @@ export class OutboundLink {
   /** Drops the connection, if there is one, and dials again at once. */
   reconnect(reason: string): void {
     if (this.#socket === undefined) return;
+    this.#isReconnecting = true;
     this.#socket.end(reason);
+    this.#isReconnecting = false;
     this.dialNow();
   }
 
@@ -315,7 +318,7 @@ export class OutboundLink {
     if (wasOpen && this.#isProvisional) this.#problem = reason;
     else {
       this.#reportProblem(reason);
-      this.#events.failed();
+      if (!this.#isReconnecting) this.#events.failed();
     }
     if (wasOpen) this.#events.lost({ wasSilent: reason === SILENT });
   }

@@ -193,6 +193,18 @@ describe('clusters', () => {
     expect(empty.handler.messages).toEqual([]);
   });
 
+  it('give no cause for an election when a node learns the id during a handshake', async () => {
+    const two = await startNode({ id: 2, clusterId: CLUSTER });
+    const one = await startNode({ id: 1, clusterId: undefined });
+    one.transport.setPeers([two.peerAddress]);
+    expect(linkOf(one, 2)?.state).toBe('connecting');
+    one.transport.setClusterId(CLUSTER);
+    await expectOpen(one, 2);
+    expect(one.handler.closed).toEqual([]);
+    await two.transport.stop();
+    await eventually(() => expect(one.handler.closed).toContain(2));
+  });
+
   it('stay together when everybody learns the same id', async () => {
     const two = await startNode({ id: 2, clusterId: undefined });
     const one = await startNode({ id: 1, clusterId: undefined, peers: [two.peerAddress] });
