@@ -34,7 +34,11 @@ const chunks = await buildModules();
 await buildCommonJs();
 // This chunk is nearly all AWS SDK, and minifying halves it.
 const s3Chunk = join(DIST, 's3-target.js');
-writeFileSync(s3Chunk, minifySync(s3Chunk, readFileSync(s3Chunk, 'utf8'), { module: true }).code);
+writeFileSync(
+  s3Chunk,
+  minifySync(s3Chunk, readFileSync(s3Chunk, 'utf8'), { module: true, codegen: { asciiOnly: true } })
+    .code,
+);
 
 const modules = chunks.flatMap((chunk) => chunk.moduleIds);
 const licenses = [thirdPartyLicenses(modules), readFileSync(join(CONSOLE, 'licenses.md'), 'utf8')];
