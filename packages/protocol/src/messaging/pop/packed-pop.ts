@@ -34,7 +34,7 @@ export function unpackPop(value: unknown): unknown {
 
 /**
  * Empties an outcome after its last use. The promises of a long poll are in V8's old generation, so their result would
- * survive until the next full collection, and bring that collection about several times sooner.
+ * survive until the next full collection, and make those collections several times as frequent.
  */
 export function dropClaims(pop: PopOutcome): void {
   (pop.claims as unknown[]).length = 0;
