@@ -32,7 +32,7 @@ const ROUTES: readonly RouteRecord[] = [
       200: {
         description: 'The node is ready.',
         schema: Health,
-        example: { status: 'healthy', engine: 'raft', version: '0.3.0', raft: RAFT },
+        example: { status: 'healthy', engine: 'raft', version: '0.4.0', raft: RAFT },
       },
       503: {
         description: 'The node is not ready; `reason` says why.',
