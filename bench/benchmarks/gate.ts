@@ -5,6 +5,7 @@ import { buildRelease } from '../../test/upgrade/build-release.ts';
 // @boundaries-ignore the upgrade tests build the same releases
 import { RELEASES } from '../../test/upgrade/releases.ts';
 import { listOf, option, someOf, whole } from '../options.ts';
+import { drive } from '../peers/drive.ts';
 import { DELIVERY, deliveryLatency } from '../peers/open-loop.ts';
 import { startSdk } from '../peers/sdk.ts';
 import { cpuMeter } from '../probes/node-use.ts';
@@ -33,10 +34,13 @@ const P99_RATIO_MAX = 1.15;
 /** The built checkouts by name. */
 type Builds = ReadonlyMap<string, string>;
 
+/** Runs a load, and resolves with the node's CPU time per message, in µs. */
+type CpuTurn = (seconds: number) => Promise<number>;
+
 export const benchmark = defineBenchmark({
   what: 'CPU per message and p99 against the last releases; it exits with 1 on a regression',
   options: {
-    only: someOf([...Object.keys(LOADS), 'latency']),
+    only: someOf([...Object.keys(LOADS), 'sdk', 'latency']),
     releases: option(RELEASES.slice(-2).join(), 'commits to compare with', listOf),
     seconds: whole(6, 'length of a turn of a CPU figure'),
   },
@@ -64,16 +68,28 @@ export const benchmark = defineBenchmark({
 async function cpuTurns(stage: Stage, builds: Builds, load: string): Promise<Turns> {
   const turns: Record<string, Turn> = {};
   for (const [name, checkout] of builds) {
-    const nodes = await within(stage, checkout).cluster(1);
-    // The meter also runs between turns, because housekeeping continues after a turn.
-    const cpuUs = cpuMeter(nodes);
-    turns[name] = async (seconds) => {
-      const traffic = await openTraffic(loadOn(nodes, LOADS[load]!));
-      const count = await pushAndConsume(traffic, timeIsUp(seconds));
-      return { [`${load}, ${CPU}`]: cpuUs() / count };
-    };
+    const own = within(stage, checkout);
+    const cpuUs = await (load === 'sdk' ? throughSdk(own) : overHttp(own, LOADS[load]!));
+    turns[name] = async (seconds) => ({ [`${load}, ${CPU}`]: await cpuUs(seconds) });
   }
   return turns;
+}
+
+async function overHttp(stage: Stage, flags: string): Promise<CpuTurn> {
+  const nodes = await stage.cluster(1);
+  // The meter also runs between turns, because housekeeping continues after a turn.
+  const cpuUs = cpuMeter(nodes);
+  return async (seconds) => {
+    const count = await pushAndConsume(await openTraffic(loadOn(nodes, flags)), timeIsUp(seconds));
+    return cpuUs() / count;
+  };
+}
+
+/** The SDK combines single pushes, and uses the binary forms and acks by lease, which the other loads do not. */
+async function throughSdk(stage: Stage): Promise<CpuTurn> {
+  const peer = await startSdk(stage, { isTuned: true });
+  return async (seconds) =>
+    (await drive(peer, loadOn(peer.servers, `${LOADS['single']} --seconds=${seconds}`, 0))).cpuUs;
 }
 
 /** A round takes 100 s for each build, so further rounds run only to confirm a regression. */
