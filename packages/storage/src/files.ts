@@ -1,11 +1,19 @@
 // Durable file operations that Node.js does not have in one call.
 
-import { fdatasync, fsync } from 'node:fs';
+import { close, fdatasync, fsync } from 'node:fs';
 import { mkdir, open, rename, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { promisify } from 'node:util';
 
 import { hasSystemCode } from './errors.ts';
+
+/**
+ * Closes a file that may have been deleted. The last close frees its blocks, which would block the thread. Errors are
+ * ignored, so it is only for files that were read, or whose content is no longer needed.
+ */
+export function closeInBackground(descriptor: number): void {
+  close(descriptor, () => {});
+}
 
 /**
  * Opens a file that will be synced. Yarn's Plug'n'Play replaces Node's file handles with its own, whose

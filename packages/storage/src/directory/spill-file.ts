@@ -2,8 +2,9 @@
 // file is unlinked as soon as it is open, so nothing remains however the process ends. It is never
 // synced.
 
-import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs';
+import { openSync, readSync, unlinkSync, writeSync } from 'node:fs';
 import type { FailureLatch } from '../failure-latch.ts';
+import { closeInBackground } from '../files.ts';
 
 /**
  * An append-only file private to this process. Every method may throw STORAGE_FAILED, which is
@@ -56,7 +57,7 @@ export class SpillFile {
 
   /** Closes the file, which frees its space. It must be the last call, and be made only once. */
   close(): void {
-    this.#attempt('closing', () => closeSync(this.#file));
+    closeInBackground(this.#file);
   }
 
   #attempt<T>(what: string, action: () => T): T {

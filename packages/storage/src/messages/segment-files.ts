@@ -1,7 +1,7 @@
 // The files of the message store, and their implementation on a directory. The store does all its I/O through
 // this interface, so tests can give it a disk that fails.
 
-import { closeSync, openSync, read, readSync } from 'node:fs';
+import { openSync, read, readSync } from 'node:fs';
 import { readdir, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -10,7 +10,13 @@ import { isOutOfFiles } from '@queen-ts/raft/internal';
 
 import { readDiskSpace } from '../disk-space.ts';
 import { corruption, describeError, hasSystemCode, StorageError } from '../errors.ts';
-import { makeDirectory, openSyncable, syncDirectory, writeFileAtomically } from '../files.ts';
+import {
+  closeInBackground,
+  makeDirectory,
+  openSyncable,
+  syncDirectory,
+  writeFileAtomically,
+} from '../files.ts';
 
 /** Directory name inside the data directory. */
 export const MESSAGES_DIRECTORY = 'messages';
@@ -205,7 +211,7 @@ export function isShortage(error: unknown): boolean {
 }
 
 function release(descriptor: Descriptor | undefined): void {
-  if (descriptor !== undefined && --descriptor.users === 0) closeSync(descriptor.fd);
+  if (descriptor !== undefined && --descriptor.users === 0) closeInBackground(descriptor.fd);
 }
 
 function ifMissing(error: unknown): undefined {
