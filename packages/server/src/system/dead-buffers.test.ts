@@ -32,9 +32,11 @@ it('bounds those that have outlived a minor collection', () => {
 });
 
 it.each([
-  { limit: 512, resident: 400, collects: true },
-  { limit: 2048, resident: 1950, collects: true },
-  { limit: 2048, resident: 1600, collects: false },
+  { limit: 512, resident: 400, collects: true, blocks: true },
+  { limit: 1024, resident: 770, collects: true, blocks: false },
+  { limit: 1024, resident: 880, collects: true, blocks: false },
+  { limit: 2048, resident: 1950, collects: true, blocks: true },
+  { limit: 2048, resident: 1600, collects: false, blocks: false },
 ])('with $resident of $limit MiB, collects 40 MiB of buffers: $collects', (node) => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
@@ -42,8 +44,28 @@ it.each([
   vi.mocked(readFileSync).mockReturnValue(`RssAnon: ${node.resident * 1024} kB`);
   const gc = vi.fn();
   vi.mocked(runInNewContext).mockReturnValueOnce(gc);
-  vi.mocked(getHeapStatistics).mockReturnValueOnce({ external_memory: 40 * MEBIBYTE });
+  vi.mocked(getHeapStatistics).mockReturnValue({ external_memory: 40 * MEBIBYTE });
+  onTestFinished(() => void vi.mocked(getHeapStatistics).mockReset());
   collectNearLimit(node.limit * MEBIBYTE);
   vi.advanceTimersToNextTimer();
   expect(gc.mock.calls.length > 0).toBe(node.collects);
+  expect(gc.mock.calls.some((args) => args.length === 0)).toBe(node.blocks);
 });
+
+it('frees old buffers without a forced full collection while there is room', async () => {
+  const collect = bufferCollector(
+    () => 4 * MEBIBYTE,
+    () => true,
+  );
+  const gc = runInNewContext('gc');
+  const alive = [Buffer.alloc(64 * MEBIBYTE)];
+  gc();
+  gc();
+  const before = getHeapStatistics().external_memory;
+  alive.length = 0;
+  collect();
+  await vi.waitFor(() => {
+    gc({ type: 'minor' });
+    expect(getHeapStatistics().external_memory).toBeLessThan(before - 32 * MEBIBYTE);
+  }, 30_000);
+}, 40_000);

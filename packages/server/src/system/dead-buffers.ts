@@ -13,11 +13,27 @@ const CORE = { LIMIT_SHARE: 0.75, GROWTH_BYTES: 24 * 1024 * 1024 } as const;
 /** The core thread's garbage may take half of the memory that is free beyond this reserve. */
 const RESERVE_BYTES = 80 * 1024 * 1024;
 
+/** Beyond the smallest supported limit, a share is left to the page cache. Without it, reads of code and log block the core thread. */
+const PAGE_CACHE = {
+  FROM_BYTES: 512 * 1024 * 1024,
+  SHARE: 0.25,
+  BYTES_MAX: 128 * 1024 * 1024,
+} as const;
+
+/** With more free memory than this, there is time to mark incrementally. */
+const ROOM_BYTES = 128 * 1024 * 1024;
+
 /** A full collection follows a minor one that leaves this share of the growth. */
 const SURVIVING_SHARE = 0.75;
 
-/** Returns a function that collects this thread's garbage if its buffers have grown by `allowedBytes()`. */
-export function bufferCollector(allowedBytes: () => number): () => void {
+/**
+ * Returns a function that collects this thread's garbage if its buffers have grown by `allowedBytes()`. While `hasRoom()`,
+ * a full collection is incremental: it frees the memory later, but stops the thread for a fifth of the time.
+ */
+export function bufferCollector(
+  allowedBytes: () => number,
+  hasRoom = (): boolean => false,
+): () => void {
   setFlagsFromString('--expose-gc');
   // Between two turns, short-lived classes have no instance. V8 would drop their maps, and all code optimised for them.
   setFlagsFromString('--retain-maps-for-n-gc=256');
@@ -28,24 +44,37 @@ export function bufferCollector(allowedBytes: () => number): () => void {
     gc({ type: 'minor' });
     return getHeapStatistics().external_memory;
   };
+  const startMarking = (): void => {
+    // Node has no call for this. With the flag, V8 starts to mark after a minor collection.
+    setFlagsFromString('--stress-incremental-marking');
+    gc({ type: 'minor' });
+    setFlagsFromString('--no-stress-incremental-marking');
+  };
   let leastBytes = 0;
   return () => {
     const [bytes, growthBytes] = [getHeapStatistics().external_memory, allowedBytes()];
     leastBytes = Math.min(leastBytes, bytes);
     if (bytes - leastBytes < growthBytes) return;
-    if (bytesAfter({ type: 'minor' }) - leastBytes >= SURVIVING_SHARE * growthBytes)
-      leastBytes = bytesAfter();
+    const survivingBytes = bytesAfter({ type: 'minor' });
+    if (survivingBytes - leastBytes < SURVIVING_SHARE * growthBytes) return;
+    if (hasRoom()) {
+      startMarking();
+      leastBytes = survivingBytes;
+    } else leastBytes = bytesAfter();
   };
 }
 
 /** Collects on this thread whenever the process is near its memory limit. */
 export function collectNearLimit(limitBytes: number): void {
+  const cacheBytes = PAGE_CACHE.SHARE * Math.max(0, limitBytes - PAGE_CACHE.FROM_BYTES);
+  const ownBytes = limitBytes - Math.min(cacheBytes, PAGE_CACHE.BYTES_MAX);
   let usedBytes = 0;
   // The resident size seldom falls, so a fixed growth would slow a node down for good after one peak.
-  const collect = bufferCollector(() =>
-    Math.max(CORE.GROWTH_BYTES, (limitBytes - usedBytes - RESERVE_BYTES) / 2),
+  const collect = bufferCollector(
+    () => Math.max(CORE.GROWTH_BYTES, (ownBytes - usedBytes - RESERVE_BYTES) / 2),
+    () => limitBytes - usedBytes > ROOM_BYTES,
   );
-  const bytesMax = CORE.LIMIT_SHARE * limitBytes;
+  const bytesMax = CORE.LIMIT_SHARE * ownBytes;
   setInterval(() => {
     if (process.memoryUsage.rss() <= bytesMax) return;
     usedBytes = anonymousBytes();
