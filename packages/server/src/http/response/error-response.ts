@@ -79,6 +79,10 @@ export function errorResponse(
       'the request body is incomplete: send as many bytes as Content-Length declares',
     );
   }
+  if ((error as NodeJS.ErrnoException | undefined)?.code === 'STORE_CLOSED') {
+    options.counters.countError('retry');
+    return codeResponse('retry', 'this node is stopping or installing a snapshot; try again');
+  }
   const report = options.onInternalError ?? new InternalErrors(options).report;
   report({ site: 'request', work: path, error });
   return codeResponse('internal', 'internal error');
