@@ -454,13 +454,16 @@ test('a cancelled fan-out aborts and skips its children, and sends its final mes
   ]);
 });
 
-test('a job waits for a group that has never popped, also after another group has read it', async () => {
-  const { queen, queue } = await scene();
-  const job = await queue().submit(1);
-  await queen.ack(await queen.queue('q').group('audit').wait(false).pop());
-  expect((await job.status()).state).toBe('waiting');
-  expect(await job.cancel()).toBe(true);
-});
+test.each(['audit', undefined])(
+  'a job waits for a group that has never popped, also after the group %s has read it',
+  async (other) => {
+    const { queen, queue } = await scene();
+    const job = await queue().submit(1);
+    await queen.ack(await queen.queue('q').group(other).wait(false).pop());
+    expect((await job.status()).state).toBe('waiting');
+    expect(await job.cancel()).toBe(true);
+  },
+);
 
 test.each([
   ['backoff', 'ordered', 'g', { preset: 'jobs', backoffMs: [600_000] }],

@@ -132,9 +132,12 @@ export class Attempt {
   /** Only the broker knows whether a failure is the last, so readers of the record ask it. */
   async #noteFailure(thrown: unknown): Promise<void> {
     const error = describeError(thrown).slice(0, ERROR_LENGTH_MAX).toWellFormed();
+    const { consumerGroup, partition, partitionId, offset } = this.#message;
+    const { queue } = this.#host.settings;
+    const failure = { queue, consumerGroup, partition, partitionId, offset };
     this.#isBehind = true;
     try {
-      await this.#report({ state: 'waiting', error, failedIn: this.#message.consumerGroup });
+      await this.#report({ state: 'waiting', error, failure });
       if (this.#isBehind) await this.#read();
     } catch (cause) {
       this.#log('warn', `the failure of a job was not recorded: ${messageOf(cause)}`);
@@ -148,7 +151,12 @@ export class Attempt {
     // The handler has failed its message itself.
     if (claim.isReleased && claim.completedCount < to) return;
     while (this.#row !== undefined && !FINAL.includes(this.#row.value.state)) {
-      const change = { state: 'completed', progress: this.#progress, error: undefined } as const;
+      const change = {
+        state: 'completed',
+        progress: this.#progress,
+        error: undefined,
+        failure: undefined,
+      } as const;
       const outcome = await this.#store(changeOf(this.#row, change, resultText(result)));
       if (outcome === 'stored') return;
       await this.#readOrRetry();

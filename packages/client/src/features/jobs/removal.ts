@@ -46,7 +46,7 @@ export async function removalOf(
   place: Place,
 ): Promise<End | undefined> {
   if (place === 'no queue') return DELETED;
-  const { queue, partition, group, transactionId, submittedAt } = sought;
+  const { queue, partition, submittedAt } = sought;
   const path = api`/resources/queues/${queue}`;
   const detail = await http.get<QueueDetail>(`${path}?limit=1`).catch(orMissing);
   if (detail === undefined) return undefined;
@@ -57,14 +57,9 @@ export async function removalOf(
   const erased = ageMs < PARTITION_IDLE_MS_MIN ? ERASED : UNKNOWN;
   if (place === 'no partition' || place.logStart === 0) return erased;
 
-  // A dead letter outlasts its message. One step of the search bounds the cost.
-  const from = new Date(Date.parse(submittedAt) - STAMP_SLACK_MS);
-  const filter = { queue, partition, consumerGroup: group, from, order: 'oldest' };
-  const { messages, next } = await http.get<{ messages: DeadLetterFields[]; next: string | null }>(
-    api`/dead-letters/search` + queryString(filter),
-  );
-  const letter = messages.find((it) => it.transactionId === transactionId);
-  if (letter !== undefined) return { state: 'failed' };
+  // A dead letter outlasts its message.
+  const isDead = await findDeadLetter(http, sought, submittedAt);
+  if (isDead) return { state: 'failed' };
 
   const page = await http
     .get<PartitionRows>(`${path}/partitions${queryString({ name: partition })}`)
@@ -72,7 +67,25 @@ export async function removalOf(
   const row = page?.partitions[0];
   if (row?.id !== place.partitionId) return undefined;
   if (Date.parse(row.createdAt) > Date.parse(submittedAt) + STAMP_SLACK_MS) return erased;
-  return row.createdAt > submittedAt || next !== null ? UNKNOWN : trimOf(detail.options, ageMs);
+  return row.createdAt > submittedAt || isDead === undefined
+    ? UNKNOWN
+    : trimOf(detail.options, ageMs);
+}
+
+/** Whether the message has become a dead letter since `time`. Undefined if one step of the search cannot tell. */
+export async function findDeadLetter(
+  http: HttpClient,
+  sought: Omit<Sought, 'partition'> & { readonly partition: string | undefined },
+  time: string,
+): Promise<boolean | undefined> {
+  const { queue, partition, group, transactionId } = sought;
+  const from = new Date(Date.parse(time) - STAMP_SLACK_MS);
+  const filter = { queue, partition, consumerGroup: group, from, order: 'oldest' };
+  const { messages, next } = await http.get<{ messages: DeadLetterFields[]; next: string | null }>(
+    api`/dead-letters/search` + queryString(filter),
+  );
+  if (messages.some((it) => it.transactionId === transactionId)) return true;
+  return next === null ? false : undefined;
 }
 
 /** What has removed a message of this age from a partition that still exists. */

@@ -9,12 +9,13 @@ import { explain, messageOfJob } from './unreported-end.ts';
 
 /** Makes the message of a cancelled job deliverable now, if its partition waits for it. */
 export async function unblock(http: HttpClient, row: JobRow): Promise<void> {
-  const { queue, partition, failedIn, group = failedIn ?? QUEUE_MODE } = row.value;
-  const place = await explain(http, row.value, group);
+  const { failure, group = failure?.consumerGroup ?? QUEUE_MODE } = row.value;
+  const { queue = row.value.queue, partition } = failure ?? row.value;
+  const place = await explain(http, { queue, partition }, group);
   if (typeof place === 'string') return;
   if (place.reason !== 'backoff' && place.pause?.by !== 'pauseOnFailure') return;
-  const offset = (await messageOfJob(http, row))?.offset;
-  if (offset === undefined || offset !== place.headOffset) return;
+  const message = failure ?? (await messageOfJob(http, row));
+  if (message?.partitionId !== place.partitionId || message.offset !== place.headOffset) return;
   const path = api`/consumer-groups/${group}/queues/${queue}/partitions/${partition}/repair`;
-  await http.write('POST', path, { action: 'retry', offset });
+  await http.write('POST', path, { action: 'retry', offset: message.offset });
 }

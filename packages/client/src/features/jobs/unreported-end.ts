@@ -11,6 +11,7 @@ import type { HttpClient } from '../../http/http-client.ts';
 import { api } from '../../http/paths.ts';
 import { changeOf, isOpen, transactionIdOf } from './convention.ts';
 import type { JobRecord, JobRow } from './convention.ts';
+import { hasDeadCopy } from './copies.ts';
 import { orMissing, removalOf, STAMP_SLACK_MS } from './removal.ts';
 import type { End, Place, Sought } from './removal.ts';
 
@@ -63,26 +64,54 @@ async function endOf(http: HttpClient, row: JobRow): Promise<End | undefined> {
   const sought = soughtOf(row);
   const dead: End = { state: 'failed', error: error ?? 'its message became a dead letter' };
   const message = await messageOfJob(http, row);
+  const place = group === undefined ? undefined : await explain(http, sought, group);
+  const own = typeof place === 'object' ? place : undefined;
+  const isOriginal = own !== undefined && own.partitionId === message?.partitionId;
+  if (!isOriginal || own.cursor === null) {
+    if (await isFailedCopySettled(http, row.value, message?.partitionId)) return dead;
+    if (await hasDeadCopy(http, sought, row.updatedAt)) return dead;
+  }
   if (message === undefined) {
-    const place = await explain(http, sought, QUEUE_MODE);
-    if (!(await isGone(http, sought, place))) return undefined;
-    const end = await removalOf(http, sought, place);
+    const source = await explain(http, sought, QUEUE_MODE);
+    // The copy of a filtered group outlasts a completed original.
+    const isCopy = typeof source === 'string' || source.partitionId !== own?.partitionId;
+    if (isCopy && own !== undefined && own.pending > 0) return undefined;
+    if (!(await isGone(http, sought, source))) return undefined;
+    const end = await removalOf(http, sought, source);
     return end?.state === 'failed' ? dead : end;
   }
   let isDead = message.status === 'dead_letter';
   let isSettled = message.status === 'completed';
   // The status of a message is that of all groups together.
-  if (group !== undefined && (isDead || message.busStatus.consumedBy > 0)) {
-    const place = await explain(http, sought, group);
-    if (typeof place === 'string') return undefined;
-    isDead &&= place.failures.deadLetterOffsets?.includes(message.offset) === true;
+  if (group !== undefined) {
+    if (!isOriginal) return undefined;
+    isDead = own.failures.deadLetterOffsets?.includes(message.offset) === true;
     // That status leaves out a group that has never popped.
-    isSettled &&= place.cursor !== null || place.pending === 0;
-    isSettled ||= (place.cursor ?? 0) > message.offset;
+    isSettled &&= own.cursor !== null || own.pending === 0;
+    isSettled ||= message.busStatus.consumedBy > 0 && (own.cursor ?? 0) > message.offset;
   }
   if (isDead) return dead;
   if (!isSettled) return undefined;
   return error === undefined ? SETTLED : { state: 'failed', error };
+}
+
+/** Whether the latest failure was that of a route's copy, and no retry will follow it. */
+async function isFailedCopySettled(
+  http: HttpClient,
+  { failure, queue: source }: JobRecord,
+  originalPartitionId: string | undefined,
+): Promise<boolean> {
+  if (failure === undefined || failure.partitionId === originalPartitionId) return false;
+  const { queue = source, partition, partitionId, consumerGroup, offset } = failure;
+  const place = await explain(http, { queue, partition }, consumerGroup).catch(
+    (error: QueenError) => {
+      // The caller's grants may leave out the reading queue.
+      if (error.status !== 403) throw error;
+    },
+  );
+  if (typeof place !== 'object' || place.partitionId !== partitionId) return false;
+  const isPassed = place.logStart <= offset && offset < (place.cursor ?? 0);
+  return isPassed || place.failures.deadLetterOffsets?.includes(offset) === true;
 }
 
 /**
