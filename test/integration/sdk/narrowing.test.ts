@@ -8,6 +8,11 @@ const CALLS: [named: string, call: (queen) => unknown][] = [
   ['seekConsumerGroup', (queen) => queen.queue('q').delete({ partition: 0 })],
   ['deleteConsumerGroupForQueue', (queen) => queen.queue('q').group('g').delete()],
   ['limit', (queen) => queen.queue('q').limit(1).delete()],
+  ['where', (queen) => queen.queue('q').where('data = 1').delete()],
+  ['where', (queen) => queen.queue('q').partition('a').where('data = 1').history()],
+  ['where', (queen) => queen.queue('q').partition('a').where('data = 1').watch()],
+  ['where', (queen) => queen.queue('q').where('data = 1').fetch('a')],
+  ['where', (queen) => queen.queue('q').where('data = 1').changedSince()],
   ['timestamp', (queen) => queen.queue('q').subscriptionFrom(new Date(0)).delete()],
   ['namespace "staging"', (queen) => queen.queue('q').namespace('staging').delete()],
   ['task "t"', (queen) => queen.queue('q').task('t').delete()],
@@ -59,4 +64,11 @@ test('the builder that created a queue or a timer removes it', async () => {
   const timer = queen.timer('q').key('k').partition('a').delay('1h').payload(1);
   await timer.schedule();
   expect(await timer.cancel()).toMatchObject({ status: 'cancelled' });
+});
+
+test('the builder that created a reading queue with a filter deletes it', async () => {
+  const { queen } = await scene();
+  const queue = queen.queue('r').config({ from: 'q' }).where('data = 1');
+  await queue.create();
+  expect(await queue.delete()).toMatchObject({ existed: true });
 });

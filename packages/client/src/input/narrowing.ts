@@ -13,6 +13,7 @@ const PARTS = {
   partition: `to skip the messages of a partition, use ${SEEK}{ partition, toEnd: true })`,
   group: 'to delete a group, use admin.deleteConsumerGroupForQueue(group, queue)',
   subscriptionFrom: `to skip older messages, use ${SEEK}{ timestamp })`,
+  where: 'to discard the messages that match, pop and ack them',
   limit: 'to discard some messages, pop and ack them',
 } as const;
 
@@ -42,7 +43,9 @@ export function refuseOtherOptions(
 export function refusePartOfQueue(settings: BuilderSettings, args: readonly unknown[]): void {
   const options = isRecord(args[0]) ? args[0] : {};
   for (const name of Object.keys(PARTS) as (keyof typeof PARTS)[]) {
-    if ((settings[name] ?? options[name]) === undefined) continue;
+    // The filter of a reading queue defines the whole queue.
+    const setting = name === 'where' && settings.config?.from ? undefined : settings[name];
+    if ((setting ?? options[name]) === undefined) continue;
     const advice = `${PARTS[name]}; to delete the whole queue, use queen.queue(name).delete()`;
     throw cannotNarrow('delete()', name, advice);
   }

@@ -375,6 +375,7 @@ export class QueueBuilder<
     partitions: string | number | readonly (string | number)[],
     options: FetchOptions = {},
   ): Promise<Map<string, FetchedPartition<Input>>> {
+    this.#refuseFilter('fetch()');
     const fetched = fetchRecords(this.#parts.connection.http, this.#queue, partitions, options);
     return fetched as Promise<Map<string, FetchedPartition<Input>>>;
   }
@@ -389,6 +390,7 @@ export class QueueBuilder<
     const { partition } = this.settings;
     if (partition === undefined)
       throw invalidArgument('history() reads one entity: name it with partition(name)');
+    this.#refuseFilter('history()');
     return new EntityHistory(this.#parts.connection.http, this.#queue, partition, options);
   }
 
@@ -402,11 +404,13 @@ export class QueueBuilder<
     const { partition } = this.settings;
     if (partition === undefined)
       throw invalidArgument('watch() follows one entity: name it with partition(name)');
+    this.#refuseFilter('watch()');
     return watchPartition(this.#parts.connection, { queue: this.#queue, partition }, options);
   }
 
   /** The partitions that were written to since `time`; with null, all. */
   async changedSince(time: string | Date | null = null): Promise<ChangedPartitions> {
+    this.#refuseFilter('changedSince()');
     return changedPartitions(this.#parts.connection.http, this.#queue, time);
   }
 
@@ -426,6 +430,13 @@ export class QueueBuilder<
 
   #checkOptions(name: string, options: object, known: readonly string[]): void {
     this.#parts.connection.ignored.options(name, options, known, this.settings.queue);
+  }
+
+  #refuseFilter(call: string): void {
+    if (this.settings.where === undefined || this.settings.config?.from) return;
+    throw invalidArgument(
+      `${call} cannot apply where(): filter its result, or use a reading queue`,
+    );
   }
 
   async #requireLabels(path: string): Promise<void> {
