@@ -11,7 +11,10 @@ import { Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { None, RelativeTime, Text } from '../../ui/values.tsx';
 
-const CODE = `queen-ts key create shop --grant '{"queue":"orders","partition":"{sub}","ops":["read"]}'`;
+const CODE = `const { secret } = await queen.keys.create({
+  name: 'shop',
+  grants: [{ queue: 'orders', partition: '{sub}', ops: ['read'] }],
+});`;
 
 /** The command line lists them all. */
 const BLOCKS_SHOWN_MAX = 200;
