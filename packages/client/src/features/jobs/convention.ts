@@ -56,11 +56,13 @@ export interface JobRecord extends Omit<JobStatus, 'id' | 'updatedAt'> {
   readonly keepSeconds: number;
   /** The `updatedAt` of the first version, which itself lacks this field. It bounds the search for the message. */
   readonly submittedAt?: string;
-  /** The message of the latest attempt that failed. It may be a route's copy. */
-  readonly failure?: Pick<Message, 'consumerGroup' | 'partition' | 'partitionId' | 'offset'> & {
-    /** Absent if the worker selects its queues by label. */
-    readonly queue: string | undefined;
-  };
+  readonly failure?: Failure | undefined;
+}
+
+/** The message of the latest attempt that failed. It may be a route's copy. */
+interface Failure extends Pick<Message, 'consumerGroup' | 'partition' | 'partitionId' | 'offset'> {
+  /** Absent if the worker selects its queues by label. */
+  readonly queue: string | undefined;
 }
 
 export type JobRow = KvRow<JobRecord>;
