@@ -64,6 +64,11 @@ it('clusters make progress beside a killed, paused or slow member @slow', async 
   expect(total('lastingFaultSurvived')).toBe(seeds.length);
 });
 
+it('reading queues and a filtered group violate nothing @slow', async () => {
+  const total = await runSeeds([1, 2, 3, 4, ...range(20)], 'routes');
+  expect(total('filteredGroupCreated')).toBeGreaterThan(0);
+});
+
 it('links, grants and watchers violate nothing on any member', async () => {
   const total = await runSeeds([211, ...range(2)], 'entities');
   const expected = [

@@ -41,9 +41,8 @@ export class RouteClient {
 
   start(): void {
     const { time, profile } = this.#cluster.world;
-    time.after(this.#dice.between(1, Math.ceil(profile.safetyUs / 3)), 'client', 0, () =>
-      this.#act(),
-    );
+    const { routePauseUs = profile.safetyUs / 3 } = profile;
+    time.after(this.#dice.between(1, Math.ceil(routePauseUs)), 'client', 0, () => this.#act());
   }
 
   /** Sends nothing any more. */
@@ -80,7 +79,9 @@ export class RouteClient {
       waitUs: 4 * world.profile.electionMs * 1000,
       submit: (broker, deadlineUs) => broker.submit(command, { deadlineUs }),
       answered: (_process, outcome: Outcome) => {
-        if (outcome.kind === command.kind) this.#created += 1;
+        if (outcome.kind !== command.kind) return;
+        this.#created += 1;
+        if (group !== undefined) world.count('filteredGroupCreated');
       },
       done: () => {
         this.#isBusy = false;

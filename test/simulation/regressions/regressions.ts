@@ -133,4 +133,10 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'liveness',
     what: 'to resume a catch-up, a new leader waited for a checkpoint of entries that it could not commit without that member',
   },
+  {
+    seed: 1255574357,
+    profile: 'current',
+    property: 'totals equal a full count',
+    what: 'the full count looked for a filtered group in its source',
+  },
 ];

@@ -115,6 +115,8 @@ export interface Profile {
   readonly heartbeatMs: number;
   /** See `BrokerOptions`. */
   readonly sharedStallTimeouts?: number;
+  /** The longest pause before a route is created. Default: a third of the time with faults. */
+  readonly routePauseUs?: number;
   readonly network: NetworkProfile;
   readonly disk: DiskProfile;
   readonly workload: WorkloadProfile;

@@ -11,7 +11,15 @@ const AGE_STREAM = 72;
 const STORE_STREAM = 73;
 
 /** Every profile. `current` is the default. */
-export const PROFILES = { current, degraded, entities, impatient, legacy, recorded } as const;
+export const PROFILES = {
+  current,
+  degraded,
+  entities,
+  impatient,
+  legacy,
+  recorded,
+  routes,
+} as const;
 export type ProfileName = keyof typeof PROFILES;
 
 /** The product as it ships. */
@@ -52,6 +60,16 @@ function entities(seed: number): Profile {
     faultEveryUs: 2 * profile.faultEveryUs,
     foundsInPeace: true,
     store: { ...profile.store!, upgradeAtUs: 0 },
+  };
+}
+
+/** Routes are created in quick succession. In other profiles, few runs get as far as the filtered group. */
+function routes(seed: number): Profile {
+  const profile = entities(seed);
+  return {
+    ...profile,
+    features: { timers: true, routes: true },
+    routePauseUs: profile.safetyUs / 20,
   };
 }
 

@@ -40,6 +40,7 @@ export type IncidentKind =
   | 'kafkaBatchRepeated'
   | 'kafkaRebalance'
   | 'kafkaCommitFenced'
+  | 'filteredGroupCreated'
   | 'linkStored'
   | 'linkRepeated'
   | 'linkSourceGone'

@@ -32,14 +32,11 @@ export function checkTotals(engine: Engine, nowUs: number): void {
   const view = engine.view(nowUs);
   for (const totals of completed(readTotals(view))) {
     const queue = view.queueNamed(totals.queue)!;
-    const rows: number[] = [];
-    completed(eachPartition(view, queue, (row) => rows.push(row)));
-    const counted = rows.map((row) => countedOf(view, row, countPartition(view, queue, row)));
-    const isOnlyRouted = totals.groups.length === 0 && Boolean(queue.routing?.readers.length);
-    checkQueue(totals, queue, isKafkaOnly(view.state, queue) || isOnlyRouted ? [] : counted);
+    checkQueue(view, totals, queue);
     checkDepth(view, queue, undefined);
     for (const groupTotals of totals.groups) {
-      const group = queue.groupByName(groupTotals.group)!;
+      const group = queue.queueOfGroup(groupTotals.group).groupByName(groupTotals.group)!;
+      const rows = rowsOf(view, group.queue);
       const all = rows.map((row) => countSubscribed(view, group, row));
       expectFields(groupTotals, sumOf(all), `totals of ${group.name} in ${queue.name}`);
       checkStuck(view, group, all);
@@ -50,12 +47,20 @@ export function checkTotals(engine: Engine, nowUs: number): void {
 }
 
 /** With many partitions and a group that does not read from the start, the counts may be a lower bound. */
-function checkQueue(totals: QueueTotals, queue: QueueState, counted: readonly Counted[]): void {
-  const full = sumOf(counted);
+function checkQueue(view: EngineView, totals: QueueTotals, queue: QueueState): void {
   const what = `totals of ${queue.name}`;
-  const named = totals.groups
-    .map(({ group }) => queue.groupByName(group)!)
-    .filter(({ name }) => name !== QUEUE_MODE_GROUP);
+  const groups = totals.groups.map(({ group }) => queue.queueOfGroup(group).groupByName(group)!);
+  // A filtered group has a queue of its own. The largest backlog counts, and the oldest message of any.
+  const isRead = (it: QueueState): boolean =>
+    !queue.routing?.readers.length || groups.some((group) => group.queue === it);
+  const backlogs = (isKafkaOnly(view.state, queue) ? [] : queue.withHidden.filter(isRead)).map(
+    (it) => rowsOf(view, it).map((row) => countedOf(view, row, countPartition(view, it, row))),
+  );
+  const pendingOf = (backlog: readonly Counted[]): number => sum(backlog, (it) => it.pending);
+  const counted = backlogs.reduce((a, b) => (pendingOf(b) >= pendingOf(a) ? b : a), []);
+  const full = sumOf(counted);
+  full['oldestUs'] = sumOf(backlogs.flat())['oldestUs']!;
+  const named = groups.filter(({ name }) => name !== QUEUE_MODE_GROUP);
   const isFromStart = named.every((it) => it.isRegistered && it.mode === SUBSCRIPTION_START.ALL);
   if (isFromStart || counted.length <= UNREAD_VISITS_MAX) return expectFields(totals, full, what);
   expectFields(totals, { oldestUs: full['oldestUs'] }, what);
@@ -69,6 +74,12 @@ function checkQueue(totals: QueueTotals, queue: QueueState, counted: readonly Co
       () => `${what}: ${name} is ${totals[name]} of ${full[name]}; groups have ${own.join()}`,
     );
   }
+}
+
+function rowsOf(view: EngineView, queue: QueueState): number[] {
+  const rows: number[] = [];
+  completed(eachPartition(view, queue, (row) => rows.push(row)));
+  return rows;
 }
 
 function countedOf(
