@@ -145,6 +145,11 @@ export class MembershipHistory {
     return this.#last.membership;
   }
 
+  /** The last committed membership. */
+  get committed(): Membership {
+    return this.#records[0]!.membership;
+  }
+
   /** Index of the entry that set `latest`. */
   get latestIndex(): number {
     return this.#last.index;

@@ -131,6 +131,8 @@ export interface RaftStatus {
   readonly transferTarget: NodeId | 0;
   readonly isIdentityRefused: boolean;
   readonly membership: Membership;
+  /** It differs from `membership` while a change is not committed. */
+  readonly committedMembership: Membership;
   /** Index of the entry that set `membership`. If that is unknown, the snapshot's index or 0. */
   readonly membershipIndex: number;
   /** On a leader, the other members by ascending id; otherwise empty. */

@@ -25,6 +25,7 @@ export function statusOf(core: Core): RaftStatus {
     transferTarget: leadership?.transfer?.target ?? 0,
     isIdentityRefused: core.isIdentityRefused,
     membership: memberships.latest,
+    committedMembership: memberships.committed,
     membershipIndex: memberships.latestIndex,
     peers: peersOf(core),
   };

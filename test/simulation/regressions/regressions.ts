@@ -139,4 +139,10 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'totals equal a full count',
     what: 'the full count looked for a filtered group in its source',
   },
+  {
+    seed: 25,
+    profile: 'routes',
+    property: 'liveness',
+    what: 'a repair did not ask the member with the only good copy, whose removal could not commit without that repair',
+  },
 ];

@@ -43,8 +43,12 @@ export function storeHostOf(
     judge: () => (replica.isCurrent ? judgeOf(parts, committedIndex) : undefined),
     queueOf: (series) => queueOfSeries(replica.engine.state, series),
     coveredIndex: () => checkpoints.coveredIndex,
-    peers: () =>
-      raft.status.membership.members.map(({ id }) => id).filter((id) => id !== raft.status.id),
+    peers() {
+      // Until its removal commits, a member may have the only other copy of committed entries.
+      const { id, membership, committedMembership } = raft.status;
+      const members = [...membership.members, ...committedMembership.members];
+      return [...new Set(members.map((it) => it.id))].filter((it) => it !== id);
+    },
     mayConvert() {
       const { id, membership } = raft.status;
       return (

@@ -297,11 +297,13 @@ export class Member {
   }
 
   #dial(): void {
-    const peers = this.#places.peers(this.local.raftStatus.membership);
+    const { membership, committedMembership } = this.local.raftStatus;
+    const peers = this.#places.peers(membership);
     if (JSON.stringify(peers) === JSON.stringify(this.#dialed)) return;
-    const isMember = new Set(peers.map(({ id }) => id));
-    const before = [...this.#leaving, ...this.#dialed];
-    this.#leaving = before.filter(({ id }) => !isMember.has(id));
+    const before = [...this.#places.peers(committedMembership), ...this.#leaving, ...this.#dialed];
+    const leaving = new Map(before.map((peer) => [peer.id, peer]));
+    for (const { id } of peers) leaving.delete(id);
+    this.#leaving = [...leaving.values()];
     this.#dialed = peers;
     this.transport?.setPeers([...peers, ...this.#leaving]);
     this.#cancelLinger();
@@ -311,6 +313,12 @@ export class Member {
   }
 
   #endLinger(): void {
+    const { membership, committedMembership } = this.local.raftStatus;
+    // A repair may need a member whose removal is not committed.
+    if (membership !== committedMembership) {
+      this.#cancelLinger = this.#options.scheduler.after(LINGER_US, () => this.#endLinger());
+      return;
+    }
     this.#leaving = [];
     this.transport?.setPeers(this.#dialed);
   }

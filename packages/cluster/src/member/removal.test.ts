@@ -1,7 +1,7 @@
 // Members that are removed, the leader among them: whoever asked gets to know that it is done.
 
 import type { NodeId } from '@queen-ts/raft';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { TestMembers } from '../testing/test-members.ts';
 import type { Member } from './member.ts';
 
@@ -83,4 +83,20 @@ test('a change that another leader replaced is refused, and one that is not clea
   expect(await cluster.finish(open, MINUTE_US + 1_000_000)).toMatchObject({
     code: 'outcome_unknown',
   });
+});
+
+test('a member stays reachable until its removal is committed', async () => {
+  const cluster = await TestMembers.start();
+  const { leader, network, time } = cluster;
+  const [leaving, staying] = cluster.followers.map(idOf);
+  const setPeers = vi.spyOn(leader.transport, 'setPeers');
+  const isDialed = () => setPeers.mock.lastCall[0].some(({ id }) => id === leaving);
+  // The other member stores the change, and its response is lost.
+  network.cut(staying, idOf(leader));
+  expect(leader.local.changeMembers({ kind: 'remove', id: leaving })).toMatchObject({ ok: true });
+  await time.pass(5_000_000);
+  expect(isDialed()).toBe(true);
+  network.heal(staying, idOf(leader));
+  await time.pass(10_000_000);
+  expect(isDialed()).toBe(false);
 });
