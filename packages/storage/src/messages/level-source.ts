@@ -29,6 +29,9 @@ const REWRITE_BYTES_MAX = WRITE_BUFFER_BYTES;
 /** The most keys of one deletion from a larger log. Appends wait while it is written. */
 const DROP_KEYS_MAX = 32_768;
 
+/** The most bytes of one deletion. Appends also wait while LevelDB unlinks its tables. */
+const DROP_BYTES_MAX = 128 * 1024 * 1024;
+
 type Batch = ReturnType<LogLevel['batch']>;
 
 /** Dependencies of a {@link LevelSource}. */
@@ -70,20 +73,33 @@ export class LevelSource implements SourceLog {
     return this.#parts.level.approximateSize(logKey(afterIndex + 1, 0), logKey(lastIndex + 1, 0));
   }
 
-  async drop(index: number, pace: Pace): Promise<boolean> {
+  async drop(indexMax: number, pace: Pace): Promise<boolean> {
     const { level, gate, files } = this.#parts;
     if (gate.views.size > 0) return false;
-    const keptBytes = await this.storedBytes(index, Number.MAX_SAFE_INTEGER - 1);
     const { freeBytes } = await files.room();
+    const hasRoom = freeBytes > 4 * REWRITE_BYTES_MAX;
+    const index = hasRoom ? await this.#stepEnd(indexMax) : indexMax;
+    const keptBytes = await this.storedBytes(index, Number.MAX_SAFE_INTEGER - 1);
     // The table in which the prefix ends is rewritten before its space is free.
     if (freeBytes <= Math.min(keptBytes, WRITE_BUFFER_BYTES)) return false;
     const logBytes = keptBytes + (await this.storedBytes(this.droppedIndex, index));
-    const mayRewrite = logBytes <= REWRITE_BYTES_MAX && freeBytes > 4 * REWRITE_BYTES_MAX;
+    const mayRewrite = logBytes <= REWRITE_BYTES_MAX && hasRoom;
     const isDeleted = await (mayRewrite
       ? this.#deleteInSteps(index, pace)
       : this.#deleteApart(index, pace));
     if (isDeleted) await level.compactRange(DROPPED_KEY, logKey(this.droppedIndex, HOLES_CHUNK));
     return isDeleted;
+  }
+
+  async #stepEnd(indexMax: number): Promise<number> {
+    const { droppedIndex } = this;
+    let count = indexMax - droppedIndex;
+    while (
+      count > 1 &&
+      (await this.storedBytes(droppedIndex, droppedIndex + count)) > DROP_BYTES_MAX
+    )
+      count = Math.ceil(count / 2);
+    return droppedIndex + count;
   }
 
   /** The tombstones share a table with new records, so LevelDB rewrites the rest of the log. Appends wait for one small write. */
