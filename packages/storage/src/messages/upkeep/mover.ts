@@ -71,6 +71,8 @@ export class Mover {
   #droppedUs = -Infinity;
   /** The entries up to this one are known to take no space. A deletion frees it last, and a crash may come first. */
   #freedIndex = 0;
+  /** The `movedIndex` for which checkpoints were last requested. */
+  #requestedIndex = 0;
 
   constructor(background: Background) {
     this.#background = background;
@@ -95,7 +97,14 @@ export class Mover {
     this.#waitingBytes ??= await this.#begin();
     const { movedIndex, convertIndex } = parts.catalog.manifest;
     const dueIndex = Math.min(this.#dueIndex(this.#waitingBytes), host.committedIndex());
-    if (dueIndex <= movedIndex || (movedIndex < convertIndex && !host.mayConvert())) return false;
+    if (dueIndex <= movedIndex) {
+      // No move by age will follow, so nothing else would request checkpoints for the earlier moves.
+      const isLast = !this.#isWorthMoving || movedIndex === host.committedIndex();
+      if (isLast && this.#requestedIndex < movedIndex)
+        this.#requestCheckpoints(await parts.log.storedBytes(this.#freedIndex, movedIndex));
+      return false;
+    }
+    if (movedIndex < convertIndex && !host.mayConvert()) return false;
     if (!this.#background.mayBegin('move')) return false;
     return this.#background.run('move', (pace) => this.#moveTo(dueIndex, pace));
   }
@@ -129,11 +138,23 @@ export class Mover {
     const earlierIndex = catalog.manifest.uncovered.at(-1)?.judgedIndex ?? 0;
     await this.#store(batch, Math.max(judgedIndex, earlierIndex), pace);
     this.#waitingBytes = Math.max(0, this.#waitingBytes! - batch.sizeBytes);
-    // Under load the log's growth brings checkpoints. A quiet node needs to ask for them.
-    if (batch.lastIndex <= Math.max(this.#agedIndex, log.startIndex())) {
-      host.cover(neededIndexOf(catalog.manifest), duplicateBytes + batch.sizeBytes);
-    }
+    if (batch.lastIndex <= Math.max(this.#agedIndex, log.startIndex()))
+      this.#requestCheckpoints(duplicateBytes + batch.sizeBytes);
     return true;
+  }
+
+  /** Under load the log's growth brings checkpoints. A quiet node needs to ask for them. */
+  #requestCheckpoints(duplicateBytes: number): void {
+    const { host, parts } = this.#background;
+    const index = neededIndexOf(parts.catalog.manifest);
+    // After a restart, the node may not have applied that entry again yet.
+    if (index > host.committedIndex()) return;
+    this.#requestedIndex = parts.catalog.manifest.movedIndex;
+    host.cover(index, duplicateBytes);
+  }
+
+  get #isWorthMoving(): boolean {
+    return (this.#waitingBytes ?? 0) >= this.#background.parts.limits.moveBytes / 32;
   }
 
   /** Deletes moved entries from the log if that is due. */
@@ -212,7 +233,7 @@ export class Mover {
     const { host, parts, nowUs } = this.#background;
     const { moveBytes, moveAgeUs } = parts.limits;
     if (nowUs - this.#aging.sinceUs >= moveAgeUs / 2) {
-      if (waitingBytes >= moveBytes / 32) this.#agedIndex = this.#aging.index;
+      if (this.#isWorthMoving) this.#agedIndex = this.#aging.index;
       this.#aging = { index: host.committedIndex(), sinceUs: nowUs };
     }
     // The newest entries stay, because consumers that keep up read them from memory.
