@@ -59,7 +59,9 @@ export class MembershipRoutes {
   /** Makes a node that was started with {@link JOIN} a voter. */
   async join(member: MemberProcess, place: Place): Promise<void> {
     await this.addLearner(place);
-    await member.healthy();
+    await member.healthy().catch(async (cause) => {
+      throw new Error(`the leader sees ${JSON.stringify(await this.view())}`, { cause });
+    });
     await this.promote(place.id);
   }
 

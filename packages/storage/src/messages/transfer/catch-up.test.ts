@@ -174,3 +174,14 @@ it('fills the packets of a segment that it cuts, because each packet costs a rou
   const incoming = new IncomingSegments();
   for (const packet of packets) expect(await incoming.accept(packet)).toBeUndefined();
 });
+
+it('does not make the receiver write its manifest for each of many small segments', async () => {
+  const history = new StoreHistory({ seed: 1, entries: 300, partitions: 6, blockBytesMax: 900 });
+  const node = await new StoreNode(history, { mergeCount: 1000, surveyUs: Infinity }).start();
+  await node.applyTo(300);
+  const packets = await Array.fromAsync(node.store.export({ stateIndex: 300 }).packets(1e6));
+  const count = (kind) => packets.filter((packet) => packet[0] === kind).length;
+  expect(count(KIND.SHAPE)).toBeGreaterThan(150);
+  expect(count(KIND.PROGRESS)).toBeGreaterThan(32);
+  expect(count(KIND.PROGRESS)).toBeLessThanOrEqual(64);
+});

@@ -19,6 +19,12 @@ import { BYTES_HEADER, jsonPacket, KIND } from './packet.ts';
 /** A read takes a turn of the event loop, which is long on a busy node. So one read serves several small packets. */
 const READ_BYTES = 2 * 1024 * 1024;
 
+/**
+ * A progress packet costs a round trip and a write of the receiver's whole manifest. So one is sent only after this many
+ * bytes, or after this share of the segments.
+ */
+const PROGRESS = { BYTES: 1024 * 1024, SHARE: 1 / 64 } as const;
+
 /** What a snapshot takes from the store. */
 export interface ExportOptions {
   /** The index of the snapshot's checkpoint. */
@@ -103,9 +109,16 @@ export class OutgoingSegments {
         terms: terms.filter(isMoved),
         convertIndex,
       });
+    const countMax = PROGRESS.SHARE * this.#unsent.size;
+    let [count, bytes] = [Infinity, 0];
     for (const segment of this.#unsent) {
-      if (segment.firstIndex > this.afterIndex + 1)
+      const isDue = count >= countMax || bytes >= PROGRESS.BYTES;
+      if (isDue && segment.firstIndex > this.afterIndex + 1) {
         yield jsonPacket(KIND.PROGRESS, segment.firstIndex - 1);
+        [count, bytes] = [0, 0];
+      }
+      count += 1;
+      bytes += segment.fileBytes;
       try {
         if (segment.lastIndex > this.afterIndex)
           yield* this.#packetsOf(segment, sizeMax - BYTES_HEADER);
