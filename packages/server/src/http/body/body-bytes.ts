@@ -1,7 +1,7 @@
 // Collects a body while it arrives. A body in one chunk is never copied. Otherwise the buffer grows to at most four
 // times the received size, whatever size was declared.
 
-/** Size of the first buffer. */
+/** A buffer may have this size, however little has arrived. */
 const FIRST_BUFFER_BYTES = 256 * 1024;
 
 const GROWTH = 4;
@@ -49,9 +49,11 @@ export class BodyBytes {
   }
 
   #grow(needed: number): void {
-    const most = this.#declaredSize ?? this.sizeBytesMax;
-    const wanted = Math.max(FIRST_BUFFER_BYTES, needed, this.#sizeBytes * GROWTH);
-    const bytes = Buffer.allocUnsafeSlow(Math.max(needed, Math.min(most, wanted)));
+    const allowed = Math.max(FIRST_BUFFER_BYTES, needed * GROWTH);
+    // Sizes are fractions of the final one. A buffer just short of it would have the whole body copied twice.
+    let capacity = Math.max(needed, this.#declaredSize ?? this.sizeBytesMax);
+    while (capacity > allowed) capacity = Math.ceil(capacity / GROWTH);
+    const bytes = Buffer.allocUnsafeSlow(capacity);
     bytes.set(this.#bytes.subarray(0, this.#sizeBytes));
     this.#bytes = bytes;
   }
