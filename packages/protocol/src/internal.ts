@@ -153,3 +153,4 @@ export { renderEvents } from './messaging/reads/watch.ts';
 export { joinPushOutcomesInSteps } from './messaging/push/push-parts.ts';
 export { queueOfItems } from './messaging/push/response.ts';
 export { openPayload, StoredMessages } from './block/stored-message.ts';
+export { refuseTooManyValues } from './json/document.ts';

@@ -65,6 +65,8 @@ export interface BodyReviewer {
   readonly tooManyCode?: ErrorCode;
   /** The shape of the value of an unknown field; absent, it may be anything. */
   readonly unknownShape?: BodyShape;
+  /** True once no further unknown field can change the result. They are then only counted. */
+  readonly ignoresUnknownFields?: boolean;
   unknownField(field: SentField): void;
   repeatedField(field: SentField): void;
   /** `name` is the value of the field `field`; it may be odd. */
@@ -103,8 +105,7 @@ class Walk {
 
   value(start: number, shape: BodyShape): number {
     const first = this.scanner.bytes[start];
-    const isContainer = first === OPEN_OBJECT || first === OPEN_ARRAY;
-    const end = isContainer ? this.#container(start, shape) : this.scanner.skipValue(start);
+    const end = isContainer(first) ? this.#container(start, shape) : this.scanner.skipValue(start);
     // A parser must scan a string itself, to learn whether it has an escape.
     if (end - start >= LARGE_VALUE_BYTES && first !== QUOTE) this.ends.set(start, end);
     return end;
@@ -188,24 +189,31 @@ class Walk {
       const isKnown = field >= 0;
       const isUsed = isKnown && lastSeen[field] !== start;
       if (!isUsed) this.#countUnused(++unusedCount);
-      const name = isKnown
-        ? fields.names[field]!
-        : stringAt(scanner.bytes, scanner.nameStart - 1, scanner.nameEnd + 1);
-      const end = this.#child(
-        name,
-        at,
-        isKnown ? fields.shapes[field]! : (this.#reviewer.unknownShape ?? {}),
-      );
+      const end = isKnown
+        ? this.#child(fields.names[field]!, at, fields.shapes[field]!)
+        : this.#unknown(at, fields);
       if (end < 0) return FAILED;
       if (isKnown) {
+        const name = fields.names[field]!;
         if (!isUsed) this.#reviewer.repeatedField(this.#sent(name, fields, at, end));
         lastSeen[field] = start;
         if (fields.holdsName[field]!) this.#checkName(name, at, end);
-      } else if (!fields.decidesItself)
-        this.#reviewer.unknownField(this.#sent(name, fields, at, end));
+      }
       at = scanner.nextMember(end);
     }
     return at === FAILED ? FAILED : scanner.position;
+  }
+
+  #unknown(start: number, fields: KnownFields): number {
+    const { bytes, nameStart, nameEnd } = this.scanner;
+    const { unknownShape = {}, ignoresUnknownFields } = this.#reviewer;
+    const isReported = !fields.decidesItself && ignoresUnknownFields !== true;
+    // Decoding a million names would cost more than the scan.
+    if (!isReported && !isContainer(bytes[start])) return this.value(start, unknownShape);
+    const name = stringAt(bytes, nameStart - 1, nameEnd + 1);
+    const end = this.#child(name, start, unknownShape);
+    if (end >= 0 && isReported) this.#reviewer.unknownField(this.#sent(name, fields, start, end));
+    return end;
   }
 
   #countUnused(ofObject: number): void {
@@ -275,6 +283,10 @@ class WalkedField implements SentField {
 function placeOf(path: FieldSource['path']): string {
   const steps = path.map((step) => (typeof step === 'number' ? `[${step}]` : `.${step}`));
   return steps.join('').replace(/^\./, '');
+}
+
+function isContainer(first: number | undefined): boolean {
+  return first === OPEN_OBJECT || first === OPEN_ARRAY;
 }
 
 /** Whether the value that starts with `first` is a string, array or object that `types` does not allow. */

@@ -46,13 +46,21 @@ type Open =
  * {@link BODY_BOUNDS}.
  */
 export function readDocument(body: Uint8Array): DocumentResult {
+  refuseTooManyValues(body);
   const scanner = new JsonScanner();
   scanner.reset(body);
-  // Counting is much cheaper than building, and a value takes at least two bytes.
-  if (body.length > 2 * BODY_BOUNDS.documentValues) new DocumentReader(scanner, 'count').read();
   const value = new DocumentReader(scanner, 'build').read();
   if (value !== undefined) return { ok: true, value };
   return { ok: false, problem: scanner.problem };
+}
+
+/** Throws `bad_request` at the first value beyond the bound of a document. Counting is much cheaper than building. */
+export function refuseTooManyValues(body: Uint8Array): void {
+  // A value takes at least two bytes.
+  if (body.length <= 2 * BODY_BOUNDS.documentValues) return;
+  const scanner = new JsonScanner();
+  scanner.reset(body);
+  new DocumentReader(scanner, 'count').read();
 }
 
 /** Whether a value of {@link readDocument} is an object. */

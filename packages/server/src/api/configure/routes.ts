@@ -21,7 +21,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'configure',
-    input: { createsNames: true },
+    input: { createsNames: true, countsValuesFirst: true },
     section: 'Queues',
     summary: 'Creates a queue or changes its options.',
     takesIdempotencyKey: true,
@@ -71,6 +71,7 @@ const ROUTES: readonly RouteRecord[] = [
     role: 'read-write',
     scope: 'tenant',
     id: 'checkConfiguration',
+    input: { countsValuesFirst: true },
     section: 'Queues',
     summary: 'Checks the settings of a queue, group, schedule or key, and changes nothing.',
     body: {

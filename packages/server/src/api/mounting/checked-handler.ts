@@ -3,6 +3,7 @@
 
 import { BrokerError, KnownFields, NAME_FIELDS, reviewBody } from '@queen-ts/protocol';
 import type { BodyShape, Warning } from '@queen-ts/protocol';
+import { refuseTooManyValues } from '@queen-ts/protocol/internal';
 import type { Handler, RouteRecord } from '../route.ts';
 import type { HotEdge } from '../../edge.ts';
 import type { EdgeCounters } from '../../monitoring/edge-counters.ts';
@@ -25,7 +26,7 @@ import { readScopeHeader } from '../../security/keys/scope-header.ts';
 
 const FORM_BYTES_MAX = 4096;
 const CONDITION_HEADERS = ['if-match', 'if-none-match', 'if-unmodified-since'];
-const NO_FIELDS: BodyShape = { fields: new KnownFields(new Map(), false) };
+const NO_FIELDS: BodyShape = { fields: new KnownFields(new Map(), false), isTyped: true };
 
 /** Wraps the handler of `record`. */
 export function checkedHandler(record: RouteRecord, edge: HotEdge, handler: Handler): Handler {
@@ -140,6 +141,7 @@ class RouteChecks implements RouteInput {
 
   reviewBody(exchange: Exchange, body: Uint8Array): readonly Warning[] {
     if (body.length === 0) return [];
+    if (this.#record.input?.countsValuesFirst === true) refuseTooManyValues(body);
     const review = new Review(this.#routeNames(), this.#pathNames(exchange));
     const isJson = reviewBody(body, this.#shape(), review);
     if (checksUnusedBody(this.#record)) refuseUnnamedValues(body, isJson);

@@ -67,6 +67,24 @@ test.each([
   },
 );
 
+// A review that went on would report the unknown fields at the end instead.
+test.each([
+  ['configure', 'task'],
+  ['configure/check', 'ephemeral'],
+])('%s stops reading a setting that has too many values', async (path, field) => {
+  const response = await start()(path, `{"${field}":${list('0', MIB)},${keys(4098)}}`);
+  expect(response.body.error).toContain('more than 524288 JSON values');
+});
+
+test('a route without a body stops reading a large list', async () => {
+  const response = await engineEdge(LIMITS).send(
+    'DELETE',
+    '/api/v1/schedules/s',
+    list('0', 5 * MIB),
+  );
+  expect(response.body.error).toContain('the body is an array or object of more than');
+});
+
 test('a large ack may have as many items as its limit', async () => {
   const body = `{"answer":"counts","acknowledgments":${list('{"transactionId":"t"}', 65_536)}}`;
   expect((await start()('ack/batch', body)).status).toBe(200);

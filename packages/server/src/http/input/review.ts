@@ -66,6 +66,12 @@ export class Review implements BodyReviewer {
     return this.#route.tooManyCode;
   }
 
+  get ignoresUnknownFields(): boolean {
+    const { unsupported, isDestructive } = this.#route.rules;
+    if (unsupported !== undefined) return this.#refusal?.code === 'not_supported';
+    return this.#refusal !== undefined || (this.#seen.size === FINDINGS_MAX && !isDestructive);
+  }
+
   /** Returns the warnings, or throws the refusal. */
   conclude(): readonly Warning[] {
     if (this.#refusal !== undefined) throw this.#refusal;
@@ -134,7 +140,6 @@ export class Review implements BodyReviewer {
   #addsNothing(field: SentField): boolean {
     const { rules } = this.#route;
     const { name } = field;
-    if (this.#refusal?.code === 'not_supported') return true;
     if (rules.unsupported?.includes(name) === true) return field.value[0] === NULL_START;
     if (this.#refusal !== undefined) return true;
     if (this.#seen.size === FINDINGS_MAX) return !rules.isDestructive;

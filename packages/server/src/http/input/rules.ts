@@ -25,6 +25,8 @@ export interface InputRules {
   readonly reviewsBodyOnDemand?: true;
   /** So is a large one: the parser works in steps and builds nothing beyond its own limit on items. */
   readonly boundsBodyItself?: true;
+  /** Fields of any type hold settings, not payloads. So the values are counted before the review scans them all. */
+  readonly countsValuesFirst?: true;
 }
 
 /** No smaller body can hold enough values to matter. */
