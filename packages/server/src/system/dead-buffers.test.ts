@@ -31,13 +31,8 @@ it('bounds those that have outlived a minor collection', () => {
   expect(Math.max(...sizes) - sizes[0]!).toBeLessThan((20 + alive.length) * MEBIBYTE);
 });
 
-it.each([
-  { limit: 512, resident: 400, collects: true, blocks: true },
-  { limit: 1024, resident: 770, collects: true, blocks: false },
-  { limit: 1024, resident: 880, collects: true, blocks: false },
-  { limit: 2048, resident: 1950, collects: true, blocks: true },
-  { limit: 2048, resident: 1600, collects: false, blocks: false },
-])('with $resident of $limit MiB, collects 40 MiB of buffers: $collects', (node) => {
+/** Watches a node whose buffers have grown by 40 MiB, and returns its mocked `gc`. */
+function watch(node) {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   vi.spyOn(process.memoryUsage, 'rss').mockReturnValue(Infinity);
@@ -48,7 +43,34 @@ it.each([
   onTestFinished(() => void vi.mocked(getHeapStatistics).mockReset());
   collectNearLimit(node.limit * MEBIBYTE);
   vi.advanceTimersToNextTimer();
+  return gc;
+}
+
+it.each([
+  { limit: 512, resident: 400, collects: true, blocks: true },
+  { limit: 1024, resident: 770, collects: true, blocks: false },
+  { limit: 1024, resident: 880, collects: true, blocks: false },
+  { limit: 2048, resident: 1950, collects: true, blocks: true },
+  { limit: 2048, resident: 1600, collects: false, blocks: false },
+])('with $resident of $limit MiB, collects 40 MiB of buffers: $collects', (node) => {
+  const gc = watch(node);
   expect(gc.mock.calls.length > 0).toBe(node.collects);
+  expect(gc.mock.calls.some((args) => args.length === 0)).toBe(node.blocks);
+});
+
+it.each([
+  { resident: 400, pausesMs: [3000], blocks: false },
+  { resident: 400, pausesMs: [3000, 100], blocks: true },
+  { resident: 460, pausesMs: [3000], blocks: true },
+])('with $resident of 512 MiB and growth after $pausesMs ms, blocks: $blocks', (node) => {
+  const gc = watch({ limit: 512, ...node });
+  for (const [i, pauseMs] of node.pausesMs.entries()) {
+    vi.advanceTimersByTime(pauseMs);
+    gc.mockClear();
+    vi.mocked(getHeapStatistics).mockReturnValue({ external_memory: (i + 2) * 40 * MEBIBYTE });
+    vi.advanceTimersToNextTimer();
+  }
+  expect(gc).toHaveBeenCalled();
   expect(gc.mock.calls.some((args) => args.length === 0)).toBe(node.blocks);
 });
 

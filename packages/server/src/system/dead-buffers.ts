@@ -23,19 +23,24 @@ const PAGE_CACHE = {
 /** With more free memory than this, there is time to mark incrementally. */
 const ROOM_BYTES = 128 * 1024 * 1024;
 
+/** Less is enough if the last full collection was this long ago: buffers then grow little while V8 marks. */
+const SLOW_GROWTH = { INTERVAL_MS: 500, ROOM_BYTES: 64 * 1024 * 1024 } as const;
+
 /** A full collection follows a minor one that leaves this share of the growth. */
 const SURVIVING_SHARE = 0.75;
 
 /**
  * Returns a function that collects this thread's garbage if its buffers have grown by `allowedBytes()`. While `hasRoom()`,
- * a full collection is incremental: it frees the memory later, but stops the thread for a fifth of the time.
+ * a full collection is incremental: it frees the memory later, but stops the thread for a fifth of the time, and keeps optimized code.
+ * @param hasRoom receives the time since the last full collection.
  */
 export function bufferCollector(
   allowedBytes: () => number,
-  hasRoom = (): boolean => false,
+  hasRoom: (intervalMs: number) => boolean = () => false,
 ): () => void {
   setFlagsFromString('--expose-gc');
   // Between two turns, short-lived classes have no instance. V8 would drop their maps, and all code optimised for them.
+  // A collection that is not incremental drops many of them despite the flag.
   setFlagsFromString('--retain-maps-for-n-gc=256');
   const gc = runInNewContext('gc') as (options?: { type: 'minor' }) => void;
   const bytesAfter = (...options: Parameters<typeof gc>): number => {
@@ -51,16 +56,18 @@ export function bufferCollector(
     setFlagsFromString('--no-stress-incremental-marking');
   };
   let leastBytes = 0;
+  let collectedMs = performance.now();
   return () => {
     const [bytes, growthBytes] = [getHeapStatistics().external_memory, allowedBytes()];
     leastBytes = Math.min(leastBytes, bytes);
     if (bytes - leastBytes < growthBytes) return;
     const survivingBytes = bytesAfter({ type: 'minor' });
     if (survivingBytes - leastBytes < SURVIVING_SHARE * growthBytes) return;
-    if (hasRoom()) {
+    if (hasRoom(performance.now() - collectedMs)) {
       startMarking();
       leastBytes = survivingBytes;
     } else leastBytes = bytesAfter();
+    collectedMs = performance.now();
   };
 }
 
@@ -72,7 +79,9 @@ export function collectNearLimit(limitBytes: number): void {
   // The resident size seldom falls, so a fixed growth would slow a node down for good after one peak.
   const collect = bufferCollector(
     () => Math.max(CORE.GROWTH_BYTES, (ownBytes - usedBytes - RESERVE_BYTES) / 2),
-    () => limitBytes - usedBytes > ROOM_BYTES,
+    (intervalMs) =>
+      limitBytes - usedBytes >
+      (intervalMs < SLOW_GROWTH.INTERVAL_MS ? ROOM_BYTES : SLOW_GROWTH.ROOM_BYTES),
   );
   const bytesMax = CORE.LIMIT_SHARE * ownBytes;
   setInterval(() => {
