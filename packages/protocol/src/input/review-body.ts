@@ -209,7 +209,9 @@ class Walk {
     const { unknownShape = {}, ignoresUnknownFields } = this.#reviewer;
     const isReported = !fields.decidesItself && ignoresUnknownFields !== true;
     // Decoding a million names would cost more than the scan.
-    if (!isReported && !isContainer(bytes[start])) return this.value(start, unknownShape);
+    const isTooLong = nameEnd - nameStart + 2 > BODY_BOUNDS.textBytes;
+    if (!isReported && !isTooLong && !isContainer(bytes[start]))
+      return this.value(start, unknownShape);
     const name = stringAt(bytes, nameStart - 1, nameEnd + 1);
     const end = this.#child(name, start, unknownShape);
     if (end >= 0 && isReported) this.#reviewer.unknownField(this.#sent(name, fields, start, end));

@@ -35,6 +35,7 @@ test.each([
   ],
   ['fetch', () => `{"x":${list('0', 5 * MIB)}}`, 400, 'is an array or object of more than'],
   ['configure', () => `{"queue":"${'q'.repeat(MIB)}"}`, 400, 'has 1048578 bytes'],
+  ['kv', () => `{"operations":[],${keys(40)},"${'k'.repeat(MIB)}":0}`, 400, 'has 1048578 bytes'],
   [
     'push',
     () => `{"items":[{"queue":"${'q'.repeat(MIB + 1)}","payload":1}]}`,
