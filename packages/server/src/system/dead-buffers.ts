@@ -24,7 +24,7 @@ const PAGE_CACHE = {
 const ROOM_BYTES = 128 * 1024 * 1024;
 
 /** Less is enough if the last full collection was this long ago: buffers then grow little while V8 marks. */
-const SLOW_GROWTH = { INTERVAL_MS: 500, ROOM_BYTES: 64 * 1024 * 1024 } as const;
+const SLOW_GROWTH = { INTERVAL_MS: 2000, ROOM_BYTES: RESERVE_BYTES } as const;
 
 /** A full collection follows a minor one that leaves this share of the growth. */
 const SURVIVING_SHARE = 0.75;
