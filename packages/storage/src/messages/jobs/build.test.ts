@@ -44,11 +44,14 @@ function move({ reader, payload }, blocks) {
     return source.payload(range);
   };
   const options = { rows: rows.written(), salt: 7, limits: STORE_LIMITS_DEFAULT };
+  const spare = { bytes: new Uint8Array(0) };
   const outputs = Array.from(
-    buildSegments({ records: { ...source, payload: counted } }, options),
+    buildSegments({ records: { ...source, payload: counted }, spare }, options),
     owned,
   );
   const { salt, indexAt } = outputs.pop();
+  expect(Math.max(...outputs.map((it) => it?.length ?? 0))).toBeLessThan(256 * 1024);
+  expect(spare.bytes.length).toBeLessThan(256 * 1024);
   const file = Buffer.concat(outputs.filter(Boolean));
   const pageAt = (at) => openPage(file.subarray(at, at + file.readUInt32BE(at + 4)), salt, at);
   const directory = new RowTable(pageAt(new RowTable(pageAt(indexAt)).get(0, ROW.PAGE_AT)));
@@ -92,6 +95,14 @@ it.each([{ hasSegments: false }, { isCompressible: false }])(
   (how) => {
     const log = logOf([30_000, 30_000, 30_000], how);
     expect(move(log, log.blocks)).toBe(90_000);
+  },
+);
+
+it.each([true, false])(
+  'moves a large block through small buffers (compressible: %s)',
+  (isCompressible) => {
+    const log = logOf([300, 4_000_000, 300], { isCompressible });
+    expect(move(log, log.blocks)).toBe(isCompressible ? 600 : 4_000_600);
   },
 );
 

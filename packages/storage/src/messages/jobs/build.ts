@@ -34,8 +34,8 @@ export function* buildSegments(
 ): Generator<Uint8Array | SegmentShape | undefined> {
   const { limits } = options;
   const rows = new RowList(options.rows);
-  const pieces = new Pieces(rows, limits);
-  yield* pieces.read(inputs);
+  const pieces = new Pieces(rows, inputs, limits);
+  yield* pieces.read();
   for (const [family, { members, bytes }] of familiesOf(rows, limits.moveBytes * OWN_FILE_SHARE)) {
     const sorted = sortRows(rows, members);
     const salt = (options.salt + family) >>> 0;
@@ -54,6 +54,7 @@ export function* buildSegments(
     yield* writer.finish();
     if (inputs.spare !== undefined) inputs.spare.instances = [inputs, pieces, writer];
   }
+  pieces.release();
 }
 
 /** Sorts by address, which the rows nearly are, and then by series with a stable radix sort. */

@@ -21,7 +21,7 @@ export interface SourceRecords {
   next(from: number, toExclusive: number): SourceRecord | undefined;
   payload(range: StoredRange): Uint8Array;
   /** See `PartReader.read`. */
-  parts?(range: StoredRange): readonly Part[] | undefined;
+  parts?(range: StoredRange): Part[] | undefined;
 }
 
 /** What one job reads. */

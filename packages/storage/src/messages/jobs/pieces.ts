@@ -22,22 +22,29 @@ const PREFETCH_BYTES_MAX = 512;
 /** A block is compressed again if the log stores it in more than this share of its size. */
 const STORED_SHARE_MAX = 0.7;
 
-/** The pieces of some rows. Large blocks stay as the log stores them. The others are in one buffer, at their rows' places. */
+/** A longer block that is compressed again is read piece by piece while it is written. It can be larger than a whole move. */
+const BUFFERED_BYTES_MAX = 1024 * 1024;
+
+/** The pieces of some rows. Large blocks stay as the log stores them. Most others are in one buffer, at their rows' places. */
 export class Pieces {
   /** Receives what is prefetched, so that the compiler keeps the loads. */
   prefetched = 0;
   readonly #rows: RowList;
+  readonly #inputs: JobInputs;
   readonly #pieceBytes: number;
-  readonly #partsByRow = new Map<number, readonly Part[]>();
+  /** The rows that are not in the buffer. Those without parts are read from the log. */
+  readonly #partsByRow = new Map<number, Part[]>();
   #bytes: Uint8Array = new Uint8Array(0);
 
-  constructor(rows: RowList, { pageBytes }: StoreLimits) {
+  constructor(rows: RowList, inputs: JobInputs, { pageBytes }: StoreLimits) {
+    this.#inputs = inputs;
     this.#rows = rows;
     this.#pieceBytes = PIECE_PAGES_MAX * pageBytes;
   }
 
-  /** Reads all pieces, in steps. */
-  *read({ records, spare = { bytes: this.#bytes } }: JobInputs): Generator<undefined> {
+  /** Reads the pieces, in steps. */
+  *read(): Generator<undefined> {
+    const { records, spare = { bytes: this.#bytes } } = this.#inputs;
     const rows = this.#rows;
     for (
       let row = this.#readParts(records, 0);
@@ -67,23 +74,18 @@ export class Pieces {
     }
   }
 
-  /** Adds rows to a writer until it has output, and returns how many. */
+  /** Adds rows to a writer until it has output, and returns how many it has added in full. */
   write(order: Uint32Array, writer: SegmentWriter): number {
-    const rows = this.#rows;
-    const pieceBytes = this.#pieceBytes;
     this.#prefetch(order);
     let count = 0;
-    while (count < order.length && !writer.hasOutput) {
-      const row = order[count++]!;
-      const length = rows.get(row, ROW.LENGTH);
-      if (length >= LARGE_BLOCK_BYTES && this.#writeParts(row, writer)) continue;
-      for (let at = 0; at === 0 || at < length; at += pieceBytes) {
-        rows.set(row, ROW.LENGTH, Math.min(pieceBytes, length - at));
-        writer.add(rows, row, this.#bytes, rows.get(row, ROW.PLACE) + at);
-        this.#advance(row);
-      }
-    }
+    while (count < order.length && !writer.hasOutput)
+      if (this.#writePiece(order[count]!, writer)) count += 1;
     return count;
+  }
+
+  /** Drops the buffer, which the next move may replace while this instance is still kept. */
+  release(): void {
+    this.#bytes = new Uint8Array(0);
   }
 
   /** Reads the large blocks of one step from row `first` on. Returns the row after them. */
@@ -101,6 +103,7 @@ export class Pieces {
       });
       const storedBytes = parts?.reduce((sum, { stored }) => sum + stored.length, 0) ?? length;
       if (storedBytes <= length * STORED_SHARE_MAX) this.#partsByRow.set(row, parts!);
+      else if (length > BUFFERED_BYTES_MAX) this.#partsByRow.set(row, []);
       left -= storedBytes;
     }
     return row;
@@ -125,21 +128,27 @@ export class Pieces {
     return { ranges, size };
   }
 
-  /** Adds each part of a block as a page. Returns false if the block is in the buffer. */
-  #writeParts(row: number, writer: SegmentWriter): boolean {
-    for (const part of this.#partsByRow.get(row) ?? []) {
-      this.#rows.set(row, ROW.LENGTH, part.size);
-      writer.addPage(this.#rows, row, part);
-      this.#advance(row);
-    }
-    return this.#partsByRow.delete(row);
-  }
-
-  /** Makes a row stand for the next piece of its block. */
-  #advance(row: number): void {
+  /** Adds the first piece of a row, and returns whether it was the last. If not, the row then stands for the rest. */
+  #writePiece(row: number, writer: SegmentWriter): boolean {
     const rows = this.#rows;
-    rows.set(row, ROW.FROM, rows.get(row, ROW.FROM) + rows.get(row, ROW.LENGTH));
+    const length = rows.get(row, ROW.LENGTH);
+    const from = rows.get(row, ROW.FROM);
+    const parts = this.#partsByRow.size === 0 ? undefined : this.#partsByRow.get(row);
+    const part = parts?.shift();
+    const size = part?.size ?? Math.min(this.#pieceBytes, length);
+    rows.set(row, ROW.LENGTH, size);
+    if (parts === undefined) writer.add(rows, row, this.#bytes, rows.get(row, ROW.PLACE));
+    else if (part !== undefined) writer.addPage(rows, row, part);
+    else {
+      const range = { index: rows.get(row, ROW.INDEX), from, toExclusive: from + size };
+      writer.add(rows, row, this.#inputs.records.payload(range), 0);
+    }
+    if (size === length) return true;
+    rows.set(row, ROW.FROM, from + size);
+    rows.set(row, ROW.PLACE, rows.get(row, ROW.PLACE) + size);
+    rows.set(row, ROW.LENGTH, length - size);
     rows.set(row, ROW.BLOCK_SIZE, 0);
+    return false;
   }
 
   /** Loads rows and their pieces into the processor's cache, in a loop whose misses overlap. */
