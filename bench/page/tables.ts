@@ -40,13 +40,6 @@ const BULK_CLUSTERS = Object.entries({
   'Ten million partitions': edgeName('bulk', 10_000_000, 'prefilled cluster'),
 });
 const THREADS = ['Core', 'Log', 'Peer', 'Store', 'Workers', 'Storage', 'Runtime', 'Total'];
-const DRAIN_HEAD = [
-  'Drain',
-  'Cold (msg/s)',
-  'Cached (msg/s)',
-  'Cold push p99 (ms)',
-  'Cached push p99 (ms)',
-];
 const PROJECTED_CORES = 16;
 
 const TABLES: Record<string, Table> = {
@@ -89,11 +82,11 @@ const TABLES: Record<string, Table> = {
       'Broker CPU per consumed record (µs)': tools('broker CPU per consumed record (µs)'),
     },
   ],
-  backlog: [DRAIN_HEAD, { '100,000 partitions': drain('entities') }],
-  otherDrains: [
-    DRAIN_HEAD,
+  backlog: [
+    ['Drain', 'Cold (msg/s)', 'Cached (msg/s)', 'Cold push p99 (ms)', 'Cached push p99 (ms)'],
     {
-      'With retention': drain('retention'),
+      '100,000 partitions': drain('entities'),
+      'The same with retention': drain('retention'),
       'A million partitions': drain('million'),
       'Kafka fetch': drain('kafka'),
       'Three nodes': drain('cluster'),
