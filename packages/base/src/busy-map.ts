@@ -1,7 +1,7 @@
 // A map of things that come and go at the rate of requests. Once a `Map` is in V8's old generation, so are its later
 // tables, and each keeps its deleted values until a full collection (ADR 0021). This map moves to a new `Map` before that.
 
-/** A copy costs no more than the deletions before it. */
+/** Fewest deletions before the map is copied. */
 const DELETIONS_MIN = 32;
 
 /** The part of `Map` that such tables need. It keeps the order of insertion. */

@@ -2,7 +2,7 @@
 // are its later tables, and each keeps its deleted entries alive. Every request would then survive the young
 // collections, which pause the application for tens of milliseconds. These collections move to a new `Map` before that.
 
-/** A copy costs no more than the deletions before it. */
+/** Fewest deletions before the map is copied. */
 const DELETIONS_MIN = 32;
 
 /** The part of `Map` that the client needs. An iteration follows deletions, but none that come after an insertion. */

@@ -16,7 +16,7 @@ const ID = fragment(',"id":"');
 const TRANSACTION_ID = fragment('","transactionId":"');
 const PAYLOAD = fragment('","payload":');
 
-/** The elements of `entries`, with commas between them. */
+/** Writes the `entries` array of a feed response. */
 export class FeedWriter {
   count = 0;
   /** The stored size of the messages. */

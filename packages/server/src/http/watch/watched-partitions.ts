@@ -15,7 +15,7 @@ import { namesOf, watchKey } from './source.ts';
 import type { Page, PageFailure, PageRequest, WatchSource } from './source.ts';
 
 const PAGE_BYTES = 64 * 1024;
-/** Of all pages of one read. Those beyond it come with the next. */
+/** Most bytes in one read. Further pages wait for the next read. */
 const READ_BYTES = 2 * 1024 * 1024;
 const READ_TIMEOUT_US = 10_000_000;
 
