@@ -94,7 +94,7 @@ async function capacity(stage: Stage, seconds: number, warmupSeconds: number): P
 }
 
 /** Runs `queen-ts backup` to its end. */
-export async function backupCommand(stage: Stage, args: readonly string[]): Promise<Values> {
+async function backupCommand(stage: Stage, args: readonly string[]): Promise<Values> {
   const executable = join(stage.checkout, 'scripts/queen-ts.mjs');
   const child = stage.spawn(process.execPath, [executable, 'backup', ...args]);
   const elapsedMs = timed(() => once(child, 'exit'));

@@ -93,7 +93,7 @@ async function lateness(pool: HttpConnection[], rate: number, seconds: number): 
 }
 
 /** Schedules `count` timers in one request. */
-export function schedule(
+function schedule(
   connection: HttpConnection,
   queue: keyof typeof DELAYS_MS,
   from: number,

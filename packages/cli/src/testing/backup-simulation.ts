@@ -9,7 +9,6 @@ import { ChainWriter } from '../commands/backup/chain/writer.ts';
 import type { ChainWriterOptions } from '../commands/backup/chain/writer.ts';
 
 const clusterId = '00000000-0000-0000-0000-000000000007';
-const KEYS_PER_PAGE = 1000;
 
 /** The cluster commits entry n at second n. */
 export class BackupSimulation {
@@ -17,14 +16,13 @@ export class BackupSimulation {
   /** How far the cluster's wall clock is ahead. */
   clockErrorMs = 0;
   readonly files = new Map<string, Buffer>();
-  /** Runs before each request to the store, and can delay or fail it. Each page of a listing is a request. */
+  /** Runs before each request to the store, and can delay or fail it. */
   onRequest: (kind: 'list' | 'read' | 'write' | 'remove', name: string) => unknown = () => {};
 
   readonly target: BackupTarget = {
     name: 'mock',
     list: async () => {
-      for (let keys = 0; keys <= this.files.size; keys += KEYS_PER_PAGE)
-        await this.onRequest('list', '');
+      await this.onRequest('list', '');
       return new Map(Array.from(this.files, ([name, { length }]) => [name, length]));
     },
     read: async (name) => {
