@@ -24,13 +24,33 @@ it('bars are in proportion within a column, and a missing figure has none', () =
   expect(chart.match(/\d+(?=" height="16")/g)).toEqual(['35', '140', '140']);
 });
 
-it('a run replaces only its own figures, and each table names its runs', () => {
+it('a run replaces only its own figures, and the list of runs names both', () => {
   const [p50, p99] = ['redis: 500 msg/s, push p50 (ms)', 'redis: 500 msg/s, push p99 (ms)'];
   const old = { version: '1', machine: 'A', method: 'one run', flags: '' };
   let results = mergeRun({}, 'peers', { ...old, figures: { [p50]: 1, [p99]: 2 } });
   results = mergeRun(results, 'peers', { ...old, machine: 'B', figures: { [p50]: 3 } });
-  const page = fillPage('<!-- table: latency --><!-- end -->', results);
-  expect(page).toMatch(/\| Redis Streams \| +3 \| +2 \|\n\nVersion 1 on B: .*\nVersion 1 on A: /);
+  const page = fillPage(
+    '<!-- table: latency --><!-- end --><!-- table: runs --><!-- end -->',
+    results,
+  );
+  expect(page).toMatch(/\| Redis Streams † \| +3 \| +2 \|/);
+  expect(page).toMatch(/On B:\n\n- `peers` \(latency\): one run, version 1\n\nOn A:/);
+});
+
+it('a page names every version once, and marks the rows from another machine', () => {
+  const run = (broker, version, machine) => {
+    const figures = { [`${broker}: 500 msg/s, push p50 (ms)`]: 1 };
+    return { version, machine, method: '', flags: '', figures };
+  };
+  const peers = [run('queen', '1', 'B'), run('sdk', '2', 'A'), run('redis', '2-dev', 'A')];
+  const page = fillPage('<!-- table: origin --><!-- end --><!-- table: latency --><!-- end -->', {
+    peers,
+  });
+  expect(page).toContain(
+    'from version 1 and different commits in the development of version 2, on A.',
+  );
+  expect(page.match(/.*†/g)).toEqual(['| Queen TS, one node †', '†']);
+  expect(page).toContain('† Measured on another machine: B.');
 });
 
 it('projects from the saved thread costs, and only if none is missing', () => {
@@ -46,6 +66,6 @@ it('projects from the saved thread costs, and only if none is missing', () => {
   expect(pageOf('threads', ['leader'])).toContain('| Ten million partitions, leader | 0.9 | 0.5 |');
   expect(pageOf('projection', ['leader'])).toContain('Not measured.');
   expect(pageOf('projection', ['leader', 'follower'])).toContain(
-    '| Ten million partitions | 1,100,000 | 800,000 | 800,000 |\n\nVersion 1 on A',
+    '| Ten million partitions | 1,100,000 | 800,000 | 800,000 |',
   );
 });

@@ -2,9 +2,10 @@
 
 import { amount } from '../runner/figure.ts';
 import type { Results, SavedRun } from '../runner/results.ts';
-import { textTable } from '../runner/text-table.ts';
 import { edgeName, projection, ROLES } from '../runner/thread-costs.ts';
 import { barChart } from './chart.ts';
+import { originText, tableText, usualMachine } from './rows.ts';
+import type { Row } from './rows.ts';
 
 /**
  * A cell names a benchmark and its figure, as in `start/clean stop: start (s)`, or computes a number from
@@ -16,9 +17,12 @@ type Cell = string | ((figureOf: (name: string) => number) => number);
 type Table = readonly [head: readonly string[], rows: Record<string, readonly Cell[]>];
 
 /** The pages that have tables. */
-export const PAGES: readonly URL[] = ['performance.md', 'internals/performance/threads.md'].map(
-  (path) => new URL(`../../docs/${path}`, import.meta.url),
-);
+export const PAGES: readonly URL[] = [
+  'README.md',
+  'docs/performance.md',
+  'docs/internals/performance/threads.md',
+  'docs/internals/performance/methods.md',
+].map((path) => new URL(`../../${path}`, import.meta.url));
 
 /** The chart of the throughput table. */
 export const CHART = new URL('../../docs/images/throughput.svg', import.meta.url);
@@ -41,8 +45,23 @@ const BULK_CLUSTERS = Object.entries({
 });
 const THREADS = ['Core', 'Log', 'Peer', 'Store', 'Workers', 'Storage', 'Runtime', 'Total'];
 const PROJECTED_CORES = 16;
+/** The brokers in the README's table. */
+const BESIDE = ['queen', 'rabbitmq'];
 
 const TABLES: Record<string, Table> = {
+  readme: [
+    ['Figure', 'Queen TS', 'RabbitMQ'],
+    {
+      'One node, 100 messages per push (messages/s)': besideRabbit('', RATES[0]!),
+      'One node, single messages (messages/s)': besideRabbit('', RATES[1]!),
+      'Three nodes, 100 messages per push (messages/s)': besideRabbit('-3', RATES[0]!),
+      'Three nodes, single messages (messages/s)': besideRabbit('-3', RATES[1]!),
+      'Three nodes, push to delivery at 500 messages/s, p50 (ms)': BESIDE.map(
+        (it) => delivery(it)[0]!,
+      ),
+      'The same, p99 (ms)': BESIDE.map((it) => delivery(it)[1]!),
+    },
+  ],
   steady: [
     ['Entity load', 'Messages per second', 'Push p99 (ms)', 'Memory (MiB)', 'Disk (MiB)'],
     { 'One node': steady('node'), 'Three nodes': steady('cluster') },
@@ -128,12 +147,26 @@ const TABLES: Record<string, Table> = {
   ],
 };
 
-/** Rewrites what stands between the page's `<!-- table: NAME -->` and `<!-- end -->` marks. */
+/**
+ * Rewrites what stands between the page's `<!-- table: NAME -->` and `<!-- end -->` marks. The name `origin` gives
+ * a sentence with the version and machine of the page's tables, and `runs` lists the runs behind all tables.
+ */
 export function fillPage(page: string, results: Results): string {
   const marked = /<!-- table: (\w+) -->[^]*?<!-- end -->/g;
-  const fill = (_: string, name: string): string =>
-    `<!-- table: ${name} -->\n\n${tableText(TABLES[name]!, results)}\n\n<!-- end -->`;
-  return page.replaceAll(marked, fill);
+  const names = [...page.matchAll(marked)].map(([, name]) => name!);
+  const tables = new Map(
+    names.filter((name) => name in TABLES).map((name) => [name, fillTable(TABLES[name]!, results)]),
+  );
+  const rows = [...tables.values()].flat();
+  const textOf = (name: string): string => {
+    if (name === 'origin') return originText(rows);
+    if (name === 'runs') return runsText(results);
+    return tableText(TABLES[name]![0], tables.get(name)!, usualMachine(rows));
+  };
+  return page.replaceAll(
+    marked,
+    (_, name: string) => `<!-- table: ${name} -->\n\n${textOf(name)}\n\n<!-- end -->`,
+  );
 }
 
 /** The content of {@link CHART}. */
@@ -158,6 +191,10 @@ function findFigure(
 function peers(values: readonly string[]): Record<string, string[]> {
   const cellsOf = (key: string): string[] => values.map((value) => `peers/${key}: ${value}`);
   return Object.fromEntries(Object.entries(BROKERS).map(([key, label]) => [label, cellsOf(key)]));
+}
+
+function besideRabbit(suffix: string, value: string): string[] {
+  return BESIDE.map((broker) => `peers/${broker}${suffix}: ${value}`);
 }
 
 function steady(name: string): string[] {
@@ -215,24 +252,36 @@ function tools(value: string): string[] {
   return ['queen', 'kafka'].map((broker) => `kafka/${broker}: ${value}`);
 }
 
-/** A row without figures is left out. The lines below the table say where the figures came from. */
-function tableText([head, rows]: Table, results: Results): string {
-  const used = new Map<SavedRun, string>();
-  const figureOf = (name: string): number => {
-    const { benchmark, run, value } = findFigure(results, name);
-    if (run !== undefined) used.set(run, `\`${`${benchmark} ${run.flags}`.trim()}\``);
-    return value;
-  };
-  const cellOf = (cell: Cell): string => {
-    const value = typeof cell === 'string' ? figureOf(cell) : cell(figureOf);
-    return Number.isNaN(value) ? '' : amount(value);
-  };
-  const lines = Object.entries(rows).map(([label, cells]) => [label, ...cells.map(cellOf)]);
-  const sources = Map.groupBy(used, ([run]) => `Version ${run.version} on ${run.machine}`);
-  const notes = [...sources].map(([source, runs]) => {
-    return `${source}: ${runs.map(([{ method }, command]) => `${command} (${method})`).join(', ')}.`;
+/** A row without figures is left out. */
+function fillTable([, rows]: Table, results: Results): Row[] {
+  const filled = Object.entries(rows).map(([label, cells]) => {
+    const runs = new Map<SavedRun, string>();
+    const figureOf = (name: string): number => {
+      const { benchmark, run, value } = findFigure(results, name);
+      if (run !== undefined) runs.set(run, `${benchmark} ${run.flags}`.trim());
+      return value;
+    };
+    const values = cells.map((cell) =>
+      typeof cell === 'string' ? figureOf(cell) : cell(figureOf),
+    );
+    return { label, cells: values.map((it) => (Number.isNaN(it) ? '' : amount(it))), runs };
   });
-  const filled = lines.filter(([, ...cells]) => cells.join('') !== '');
-  if (filled.length === 0) return 'Not measured.';
-  return `${textTable(head, filled)}\n\n${notes.join('\n')}`;
+  return filled.filter(({ cells }) => cells.join('') !== '');
+}
+
+function runsText(results: Results): string {
+  const tables = Object.entries(TABLES).flatMap(([name, table]) =>
+    fillTable(table, results).flatMap(({ runs }) =>
+      [...runs].map(([run, command]) => ({ name, run, command })),
+    ),
+  );
+  const runs = [...Map.groupBy(tables, ({ run }) => run)];
+  const lists = [...Map.groupBy(runs, ([run]) => run.machine)].map(([machine, some]) => {
+    const lines = some.map(([{ method, version }, uses]) => {
+      const names = [...new Set(uses.map(({ name }) => name))].join(', ');
+      return `- \`${uses[0]!.command}\` (${names}): ${method}, version ${version}`;
+    });
+    return `On ${machine}:\n\n${lines.join('\n')}`;
+  });
+  return lists.join('\n\n');
 }

@@ -47,7 +47,9 @@ export function saveFigures(benchmark: string, flags: string, all: readonly Figu
   const figures = all.filter(({ measured }) => Number.isFinite(measured));
   if (figures.length === 0) return;
   // Between releases, package.json still has the previous version.
-  const version = /^## (.+)$/m.exec(readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8'))![1]!;
+  const changelog = readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8');
+  const numbered = /^## (\d.+)$/m.exec(changelog)![1]!;
+  const version = /^## Unreleased$/m.test(changelog) ? `${numbered}+unreleased` : numbered;
   const rounds = Math.max(...figures.map((it) => it.rounds.length));
   const results = mergeRun(readResults(), benchmark, {
     version,
