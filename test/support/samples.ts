@@ -1,5 +1,5 @@
 // Finds the examples of a Markdown page and runs them as they are written.
-// CONTRIBUTING.md ("Write a guide") has the rules for the blocks.
+// docs/internals/conventions.md ("Write a guide") has the rules for the blocks.
 
 import { execFile } from 'node:child_process';
 import type { ExecFileException } from 'node:child_process';
