@@ -4,7 +4,7 @@
 import { existsSync, globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { CLUSTER_VERSION_MAX, CONFIGURED_QUEUE_DEFAULTS, ERRORS } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MAX, ERRORS } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { createLog, readConfig, startNode } from '@queen-ts/server';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -46,13 +46,6 @@ it('upgrading.md has everything that needs a cluster version, with that version'
   ]);
   expect(documented).toEqual(Object.entries(SINCE_VERSION));
   expect(Math.max(...Object.values(SINCE_VERSION))).toBe(CLUSTER_VERSION_MAX);
-});
-
-it('queue-options.md has every queue option with its default', () => {
-  const rows = new Map(rowsOf('queue-options'));
-  for (const [name, value] of Object.entries(CONFIGURED_QUEUE_DEFAULTS)) {
-    expect(rows.get(name)?.[0].replaceAll('`', ''), name).toBe(JSON.stringify(value));
-  }
 });
 
 it('configuration.md has every variable that the configuration code names, and no other', () => {

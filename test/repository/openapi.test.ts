@@ -1,7 +1,8 @@
-// The files that `npm run openapi` writes: the document in docs/, and the SDK's response types and queue defaults.
+// The files that `npm run openapi` writes: the OpenAPI document, the SDK's response types, and the lists of queue options.
 
 import { buildDocument } from '@queen-ts/server';
 import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { generateFiles } from './openapi/generated-files.ts';
 import { renderTypes } from './openapi/typescript.ts';
@@ -11,6 +12,14 @@ it('the generated files are current: `npm run openapi` writes them', async () =>
     // Git may check files out with CRLF.
     expect.soft(readFileSync(path, 'utf8').replaceAll('\r\n', '\n'), path).toBe(text);
   }
+});
+
+it('.gitattributes marks the files that are generated whole', async () => {
+  const root = join(import.meta.dirname, '../..');
+  const lines = readFileSync(join(root, '.gitattributes'), 'utf8');
+  const marked = [...lines.matchAll(/^(\S+) linguist-generated/gm)].map(([, it]) => join(root, it));
+  const generated = [...(await generateFiles()).keys()].filter((path) => !path.endsWith('.md'));
+  expect(marked).toEqual(expect.arrayContaining(generated));
 });
 
 it.each([

@@ -252,6 +252,7 @@ export { isJsonObject, RawNumber, readDocument } from './json/document.ts';
 export { DONE, FAILED, JsonScanner } from './json/scanner.ts';
 export { shown } from './json/shown.ts';
 export {
+  BACKOFF_VALUES_MAX,
   ACK_ERROR_TEXT_LENGTH_MAX,
   BODY_BYTES_MAX_DEFAULT,
   CONFLATED_PARTITIONS_MAX,
@@ -302,7 +303,6 @@ export type {
 } from './commands/unions.ts';
 export { parsePartitionId, partitionIdText, readPartitionId } from './commands/partition-id.ts';
 export {
-  BACKOFF_VALUES_MAX,
   CONSUMPTION,
   consumptionName,
   INVISIBLE_MS_MIN,

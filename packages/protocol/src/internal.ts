@@ -117,7 +117,6 @@ export {
 } from './messaging/lanes/record-headers.ts';
 export { isTopicName, laneNumber, laneOf, NO_LANE, TOPIC_LIMITS } from './messaging/lanes/topic.ts';
 export { BACKSLASH, CLOSE_OBJECT, COMMA, OPEN_OBJECT, QUOTE } from './json/characters.ts';
-export { WAIT_MS_MAX } from './messaging/pop-mode/pop-mode.ts';
 export { parseStreamClaim } from './features/streams/requests.ts';
 export type { EntityCounts } from './features/erasure/feature.ts';
 export { FieldNames } from './input/sent-object.ts';
@@ -125,11 +124,19 @@ export { bodyObject, requiredText } from './input/text-field.ts';
 export { appendBlocksOf } from './entry/append-blocks.ts';
 export type { PrebuiltBody } from './commands/commands.ts';
 export { prebuildPush, withItemResults } from './messaging/push/prebuilt.ts';
-export { ACK_ITEMS_MAX } from './limits.ts';
+export { WAIT_MS_MAX, ACK_ITEMS_MAX } from './limits.ts';
 export { partitionColumn } from './commands/partition-id.ts';
 export type { PartitionColumn } from './commands/ids.ts';
 export { encodePlaceholder, placeholderSize } from './block/placeholder.ts';
 export { encodeLanePlaceholder, withLostPointers } from './messaging/lanes/lane-placeholder.ts';
+export { INT32, offValueOf, QUEUE_OPTIONS, WORD_FORM } from './messaging/queues/option-table.ts';
+export type { QueueOptionDescriptor } from './messaging/queues/option-table.ts';
+export {
+  describeDefault,
+  describeOption,
+  describeOptionPlainly,
+} from './messaging/queues/option-text.ts';
+export { QUEUE_OPTION_LIST } from './messaging/queues/queue-options.ts';
 export { PRESET_NAMES, PRESETS } from './messaging/queues/presets.ts';
 export type { PresetName } from './messaging/queues/presets.ts';
 export { defaultsOf } from './messaging/queues/queue-options.ts';

@@ -78,3 +78,9 @@ export const EXTEND_SECONDS_MAX = 2 ** 31 - 1;
 
 /** Longest `timeout` of a pop in milliseconds. */
 export const POP_TIMEOUT_MS_MAX = 600_000;
+
+/** Longest wait before a redelivery: a week. */
+export const WAIT_MS_MAX = 604_800_000;
+
+/** Most values of a list of waits. */
+export const BACKOFF_VALUES_MAX = 32;

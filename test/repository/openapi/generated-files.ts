@@ -1,20 +1,21 @@
 // The files that `npm run openapi` derives from the broker's code, for readers that cannot import it.
 
-import { CONFIGURED_QUEUE_DEFAULTS } from '@queen-ts/protocol';
-import { PRESETS } from '@queen-ts/protocol/internal';
 import { buildDocument } from '@queen-ts/server';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { format, resolveConfig } from 'prettier';
+import { renderDefaults, renderReference, renderTable } from './queue-options.ts';
 import { RESPONSE_TYPES } from './response-types.ts';
 import { renderTypes } from './typescript.ts';
 
 const ROOT = join(import.meta.dirname, '../../..');
+const REFERENCE = join(ROOT, 'docs/reference/queue-options.md');
 const NOTICE = '`npm run openapi` generates this file: do not edit it.';
 
 /** The text of each file, by its absolute path. */
 export async function generateFiles(): Promise<Map<string, string>> {
   const document = buildDocument();
-  const { namespace: _namespace, task: _task, ...defaults } = CONFIGURED_QUEUE_DEFAULTS;
+  const reference = readFileSync(REFERENCE, 'utf8').replaceAll('\r\n', '\n');
   return new Map([
     [join(ROOT, 'docs/openapi.json'), `${JSON.stringify(document, undefined, 2)}\n`],
     await sdkFile(
@@ -25,16 +26,21 @@ export async function generateFiles(): Promise<Map<string, string>> {
     await sdkFile(
       'queue/queue-defaults.ts',
       "The broker's defaults for the options of a configured queue.",
-      `export const CONFIGURED_DEFAULTS = ${JSON.stringify(defaults)} as const;
-
-/** The defaults that each preset replaces. */
-export const PRESET_DEFAULTS = ${JSON.stringify(PRESETS)} as const;`,
+      renderDefaults(),
     ),
+    await sdkFile(
+      'queue/option-table.ts',
+      'The options of a queue but its labels, for the command line and the console.',
+      renderTable(),
+    ),
+    await formatted(REFERENCE, renderReference(reference)),
   ]);
 }
 
-async function sdkFile(name: string, head: string, code: string): Promise<[string, string]> {
-  const filepath = join(ROOT, 'packages/client/src', name);
-  const options = { ...(await resolveConfig(filepath)), filepath };
-  return [filepath, await format(`// ${head}\n// ${NOTICE}\n\n${code}`, options)];
+function sdkFile(name: string, head: string, code: string): Promise<[string, string]> {
+  return formatted(join(ROOT, 'packages/client/src', name), `// ${head}\n// ${NOTICE}\n\n${code}`);
+}
+
+async function formatted(filepath: string, text: string): Promise<[string, string]> {
+  return [filepath, await format(text, { ...(await resolveConfig(filepath)), filepath })];
 }

@@ -1,4 +1,4 @@
-// `npm run openapi`: writes docs/openapi.json, and the SDK's response types and queue defaults.
+// `npm run openapi`: writes docs/openapi.json, the SDK's response types, and what follows from the table of queue options.
 
 import { writeFileSync } from 'node:fs';
 import { generateFiles } from './generated-files.ts';

@@ -9,7 +9,7 @@ import type { ConfirmOptions } from '../conventions/confirm.ts';
 import { brokerCommand, withBroker } from '../conventions/connection.ts';
 import type { ConnectionOptions } from '../conventions/connection.ts';
 import { CliError, EXIT } from '../conventions/exit.ts';
-import { withExamples } from '../conventions/help.ts';
+import { withExamples, withTerms } from '../conventions/help.ts';
 import type { Column } from '../conventions/output.ts';
 import { formatBytes, formatDuration, plural } from '../conventions/text.ts';
 import { addPair, parseCount, parseName } from '../conventions/values.ts';
@@ -18,6 +18,7 @@ import {
   describeChanges,
   ineffectiveOptions,
   OPTION_NAMES,
+  optionTerms,
   readOption,
   shownValue,
 } from '../input/queue-options.ts';
@@ -187,6 +188,7 @@ function addConfigure(parent: Command, context: CliContext): void {
           for (const remark of ineffectiveOptions(config, after.options)) out.note(remark);
         }),
     );
+  withTerms(command, 'Queue options, with their defaults', optionTerms());
   withExamples(command, [
     'queen-ts queue configure mails preset=jobs',
     'queen-ts queue configure large-orders --from orders --where "data.total > 100"',

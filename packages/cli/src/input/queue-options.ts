@@ -1,54 +1,16 @@
 // Checks queue options before anything is sent, so that a mistake in one changes none.
 
 import type { QueueConfig, QueueOptions } from '@queen-ts/client';
-import { CONFIGURED_DEFAULTS, PRESET_DEFAULTS } from '@queen-ts/client/internal';
+import { PRESET_DEFAULTS, QUEUE_OPTION_ROWS as ROWS } from '@queen-ts/client/internal';
 import { CliError } from '../conventions/exit.ts';
 import { stringifyJson } from '../conventions/json.ts';
 
 const INT32_MAX = 2 ** 31 - 1;
 
-/** The broker lowers a larger value to this one. */
-const MIN_POP_WAIT_TIME_MAX = 60_000;
-
-/** Every option with the default of a configured queue, which also gives its type. */
-const OPTION_DEFAULTS: Readonly<Required<Omit<QueueOptions, 'preset'>> & { preset: null }> = {
-  preset: null,
-  ...CONFIGURED_DEFAULTS,
-  // A queue has these only while they are on.
-  maxDeliveries: 0,
-  backoffMs: [],
-  windowBufferMaxSeconds: 0,
-  dlqRetentionSeconds: 0,
-  kafkaPartitions: 0,
-  kafkaKeys: 'partition',
-  kafkaCleanup: false,
-  deadLetterNoticeQueue: '',
-  backoffJitterPercent: 0,
-  pauseOnFailure: false,
-  maxExpiries: 0,
-};
-
 type Name = keyof QueueOptions;
 
-/** Options that act only together with one of some others. */
-const NEEDS: Readonly<Partial<Record<Name, readonly Name[]>>> = {
-  retentionSeconds: ['retentionEnabled'],
-  completedRetentionSeconds: ['retentionEnabled'],
-  retentionEnabled: ['retentionSeconds', 'completedRetentionSeconds'],
-  retentionSinkHoldMaxSeconds: ['retentionSinkHold'],
-  windowBufferMaxSeconds: ['windowBuffer'],
-  kafkaKeys: ['kafkaPartitions'],
-  kafkaCleanup: ['kafkaPartitions'],
-  deadLetterQueue: ['dlqAfterMaxRetries'],
-  dlqAfterMaxRetries: ['deadLetterQueue'],
-  priority: [],
-  retryDelay: [],
-  ttl: [],
-  maxSize: [],
-};
-
 /** The names of the options. */
-export const OPTION_NAMES = Object.keys(OPTION_DEFAULTS) as (keyof QueueOptions)[];
+export const OPTION_NAMES = Object.keys(ROWS) as Name[];
 
 /** Reads one option. Its value may be text, as on a command line; null restores the default. */
 export function readOption(name: string, given: unknown): QueueConfig {
@@ -60,21 +22,23 @@ export function readOption(name: string, given: unknown): QueueConfig {
     throw new CliError(`there is no queue option "${name}": use one of ${choice}`);
   }
   if (given === null || given === 'null') return { [name]: null };
-  if (known === 'preset') {
-    if (given === 'jobs' || given === 'events') return { preset: given };
-    throw new CliError(`preset must be jobs, events or null, not ${stringifyJson(given)}`);
+  const row = ROWS[known];
+  if (row.default === null && row.values !== undefined) {
+    if (row.values.some((it) => it === given)) return { [name]: given };
+    const choice = row.values.join(', ');
+    throw new CliError(`${name} must be ${choice} or null, not ${stringifyJson(given)}`);
   }
   // The broker stores any 32-bit integer for an option that has no effect.
-  if (NEEDS[known]?.length === 0 && typeof given === 'number' && (given | 0) === given)
+  if (row.section === 'unused' && typeof given === 'number' && (given | 0) === given)
     return { [name]: given };
-  const [value, expected] = convert(given, OPTION_DEFAULTS[known]);
+  const [value, expected] = convert(given, row.default);
   if (value !== undefined) return { [name]: value };
   throw new CliError(`${name} must be ${expected}, not ${stringifyJson(given)}`);
 }
 
 /** Reads an option of a file, in which a text is exact: a queue may be named "null", or begin with a space. */
 export function readFileOption(name: string, given: unknown): QueueConfig {
-  const isText = typeof given === 'string' && OPTION_DEFAULTS[name as Name] === '';
+  const isText = typeof given === 'string' && ROWS[name as Name]?.default === '';
   return isText ? { [name]: given } : readOption(name, given);
 }
 
@@ -107,35 +71,41 @@ export function describeChanges(before: QueueConfig, after: QueueConfig): string
 
 function valueOf(options: QueueConfig, name: Name): unknown {
   const ofPreset: QueueConfig = options.preset ? PRESET_DEFAULTS[options.preset] : {};
-  return options[name] ?? ofPreset[name] ?? OPTION_DEFAULTS[name];
+  return options[name] ?? ofPreset[name] ?? ROWS[name].default;
 }
 
 /** The value that the broker stores for an option, as JSON. */
 function storedText(options: QueueConfig, name: Name): string {
   const value = valueOf(options, name);
-  if (name === 'minPopWaitTime') return String(Math.min(Number(value), MIN_POP_WAIT_TIME_MAX));
-  return stringifyJson(name === 'leaseTime' ? Math.max(Number(value), 1) : value);
+  const { clamp } = ROWS[name];
+  if (clamp === undefined || typeof value !== 'number') return stringifyJson(value);
+  return String(Math.min(Math.max(value, clamp[0]), clamp[1]));
 }
 
 /** An option's value in a table. One that never has an effect says so, since its default looks like a setting. */
 export function shownValue(name: Name, value: unknown): unknown {
-  return NEEDS[name]?.length === 0 ? `${stringifyJson(value)} (no effect)` : value;
+  return ROWS[name].section === 'unused' ? `${stringifyJson(value)} (no effect)` : value;
 }
 
 /** A sentence for each option that has no effect in `all`, if `given` names it or one that it needs. */
 export function ineffectiveOptions(given: QueueConfig, all: QueueConfig): string[] {
-  const isSet = (name: Name): boolean => valueOf(all, name) !== OPTION_DEFAULTS[name];
+  const isSet = (name: Name): boolean => valueOf(all, name) !== ROWS[name].default;
   return OPTION_NAMES.flatMap((name) => {
-    const needs = NEEDS[name];
+    const needs = ROWS[name].section === 'unused' ? [] : ROWS[name].needs;
     if (needs === undefined || !isSet(name) || needs.some(isSet)) return [];
     if (![name, ...needs].some((it) => it in given)) return [];
     if (needs.length === 0) return `${name} is stored, but has no effect.`;
     const settings = needs.map((it) => {
-      const usual = OPTION_DEFAULTS[it];
+      const usual = ROWS[it].default;
       return typeof usual === 'boolean' ? `${it}=${!usual}` : it;
     });
     return `${name} has no effect without ${settings.join(' or ')}.`;
   });
+}
+
+/** Every option as `name=default` with its meaning, for the help. */
+export function optionTerms(): [term: string, text: string][] {
+  return OPTION_NAMES.map((name) => [`${name}=${String(ROWS[name].default)}`, ROWS[name].text]);
 }
 
 function convert(given: unknown, example: unknown): [value: unknown, expected: string] {

@@ -840,49 +840,104 @@ export type QueueOps = {
 
 /** The options of a queue. Times are in seconds unless a name or a description says otherwise. */
 export interface QueueOptions {
+  /**
+   * Seconds for which a pop leases its batch, at least 1. It is 60 in a queue created by a push or a pop.
+   */
   leaseTime: number;
+  /** Failures of one message that are redelivered. The next one creates a dead letter. */
   retryLimit: number;
+  /** Keeps messages that exceed `retryLimit` or `maxDeliveries` as dead letters. */
   deadLetterQueue: boolean;
+  /** The same as `deadLetterQueue`. Messages are dropped only when both options are false. */
   dlqAfterMaxRetries: boolean;
+  /** Seconds for which a `transactionId` is remembered. 0 turns deduplication off. */
   dedupWindowSeconds: number;
+  /** Seconds between a push and the first delivery. */
   delayedProcessing: number;
+  /** Seconds without a push before a partition delivers. It debounces bursts. */
   windowBuffer: number;
+  /** Turns on `retentionSeconds` and `completedRetentionSeconds`. */
   retentionEnabled: boolean;
+  /** Removes messages of this age, consumed or not. 0: never. */
   retentionSeconds: number;
+  /** Removes messages of this age that every group has completed. 0: never. */
   completedRetentionSeconds: number;
+  /** Like `retentionSeconds`, but independent of `retentionEnabled` and of a sink hold. */
   maxWaitTimeSeconds: number;
+  /** Encrypts the payloads of new messages at rest. */
   encryptionEnabled: boolean;
+  /**
+   * Name of an export sink. No sink reports progress to Queen TS, so any name holds messages for
+   * `retentionSinkHoldMaxSeconds`.
+   */
   retentionSinkHold: string;
+  /**
+   * With a sink hold, the minimum age at which `retentionSeconds` and `completedRetentionSeconds` remove
+   * a message. From 60 to 31,536,000.
+   */
   retentionSinkHoldMaxSeconds: number;
-  /** In milliseconds. */
+  /** Milliseconds that a long poll waits for its batch to fill. From 0 to 60,000. */
   minPopWaitTime: number;
+  /** Stored, but has no effect. */
   priority: number;
+  /** Stored, but has no effect. */
   retryDelay: number;
+  /** Stored, but has no effect. */
   ttl: number;
+  /** Stored, but has no effect. */
   maxSize: number;
-  /** Only when set. */
+  /** Ordered groups: deliveries after which an unsettled message is given up. Only when set. */
   maxDeliveries?: number;
-  /** Only when set. */
+  /**
+   * Ordered groups: milliseconds that a partition waits after the 1st, 2nd, … failure of a message. The
+   * last value repeats. One number or up to 32, each from 0 to 604,800,000. Only when set.
+   */
   backoffMs?: readonly number[];
-  /** Only when set. */
+  /**
+   * Seconds after which `windowBuffer` delivers a partition although pushes go on, counted from its
+   * oldest waiting message. Only when set.
+   */
   windowBufferMaxSeconds?: number;
-  /** Only when set. */
+  /**
+   * Removes dead letters this long after they were created. It is independent of `retentionEnabled`. Only
+   * when set.
+   */
   dlqRetentionSeconds?: number;
-  /** Only when set. */
+  /**
+   * Makes the queue a Kafka topic with this many partitions. Kafka consumers see the messages that are
+   * stored from then on. The number can only grow, `"mode":"replace"` keeps it, and 0 removes the topic.
+   * From 0 to 1,024. Only when set.
+   */
   kafkaPartitions?: number;
-  /** Only when set. */
+  /**
+   * With `partition`, the key of a Kafka record names the message's partition. With `ignore`, each Kafka
+   * partition gets one. Only when set.
+   */
   kafkaKeys?: 'partition' | 'ignore';
-  /** Only when set. */
-  kafkaCleanup?: boolean;
-  /** Only when set. */
+  /** The queue that gets a notice for each dead letter. Only when set. */
   deadLetterNoticeQueue?: string;
-  /** Only when set. */
+  /**
+   * Shortens each wait of `backoffMs` by a random part of up to this share. It also applies to the
+   * `backoffMs` of groups in pop mode. From 0 to 100. Only when set.
+   */
   backoffJitterPercent?: number;
-  /** Only when set. The other options show the values in force. */
+  /**
+   * Applies compaction and `retention.bytes`. Without worker groups, removed records also leave the
+   * queue. It is on in a queue that the Kafka port creates, and `"mode":"replace"` keeps it. Only when
+   * set.
+   */
+  kafkaCleanup?: boolean;
+  /**
+   * Other defaults: retries with growing waits for about a day. Then `jobs` makes a dead letter, and
+   * `events` pauses the partition. Options that you set win. Only when set.
+   */
   preset?: 'jobs' | 'events';
-  /** Only when set. */
+  /** Pauses the partition for the group instead of giving a message up. Only when set. */
   pauseOnFailure?: boolean;
-  /** Only when set. */
+  /**
+   * Expired leases after which a message is given up, in both group modes. Failures do not count. Only
+   * when set.
+   */
   maxExpiries?: number;
 }
 

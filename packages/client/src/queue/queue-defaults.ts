@@ -41,3 +41,6 @@ export const PRESET_DEFAULTS = {
     pauseOnFailure: true,
   },
 } as const;
+
+/** Options that the broker stores and echoes, but does not act on. Strict mode refuses them. */
+export const STORED_ONLY: readonly string[] = ['priority', 'retryDelay', 'ttl', 'maxSize'];

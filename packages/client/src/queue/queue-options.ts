@@ -4,7 +4,7 @@ import type { QueueOptions } from '../admin/responses.ts';
 import type { Connection } from '../core/connection.ts';
 import type { HttpClient } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
-import { CONFIGURED_DEFAULTS } from './queue-defaults.ts';
+import { CONFIGURED_DEFAULTS, STORED_ONLY } from './queue-defaults.ts';
 import type { ReadingOptions } from './where.ts';
 
 /** Options to change. One that is left out keeps its value; null restores its default. */
@@ -24,9 +24,6 @@ export const QUEUE_DEFAULTS = Object.freeze({
   completedRetentionSeconds: CONFIGURED_DEFAULTS.completedRetentionSeconds,
   encryptionEnabled: CONFIGURED_DEFAULTS.encryptionEnabled,
 });
-
-/** Options that the broker stores and echoes, but does not act on. Strict mode refuses them. */
-const STORED_ONLY: readonly string[] = ['priority', 'retryDelay', 'ttl', 'maxSize'];
 
 /**
  * Creates or changes a queue. Programs written for Queen MQ set stored-only options, so those go in a

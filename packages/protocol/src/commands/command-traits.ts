@@ -6,12 +6,7 @@ import { SINCE_VERSION } from '../features/cluster-version/table.ts';
 import { FEATURE_COMMANDS } from '../features/feature-records.ts';
 import type { FeatureCommand, FeatureTraits } from '../features/feature-records.ts';
 import type { CommandTraits, Priority, Trait } from '../features/feature.ts';
-import {
-  hasFailureOption,
-  hasOptInOption,
-  hasPresetOption,
-  hasTopicOption,
-} from '../messaging/queues/queue-options.ts';
+import { clusterVersionOfOptions } from '../messaging/queues/queue-options.ts';
 import type { Command, CommandOf, Outcome, OutcomeOf } from './unions.ts';
 import { namesWidePartition } from './wide-partitions.ts';
 
@@ -104,11 +99,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
       // Clients send null for what their user left out, and that asks nothing of an older cluster.
       if (route?.from || (route?.where ?? '[]') !== '[]' || (route?.partitionBy ?? route?.start))
         return SINCE_VERSION.routing;
-      if (hasPresetOption(options)) return SINCE_VERSION.presets;
-      if (options.kafkaCleanup === true) return SINCE_VERSION.topicCleanup;
-      if (hasFailureOption(options)) return SINCE_VERSION.failureOptions;
-      if (hasTopicOption(options)) return SINCE_VERSION.kafka;
-      return hasOptInOption(options) ? SINCE_VERSION.optInOptions : 1;
+      return clusterVersionOfOptions(options);
     },
   },
   deleteQueue: { ...SETTLE, ...ONE_QUEUE, outcome: { kind: 'deleteQueue' }, nextStep: resume },

@@ -5,44 +5,26 @@
 
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
-import { BACKOFF_VALUES_MAX } from '../messaging/pop-mode/pop-mode.ts';
+import type { QueueOptionDescriptor } from '../messaging/queues/option-table.ts';
 import {
   CONFIGURED_QUEUE_DEFAULTS,
-  FAILURE_OPTION_NAMES,
-  hasFailureOption,
-  hasOptInOption,
-  hasPresetOption,
-  hasTopicOption,
-  OPT_IN_OPTION_NAMES,
+  newestOptionsOf,
   patchQueueOptions,
+  QUEUE_OPTION_LIST,
   QUEUE_OPTION_NAMES,
-  TOPIC_OPTION_NAMES,
 } from '../messaging/queues/queue-options.ts';
 import type { QueueOptionName, QueueOptions } from '../messaging/queues/queue-options.ts';
 
-const VERSION_4_NAMES = QUEUE_OPTION_NAMES.slice(0, QUEUE_OPTION_NAMES.indexOf('preset'));
-const NAMES_BEFORE_CLEANUP = QUEUE_OPTION_NAMES.slice(
-  0,
-  QUEUE_OPTION_NAMES.indexOf('kafkaCleanup'),
+/** For each `since`, the options up to the last one that has it. */
+const STORED_NAMES = new Map(
+  QUEUE_OPTION_LIST.map(({ since }, i) => [since, QUEUE_OPTION_NAMES.slice(0, i + 1)]),
 );
 
-/** The options that cluster versions 3, 2 and 1 know. */
-const VERSION_3_NAMES = NAMES_BEFORE_CLEANUP.slice(0, -FAILURE_OPTION_NAMES.length);
-const VERSION_2_NAMES = VERSION_3_NAMES.slice(0, -TOPIC_OPTION_NAMES.length);
-const BASE_NAMES = VERSION_2_NAMES.slice(0, -OPT_IN_OPTION_NAMES.length);
-
-/** The options without a default that are neither numbers nor lists. */
-const OPT_IN_TYPES: Partial<Record<QueueOptionName, string>> = {
-  kafkaKeys: 'string',
-  deadLetterNoticeQueue: 'string',
-  kafkaCleanup: 'boolean',
-  preset: 'string',
-  pauseOnFailure: 'boolean',
-};
+const BASE_COUNT = STORED_NAMES.get(undefined)!.length;
 
 /** Writes all options. */
 export function writeQueueOptions(writer: ByteWriter, options: QueueOptions): void {
-  const names = storedNamesOf(options);
+  const names = STORED_NAMES.get(newestOptionsOf(options))!;
   writer.varint(names.length);
   for (const name of names) {
     const value = options[name] ?? 0;
@@ -51,14 +33,6 @@ export function writeQueueOptions(writer: ByteWriter, options: QueueOptions): vo
     else if (typeof value === 'boolean') writer.u8(value ? 1 : 0);
     else writer.varint(value < 0 ? -value * 2 - 1 : value * 2);
   }
-}
-
-function storedNamesOf(options: QueueOptions): readonly QueueOptionName[] {
-  if (hasPresetOption(options)) return QUEUE_OPTION_NAMES;
-  if (options.kafkaCleanup) return VERSION_4_NAMES;
-  if (hasFailureOption(options)) return NAMES_BEFORE_CLEANUP;
-  if (hasTopicOption(options)) return VERSION_3_NAMES;
-  return hasOptInOption(options) ? VERSION_2_NAMES : BASE_NAMES;
 }
 
 /** Reads all options. Throws CodecError when there are more than this build knows. */
@@ -70,13 +44,12 @@ export function readQueueOptions(reader: ByteReader): QueueOptions {
     ...CONFIGURED_QUEUE_DEFAULTS,
   };
   for (let i = 0; i < count; i += 1) {
-    const name = QUEUE_OPTION_NAMES[i]!;
-    const type = OPT_IN_TYPES[name] ?? typeof CONFIGURED_QUEUE_DEFAULTS[name];
-    options[name] = name === 'backoffMs' ? readList(reader) : readOption(reader, type);
+    const row = QUEUE_OPTION_LIST[i]!;
+    options[row.name] = readOption(reader, row);
   }
   if (options.preset === '') options.preset = undefined;
   // Patching drops the opt-in options that are off.
-  return count > BASE_NAMES.length
+  return count > BASE_COUNT
     ? patchQueueOptions(options as QueueOptions, {})
     : (options as QueueOptions);
 }
@@ -87,19 +60,20 @@ function writeList(writer: ByteWriter, values: readonly number[]): void {
   for (const value of values) writer.varint(value);
 }
 
-function readList(reader: ByteReader): number[] {
+function readList(reader: ByteReader, countMax: number): number[] {
   const length = reader.varint();
-  if (length > BACKOFF_VALUES_MAX) throw new CodecError(`a list of ${length} values`);
+  if (length > countMax) throw new CodecError(`a list of ${length} values`);
   return Array.from({ length }, () => reader.varint());
 }
 
-function readOption(reader: ByteReader, type: string): number | boolean | string {
-  if (type === 'string') return reader.string();
-  if (type === 'boolean') {
+function readOption(reader: ByteReader, row: QueueOptionDescriptor): unknown {
+  if (row.type === 'integers') return readList(reader, row.countMax);
+  if (row.type === 'boolean') {
     const value = reader.u8();
     if (value > 1) throw new CodecError(`boolean ${value}`);
     return value === 1;
   }
+  if (row.type !== 'integer') return reader.string();
   const zigzag = reader.varint();
   return zigzag % 2 === 0 ? zigzag / 2 : -(zigzag + 1) / 2;
 }

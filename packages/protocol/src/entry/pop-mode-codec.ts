@@ -9,12 +9,8 @@
 
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
-import {
-  BACKOFF_VALUES_MAX,
-  CONSUMPTION,
-  POP_OPTION_NAMES,
-  POP_OPTION_RULES,
-} from '../messaging/pop-mode/pop-mode.ts';
+import { CONSUMPTION, POP_OPTION_NAMES, POP_OPTION_RULES } from '../messaging/pop-mode/pop-mode.ts';
+import { BACKOFF_VALUES_MAX } from '../limits.ts';
 import type { ConsumptionMode, PopOptionName, PopOptions } from '../messaging/pop-mode/pop-mode.ts';
 import type { ReceiptKey } from '../messaging/pop-mode/receipt.ts';
 import { EFFECT } from './effects.ts';

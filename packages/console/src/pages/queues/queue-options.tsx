@@ -1,8 +1,8 @@
 // The options of a queue, each with its meaning, and the dialog that changes one.
 
 import type { QueueOptions } from '@queen-ts/client';
-import { hasRetention } from '@queen-ts/client/internal';
-import type { QueueDetail } from '@queen-ts/client/internal';
+import { hasRetention, QUEUE_OPTION_ROWS as ROWS } from '@queen-ts/client/internal';
+import type { QueueDetail, QueueOptionRow } from '@queen-ts/client/internal';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
 import { queen } from '../../broker/client.ts';
@@ -14,46 +14,7 @@ import { Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Text } from '../../ui/values.tsx';
 
-type Meanings = Readonly<Partial<Record<keyof QueueOptions, string>>>;
-
-const DELIVERY: Meanings = {
-  preset: '"jobs" or "events": defaults that retry for about a day. Options that you set win.',
-  leaseTime: 'Seconds for which a pop leases its batch.',
-  retryLimit: 'Failures of a message that are redelivered. The next one makes a dead letter.',
-  backoffMs: 'Milliseconds that a partition waits after the first, second, … failure of a message.',
-  backoffJitterPercent: 'Shortens each such wait by a random part of up to this share.',
-  maxDeliveries: 'Deliveries after which an unsettled message is given up.',
-  maxExpiries: 'Expired leases after which a message is given up.',
-  pauseOnFailure: 'Pause the partition for the group instead of giving a message up.',
-  deadLetterQueue: 'Keep messages that were given up as dead letters.',
-  dlqAfterMaxRetries: 'The same. They are dropped only when both options are false.',
-  deadLetterNoticeQueue: 'The queue that gets a message for each dead letter.',
-  dedupWindowSeconds:
-    'Seconds for which a transaction id is remembered. 0 turns deduplication off.',
-  delayedProcessing: 'Seconds between a push and the first delivery.',
-  windowBuffer: 'Seconds without a push before a partition delivers.',
-  windowBufferMaxSeconds: 'Seconds after which such a partition delivers although pushes go on.',
-  minPopWaitTime: 'Milliseconds that a long poll waits for its batch to fill.',
-};
-
-const RETENTION: Meanings = {
-  retentionEnabled: 'Turns on the next two options.',
-  completedRetentionSeconds:
-    'Removes messages of this age that every group has completed. 0: never.',
-  retentionSeconds: 'Removes messages of this age, consumed or not. 0: never.',
-  maxWaitTimeSeconds: 'Like retentionSeconds, but also without retentionEnabled.',
-  dlqRetentionSeconds: 'Removes dead letters of this age.',
-  retentionSinkHold: 'Any name holds messages for at least the time below.',
-  retentionSinkHoldMaxSeconds: 'With a hold, the minimum age at which retention removes a message.',
-  encryptionEnabled: 'Encrypts the payloads of new messages at rest.',
-};
-
-const KAFKA: Meanings = {
-  kafkaPartitions: 'Partitions of the Kafka topic. The number can only grow. 0 removes the topic.',
-  kafkaKeys: 'With "ignore", the key of a Kafka record does not choose its partition.',
-  kafkaCleanup:
-    'Applies compaction and retention.bytes. Without workers, removed records leave the queue.',
-};
+type Section = QueueOptionRow['section'];
 
 interface Option {
   readonly name: keyof QueueOptions;
@@ -71,20 +32,23 @@ export function QueueOptionsTab({ detail }: { readonly detail: QueueDetail }): R
           This queue keeps every message forever, also after it was consumed.
         </Notice>
       )}
-      <Options title="Delivery" meanings={DELIVERY} detail={detail} />
-      <Options title="Retention and encryption" meanings={RETENTION} detail={detail} />
+      <Options title="Delivery" sections={['presets', 'delivery']} detail={detail} />
+      <Options title="Retention and encryption" sections={['retention']} detail={detail} />
       {detail.options.kafkaPartitions !== undefined && (
-        <Options title="Kafka" meanings={KAFKA} detail={detail} />
+        <Options title="Kafka" sections={['kafka']} detail={detail} />
       )}
     </>
   );
 }
 
-function Options(props: { title: string; meanings: Meanings; detail: QueueDetail }): ReactNode {
-  const { title, meanings, detail } = props;
-  const rows = (Object.keys(meanings) as Option['name'][]).map((name) => ({
+function Options(props: { title: string; sections: Section[]; detail: QueueDetail }): ReactNode {
+  const { title, sections, detail } = props;
+  const names = (Object.keys(ROWS) as Option['name'][]).filter((name) =>
+    sections.includes(ROWS[name].section),
+  );
+  const rows = names.map((name) => ({
     name,
-    meaning: meanings[name]!,
+    meaning: ROWS[name].text,
     value: JSON.stringify(detail.options[name]) ?? '',
   }));
   const columns: Column<Option>[] = [
@@ -112,14 +76,7 @@ function Options(props: { title: string; meanings: Meanings; detail: QueueDetail
       kind: 'actions',
       cell: (option) => (
         <Action label="Edit" needs="write" look="small">
-          <EditDialog
-            queue={detail.name}
-            option={option}
-            mayDelete={
-              option.name === 'preset' ||
-              (meanings === RETENTION && option.name !== 'encryptionEnabled')
-            }
-          />
+          <EditDialog queue={detail.name} option={option} />
         </Action>
       ),
     },
@@ -131,8 +88,9 @@ function Options(props: { title: string; meanings: Meanings; detail: QueueDetail
   );
 }
 
-function EditDialog(props: { queue: string; option: Option; mayDelete: boolean }): ReactNode {
-  const { queue, option, mayDelete } = props;
+function EditDialog(props: { queue: string; option: Option }): ReactNode {
+  const { queue, option } = props;
+  const mayDelete = ROWS[option.name].mayRemove === true;
   const [text, setText] = useState(option.value);
   const run = async (): Promise<string> => {
     const { options } = await queen

@@ -1,8 +1,8 @@
 // The `delayMs` of an ack item without a receipt. Earlier releases ignored it, so no value fails the request.
 
 import { readNumber } from '../../input/values.ts';
+import { WAIT_MS_MAX } from '../../limits.ts';
 import { ignoredValue } from '../../input/warning.ts';
-import { WAIT_MS_MAX } from '../pop-mode/pop-mode.ts';
 
 /** The warning about a delay that is not a number. */
 export const INVALID_DELAY = ignoredValue(

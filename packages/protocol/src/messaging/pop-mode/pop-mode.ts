@@ -43,14 +43,8 @@ export type PopOptionName = keyof PopOptions;
 /** Longest window: 12 hours. */
 export const POP_DURATION_MS_MAX = 43_200_000;
 
-/** Longest wait before a redelivery: a week. */
-export const WAIT_MS_MAX = 604_800_000;
-
 /** Shortest window. */
 export const INVISIBLE_MS_MIN = 100;
-
-/** Most values of a list of waits. */
-export const BACKOFF_VALUES_MAX = 32;
 
 /** Most receipts of one request. */
 export const RECEIPTS_MAX = 10_000;

@@ -3,7 +3,10 @@
 
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
 import type { ConfigureOutcome } from '../../commands/outcomes.ts';
-import type { QueueOptions } from './queue-options.ts';
+import { offValueOf, QUEUE_OPTIONS } from './option-table.ts';
+import { PRESETS } from './presets.ts';
+import type { PresetName } from './presets.ts';
+import type { QueueOptionName, QueueOptions } from './queue-options.ts';
 
 /** Options as clients see them: without the labels, and `maxSize` under its older name as well. */
 export type ShownQueueOptions = Omit<QueueOptions, 'namespace' | 'task'> & {
@@ -13,23 +16,19 @@ export type ShownQueueOptions = Omit<QueueOptions, 'namespace' | 'task'> & {
 /** Returns the `options` object of a response; written back to `/configure` it changes nothing. */
 export function showQueueOptions(options: QueueOptions): ShownQueueOptions {
   const { namespace: _namespace, task: _task, ...shown } = options;
-  return { ...shown, ...(options.preset && turnedOff(options)), maxQueueSize: options.maxSize };
+  return {
+    ...shown,
+    ...(options.preset && turnedOff(options, options.preset)),
+    maxQueueSize: options.maxSize,
+  };
 }
 
 /** What a preset turns on is shown also while it is off, because its absence would mean the preset's value. */
-function turnedOff(options: QueueOptions): Partial<QueueOptions> {
-  const {
-    backoffMs = [],
-    backoffJitterPercent = 0,
-    maxExpiries = 0,
-    pauseOnFailure = false,
-  } = options;
-  return {
-    backoffMs,
-    backoffJitterPercent,
-    maxExpiries,
-    ...(options.preset === 'events' && { pauseOnFailure }),
-  };
+function turnedOff(options: QueueOptions, preset: PresetName): object {
+  const names = Object.keys(PRESETS[preset]) as QueueOptionName[];
+  return Object.fromEntries(
+    names.map((name) => [name, options[name] ?? offValueOf(QUEUE_OPTIONS[name])]),
+  );
 }
 
 /** Returns the body of the response. */

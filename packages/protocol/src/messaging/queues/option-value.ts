@@ -1,66 +1,12 @@
-// The rules of one queue option's value (wire contract §6.1): its type is that of its default,
-// and some values are bounded or refused.
+// Reads the value of one queue option by the rules of its row (wire contract §6.1).
 
 import { readBoolean, readInteger, readName } from '../../input/values.ts';
 import { shown } from '../../json/shown.ts';
-import { TOPIC_LIMITS } from '../lanes/topic.ts';
-import { BACKOFF_VALUES_MAX, WAIT_MS_MAX } from '../pop-mode/pop-mode.ts';
-import { PRESET_NAMES } from './presets.ts';
-import { CONFIGURED_QUEUE_DEFAULTS } from './queue-options.ts';
+import { INT32, QUEUE_OPTIONS, WORD_FORM } from './option-table.ts';
+import type { IntegerRules, QueueOptionDescriptor } from './option-table.ts';
 import type { QueueOptionName } from './queue-options.ts';
 
-const INT32_MIN = -(2 ** 31);
-const INT32_MAX = 2 ** 31 - 1;
-
-const SINK_HOLD_FORM = /^[A-Za-z0-9._-]{0,64}$/;
-
-interface Bounds {
-  readonly min: number;
-  readonly max: number;
-}
-
-const NOT_NEGATIVE: Bounds = { min: 0, max: INT32_MAX };
-
-/** Integer options that are clamped to these bounds. A negative duration becomes the minimum. */
-const CLAMPED: Partial<Record<QueueOptionName, Bounds>> = {
-  leaseTime: { min: 1, max: INT32_MAX },
-  retryLimit: NOT_NEGATIVE,
-  dedupWindowSeconds: NOT_NEGATIVE,
-  delayedProcessing: NOT_NEGATIVE,
-  windowBuffer: NOT_NEGATIVE,
-  retentionSeconds: NOT_NEGATIVE,
-  completedRetentionSeconds: NOT_NEGATIVE,
-  maxWaitTimeSeconds: NOT_NEGATIVE,
-  minPopWaitTime: { min: 0, max: 60_000 },
-  maxDeliveries: NOT_NEGATIVE,
-  maxExpiries: NOT_NEGATIVE,
-  windowBufferMaxSeconds: NOT_NEGATIVE,
-  dlqRetentionSeconds: NOT_NEGATIVE,
-};
-
-/** The units of durations. Errors name the unit, because a client may have sent text such as `30s`. */
-const UNITS: Partial<Record<QueueOptionName, string>> = {
-  leaseTime: 'seconds',
-  dedupWindowSeconds: 'seconds',
-  delayedProcessing: 'seconds',
-  windowBuffer: 'seconds',
-  retentionSeconds: 'seconds',
-  completedRetentionSeconds: 'seconds',
-  maxWaitTimeSeconds: 'seconds',
-  retentionSinkHoldMaxSeconds: 'seconds',
-  minPopWaitTime: 'milliseconds',
-  backoffMs: 'milliseconds',
-  windowBufferMaxSeconds: 'seconds',
-  dlqRetentionSeconds: 'seconds',
-};
-
-/** Integer options that are refused outside these bounds. */
-const REQUIRED: Partial<Record<QueueOptionName, Bounds>> = {
-  retentionSinkHoldMaxSeconds: { min: 60, max: 31_536_000 },
-  backoffMs: { min: 0, max: WAIT_MS_MAX },
-  backoffJitterPercent: { min: 0, max: 100 },
-  kafkaPartitions: { min: 0, max: TOPIC_LIMITS.partitionsMax },
-};
+const [INT32_MIN, INT32_MAX] = INT32;
 
 /** A value as it is stored, null for the option's default, or why it is refused. */
 export type OptionResult =
@@ -69,29 +15,25 @@ export type OptionResult =
 
 /** Reads the value sent for an option. */
 export function readOption(name: QueueOptionName, raw: unknown): OptionResult {
+  const row: QueueOptionDescriptor = QUEUE_OPTIONS[name];
   // A label that is not a string is an empty one, never an error.
-  if (name === 'namespace' || name === 'task') return { ok: true, value: label(raw) };
+  if (row.type === 'label') return { ok: true, value: label(raw) };
   if (raw === null) return { ok: true, value: null };
-  if (name === 'backoffMs') return readWaits(raw);
-  if (name === 'deadLetterNoticeQueue') return readQueueName(name, raw);
-  if (name === 'kafkaKeys') {
-    if (raw === 'partition' || raw === 'ignore') return { ok: true, value: raw };
-    return refused('kafkaKeys must be "partition" or "ignore"', raw);
+  if (row.type === 'integer') return readInt32(name, row, readInteger(raw) ?? raw);
+  if (row.type === 'integers') return readList(name, row, raw);
+  if (row.type === 'queue') return readQueueName(name, raw);
+  if (row.type === 'choice') {
+    const value = row.values.find((it) => it === raw);
+    if (value !== undefined) return { ok: true, value };
+    const choices = [...row.values.map((it) => `"${it}"`), ...(row.implied ? [] : ['null'])];
+    return refused(`${name} must be ${choices.slice(0, -1).join(', ')} or ${choices.at(-1)}`, raw);
   }
-  if (name === 'preset') {
-    const value = PRESET_NAMES.find((it) => it === raw);
-    return value ? { ok: true, value } : refused('preset must be "jobs", "events" or null', raw);
-  }
-  // The other options without a default are integers.
-  const isFlag = name === 'kafkaCleanup' || name === 'pauseOnFailure';
-  const kind = isFlag ? 'boolean' : typeof (CONFIGURED_QUEUE_DEFAULTS[name] ?? 0);
-  if (kind === 'number') return readInt32(name, readInteger(raw) ?? raw);
-  if (kind === 'boolean') {
+  if (row.type === 'boolean') {
     const value = readBoolean(raw);
     if (value !== undefined) return { ok: true, value };
     return refused(`${name} must be true or false`, raw);
   }
-  if (typeof raw === 'string' && SINK_HOLD_FORM.test(raw)) return { ok: true, value: raw };
+  if (typeof raw === 'string' && WORD_FORM.test(raw)) return { ok: true, value: raw };
   const form = 'at most 64 letters, digits, dots, underscores and hyphens';
   return refused(`${name} must be a string of ${form}`, raw);
 }
@@ -110,34 +52,37 @@ function refused(must: string, raw: unknown): OptionResult {
   return { ok: false, message: `${must}, not ${shown(raw)}` };
 }
 
-function readInt32(name: QueueOptionName, raw: unknown): OptionResult {
+function readInt32(name: QueueOptionName, rules: IntegerRules, raw: unknown): OptionResult {
+  const { unit, range, clamp } = rules;
   const isInt32 =
     typeof raw === 'number' && Number.isInteger(raw) && raw >= INT32_MIN && raw <= INT32_MAX;
   if (!isInt32) {
-    const unit = UNITS[name];
     const inUnit = unit === undefined ? '' : ` (${unit})`;
     return refused(`${name} must be an integer from ${INT32_MIN} to ${INT32_MAX}${inUnit}`, raw);
   }
-  const required = REQUIRED[name];
-  if (required !== undefined && (raw < required.min || raw > required.max)) {
-    return refused(`${name} must be from ${required.min} to ${required.max}`, raw);
+  if (range !== undefined && (raw < range[0] || raw > range[1])) {
+    return refused(`${name} must be from ${range[0]} to ${range[1]}`, raw);
   }
-  const { min, max } = CLAMPED[name] ?? { min: INT32_MIN, max: INT32_MAX };
+  const [min, max] = clamp ?? INT32;
   // Adding zero turns -0 into 0: replicas must hold one spelling.
   return { ok: true, value: Math.min(Math.max(raw, min), max) + 0 };
 }
 
 /** A single number is a list of one; 0 turns the option off, as it does for the others. */
-function readWaits(raw: unknown): OptionResult {
+function readList(
+  name: QueueOptionName,
+  rules: IntegerRules & { readonly countMax: number },
+  raw: unknown,
+): OptionResult {
   const items: readonly unknown[] = Array.isArray(raw) ? raw : [raw];
-  if (items.length > BACKOFF_VALUES_MAX) {
-    return refused(`backoffMs must have at most ${BACKOFF_VALUES_MAX} values`, items.length);
+  if (items.length > rules.countMax) {
+    return refused(`${name} must have at most ${rules.countMax} values`, items.length);
   }
-  const waits: number[] = [];
+  const values: number[] = [];
   for (const item of items) {
-    const wait = readInt32('backoffMs', readInteger(item) ?? item);
-    if (!wait.ok) return wait;
-    waits.push(Number(wait.value));
+    const result = readInt32(name, rules, readInteger(item) ?? item);
+    if (!result.ok) return result;
+    values.push(Number(result.value));
   }
-  return { ok: true, value: readInteger(raw) === 0 ? [] : waits };
+  return { ok: true, value: readInteger(raw) === 0 ? [] : values };
 }

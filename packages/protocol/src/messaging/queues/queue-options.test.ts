@@ -2,7 +2,13 @@ import { ByteReader, ByteWriter } from '@queen-ts/base';
 import { expect, test } from 'vitest';
 import { clusterVersionOf } from '../../commands/command-traits.ts';
 import { readQueueOptions, writeQueueOptions } from '../../entry/options-codec.ts';
-import { CONFIGURED_QUEUE_DEFAULTS, patchQueueOptions } from './queue-options.ts';
+import { CLUSTER_VERSION_MAX } from '../../features/cluster-version/feature.ts';
+import { readOption } from './option-value.ts';
+import {
+  CONFIGURED_QUEUE_DEFAULTS,
+  patchQueueOptions,
+  QUEUE_OPTION_LIST,
+} from './queue-options.ts';
 
 const ON = {
   maxDeliveries: 5,
@@ -77,3 +83,46 @@ test.each([{ preset: 'jobs' }, { pauseOnFailure: true }, { maxExpiries: 4 }] as 
     expect(versionOf(patch)).toBe(5);
   },
 );
+
+// A new row that moved these, or joined one of their `since`, would change stored bytes.
+test('the released options keep their order, and the count that each is stored with', () => {
+  const released = {
+    21: 'leaseTime retryLimit deadLetterQueue dlqAfterMaxRetries dedupWindowSeconds delayedProcessing windowBuffer retentionEnabled retentionSeconds completedRetentionSeconds maxWaitTimeSeconds encryptionEnabled retentionSinkHold retentionSinkHoldMaxSeconds minPopWaitTime priority retryDelay ttl maxSize namespace task',
+    25: 'maxDeliveries backoffMs windowBufferMaxSeconds dlqRetentionSeconds',
+    27: 'kafkaPartitions kafkaKeys',
+    29: 'deadLetterNoticeQueue backoffJitterPercent',
+    30: 'kafkaCleanup',
+    33: 'preset pauseOnFailure maxExpiries',
+  };
+  const expected = Object.entries(released).flatMap(([count, names]) =>
+    names.split(' ').map((name) => [name, Number(count)]),
+  );
+  const stored = QUEUE_OPTION_LIST.slice(0, expected.length).map((row) => [
+    row.name,
+    encoded({ ...CONFIGURED_QUEUE_DEFAULTS, [row.name]: exampleOf(row) })[0],
+  ]);
+  expect(stored).toEqual(expected);
+});
+
+test('the cluster versions of the rows ascend, and each is one that this build has', () => {
+  const versions = QUEUE_OPTION_LIST.map((row) => versionOf({ [row.name]: exampleOf(row) }));
+  expect(versions).toEqual(versions.toSorted((a, b) => a - b));
+  expect(versions.lastIndexOf(1)).toBe(20);
+  expect(versions.at(-1)).toBeLessThanOrEqual(CLUSTER_VERSION_MAX);
+});
+
+test.each(QUEUE_OPTION_LIST)('$name is read, stored and reset by its row', (row) => {
+  const value = exampleOf(row);
+  expect(readOption(row.name, value)).toEqual({ ok: true, value });
+  const options = patchQueueOptions(CONFIGURED_QUEUE_DEFAULTS, { [row.name]: value });
+  expect(options[row.name]).toEqual(value);
+  expect(readQueueOptions(new ByteReader(encoded(options)))).toStrictEqual(options);
+  expect(patchQueueOptions(options, { [row.name]: null })).toStrictEqual(CONFIGURED_QUEUE_DEFAULTS);
+});
+
+/** A valid value that is not the default. */
+function exampleOf(row) {
+  const integer = (row.range ?? row.clamp)?.[1] ?? -7;
+  const examples = { integer, integers: [integer], boolean: !row.default, choice: row.values?.[0] };
+  return examples[row.type] ?? 'text';
+}

@@ -1,137 +1,65 @@
-// The options of a queue (wire contract §6.1): one table gives name, type, default, clamp and
-// order, and everything else (validation, storage, echo) follows it.
+// The options of one queue (wire contract §6.1): their type and defaults, which follow from the table of options,
+// and how a change applies to them.
 
+import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
+import { QUEUE_OPTIONS } from './option-table.ts';
+import type { QueueOptionDescriptor } from './option-table.ts';
 import { PRESETS } from './presets.ts';
 import type { PresetName } from './presets.ts';
 
-/** All options of a queue, labels included. Integers are i32. */
-export interface QueueOptions {
-  readonly leaseTime: number;
-  readonly retryLimit: number;
-  readonly deadLetterQueue: boolean;
-  readonly dlqAfterMaxRetries: boolean;
-  readonly dedupWindowSeconds: number;
-  readonly delayedProcessing: number;
-  readonly windowBuffer: number;
-  readonly retentionEnabled: boolean;
-  readonly retentionSeconds: number;
-  readonly completedRetentionSeconds: number;
-  readonly maxWaitTimeSeconds: number;
-  readonly encryptionEnabled: boolean;
-  readonly retentionSinkHold: string;
-  readonly retentionSinkHoldMaxSeconds: number;
-  readonly minPopWaitTime: number;
-  readonly priority: number;
-  readonly retryDelay: number;
-  readonly ttl: number;
-  readonly maxSize: number;
-  readonly namespace: string;
-  readonly task: string;
-  /** The rest are absent while they are off, and need cluster version 2. */
-  readonly maxDeliveries?: number;
-  readonly backoffMs?: readonly number[];
-  readonly windowBufferMaxSeconds?: number;
-  readonly dlqRetentionSeconds?: number;
-  /** These need cluster version 3. A queue that has `kafkaPartitions` is a topic. */
-  readonly kafkaPartitions?: number;
-  readonly kafkaKeys?: 'partition' | 'ignore';
-  /** These need cluster version 4. */
-  readonly deadLetterNoticeQueue?: string;
-  readonly backoffJitterPercent?: number;
-  readonly kafkaCleanup?: boolean;
-  /** These need cluster version 5. The other options already hold the values of the preset. */
-  readonly preset?: PresetName;
-  readonly pauseOnFailure?: boolean;
-  readonly maxExpiries?: number;
-}
+type Table = typeof QUEUE_OPTIONS;
 
-export type QueueOptionName = keyof QueueOptions;
+export type QueueOptionName = keyof Table;
+
+type OptInName = {
+  [K in QueueOptionName]: Table[K] extends { since: string } ? K : never;
+}[QueueOptionName];
+
+type ValueOf<Row> = Row extends { values: readonly (infer Choice)[] }
+  ? Choice
+  : Row extends { type: 'integer' }
+    ? number
+    : Row extends { type: 'integers' }
+      ? readonly number[]
+      : Row extends { type: 'boolean' }
+        ? boolean
+        : string;
+
+type Values = { readonly [K in QueueOptionName]: ValueOf<Table[K]> };
+
+/** All options of a queue, labels included. Integers are i32. An opt-in option is absent while it is off. */
+export interface QueueOptions extends Omit<Values, OptInName>, Partial<Pick<Values, OptInName>> {}
 
 /** A change: an absent key is kept (merge) or reset (replace), null means that option's default. */
 export type QueueOptionsPatch = {
   readonly [K in QueueOptionName]?: QueueOptions[K] | null;
 };
 
+/** The rows of the table with their names, in storage and digest order. */
+export const QUEUE_OPTION_LIST = Object.entries(QUEUE_OPTIONS).map(([name, row]) => ({
+  name,
+  ...row,
+})) as readonly (QueueOptionDescriptor & { readonly name: QueueOptionName })[];
+
+/** Option names in storage and digest order. */
+export const QUEUE_OPTION_NAMES: readonly QueueOptionName[] = QUEUE_OPTION_LIST.map(
+  ({ name }) => name,
+);
+
 /** Defaults of a queue created by `/configure`. */
-export const CONFIGURED_QUEUE_DEFAULTS: QueueOptions = {
-  leaseTime: 300,
-  retryLimit: 3,
-  deadLetterQueue: true,
-  dlqAfterMaxRetries: true,
-  dedupWindowSeconds: 3600,
-  delayedProcessing: 0,
-  windowBuffer: 0,
-  retentionEnabled: false,
-  retentionSeconds: 0,
-  completedRetentionSeconds: 0,
-  maxWaitTimeSeconds: 0,
-  encryptionEnabled: false,
-  retentionSinkHold: '',
-  retentionSinkHoldMaxSeconds: 604_800,
-  minPopWaitTime: 0,
-  priority: 0,
-  retryDelay: 1000,
-  ttl: 3600,
-  maxSize: 0,
-  namespace: '',
-  task: '',
-};
+export const CONFIGURED_QUEUE_DEFAULTS = Object.fromEntries(
+  QUEUE_OPTION_LIST.flatMap((row) => (row.since === undefined ? [[row.name, row.default]] : [])),
+) as unknown as QueueOptions;
 
-/** Options that a queue has only while they are on. */
-export const OPT_IN_OPTION_NAMES = [
-  'maxDeliveries',
-  'backoffMs',
-  'windowBufferMaxSeconds',
-  'dlqRetentionSeconds',
-] as const satisfies readonly QueueOptionName[];
-
-/** The options of a topic. A queue has them, too, only while they are on. */
-export const TOPIC_OPTION_NAMES = [
-  'kafkaPartitions',
-  'kafkaKeys',
-] as const satisfies readonly QueueOptionName[];
-
-/** The opt-in options of cluster version 4. */
-export const FAILURE_OPTION_NAMES = [
-  'deadLetterNoticeQueue',
-  'backoffJitterPercent',
-] as const satisfies readonly QueueOptionName[];
-
-/** The opt-in options of cluster version 5. */
-const PRESET_OPTION_NAMES = [
-  'preset',
-  'pauseOnFailure',
-  'maxExpiries',
-] as const satisfies readonly QueueOptionName[];
-
-/** Option names in storage and digest order. New options are appended, never inserted. */
-export const QUEUE_OPTION_NAMES: readonly QueueOptionName[] = [
-  ...(Object.keys(CONFIGURED_QUEUE_DEFAULTS) as QueueOptionName[]),
-  ...OPT_IN_OPTION_NAMES,
-  ...TOPIC_OPTION_NAMES,
-  ...FAILURE_OPTION_NAMES,
-  'kafkaCleanup',
-  ...PRESET_OPTION_NAMES,
-];
-
-/** Whether the options, or a change of them, turn on any of {@link OPT_IN_OPTION_NAMES}. */
-export function hasOptInOption(options: QueueOptionsPatch): boolean {
-  return OPT_IN_OPTION_NAMES.some((name) => isOn(options[name]));
+/** The `since` of the last opt-in option that the options, or a change of them, turn on. */
+export function newestOptionsOf(options: QueueOptionsPatch): QueueOptionDescriptor['since'] {
+  return QUEUE_OPTION_LIST.findLast(({ name, since }) => since && isOn(options[name]))?.since;
 }
 
-/** The same for {@link TOPIC_OPTION_NAMES}. */
-export function hasTopicOption(options: QueueOptionsPatch): boolean {
-  return TOPIC_OPTION_NAMES.some((name) => isOn(options[name]));
-}
-
-/** The same for {@link FAILURE_OPTION_NAMES}. */
-export function hasFailureOption(options: QueueOptionsPatch): boolean {
-  return FAILURE_OPTION_NAMES.some((name) => isOn(options[name]));
-}
-
-/** The same for {@link PRESET_OPTION_NAMES}. */
-export function hasPresetOption(options: QueueOptionsPatch): boolean {
-  return PRESET_OPTION_NAMES.some((name) => isOn(options[name]));
+/** The cluster version that the options, or a change of them, need. */
+export function clusterVersionOfOptions(options: QueueOptionsPatch): number {
+  const since = newestOptionsOf(options);
+  return since === undefined ? 1 : SINCE_VERSION[since];
 }
 
 /** The defaults of a configured queue that has this preset. */
