@@ -7,7 +7,7 @@ import { eventually } from '../support/eventually.ts';
 import type { HttpClient } from '../support/http-client.ts';
 import type { Message } from '../support/wire.ts';
 import { readContents, send } from './frozen/contents.ts';
-import type { Fetched } from './frozen/contents.ts';
+import type { Fetched, Read } from './frozen/contents.ts';
 import { clockAt, Deployment, SIZES } from './frozen/deployment.ts';
 import { expectResponses, expectTopics, readRecording } from './frozen/recording.ts';
 import { expectTransaction } from './frozen/version-4.ts';
@@ -15,6 +15,7 @@ import { metric } from './metric.ts';
 import { clusterVersionOf, RELEASES } from './releases.ts';
 
 const TEN_YEARS_MS = 3650 * 86_400_000;
+const EXPIRING = /\.(purged\/purged|crashing\/a|reports\/(completed|failed))$/;
 const CASES = RELEASES.flatMap((commit) => SIZES.map(([name, size]) => ({ commit, name, size })));
 
 describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
@@ -177,7 +178,7 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
     await deployment.unpack(`${path}.tar.gz`);
     await deployment.start(clockAt(frozenAtMs + TEN_YEARS_MS));
     const { client } = deployment.nodes[0]!;
-    await expectResponses(client, fetches);
+    await expectResponses(client, fetches.map(withoutExpiring));
     for (const { namespace, leased } of clients) {
       const query = { consumerGroup: 'billing', batch: leased.length };
       const batch = await client.popPartition(`${namespace}.orders`, 'a', query);
@@ -185,6 +186,14 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
     }
   });
 });
+
+/** Leaves out the partitions that time empties or removes: a purged one, and settled messages under the preset `jobs`. */
+function withoutExpiring(fetch: Read): Read {
+  const kept = ({ entries }) => ({
+    entries: entries.filter(({ queue, partition }) => !EXPIRING.test(`${queue}/${partition}`)),
+  });
+  return { ...fetch, body: kept(fetch.body), response: kept(fetch.response) };
+}
 
 async function clearDisks(client: HttpClient): Promise<void> {
   const path = '/api/v1/system/clear-disks';

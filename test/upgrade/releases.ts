@@ -3,7 +3,13 @@
 import { join, resolve } from 'node:path';
 
 /** Released commits, oldest first. After adding one, run `npm run record:release -- --commit <commit>`. */
-export const RELEASES: readonly string[] = ['9fd54b0', 'e925def8', '42eedf68', '5d8992bc'];
+export const RELEASES: readonly string[] = [
+  '9fd54b0',
+  'e925def8',
+  '42eedf68',
+  '5d8992bc',
+  '2ec976d2',
+];
 
 /** The cluster version of a release: each has one more than the last. */
 export function clusterVersionOf(release: string): number {

@@ -5,6 +5,7 @@ import { execFile } from 'node:child_process';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
+import { sign } from '@queen-ts/server/testing';
 import { makeDataDir } from '../../support/broker-process.ts';
 import { eventually } from '../../support/eventually.ts';
 import { pack } from './tar.ts';
@@ -27,14 +28,14 @@ export async function recordChain<Result>(
   steps: readonly (() => Promise<Result>)[],
 ): Promise<(Result & { atMs: number })[]> {
   const folder = await makeDataDir();
+  // A step may restart the node with authentication.
+  const env = { ...process.env, QUEEN_TOKEN: await sign({ role: 'admin' }) };
   const backup = (command: string, ...flags: string[]) =>
-    run(process.execPath, [
-      join(checkout, 'scripts/queen-ts.mjs'),
-      'backup',
-      command,
-      folder,
-      ...flags,
-    ]);
+    run(
+      process.execPath,
+      [join(checkout, 'scripts/queen-ts.mjs'), 'backup', command, folder, ...flags],
+      { env },
+    );
   const untilStored = (atMs: number): Promise<boolean> =>
     eventually('the backup to catch up', async () => {
       const spans = JSON.parse((await backup('list', '-o', 'json')).stdout) as { until: string }[];

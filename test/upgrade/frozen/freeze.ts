@@ -3,13 +3,14 @@
 
 import assert from 'node:assert/strict';
 import { writeFile } from 'node:fs/promises';
+import { JWT_ENV } from '@queen-ts/server/testing';
 import { logStatus } from '../../e2e/cluster/harness/log-start.ts';
 import type { MemberProcess } from '../../e2e/cluster/harness/member-process.ts';
 import { eventually } from '../../support/eventually.ts';
 import { untilStateIsServed } from '../../support/state-sample.ts';
 import { metric } from '../metric.ts';
 import { recordChain } from './chain.ts';
-import { readContents } from './contents.ts';
+import { readContents, send } from './contents.ts';
 import type { Read } from './contents.ts';
 import { Deployment } from './deployment.ts';
 import { populateFeatures, readFeatures } from './features.ts';
@@ -17,9 +18,12 @@ import { populateKafka } from './kafka.ts';
 import type { KafkaState } from './kafka.ts';
 import { growLog, populate } from './scenario.ts';
 import type { ClientState } from './scenario.ts';
+import { SOURCE_SETTINGS, standbySettings, untilCopied } from './standby.ts';
 import { populateVersion3 } from './version-3.ts';
 import { populateTransaction, populateVersion4 } from './version-4.ts';
 import type { OpenTransaction } from './version-4.ts';
+import { populateAuthenticated, populateVersion5 } from './version-5.ts';
+import type { Version5State } from './version-5.ts';
 
 const DEADLINE_MS = 120_000;
 const FREQUENT_CHECKPOINTS = {
@@ -37,12 +41,15 @@ export interface Recording {
   readonly topics?: readonly KafkaState[];
   /** From cluster version 4 on. */
   readonly transactions?: readonly OpenTransaction[];
+  /** From cluster version 5 on. */
+  readonly version5?: readonly Version5State[];
   /** The moments of the continuous backup, oldest first. For a single node, from cluster version 4 on. */
   readonly moments?: readonly (Stored & { readonly atMs: number })[];
 }
 
 /** What a node held at one moment. */
-type Stored = Required<Pick<Recording, 'reads' | 'topics' | 'transactions'>>;
+type Stored = Required<Pick<Recording, 'reads' | 'topics' | 'transactions'>> &
+  Pick<Recording, 'version5'>;
 
 /** What is recorded. */
 interface Subject {
@@ -54,21 +61,38 @@ interface Subject {
 
 /**
  * Writes the data directories to `<path>.tar.gz`. A single node also writes a backup to `<path>.backup` and a
- * continuous backup to `<path>.chain.tar.gz`, if its release has them.
+ * continuous backup to `<path>.chain.tar.gz`, if its release has them. From cluster version 5 on, the directories of a
+ * standby of the same size go to `<path>.standby.tar.gz`. It lacks the source's last push.
  */
 export async function freeze(
   { checkout, size, clusterVersion }: Subject,
   path: string,
 ): Promise<Recording> {
   const deployment = await Deployment.create(size, checkout);
+  const standby = clusterVersion >= 5 ? await Deployment.create(size, checkout) : undefined;
   try {
     const { nodes } = deployment;
     const { client } = nodes[0]!;
     const features: Omit<Read, 'response'>[] = [];
     const topics: KafkaState[] = [];
     const transactions: OpenTransaction[] = [];
+    const version5: Version5State[] = [];
     const hasKafka = clusterVersion >= 3;
+    let settings: Record<string, string> = { ...FREQUENT_CHECKPOINTS, ...SOURCE_SETTINGS };
+    const restart = async (more = {}): Promise<void> => {
+      await deployment.kill();
+      await deployment.start({ ...settings, ...more }, hasKafka);
+    };
     const fill = async (namespace: string): Promise<ClientState> => {
+      if (clusterVersion >= 5) {
+        const place = { checkout, client, namespace };
+        await restart(JWT_ENV);
+        const secrets = await populateAuthenticated(place);
+        await restart();
+        const { jobs, reads } = await populateVersion5(place);
+        features.push(...reads);
+        version5.push({ namespace, jobs, secrets });
+      }
       const state = await populate(client, namespace);
       if (clusterVersion >= 2) features.push(...(await populateFeatures(client, namespace)));
       if (clusterVersion >= 3) {
@@ -87,16 +111,30 @@ export async function freeze(
       const contents = await readContents(client);
       for (const node of nodes) assert.deepEqual(await readContents(node.client), contents);
       const reads = [...contents, ...(await readFeatures(client, features))];
-      return { reads, topics: [...topics], transactions: [...transactions] };
+      return {
+        reads,
+        topics: [...topics],
+        transactions: [...transactions],
+        version5: [...version5],
+      };
     };
-    await deployment.start(FREQUENT_CHECKPOINTS, hasKafka);
+    await restart();
     if (clusterVersion >= 2) await untilStateIsServed(client);
     const checkpointed = await fill('checkpoint');
     await cutLog(nodes, clusterVersion >= 4);
-    await deployment.kill();
     // With the default distance between checkpoints, what follows is in the log tail only.
-    await deployment.start({ RETENTION_INTERVAL: '100' }, hasKafka);
+    settings = { RETENTION_INTERVAL: '100', ...SOURCE_SETTINGS };
+    await restart();
+    await standby?.start(standbySettings(deployment));
     const clients = [checkpointed, await fill('tail')];
+    if (standby !== undefined) {
+      await untilCopied(standby, deployment);
+      await standby.kill();
+      await standby.pack(`${path}.standby.tar.gz`);
+      await client.push([{ queue: 'archived', partition: 'not-yet-on-the-standby', payload: 5 }]);
+      for (const node of nodes)
+        await send(node.client, { path: '/api/v1/resources/queues/archived/depth' });
+    }
     const stored = await read();
     await deployment.kill();
     await deployment.pack(`${path}.tar.gz`);
@@ -104,7 +142,7 @@ export async function freeze(
     if (clusterVersion < 2 || size > 1) return recording;
 
     // After packing, because a backup takes a checkpoint.
-    await deployment.start({ RETENTION_INTERVAL: '100' }, hasKafka);
+    await restart();
     const { status, bytes } = await client.request('GET', '/api/v1/system/backup');
     assert.equal(status, 200);
     await writeFile(`${path}.backup`, bytes!);
@@ -121,7 +159,7 @@ export async function freeze(
     ]);
     return { ...recording, moments };
   } finally {
-    await deployment.dispose();
+    await Promise.all([deployment.dispose(), standby?.dispose()]);
   }
 }
 
