@@ -21,6 +21,7 @@ const OTHER_READS = [
   '/api/v1/raft/status',
   '/api/v1/raft/members',
   '/api/v1/raft/liveness',
+  '/api/v1/capabilities',
   '/api/v1/openapi.json',
   '/docs',
   '/health',

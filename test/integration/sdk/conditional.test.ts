@@ -62,7 +62,7 @@ test('with one request in flight, no call overtakes a conditional one', async ()
       queen.queue('q').send(1, { partition, expectedOffset }),
     ),
   );
-  expect(paths).toEqual(['/push', '/push/conditional', '/push']);
+  expect(paths).toEqual(['/push', '/capabilities', '/push', '/push']);
 });
 
 test('conditional calls for different partitions share a request, as JSON', async () => {
@@ -71,7 +71,7 @@ test('conditional calls for different partitions share a request, as JSON', asyn
     queen.queue('q').send(1, { partition, expectedOffset }),
   );
   expect(await outcomesOf(calls)).toEqual([0, 'conflict', 0]);
-  expect(paths).toEqual(['/push/conditional']);
+  expect(paths).toEqual(['/capabilities', '/push']);
 });
 
 test.each([3600, 0])(
@@ -79,9 +79,9 @@ test.each([3600, 0])(
   async (dedupWindowSeconds) => {
     const parts = await scene(0, { dedupWindowSeconds });
     let tries = 0;
-    const queen = intercepted(parts, async (_, forward) => {
+    const queen = intercepted(parts, async (path, forward) => {
       const response = await forward();
-      if (++tries === 1) throw new TypeError('fetch failed');
+      if (path.endsWith('/push') && ++tries === 1) throw new TypeError('fetch failed');
       return response;
     });
     const sending = queen.queue('q').send(1, { expectedOffset: 0 });
@@ -93,7 +93,7 @@ test.each([3600, 0])(
 test('a broker that would ignore the condition stores nothing, and plain calls go on', async () => {
   const parts = await scene();
   const queen = intercepted(parts, (path, forward) =>
-    path.endsWith('/conditional')
+    /\/(conditional|capabilities)$/.test(path)
       ? parts.broker.fetch('/api/v1/unknown', { method: 'POST' })
       : forward(),
   );

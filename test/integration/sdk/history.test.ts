@@ -108,12 +108,3 @@ test('fails if the entity is erased between two pages', async () => {
     code: 'offset_out_of_range',
   });
 });
-
-test('against a broker without consistent fetches, the error says to upgrade', async () => {
-  const error = 'refused in strict mode: unknown field "consistent"';
-  const old = intercepted(await scene(), () =>
-    Response.json({ error, code: 'bad_request' }, { status: 400 }),
-  );
-  const reading = Array.fromAsync(old.queue('q').partition('p').history());
-  await expect(reading).rejects.toMatchObject({ code: 'not_supported' });
-});

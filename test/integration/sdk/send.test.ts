@@ -104,8 +104,9 @@ describe('send()', () => {
 
   test('a broker that would ignore a delay stores nothing, and other sends go on', async () => {
     const { broker } = await scene();
-    // The released brokers have no such path.
-    const fetch = (url, init) => broker.fetch(url.replace('/push/delayed', '/unknown'), init);
+    // Such a broker has neither path.
+    const fetch = (url, init) =>
+      broker.fetch(url.replace(/\/(push\/delayed|capabilities)/, '/unknown'), init);
     await using queen = new Queen({ url: 'http://old.invalid', fetch, handleSignals: false });
     const sends = [{ delay: '1s' }, {}].map((options, i) => queen.queue('q').send(i, options));
     expect(await Promise.allSettled(sends)).toMatchObject([

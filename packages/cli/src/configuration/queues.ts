@@ -4,7 +4,12 @@ import type { Queen, QueueConfig } from '@queen-ts/client';
 import { reportQueueOf } from '@queen-ts/client/internal';
 import { findQueue } from '../commands/lookups.ts';
 import { lineError } from '../input/lines.ts';
-import { changedOptions, describeChanges, ineffectiveOptions } from '../input/queue-options.ts';
+import {
+  changedOptions,
+  describeChanges,
+  ineffectiveOptions,
+  neededCapabilities,
+} from '../input/queue-options.ts';
 import { changesOf, checkValues } from './changes.ts';
 import type { Plan } from './changes.ts';
 import type { Manifest, QueueManifest } from './manifest.ts';
@@ -53,8 +58,8 @@ export async function planQueue(
     await queen.admin.setKafkaConfigs(name, configs);
     return configure(interim, options);
   };
-  const check = (): Promise<void> =>
-    checkValues(queen, {
+  const check = async (): Promise<void> => {
+    await checkValues(queen, {
       configure: {
         queue: name,
         mode: 'replace',
@@ -63,6 +68,12 @@ export async function planQueue(
       },
       ...(setsConfigs && { kafkaConfigs: { configs } }),
     });
+    for (const [option, capability] of neededCapabilities(old, options)) {
+      if ((await queen.admin.hasCapability(capability)) !== false) continue;
+      const remedy = 'upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION';
+      throw lineError(source, line, `${option} needs the capability ${capability}: ${remedy}`);
+    }
+  };
   const remarks = ineffectiveSettings(manifest, options).map((it) => `Queue ${name}: ${it}`);
   const changes = [...ofOptions, ...ofConfigs];
   return { isNew: before === undefined, changes, remarks, check, execute };

@@ -348,6 +348,14 @@ export class Admin extends QueueOperations {
     return this.#http.get('/auth/me');
   }
 
+  /**
+   * Whether the cluster version allows a feature, such as `presets`. It is undefined if the broker has no list of
+   * capabilities, as up to 0.4.0. The list is cached for a minute, but read again before the result is false.
+   */
+  async hasCapability(name: string): Promise<boolean | undefined> {
+    return this.#http.capabilities.has(name);
+  }
+
   /** The facts of every member. It works without a leader, and lists members that are down. */
   async getMembers(): Promise<ClusterMembers> {
     return this.#http.get(api`/status/members`);

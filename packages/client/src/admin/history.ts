@@ -78,8 +78,9 @@ export class EntityHistory<T = unknown> implements AsyncIterable<Event<T>> {
 
   async #page(offset: number): Promise<FetchEntry> {
     const { queue, partition } = this.#place;
-    const body = await fetchEntries(this.#http, [{ queue, partition, offset }], true).catch(
-      rethrowUnsupported,
+    const entries = [{ queue, partition, offset }];
+    const body = await fetchEntries(this.#http, entries, true).catch((error: QueenError) =>
+      rethrowUnsupported(this.#http, entries, error),
     );
     const page = body.entries[0]!;
     if (page.error === 'UNKNOWN_TOPIC_OR_PARTITION') {
@@ -101,9 +102,15 @@ export class EntityHistory<T = unknown> implements AsyncIterable<Event<T>> {
   }
 }
 
-/** An older broker refuses the field that makes the read see every acknowledged write. */
-function rethrowUnsupported(cause: QueenError): never {
-  if (cause.status !== 400 || !cause.message.includes('"consistent"')) throw cause;
+/** Brokers up to 0.3.0 refuse the field that makes the read see every acknowledged write. It came with conditional appends. */
+async function rethrowUnsupported(
+  http: HttpClient,
+  entries: readonly object[],
+  cause: QueenError,
+): Promise<never> {
+  if (cause.status !== 400 || (await http.capabilities.isListed('conditionalAppends'))) throw cause;
+  // Release 0.4.0 has the field but no list. If the request is wrong in another way, it fails without the field too.
+  await fetchEntries(http, entries);
   const message = 'the broker cannot serve history(): upgrade it to a version after 0.3.0';
   throw new QueenError('not_supported', message, { status: 400, cause });
 }

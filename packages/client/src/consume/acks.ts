@@ -9,7 +9,7 @@ import type { Request } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
 import { sendPersistently } from '../http/send-persistently.ts';
 import { mintId } from '../platform/ids.ts';
-import { errorText } from './failure.ts';
+import { DELAY_MS_MAX, errorText } from './failure.ts';
 import type { AckResult, AckStatus, AckTarget } from './message.ts';
 
 const ACK_PATH = api`/ack/batch`;
@@ -103,13 +103,13 @@ export class Acks {
           ...(isSafe ? { repeat: 'safe' } : { repeat: 'keyed', key: mintId() }),
         };
         const shouldRetry = (): boolean => entries.some((entry) => entry.shouldRetry?.());
-        return sendPersistently(http, request, RETRY_MS, shouldRetry).catch((error: QueenError) => {
-          if (!error.message.endsWith(`from 0 to ${OLD_DELAY_MS_MAX}`)) throw error;
+        const send = (it: Request) => sendPersistently(http, it, RETRY_MS, shouldRetry);
+        return send(request).catch(async (error: QueenError) => {
+          const body = error.status === 400 ? withOldDelays(request.body as string) : request.body;
+          if (body === request.body) throw error;
+          const results = await send({ ...request, body, key: mintId() });
           log('error', 'this broker delays a retry by at most 12 hours: upgrade it', { group });
-          const body = (request.body as string).replaceAll(/(?<="delayMs":)\d+/g, (ms) =>
-            String(Math.min(Number(ms), OLD_DELAY_MS_MAX)),
-          );
-          return sendPersistently(http, { ...request, body, key: mintId() }, RETRY_MS, shouldRetry);
+          return results;
         });
       },
       { onIdle: () => this.#batchers.delete(group) },
@@ -117,6 +117,13 @@ export class Acks {
     this.#batchers.set(group, batcher);
     return batcher;
   }
+}
+
+/** Shortens the delays that only release 0.2.0 refuses. A request that is wrong in another way stays wrong. */
+function withOldDelays(body: string): string {
+  return body.replaceAll(/(?<="delayMs":)\d+/g, (ms) =>
+    Number(ms) > DELAY_MS_MAX ? ms : String(Math.min(Number(ms), OLD_DELAY_MS_MAX)),
+  );
 }
 
 /** The ack of `target`. Throws `invalid_argument`. */

@@ -12,7 +12,7 @@ const PAUSES_GROUP = Symbol.for('queen-ts.pausesGroup');
 const IS_SHORTENED = Symbol.for('queen-ts.isShortened');
 
 /** The longest wait that the broker accepts: a week. */
-const DELAY_MS_MAX = 604_800_000;
+export const DELAY_MS_MAX = 604_800_000;
 
 /** The broker keeps no more of an error text. */
 const TEXT_LENGTH_MAX = 4096;

@@ -13,7 +13,7 @@ import { api } from '../http/paths.ts';
 import { identifier, knownKeys, listOf, nonEmpty } from '../input/arguments.ts';
 import type { StandardSchema } from '../input/schema.ts';
 import { mintId } from '../platform/ids.ts';
-import { rethrowConditional } from '../produce/condition.ts';
+import { conditionalPath, rethrowConditional } from '../produce/condition.ts';
 import {
   encodeItem,
   encodePayload,
@@ -116,6 +116,8 @@ export class Transaction {
   readonly kv: KvSteps<this>;
   readonly #parts: ClientParts;
   readonly #key = mintId();
+  /** Kept like the key, which the broker recognizes only under the same path. */
+  #choosePath: (() => Promise<string>) | undefined;
   readonly #acks: AckItem[] = [];
   /** Each gives its JSON at the commit, when receipts are final. */
   readonly #operations: (() => string)[] = [];
@@ -312,9 +314,12 @@ export class Transaction {
         ? undefined
         : binaryTransactionBody(connection, this.#pushed, head);
     const hasCondition = this.#pushed.some(({ item }) => isConditional(item));
+    const path = api`/transaction`;
+    if (hasCondition) this.#choosePath ??= conditionalPath(connection.http, path);
     const sending = connection.http.send<Committed | RolledBack>({
       method: 'POST',
-      path: hasCondition ? api`/transaction/conditional` : api`/transaction`,
+      path,
+      choosePath: this.#choosePath,
       body: binary ?? json(this.#operations),
       repeat: 'keyed',
       key: this.#key,

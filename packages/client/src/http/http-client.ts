@@ -8,6 +8,7 @@ import { invalidArgument, messageOf, QueenError, withUnknownOutcome } from '../e
 import { BusySet } from '../platform/busy-map.ts';
 import { mintId } from '../platform/ids.ts';
 import { SYSTEM_TIMERS } from '../platform/time.ts';
+import { Capabilities } from './capabilities.ts';
 import {
   isPage,
   isUnreachable,
@@ -20,6 +21,7 @@ import { KeptToken } from './kept-token.ts';
 import { LongPolls } from './long-polls.ts';
 import { Nodes } from './nodes.ts';
 import { isRefusalOfForm, mayBeCausedByForm } from './optional-form.ts';
+import { api } from './paths.ts';
 import { Probes } from './probes.ts';
 import { Retries } from './retries.ts';
 import { SilenceWatch } from './silence.ts';
@@ -30,6 +32,8 @@ import type { BodyStream, Transport, TransportRequest, TransportResponse } from 
 export interface Request {
   readonly method: 'GET' | 'POST' | 'PUT' | 'DELETE';
   readonly path: string;
+  /** Gives the path that is used in place of `path`: a result of `capabilities.pathChooser`. */
+  readonly choosePath?: (() => Promise<string>) | undefined;
   /** JSON text, or the bytes of a binary push or transaction. */
   readonly body?: string | Uint8Array<ArrayBuffer> | undefined;
   /** Resolves with the bytes of a 200 response that is a framed pop. Any other is parsed as JSON. */
@@ -76,6 +80,17 @@ export interface Request {
 /** The HTTP side of one client. */
 export class HttpClient {
   readonly longPolls = new LongPolls();
+  readonly capabilities = new Capabilities(
+    (isQuick) =>
+      this.send({
+        method: 'GET',
+        path: api`/capabilities`,
+        repeat: 'safe',
+        isExpected: (body) => Array.isArray((body as { capabilities?: unknown })?.capabilities),
+        ...(isQuick && { isOptional: true, timeoutMsMax: this.#settings.connectTimeoutMillis }),
+      }),
+    () => this.now(),
+  );
   readonly #settings: Settings;
   readonly #transport: Transport;
   readonly #log: Log;
@@ -129,7 +144,9 @@ export class HttpClient {
 
   /** Resolves with the parsed body, or undefined if it is empty. Rejects with a QueenError. */
   send<T>(request: Request): Promise<T> {
-    const response = this.#sendWithRetries<T>(request);
+    const response =
+      request.choosePath?.().then((path) => this.#sendWithRetries<T>({ ...request, path })) ??
+      this.#sendWithRetries<T>(request);
     if (request.method !== 'GET') {
       const forget = (): void => void this.#writes.delete(write);
       const write = response.then(forget, forget);

@@ -1,5 +1,5 @@
-// Delays on a push. Older brokers ignore the fields and deliver at once, so a request with a delayed item goes to a
-// path that they do not have. Asking for the version first would not do: the next request may reach another member.
+// Delays on a push. Older brokers ignore the fields and deliver at once, so unless the broker lists the
+// capability, a request with a delayed item goes to a path that they do not have.
 
 import { invalidArgument, QueenError } from '../errors.ts';
 import type { HttpClient } from '../http/http-client.ts';
@@ -40,9 +40,11 @@ export async function sendDelayed(
   body: string,
   retryMs: number | undefined,
 ): Promise<unknown> {
+  const path = api`/push`;
   const request = {
     method: 'POST',
-    path: api`/push/delayed`,
+    path,
+    choosePath: http.capabilities.pathChooser('delayedPushes', path, api`/push/delayed`),
     body,
     repeat: 'keyed',
     key: mintId(),

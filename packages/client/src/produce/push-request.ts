@@ -10,7 +10,7 @@ import { mayBeCausedByForm } from '../http/optional-form.ts';
 import { api } from '../http/paths.ts';
 import { sendPersistently } from '../http/send-persistently.ts';
 import { mintId } from '../platform/ids.ts';
-import { rethrowConditional } from './condition.ts';
+import { conditionalPath, rethrowConditional } from './condition.ts';
 import { sendDelayed } from './delay.ts';
 import { encodeItem } from './items.ts';
 import type { KeyPolicy } from './key-policy.ts';
@@ -18,7 +18,6 @@ import type { PushEntry } from './push-call.ts';
 import type { PushResult } from './push-types.ts';
 
 const PUSH_PATH = api`/push`;
-const CONDITIONAL_PATH = api`/push/conditional`;
 
 /**
  * Resolves with the response body.
@@ -39,7 +38,8 @@ export async function sendPush(
   let wasInDoubt = false;
   const request: Request = {
     method: 'POST',
-    path: isConditional ? CONDITIONAL_PATH : PUSH_PATH,
+    path: PUSH_PATH,
+    choosePath: isConditional ? conditionalPath(http, PUSH_PATH) : undefined,
     ...(key === undefined ? { repeat: 'safe' } : { repeat: 'keyed', key }),
     isExpected: Array.isArray,
     onUnknownOutcome: () => (wasInDoubt = true),

@@ -10,7 +10,7 @@ const LEVELS = [
   ],
   // These check the link token themselves.
   ['public', /^GET \/link\/v1\//],
-  ['public', /^GET \/auth\/me$/],
+  ['public', /^GET \/(auth\/me|api\/v1\/capabilities)$/],
   ['admin', /^\w+ \/api\/v1\/(system\/|stats\/refresh$|resources\/(tenant|quota)$)/],
   ['admin', /^DELETE \/api\/v1\/(consumer-groups\/|resources\/queues\/|dlq$)/],
   ['admin', /^POST \/api\/v1\/(dead-letters|resources\/queues\/:queue)\/purge$/],

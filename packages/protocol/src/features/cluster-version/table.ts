@@ -1,5 +1,5 @@
 // What each cluster version allows. The table in docs/operating/upgrading.md describes every entry,
-// and a test keeps the two equal. A released entry never changes.
+// and a test keeps the two equal. A released entry never changes: clients read its name as a capability.
 
 /** The first cluster version, and peer protocol version, at which each feature or format may be used. */
 export const SINCE_VERSION = {

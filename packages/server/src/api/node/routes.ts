@@ -2,10 +2,11 @@
 
 import { json } from '../../http/response/responses.ts';
 import type { Feature, RouteRecord } from '../route.ts';
+import { capabilitiesAt } from './capabilities.ts';
 import { documentHandler, pageHandler } from './docs.ts';
 import { health, healthWhileLoading, live } from './health.ts';
 import { prometheus, summary } from './metrics.ts';
-import { Health, Liveness, MetricsSummary, OpenApi, SCHEMAS } from './schemas.ts';
+import { Capabilities, Health, Liveness, MetricsSummary, OpenApi, SCHEMAS } from './schemas.ts';
 
 const RAFT = {
   role: 'leader',
@@ -59,6 +60,27 @@ const ROUTES: readonly RouteRecord[] = [
     errors: [],
     handler: (edge) => () => live(edge),
     handlerWhileLoading: () => json({ status: 'alive' }),
+  },
+  {
+    method: 'GET',
+    path: '/api/v1/capabilities',
+    role: 'public',
+    // Otherwise `x-queen-scope` would close it.
+    openTo: 'clients',
+    scope: 'cluster',
+    servesWithoutLeader: true,
+    id: 'capabilities',
+    section: 'Node',
+    summary: 'Lists the features that the cluster version allows.',
+    description: 'A broker up to 0.4.0 has no list, and responds with 401, 403 or 404.',
+    responses: {
+      200: { description: 'The list.', schema: Capabilities, example: capabilitiesAt(2) },
+    },
+    errors: [],
+    handler:
+      ({ admin }) =>
+      () =>
+        json(capabilitiesAt(admin.view().clusterVersion)),
   },
   {
     method: 'GET',

@@ -48,6 +48,15 @@ export const Health = z.object({
 
 export const Liveness = z.object({ status: z.enum(['alive', 'stopped']) });
 
+export const Capabilities = z
+  .object({
+    clusterVersion: Count.describe('As far as this node has applied the log.'),
+    capabilities: z
+      .array(z.string())
+      .describe('The features that this cluster version allows. A later one only adds names.'),
+  })
+  .describe('What every member of the cluster can do.');
+
 /** A summary of one node's work. */
 export const MetricsSummary = z.object({
   uptime: Count.describe('Seconds.'),
@@ -70,5 +79,5 @@ export const OpenApi = z.looseObject({ openapi: z.string().regex(/^3\.1\./) });
 
 export const SCHEMAS: NamedSchemas = {
   requests: {},
-  responses: { Health, Liveness, RaftView, MetricsSummary, OpenApi },
+  responses: { Health, Liveness, Capabilities, RaftView, MetricsSummary, OpenApi },
 };

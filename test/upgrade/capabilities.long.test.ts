@@ -1,0 +1,66 @@
+// The current SDK against a cluster of each release, which has no list of capabilities, and through its upgrade.
+// A delay or a condition is honoured or refused, and never ignored.
+
+import { Queen } from '@queen-ts/client';
+import { expect, it, onTestFinished } from 'vitest';
+import { MemberCluster } from '../e2e/cluster/harness/member-cluster.ts';
+import { buildRelease } from './build-release.ts';
+import { clusterVersionOf, CURRENT, RELEASES } from './releases.ts';
+
+const DEADLINE_MS = 600_000;
+const REFUSED = expect.stringMatching(/^(not_supported|cluster_version)$/);
+
+it.each(RELEASES)(
+  'no delay and no condition is ignored from %s on',
+  async (commit) => {
+    const cluster = await MemberCluster.found({ size: 3, checkout: await buildRelease(commit) });
+    onTestFinished(() => cluster.dispose());
+    const connect = () => {
+      const options = { loadBalancingStrategy: 'round-robin', handleSignals: false } as const;
+      const queen = new Queen({ urls: cluster.urls, retryDelayMillis: 20, ...options });
+      onTestFinished(() => queen.close());
+      return queen;
+    };
+    /** Each call would store a message at once if its field were ignored. */
+    const outcomesOf = (queen: Queen) => {
+      const ahead = { expectedOffset: 7 };
+      const calls = [
+        queen.queue('q').send(1, { delay: '1h' }),
+        queen.queue('q').send(1, ahead),
+        queen.transaction().queue('q').send(1, ahead).commit(),
+      ];
+      return Promise.all(
+        calls.map((it) => it.then(({ status }) => status).catch(({ code }) => code)),
+      );
+    };
+    const expectedAt = (version: number) => [
+      version >= 3 ? 'scheduled' : REFUSED,
+      ...Array(2).fill(version >= 5 ? 'conflict' : REFUSED),
+    ];
+    const version = clusterVersionOf(commit);
+    const queen = connect();
+    await queen.queue('q').create();
+    expect(await queen.admin.hasCapability('kv')).toBeUndefined();
+    const history = await Array.fromAsync(queen.queue('q').partition('p').history()).catch(
+      ({ code }) => code,
+    );
+    // The first release ignores the field of a consistent fetch.
+    expect(history).toEqual(version === 1 || version >= 5 ? [] : 'not_supported');
+
+    for (const id of cluster.members) {
+      // A new client may ask an old or a new member for the list.
+      const clients = [queen, connect(), connect(), connect()];
+      for (const outcomes of await Promise.all(clients.map(outcomesOf)))
+        expect(outcomes).toEqual(expectedAt(version));
+      expect(await cluster.terminate(id)).toBe(0);
+      cluster.member(id).checkout = CURRENT;
+      await cluster.member(id).start();
+      await cluster.healthy();
+    }
+    const fresh = connect();
+    await expect.poll(() => fresh.admin.hasCapability('conditionalAppends')).toBe(true);
+    for (const client of [queen, fresh]) expect(await outcomesOf(client)).toEqual(expectedAt(5));
+    expect(await queen.queue('q').wait(false).pop()).toEqual([]);
+  },
+  DEADLINE_MS,
+);
