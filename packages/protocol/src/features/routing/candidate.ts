@@ -6,6 +6,7 @@ import { hasOriginalId, headersJson, headersSizeAt } from '../../block/message-h
 import { isSealed, NO_OPENER, SealBindings } from '../../block/sealing.ts';
 import type { PayloadOpener } from '../../block/sealing.ts';
 import { MINTED_TXN } from '../../commands/commands.ts';
+import { wantedValues } from './stored-numbers.ts';
 import type { Condition } from './where-text.ts';
 import type { Where } from './where.ts';
 
@@ -137,12 +138,15 @@ function member(value: unknown, key: string): unknown {
   return Object.hasOwn(value, key) ? (value as Record<string, unknown>)[key] : undefined;
 }
 
-function testOf({ op, value }: Condition): (found: unknown) => boolean {
+function testOf(condition: Condition): (found: unknown) => boolean {
+  const { op, value } = condition;
+  const wanted = wantedValues(condition);
+  const isWanted = (found: unknown): boolean => wanted.some((it) => areEqual(it, found));
   const tests: Record<Condition['op'], (found: unknown) => boolean> = {
     exists: () => true,
-    '=': (found) => areEqual(value, found),
-    '!=': (found) => !areEqual(value, found),
-    in: (found) => (value as unknown[]).some((it) => areEqual(it, found)),
+    '=': isWanted,
+    '!=': (found) => !isWanted(found),
+    in: isWanted,
     prefix: (found) => typeof found === 'string' && found.startsWith(value as string),
     '!prefix': (found) => typeof found === 'string' && !found.startsWith(value as string),
     '<': (found) => compare(found, value) < 0,

@@ -32,6 +32,7 @@ const OPERATOR = /[=!<>]=|<>|[=<>]|(?:!?prefix|in|exists)(?![\p{L}\p{N}_.-])/iuy
 const AND = /and(?![\p{L}\p{N}_.-])/iuy;
 const CONSTANT =
   /(?:true|false|null|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:e[+-]?\d+)?)(?![\p{L}\p{N}_.-])/iuy;
+const JSON_TOKEN = /"(?:[^"\\]|\\.)*"|[^"]/y;
 
 /** Returns each condition as `[field, op, value]`, with its place for error messages. Throws {@link WhereError}. */
 export function readWhereText(
@@ -87,8 +88,9 @@ class Parser {
   literal(): unknown {
     const text = this.#text;
     const quote = text[this.#at];
+    if (quote === '{' || quote === '[') return this.#json();
     if (quote !== "'" && quote !== '"') {
-      const what = 'a string in quotes, a number, true, false or null';
+      const what = 'a string in quotes, a number, true, false, null, or a JSON array or object';
       return JSON.parse(this.expect(CONSTANT, what).toLowerCase());
     }
     let value = '';
@@ -101,6 +103,21 @@ class Parser {
       value += text[at] ?? '';
     }
     throw new WhereError(`${this.place}: the string has no closing quote`);
+  }
+
+  /** Reads an array or object. */
+  #json(): unknown {
+    const { place } = this;
+    const start = this.#at;
+    for (let depth = 0, token; (token = this.#take(JSON_TOKEN)) !== undefined;) {
+      if (token === '{' || token === '[') depth += 1;
+      else if ((token === '}' || token === ']') && --depth === 0) break;
+    }
+    try {
+      return JSON.parse(this.#text.slice(start, this.#at).trimEnd());
+    } catch {
+      throw new WhereError(`${place}: the array or object is not valid JSON`);
+    }
   }
 
   #take(pattern: RegExp): string | undefined {

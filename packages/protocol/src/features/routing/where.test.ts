@@ -44,6 +44,9 @@ describe('a filter', () => {
     ["data.a = 'x", 'character 10: the string has no closing quote'],
     ['data.a in (1,)', 'character 14'],
     ['data.a in (1]', 'character 13'],
+    ["data.a = {'b':1}", 'character 10: the array or object is not valid JSON'],
+    ['data.a in ([1, "]")', 'character 12: the array or object is not valid JSON'],
+    [`data.a = ${'['.repeat(9000)}${']'.repeat(9000)}`, 'at most 32 levels'],
     ['data.a = 1 and', 'found the end'],
     ['data.a = 1 and size = 1', 'character 16: "size" is not a field'],
     ['offset = 1', 'is not a field'],
@@ -61,6 +64,17 @@ describe('a filter', () => {
     [[['data', '=', 'x'.repeat(32_768)]], 'at most 32768 characters'],
   ])('bad filter %# is refused with its place and cause', (sent, message) => {
     expect(() => readWhere(sent)).toThrow(message);
+  });
+
+  it.each([
+    ['"=","value":{"text":"9.99"}', [9.99, { text: '9.99' }]],
+    ['"!=","value":{"text":"9.99"}', [1000, { a: [0.5] }, 2 ** 53]],
+    ['"in","value":[{"text":"1e3"},{"a":[{"text":"0.50"}]}]', [1000, { a: [0.5] }]],
+    ['"in","value":[{"text":"1000"},{"text":"9007199254740993"},{"text":"9.99","b":1}]', []],
+  ])('that 0.4.0 stored with %s matches the numbers that were sent', (stored, matches) => {
+    const filter = filterOf(JSON.parse(`[{"field":"data","op":${stored}}]`));
+    const payloads = [9.99, { text: '9.99' }, 1000, { a: [0.5] }, 2 ** 53];
+    expect(payloads.filter((data) => filter({ ...MESSAGE, data }))).toEqual(matches);
   });
 
   it('of random tokens is refused, or has a normal form that reads as itself', () => {

@@ -1,6 +1,8 @@
 // Filters (wire contract §27.1): validates a `where` in either form, and writes its normal form.
 
+import { RawNumber } from '../../json/document.ts';
 import { shown } from '../../json/shown.ts';
+import { mapMembers, unambiguous } from './stored-numbers.ts';
 import { OPERATORS, readWhereText, WhereError } from './where-text.ts';
 import type { Condition } from './where-text.ts';
 
@@ -96,15 +98,22 @@ function conditionOf(sent: unknown, rules: WhereRules): Condition | string {
   if (typeof sent !== 'object' || sent === null) return form;
   const isList = Array.isArray(sent);
   if (isList ? sent.length > 3 : Object.keys(sent).some((key) => !KEYS.includes(key))) return form;
-  const [field, sentOp, value = null]: unknown[] = isList
+  const [field, sentOp, sentValue = null]: unknown[] = isList
     ? sent
     : KEYS.map((key) => (sent as Record<string, unknown>)[key]);
   if (typeof field !== 'string' || typeof sentOp !== 'string') return form;
   const op = OPERATORS.get(sentOp.toLowerCase());
   if (op === undefined)
     return `${shown(sentOp)} is not an operator: use one of ${[...OPERATORS.keys()].join(' ')}`;
+  const value = withNumbers(sentValue, DEPTH_MAX);
   const problem = fieldProblem(field, rules.fields) ?? valueProblem(op, value, rules);
-  return problem ?? (op === 'exists' ? { field, op } : { field, op, value });
+  return problem ?? (op === 'exists' ? { field, op } : unambiguous({ field, op, value }));
+}
+
+/** Turns each {@link RawNumber} of a body into a number, down to `depth` levels. */
+function withNumbers(value: unknown, depth: number): unknown {
+  if (value instanceof RawNumber) return Number(value.text);
+  return depth === 0 ? value : mapMembers(value, (it) => withNumbers(it, depth - 1));
 }
 
 function valueProblem(
