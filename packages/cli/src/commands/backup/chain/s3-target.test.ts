@@ -28,12 +28,16 @@ class MockAws {
   readonly objects = new Map<string, Buffer>();
   readonly folder = mkdtempSync(join(tmpdir(), 'queen-s3-'));
   url = '';
+  /** How far its clock is ahead of ours. */
+  aheadMs = 0;
 
   async start() {
     const server = createServer((request, response) => {
       void buffer(request).then((bytes) => {
         const [status, body] = this.#respond(request, bytes);
-        response.writeHead(status).end(body);
+        response
+          .writeHead(status, { date: new Date(Date.now() + this.aheadMs).toUTCString() })
+          .end(body);
       });
     });
     await once(server.listen(0, '127.0.0.1'), 'listening');
@@ -84,6 +88,9 @@ class MockAws {
       };
       return [200, xml({ AssumeRoleWithWebIdentityResponse: { AssumeRoleWithWebIdentityResult } })];
     }
+    const signed = String(headers['x-amz-date']).replace(/(....)(..)(.....)(..)/, '$1-$2-$3:$4:');
+    if (Math.abs(Date.parse(signed) - Date.now() - this.aheadMs) > 900_000)
+      return refusal('RequestTimeTooSkewed', 403);
     if (headers['x-amz-security-token'] !== this.token) return refusal('ExpiredToken');
     if (Object.keys(headers).some((it) => it.includes('checksum')))
       return refusal('NotImplemented');
@@ -168,6 +175,20 @@ test('a running backup ends when the token in its environment expires', async ()
   await expect(
     new BackupSimulation().follow(Infinity, { target: aws.open(KEYS), say }),
   ).rejects.toThrow('AWS_SESSION_TOKEN has expired');
+});
+
+test('follows the clock of the store, and still reports other refusals', async () => {
+  const aws = await new MockAws().start();
+  const target = aws.open(KEYS);
+  aws.aheadMs = 1_200_000;
+  expect(await target.list()).toEqual(new Map());
+  aws.aheadMs = -1_200_000;
+  await Promise.all([target.write('a', BYTES), target.write('b', BYTES)]);
+  aws.aheadMs = 0;
+  expect(await target.read('b')).toEqual(BYTES);
+  aws.aheadMs = 1_200_000;
+  aws.token = 'second';
+  await expect(target.list()).rejects.toThrow('AWS_SESSION_TOKEN has expired');
 });
 
 test('names missing credentials and wrong variables', async () => {

@@ -140,7 +140,8 @@ class Connection {
         if (EXPIRED_CODES.has(error.name) && !isRenewed) {
           this.#renew(what, client);
           isRenewed = true;
-        } else if (pauseMs === undefined || !mayPass(error)) throw failureOf(what, error);
+        } else if (pauseMs === undefined || !(mayPass(error) || isOfWrongClock(error)))
+          throw failureOf(what, error);
         else await delay(pauseMs * (0.5 + Math.random()));
       }
     }
@@ -173,6 +174,11 @@ function mayPass({ name, $metadata }: Failure): boolean {
   const status = $metadata?.httpStatusCode ?? 0;
   if (name === 'CredentialsProviderError') return false;
   return status < 300 || status >= 500 || status === 429 || name === 'RequestTimeout';
+}
+
+/** The SDK has taken the store's time from such a response, and signs the next request with it. */
+function isOfWrongClock({ name, $metadata }: Failure): boolean {
+  return name === 'RequestTimeTooSkewed' || 'clockSkewCorrected' in ($metadata ?? {});
 }
 
 function failureOf(what: string, error: Failure): CliError {
