@@ -44,11 +44,12 @@ test('routes are set up, consumed and shown', async () => {
 
 test('an export of routes makes another broker equal, and changes nothing when it is applied again', async () => {
   const [source, copy] = [await startWithRoutes(), await startCli()];
-  await source.queen.admin.setFilter('orders', 'odd', [['data.a b', '=', { c: 1 }]], {
+  await source.queen.admin.setFilter('orders', 'odd', [['data.a b', '=', { c: 9.99 }]], {
     start: 'now',
   });
   await source.queen.queue('orders').group('large').setMode('pop');
   const { out: text } = await source.run('export');
+  expect(text).toContain('c: 9.99');
   const results = async (input: string) =>
     (await copy.json('apply -f -', { input })).map(({ result }) => result);
   expect(await results(text)).toEqual(['created', 'created', 'configured', 'configured']);

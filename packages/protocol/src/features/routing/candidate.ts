@@ -1,19 +1,18 @@
-// Tests stored messages against filters. A message is decrypted and parsed only if a filter needs it, and then once.
+// Tests stored messages against filters. A message is decrypted and scanned only if a filter needs it, and then once.
 
-import { decodeUtf8, formatUuid } from '@queen-ts/base';
+import { decodeUtf8, encodeUtf8, formatUuid } from '@queen-ts/base';
 import { BlockReader } from '../../block/block-reader.ts';
 import { hasOriginalId, headersJson, headersSizeAt } from '../../block/message-headers.ts';
 import { isSealed, NO_OPENER, SealBindings } from '../../block/sealing.ts';
 import type { PayloadOpener } from '../../block/sealing.ts';
 import { MINTED_TXN } from '../../commands/commands.ts';
+import { Container, pathOf, PayloadFields } from './payload-fields.ts';
 import { wantedValues } from './stored-numbers.ts';
 import type { Condition } from './where-text.ts';
 import type { Where } from './where.ts';
 
 const UNREAD = Symbol('unread');
-const INDEX = /^\d+$/;
-/** An escape, a quote or a number of JSON. */
-const TOKEN = /\\.|"|-?\d[\d.eE+-]*/g;
+const NULL = encodeUtf8('null');
 
 /** One message at a time. Set the names, open {@link block}, and call {@link moveTo}. */
 export class Candidate {
@@ -25,14 +24,16 @@ export class Candidate {
   position = 0;
   ordinal = 0;
   #payload: Uint8Array | undefined = undefined;
-  #data: unknown = UNREAD;
+  #data: PayloadFields | undefined = undefined;
+  #hasData = false;
   #headers: unknown = UNREAD;
 
   moveTo(ordinal: number): void {
     this.block.seek(ordinal);
     this.ordinal = ordinal;
     this.#payload = undefined;
-    this.#data = this.#headers = UNREAD;
+    this.#hasData = false;
+    this.#headers = UNREAD;
   }
 
   /** In their stored form; empty without any. */
@@ -55,9 +56,11 @@ export class Candidate {
     return this.#payload;
   }
 
-  /** The parsed payload; undefined if it is not JSON. */
-  get data(): unknown {
-    if (this.#data === UNREAD) this.#data = this.payload.length === 0 ? null : parsed(this.payload);
+  /** The fields of the payload. An empty one is null. */
+  get data(): PayloadFields {
+    this.#data ??= new PayloadFields();
+    if (!this.#hasData) this.#data.reset(this.payload.length === 0 ? NULL : this.payload);
+    this.#hasData = true;
     return this.#data;
   }
 
@@ -81,15 +84,9 @@ export class Candidate {
     return this.block.baseOffset + this.ordinal;
   }
 
-  /** The source text of the number in a field of `data`. It parses the payload again, several times slower. */
-  numberText(field: string): unknown {
-    // A reviver does not get the source text in Node 20, so this puts every number in quotes.
-    let isInString = false;
-    const json = decodeUtf8(this.payload, 0, this.payload.length)!.replace(TOKEN, (token) => {
-      if (token === '"') isInString = !isInString;
-      return isInString || token === '"' ? token : `"${token}"`;
-    });
-    return field.split('.').slice(1).reduce(member, JSON.parse(json));
+  /** The source text of the number in a field of `data`. */
+  numberText(field: string): string {
+    return this.data.numberText(pathOf(field));
   }
 
   /** What the sealed payload is bound to in this partition. */
@@ -115,37 +112,36 @@ export function filterOf(where: Where): Filter {
     const [read, holds] = [fieldReader(condition.field), testOf(condition)];
     return (message) => {
       const value = read(message);
-      return value !== undefined && holds(value);
+      return value !== undefined && holds(value, message);
     };
   });
   return tests.length === 1 ? tests[0]! : (message) => tests.every((test) => test(message));
 }
 
-/** Returns a function that reads a valid field. It returns undefined where the field is missing. */
+/** Returns a function that reads a valid field, as {@link PayloadFields.read} does. */
 export function fieldReader(field: string): (message: Fields) => unknown {
   if (field.startsWith('headers.')) {
     const name = field.slice('headers.'.length);
-    return (message) => member(message.headers, name);
+    return ({ headers }) => (headers && Object.hasOwn(headers, name) ? headers[name] : undefined);
   }
-  const [root, ...steps] = field.split('.');
-  if (root !== 'data') return (message) => message[root as keyof Fields];
-  return (message) => steps.reduce(member, message.data);
+  if (!field.startsWith('data')) return (message) => message[field as keyof Fields];
+  const path = pathOf(field);
+  return (message) => message.data.read(path);
 }
 
-function member(value: unknown, key: string): unknown {
-  if (typeof value !== 'object' || value === null) return undefined;
-  if (Array.isArray(value)) return INDEX.test(key) ? value[Number(key)] : undefined;
-  return Object.hasOwn(value, key) ? (value as Record<string, unknown>)[key] : undefined;
-}
+type Test = (found: unknown, message: Fields) => boolean;
 
-function testOf(condition: Condition): (found: unknown) => boolean {
+function testOf(condition: Condition): Test {
   const { op, value } = condition;
   const wanted = wantedValues(condition);
-  const isWanted = (found: unknown): boolean => wanted.some((it) => areEqual(it, found));
-  const tests: Record<Condition['op'], (found: unknown) => boolean> = {
+  const isWanted: Test = (found, message) =>
+    found instanceof Container
+      ? wanted.some((it) => message.data.isEqual(found, it))
+      : wanted.includes(found);
+  const tests: Record<Condition['op'], Test> = {
     exists: () => true,
     '=': isWanted,
-    '!=': (found) => !isWanted(found),
+    '!=': (found, message) => !isWanted(found, message),
     in: isWanted,
     prefix: (found) => typeof found === 'string' && found.startsWith(value as string),
     '!prefix': (found) => typeof found === 'string' && !found.startsWith(value as string),
@@ -155,18 +151,6 @@ function testOf(condition: Condition): (found: unknown) => boolean {
     '>=': (found) => compare(found, value) >= 0,
   };
   return tests[op];
-}
-
-/** The depth of `wanted` bounds the recursion. */
-function areEqual(wanted: unknown, found: unknown): boolean {
-  if (typeof wanted !== 'object' || wanted === null) return wanted === found;
-  if (typeof found !== 'object' || found === null) return false;
-  const members = Object.entries(wanted);
-  return (
-    Array.isArray(wanted) === Array.isArray(found) &&
-    members.every(([key, it]) => areEqual(it, member(found, key))) &&
-    members.length === Object.keys(found).length
-  );
 }
 
 /** NaN unless both are numbers or both are strings. Code points have the order of UTF-8. */

@@ -1,7 +1,15 @@
+import { encodeUtf8 } from '@queen-ts/base';
 import { describe, expect, it } from 'vitest';
 import { filterOf } from './candidate.ts';
+import { PayloadFields } from './payload-fields.ts';
 import { WhereError } from './where-text.ts';
 import { readWhere, readWhereParameter, whereText } from './where.ts';
+
+function fieldsOf(payload) {
+  const fields = new PayloadFields();
+  fields.reset(encodeUtf8(JSON.stringify(payload)));
+  return fields;
+}
 
 const MESSAGE = {
   queue: 'orders',
@@ -10,7 +18,13 @@ const MESSAGE = {
   offset: 0,
   position: 1,
   headers: { lang: 'de', n: '1', 'a.b': 'x' },
-  data: { size: 3, none: null, tags: ['a', { b: 1 }], text: '\uffff', 'a b': { x: 1, y: [2] } },
+  data: fieldsOf({
+    size: 3,
+    none: null,
+    tags: ['a', { b: 1 }],
+    text: '\uffff',
+    'a b': { x: 1, y: [2] },
+  }),
 };
 
 describe('a filter', () => {
@@ -74,7 +88,9 @@ describe('a filter', () => {
   ])('that 0.4.0 stored with %s matches the numbers that were sent', (stored, matches) => {
     const filter = filterOf(JSON.parse(`[{"field":"data","op":${stored}}]`));
     const payloads = [9.99, { text: '9.99' }, 1000, { a: [0.5] }, 2 ** 53];
-    expect(payloads.filter((data) => filter({ ...MESSAGE, data }))).toEqual(matches);
+    expect(payloads.filter((data) => filter({ ...MESSAGE, data: fieldsOf(data) }))).toEqual(
+      matches,
+    );
   });
 
   it('of random tokens is refused, or has a normal form that reads as itself', () => {

@@ -28,7 +28,8 @@ export const FEED_WHERE: WhereRules = {
 const CONDITIONS_MAX = 16;
 const STEPS_MAX = 16;
 const DEPTH_MAX = 32;
-const LENGTH_MAX = 32_768;
+/** The characters of a filter. */
+export const LENGTH_MAX = 32_768;
 const HEADER_NAME = /^[a-z0-9._-]{1,64}$/;
 const KEYS = ['field', 'op', 'value'];
 
