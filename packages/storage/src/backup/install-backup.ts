@@ -1,7 +1,9 @@
 // Puts the snapshot of a backup into a new data directory, the way a member installs one from its leader.
 
+import { SEGMENTS_VERSION } from '../directory/data-directory.ts';
 import type { DataDirectory } from '../directory/data-directory.ts';
 import { StorageError } from '../errors.ts';
+import { LevelLogStore } from '../log/log-store.ts';
 import type { BackupManifest } from './backup-file.ts';
 import type { BackupReader } from './backup-reader.ts';
 
@@ -22,6 +24,8 @@ export async function installBackup(
     const { position } = await incoming.finish();
     await directory.hardState.save({ term: position.term, votedFor: 0, commitIndex: 0 });
     await log.install?.(position);
+    if (manifest.dataVersion >= SEGMENTS_VERSION && log instanceof LevelLogStore)
+      await log.messages?.markRestored();
   } catch (error) {
     await incoming.abandon();
     if (!(error instanceof StorageError) || error.code !== 'SNAPSHOT_INVALID') throw error;

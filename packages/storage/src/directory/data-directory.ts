@@ -72,7 +72,7 @@ export const ENTRY_CACHE_BYTES = 67_108_864;
 const PACKING_VERSION = 2;
 
 /** The directory version from which payloads move to segments. */
-const SEGMENTS_VERSION = 4;
+export const SEGMENTS_VERSION = 4;
 
 const CREATING_FILE = 'creating';
 const SPILL_FILE = 'spill';

@@ -8,6 +8,7 @@ import { crc32 } from '@node-rs/crc32';
 import { readU64, viewOf, writeU64 } from '../big-endian.ts';
 import { corruption } from '../errors.ts';
 import { BEYOND_KEY, HOLES_CHUNK, logKey, ORIGIN_INDEX } from '../log/keys.ts';
+import { trimTextLog } from '../log/leveldb/text-log.ts';
 import { WRITE_BUFFER_BYTES } from '../log/log-database.ts';
 import type { LogLevel } from '../log/log-database.ts';
 import type { DropGate } from '../log/drop-gate.ts';
@@ -88,6 +89,7 @@ export class LevelSource implements SourceLog {
       ? this.#deleteInSteps(index, pace)
       : this.#deleteApart(index, pace));
     if (isDeleted) await level.compactRange(DROPPED_KEY, logKey(this.droppedIndex, HOLES_CHUNK));
+    await trimTextLog(this.#parts.path);
     return isDeleted;
   }
 

@@ -111,6 +111,22 @@ describe.each<[number, Partial<StoreLimits>]>([
 });
 
 describe('background work', () => {
+  it.each([true, false])(
+    'reports a conversion unless the log is restored: %s',
+    async (isRestored) => {
+      const node = await nodeOf(1);
+      node.host.index = 100;
+      node.host.mayConvert = () => false;
+      node.log.startIndex = () => 60;
+      if (isRestored) await node.store.markRestored();
+      await node.host.tick();
+      expect(node.store.status()).toMatchObject({
+        movedIndex: 0,
+        convertedRatio: isRestored ? 1 : 0,
+      });
+    },
+  );
+
   it('hides the directories from a restarted state until it has passed every judgement', async () => {
     const node = await nodeOf(1);
     node.host.index = 100;

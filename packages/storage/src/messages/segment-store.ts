@@ -150,6 +150,11 @@ export class SegmentStore implements MessageStore {
     return { catchUp, held: await catchUp.held({ index, term: termAt(index) ?? 0 }) };
   }
 
+  /** Records that the log of this new store is from a backup, so that its first moves are not reported as a conversion. */
+  markRestored(): Promise<void> {
+    return this.#parts.catalog.commit((it) => ({ isRestored: it.movedIndex >= it.convertIndex }));
+  }
+
   start(host: StoreHost): void {
     const background = new Background(this.#parts, host);
     const [mover, compactor] = [new Mover(background), new Compactor(background)];
@@ -185,12 +190,14 @@ export class SegmentStore implements MessageStore {
   }
 
   status(): StoreStatus {
-    const { segments, movedIndex, convertIndex, erasedIndex } = this.#parts.catalog.manifest;
+    const { segments, movedIndex, convertIndex, erasedIndex, isRestored } =
+      this.#parts.catalog.manifest;
     return {
       segments: segments.length,
       fileBytes: sizesOf(segments).fileBytes,
       movedIndex,
-      convertedRatio: movedIndex >= convertIndex ? 1 : movedIndex / convertIndex,
+      convertedRatio:
+        isRestored === true || movedIndex >= convertIndex ? 1 : movedIndex / convertIndex,
       erasedIndex,
       writtenBytesTotal: this.#parts.writtenBytes,
       readBytesTotal: this.blocks.reads.bytes,

@@ -2,7 +2,7 @@
 
 import { Queen } from '@queen-ts/client';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -64,6 +64,8 @@ test('a restored node has the positions of groups, and can be backed up and reco
   });
   const rest = await broker.client.queue('orders').group('billing').batch(9).wait(false).pop();
   expect(rest.map(({ data }) => data.n)).toEqual([2, 3]);
+  const manifest = () => readFile(join(dir, 'messages/manifest'), 'utf8');
+  await expect.poll(manifest).toMatch(/"convertIndex":[1-9].*"isRestored":true/);
 });
 
 test('a changed, missing or added byte fails both verify and restore @slow', async () => {

@@ -51,6 +51,8 @@ export interface Manifest {
   readonly uncovered: readonly UncoveredMove[];
   /** Where the archive of an older release ended; 0 if there was none. */
   readonly convertIndex: number;
+  /** Set if `convertIndex` is the end of a backup instead, whose heads may be rewritten too. */
+  readonly isRestored?: boolean;
   /** The index that the last complete erasure reached, and the wall time at which it began. */
   readonly erasedIndex: number;
   readonly erasedAtUs: number;
