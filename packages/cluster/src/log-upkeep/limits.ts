@@ -27,7 +27,7 @@ export interface LogLimits extends ArchiveLimits {
   readonly sendsMax: number;
   /** The rate limit of one outgoing snapshot. */
   readonly sendBytesPerSecond: number;
-  /** The timeouts of one piece and of the final call, which verifies the whole snapshot. */
+  /** The timeout of one call, and how long the final call is repeated, which verifies the whole snapshot. */
   readonly pieceUs: number;
   readonly finishUs: number;
   /** The delay before a call is retried, and how long retries continue without a response. */

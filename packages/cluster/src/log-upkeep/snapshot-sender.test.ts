@@ -7,11 +7,16 @@ import { ManualTime } from '../testing/manual-scheduler.ts';
 import { LOG_LIMITS_DEFAULT } from './limits.ts';
 import { encodeSnapshotResponse } from './snapshot-calls.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
-import type { SnapshotReport } from './snapshot-sender.ts';
+import type { SnapshotReport, SnapshotRequester } from './snapshot-sender.ts';
 
 const COMMITTED_INDEX = 20;
 
-function senderOf(snapshot: Partial<OutgoingSnapshot>, response?: Uint8Array, giveUpUs = 0) {
+function senderOf(
+  snapshot: Partial<OutgoingSnapshot>,
+  response?: Uint8Array,
+  giveUpUs = 0,
+  request?: SnapshotRequester,
+) {
   const time = new ManualTime();
   const failures: unknown[] = [];
   const reports: SnapshotReport[] = [];
@@ -22,8 +27,9 @@ function senderOf(snapshot: Partial<OutgoingSnapshot>, response?: Uint8Array, gi
     store,
     incarnation: 1,
     versions: { range: { min: 1, max: 2 } },
-    request: () =>
-      response ? Promise.resolve(response) : Promise.reject(new Error('out of reach')),
+    request:
+      request ??
+      (() => (response ? Promise.resolve(response) : Promise.reject(new Error('out of reach')))),
     clock: time,
     scheduler: time,
     rng: new SeededRng(1),
@@ -49,6 +55,25 @@ it('reports a transfer that nobody answers as failed, and closes the snapshot', 
   await time.pass(1_000_000);
   expect(reports).toEqual([{ to: 2, outcome: 'failed', index: 0 }]);
   expect([closes, failures]).toEqual([1, []]);
+});
+
+it('repeats the final call, and so learns soon that the peer has restarted', async () => {
+  const replies = ['go', 'lost', 'unknown'] as const;
+  let calls = 0;
+  const { sender, time, reports } = senderOf(
+    { next: () => Promise.resolve(undefined), close: () => Promise.resolve() },
+    undefined,
+    0,
+    (_to, _bytes, { deadlineUs }) =>
+      new Promise((resolve, reject) => {
+        const status = replies[calls++]!;
+        if (status !== 'lost') resolve(encodeSnapshotResponse({ status, next: 0 }));
+        else time.after(deadlineUs - time.monotonicUs(), () => reject(new Error('no response')));
+      }),
+  );
+  sender.send(REQUEST);
+  await time.pass(1_000_000);
+  expect(reports).toEqual([{ to: 2, outcome: 'failed', index: 0 }]);
 });
 
 it('tells the owner when a snapshot cannot be closed', async () => {

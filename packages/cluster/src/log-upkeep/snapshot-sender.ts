@@ -248,15 +248,18 @@ export class SnapshotSender {
     return finished.status === 'done' ? snapshot.position.index : undefined;
   }
 
-  /** Sends a call, and retries it until the peer responds or the time limit passes. */
-  async #ask(transfer: Transfer, call: SnapshotCall, waitUs: number): Promise<SnapshotResponse> {
+  /**
+   * Sends a call, and repeats it until the peer responds or the time limit passes. A call that may take long is repeated
+   * too, because its response never comes if the peer has restarted meanwhile.
+   */
+  async #ask(transfer: Transfer, call: SnapshotCall, limitUs: number): Promise<SnapshotResponse> {
     const { clock, limits, request } = this.#parts;
     const { signal } = transfer.controller;
-    const giveUpUs = clock.monotonicUs() + Math.max(waitUs, limits.giveUpUs);
+    const giveUpUs = clock.monotonicUs() + Math.max(limitUs, limits.giveUpUs);
     const bytes = encodeSnapshotCall(call);
     for (;;) {
       signal.throwIfAborted();
-      const deadlineUs = clock.monotonicUs() + waitUs;
+      const deadlineUs = clock.monotonicUs() + limits.pieceUs;
       try {
         const response = await request(transfer.request.to, bytes, { deadlineUs, signal });
         const decoded = decodeSnapshotResponse(response);
