@@ -246,19 +246,29 @@ export class PushPlan {
     this.count = 0;
   }
 
-  /** A duplicate counts with the offset of its original: its condition may be all that guards the items after it. */
+  /**
+   * A duplicate counts with the offset of its original: its condition may be all that guards the other items. The request
+   * may then be a repeat, so a new item without a condition must come directly after the stored ones.
+   */
   #meetsConditions(nextOffset: number): boolean {
     const { expectedOffsets, groupColumns, order } = this.command;
     const from = groupColumns[this.group + PUSH_GROUP.ORDER_START]!;
     const toExclusive = from + groupColumns[this.group + PUSH_GROUP.ORDER_COUNT]!;
+    let [hasUnguarded, isRepeat, end] = [false, false, 0];
     for (let i = from, taken = 0; i < toExclusive; i += 1) {
       const position = order[i]!;
-      let offset: number;
-      if (taken < this.count && this.survivors[taken] === position) offset = nextOffset + taken++;
-      else if (this.statuses[position] === PUSH_STATUS.DUPLICATE) offset = this.offsets[position]!;
-      else continue;
+      const isNew = taken < this.count && this.survivors[taken] === position;
+      if (!isNew && this.statuses[position] !== PUSH_STATUS.DUPLICATE) continue;
+      const offset = isNew ? nextOffset + taken++ : this.offsets[position]!;
       const expected = expectedOffsets![position]!;
-      if (expected !== ANY_OFFSET && expected !== offset) return false;
+      if (expected !== ANY_OFFSET) {
+        if (expected !== offset || (!isNew && hasUnguarded)) return false;
+        isRepeat ||= !isNew;
+      } else if (isNew) {
+        if (isRepeat && offset !== end) return false;
+        hasUnguarded = true;
+      }
+      end = Math.max(end, offset + 1);
     }
     return true;
   }

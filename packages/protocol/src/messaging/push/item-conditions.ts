@@ -43,13 +43,13 @@ export class ItemConditions {
     return this.#offsets[position] ?? ANY_OFFSET;
   }
 
-  /** The position of the first delayed item whose group has a condition, or -1. */
-  findDelayed(delays: Float64Array, groupOf: Uint32Array): number {
+  /** The groups that have a condition. */
+  groupsOf(groupOf: Uint32Array): Set<number> {
     const groups = new Set<number>();
     for (const [position, offset] of this.#offsets.entries()) {
       if (offset !== ANY_OFFSET) groups.add(groupOf[position]!);
     }
-    return delays.findIndex((delay, position) => delay !== 0 && groups.has(groupOf[position]!));
+    return groups;
   }
 
   /** `PushCommand.expectedOffsets`. */

@@ -3,7 +3,7 @@
 
 import { readUuidText, UUID_TEXT_SIZE } from '@queen-ts/base';
 import { HEADER_LIMITS_DEFAULT } from '../../block/message-headers.ts';
-import { ID_WORDS, PUSH_ITEM } from '../../commands/commands.ts';
+import { ID_WORDS } from '../../commands/commands.ts';
 import { BrokerError } from '../../errors.ts';
 import { refuse } from '../../input/refusal.ts';
 import { allSteps, ITEMS_PER_STEP } from '../../input/steps.ts';
@@ -178,14 +178,8 @@ export class PushItems extends PushColumns {
     if (offset === undefined) {
       return this.#invalid('.expectedOffset', 'must be a whole number from 0 to 2^53 - 1');
     }
-    const conditions = (this.conditions ??= new ItemConditions());
-    conditions.add(this.count, offset);
-    // A repeat gets the result of the first item with its id, so no other condition could be checked.
-    const first = this.columns[this.count * PUSH_ITEM.WIDTH + PUSH_ITEM.FIRST_POSITION]!;
-    if (conditions.at(first) === offset) return true;
-    const what =
-      'repeats an earlier transactionId with another expectedOffset: give each message its own id';
-    return this.#invalid('', what);
+    (this.conditions ??= new ItemConditions()).add(this.count, offset);
+    return true;
   }
 
   /** False, with a problem, when the delay is invalid. */

@@ -8,7 +8,7 @@ import { readGroups } from '../../binary/groups.ts';
 import type { BinarySettings } from '../../binary/groups.ts';
 import { readOutline } from '../../binary/outline.ts';
 import type { HeaderLimits } from '../../block/message-headers.ts';
-import { ID_WORDS, PUSH_GROUP, PUSH_ITEM } from '../../commands/commands.ts';
+import { ANY_OFFSET, ID_WORDS, PUSH_GROUP, PUSH_ITEM } from '../../commands/commands.ts';
 import type { PushCommand } from '../../commands/commands.ts';
 import type { Id128 } from '../../commands/ids.ts';
 import type { Refused } from '../../commands/outcomes.ts';
@@ -142,16 +142,41 @@ function* readBody(
     return refuse('bad_body', `"items" must be an array: ${FORM}`);
   // Only the first and the last of repeated lists are read, however many there are.
   if (isRepeated) yield* items.readInSteps(itemsStart, itemsContext);
-  return items.problem ?? (items.conditions && refuseDelayedCondition(items));
+  return items.problem ?? (items.conditions && refuseBesideCondition(items));
 }
 
-/** A delayed message gets its offset later, and its timer would outlive a conflict of its partition. */
-function refuseDelayedCondition(items: PushItems): Refused | undefined {
+/** Checks the items of the partitions that have a condition. */
+function refuseBesideCondition(items: PushItems): Refused | undefined {
+  const groups = items.conditions!.groupsOf(items.groupOf);
   const delays = items.delays?.column(items.count);
-  const position = delays === undefined ? -1 : items.conditions!.findDelayed(delays, items.groupOf);
-  if (position < 0) return undefined;
-  const message = `${items.placeOf(position)} is delayed, so no item of its partition can have an expectedOffset: remove one of the two`;
-  return refuse('bad_request', message);
+  for (let position = 0; position < items.count; position += 1) {
+    if (!groups.has(items.groupOf[position]!)) continue;
+    // A delayed message gets its offset later, and its timer would outlive a conflict of its partition.
+    if (delays !== undefined && delays[position] !== 0) {
+      const message = `${items.placeOf(position)} is delayed, so no item of its partition can have an expectedOffset: remove one of the two`;
+      return refuse('bad_request', message);
+    }
+    if (isOtherEventWithSameId(items, position)) {
+      const message = `${items.placeOf(position)} repeats an earlier transactionId with another payload or expectedOffset, so it would be dropped: give each message its own id`;
+      return refuse('bad_request', message);
+    }
+  }
+  return undefined;
+}
+
+/** A repeat gets the result of the first item with its id, and is neither checked nor stored. */
+function isOtherEventWithSameId(items: PushItems, position: number): boolean {
+  const { columns, conditions, scanner } = items;
+  const first = columns[position * PUSH_ITEM.WIDTH + PUSH_ITEM.FIRST_POSITION]!;
+  if (first === position) return false;
+  const [a, b] = [first, position].map((item) => {
+    const start = columns[item * PUSH_ITEM.WIDTH + PUSH_ITEM.PAYLOAD_START]!;
+    const size = columns[item * PUSH_ITEM.WIDTH + PUSH_ITEM.PAYLOAD_LENGTH]!;
+    return scanner.bytes.subarray(start, start + size);
+  }) as [Uint8Array, Uint8Array];
+  const expected = conditions!.at(position);
+  if (expected !== ANY_OFFSET && expected !== conditions!.at(first)) return true;
+  return a.length !== b.length || a.some((byte, i) => byte !== b[i]);
 }
 
 /** The refusal of a token's `sub` that is too long to be stored with messages. */

@@ -59,6 +59,23 @@ describe('a repeat', () => {
     expect(await push(first, at(3))).toEqual(['duplicate 0', 'queued 3']);
   });
 
+  test('stores none of its other events again, with or without their ids', async () => {
+    const { push } = start();
+    await push(first, {});
+    expect(await push(first, {})).toEqual(['duplicate 0', 'conflict 2']);
+    const last = at(3, { transactionId: 'last' });
+    await push({}, last);
+    await push({});
+    expect(await push(first, { transactionId: 'new' })).toEqual(['duplicate 0', 'conflict 5']);
+    expect(await push({}, last)).toEqual(['conflict 5', 'duplicate 3']);
+  });
+
+  test('may add events directly after the stored ones', async () => {
+    const { push } = start();
+    await push(first);
+    expect(await push(first, {}, {})).toEqual(['duplicate 0', 'queued 1', 'queued 2']);
+  });
+
   test('whose original has another offset lets nothing new in', async () => {
     const { push } = start();
     await push(first);
@@ -153,6 +170,8 @@ test.each([
   [[at(0, { delayMs: 1000 })], 'items[1] is delayed'],
   [[at(0), { deliverAt: '2030-01-02T00:00:00Z' }], 'items[2] is delayed'],
   [[at(0, { transactionId: 't' }), at(1, { transactionId: 't' })], 'its own id'],
+  [[at(0, { transactionId: 't' }), { transactionId: 't', payload: 2 }], 'its own id'],
+  [[{ transactionId: 't' }, { transactionId: 't', payload: 2 }, at(1)], 'its own id'],
 ])('%j is refused, and nothing is stored', async (items, text) => {
   const { send, take } = start();
   const refusal = { http: 400, error: expect.stringContaining(text) };
