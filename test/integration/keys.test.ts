@@ -78,6 +78,53 @@ test('every route that is not listed is closed to a key, a token and a scope hea
   expect((await call(token, 'GET kv/queen-locks/a%230')).code).toBe('scope_denied');
 });
 
+describe('one subject', () => {
+  test("neither sees nor changes another's timers and delayed messages", async () => {
+    const grants = [GRANTS[0], { timers: 'inbox', partition: '{sub}', ops: ['read', 'write'] }];
+    const { call, mint } = await start({ grants });
+    const [ana, bob] = [await mint('ana'), await mint('bob')];
+    await call(ana, 'POST timers', timer('a', 'ana'));
+    await call(bob, 'POST timers', timer('b', 'bob'));
+    await call(bob, 'POST push', push('bob', { delayMs: 1e6 }));
+    const listed = async (token) => (await call(token, 'GET timers/inbox?limit=2')).json;
+    const before = await listed(bob);
+    expect(before.rows).toHaveLength(2);
+    expect(await listed(ana)).toMatchObject({ rows: [{ timerKey: 'a' }], truncated: false });
+    expect((await call(ana, 'GET timers/inbox?limit=1')).json.nextAfter).toBeNull();
+    expect((await call(ana, 'GET timers/inbox?mode=count')).json).toEqual({ count: 1 });
+    for (const { timerKey } of before.rows) {
+      for (const method of ['GET', 'DELETE'])
+        expect((await call(ana, `${method} timers/inbox/${timerKey}`)).code).toBe('scope_denied');
+    }
+    expect((await call(ana, 'POST timers', timer('b', 'ana'))).code).toBe('scope_denied');
+    expect((await call(ana, 'POST transaction', { timers: timer('b', 'ana') })).text).toContain(
+      'scope_denied',
+    );
+    expect(await listed(bob)).toEqual(before);
+    expect((await call(ana, 'DELETE timers/inbox/a')).status).toBe(200);
+  });
+
+  test.each(['', '&subscriptionFrom=2099-01-01T00:00:00Z'])(
+    'cannot make a shared group conflate%s',
+    async (more) => {
+      const { call, mint } = await start();
+      const [ana, bob] = [await mint('ana'), await mint('bob')];
+      await call(bob, 'POST push', { items: [item('bob'), item('bob'), item('bob')] });
+      const { json } = await call(ana, `${popOf('ana')}&conflation=true${more}`);
+      expect(json.conflationConflict).toBe(true);
+      expect((await call(bob, `${popOf('bob')}&batch=9`)).json.messages).toHaveLength(3);
+    },
+  );
+
+  test('can make its own group conflate', async () => {
+    const { call, mint } = await start({ grants: [{ ...GRANTS[0], group: 'of-{sub}' }] });
+    const ana = await mint('ana');
+    await call(ana, 'POST push', { items: [item('ana'), item('ana', { payload: 2 })] });
+    const { json } = await call(ana, `${popOf('ana', 'of-ana')}&conflation=true&batch=9`);
+    expect(json.messages).toMatchObject([{ data: 2 }]);
+  });
+});
+
 describe('routing', () => {
   const scopeOf = (name: string, ops: string[]) => {
     const grant = { kind: 'queue', name: `=${name}`, partition: '*', group: '*', key: '*', ops };

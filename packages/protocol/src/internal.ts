@@ -150,7 +150,7 @@ export { FeedWriter } from './features/routing/feed-response.ts';
 export { FEED_WHERE, readWhere, whereText } from './features/routing/where.ts';
 export type { Where } from './features/routing/where.ts';
 export type { Grant, Layers, Narrowing } from './commands/access.ts';
-export { allows, deniedNeed, needsOfPush } from './commands/layers.ts';
+export { allows, deniedNeed, mayRegister, needsOfPush } from './commands/layers.ts';
 export type { Need } from './commands/layers.ts';
 export type { KeyChange, KeyTable, StoredKey } from './features/keys/feature.ts';
 export type { PushLink } from './commands/commands.ts';

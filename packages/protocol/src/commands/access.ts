@@ -12,6 +12,8 @@ export interface Grant {
   readonly group: string;
   readonly key: string;
   readonly ops: readonly string[];
+  /** Set if `group` was filled in with the subject, so that other subjects have other groups. */
+  readonly ownsGroup?: true;
 }
 
 /** A request needs one matching grant in every layer (`layers.ts`). */

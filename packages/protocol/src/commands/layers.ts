@@ -30,6 +30,14 @@ export function allows(layers: Layers, need: Need): boolean {
   return layers.length > 0 && layers.every((layer) => layer.some(fits));
 }
 
+/** Whether a caller may decide how a group starts and delivers, which affects every partition of the queue. */
+export function mayRegister(layers: Layers, name: string, group: string): boolean {
+  const widened = layers.map((layer) =>
+    layer.map((grant) => (grant.ownsGroup === true ? { ...grant, partition: '*' } : grant)),
+  );
+  return allows(widened, { kind: 'queue', op: 'consume', name, partition: { prefix: '' }, group });
+}
+
 /** The text of the refusal for the first of `needs` that is not allowed. It stops reading them there. */
 export function deniedNeed(layers: Layers, needs: Iterable<Need>): string | undefined {
   for (const need of needs) {

@@ -25,6 +25,7 @@ import { slabKey } from '../../tables/table-keys.ts';
 import { chargeMessages, refuseDemandOverQuota } from '../quotas/enforce.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import { appendMessage, mayFire, postponed, waitingBefore } from './fire.ts';
+import { isTimerGranted, OTHERS_TIMER } from './granted.ts';
 import { splitError } from './order.ts';
 import { readHead, TIMER_HEAD_FIXED_BYTES_MAX, writeRecord } from './record.ts';
 import type { TimerRecord } from './record.ts';
@@ -56,7 +57,7 @@ export function planTimers(
   return prepared.kind === 'prepared' ? commitAlone(context, prepared) : prepared;
 }
 
-/** Makes every check but that of the memory budget, and changes nothing. Cancels alone are never refused. */
+/** Makes every check but that of the memory budget, and changes nothing. Only a grant refuses a cancel. */
 export function prepareTimers(
   context: PlanContext,
   command: TimersCommand,
@@ -66,6 +67,8 @@ export function prepareTimers(
     const key = slabKey(context.slab, context.scope.tenant, [operation.queue, operation.timerKey]);
     return { operation, key, old: timers.get(key) };
   });
+  if (context.scope.narrowing !== undefined && !targets.every((it) => isOwn(context, it)))
+    return OTHERS_TIMER;
   const schedules = targets.filter(
     (it): it is Target<ScheduleOperation> => it.operation.op === 'schedule',
   );
@@ -82,6 +85,12 @@ export function prepareTimers(
   };
   const partitions = schedules.filter((it) => it.operation.delayUs <= 0).map((it) => it.operation);
   return { kind: 'prepared', growthBytes, partitions, cost: costOf(context, command), commit };
+}
+
+function isOwn({ state, scope }: PlanContext, { operation, old }: Target): boolean {
+  if (old === undefined) return true;
+  state.openBlocks.charge(old.headSize + RECORD_COST_BYTES);
+  return isTimerGranted(scope, 'write', operation, readHead(state, old).partition);
 }
 
 /** A timer without a delay costs a push, and a row as well if that push fails. */

@@ -1,11 +1,12 @@
 // Reads of pending timers, in the caller's scope.
 
-import { isGranted } from '@queen-ts/protocol';
+import { BrokerError, isGranted } from '@queen-ts/protocol';
 import type { TimerAddress } from '@queen-ts/protocol';
 import { TopList } from '../../state/top-list.ts';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { tableKey } from '../../tables/table-keys.ts';
+import { isTimerGranted, OTHERS_TIMER, readsAllPartitions } from './granted.ts';
 import { addressOf } from './key.ts';
 import { splitError } from './order.ts';
 import { readHead, readRecord } from './record.ts';
@@ -38,7 +39,7 @@ export interface TimerFilter {
   readonly prefix: string;
 }
 
-/** One timer with its payload, which is a borrowed view and is sealed when `isSealed`. */
+/** One timer with its payload, which is a borrowed view and is sealed when `isSealed`. Throws `scope_denied` for another entity's. */
 export function* readTimer(
   view: EngineView,
   { queue, timerKey }: TimerAddress,
@@ -46,10 +47,13 @@ export function* readTimer(
   const key = grantedKey(view, queue, timerKey);
   if (view.spend(BLOCK_READ_UNITS)) yield;
   const row = view.state.feature(Timers).get(key);
-  return row && viewOf(row, readRecord(view.state, row));
+  const timer = row && viewOf(row, readRecord(view.state, row));
+  if (timer === undefined || isTimerGranted(view.scope, 'read', timer, timer.partition))
+    return timer;
+  throw new BrokerError(OTHERS_TIMER.code, OTHERS_TIMER.message);
 }
 
-/** Up to `limit` timers whose keys follow `after`, in the byte order of their keys. */
+/** Up to `limit` of the caller's timers whose keys follow `after`, in the byte order of their keys. */
 export function* readTimers(
   view: EngineView,
   page: TimerFilter & { readonly after: string; readonly limit: number },
@@ -60,31 +64,39 @@ export function* readTimers(
   const timers: TimerView[] = [];
   for (let bytes = 0; ;) {
     const [next] = state.feature(Timers).table.rows({ prefix, after });
-    const isFull = timers.length === page.limit || bytes >= PAGE_BYTES_MAX;
-    if (next === undefined || isFull) return { timers, isTruncated: next !== undefined };
+    if (next === undefined) return { timers, isTruncated: false };
     const row = decodeRow(next);
-    if (addressOf(row.key).queue === page.queue) timers.push(viewOf(row, readHead(state, row)));
+    const timer = grantedTimer(view, page.queue, row);
+    if (timer !== undefined) {
+      if (timers.length === page.limit || bytes >= PAGE_BYTES_MAX)
+        return { timers, isTruncated: true };
+      timers.push(timer);
+      bytes += row.headSize;
+    }
     after = row.key;
-    bytes += row.headSize;
     if (view.spend(BLOCK_READ_UNITS)) yield;
   }
 }
 
-/** Counts timers. With a prefix it walks their rows, and sees changes that are made meanwhile. */
+/** Counts the caller's timers. With a prefix or a grant for some partitions it walks their rows, and sees changes that are made meanwhile. */
 export function* readTimerCount(view: EngineView, filter: TimerFilter): Read<number> {
   const timers = view.state.feature(Timers);
   const { table, usage } = timers;
   const prefix = grantedKey(view, filter.queue, filter.prefix);
-  if (filter.prefix === '')
+  const isAll = readsAllPartitions(view.scope, filter.queue, filter.prefix);
+  if (filter.prefix === '' && isAll)
     return usage.get(view.scope.tenant)?.queues.get(filter.queue)?.count ?? 0;
   let count = 0;
   for (let after: Uint8Array | undefined = undefined; ; yield) {
     const rows = table.rows({ prefix, after });
     after = undefined;
-    for (const { key } of rows) {
-      if (timers.ownerOf(key).queue === filter.queue) count += 1;
-      if (!view.spend(ROW_UNITS)) continue;
-      after = key.slice();
+    for (const row of rows) {
+      const isCounted = isAll
+        ? timers.ownerOf(row.key).queue === filter.queue
+        : grantedTimer(view, filter.queue, decodeRow(row)) !== undefined;
+      if (isCounted) count += 1;
+      if (!view.spend(isAll ? ROW_UNITS : BLOCK_READ_UNITS)) continue;
+      after = row.key.slice();
       break;
     }
     if (after === undefined) return count;
@@ -149,6 +161,13 @@ function* eachQueue(
 function grantedKey(view: EngineView, queue: string, timerKey: string): Uint8Array {
   view.queueNamed(queue);
   return tableKey(view.scope.tenant, queue, timerKey);
+}
+
+/** Undefined for a timer of another queue, or of a partition that the caller has no grant for. */
+function grantedTimer(view: EngineView, queue: string, row: TimerRow): TimerView | undefined {
+  if (addressOf(row.key).queue !== queue) return undefined;
+  const timer = viewOf(row, readHead(view.state, row));
+  return isTimerGranted(view.scope, 'read', timer, timer.partition) ? timer : undefined;
 }
 
 function viewOf<T extends TimerHead>(row: TimerRow, record: T): T & TimerView {

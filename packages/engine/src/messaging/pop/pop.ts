@@ -4,10 +4,11 @@
 import { assert, encodeUtf8, unreachable } from '@queen-ts/base';
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { EmptyReason, PopCommand, PopOutcome, Refused } from '@queen-ts/protocol';
+import { mayRegister } from '@queen-ts/protocol/internal';
 import { newCursor } from '../../state/cursors.ts';
 import { pauseAt } from '../../state/partition-pauses.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { GroupState } from '../../state/queue-state.ts';
+import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { noteWorker } from '../delivery-notes/plan.ts';
 import { popLabels } from '../discovery/pop-labels.ts';
 import { claimWithinLimits } from '../flow-control/throttle.ts';
@@ -134,7 +135,7 @@ function popPartition(
     return;
   }
   if (isUnfit(claiming, queue.groupByName(command.group))) return;
-  if (command.conflation === true) ensureRegistered(context, queue, command);
+  if (command.conflation === true) registerConflating(context, claiming, queue);
   const name = encodeUtf8(scope.partition);
   const row = state.partitions.names.find(queue.number, name, 0, name.length);
   let group = queue.groupByName(command.group);
@@ -160,6 +161,15 @@ function popPartition(
   countBlocked(group, reason);
   claiming.reason = reason;
   if (seed !== undefined) keepSeed(context, group, row, seed);
+}
+
+/** A caller that shares the group with other entities gets every message instead, and is told of the conflict. */
+function registerConflating(context: PlanContext, claiming: Claiming, queue: QueueState): void {
+  const { command } = claiming;
+  const { narrowing } = context.scope;
+  if (narrowing === undefined || mayRegister(narrowing.layers, queue.name, command.group))
+    ensureRegistered(context, queue, command);
+  else claiming.isConflict = queue.groupByName(command.group)?.conflation !== true;
 }
 
 function claimPinned(

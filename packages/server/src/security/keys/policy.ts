@@ -69,6 +69,7 @@ export function layerOf(grants: readonly WrittenGrant[], sub: string | null): Gr
       group: fill(group),
       key: fill(key),
       ops,
+      ...(group?.includes(SUB) === true && { ownsGroup: true }),
     };
   });
 }
