@@ -13,3 +13,4 @@ export { laneRecords, recordsOf } from './testing/lanes.ts';
 export type { LaneRecord } from './testing/lanes.ts';
 export { renew, setMode, setModeCommand, settle, settleCommand } from './testing/pop-mode.ts';
 export { FEATURES } from './features.ts';
+export { History } from './state/routing/history.ts';

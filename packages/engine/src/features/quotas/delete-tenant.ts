@@ -40,10 +40,13 @@ export function planDeleteTenant(
   for (const queue of state.tenants.queuesOf(tenant).values()) {
     if (queue.number >= queueEnd) break;
     if (rowsLeft <= 0) return unfinished();
-    rowsLeft -= 1 + queue.groups.length + queue.laneCount;
-    counts.queuesDeleted += 1;
-    counts.partitionsDeleted += queue.partitions.count;
-    context.emit({ kind: EFFECT.QUEUE_DELETE, queue: queue.number });
+    // Its filtered groups go with it, also those that were created after the deletion began.
+    for (const { number, groups, laneCount, partitions } of queue.withHidden.reverse()) {
+      rowsLeft -= 1 + groups.length + laneCount;
+      counts.queuesDeleted += 1;
+      counts.partitionsDeleted += partitions.count;
+      context.emit({ kind: EFFECT.QUEUE_DELETE, queue: number });
+    }
   }
   if (state.deletedQueues.some((queue) => queue.tenant === tenant && queue.number < queueEnd)) {
     planHousekeeping(context, limits.stepRowsMax);

@@ -6,6 +6,7 @@ import type { PrefetchEnd } from '@queen-ts/base/internal';
 import { EFFECT } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
+import { readersSinceUs } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, WORK } from '../../state/work.ts';
 import type { LeftBlocks } from '../../tables/block-index.ts';
@@ -262,8 +263,8 @@ function progressOf(state: State, queue: QueueState, row: number): Progress {
     if (cursorRow !== 0) lowest = Math.min(lowest, state.cursors.next.get(cursorRow));
     else if (group.isRegistered) subscribedUs = Math.min(subscribedUs, group.fromUs);
   }
-  // Readers count as a group. The cutoffs hold back what they have not read.
-  const isUnread = lowest === Infinity && (queue.routing?.readers.length ?? 0) === 0;
+  // Readers count as a group, unless the oldest message is from before their start. The cutoffs hold back what they have yet to read.
+  const isUnread = lowest === Infinity && state.blocks.tails.oldestUs(row) <= readersSinceUs(queue);
   return isUnread ? NO_PROGRESS : { completedTo: lowest, subscribedUs };
 }
 

@@ -50,6 +50,14 @@ export interface Budget {
   left: number;
 }
 
+/**
+ * Whether the entry can take more copies. Below this size, a copy of the largest message still fits what one command may
+ * add. `pendingBytes` are collected, but not stored yet.
+ */
+export function hasRoom({ head, payload, limits }: PlanContext, pendingBytes = 0): boolean {
+  return head.sizeBytes + payload.length + pendingBytes < limits.commandBytesMax / 8;
+}
+
 /** Where a pass stands. */
 interface Progress {
   readonly position: LogPosition;
@@ -74,6 +82,7 @@ export class Pass {
   /** The start of the batch whose copies are not stored yet. */
   #stored: Progress;
   #batchBytes = 0;
+  readonly #batchBytesMax: number;
   /** A pass reads at least one message, whatever the budget. */
   #hasRead = false;
   #batchKind: { readonly producerSub: string | null; readonly isSealed: boolean } | undefined;
@@ -82,6 +91,7 @@ export class Pass {
     const [{ queue, position, floorUs }] = routes as [Route];
     this.#context = context;
     this.#budget = budget;
+    this.#batchBytesMax = Math.min(BATCH_BYTES, context.limits.commandBytesMax / 16);
     this.#cipher = context.state.feature(Routes).cipherOf?.(queue.tenant);
     this.#message.opener = this.#cipher?.opener ?? NO_OPENER;
     this.#readers = routes.map((route) => ({
@@ -114,15 +124,17 @@ export class Pass {
       this.#store(progressAt(append, first));
     this.#batchKind = kind;
     for (let ordinal = first; ordinal < append.count && this.#readers.length > 0; ordinal += 1) {
-      if (this.#budget.left <= 0 && this.#hasRead) return this.finish(progressAt(append, ordinal));
+      const isSpent = this.#budget.left <= 0 || !hasRoom(this.#context, this.#batchBytes);
+      if (isSpent && this.#hasRead) return this.finish(progressAt(append, ordinal));
       this.#hasRead = true;
       message.moveTo(ordinal);
       // A large message is stored reader by reader, so that the pass can end between two of them.
-      const isLarge = block.payloadLength >= BATCH_BYTES / 16;
-      if (isLarge || this.#batchBytes >= BATCH_BYTES) this.#store(progressAt(append, ordinal));
+      const isLarge = block.payloadLength >= this.#batchBytesMax / 16;
+      if (isLarge || this.#batchBytes >= this.#batchBytesMax)
+        this.#store(progressAt(append, ordinal));
       this.#budget.left -= MESSAGE_BYTES + block.payloadLength + this.#readers.length * TEST_BYTES;
       for (const reader of this.#readers) {
-        if (isLarge && this.#batchBytes >= BATCH_BYTES) this.#leave(reader, undefined);
+        if (isLarge && this.#batchBytes >= this.#batchBytesMax) this.#leave(reader, undefined);
         else this.#offer(reader, source, append);
       }
     }

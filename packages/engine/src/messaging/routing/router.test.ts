@@ -2,10 +2,11 @@ import { decodeUtf8 } from '@queen-ts/base';
 import { NO_OPENER } from '@queen-ts/protocol';
 import type { RouteChange } from '@queen-ts/protocol';
 import { readWhere } from '@queen-ts/protocol/internal';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { readFeed } from '../../inspect/routing/feed.ts';
 import { readCopyHolders, readRoute } from '../../inspect/routing/route-view.ts';
 import { readTotals } from '../../inspect/totals/queries.ts';
+import { History } from '../../state/routing/history.ts';
 import { completed } from '../../state/view.ts';
 import { restoredFrom } from '../../testing/deliveries.ts';
 import { EngineDriver } from '../../testing/driver.ts';
@@ -253,3 +254,79 @@ it.each(['purgeDeadLetters', 'deleteQueue'] as const)(
     expect(dump(restoredFrom(driver))).toEqual(dump(driver.engine));
   },
 );
+
+it('keeps a backlog from before its start, and lets retention remove what it has read', () => {
+  const { driver, read, push, drain } = setUp();
+  const retained = (): number => {
+    driver.wait(8 * 86_400);
+    driver.cycle(() => driver.engine.planRetention(100));
+    return driver.list().find(({ name }) => name === 'a')!.messages.total;
+  };
+  driver.configure('a', { preset: 'jobs' });
+  push('a', 0);
+  read('r', ['a']);
+  expect(retained()).toBe(1);
+  push('a', 1, 3);
+  expect(drain('r')).toEqual([1, 3]);
+  read('r', ['a'], { where: filter('data.n > 5') });
+  expect(retained()).toBe(2);
+  expect(drain('a')).toEqual([0, 3]);
+  expect(retained()).toBe(0);
+});
+
+it('lets retention remove the history that it has read, also after its filter has changed', () => {
+  const { driver, read, push, drain } = setUp();
+  driver.configure('a', { preset: 'jobs' });
+  push('a', 0);
+  read('r', ['a'], { start: 'all' });
+  expect(drain('r')).toEqual([0]);
+  read('r', ['a'], { where: filter('data.n > 5') });
+  read('r', ['a'], { where: filter('data.n > 6') });
+  driver.wait(8 * 86_400);
+  driver.cycle(() => driver.engine.planRetention(100));
+  expect(drain('a')).toEqual([]);
+});
+
+it('two stalled routes go on, although each has to wait for its history', () => {
+  const { driver, read, push, step, drain, routeOf } = setUp();
+  const waited = new WeakSet<History>();
+  // oxlint-disable-next-line typescript/unbound-method -- it is called with the receiver
+  const { step: load } = History.prototype;
+  const spy = vi.spyOn(History.prototype, 'step').mockImplementation(function (this: History) {
+    return waited.has(this) ? load.call(this) : waited.add(this) === undefined;
+  });
+  onTestFinished(() => spy.mockRestore());
+  push('a', 1);
+  push('b', 2);
+  read('r', ['a'], { start: 'all' });
+  read('s', ['b'], { start: 'all' });
+  driver.isDiskFull = true;
+  for (let i = 0; i < 5; i += 1) step();
+  expect([routeOf('r').stalled, routeOf('s').stalled]).not.toContain(null);
+  driver.isDiskFull = false;
+  driver.wait(2);
+  expect([drain('r'), drain('s')]).toEqual([[1], [2]]);
+});
+
+it('adds no more to an entry than a command may', () => {
+  const { driver, read, push, drain } = setUp({ commandBytesMax: 3000 });
+  for (let n = 0; n < 90; n += 1) push('a', n);
+  for (const queue of ['r', 's', 't']) read(queue, ['a'], { start: 'all' });
+  expect(drain('t')).toHaveLength(90);
+  const sizes = driver.entries.map(({ head, payload }) => head.length + payload.length);
+  expect(Math.max(...sizes)).toBeLessThanOrEqual(3000);
+});
+
+it('a filtered group that is created while its tenant is deleted goes with its queue', () => {
+  const driver = new EngineDriver({ stepRowsMax: 1 });
+  const access = { tenant: 't' };
+  const configure = { kind: 'configure', mode: 'merge', options: {}, access } as const;
+  for (const queue of ['first', 'a'])
+    driver.plan({ ...configure, queue, queueId: driver.mintId() });
+  let previous = driver.plan({ kind: 'deleteTenant', tenant: 't' });
+  driver.plan({ kind: 'setFilter', queue: 'a', group: 'g', where: '[]', start: 'all', access });
+  expect(driver.engine.queueCount()).toBe(2);
+  while (previous.next !== undefined)
+    previous = driver.plan({ kind: 'deleteTenant', tenant: 't', previous });
+  expect(driver.engine.queueCount()).toBe(0);
+});

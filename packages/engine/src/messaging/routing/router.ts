@@ -12,8 +12,9 @@ import type { Append } from '../../state/routing/append-list.ts';
 import { History, partitionsOf } from '../../state/routing/history.ts';
 import type { HistorySource } from '../../state/routing/history.ts';
 import { endOf, Routes } from '../../state/routing/routes.ts';
-import type { Route } from '../../state/routing/routes.ts';
-import { Pass, progressAt } from './pass.ts';
+import type { Backlog, Route } from '../../state/routing/routes.ts';
+import type { State } from '../../state/state.ts';
+import { hasRoom, Pass, progressAt } from './pass.ts';
 import type { Budget } from './pass.ts';
 
 /** The name of this work in the log and in `doctor`, if it fails. */
@@ -58,7 +59,7 @@ export function planRoutes(context: PlanContext): void {
   const waiting = new Set<Route>();
   // A set's iterator also visits what is added meanwhile, such as the readers of a reader.
   for (const route of routes.due) {
-    if (budget.left <= 0) break;
+    if (budget.left <= 0 || !hasRoom(context)) break;
     if (route.retryUs > nowUs || waiting.has(route)) continue;
     const together = route.sources[0]!.routing!.readers.filter((it) =>
       isAlongside(it, route, nowUs),
@@ -99,7 +100,8 @@ function takeTurn(context: PlanContext, routes: readonly Route[], budget: StepBu
     return true;
   }
   const history = historyFor(context, route);
-  while (history?.isReady === false && budget.left > 0 && history.step())
+  const { stepRowsMax } = context.limits;
+  while (history?.isReady === false && budget.left > 0 && history.step(stepRowsMax))
     budget.left -= HISTORY_STEP_BYTES;
   if (history?.isReady !== true) return false;
   const extraBytes = HISTORY_COPY.PER_STORED_BYTE * budget.storedBytes * routes.length;
@@ -107,6 +109,7 @@ function takeTurn(context: PlanContext, routes: readonly Route[], budget: StepBu
   const own = { left: Math.min(budget.left, budget.historyLeft + extraBytes) };
   const before = own.left;
   if (budget.historyLeft + extraBytes <= 0) return false;
+  state.feature(Routes).backlog!.isTried = true;
   copyHistory(new Pass(context, routes, own), history, route);
   budget.left -= before - own.left;
   budget.historyLeft -= before - own.left;
@@ -142,14 +145,17 @@ function readJournals(context: PlanContext, routes: readonly Route[], budget: Bu
   pass.finish(end);
 }
 
-/** The stretch at a route's position; undefined while other routes read theirs. One at a time bounds the memory. */
+/**
+ * The stretch at a route's position; undefined while other routes read theirs. One at a time bounds the memory. A stalled
+ * route keeps its stretch until it has tried it once, or two of them would replace each other's unfinished ones forever.
+ */
 function historyFor({ state }: PlanContext, route: Route): History | undefined {
   const routes = state.feature(Routes);
   const { backlog } = routes;
-  const uses = (it: Route): boolean => keyOf(it) === backlog!.key && covers(backlog!.history, it);
   if (backlog !== undefined) {
-    if (uses(route)) return backlog.history;
-    for (const other of routes.due) if (other.stall === undefined && uses(other)) return undefined;
+    if (uses(route, backlog)) return backlog.history;
+    for (const other of routes.due)
+      if ((other.stall === undefined || !backlog.isTried) && uses(other, backlog)) return undefined;
   }
   const key = keyOf(route);
   const follows =
@@ -159,13 +165,18 @@ function historyFor({ state }: PlanContext, route: Route): History | undefined {
     floorUs: route.floorUs,
   };
   const range = { from: route.position, end: endOf(route) };
-  const { sources } = route;
-  const source: HistorySource = {
-    partitions: partitionsOf(state, sources),
-    hasQueue: (queue) => sources.includes(queue),
-  };
-  routes.backlog = { key, history: new History(state, source, range, hint) };
-  return routes.backlog.history;
+  const history = new History(state, sourceOf(state, route.sources), range, hint);
+  routes.backlog = { key, history, isTried: false };
+  return history;
+}
+
+/** A function of its own, because its closure would otherwise keep the previous stretch, and so all earlier ones. */
+function sourceOf(state: State, sources: Route['sources']): HistorySource {
+  return { partitions: partitionsOf(state, sources), hasQueue: (queue) => sources.includes(queue) };
+}
+
+function uses(route: Route, { key, history }: Backlog): boolean {
+  return keyOf(route) === key && covers(history, route);
 }
 
 function covers({ from, end, floorUs }: History, route: Route): boolean {

@@ -7,7 +7,7 @@ import type { RouteRule } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { comparePositions, LOG_START, STAMP_SLACK_US } from '../../state/routing/append-list.ts';
-import { currentRules, isBehind, Routes } from '../../state/routing/routes.ts';
+import { currentRules, isBehind, readSinceUs, Routes } from '../../state/routing/routes.ts';
 import { sizeOfRules } from './apply.ts';
 
 /** The most queues that one queue may ever have read, as far as they still exist. */
@@ -95,7 +95,11 @@ export function putRoute(
     // When the route goes back for a new source, the others must not be copied again.
     const isOld = route?.sources.some(({ number }) => number === rule.source) === true;
     return isOld && comparePositions(rule.from, reached.position) < 0
-      ? { ...rule, from: reached.position }
+      ? {
+          ...rule,
+          from: reached.position,
+          sinceUs: rule.from.entry === 0 ? knownUs(rule.sinceUs) : rule.sinceUs,
+        }
       : rule;
   });
   context.emit({
@@ -113,6 +117,11 @@ export function putRoute(
 /** The position of the next append. */
 function hereOf({ state, payload }: PlanContext): RouteRule['from'] {
   return { entry: state.entryIndex, start: payload.length, ordinal: 0 };
+}
+
+/** A rule's `sinceUs` of 0 is unknown unless the rule begins at the start of the log. See `readSinceUs`. */
+function knownUs(sinceUs: number): number {
+  return Math.max(1, sinceUs);
 }
 
 function isSame(rule: RouteRule, { source, where, partitionBy }: Wanted): boolean {
@@ -140,7 +149,9 @@ function rulesAfter(
     ...kept,
     ...added.map(({ source, where, partitionBy }) => {
       const hasHistory = sinceUs !== undefined && route?.sources.includes(source) !== true;
-      const start = hasHistory ? { sinceUs, from: LOG_START } : { sinceUs: 0, from: now };
+      const replaced = currentRules(route).find((it) => it.source === source)?.stored;
+      const readUs = replaced ? knownUs(readSinceUs(route!, replaced)) : context.state.nowUs;
+      const start = hasHistory ? { sinceUs, from: LOG_START } : { sinceUs: readUs, from: now };
       return { source: source.number, where, partitionBy, ...start, until: undefined };
     }),
   ];

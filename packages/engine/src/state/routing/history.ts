@@ -176,11 +176,11 @@ export class History {
   }
 
   /** Does a bounded part of the work. Returns false if it has to wait for segments first. */
-  step(): boolean {
+  step(blocksMax = STEP_BLOCKS): boolean {
     if (this.isReady) return true;
     if (this.gathering !== undefined) return this.#takeGathered(this.gathering);
-    if (this.#order !== undefined) return this.#copy();
-    if (this.#visits.length > 0 || this.#hasMorePartitions) return this.#visit();
+    if (this.#order !== undefined) return this.#copy(blocksMax);
+    if (this.#visits.length > 0 || this.#hasMorePartitions) return this.#visit(blocksMax);
     this.#cut();
     this.#order = this.#sorted();
     this.#places = new Uint32Array(this.count + 1);
@@ -247,7 +247,7 @@ export class History {
     this.isReady = this.isGathered = this.#copied === blocks.length;
   }
 
-  #visit(): boolean {
+  #visit(blocksMax: number): boolean {
     const { partitions, blocks } = this.#state;
     if (this.#visits.length === 0) this.#takePartitions();
     const rows = this.#visits.map((number) => partitions.numbers.get(number));
@@ -256,7 +256,7 @@ export class History {
         row === 0 || blocks.prefetchSince(row, this.floorUs);
       if (this.#mustWait(() => rows.filter(prefetch).length === rows.length)) return false;
     }
-    let left = STEP_BLOCKS;
+    let left = blocksMax;
     for (const row of rows) {
       for (let block = this.#firstOf(row); block !== undefined; block = blocks.next(row, block)) {
         this.#resumeOffset = block.baseOffset;
@@ -351,11 +351,11 @@ export class History {
     return order;
   }
 
-  #copy(): boolean {
+  #copy(blocksMax: number): boolean {
     const state = this.#state;
     const ranges = [];
     for (let row = this.#copied, bytes = 0; row < this.count; row += 1) {
-      if (bytes >= STEP_BYTES || ranges.length === STEP_BLOCKS) break;
+      if (bytes >= STEP_BYTES || ranges.length === blocksMax) break;
       const block = this.#list.at(row);
       const { entryIndex: index, blockStart: from, blockSize, partition: stream } = block;
       const range = { index, from, toExclusive: from + blockSize, stream };

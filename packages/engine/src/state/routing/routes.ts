@@ -1,7 +1,7 @@
 // The routes of all queues.
 
 import type { PayloadOpener } from '@queen-ts/protocol';
-import type { LogPosition } from '@queen-ts/protocol/internal';
+import type { LogPosition, RouteRule } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../queue-state.ts';
 import { comparePositions } from './append-list.ts';
 import type { History } from './history.ts';
@@ -15,6 +15,15 @@ export interface RouteCipher {
   seal(payload: Uint8Array, binding: Uint8Array): Uint8Array;
 }
 
+/** The older messages that routes are reading. */
+export interface Backlog {
+  /** The same for routes with the same sources. */
+  readonly key: string;
+  readonly history: History;
+  /** Whether a route has tried to copy from it. */
+  isTried: boolean;
+}
+
 export class Routes {
   /** By tenant. A tenant without routes has no entry. */
   readonly byTenant = new Map<string, Set<Route>>();
@@ -22,8 +31,8 @@ export class Routes {
   readonly due = new Set<Route>();
   /** The leader does not route before this time, unless a push has just been planned. Derived. */
   notBeforeUs = 0;
-  /** The older messages that routes are reading, and a key of their sources. Derived. */
-  backlog: { readonly key: string; readonly history: History } | undefined = undefined;
+  /** Derived. */
+  backlog: Backlog | undefined = undefined;
   /** Where the leader's last step of copying ended. Derived. */
   lastStep = { entryIndex: 0, payloadBytes: 0 };
   /** The hidden queues of deleted groups that have no dead letters left. Derived. */
@@ -63,4 +72,22 @@ export function currentRules(route: Route | undefined): Route['rules'] {
 /** The time from which the readers of a queue still need its messages; Infinity if they have read all. */
 export function readersFloorUs(queue: QueueState): number {
   return Math.min(...(queue.routing?.readers ?? []).filter(isBehind).map(({ floorUs }) => floorUs));
+}
+
+/**
+ * The time after which a route has read, or is to read, every message of a source. A rule keeps that time when its filter
+ * changes. A rule of release 0.4.0 has none once it has left the start of the log, and then its queue's age stands in.
+ */
+export function readSinceUs({ queue }: Route, { sinceUs, from }: RouteRule): number {
+  return sinceUs === 0 && from.entry > 0 ? queue.createdUs : sinceUs;
+}
+
+/** The earliest such time among the readers of a queue; Infinity without any. */
+export function readersSinceUs(queue: QueueState): number {
+  let sinceUs = Infinity;
+  for (const route of queue.routing?.readers ?? []) {
+    for (const { source, stored } of route.rules)
+      if (source === queue) sinceUs = Math.min(sinceUs, readSinceUs(route, stored));
+  }
+  return sinceUs;
 }
