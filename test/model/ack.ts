@@ -3,7 +3,7 @@
 import { ACK_ERROR, ACK_STATUS } from '@queen-ts/protocol';
 import { formatUuid } from '@queen-ts/base';
 import type { PlainAck, PlainAckItem } from './plain-commands.ts';
-import { failuresOf, fileDeadLetter, judgeFailures, moveCursor } from './retries.ts';
+import { failuresOf, fileDeadLetter, judgeFailures, moveCursor, wait } from './retries.ts';
 import type { Place } from './retries.ts';
 import { findPartition, tailOf } from './state.ts';
 import type { ModelCursor, ModelLease, ModelMessage, ModelQueues } from './state.ts';
@@ -225,12 +225,11 @@ function settle(target: Place, named: readonly Named[]): Settling {
   if (
     isRemoved ||
     status === ACK_STATUS.DLQ ||
-    (status === ACK_STATUS.FAILED && failures.isLast(head))
+    (status === ACK_STATUS.FAILED && failures.givesUp(head))
   ) {
     return settleHead(target, { lease, head, statements, completed, named, failures });
   }
-  if (status === ACK_STATUS.FAILED) failures.charge(head);
-  delay(target, statements.get(head)![0]!);
+  delay(target, statements.get(head)![0]!, status === ACK_STATUS.FAILED && failures.charge(head));
   if (cursor.next > before) {
     // «may show 1 again»: whether a completed prefix carries the count along is open.
     cursor.attempt = { from: cursor.next, counts: [0, ...attemptsAt(cursor, before)] };
@@ -239,9 +238,9 @@ function settle(target: Place, named: readonly Named[]): Settling {
   return { isReleased: true, hasFiled: false };
 }
 
-/** The wait that an item asks for replaces the backoff. */
-function delay({ cursor, nowUs }: Place, { delayMs }: Item): void {
-  if (delayMs !== undefined) cursor.untilUs = delayMs === 0 ? 0 : nowUs + delayMs * 1000;
+/** The wait that an item asks for replaces the backoff, unless its failure has paused the partition. */
+function delay({ cursor, nowUs }: Place, { delayMs }: Item, isPaused: boolean): void {
+  if (delayMs !== undefined && !isPaused) wait(cursor, { fromUs: nowUs, waitMs: delayMs });
 }
 
 function strength({ status }: Item): number {
@@ -304,7 +303,7 @@ function settleHead(target: Place, at: HeadSettling): Settling {
     const status = said?.[0]!.status;
     if (status === ACK_STATUS.RETRY) break;
     if (status === undefined && offset > highestCompleted) break;
-    if (status === ACK_STATUS.FAILED && !failures.isLast(offset)) {
+    if (status === ACK_STATUS.FAILED && !failures.givesUp(offset)) {
       isAtFailure = true;
       break;
     }
@@ -319,9 +318,9 @@ function settleHead(target: Place, at: HeadSettling): Settling {
   if (cursor.next === lease.toExclusive) release(cursor, lease);
   else cursor.settled = [{ ...lease, toExclusive: offset }, ...cursor.settled];
   cursor.lease = undefined;
-  if (isAtFailure) failures.charge(offset);
+  const isPaused = isAtFailure && failures.charge(offset);
   const stoppedBy = statements.get(offset)?.[0];
-  if (stoppedBy !== undefined) delay(target, stoppedBy);
+  if (stoppedBy !== undefined) delay(target, stoppedBy, isPaused);
   cursor.attempt = { from: 0, counts: [0] };
   return { isReleased: true, hasFiled };
 }

@@ -34,6 +34,7 @@ export function modelSeek(
     const attempt = { from: 0, counts: [0] };
     const next = targetOf(partition, seek);
     partition.cursors.set(seek.group, { next, lease: undefined, attempt, settled });
+    partition.paused.delete(seek.group);
     partition.touchedUs = nowUs;
   }
   return partitions.length;
@@ -55,6 +56,7 @@ export function modelDeleteGroup(
   let cursors = 0;
   for (const partition of queue?.partitions.values() ?? []) {
     if (partition.cursors.delete(command.group)) cursors += 1;
+    if (command.withRegistration) partition.paused.delete(command.group);
   }
   if (command.withRegistration) queue?.groups.delete(command.group);
   return { cursors, wasRegistered };

@@ -98,6 +98,12 @@ function compareCursors(
     return row === undefined ? [] : [{ name, row }];
   });
   const where = `${queue.name}/${partition.name}`;
+  const paused = groups.filter(({ group }) => rows.pauses.has(`${partition.number}/${group}`));
+  deepStrictEqual(
+    paused.map(({ name }) => name).sort(),
+    [...partition.paused].sort(),
+    `pauses of ${where}`,
+  );
   const names = seen.map(({ name }) => name).sort();
   deepStrictEqual(names, [...partition.cursors.keys()].sort(), `groups with a cursor in ${where}`);
   for (const { name, row } of seen) {

@@ -20,6 +20,27 @@ export function followExpiries(engine: Engine, model: ModelQueues, nowUs: number
     );
   const ended = expiredLeases(model, nowUs).filter((place) => !holdsLease(engine, place));
   for (const place of ended.sort((a, b) => ageOf(b) - ageOf(a))) countExpiry(place);
+  followJitter(engine, model);
+}
+
+/** Takes over the engine's choice of each new backoff's end, if the jitter allows it. */
+export function followJitter(engine: Engine, model: ModelQueues): void {
+  for (const partition of [...model.values()].flatMap(({ partitions }) => [
+    ...partitions.values(),
+  ])) {
+    for (const [group, cursor] of partition.cursors) {
+      const { untilUs = 0, untilMinUs = untilUs } = cursor;
+      if (untilUs === 0 || untilMinUs >= untilUs) continue;
+      const chosenUs = engine.state.cursors.retries.get(
+        rowOf(engine, { partition, group }),
+      )!.backoffUntilUs;
+      ok(
+        untilMinUs <= chosenUs && chosenUs <= untilUs,
+        `a backoff ends ${untilUs - chosenUs} us early`,
+      );
+      cursor.untilUs = cursor.untilMinUs = chosenUs;
+    }
+  }
 }
 
 /** Runs the sweep, which must give up every message whose last lease has expired. */
@@ -46,9 +67,14 @@ export function expireDeadLetters(engine: Engine, model: ModelQueues, nowUs: num
   });
 }
 
-function holdsLease({ state }: Engine, { partition, group, cursor }: Place): boolean {
+function holdsLease(engine: Engine, place: Place): boolean {
+  return formatUuid(engine.state.cursors.leaseId(rowOf(engine, place))) === place.cursor.lease!.id;
+}
+
+function rowOf(
+  { state }: Engine,
+  { partition, group }: Pick<Place, 'partition' | 'group'>,
+): number {
   const partitionRow = state.partitions.numbers.get(partition.number!);
-  const groupNumber = state.queueOf(partitionRow)!.groupByName(group)!.number;
-  const row = state.cursors.find(partitionRow, groupNumber);
-  return formatUuid(state.cursors.leaseId(row)) === cursor.lease!.id;
+  return state.cursors.find(partitionRow, state.queueOf(partitionRow)!.groupByName(group)!.number);
 }

@@ -88,6 +88,7 @@ export class LogRows {
   readonly partitions = new Map<number, PartitionRow>();
   /** By `partition/group`. */
   readonly cursors = new Map<string, CursorPutEffect>();
+  readonly pauses = new Set<string>();
   readonly deadLetters = new Map<number, DeadLetterRow>();
   paused = { push: false, pop: false };
   readonly #payloads: PayloadReader;
@@ -161,6 +162,10 @@ export class LogRows {
       case 'messagesRemoved':
       case 'queueLost':
         // Only the feed reads them.
+        return;
+      case 'partitionPauseSet':
+        if (effect.pause === undefined) this.pauses.delete(`${effect.partition}/${effect.group}`);
+        else this.pauses.add(`${effect.partition}/${effect.group}`);
         return;
       case EFFECT.LANE_APPENDS:
       case 'laneTrim':

@@ -22,6 +22,8 @@ export interface PushPart {
   readonly txn: number | null;
   /** Payload padding in bytes; `OVERSIZED` makes the append too large. */
   readonly padding: number;
+  /** Its `expectedOffset`, relative to the offset that it would get. */
+  readonly expects?: number | undefined;
 }
 
 /** Padding that no append may have. */
@@ -40,6 +42,15 @@ export interface AckPart {
 /** One step of a sequence. */
 export type Operation =
   | { readonly op: 'push'; readonly items: readonly PushPart[]; readonly sub: boolean }
+  /** Sends an earlier push again; 0 is the newest. */
+  | { readonly op: 'repeat'; readonly push: number }
+  /** Ends every pause of a group's partition that a failure has caused. */
+  | {
+      readonly op: 'resume';
+      readonly queue: number;
+      readonly partition: number;
+      readonly group: number;
+    }
   | {
       readonly op: 'pop';
       readonly route: 'queue' | 'partition' | 'labels';
@@ -202,6 +213,23 @@ const push = fc.record({
   sub: fc.boolean(),
 });
 
+/** Events of one entity, some with a condition. */
+const append = fc.record({
+  op: fc.constant('push' as const),
+  items: fc
+    .tuple(
+      partition,
+      fc.array(fc.tuple(pushPart, pick(undefined, undefined, 0, 0, 0, -1, 1)), {
+        minLength: 1,
+        maxLength: 3,
+      }),
+    )
+    .map(([entity, parts]) =>
+      parts.map(([part, expects]): PushPart => ({ ...part, queue: 0, partition: entity, expects })),
+    ),
+  sub: fc.boolean(),
+});
+
 const pop = fc.record({
   op: fc.constant('pop' as const),
   route: fc.oneof(
@@ -316,6 +344,10 @@ const optionValues = {
   windowBufferMaxSeconds: pick(0, 1, 3, null),
   dlqRetentionSeconds: pick(0, 1, 60, null),
   kafkaPartitions: pick(1, 2, 3),
+  preset: pick('jobs', 'events', null),
+  pauseOnFailure: pick(true, false, null),
+  maxExpiries: pick(0, 1, 2, 3, null),
+  backoffJitterPercent: pick(0, 50, null),
   minPopWaitTime: pick(0, 10),
   priority: pick(0, 7),
   namespace: pick('', A, 'x', D, null),
@@ -340,6 +372,19 @@ const limitDeliveries = fc.record({
     leaseTime: pick(1),
     maxDeliveries: pick(1, 2, 3),
     backoffMs: optionValues.backoffMs,
+  }),
+});
+
+/** The same with a preset. */
+const usePreset = fc.record({
+  op: fc.constant('configure' as const),
+  queue: fc.constant(0),
+  mode: pick('merge', 'replace'),
+  options: fc.record({
+    preset: pick('jobs', 'events'),
+    leaseTime: pick(1),
+    retryLimit: pick(0, 1, null),
+    maxExpiries: pick(1, 2, 3, null),
   }),
 });
 
@@ -407,7 +452,19 @@ const maintenance = fc.record({
 });
 
 const operation: fc.Arbitrary<Operation> = fc.oneof(
-  { weight: 24, arbitrary: push },
+  { weight: 22, arbitrary: push },
+  { weight: 4, arbitrary: append },
+  { weight: 3, arbitrary: fc.record({ op: fc.constant('repeat' as const), push: recent }) },
+  { weight: 2, arbitrary: usePreset },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      op: fc.constant('resume' as const),
+      queue: pick(0, 0, 1, 2),
+      partition,
+      group,
+    }),
+  },
   { weight: 30, arbitrary: pop },
   { weight: 12, arbitrary: ack },
   { weight: 10, arbitrary: ackAll },
@@ -470,7 +527,7 @@ export function sequences(maxCommands: number): fc.Arbitrary<Sequence> {
     steps: fc.array(step, { minLength: 1, maxLength: maxCommands, size: 'max' }),
     drainsOften: fc.boolean(),
     isTight: pick(false, false, false, true),
-    clusterVersion: pick(5, 4, 3, 2),
+    clusterVersion: pick(5, 5, 5, 4, 3, 2),
     numbersLeft: pick(undefined, 0, 1, 3),
   });
 }

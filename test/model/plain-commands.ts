@@ -14,7 +14,7 @@ import type {
   PushCommand,
   ReleaseCommand,
 } from '@queen-ts/protocol';
-import { partitionColumn } from '@queen-ts/protocol/internal';
+import { ANY_OFFSET, partitionColumn } from '@queen-ts/protocol/internal';
 
 /** One pushed message. */
 export interface PlainPushItem {
@@ -24,6 +24,7 @@ export interface PlainPushItem {
   readonly txn: string | null;
   /** JSON text. */
   readonly payload: string;
+  readonly expectedOffset?: number | undefined;
 }
 
 /** One push request. */
@@ -164,6 +165,12 @@ function packPush(push: PlainPush, hashKey: HashKey): PushCommand {
     order: Uint32Array.from(order),
     idBase: push.idBase,
     producerSub: push.producerSub,
+    ...(items.some(({ expectedOffset }) => expectedOffset !== undefined) && {
+      expectedOffsets: Float64Array.from(
+        items,
+        ({ expectedOffset = ANY_OFFSET }) => expectedOffset,
+      ),
+    }),
   };
 }
 

@@ -5,7 +5,7 @@ import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { EmptyReason, PopCommand, Subscription } from '@queen-ts/protocol';
 import { ensureQueue } from './push.ts';
 import { moveCursor, mustBeAlone } from './retries.ts';
-import { SECOND_US, tailOf } from './state.ts';
+import { countsExpiries, SECOND_US, tailOf } from './state.ts';
 import type {
   AttemptMarker,
   ModelCursor,
@@ -99,7 +99,7 @@ function noteSolo(queues: ModelQueues, pop: PopCommand, claims: readonly ModelCl
   if (pop.autoAck || claim?.messages.length !== 1 || other !== undefined) return;
   const { options, partitions } = queues.get(claim.queue)!;
   const { lease: held } = partitions.get(claim.partition)!.cursors.get(pop.group)!;
-  held!.isSolo = options.maxDeliveries !== undefined;
+  held!.isSolo = countsExpiries(options);
 }
 
 /**
@@ -233,7 +233,12 @@ function inEngineOrder(
 function isReadyAlone({ queue, partition }: Candidate, pop: PopCommand, nowUs: number): boolean {
   const cursor = partition.cursors.get(pop.group);
   if (pop.autoAck || cursor === undefined) return false;
-  const found = claimableOf(queue, partition, { cursor, next: cursor.next, nowUs });
+  const found = claimableOf(queue, partition, {
+    cursor,
+    group: pop.group,
+    next: cursor.next,
+    nowUs,
+  });
   if (found.kind === 'none') return false;
   return mustBeAlone(
     queue,
@@ -252,9 +257,14 @@ function claimFrom(
   const cursor = contact(queue, partition, pop);
   const row = queue.groups.get(pop.group);
   const next = cursor?.next ?? startOf(partition, { name: pop.group, row }, pop.subscription);
-  const found = claimableOf(queue, partition, { cursor, next, nowUs });
+  const found = claimableOf(queue, partition, { cursor, group: pop.group, next, nowUs });
   if (found.kind === 'none') {
-    const now = claimableOf(queue, partition, { cursor, next, nowUs: choices.nowUs });
+    const now = claimableOf(queue, partition, {
+      cursor,
+      group: pop.group,
+      next,
+      nowUs: choices.nowUs,
+    });
     return now.kind === 'none' ? [...found.reasons, ...now.reasons] : found.reasons;
   }
   const isConflating = conflates(queue, pop.group);

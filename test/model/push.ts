@@ -73,12 +73,37 @@ function pushGroup(
     else if (original === undefined) survivors.push([position, item]);
     else verdicts[position] = duplicateOf(original);
   }
-  if (survivors.length > 0) store(queues, survivors, verdicts, choices);
+  const nextOffset = partition?.messages.length ?? 0;
+  if (!meetsConditions(members, { survivors, verdicts, nextOffset })) {
+    for (const [position] of survivors)
+      verdicts[position] = { status: PUSH_STATUS.CONFLICT, offset: nextOffset, id: '' };
+  } else if (survivors.length > 0) store(queues, survivors, verdicts, choices);
   for (const [position, leader] of followers) {
     const verdict = verdicts[leader]!;
-    const isError = verdict.status === PUSH_STATUS.ERROR;
+    const isError = verdict.status === PUSH_STATUS.ERROR || verdict.status === PUSH_STATUS.CONFLICT;
     verdicts[position] = isError ? verdict : { ...verdict, status: PUSH_STATUS.DUPLICATE };
   }
+}
+
+/** Whether each item with a condition has its offset, and a repeat only continues what is stored (wire contract §1.5). */
+function meetsConditions(
+  members: readonly [number, PlainPushItem][],
+  plan: { survivors: [number, PlainPushItem][]; verdicts: PushVerdict[]; nextOffset: number },
+): boolean {
+  const placed = members.flatMap(([position, { expectedOffset }]) => {
+    const rank = plan.survivors.findIndex(([it]) => it === position);
+    const offset = rank >= 0 ? plan.nextOffset + rank : plan.verdicts[position]?.offset;
+    return offset === undefined ? [] : [{ expectedOffset, offset, isNew: rank >= 0 }];
+  });
+  const isRepeat = (it: (typeof placed)[number]): boolean =>
+    !it.isNew && it.expectedOffset !== undefined;
+  return placed.every(({ expectedOffset, offset, isNew }, i) => {
+    if (expectedOffset !== undefined) return expectedOffset === offset;
+    if (!isNew || !placed.some(isRepeat)) return true;
+    return (
+      !placed.slice(i).some(isRepeat) && placed.slice(0, i).some((it) => it.offset === offset - 1)
+    );
+  });
 }
 
 function duplicateOf(original: ModelMessage): PushVerdict {
@@ -164,6 +189,7 @@ function newPartition(name: string): ModelPartition {
     appends: [],
     logStart: 0,
     cursors: new Map(),
+    paused: new Set(),
     activeUs: 0,
     touchedUs: 0,
   };

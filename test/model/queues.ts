@@ -11,6 +11,18 @@ import { addQueue, tailOf } from './state.ts';
 import type { ModelPartition, ModelQueue, ModelQueues } from './state.ts';
 import { isLive, startsWithoutCursor } from './visibility.ts';
 
+/** The defaults under a preset, as docs/reference/queue-options.md gives them. */
+function defaultsOf(preset: QueueOptions['preset']): QueueOptions {
+  if (preset === undefined) return CONFIGURED_QUEUE_DEFAULTS;
+  const backoffMs = [1, 2, 4, 8, 15, 30, 60, 120, 300, 600].map((seconds) => seconds * 1000);
+  const retries = { retryLimit: 160, backoffMs, backoffJitterPercent: 20, maxExpiries: 20 };
+  const own =
+    preset === 'jobs'
+      ? { retentionEnabled: true, completedRetentionSeconds: 604_800 }
+      : { pauseOnFailure: true };
+  return { ...CONFIGURED_QUEUE_DEFAULTS, ...retries, ...own };
+}
+
 /** Applies a configure and returns the queue's options. */
 export function modelConfigure(
   queues: ModelQueues,
@@ -20,14 +32,22 @@ export function modelConfigure(
   const known = queues.get(command.queue);
   const isMerge = command.mode === 'merge';
   const base = isMerge && known !== undefined ? known.options : CONFIGURED_QUEUE_DEFAULTS;
+  const preset =
+    command.options.preset === undefined ? base.preset : (command.options.preset ?? undefined);
+  const [old, defaults] = [defaultsOf(base.preset), defaultsOf(preset)];
   const options: Record<string, unknown> = {
     ...base,
     kafkaPartitions: known?.options.kafkaPartitions,
   };
   for (const name of QUEUE_OPTION_NAMES) {
+    // Options that are at their default follow the preset, but it never starts or ends removal by age.
+    const isKept = name === 'retentionEnabled' && base.retentionSeconds > 0;
+    if (!isKept && String(options[name]) === String(old[name])) options[name] = defaults[name];
     const value = command.options[name];
-    if (value !== undefined) options[name] = value ?? CONFIGURED_QUEUE_DEFAULTS[name];
-    const isOff = ['undefined', '0', ''].includes(String(options[name] as number | undefined));
+    if (value !== undefined) options[name] = value ?? defaults[name];
+    const isOff = ['undefined', '0', '', 'false'].includes(
+      String(options[name] as number | undefined),
+    );
     if (isOff && !(name in CONFIGURED_QUEUE_DEFAULTS)) delete options[name];
   }
   const settled = options as unknown as QueueOptions;

@@ -56,6 +56,7 @@ export function modelCleanup(
       const hasDeadLetters = queue.deadLetters.some((it) => it.partition === partition.name);
       const isLeased = [...partition.cursors.values()].some((it) => isLive(it, at.nowUs));
       if (partition.logStart < tailOf(partition) || hasDeadLetters || isLeased) continue;
+      if (partition.paused.size > 0) continue;
       const isSurelyIdle = at.nowUs - partition.touchedUs > at.idleUs;
       const mayBeIdle = at.nowUs - partition.activeUs >= at.idleUs;
       if (isSurelyIdle || (mayBeIdle && at.isRemoved(partition.number))) {

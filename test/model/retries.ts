@@ -1,5 +1,6 @@
 // The model's failures, expiries and backoff (wire contract §2.8, §3.3), with offsets kept as plain lists.
 
+import { countsExpiries } from './state.ts';
 import type {
   ModelCursor,
   ModelDeadLetter,
@@ -24,7 +25,19 @@ export function moveCursor(cursor: ModelCursor, next: number): void {
   cursor.next = next;
   if ((cursor.failed?.offsets[0] ?? -1) >= next) return;
   delete cursor.failed;
-  cursor.untilUs = 0;
+  wait(cursor, { fromUs: 0, waitMs: 0 });
+}
+
+/** Starts a wait, which the jitter may shorten. */
+export function wait(cursor: ModelCursor, { fromUs = 0, waitMs = 0, jitterPercent = 0 }): void {
+  cursor.untilUs = waitMs === 0 ? 0 : fromUs + waitMs * 1000;
+  cursor.untilMinUs = cursor.untilUs - waitMs * 10 * jitterPercent;
+}
+
+/** Starts the backoff after so many failures or expiries. */
+function backOff({ queue: { options }, cursor }: Place, count: number, fromUs: number): void {
+  const { backoffMs = [], backoffJitterPercent: jitterPercent = 0 } = options;
+  wait(cursor, { fromUs, waitMs: backoffMs[count - 1] ?? backoffMs.at(-1) ?? 0, jitterPercent });
 }
 
 /** Failures of a message, as far as it is the first of those that failed. */
@@ -35,28 +48,33 @@ export function failuresOf({ failed }: ModelCursor, offset: number): number {
 /** What one ack's `failed` marks mean, given the counts before it. */
 export function judgeFailures(place: Place, offsets: readonly number[]) {
   const { cursor, nowUs } = place;
-  const { retryLimit, maxDeliveries = Infinity, backoffMs = [] } = place.queue.options;
+  const { retryLimit, maxDeliveries = Infinity, pauseOnFailure = false } = place.queue.options;
   const { failed = { offsets: [], toExclusive: 0, count: 0 }, solo } = cursor;
   const again = offsets.filter((it) => it >= failed.offsets[0]! && it < failed.toExclusive);
   const isSameSet = again.join() === failed.offsets.join();
   const counted = isSameSet ? failed.offsets : failed.offsets.slice(0, 1);
   const before = (offset: number): number => (counted.includes(offset) ? failed.count : 0);
+  const isLast = (offset: number): boolean =>
+    before(offset) >= retryLimit ||
+    before(offset) + 1 + (solo?.offset === offset ? solo.count : 0) >= maxDeliveries;
   return {
     before,
-    isLast: (offset: number): boolean =>
-      before(offset) >= retryLimit ||
-      before(offset) + 1 + (solo?.offset === offset ? solo.count : 0) >= maxDeliveries,
-    charge(offset: number): void {
+    givesUp: (offset: number): boolean => !pauseOnFailure && isLast(offset),
+    /** Returns whether the failure pauses the partition. */
+    charge(offset: number): boolean {
       const count = before(offset) + 1;
       const knownEnd = isSameSet ? failed.toExclusive : offset + 1;
       const toExclusive = Math.min(offsets.at(-1)! + 1, count === 1 ? Infinity : knownEnd);
-      const waitMs = backoffMs[count - 1] ?? backoffMs.at(-1) ?? 0;
       cursor.failed = {
         offsets: offsets.filter((it) => it >= offset && it < toExclusive),
         toExclusive,
         count,
       };
-      cursor.untilUs = waitMs === 0 ? 0 : nowUs + waitMs * 1000;
+      const isPaused = pauseOnFailure && isLast(offset);
+      if (isPaused) place.partition.paused.add(place.group);
+      backOff(place, count, nowUs);
+      if (isPaused) wait(cursor, {});
+      return isPaused;
     },
   };
 }
@@ -66,28 +84,34 @@ function expiriesOf({ batched, solo }: ModelCursor, offset: number): number {
   return inBatches + (solo?.offset === offset ? solo.count : 0);
 }
 
-/** Whether the next delivery of a message is its last one, after at least one expiry. */
+/** Whether one more expiry takes a message to a limit of its queue. */
+function isAtLimit({ options }: ModelQueue, cursor: ModelCursor, offset: number): boolean {
+  const { maxDeliveries = Infinity, maxExpiries = Infinity } = options;
+  const expiries = expiriesOf(cursor, offset) + 1;
+  return expiries >= maxExpiries || expiries + failuresOf(cursor, offset) >= maxDeliveries;
+}
+
+/** After an expiry, a last delivery is alone. With `maxExpiries`, so is every delivery after two. */
 export function mustBeAlone(
   queue: ModelQueue,
   cursor: ModelCursor | undefined,
   offset: number,
 ): boolean {
-  if (cursor === undefined || expiriesOf(cursor, offset) === 0) return false;
-  const deliveries = expiriesOf(cursor, offset) + failuresOf(cursor, offset);
-  return deliveries + 1 >= (queue.options.maxDeliveries ?? Infinity);
+  const expiries = cursor === undefined ? 0 : expiriesOf(cursor, offset);
+  if (expiries >= 2 && queue.options.maxExpiries !== undefined) return true;
+  return expiries > 0 && isAtLimit(queue, cursor!, offset);
 }
 
-/** Whether the cursor's lease, once expired, ends its message. */
+/** Whether the cursor's lease, once expired, ends its message or pauses its partition. */
 export function isLastLease({ queue, partition, cursor }: Place): boolean {
   if (cursor.lease?.isSolo !== true) return false;
   const offset = cursor.lease.toExclusive - 1;
-  const deliveries = expiriesOf(cursor, offset) + failuresOf(cursor, offset) + 1;
-  return offset >= partition.logStart && deliveries >= (queue.options.maxDeliveries ?? Infinity);
+  return offset >= partition.logStart && isAtLimit(queue, cursor, offset);
 }
 
-/** Every cursor with an expired lease in a queue with `maxDeliveries`. */
+/** Every cursor with an expired lease in a queue that counts expiries. */
 export function expiredLeases(queues: ModelQueues, nowUs: number): Place[] {
-  const limited = [...queues.values()].filter(({ options }) => options.maxDeliveries !== undefined);
+  const limited = [...queues.values()].filter(({ options }) => countsExpiries(options));
   return limited.flatMap((queue) =>
     [...queue.partitions.values()].flatMap((partition) =>
       [...partition.cursors]
@@ -100,12 +124,12 @@ export function expiredLeases(queues: ModelQueues, nowUs: number): Place[] {
 /** Ends an expired lease and counts it. */
 export function countExpiry(place: Place): void {
   const { queue, partition, group, cursor } = place;
-  const { toExclusive, isSolo } = cursor.lease!;
+  const { toExclusive, isSolo, expiresUs } = cursor.lease!;
   const offset = toExclusive - 1;
   const isLast = isLastLease(place);
   cursor.lease = undefined;
   partition.touchedUs = place.nowUs;
-  if (isLast) {
+  if (isLast && queue.options.pauseOnFailure !== true) {
     const { deadLetterQueue, dlqAfterMaxRetries } = queue.options;
     const letter = { offset, retryCount: failuresOf(cursor, offset), errors: [undefined] };
     if (deadLetterQueue || dlqAfterMaxRetries) fileDeadLetter(place, letter);
@@ -113,6 +137,10 @@ export function countExpiry(place: Place): void {
     cursor.attempt = { from: 0, counts: [0] };
   } else if (isSolo === true) {
     cursor.solo = { offset, count: (cursor.solo?.offset === offset ? cursor.solo.count : 0) + 1 };
+    const expiries = expiriesOf(cursor, offset);
+    if (isLast) partition.paused.add(group);
+    if (isLast || expiries < 2 || queue.options.maxExpiries === undefined) wait(cursor, {});
+    else backOff(place, expiries, expiresUs);
   } else {
     const conflates = queue.groups.get(group)?.registration?.conflation === true;
     const from = conflates ? offset : Math.max(cursor.next, partition.logStart);

@@ -60,6 +60,7 @@ export type AdminOperation = Extract<
       | 'purge'
       | 'trimLane'
       | 'deleteDeadLetters'
+      | 'resume'
       | 'find';
   }
 >;
@@ -90,6 +91,9 @@ export function runAdmin(world: AdminWorld, operation: AdminOperation): void {
       return;
     case 'maintenance':
       maintain(world, operation);
+      return;
+    case 'resume':
+      resume(world, operation);
       return;
     case 'find':
       find(world, operation);
@@ -270,6 +274,29 @@ function maintain(
   if (requests === 'push') world.paused.push = paused;
   else world.paused.pop = paused;
   deepStrictEqual({ push: pushPaused, pop: popPaused }, { ...world.paused }, 'what is paused');
+}
+
+function resume(world: AdminWorld, operation: Extract<Operation, { readonly op: 'resume' }>): void {
+  const [queue, partition, group] = [
+    QUEUES[operation.queue]!,
+    PARTITIONS[operation.partition]!,
+    GROUPS[operation.group]!,
+  ];
+  const outcome = world.engine.plan({
+    kind: 'pausePartition',
+    queue,
+    group,
+    partition,
+    pause: undefined,
+  });
+  world.note(`resume ${queue}/${partition} for ${group} → ${JSON.stringify(outcome)}`);
+  const wasPaused =
+    world.model.get(queue)?.partitions.get(partition)?.paused.delete(group) === true;
+  deepStrictEqual(
+    outcome.kind === 'pausePartition' && outcome.result === 'changed',
+    wasPaused,
+    'resumed',
+  );
 }
 
 function find(world: AdminWorld, operation: Extract<Operation, { readonly op: 'find' }>): void {

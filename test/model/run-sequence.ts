@@ -11,7 +11,7 @@ import { compareListing } from './compare-listing.ts';
 import { compareRows } from './compare-rows.ts';
 import { Deliveries } from './deliveries.ts';
 import { Fairness } from './fairness.ts';
-import { expireDeadLetters, followExpiries, sweep } from './follow-timers.ts';
+import { expireDeadLetters, followExpiries, followJitter, sweep } from './follow-timers.ts';
 import { compareLanes } from './lanes.ts';
 import { asLeaseAck, compareLeaseAck } from './lease-acks.ts';
 import { modelExtend, modelRelease } from './leases.ts';
@@ -91,7 +91,11 @@ export class SequenceRun {
     this.#rows = new LogRows(this.#replicas.payloads);
     this.#parked = new ParkedPops(this.#model);
     this.#fairness = new Fairness(this.#model);
-    this.#translator = new Translator(this.#model, this.#deliveries);
+    this.#translator = new Translator(
+      this.#model,
+      this.#deliveries,
+      this.#replicas.leader.clusterVersion,
+    );
   }
 
   /** Runs the sequence and what must hold at its end. */
@@ -132,6 +136,7 @@ export class SequenceRun {
       case 'trimLane':
       case 'deleteDeadLetters':
       case 'maintenance':
+      case 'resume':
       case 'find':
         this.#admin(step);
         return;
@@ -294,6 +299,7 @@ export class SequenceRun {
     }
     this.trace[this.trace.length - 1] = `${described} → ${describeOutcome(outcome)}`;
     this.#compareOutcome(command, outcome);
+    followJitter(leader, this.#model);
     this.#compareListing();
     this.#fairness.refresh(this.#nowUs);
     return outcome;
@@ -307,6 +313,7 @@ export class SequenceRun {
     }
     compareLeaseAck(command, outcome);
     modelAck(this.#model, ack, this.#nowUs);
+    followJitter(this.#replicas.leader, this.#model);
     this.#compareListing();
     this.#fairness.refresh(this.#nowUs);
     return outcome;
@@ -381,7 +388,9 @@ export class SequenceRun {
       if (wanted.status === PUSH_STATUS.ERROR) {
         deepStrictEqual(verdict.status, PUSH_STATUS.ERROR, `status of item ${i}`);
         ok(outcome.errors?.has(i) === true, `error of item ${i}`);
-      } else deepStrictEqual(verdict, wanted, `verdict of item ${i}`);
+      } else if (wanted.status === PUSH_STATUS.CONFLICT)
+        deepStrictEqual({ ...verdict, id: '' }, wanted, `verdict of item ${i}`);
+      else deepStrictEqual(verdict, wanted, `verdict of item ${i}`);
     });
   }
 

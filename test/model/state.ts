@@ -33,7 +33,7 @@ export interface ModelLease {
   expiresUs: number;
   readonly from: number;
   readonly toExclusive: number;
-  /** Whether its pop returned one message in all, in a queue with `maxDeliveries`. */
+  /** Whether its pop returned one message in all, in a queue that counts expiries. */
   isSolo?: boolean;
   /** Whether its pop delivered only the last message. */
   readonly isConflated: boolean;
@@ -57,6 +57,8 @@ export interface ModelCursor {
   };
   /** The end of a backoff or delay; 0 or absent without one. */
   untilUs?: number;
+  /** The earliest that the jitter allows it to be, until the engine has shown its choice. */
+  untilMinUs?: number;
   /** The messages that were in each of `count` expired batches. */
   batched?: { readonly offsets: readonly number[]; readonly count: number };
   /** The message whose lease expired `count` times while it was alone. */
@@ -83,6 +85,8 @@ export interface ModelPartition {
   logStart: number;
   /** By group name. */
   readonly cursors: Map<string, ModelCursor>;
+  /** The groups for which `pauseOnFailure` has paused it. */
+  readonly paused: Set<string>;
   /** Last push or claim. */
   activeUs: number;
   /** Last command that named it in any way. */
@@ -175,4 +179,9 @@ export function findPartition(
     }
   }
   return undefined;
+}
+
+/** Whether a queue limits how often a lease may expire. */
+export function countsExpiries({ maxDeliveries, maxExpiries }: QueueOptions): boolean {
+  return maxDeliveries !== undefined || maxExpiries !== undefined;
 }

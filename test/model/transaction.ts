@@ -58,6 +58,10 @@ export function transactionObstacles(
     possible.add('duplicate');
     certain.add('duplicate');
   }
+  if (verdicts.some(({ status }) => status === PUSH_STATUS.CONFLICT)) {
+    possible.add('conflict');
+    certain.add('conflict');
+  }
   if (mayRemember(queues, push)) possible.add('duplicate');
   return { possible: [...possible], certain: [...certain] };
 }

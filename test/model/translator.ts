@@ -2,6 +2,7 @@
 
 import { ACK_STATUS, NO_PARTITION } from '@queen-ts/protocol';
 import type { Id128, PopCommand, PopScope, Subscription } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Deliveries, DeliveredMessage, Delivery } from './deliveries.ts';
 import { GROUPS, labelsOf, PARTITIONS, QUEUES, TRANSACTION_IDS } from './operations.ts';
 import type { AckPart, Operation, PushPart } from './operations.ts';
@@ -33,6 +34,7 @@ type CommandOperation = Exclude<
       | 'purge'
       | 'trimLane'
       | 'deleteDeadLetters'
+      | 'resume'
       | 'find';
   }
 >;
@@ -57,10 +59,13 @@ const MISSING_PARTITION = 4_000_000;
 export class Translator {
   readonly #queues: ModelQueues;
   readonly #deliveries: Deliveries;
+  readonly #clusterVersion: number;
   #minted = 0;
   #payloads = 0;
+  readonly #pushes: PlainPush[] = [];
 
-  constructor(queues: ModelQueues, deliveries: Deliveries) {
+  constructor(queues: ModelQueues, deliveries: Deliveries, clusterVersion: number) {
+    this.#clusterVersion = clusterVersion;
     this.#queues = queues;
     this.#deliveries = deliveries;
   }
@@ -70,6 +75,10 @@ export class Translator {
     switch (operation.op) {
       case 'push':
         return this.#push(operation.items, operation.sub);
+      case 'repeat': {
+        const push = this.#pushes.at(-1 - operation.push);
+        return push && { ...push, idBase: this.mint(push.items.length) };
+      }
       case 'pop':
         return this.#pop(operation, nowUs);
       case 'ack':
@@ -98,6 +107,15 @@ export class Translator {
         const { mode } = operation;
         const queue = QUEUES[operation.queue]!;
         const options = { ...operation.options };
+        if (this.#clusterVersion < SINCE_VERSION.presets) {
+          for (const name of [
+            'preset',
+            'pauseOnFailure',
+            'maxExpiries',
+            'backoffJitterPercent',
+          ] as const)
+            delete options[name];
+        }
         if (queue === QUEUES[2]) delete options.kafkaPartitions;
         // A lower number of lanes would be refused.
         const lanes = this.#queues.get(queue)?.options.kafkaPartitions ?? 0;
@@ -118,17 +136,27 @@ export class Translator {
   }
 
   #push(parts: readonly PushPart[], hasSub: boolean): PlainPush {
-    const items = parts.map(({ queue, partition, txn, padding }) => {
+    const items = parts.map(({ queue, partition, txn, padding, expects }, i) => {
       this.#payloads += 1;
+      const stored = this.#queues.get(QUEUES[queue]!)?.partitions.get(PARTITIONS[partition]!);
+      const before = parts
+        .slice(0, i)
+        .filter((it) => it.queue === queue && it.partition === partition);
+      const nextOffset = (stored?.messages.length ?? 0) + before.length;
+      // The edge refuses a condition on the repeat of an id.
+      const isFirst = txn === null || !before.some((it) => it.txn === txn);
       return {
         queue: QUEUES[queue]!,
         partition: PARTITIONS[partition]!,
         txn: txn === null ? null : TRANSACTION_IDS[txn]!,
         payload: `{"n": ${this.#payloads}, "ü":"${'x'.repeat(padding)}"}`,
+        expectedOffset:
+          expects === undefined || !isFirst ? undefined : Math.max(0, nextOffset + expects),
       };
     });
     const producerSub = hasSub ? 'producer-1' : null;
-    return { kind: 'push', items, idBase: this.mint(items.length), producerSub };
+    this.#pushes.push({ kind: 'push', items, idBase: this.mint(items.length), producerSub });
+    return this.#pushes.at(-1)!;
   }
 
   #transaction(

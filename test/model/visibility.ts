@@ -85,6 +85,7 @@ export function claimableOf(
   partition: ModelPartition,
   at: {
     readonly cursor: ModelCursor | undefined;
+    readonly group: string;
     readonly next: number;
     readonly nowUs: number;
   },
@@ -92,6 +93,7 @@ export function claimableOf(
   const from = Math.max(at.next, partition.logStart);
   const end = visibleEnd(queue, partition, at.nowUs);
   const reasons: EmptyReason[] = [];
+  if (partition.paused.has(at.group)) reasons.push('paused', 'delayed');
   if (isLive(at.cursor, at.nowUs)) reasons.push('leased');
   if ((at.cursor?.untilUs ?? 0) > at.nowUs) reasons.push('delayed');
   if (from < tailOf(partition)) {
@@ -137,7 +139,7 @@ export function isClaimable(pair: KnownPair, nowUs: number): boolean {
   const { queue, partition, group, cursor } = pair;
   const row = queue.groups.get(group);
   const next = cursor?.next ?? startOf(partition, { name: group, row }, { mode: 'all' });
-  return claimableOf(queue, partition, { cursor, next, nowUs }).kind === 'some';
+  return claimableOf(queue, partition, { cursor, group, next, nowUs }).kind === 'some';
 }
 
 /** First moment after `nowUs` at which the pair becomes claimable if nothing else happens. */
