@@ -18,6 +18,8 @@ export const HASH_KEY = Uint32Array.of(0x51, 0x52, 0x53, 0x54);
 /** Two engines and the log between them. */
 export class Replicas {
   readonly payloads = new MemoryPayloads();
+  /** The rows of leader and replica are compared after every so many entries, and their digests after each. */
+  compareEvery = 1;
   readonly #limits: EngineLimits;
   readonly #entries: Entry[] = [];
   #leader: Engine;
@@ -42,9 +44,9 @@ export class Replicas {
   }
 
   /** Opens a cycle on the leader. */
-  open(nowUs: number): void {
+  open(nowUs: number, isDiskFull = false): void {
     this.#digestBefore = this.#leader.digest();
-    this.#leader.openCycle({ index: this.#index + 1, nowUs, payloadSizeHint: 64 });
+    this.#leader.openCycle({ index: this.#index + 1, nowUs, payloadSizeHint: 64, isDiskFull });
   }
 
   /** Closes the cycle and lets the replica follow; returns the entry if there is one. */
@@ -59,7 +61,9 @@ export class Replicas {
     this.payloads.add(entry.index, entry.payload);
     this.#entries.push(entry);
     this.#replica.apply(entry);
-    this.#expectSame(this.#replica, `replica after entry ${entry.index}`);
+    const who = `replica after entry ${entry.index}`;
+    if (entry.index % this.compareEvery === 0) this.#expectSame(this.#replica, who);
+    else deepStrictEqual(this.#replica.digest(), this.#leader.digest(), `digest of the ${who}`);
     if (entry.index % 8 === 0) checkTotals(this.#leader, this.#leader.nowUs);
     return entry;
   }

@@ -10,6 +10,7 @@ import { EntityClients } from './clients/entity-clients.ts';
 import { KafkaClients } from './clients/kafka/kafka-clients.ts';
 import { KvClients } from './clients/kv-clients.ts';
 import { LaneClient } from './clients/lane-client.ts';
+import { MixedClients } from './clients/mixed-clients.ts';
 import { Sharer } from './clients/sharer.ts';
 import { playLastingFault } from './faults/lasting-fault.ts';
 import { Nemesis } from './faults/nemesis.ts';
@@ -107,6 +108,7 @@ class Run {
   readonly #timers: TimerClient | undefined;
   readonly #routes: RouteClient | undefined;
   readonly #entities: EntityClients | undefined;
+  readonly #mixed: MixedClients | undefined;
   readonly #kafka: KafkaClients | undefined;
   readonly #kv: KvClients | undefined;
   readonly #stream: StreamRunners | undefined;
@@ -129,6 +131,7 @@ class Run {
     this.#timers = features.timers ? new TimerClient(cluster, this) : undefined;
     this.#routes = features.routes ? new RouteClient(cluster) : undefined;
     this.#entities = features.entities ? new EntityClients(cluster, this) : undefined;
+    this.#mixed = features.mixed ? new MixedClients(cluster) : undefined;
     this.#topics = features.topics ? new LaneClient(cluster, this) : undefined;
     this.#kafka = features.kafka ? new KafkaClients(cluster, this) : undefined;
     this.#kv = features.kv ? new KvClients(cluster) : undefined;
@@ -158,6 +161,7 @@ class Run {
       this.#kafka,
       this.#routes,
       this.#entities,
+      this.#mixed,
     ];
     for (const client of others) client?.start();
     if (lastingFault !== undefined) {
@@ -178,6 +182,13 @@ class Run {
 
   /** Every client finishes its work. */
   async #settle(): Promise<void> {
+    const mixed = this.#mixed;
+    if (mixed !== undefined)
+      await this.#until(
+        () => mixed.goal,
+        DRAIN_US,
+        () => mixed.isDone,
+      );
     if (this.#kafka !== undefined) {
       await this.#until('the Kafka clients settle', DRAIN_US, () => this.#kafka!.isDone);
       this.#kafka.judge();
@@ -253,7 +264,11 @@ class Run {
     });
   }
 
-  async #until(what: string, withinUs: number, isTrue: () => boolean): Promise<void> {
+  async #until(
+    what: string | (() => string),
+    withinUs: number,
+    isTrue: () => boolean,
+  ): Promise<void> {
     const { time } = this.#world;
     await this.#cluster.run(time.nowUs + withinUs, isTrue);
     if (this.#world.violation !== undefined || isTrue()) return;
@@ -263,6 +278,7 @@ class Run {
       const { role, term, leaderId, commitIndex, appliedIndex, lastIndex } = status;
       return `node ${node.id} ${role} t${term} leader ${leaderId} applied ${appliedIndex} commit ${commitIndex} last ${lastIndex}`;
     });
-    this.#world.violate('liveness', `not within ${withinUs} us: ${what}\n  ${states.join('\n  ')}`);
+    const goal = typeof what === 'string' ? what : what();
+    this.#world.violate('liveness', `not within ${withinUs} us: ${goal}\n  ${states.join('\n  ')}`);
   }
 }

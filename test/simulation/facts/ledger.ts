@@ -1,16 +1,23 @@
 // What the committed entries say, kept as plainly as possible and apart from the engine: the messages
 // of every partition, the cursors of every group. The invariants compare everything else with it.
 
-import { assert, decodeUtf8 } from '@queen-ts/base';
+import { assert, decodeUtf8, formatUuid } from '@queen-ts/base';
 import {
   BLOCK_FRAME,
   BlockReader,
   EFFECT,
   EntryHeadReader,
   headersSizeAt,
+  MINTED_TXN,
   payloadOf,
 } from '@queen-ts/protocol';
-import type { AppendEffect, CursorPutEffect, Effect, QueueOptions } from '@queen-ts/protocol';
+import type {
+  AppendEffect,
+  CursorPutEffect,
+  Effect,
+  GroupPutEffect,
+  QueueOptions,
+} from '@queen-ts/protocol';
 import { singleEffects } from '@queen-ts/protocol/internal';
 import type { Entry } from '@queen-ts/raft';
 import { asCursorPuts } from '../../support/cursor-puts.ts';
@@ -21,6 +28,25 @@ export const READER_PREFIX = 'reader';
 
 /** The queue that links go to. */
 export const LINKED_QUEUE = 'linked';
+
+/** The names of the mixed workload's queues start with it. */
+export const MIXED_PREFIX = 'mix.';
+
+/** A message of the mixed workload. */
+export interface MessageFacts {
+  readonly id: string;
+  readonly transactionId: string;
+  /** Ascends in commit order. */
+  readonly position: number;
+  /** See `Scene.item`. Empty for a dead-letter notice. */
+  readonly data: readonly [
+    value?: number,
+    filling?: string,
+    kind?: number,
+    owner?: string,
+    offset?: number | null,
+  ];
+}
 
 /** A cursor as its last effect left it, and every lease that it ever carried. */
 export interface CursorFacts {
@@ -37,8 +63,14 @@ export interface PartitionFacts {
   readonly name: string;
   /** Whether its messages are copies, which a route or a link has made. */
   readonly isCopy: boolean;
+  /** Whether it belongs to the mixed workload, which has values and checks of its own. */
+  readonly isMixed: boolean;
   /** Its queue was deleted, and with it all that it holds. */
   isDeleted: boolean;
+  /** It was deleted with its queue, erased or cleaned up. */
+  isRemoved: boolean;
+  /** Only in the mixed workload: the message at each offset. */
+  readonly messages: MessageFacts[];
   /** Messages below it were removed by retention. */
   logStart: number;
   /** The value of the message at each offset. */
@@ -67,6 +99,7 @@ export class Ledger {
   readonly #queues = new Map<number, string>();
   readonly #options = new Map<number, QueueOptions>();
   readonly #groups = new Map<number, string>();
+  readonly #liveGroups = new Map<number, GroupPutEffect>();
   readonly #partitions = new Map<number, PartitionFacts>();
   readonly #byQueue = new Map<string, PartitionFacts[]>();
   readonly #places = new Map<number, Place>();
@@ -75,6 +108,19 @@ export class Ledger {
   /** The partitions of a queue, in the order of their creation. */
   partitionsOf(queue: string): readonly PartitionFacts[] {
     return this.#byQueue.get(queue) ?? [];
+  }
+
+  /** Also those that were removed. */
+  get everyPartition(): readonly PartitionFacts[] {
+    return [...this.#partitions.values()];
+  }
+
+  groupsOf(queue: number): GroupPutEffect[] {
+    return [...this.#liveGroups.values()].filter((it) => it.queue === queue);
+  }
+
+  isMixed(queue: number): boolean {
+    return this.#queues.get(queue)?.startsWith(MIXED_PREFIX) === true;
   }
 
   partition(number: number): PartitionFacts | undefined {
@@ -119,12 +165,23 @@ export class Ledger {
         break;
       case EFFECT.QUEUE_DELETE: {
         const queue = this.#queues.get(effect.queue) ?? '';
-        for (const partition of this.partitionsOf(queue)) partition.isDeleted = true;
+        for (const partition of this.partitionsOf(queue))
+          partition.isDeleted = partition.isRemoved = true;
         this.#byQueue.delete(queue);
         break;
       }
       case EFFECT.GROUP_PUT:
         this.#groups.set(effect.group, effect.name);
+        this.#liveGroups.set(effect.group, effect);
+        break;
+      case EFFECT.GROUP_DELETE:
+        this.#liveGroups.delete(effect.group);
+        break;
+      case EFFECT.CURSOR_DELETE:
+        this.#known(effect.partition).cursors.delete(this.groupName(effect.group));
+        break;
+      case EFFECT.PARTITION_DELETE:
+        this.#known(effect.partition).isRemoved = true;
         break;
       case EFFECT.PARTITION_PUT:
         this.#addPartition(effect.queue, effect.name);
@@ -159,7 +216,10 @@ export class Ledger {
       queueNumber,
       name: decodeUtf8(name, 0, name.length) ?? '',
       isCopy: queue.startsWith(READER_PREFIX) || queue === LINKED_QUEUE,
+      isMixed: this.isMixed(queueNumber),
       isDeleted: false,
+      isRemoved: false,
+      messages: [],
       logStart: 0,
       values: [],
       createdUs: [],
@@ -173,11 +233,12 @@ export class Ledger {
 
   #append(effect: AppendEffect, entry: Entry): void {
     const partition = this.#known(effect.partition);
+    if (partition.isMixed) partition.messages.push(...messagesOf(effect, entry));
     valuesOf(effect, entry).forEach((value, i) => {
       partition.values[effect.baseOffset + i] = value;
       const { createdUs } = effect;
       partition.createdUs[effect.baseOffset + i] = createdUs;
-      if (!partition.isCopy)
+      if (!partition.isCopy && !partition.isMixed)
         this.#places.set(value, { partition, offset: effect.baseOffset + i, createdUs });
     });
   }
@@ -209,6 +270,28 @@ export function valuesOf(effect: AppendEffect, entry: Entry): number[] {
     const size = spans[i * BLOCK_FRAME.WIDTH + BLOCK_FRAME.PAYLOAD_LENGTH]!;
     return valueOf(bytes, start + headersSizeAt(bytes, start, size));
   });
+}
+
+const MESSAGES = new WeakMap<AppendEffect, MessageFacts[]>();
+
+/** The messages that an append carries. Each call gives the same objects. */
+export function messagesOf(effect: AppendEffect, entry: Entry): MessageFacts[] {
+  if (MESSAGES.has(effect)) return MESSAGES.get(effect)!;
+  const { blockStart, blockSize, count } = effect;
+  const address = { entryIndex: entry.index, blockStart, blockSize };
+  const block = new BlockReader(payloadOf(entry.payload), address);
+  const { bytes, spans } = block.frames(0, count);
+  const text = (start: number, end: number): string => decodeUtf8(bytes, start, end)!;
+  const messages = Array.from({ length: count }, (_, i): MessageFacts => {
+    const [txnStart = 0, txnSize = 0, start = 0, size = 0] = spans.subarray(i * BLOCK_FRAME.WIDTH);
+    const id = formatUuid(block.messageId(i));
+    const data = JSON.parse(text(start + headersSizeAt(bytes, start, size), start + size));
+    const transactionId = txnSize === MINTED_TXN ? id : text(txnStart, txnStart + txnSize);
+    const position = entry.index * 2 ** 20 + blockStart + i;
+    return { id, transactionId, position, data: Array.isArray(data) ? (data as []) : [] };
+  });
+  MESSAGES.set(effect, messages);
+  return messages;
 }
 
 /** A lease id as text. */

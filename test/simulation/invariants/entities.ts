@@ -79,17 +79,12 @@ export class Grants implements Invariant {
 /** Follows each watcher through its events. */
 export class Watches implements Invariant {
   readonly name = 'a watcher gets each message once, or learns of its removal';
-  readonly #facts: Facts;
+  readonly #facts: Pick<Facts, 'ledger'>;
   /** By name: the number of the partition that was last seen, and the next offset, which is 0 after a reset. */
   readonly #places = new Map<string, { number: number; next: number }>();
-  readonly #erased = new Set<number>();
 
-  constructor(facts: Facts) {
+  constructor(facts: Pick<Facts, 'ledger'>) {
     this.#facts = facts;
-  }
-
-  effect(effect: Effect): undefined {
-    if (effect.kind === EFFECT.PARTITION_DELETE) this.#erased.add(effect.partition);
   }
 
   watched({ partition: name, text }: WatchedEvents): string | undefined {
@@ -108,7 +103,8 @@ export class Watches implements Invariant {
     const [number, next, data] = [Number(log), Number(end), JSON.parse(json!)];
     const before = this.#places.get(name) ?? { number: 0, next: 0 };
     this.#places.set(name, { number: kind === 'reset' ? before.number : number, next });
-    if (kind === 'reset') return next === 0 && this.#erased.has(before.number);
+    if (kind === 'reset')
+      return next === 0 && this.#facts.ledger.partition(before.number)?.isRemoved === true;
     const partition = this.#facts.ledger.partition(number);
     const isCurrent = before.next === 0 ? number > before.number : number === before.number;
     if (partition?.name !== name || !isCurrent) return false;
@@ -122,7 +118,7 @@ export class Watches implements Invariant {
     return (
       data.offset === before.next &&
       next === before.next + 1 &&
-      data.payload[0] === partition.values[before.next]
+      Object.is(data.payload[0] ?? Number.NaN, partition.values[before.next])
     );
   }
 }

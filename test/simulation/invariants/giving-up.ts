@@ -10,18 +10,19 @@ import type {
 } from '@queen-ts/protocol';
 import type { Entry } from '@queen-ts/raft';
 import { leaseText } from '../facts/ledger.ts';
+import { GROUP, REJECTED } from '../mixed/scene.ts';
 import type { Facts, Invariant } from './invariant.ts';
 
 /** Counts deliveries by message, and compares each dead letter with them. */
 export class GivingUp implements Invariant {
   readonly name = 'a message is given up only for its own failures';
-  readonly #facts: Facts;
+  readonly #facts: Pick<Facts, 'ledger' | 'handouts'>;
   /** The lease ids under which a group got a message, oldest first. */
   readonly #deliveries = new Map<string, string[]>();
   /** Messages that each pop returned, by lease id. */
   readonly #popSizes = new Map<string, number>();
 
-  constructor(facts: Facts) {
+  constructor(facts: Pick<Facts, 'ledger' | 'handouts'>) {
     this.#facts = facts;
   }
 
@@ -63,6 +64,10 @@ export class GivingUp implements Invariant {
 
   #problemOf(letter: DeadLetterPutEffect, nowUs: number, entry: Entry): string | undefined {
     const { ledger, handouts } = this.#facts;
+    // An operator may file any message of this group.
+    if (ledger.groupName(letter.group) === GROUP.ops) return undefined;
+    if (ledger.optionsOf(letter.partition).pauseOnFailure && errorOf(letter, entry) !== REJECTED)
+      return 'instead of pausing the partition';
     const leases = this.#deliveries.get(keyOf(letter, letter.offset)) ?? [];
     const handout = handouts.of(letter.group, letter.partition).open.get(letter.offset);
     // In an ordered group the count leaves out the failure that ends the message.
@@ -78,9 +83,9 @@ export class GivingUp implements Invariant {
     if (popSize !== 1) return `after it expired among ${popSize} messages`;
     const { maxDeliveries = Infinity } =
       handout === undefined ? ledger.optionsOf(letter.partition) : handouts.options(letter.group);
-    return leases.length < maxDeliveries
-      ? `after ${leases.length} of ${maxDeliveries} deliveries`
-      : undefined;
+    const { maxExpiries = Infinity } = ledger.optionsOf(letter.partition);
+    const limit = Math.min(maxDeliveries, maxExpiries);
+    return leases.length < limit ? `after ${leases.length} of ${limit} deliveries` : undefined;
   }
 }
 

@@ -26,7 +26,8 @@ export class Offsets implements Invariant {
     if (effect.baseOffset !== tail) {
       return `entry ${at.index} appends at ${effect.baseOffset} in partition ${effect.partition}, after ${tail}`;
     }
-    if (ledger.partition(effect.partition)!.isCopy) return undefined;
+    const { isCopy, isMixed } = ledger.partition(effect.partition)!;
+    if (isCopy || isMixed) return undefined;
     for (const value of valuesOf(effect, entry)) {
       const place = ledger.placeOf(value);
       // A leader whose wall clock is hours ahead may take the log's time beyond the window.

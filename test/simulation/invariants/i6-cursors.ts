@@ -3,6 +3,7 @@
 
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
+import { GROUP } from '../mixed/scene.ts';
 import type { ConfirmedAck, ConfirmedPop, Facts, Invariant } from './invariant.ts';
 
 /** Watches cursors. */
@@ -18,6 +19,7 @@ export class Cursors implements Invariant {
     if (effect.kind !== EFFECT.CURSOR_PUT) return undefined;
     const { ledger } = this.#facts;
     const group = ledger.groupName(effect.group);
+    if (group === GROUP.ops) return undefined;
     const next = ledger.partition(effect.partition)?.cursors.get(group)?.latest.next ?? 0;
     return effect.next >= next
       ? undefined

@@ -3,6 +3,7 @@
 
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect, HandoutPutEffect } from '@queen-ts/protocol';
+import { GROUP } from '../mixed/scene.ts';
 import type { Facts, Invariant, SettledMessages } from './invariant.ts';
 
 /** Watches hand-outs. */
@@ -15,8 +16,11 @@ export class PopMode implements Invariant {
   }
 
   effect(effect: Effect, at: { index: number; nowUs: number }): string | undefined {
+    if (effect.kind !== EFFECT.HANDOUT_PUT && effect.kind !== EFFECT.HANDOUT_SETTLE)
+      return undefined;
+    // An operator moves this group back, and takes its messages away.
+    if (this.#facts.ledger.groupName(effect.group) === GROUP.ops) return undefined;
     if (effect.kind === EFFECT.HANDOUT_PUT) return this.#put(effect, at);
-    if (effect.kind !== EFFECT.HANDOUT_SETTLE) return undefined;
     const { settled } = this.#facts.handouts.of(effect.group, effect.partition);
     for (let offset = effect.offset; offset < effect.offset + effect.count; offset += 1) {
       if (settled.has(offset)) {

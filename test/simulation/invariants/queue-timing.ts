@@ -27,6 +27,9 @@ export class QueueTiming implements Invariant {
   }
 
   effect(effect: Effect, at: { index: number; nowUs: number }): string | undefined {
+    // The mixed workload ends backoffs and removes messages by command, and has its own check of retention.
+    const partition = 'partition' in effect ? (effect.partition as number) : 0;
+    if (this.#facts.ledger.partition(partition)?.isMixed === true) return undefined;
     const problem = this.#problemOf(effect, at.nowUs);
     return problem && `entry ${at.index} ${problem}`;
   }
@@ -40,8 +43,10 @@ export class QueueTiming implements Invariant {
     }
     if (effect.kind === EFFECT.DEAD_LETTER_PUT) this.#letters.set(effect.deadLetter, effect);
     if (effect.kind !== EFFECT.DEAD_LETTER_DELETE) return undefined;
-    // No client of the simulation deletes dead letters.
-    const { partition, failedUs } = this.#letters.get(effect.deadLetter)!;
+    // Only the mixed workload deletes dead letters by command.
+    const letter = this.#letters.get(effect.deadLetter);
+    if (letter === undefined) return undefined;
+    const { partition, failedUs } = letter;
     const { dlqRetentionSeconds = Infinity } = this.#facts.ledger.optionsOf(partition);
     const isOld = nowUs - failedUs >= dlqRetentionSeconds * SECOND_US;
     return isOld

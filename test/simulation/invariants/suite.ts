@@ -41,7 +41,7 @@ export type CheckCounts = ReadonlyMap<string, number>;
 /** Every invariant. */
 export class InvariantSuite {
   readonly #world: World;
-  readonly #invariants: readonly Invariant[];
+  readonly #invariants: Invariant[];
   readonly #byHook = new Map<Hook, readonly Invariant[]>();
   readonly #counts = new Map<string, number>();
 
@@ -82,6 +82,11 @@ export class InvariantSuite {
 
   get counts(): CheckCounts {
     return this.#counts;
+  }
+
+  /** Adds the invariant of a client. Call it before the run starts. */
+  add(invariant: Invariant): void {
+    this.#invariants.push(invariant);
   }
 
   /** Tells every invariant that asks for it. */

@@ -5,7 +5,7 @@ import { decodeUtf8 } from '@queen-ts/base';
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect, EffectOf, TimerResult } from '@queen-ts/protocol';
 import type { Entry } from '@queen-ts/raft';
-import { valuesOf } from '../facts/ledger.ts';
+import { MIXED_PREFIX, valuesOf } from '../facts/ledger.ts';
 import { transactionIdOf, valueOf } from '../facts/message-value.ts';
 import type { Facts, Invariant } from './invariant.ts';
 
@@ -34,6 +34,9 @@ export class TimersFireOnce implements Invariant {
 
   effect(effect: Effect, at: { index: number; nowUs: number }, entry: Entry): string | undefined {
     let problem: string | undefined;
+    // The mixed workload has its own check of timers.
+    if ('key' in effect && Buffer.from(effect.key as Uint8Array).includes(MIXED_PREFIX))
+      return undefined;
     if (effect.kind === 'timerPut') problem = this.#put(effect, entry);
     else if (effect.kind === 'timerDelete') problem = this.#delete(textOf(effect.key));
     else if (effect.kind === EFFECT.APPEND) {

@@ -13,6 +13,8 @@ export interface Features {
   readonly routes?: boolean;
   /** Links, narrowed callers and watchers. Only the profile of this name has them. */
   readonly entities?: boolean;
+  /** The workload of `../mixed`. */
+  readonly mixed?: boolean;
   readonly kv?: boolean;
   readonly stream?: boolean;
   /** Pushes to several partitions at once, and acks by lease. */
@@ -32,6 +34,7 @@ export function featuresOf(seed: number, { commandBytesMax }: EngineLimits): Fea
     popMode: seed % 2 === 0,
     timers: seed % 4 === 1,
     routes: seed % 16 === 5,
+    mixed: seed % 13 < 5,
     kv: seed % 4 === 3,
     stream: seed % 8 === 5,
     entityLoad: seed % 3 === 1,

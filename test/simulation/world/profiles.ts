@@ -10,6 +10,8 @@ import { withSegments } from './segments.ts';
 const AGE_STREAM = 72;
 const STORE_STREAM = 73;
 
+const MIXED_SAFETY_US_MIN = 6_000_000;
+
 /** Every profile. `current` is the default. */
 export const PROFILES = {
   current,
@@ -29,9 +31,14 @@ function current(seed: number): Profile {
   // Retention's timer also runs the compaction.
   const limits = {
     ...profile.limits,
-    ...(features.compaction && { retentionIntervalUs: 100_000 }),
+    ...((features.compaction || features.mixed) && { retentionIntervalUs: 100_000 }),
   };
-  return withSegments({ ...profile, features, limits }, new Dice(seed, STORE_STREAM));
+  // The mixed workload needs time for its retention, and pauses between the faults to get anywhere.
+  const times = features.mixed && {
+    safetyUs: Math.max(profile.safetyUs, MIXED_SAFETY_US_MIN),
+    faultEveryUs: Math.max(profile.faultEveryUs, MIXED_SAFETY_US_MIN / 12),
+  };
+  return withSegments({ ...profile, features, limits, ...times }, new Dice(seed, STORE_STREAM));
 }
 
 /** One member has a lasting fault before the random ones begin. Raft has its default timing. */
@@ -83,7 +90,7 @@ function legacy(seed: number): Profile {
   const profile = current(seed);
   return {
     ...profile,
-    features: { ...profile.features, compaction: false, kafkaTransactions: false },
+    features: { ...profile.features, compaction: false, kafkaTransactions: false, mixed: false },
     store: { ...profile.store!, upgradeAtUs: Infinity },
   };
 }
@@ -98,6 +105,6 @@ function recorded(seed: number): Profile {
   const features = featuresOf(seed, profile.engineLimits);
   return {
     ...withAge(profile, new Dice(seed, AGE_STREAM)),
-    features: { ...features, compaction: false, awkwardNames: seed % 77 >= 53 },
+    features: { ...features, compaction: false, mixed: false, awkwardNames: seed % 77 >= 53 },
   };
 }

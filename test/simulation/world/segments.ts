@@ -40,5 +40,7 @@ export function withSegments(profile: Profile, dice: Dice): Profile {
     packetCrashRate: dice.pick([0, 0.02, 0.08]),
     damageEveryUs: hasDamage ? profile.safetyUs / dice.pick([4, 16]) : undefined,
   };
-  return { ...profile, store };
+  // Routes then have the store's thread list their history, and wait for it.
+  const gathers = dice.chance(0.7) && { limits: { ...limits, gatherBytesMin: 1 } };
+  return { ...profile, store: { ...store, ...gathers } };
 }

@@ -2,6 +2,7 @@
 // violation.
 
 import { awkwardText } from '../../support/awkward-texts.ts';
+import type { MixedEvent } from '../mixed/scene.ts';
 import { Dice } from './dice.ts';
 import type { FaultKind, Profile } from './profile.ts';
 import { SnapshotLibrary } from '../nodes/snapshots.ts';
@@ -10,6 +11,7 @@ import { VirtualTime } from './virtual-time.ts';
 
 /** Things that go wrong without the nemesis choosing the moment. */
 export type IncidentKind =
+  | MixedEvent
   | 'messageDropped'
   | 'messageDuplicated'
   | 'messageDelayed'

@@ -1,0 +1,127 @@
+// Scripts that read messages: workers of ordered groups, and watchers.
+
+import { needsLeader, readWatched } from '@queen-ts/engine/internal';
+import type { WatchedPlace } from '@queen-ts/engine/internal';
+import { ackCommand, popCommand } from '@queen-ts/engine/testing';
+import type { AckItem, PopFields } from '@queen-ts/engine/testing';
+import { NO_OPENER } from '@queen-ts/protocol';
+import type { Access, Outcome, PopOutcome } from '@queen-ts/protocol';
+import { renderEvents } from '@queen-ts/protocol/internal';
+import { Watches } from '../invariants/entities.ts';
+import { GROUP, read, REJECTED, submit } from './scene.ts';
+import type { Scene, Script } from './scene.ts';
+
+/** The filters of routes, as the edge stores them. */
+export const FILTERS = [
+  [],
+  [{ field: 'data.2', op: '>=', value: 1 }],
+  [{ field: 'data.2', op: '=', value: 0 }],
+].map((conditions) => JSON.stringify(conditions));
+
+/** Pops for a group, and then completes, fails, rejects or abandons what it got. */
+export function* work(scene: Scene): Script {
+  const { dice } = scene;
+  const group = dice.weighted([
+    [GROUP.work, 5],
+    [GROUP.some, 2],
+    [GROUP.ops, 1],
+  ]);
+  const fields = {
+    queue: scene.queue(),
+    group,
+    batch: dice.pick([1, 1, 3, 20]),
+    partitions: dice.pick([1, 0]),
+  };
+  const pop = popCommand({ ...fields, leaseSeconds: 1 }, scene.mint());
+  const outcome = yield* submit(group === GROUP.some ? { ...pop, where: FILTERS[1]! } : pop);
+  if (outcome?.kind !== 'pop' || dice.chance(0.25)) return;
+  if (dice.chance(0.05))
+    return void (yield* submit({ kind: 'release', leaseId: pop.leaseId }, null));
+  const status = dice.weighted([
+    ['completed', 6],
+    ['failed', 4],
+    ['retry', 0.5],
+    ['dlq', 0.5],
+  ] as const);
+  yield* settle(scene, outcome, status);
+}
+
+/** Pops and completes. */
+export function* consume(
+  scene: Scene,
+  fields: PopFields,
+  access?: Access,
+): Script<Outcome | undefined> {
+  const pop = popCommand({ leaseSeconds: 1, partitions: 0, ...fields }, scene.mint());
+  const outcome = yield* submit(pop, access);
+  if (outcome?.kind === 'pop') yield* settle(scene, outcome, 'completed', access);
+  return outcome;
+}
+
+function* settle(
+  { host }: Scene,
+  { claims, leaseId: lease, group }: PopOutcome,
+  status: NonNullable<AckItem['status']>,
+  access?: Access,
+): Script {
+  const error = status === 'dlq' ? REJECTED : 'boom';
+  const items = claims.flatMap(({ partitionNumber: partition, spans }) =>
+    spans.flatMap(({ baseOffset, first, count }) =>
+      host.ledger
+        .partition(partition)!
+        .messages.slice(baseOffset + first, baseOffset + first + count)
+        .map(({ transactionId: id }) => ({ partition, id, status, lease, error })),
+    ),
+  );
+  if (items.length > 0)
+    yield* submit(ackCommand(items, { group, hashKey: host.hashKey() }), access);
+}
+
+/** Follows one partition on any member. Each page resumes from the id of the last event. */
+export class Watcher {
+  readonly #scene: Scene;
+  readonly #check: Watches;
+  #place: WatchedPlace;
+  #isBusy = false;
+
+  constructor(scene: Scene, queue: string, partition: string) {
+    this.#scene = scene;
+    this.#check = new Watches(scene.host);
+    this.#place = { queue, partition, log: '', offset: 0 };
+  }
+
+  get isBehind(): boolean {
+    const { queue, partition, log, offset } = this.#place;
+    const { values = [], logStart = 0, number } = this.#scene.partition(queue, partition) ?? {};
+    return logStart < values.length && !(log.endsWith(`-${number}`) && offset === values.length);
+  }
+
+  *readPage(): Script {
+    if (this.#isBusy) return;
+    this.#isBusy = true;
+    let page = yield* this.#read('node');
+    if (page?.needsLeader === true) page = yield* this.#read('leader');
+    this.#isBusy = false;
+    if (page === undefined || page.text === '') return;
+    const { host } = this.#scene;
+    const problem = this.#check.watched({ partition: this.#place.partition, text: page.text });
+    if (problem !== undefined) return host.violate(this.#check.name, problem);
+    const [, log, next] = [...page.text.matchAll(/^id: (.*):(\d+)$/gm)].at(-1)!;
+    this.#place = { ...this.#place, log: log!, offset: Number(next) };
+    if (page.text.includes('"payload"')) host.count('mixedWatchDelivered');
+  }
+
+  *#read(from: 'node' | 'leader'): Script<{ text: string; needsLeader: boolean } | undefined> {
+    const place = this.#place;
+    const bytesMax = this.#scene.dice.pick([1, 4096]);
+    const response = yield* read((view) => readWatched(view, place, bytesMax), {
+      from,
+      open: (page, { payloads, calendar }) => {
+        const pieces = [...renderEvents(page, { payloads, calendar, opener: NO_OPENER })].flat();
+        const text = pieces.map((it) => Buffer.from(it).toString()).join('');
+        return { text, needsLeader: needsLeader(place, page) };
+      },
+    });
+    return response?.result;
+  }
+}

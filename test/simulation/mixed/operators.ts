@@ -1,0 +1,268 @@
+// The scripts of a tenant's operator: options and routes, removals, and repairs.
+
+import { encodeUtf8 } from '@queen-ts/base';
+import { readDeadLetters } from '@queen-ts/engine';
+import { findEntity, readCopyHolders } from '@queen-ts/engine/internal';
+import { setModeCommand } from '@queen-ts/engine/testing';
+import { CONSUMPTION, SEALING } from '@queen-ts/protocol';
+import type { Command, ConfigureCommand, QueueOptionsPatch } from '@queen-ts/protocol';
+import { FILTERS } from './consumers.ts';
+import { anyOptions, presetOptions } from './options.ts';
+import { timerFor } from './producers.ts';
+import { GROUP, QUEUES, read, READERS, remove, SOURCES, submit, TENANT } from './scene.ts';
+import type { Scene, Script } from './scene.ts';
+
+export const SCHEDULE = 'tick';
+
+export function configureCommand(
+  scene: Scene,
+  queue: string,
+  options: QueueOptionsPatch,
+): ConfigureCommand {
+  return { kind: 'configure', queue, mode: 'merge', options, queueId: scene.mint() };
+}
+
+export function* configure(scene: Scene): Script {
+  const { dice } = scene;
+  const command = dice.chance(0.5)
+    ? configureCommand(scene, scene.source(), presetOptions(dice))
+    : configureCommand(scene, scene.queue(), anyOptions(dice));
+  yield* submit(dice.chance(0.1) ? { ...command, mode: 'replace' } : command);
+}
+
+/** Creates, changes or ends a route. */
+export function* route(scene: Scene): Script {
+  const { dice } = scene;
+  const start = dice.pick(['all', 'now'] as const);
+  if (dice.chance(0.15)) {
+    const where = FILTERS[dice.chance(0.7) ? 1 : 2]!;
+    yield* submit({ kind: 'setFilter', queue: scene.queue(), group: GROUP.some, where, start });
+    return;
+  }
+  const queue = dice.chance(0.95) ? dice.pick(READERS) : scene.source();
+  const names = new Set(Array.from({ length: dice.between(1, 2) }, () => scene.queue()));
+  const from = [...names].map((it) => ({ queue: it, where: dice.pick(FILTERS) }));
+  const change = dice.chance(0.05)
+    ? { from: null, partitionBy: undefined, start: undefined }
+    : { from, partitionBy: dice.chance(0.2) ? 'data.3' : 'same', start };
+  yield* submit({ ...configureCommand(scene, queue, {}), route: { ...change, where: undefined } });
+}
+
+/** Sets a quota that refuses pushes and stalls routes, or lifts it. */
+export function* setQuota({ dice }: Scene): Script {
+  const limits = { maxQueues: undefined, maxBytes: undefined, maxMessagesPerSecond: undefined };
+  const limit = dice.pick([
+    { maxBytes: 1 },
+    { maxBytes: 20_000 },
+    { maxQueues: 3 },
+    { maxMessagesPerSecond: 20 },
+  ]);
+  const quota = dice.chance(0.5) ? { enabled: true, ...limits, ...limit } : undefined;
+  yield* submit({ kind: 'setQuota', tenant: TENANT, quota }, null);
+}
+
+/** Lets each reader read another source, and leaves no room for the copies of timers, which fire whatever the quota. */
+export function* stallRoutes(scene: Scene): Script {
+  for (const [i, queue] of READERS.entries()) {
+    const from = [{ queue: SOURCES[i]!, where: FILTERS[0] }];
+    const change = { from, where: undefined, partitionBy: 'same', start: 'all' } as const;
+    yield* submit({ ...configureCommand(scene, queue, {}), route: change });
+  }
+  const operations = SOURCES.map((queue) => ({
+    ...timerFor(scene, { queue, partition: scene.entity(), timerKey: 'stall' }),
+    delayUs: 300_000,
+  }));
+  yield* submit({ kind: 'timers', operations, idBase: scene.mint(2), producerSub: null });
+  const quota = {
+    enabled: true,
+    maxBytes: 1,
+    maxQueues: undefined,
+    maxMessagesPerSecond: undefined,
+  };
+  yield* submit({ kind: 'setQuota', tenant: TENANT, quota }, null);
+}
+
+export function* purge(scene: Scene): Script {
+  const queue = scene.queue();
+  const withDeadLetters = scene.dice.chance(0.5);
+  yield* remove(scene, [queue], { kind: 'purgeQueue', queue, withDeadLetters, isDryRun: false });
+}
+
+/** Erases an entity in a queue and then in its readers, as the receiving node does. */
+export function* erase(scene: Scene): Script {
+  const [first, partition] = [scene.queue(), scene.entity()];
+  const holders = yield* read((view) => readCopyHolders(view, first));
+  for (const queue of [first, ...(holders?.result?.same ?? [])]) {
+    const before = scene.partition(queue, partition);
+    const found = yield* read((view) => findEntity(view, partition, { queue, limit: 1 }));
+    if (found?.result === undefined) return;
+    const { counts, inLanes = [], inTraces = [] } = found.result[0] ?? {};
+    const command = {
+      kind: 'erase',
+      queue,
+      partition,
+      counts,
+      inLanes: [...inLanes],
+      inTraces,
+    } as const;
+    if ((yield* remove(scene, [queue], command))?.kind !== 'erase') return;
+    if (before?.isRemoved === false)
+      scene.host.violate('an erasure removes its entity', `${queue}/${partition} is still there`);
+    if (before !== undefined) scene.host.count('mixedErased');
+  }
+}
+
+/** Deletes a queue, a group or the tenant. Other scripts use their names again. */
+export function* deleteSomething(scene: Scene): Script {
+  const { dice } = scene;
+  const queue = scene.queue();
+  if (dice.chance(0.1)) {
+    for (const it of QUEUES) scene.removals.set(it, (scene.removals.get(it) ?? 0) + 1);
+    while ((yield* submit({ kind: 'deleteTenant', tenant: TENANT }, null)) === undefined);
+    for (const it of QUEUES) scene.removals.set(it, scene.removals.get(it)! - 1);
+  } else if (dice.chance(0.5)) {
+    yield* submit({ kind: 'deleteQueue', queue, ...(dice.chance(0.7) && { isForced: true }) });
+  } else {
+    const group = dice.pick(Object.values(GROUP));
+    yield* remove(scene, [queue], {
+      kind: 'deleteGroup',
+      queue,
+      group,
+      withRegistration: dice.chance(0.8),
+    });
+  }
+}
+
+/** Replays or deletes dead letters. */
+export function* handleDeadLetter(scene: Scene): Script {
+  const { dice } = scene;
+  const found = yield* read((view) => readDeadLetters(view, { limit: 1 }));
+  const [letter] = found?.result?.deadLetters ?? [];
+  if (letter === undefined) return;
+  const { id, queue, partitionNumber: partition, transactionId } = letter;
+  const replay = {
+    kind: 'replayDeadLetter',
+    id,
+    queue: undefined,
+    partition: undefined,
+    onlyFailedGroup: dice.chance(0.3),
+    messageId: scene.mint(),
+    sealing: SEALING.WAIVED,
+  } as const;
+  const searched = { after: 0, before: Number.MAX_SAFE_INTEGER };
+  yield* submit(
+    dice.pick<Command>([
+      replay,
+      { kind: 'redrive', queue, replays: [replay], searched, rest: undefined },
+      { kind: 'discard', queue, ids: [id], rest: undefined },
+      { kind: 'deleteDeadLetters', partition, transactionId },
+      { kind: 'purgeDeadLetters', queue, group: undefined },
+    ]),
+  );
+}
+
+/** Pauses, limits, resumes or repairs a group. */
+export function* control(scene: Scene): Script {
+  const { dice } = scene;
+  const at = { queue: scene.queue(), group: dice.pick([GROUP.work, GROUP.some, GROUP.web]) };
+  const partition = scene.entity();
+  const pause = dice.chance(0.5)
+    ? { by: 'ops', reason: undefined, durationMs: dice.pick([300, 60_000]) }
+    : undefined;
+  const rate = { count: 10, perMs: 1000, burst: 2 };
+  const limits = {
+    rate: dice.chance(0.5) ? rate : undefined,
+    partitionRate: undefined,
+    maxInFlight: 3,
+  };
+  yield* submit(
+    dice.pick<Command>([
+      { kind: 'setPause', ...at, group: dice.chance(0.3) ? undefined : at.group, pause },
+      { kind: 'pausePartition', ...at, partition, pause },
+      { kind: 'setLimits', ...at, limits },
+      { kind: 'retryGroup', ...at },
+      { kind: 'repair', ...at, partition, action: 'retry', offset: undefined, error: '' },
+    ]),
+  );
+}
+
+/** Moves the group `ops`, or changes its mode. */
+export function* moveGroup(scene: Scene): Script {
+  const { dice, host } = scene;
+  const at = { queue: scene.queue(), group: GROUP.ops };
+  const partition = scene.entity();
+  const fromUs = host.nowUs() - dice.pick([0, 1_000_000, 60_000_000]);
+  const action = dice.pick(['skip', 'dlq'] as const);
+  const mode = dice.pick([CONSUMPTION.POP, CONSUMPTION.ORDERED]);
+  const position = { ...at, partition, offset: dice.below(3), subscriptionMode: 'all' } as const;
+  yield* submit(
+    dice.pick<Command>([
+      { kind: 'seek', ...at, partition: undefined, target: { kind: 'instant', atUs: fromUs } },
+      { kind: 'seek', ...at, partition, target: { kind: 'end' } },
+      { kind: 'subscribe', group: GROUP.ops, fromUs },
+      { kind: 'positions', positions: [position] },
+      { kind: 'repair', ...at, partition, action, offset: undefined, error: 'repaired' },
+      setModeCommand({ ...at, mode, inFlight: 'force' }),
+      {
+        kind: 'reclaim',
+        ...at,
+        partition: undefined,
+        worker: undefined,
+        messages: undefined,
+        reason: '',
+      },
+    ]),
+  );
+}
+
+/** Uses a feature that stores something beside a queue's messages. */
+export function* useFeature(scene: Scene): Script {
+  const { dice } = scene;
+  const [queue, partition] = [scene.source(), scene.entity()];
+  const none = new Uint8Array(0);
+  const payload = encodeUtf8(JSON.stringify(scene.item(queue, partition).data));
+  const timing = { cron: '', timezone: 'UTC', everyMs: 1000, missed: 'latest' } as const;
+  const definition = {
+    ...timing,
+    queue,
+    partition,
+    headers: none,
+    payload,
+    fingerprint: none,
+    producerSub: undefined,
+  };
+  const event = {
+    traceId: undefined,
+    transactionId: 'x1',
+    names: ['n'],
+    eventType: 'info',
+    data: '1',
+    messageId: null,
+    consumerGroup: null,
+    worker: null,
+  };
+  const stream = {
+    name: 'sum',
+    sourceQueue: queue,
+    sinkQueue: undefined,
+    configHash: 'h',
+    reset: false,
+  };
+  const number = scene.partition(queue, partition)?.number;
+  const claim = { queryId: 'sum', group: GROUP.ops, partitions: [number ?? 1], leaseSeconds: 1 };
+  yield* submit(
+    dice.pick<Command>([
+      { kind: 'schedule', op: 'put', name: SCHEDULE, definition, sealing: SEALING.WAIVED },
+      {
+        kind: 'schedule',
+        op: dice.pick(['pause', 'resume', 'run', 'delete'] as const),
+        name: SCHEDULE,
+      },
+      { kind: 'trace', partition: number, event, mintedId: scene.mint(), retentionSeconds: 2 },
+      { kind: 'registerStream', ...stream, mintedId: scene.mint() },
+      { kind: 'claimStream', ...claim, leaseId: scene.mint() },
+      { kind: 'deleteStream', query: 'sum' },
+      { kind: 'declareEphemeral', queue: 'live', options: dice.chance(0.5) ? '{}' : undefined },
+    ]),
+  );
+}

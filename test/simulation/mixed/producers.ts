@@ -1,0 +1,128 @@
+// Scripts that store messages: pushes, conditional appends and their repeats, links, delays and timers.
+
+import { encodeUtf8 } from '@queen-ts/base';
+import { readLinkSources } from '@queen-ts/engine/internal';
+import type { PushItem } from '@queen-ts/engine/testing';
+import { PUSH_STATUS, SEALING } from '@queen-ts/protocol';
+import type { Access, Outcome, ScheduleOperation } from '@queen-ts/protocol';
+import { ANY_OFFSET, StoredMessages, withLinkedMessages } from '@queen-ts/protocol/internal';
+import type { PartitionFacts } from '../facts/ledger.ts';
+import { GROUP, read, submit } from './scene.ts';
+import type { Scene, Script } from './scene.ts';
+
+/** Pushes a few messages, now and then with a delay. */
+export function* push(scene: Scene): Script {
+  const { dice } = scene;
+  const queue = dice.chance(0.05) ? scene.queue() : scene.source();
+  const items = Array.from({ length: dice.between(1, 4) }, () => scene.item(queue, scene.entity()));
+  const delays = dice.chance(0.1) && {
+    delays: Float64Array.from(items, () => dice.pick([0, 50_000, 900_000])),
+  };
+  checkStored(scene, items, yield* submit({ ...scene.push(items), ...delays }));
+}
+
+/**
+ * Appends events under the condition on one of them. It repeats the request as a client does that has lost the
+ * response, sometimes after another writer's append. The events without a condition may also have no id.
+ */
+export function* append(scene: Scene): Script {
+  const { dice, host } = scene;
+  const [queue, partition] = [scene.source(), scene.entity()];
+  const tail = scene.partition(queue, partition)?.values.length ?? 0;
+  const first = dice.chance(0.8) ? tail : dice.below(tail + 2);
+  const count = dice.between(1, 3);
+  const guarded = dice.chance(0.7) ? 0 : dice.below(count);
+  const items = Array.from({ length: count }, (_, i): PushItem => {
+    const { id, ...item } = scene.item(queue, partition, first + i);
+    return i === guarded || dice.chance(0.5) ? { ...item, id } : item;
+  });
+  const expectedOffsets = Float64Array.from(items, (_, i) =>
+    i === guarded ? first + i : ANY_OFFSET,
+  );
+  for (let tries = dice.between(1, 2); tries > 0; tries -= 1) {
+    const outcome = yield* submit({ ...scene.push(items), expectedOffsets });
+    checkStored(scene, items, outcome);
+    const status = outcome?.kind === 'push' ? outcome.statuses[guarded] : undefined;
+    if (status === PUSH_STATUS.QUEUED) host.count('conditionMet');
+    if (status === PUSH_STATUS.DUPLICATE) host.count('conditionRepeated');
+    if (status === PUSH_STATUS.CONFLICT) host.count('conditionFailed');
+    if (tries > 1 && dice.chance(0.5)) yield* submit(scene.push([scene.item(queue, partition)]));
+  }
+}
+
+/** Links one of the newest messages of a partition into a source. */
+export function* link(scene: Scene): Script {
+  const from = scene.partition(scene.queue(), scene.entity());
+  if (from !== undefined) yield* linkFrom(scene, from, scene.entity());
+}
+
+/** Reads the source and then submits its copy, as the receiving node does. */
+export function* linkFrom(
+  scene: Scene,
+  from: PartitionFacts,
+  partition: string,
+  access?: Access,
+): Script<Outcome | undefined> {
+  const offset = Math.max(0, from.messages.length - scene.dice.between(1, 3));
+  const id = from.messages[offset]?.transactionId;
+  if (id === undefined) return undefined;
+  const links = [{ position: 0, from: from.number, offset, transactionId: id, group: GROUP.web }];
+  const command = { ...scene.push([{ queue: scene.source(), partition, id }]), links };
+  const found = yield* read((view) => readLinkSources(view, links), {
+    open: (sources, { payloads }) => {
+      const stored = new StoredMessages(payloads);
+      const messages = sources.map(
+        (it) => it && { ...it, message: stored.read(it.spans[0]!, it.number) },
+      );
+      return withLinkedMessages(command, messages);
+    },
+  });
+  if (found?.result === undefined) return undefined;
+  const transactionId = scene.mint();
+  const outcome = yield* submit(
+    { kind: 'transaction', transactionId, acks: [], push: found.result },
+    access,
+  );
+  const status = outcome?.kind === 'transaction' ? outcome.push?.statuses[0] : undefined;
+  if (status === PUSH_STATUS.QUEUED) scene.host.count('mixedLinkStored');
+  return outcome;
+}
+
+/** A timer for a new message. Its transaction id starts with the name of its partition. */
+export function timerFor(
+  scene: Scene,
+  timer: { readonly queue: string; readonly partition: string; readonly timerKey: string },
+): ScheduleOperation {
+  const { id, data } = scene.item(timer.queue, timer.partition);
+  return {
+    op: 'schedule',
+    ...timer,
+    delayUs: scene.dice.pick([0, 300_000, 2_000_000, 2_000_000]),
+    txn: `${timer.partition} ${id}`,
+    headers: new Uint8Array(0),
+    payload: encodeUtf8(JSON.stringify(data)),
+    sealing: SEALING.WAIVED,
+  };
+}
+
+/** Sets a timer, and sometimes fires it early. */
+export function* setTimer(scene: Scene): Script {
+  const address = { queue: scene.queue(), timerKey: `t${scene.dice.below(3)}` };
+  const operations = [timerFor(scene, { ...address, partition: scene.entity() })];
+  yield* submit({ kind: 'timers', operations, idBase: scene.mint(), producerSub: null });
+  if (scene.dice.chance(0.3)) yield* submit({ kind: 'fireTimer', ...address });
+}
+
+/** Each message that was confirmed is at its offset, in a partition that may have been removed since. */
+function checkStored(scene: Scene, items: readonly PushItem[], outcome: Outcome | undefined): void {
+  if (outcome?.kind !== 'push') return;
+  items.forEach(({ queue, partition, data }, i) => {
+    if (outcome.statuses[i] !== PUSH_STATUS.QUEUED) return;
+    const [offset, [value]] = [outcome.offsets[i]!, data as number[]];
+    const isThere = scene.host.ledger.everyPartition.some(
+      (it) => it.queue === queue && it.name === partition && it.values[offset] === value,
+    );
+    if (!isThere)
+      scene.host.violate('confirmed messages are stored', `${value} is not at offset ${offset}`);
+  });
+}

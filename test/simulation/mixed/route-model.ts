@@ -1,0 +1,130 @@
+// A naive model of routes: each has a list of the matches that it has yet to copy.
+
+import { EFFECT } from '@queen-ts/protocol';
+import type { Effect, EffectOf } from '@queen-ts/protocol';
+import type { MessageFacts, PartitionFacts } from '../facts/ledger.ts';
+import type { Host } from './scene.ts';
+
+type Rule = EffectOf<'routePut'>['rules'][number];
+
+interface Match {
+  readonly source: PartitionFacts;
+  readonly offset: number;
+  readonly message: MessageFacts;
+  /** The name of the copy's partition. */
+  readonly target: string;
+  readonly isHistory: boolean;
+}
+
+interface Route {
+  /** The rules for new messages. */
+  rules: readonly Rule[];
+  due: Match[];
+}
+
+export class RouteModel {
+  readonly #host: Host;
+  /** By the number of the reading queue. */
+  readonly #routes = new Map<number, Route>();
+  /** The messages that some route was to read, whether or not they match. */
+  readonly #read = new Set<MessageFacts>();
+
+  constructor(host: Host) {
+    this.#host = host;
+  }
+
+  /** A retained match that has not been copied, if there is one. */
+  get missing(): string | undefined {
+    const match = [...this.#routes.values()].flatMap(({ due }) => due).find(isRetained);
+    return match && `offset ${match.offset} of ${match.source.queue}/${match.source.name}`;
+  }
+
+  isReader({ queueNumber }: PartitionFacts): boolean {
+    return (
+      (this.#routes.get(queueNumber)?.rules.length ?? 0) > 0 || this.#dueOf(queueNumber).length > 0
+    );
+  }
+
+  hasRead(message: MessageFacts): boolean {
+    return this.#read.has(message);
+  }
+
+  awaits(source: PartitionFacts, offset: number): boolean {
+    const isIt = (match: Match): boolean => match.source === source && match.offset === offset;
+    return [...this.#routes.values()].some(({ due }) => due.some(isIt));
+  }
+
+  take(effect: Effect): void {
+    if (effect.kind === 'routePut' && this.#host.ledger.isMixed(effect.queue)) this.#put(effect);
+    if (effect.kind === 'routeHealth' && effect.stall !== undefined)
+      this.#host.count('routeStalled');
+    if (effect.kind !== EFFECT.QUEUE_DELETE) return;
+    this.#routes.delete(effect.queue);
+    for (const route of this.#routes.values())
+      route.rules = route.rules.filter(({ source }) => source !== effect.queue);
+  }
+
+  appended(source: PartitionFacts, baseOffset: number, messages: readonly MessageFacts[]): void {
+    for (const route of this.#routes.values()) {
+      const rule = route.rules.find((it) => it.source === source.queueNumber);
+      if (rule === undefined) continue;
+      for (const [i, message] of messages.entries())
+        this.#offer(route, rule, message, { source, offset: baseOffset + i, isHistory: false });
+    }
+  }
+
+  /** Each copy must be the oldest match that is due in its partition. Returns what is wrong. */
+  copied(target: PartitionFacts, messages: readonly MessageFacts[]): string | undefined {
+    const route = this.#routes.get(target.queueNumber)!;
+    for (const { id, data } of messages) {
+      const match = this.#dueOf(target.queueNumber).find((it) => it.target === target.name);
+      if (match?.message.id !== id)
+        return `copies message ${data[0]} to ${target.queue}/${target.name}, where it is not due next`;
+      route.due = route.due.filter((it) => it !== match);
+      this.#host.count(match.isHistory ? 'historyCopied' : 'matchCopied');
+    }
+    return undefined;
+  }
+
+  #dueOf(queue: number): Match[] {
+    return this.#routes.get(queue)?.due.filter(isRetained) ?? [];
+  }
+
+  #put({ queue, rules: all }: EffectOf<'routePut'>): void {
+    const route = this.#routes.get(queue) ?? { rules: [], due: [] };
+    this.#routes.set(queue, route);
+    const rules = all.filter(({ until }) => until === undefined);
+    if (rules.length === 0) route.due = [];
+    for (const rule of rules) {
+      const isNew = !route.rules.some(({ source }) => source === rule.source);
+      if (!isNew || rule.from.entry > 0) continue;
+      for (const source of this.#host.ledger.everyPartition) {
+        if (source.queueNumber !== rule.source) continue;
+        for (const [offset, message] of source.messages.entries())
+          this.#offer(route, rule, message, { source, offset, isHistory: true });
+      }
+    }
+    route.rules = rules;
+    route.due.sort((a, b) => a.message.position - b.message.position);
+  }
+
+  #offer(
+    route: Route,
+    rule: Rule,
+    message: MessageFacts,
+    place: Omit<Match, 'message' | 'target'>,
+  ): void {
+    this.#read.add(message);
+    const [condition] = JSON.parse(rule.where) as { op: string; value: number }[];
+    const [, , kind = Number.NaN, owner] = message.data;
+    const matches =
+      condition === undefined ||
+      (condition.op === '=' ? kind === condition.value : kind >= condition.value);
+    const target = rule.partitionBy === 'same' ? place.source.name : owner;
+    if (matches && target !== undefined) route.due.push({ ...place, message, target });
+  }
+}
+
+function isRetained({ source, offset }: Match): boolean {
+  return !source.isRemoved && offset >= source.logStart;
+}

@@ -1,0 +1,191 @@
+// What the scripts of the mixed workload share: names, what is committed, and the ways to make a request. A script is a
+// generator that yields its requests, so the same one runs against an engine (test/model) and a simulated cluster.
+
+import { UuidMinter } from '@queen-ts/base';
+import type { EngineView, Read } from '@queen-ts/engine';
+import { pushCommand } from '@queen-ts/engine/testing';
+import type { PushItem } from '@queen-ts/engine/testing';
+import { BrokerError, SEALING } from '@queen-ts/protocol';
+import type { Access, Command, Outcome, PayloadReader, PushCommand } from '@queen-ts/protocol';
+import type { Calendar } from '@queen-ts/protocol/internal';
+import type { HandoutFacts } from '../facts/handouts.ts';
+import { MIXED_PREFIX } from '../facts/ledger.ts';
+import type { Ledger, PartitionFacts } from '../facts/ledger.ts';
+import type { Dice } from '../world/dice.ts';
+
+/** The workload has a tenant of its own, so that its quotas and deletions leave other clients alone. */
+export const TENANT = 'mixed';
+export const ADMIN: Access = { tenant: TENANT };
+
+/** Producers push to the sources. The readers usually read other queues. */
+export const SOURCES = ['a', 'b'].map((name) => MIXED_PREFIX + name);
+export const READERS = ['r', 's'].map((name) => MIXED_PREFIX + name);
+export const QUEUES = [...SOURCES, ...READERS];
+
+/** Each subject has a narrowed token for the partition of its name. Only `eve` tries to reach beyond it. */
+export const SUBJECTS = ['bob', 'eve'] as const;
+export const ENTITIES = [...SUBJECTS, 'kim'];
+
+/**
+ * `work` must get every message, and `some` every match of its filter. The subjects share `web`. Only `ops` is
+ * moved, skipped and switched to pop mode.
+ */
+export const GROUP = { work: 'work', some: 'some', web: 'web', ops: 'ops' } as const;
+
+/** The error text of a `dlq` ack. */
+export const REJECTED = 'rejected';
+
+/** What a script may use of the node that responds. */
+export interface Responder {
+  readonly payloads: PayloadReader;
+  readonly calendar: Calendar;
+}
+
+/** A command or a read. `open` runs on the node, and its result replaces the response. */
+export type Request = (
+  | { readonly command: Command }
+  | { readonly read: (view: EngineView) => Read<unknown>; readonly from: 'node' | 'leader' }
+) & { readonly open?: ((response: never, node: Responder) => unknown) | undefined };
+
+/** It is resumed with each response, or with undefined if that was lost. */
+export type Script<T = void> = Generator<Request, T, unknown>;
+
+/** What runs the scripts. */
+export interface Host {
+  readonly ledger: Ledger;
+  readonly handouts: HandoutFacts;
+  readonly dice: Dice;
+  hashKey(): Uint32Array;
+  /** The date, as clients know it. */
+  nowUs(): number;
+  count(event: MixedEvent): void;
+  violate(property: string, message: string): void;
+}
+
+/** What must happen in some run, because a workload that does nothing violates nothing either. */
+export const MIXED_EVENTS = [
+  'conditionMet',
+  'conditionRepeated',
+  'conditionFailed',
+  'mixedLinkStored',
+  'mixedGrantUsed',
+  'mixedGrantDenied',
+  'mixedWatchDelivered',
+  'mixedErased',
+  'matchCopied',
+  'historyCopied',
+  'routeStalled',
+  'completedRemoved',
+  'pausedOnFailure',
+] as const;
+export type MixedEvent = (typeof MIXED_EVENTS)[number];
+
+/** The state of one run's clients. */
+export class Scene {
+  readonly host: Host;
+  readonly dice: Dice;
+  /** By queue, how many requests that remove its messages are open or have an unknown outcome. */
+  readonly removals = new Map<string, number>();
+  readonly #ids: UuidMinter;
+  /** Other clients count from 1. */
+  #value = 1_000_000;
+
+  constructor(host: Host) {
+    this.host = host;
+    this.dice = host.dice;
+    const now = (): number => host.nowUs();
+    this.#ids = new UuidMinter({ wallUs: now, monotonicUs: now }, host.dice);
+  }
+
+  mint(count = 1) {
+    return this.#ids.mint(count);
+  }
+
+  /** Most requests name the first source, so that features meet. */
+  source(): string {
+    return SOURCES[this.dice.chance(0.7) ? 0 : 1]!;
+  }
+
+  queue(): string {
+    return this.dice.chance(0.6) ? this.source() : this.dice.pick(READERS);
+  }
+
+  entity(): string {
+    return this.dice.pick(ENTITIES);
+  }
+
+  /** The live partition of a name. */
+  partition(queue: string, name: string): PartitionFacts | undefined {
+    return this.host.ledger.partitionsOf(queue).find((it) => it.name === name && !it.isRemoved);
+  }
+
+  /**
+   * A new message. Its payload is `[value, filling, class, owner, offset]`: filters test the class, `partitionBy` reads
+   * the owner, and a conditional append notes the offset that the message must get.
+   */
+  item(queue: string, partition: string, offset?: number): PushItem & { readonly id: string } {
+    this.#value += 1;
+    const filling = 'x'.repeat(this.dice.pick([0, 0, 20, 200]));
+    const data = [this.#value, filling, this.dice.below(3), this.entity(), offset ?? null];
+    return { queue, partition, id: `x${this.#value}`, data };
+  }
+
+  /** Nodes have no key, so the push waives the encryption that a queue may ask for. */
+  push(items: readonly PushItem[]): PushCommand {
+    const ids = { idBase: this.mint(2 * items.length), hashKey: this.host.hashKey() };
+    const command = pushCommand(items, ids);
+    return { ...command, sealings: Uint8Array.from(command.queues, () => SEALING.WAIVED) };
+  }
+}
+
+/** Submits a command as a caller of the tenant. With `null`, it is cluster-wide. */
+export function* submit(
+  command: Command,
+  access: Access | null = ADMIN,
+): Script<Outcome | undefined> {
+  return (yield { command: access ? { ...command, access } : command }) as Outcome | undefined;
+}
+
+/** Submits a cluster-wide command until it has an outcome. */
+export function* insist(command: Command): Script {
+  while ((yield* submit(command, null))?.kind !== command.kind);
+}
+
+/** Reads as a caller. A refusal gives `{ denied }` with its code. */
+export function* read<T, U = T>(
+  query: (view: EngineView) => Read<T>,
+  how: {
+    readonly access?: Access;
+    readonly from?: 'node' | 'leader';
+    readonly open?: (result: T, node: Responder) => U;
+  } = {},
+): Script<{ readonly result?: U; readonly denied?: string } | undefined> {
+  const { access = ADMIN, from = 'leader', open } = how;
+  function* guarded(view: EngineView): Read<{ result?: T; denied?: string }> {
+    try {
+      return { result: yield* query(view.as(access)) };
+    } catch (error) {
+      if (error instanceof BrokerError && error.code === 'scope_denied')
+        return { denied: error.code };
+      throw error;
+    }
+  }
+  const opened =
+    open &&
+    ((it: { result: T; denied?: string }, node: Responder) =>
+      it.denied ? it : { result: open(it.result, node) });
+  return (yield { read: guarded, from, open: opened }) as { result?: U } | undefined;
+}
+
+/** Submits a command that removes messages of these queues, which retention's check must then not judge. */
+export function* remove(
+  { removals }: Scene,
+  queues: readonly string[],
+  command: Command,
+): Script<Outcome | undefined> {
+  for (const queue of queues) removals.set(queue, (removals.get(queue) ?? 0) + 1);
+  const outcome = yield* submit(command);
+  if (outcome === undefined) return undefined;
+  for (const queue of queues) removals.set(queue, removals.get(queue)! - 1);
+  return outcome;
+}
