@@ -14,6 +14,7 @@ import { refuseNoticeQueue } from '../dead-letters/notices.ts';
 import { endTopic, refuseTopicEnd } from '../lanes/end-topic.ts';
 import { refuseNewQueue, withDefaultPreset } from './create.ts';
 import { refuseLaneCount } from './lane-count.ts';
+import { refuseNewCycle } from '../routing/cycles.ts';
 import { areEqualOptions, inheritedOptions, updateReaders } from '../routing/inheritance.ts';
 import { decideSources } from '../routing/reading-queues.ts';
 import { putRoute } from '../routing/rules.ts';
@@ -60,9 +61,15 @@ export function planConfigure(
       kafkaCleanup,
     }),
   );
-  const problem = ended
-    ? refuseTopicEnd(context, ended)
-    : refuseLaneCount(command.queue, laneCount, kafkaPartitions ?? 0);
+  const problem =
+    (ended
+      ? refuseTopicEnd(context, ended)
+      : refuseLaneCount(command.queue, laneCount, kafkaPartitions ?? 0)) ??
+    refuseNewCycle(context, known, {
+      name: command.queue,
+      sources: sources.map(({ source }) => source),
+      noticeQueue: options.deadLetterNoticeQueue,
+    });
   if (problem !== undefined) return problem;
   if (ended) endTopic(context, ended);
   const id = known?.id ?? command.queueId;

@@ -33,7 +33,10 @@ export function admitFilter(
   if (hidden === source) return createGroup(context, source, pop);
   const { where } = currentRules(hidden.routing!.route)[0]!.stored;
   if (where === pop.where) return undefined;
-  const stored = JSON.stringify(whereText(JSON.parse(where)));
+  // Release 0.4.0 stored some filters in another form.
+  const text = whereText(JSON.parse(where));
+  if (text === whereText(JSON.parse(pop.where))) return undefined;
+  const stored = JSON.stringify(text);
   return refused(
     'where_mismatch',
     `the group has the filter ${stored}: send that one, or change its subscription`,

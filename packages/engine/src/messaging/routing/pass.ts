@@ -29,9 +29,6 @@ import type { Route, RouteCipher } from '../../state/routing/routes.ts';
 import { checkPush, planUnchargedPush } from '../push/push.ts';
 import { Copies } from './copies.ts';
 
-/** How many times a payload counts when it is parsed for the digits of a number. */
-const EXACT_PARSE_COST = 8;
-
 /** A stalled route is tried again after this time. */
 const RETRY_US = 1_000_000;
 
@@ -169,7 +166,6 @@ export class Pass {
     if (typeof value !== 'number') return value;
     if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return JSON.stringify(value);
     // Parsing has rounded it, which would put different entities into one partition.
-    this.#budget.left -= EXACT_PARSE_COST * this.#message.payload.length;
     return this.#message.numberText(stored.partitionBy);
   }
 

@@ -8,6 +8,7 @@ import { readCopyHolders, readRoute } from '../../inspect/routing/route-view.ts'
 import { readTotals } from '../../inspect/totals/queries.ts';
 import { History } from '../../state/routing/history.ts';
 import { completed } from '../../state/view.ts';
+import { popCommand } from '../../testing/commands.ts';
 import { restoredFrom } from '../../testing/deliveries.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
@@ -329,4 +330,38 @@ it('a filtered group that is created while its tenant is deleted goes with its q
   while (previous.next !== undefined)
     previous = driver.plan({ kind: 'deleteTenant', tenant: 't', previous });
   expect(driver.engine.queueCount()).toBe(0);
+});
+
+it('refuses a cycle of routes and notices, whichever part comes last', () => {
+  // a → r → n → s → a
+  for (let last = 0; last < 4; last += 1) {
+    const { driver, read } = setUp();
+    for (const queue of ['n', 'r', 's']) driver.configure(queue);
+    const parts = [
+      () => read('r', ['a']),
+      () => driver.configure('r', { deadLetterNoticeQueue: 'n' }),
+      () => read('s', ['n']),
+      () => driver.configure('s', { deadLetterNoticeQueue: 'a' }),
+    ];
+    for (const part of parts.toSpliced(last, 1)) expect(part().kind).toBe('configure');
+    const before = dump(driver.engine);
+    expect(parts[last]!()).toMatchObject({ kind: 'refused', code: 'route_loop' });
+    expect(dump(driver.engine)).toEqual(before);
+  }
+});
+
+it('accepts notices that only go the same way as a route', () => {
+  const { driver, read } = setUp();
+  read('r', ['a']);
+  expect(driver.configure('a', { deadLetterNoticeQueue: 'r' }).kind).toBe('configure');
+  expect(driver.configure('r', { deadLetterNoticeQueue: 'b' }).kind).toBe('configure');
+});
+
+it('accepts the filter of a group that release 0.4.0 has stored in another form', () => {
+  const { driver } = setUp();
+  const where = JSON.stringify([{ field: 'data.n', op: '=', value: { text: '9.99' } }]);
+  driver.plan({ kind: 'setFilter', queue: 'a', group: 'g', where, start: 'all' });
+  const pop = popCommand({ queue: 'a', group: 'g' }, driver.mintId());
+  expect(driver.plan({ ...pop, where: filter('data.n = {"text":"9.99"}') }).kind).toBe('pop');
+  expect(driver.plan({ ...pop, where: filter('data.n = 1') }).kind).toBe('refused');
 });
