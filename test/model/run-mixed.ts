@@ -198,6 +198,7 @@ export class MixedRun implements Host {
       if (problem !== undefined) this.violate(this.#givingUp.name, problem);
       this.handouts.take(effect);
     });
+    this.#workload.checks.taken();
   }
 }
 

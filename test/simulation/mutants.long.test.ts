@@ -1,25 +1,26 @@
-// The simulator must find every planted bug.
+// The simulator must find every planted bug, with the seeds that CI runs.
 
 import { expect, it } from 'vitest';
 import { MUTANTS } from './mutants/mutants.ts';
 import { runSeed } from './run-seed.ts';
+import { ciSeeds } from './seeds.ts';
 
-/** A change to the product can give a seed another history. The search then goes on for this many seeds. */
-const SEEDS_MAX = 1000;
-
-/** For each mutant, a seed that is known to find it, and a text in the violation's property or message. */
+/** For each mutant, the seed to try first, and a text in the violation's property or message. */
 const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
-  'ack-before-fsync': [211, 'I1 nothing acknowledged is lost'],
+  'ack-before-fsync': [20291, 'I1 nothing acknowledged is lost'],
   'answer-by-index': [222, 'I14 answers match what was committed'],
-  'apply-out-of-order': [92, 'nodes stop for a reason'],
+  'apply-out-of-order': [20291, 'nodes stop for a reason'],
   'checkpoint-newer-than-log': [222, 'I9 replicas are identical'],
   'commit-aborted-transaction': [126, 'aborted transaction'],
-  'commit-old-term': [235, 'leader completeness'],
+  'commit-old-term': [20296, 'leader completeness'],
   'commit-without-offsets': [105, 'Kafka transactions are atomic'],
   'complete-to-tail': [267, 'I1 nothing acknowledged is lost'],
+  'condition-ignored': [0, 'a conditional append is stored once'],
+  'history-skips-block': [0, 'copie'],
+  'narrowing-lost': [0, 'a narrowed caller'],
   'confirm-fenced-commit': [49, 'a commit of the old generation'],
   'confirm-fenced-transaction': [98, 'Kafka transactions are atomic'],
-  'count-self-early': [211, 'I1 nothing acknowledged is lost'],
+  'count-self-early': [20291, 'I1 nothing acknowledged is lost'],
   'duplicate-stays-in-loop': [265, 'I2 offsets without gap or repeat, one value each'],
   'forget-dedup': [70, 'I2 offsets without gap or repeat, one value each'],
   'forget-dedup-in-checkpoint': [268, 'I2 offsets without gap or repeat, one value each'],
@@ -27,7 +28,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'forget-sequences': [219, 'stores message'],
   'free-before-checkpoint': [219, 'I1 nothing acknowledged is lost'],
   'half-transaction': [275, 'I5 transactions apply all or nothing'],
-  'install-without-fsync': [521, 'I1 nothing acknowledged is lost'],
+  'install-without-fsync': [20260, 'I1 nothing acknowledged is lost'],
   'keep-deposed-state': [222, 'I9 replicas are identical'],
   'keep-old-assignments': [219, 'gets the assignment'],
   'lane-end-uncommitted': [292, 'lanes hold every message of their topic'],
@@ -36,10 +37,10 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'lease-ack-ignores-exception': [124, 'acks by lease count committed completions'],
   'lease-omits-last-row': [195, 'I14 answers match what was committed'],
   'no-handover-grace': [142, 'I4 leases last'],
-  'overlapping-changes': [103, 'members change one at a time'],
-  'purge-beyond-checkpoint': [120, 'nodes stop for a reason'],
-  'purge-too-much': [263, 'nodes stop for a reason'],
-  'reload-newer-state': [76, 'I1 nothing acknowledged is lost'],
+  'overlapping-changes': [20303, 'members change one at a time'],
+  'purge-beyond-checkpoint': [20291, 'nodes stop for a reason'],
+  'purge-too-much': [124, 'nodes stop for a reason'],
+  'reload-newer-state': [20296, 'I1 nothing acknowledged is lost'],
   'repair-fills-zeros': [66, 'I1 nothing acknowledged is lost'],
   'repair-ignores-gaps': [167, 'I1 nothing acknowledged is lost'],
   'repair-takes-unmoved-copy': [185, 'I1 nothing acknowledged is lost'],
@@ -47,29 +48,29 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'resume-skips-entry': [222, 'I1 nothing acknowledged is lost'],
   'reuse-offset': [195, 'I7 no answer from old state'],
   'rewrite-drops-records': [265, 'nodes stop for a reason'],
-  'same-identity-again': [221, 'nodes stop for a reason'],
+  'same-identity-again': [20276, 'something spins'],
   'segment-not-synced': [195, 'only faults damage segments'],
   'short-leases': [211, 'I4 one live lease per partition and group'],
-  'skip-chain-check': [131, 'nodes stop for a reason'],
-  'skip-pre-vote': [195, 'terms need consent (pre-vote)'],
+  'skip-chain-check': [20289, 'nodes stop for a reason'],
+  'skip-pre-vote': [20291, 'terms need consent (pre-vote)'],
   'skip-read-barrier': [363, 'I7 no answer from old state'],
   'snapshot-omits-last-entry': [221, 'I1 nothing acknowledged is lost'],
   'staged-not-synced': [198, 'only faults damage segments'],
   'swallow-write-error': [11, 'I1 nothing acknowledged is lost'],
   'totals-count-blocks': [99, 'totals equal a full count'],
-  'truncate-always': [160, 'I1 nothing acknowledged is lost'],
+  'truncate-always': [20304, 'I1 nothing acknowledged is lost'],
   'trust-wall-clock': [172, "the log's time keeps pace"],
-  'vote-not-persisted': [558, 'election safety'],
+  'vote-not-persisted': [20272, 'election safety'],
 };
 
 it.for(MUTANTS)('finds $name', async (mutant, { annotate }) => {
   const [first, text] = FINDINGS[mutant.name]!;
-  for (let seed = first; seed < first + SEEDS_MAX; seed += 1) {
+  const seeds = ciSeeds(mutant.profile === 'legacy' ? 'legacy' : 'current');
+  for (const seed of seeds.toSorted((a, b) => Number(b === first) - Number(a === first))) {
     const { violation } = await runSeed({ seed, mutant });
     if (!`${violation?.property}: ${violation?.message}`.includes(text)) continue;
-    if (seed > first)
-      await annotate(`start ${mutant.name} at seed ${seed} to save time`, 'warning');
+    if (seed !== first) await annotate(`try seed ${seed} first for ${mutant.name}`, 'warning');
     return;
   }
-  expect.fail(`${mutant.name} survived ${SEEDS_MAX} seeds from ${first} on`);
+  expect.fail(`${mutant.name} survived all ${seeds.length} seeds: make its faults likelier`);
 });

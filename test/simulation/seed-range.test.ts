@@ -1,17 +1,18 @@
 // Simulated clusters under faults, for fixed seeds. `npm run sim` searches fresh ones.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
-import { expect, it } from 'vitest';
-import { testSeed } from '../support/seeds.ts';
+import { Engine } from '@queen-ts/engine';
+import { QUEUE_OPTION_NAMES } from '@queen-ts/protocol';
+import { commandKinds } from '@queen-ts/protocol/internal';
+import { expect, it, onTestFinished } from 'vitest';
+import { MIXED_EVENTS } from './mixed/scene.ts';
+import { replaceMethod } from './mutants/mutant.ts';
 import { runSeeds } from './runner/run-seeds.ts';
+import { LEGACY_SEED, RANGES, seedRange, SHORT_SEEDS } from './seeds.ts';
 import { PROFILES } from './world/profiles.ts';
 
-/** Short runs that have every feature between them. */
-const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222];
-
 /** The long suite adds a range of consecutive seeds. */
-const range = (full: number): number[] =>
-  Array.from({ length: isLongSuite() ? caseCount(full) : 0 }, (_, i) => testSeed() + i);
+const range = (full: number): number[] => seedRange(isLongSuite() ? caseCount(full) : 0);
 
 /** What must have happened, because a cluster that does nothing violates nothing either. */
 const EXPECTED = [
@@ -28,8 +29,26 @@ const EXPECTED = [
   'kafkaRebalance',
   'kafkaTransactionCommitted',
   'acks by lease count committed completions',
-  ...(isLongSuite() ? ['diskFull', 'kafkaCommitFenced', 'readAwaitsRepair', 'readCompacted'] : []),
+  ...(isLongSuite()
+    ? ['diskFull', 'kafkaCommitFenced', 'readAwaitsRepair', 'readCompacted', ...MIXED_EVENTS]
+    : []),
 ];
+
+/** Returns the kinds of commands that no leader has planned since, and the queue options that none has set. */
+function watchUnused(): Set<string> {
+  const unused = new Set<string>([...commandKinds(), ...QUEUE_OPTION_NAMES]);
+  const restore = replaceMethod(Engine.prototype, 'plan', (plan) => {
+    return function (this: Engine, command, request) {
+      const outcome = plan.call(this, command, request);
+      if (outcome.kind !== 'refused') unused.delete(command.kind);
+      if (command.kind === 'configure' && outcome.kind === 'configure')
+        for (const name of Object.keys(command.options)) unused.delete(name);
+      return outcome;
+    };
+  });
+  onTestFinished(restore);
+  return unused;
+}
 
 it('has every feature in its short seeds', () => {
   const all = SHORT_SEEDS.map((seed) => PROFILES.current(seed).features);
@@ -42,8 +61,10 @@ it(
   'clusters violate nothing while they catch up, repair and read from segments',
   { timeout: 3_600_000 },
   async () => {
-    const seeds = [...SHORT_SEEDS, ...range(500)];
+    const seeds = [...SHORT_SEEDS, ...range(RANGES.current)];
+    const unused = watchUnused();
     const total = await runSeeds(seeds);
+    if (isLongSuite()) expect([...unused], 'commands and options without a generator').toEqual([]);
     expect(total('committed')).toBeGreaterThan(seeds.length);
     if (isLongSuite())
       expect(total('readFromSegment')).toBeGreaterThan(2 * total('readBesideSegments'));
@@ -52,7 +73,7 @@ it(
 );
 
 it('clusters that are held at version 3 violate nothing, and use only the archive', async () => {
-  const total = await runSeeds([221, ...range(50)], 'legacy');
+  const total = await runSeeds([LEGACY_SEED, ...range(RANGES.legacy)], 'legacy');
   expect(total('archivePurged')).toBeGreaterThan(0);
   expect(total('snapshotInstalled')).toBeGreaterThan(0);
   expect(total('readFromSegment') + total('prefixDropped')).toBe(0);
@@ -65,7 +86,7 @@ it('clusters make progress beside a killed, paused or slow member @slow', async 
 });
 
 it('reading queues and a filtered group violate nothing @slow', async () => {
-  const total = await runSeeds([1, 2, 3, 4, ...range(20)], 'routes');
+  const total = await runSeeds([1, 2, 3, 4, 20_267, ...range(20)], 'routes');
   expect(total('filteredGroupCreated')).toBeGreaterThan(0);
 });
 

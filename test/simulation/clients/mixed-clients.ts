@@ -48,7 +48,12 @@ export class MixedClients {
     });
     observer.suite.add({
       name: 'the checks of the mixed workload',
-      effect: (...facts) => void this.#workload.checks.effect(...facts),
+      taken: (): undefined => {
+        this.#workload.checks.taken();
+      },
+      effect: (...facts): undefined => {
+        this.#workload.checks.effect(...facts);
+      },
     });
   }
 

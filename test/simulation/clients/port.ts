@@ -75,7 +75,11 @@ export class ClientPort {
       const deadlineUs = process.host.clock.monotonicUs() + request.waitUs;
       request.submit(broker, deadlineUs).then(
         (outcome) => this.#answer(process, request, { outcome, finish: way.finish }),
-        () => this.#return(() => way.finish(undefined)),
+        (error: unknown) => {
+          // A bug of the client or the broker must not pass for a fault.
+          if (error instanceof TypeError) throw error;
+          this.#return(() => way.finish(undefined));
+        },
       );
     });
   }

@@ -4,7 +4,13 @@
 import { UuidMinter } from '@queen-ts/base';
 import { popCommand } from '@queen-ts/engine/testing';
 import { ACK_STATUS, CONSUMPTION, ID_WORDS, RECEIPT, SETTLED_AS } from '@queen-ts/protocol';
-import type { Outcome, PopOutcome, SettleCommand, SetModeCommand } from '@queen-ts/protocol';
+import type {
+  Outcome,
+  PopOutcome,
+  RenewCommand,
+  SettleCommand,
+  SetModeCommand,
+} from '@queen-ts/protocol';
 import type { Cluster } from '../nodes/cluster.ts';
 import type { Dice } from '../world/dice.ts';
 import { ClientPort } from './port.ts';
@@ -27,6 +33,9 @@ const HELD_MAX = 24;
 /** Share of receipts that are never used, and of those that are used twice. */
 const FORGET_RATE = 0.1;
 const REPEAT_RATE = 0.1;
+
+/** Share of settlings that renew a receipt instead. */
+const RENEW_RATE = 0.1;
 
 const STATUSES = [
   [ACK_STATUS.COMPLETED, 10],
@@ -107,6 +116,7 @@ export class Sharer {
   #settle(): void {
     const count = this.#dice.between(1, this.#receipts.length);
     const receipts = Array.from({ length: count }, () => this.#dice.pick(this.#receipts));
+    if (this.#dice.chance(RENEW_RATE)) return this.#renew(receipts[0]!);
     const command: SettleCommand = {
       kind: 'settle',
       group: GROUP,
@@ -125,8 +135,18 @@ export class Sharer {
     });
   }
 
+  /** The old receipt stays, and may have been replaced. */
+  #renew(receipt: readonly number[]): void {
+    const windowsMs = Float64Array.of(this.#dice.between(100, 2000));
+    const receipts = Float64Array.from(receipt);
+    this.#send(
+      { kind: 'renew', itemCount: 1, receipts, windowsMs, isExtension: this.#dice.chance(0.5) },
+      () => {},
+    );
+  }
+
   #send(
-    command: SettleCommand | SetModeCommand | ReturnType<typeof popCommand>,
+    command: RenewCommand | SettleCommand | SetModeCommand | ReturnType<typeof popCommand>,
     done: (outcome: Outcome | undefined) => void,
   ): void {
     const { world, observer, nodes } = this.#cluster;

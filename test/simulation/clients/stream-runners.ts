@@ -150,7 +150,7 @@ export class StreamRunners {
       submit: async (broker, deadlineUs) => {
         const command = await prepare(broker, deadlineUs);
         return command.kind === 'pop'
-          ? broker.pop(command, { deadlineUs, wait: false })
+          ? broker.pop(command, { deadlineUs, wait: false, signal: new AbortController().signal })
           : broker.submit(command, { deadlineUs });
       },
       answered: () => {},

@@ -17,6 +17,7 @@ import type {
   Effect,
   GroupPutEffect,
   QueueOptions,
+  QueuePutEffect,
 } from '@queen-ts/protocol';
 import { singleEffects } from '@queen-ts/protocol/internal';
 import type { Entry } from '@queen-ts/raft';
@@ -99,6 +100,7 @@ export class Ledger {
   readonly #queues = new Map<number, string>();
   readonly #options = new Map<number, QueueOptions>();
   readonly #groups = new Map<number, string>();
+  readonly #liveQueues = new Map<number, QueuePutEffect>();
   readonly #liveGroups = new Map<number, GroupPutEffect>();
   readonly #partitions = new Map<number, PartitionFacts>();
   readonly #byQueue = new Map<string, PartitionFacts[]>();
@@ -113,6 +115,10 @@ export class Ledger {
   /** Also those that were removed. */
   get everyPartition(): readonly PartitionFacts[] {
     return [...this.#partitions.values()];
+  }
+
+  get liveQueues(): QueuePutEffect[] {
+    return [...this.#liveQueues.values()];
   }
 
   groupsOf(queue: number): GroupPutEffect[] {
@@ -162,12 +168,14 @@ export class Ledger {
       case EFFECT.QUEUE_PUT:
         this.#queues.set(effect.queue, effect.name);
         this.#options.set(effect.queue, effect.options);
+        this.#liveQueues.set(effect.queue, effect);
         break;
       case EFFECT.QUEUE_DELETE: {
         const queue = this.#queues.get(effect.queue) ?? '';
         for (const partition of this.partitionsOf(queue))
           partition.isDeleted = partition.isRemoved = true;
         this.#byQueue.delete(queue);
+        this.#liveQueues.delete(effect.queue);
         break;
       }
       case EFFECT.GROUP_PUT:

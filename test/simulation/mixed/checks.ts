@@ -7,6 +7,7 @@ import type {
   Effect,
   GroupPutEffect,
   LogStartEffect,
+  QueuePutEffect,
 } from '@queen-ts/protocol';
 import type { Entry } from '@queen-ts/raft';
 import { MIXED_PREFIX, messagesOf } from '../facts/ledger.ts';
@@ -65,6 +66,24 @@ export class MixedChecks {
       );
     if (effect.kind === EFFECT.CURSOR_PUT)
       report('a group passes only what it was given', this.#skip(partition, effect));
+  }
+
+  /** Call it when the ledger has taken in an entry. */
+  taken(): void {
+    const { host } = this.#scene;
+    const queues = host.ledger.liveQueues;
+    const after = ({ queue, options }: QueuePutEffect): QueuePutEffect[] =>
+      queues.filter(
+        (it) =>
+          it.name === options.deadLetterNoticeQueue ||
+          this.routes.readersOf(queue).includes(it.queue),
+      );
+    for (const start of queues.filter(({ options }) => options.deadLetterNoticeQueue)) {
+      const reached = new Set(after(start));
+      for (const queue of reached) for (const next of after(queue)) reached.add(next);
+      if (reached.has(start))
+        host.violate('routes and notices form no cycle', `${start.name} is in one`);
+    }
   }
 
   #note(effect: Effect): void {

@@ -45,7 +45,11 @@ export function* route(scene: Scene): Script {
   const change = dice.chance(0.05)
     ? { from: null, partitionBy: undefined, start: undefined }
     : { from, partitionBy: dice.chance(0.2) ? 'data.3' : 'same', start };
-  yield* submit({ ...configureCommand(scene, queue, {}), route: { ...change, where: undefined } });
+  const options = dice.chance(0.2) ? { deadLetterNoticeQueue: scene.queue() } : {};
+  yield* submit({
+    ...configureCommand(scene, queue, options),
+    route: { ...change, where: undefined },
+  });
 }
 
 /** Sets a quota that refuses pushes and stalls routes, or lifts it. */
@@ -137,8 +141,8 @@ export function* deleteSomething(scene: Scene): Script {
 export function* handleDeadLetter(scene: Scene): Script {
   const { dice } = scene;
   const found = yield* read((view) => readDeadLetters(view, { limit: 1 }));
-  const [letter] = found?.result?.deadLetters ?? [];
-  if (letter === undefined) return;
+  const missing = { id: scene.mint(), queue: scene.queue(), partitionNumber: 1, transactionId: '' };
+  const [letter = missing] = found?.result?.deadLetters ?? [];
   const { id, queue, partitionNumber: partition, transactionId } = letter;
   const replay = {
     kind: 'replayDeadLetter',

@@ -45,6 +45,14 @@ export class RouteModel {
     );
   }
 
+  /** The numbers of the queues that read a queue's new messages. */
+  readersOf(queue: number): number[] {
+    const routes = [...this.#routes].filter(([, { rules }]) =>
+      rules.some(({ source }) => source === queue),
+    );
+    return routes.map(([reader]) => reader);
+  }
+
   hasRead(message: MessageFacts): boolean {
     return this.#read.has(message);
   }

@@ -17,8 +17,8 @@ export class Subject {
   readonly name: string;
   readonly #scene: Scene;
   readonly #access: Access;
-  /** The queues and keys of the timers that it has tried to set, unless that was denied. */
-  readonly #timers = new Set<string>();
+  /** By queue and key, how often it has tried to set a timer and was not refused. */
+  readonly #timers = new Map<string, number>();
 
   constructor(scene: Scene, name: string) {
     this.name = name;
@@ -109,15 +109,15 @@ export class Subject {
       ? timerFor(scene, { ...address, partition: this.name })
       : { op: 'cancel', ...address, txn: undefined };
     const key = `${address.queue} ${owner}`;
-    const mayBeOwn = this.#timers.has(key);
-    if (operation.op === 'schedule') this.#timers.add(key);
+    const tries = operation.op === 'schedule' ? 1 : 0;
+    this.#timers.set(key, (this.#timers.get(key) ?? 0) + tries);
     const outcome = yield* submit(
       { kind: 'timers', operations: [operation], idBase: scene.mint(), producerSub: this.name },
       this.#access,
     );
-    if (outcome?.kind === 'refused' && !mayBeOwn) this.#timers.delete(key);
+    if (outcome?.kind === 'refused') this.#timers.set(key, this.#timers.get(key)! - tries);
     if (outcome?.kind !== 'timers') return;
-    if (outcome.statuses[0] === TIMER_STATUS.rescheduled && !mayBeOwn)
+    if (outcome.statuses[0] === TIMER_STATUS.rescheduled && this.#timers.get(key) === 1)
       this.#violate(`replaces the timer ${key}, which it has not set`);
     const foreign = outcome.cancelledTxns.find((txn) => !txn.startsWith(this.name));
     if (foreign !== undefined) this.#violate(`cancels the timer of message ${foreign}`);

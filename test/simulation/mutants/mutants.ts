@@ -5,6 +5,7 @@ import { BROKER_MUTANTS } from './broker-mutants.ts';
 import { DISK_MUTANTS } from './disk-mutants.ts';
 import { KAFKA_MUTANTS } from './kafka-mutants.ts';
 import { LANE_MUTANTS } from './lane-mutants.ts';
+import { MIXED_MUTANTS } from './mixed-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { RAFT_MUTANTS } from './raft-mutants.ts';
 import { RECOVERY_MUTANTS } from './recovery-mutants.ts';
@@ -20,6 +21,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...LANE_MUTANTS,
   ...STORE_MUTANTS,
   ...RECOVERY_MUTANTS,
+  ...MIXED_MUTANTS,
 ];
 
 /** The mutant of a name; throws when there is none. */

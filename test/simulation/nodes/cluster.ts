@@ -4,6 +4,7 @@ import { toNodeId } from '@queen-ts/raft';
 import type { Message } from '@queen-ts/raft';
 import { describeSimMessage } from '../facts/describe.ts';
 import { Observer } from '../facts/observer.ts';
+import type { Dice } from '../world/dice.ts';
 import { Network } from '../world/network.ts';
 import type { World } from '../world/world.ts';
 import type { DiskBugs } from './disk-bugs.ts';
@@ -20,15 +21,20 @@ export class Cluster {
   readonly world: World;
   readonly network: Network;
   readonly observer: Observer;
+  readonly #dice: Dice;
 
   constructor(world: World, bugs: DiskBugs) {
     this.world = world;
+    this.#dice = world.dice(6);
     this.network = new Network(world, (message) => this.#deliver(message));
     const { nodes, spares } = world.profile;
     const ids = Array.from({ length: nodes + spares }, (_, i) => toNodeId(i + 1));
     const voters = ids.slice(0, nodes);
     this.observer = new Observer(world, voters, {
-      send: (message) => this.network.send(message),
+      send: (message) => {
+        this.network.send(message);
+        this.#crashAfterVote(message);
+      },
       call: (process, call) => callPeer(this, process, call),
     });
     for (const id of ids) {
@@ -84,6 +90,16 @@ export class Cluster {
       report();
       this.world.time.after(REDIAL_US, 'fault', to, report);
     }
+  }
+
+  #crashAfterVote(message: Message): void {
+    const { isPeaceful, profile, time } = this.world;
+    const isVote = message.kind === 'voteReply' ? message.granted : message.kind === 'voteRequest';
+    if (!isVote || !('preVote' in message) || message.preVote || isPeaceful) return;
+    if (!this.#dice.chance(profile.voteCrashRate ?? 0)) return;
+    time.after(0, 'fault', message.from, () =>
+      this.nodes[message.from - 1]!.crash('after its vote'),
+    );
   }
 
   #deliver(message: Message): void {

@@ -38,6 +38,9 @@ export type WriteFault = 'none' | 'failOnce' | 'full';
 const FILE_OPERATION_US = 400;
 const FILE_CRASH_SHARE = 1 / 20;
 
+/** Chance that a process dies while it installs a snapshot, and right after that. */
+const INSTALL_CRASH_RATE = 0.25;
+
 const ZERO_STATE: HardState = { term: 0, votedFor: 0, commitIndex: 0 };
 
 /** One disk. */
@@ -436,12 +439,11 @@ export class SimDisk {
     user.run(() => response.reject(error));
   }
 
-  /** Votes are rare and what a crash is most likely to break. */
+  /** Votes and installs of snapshots are rare, and what a crash is most likely to break. */
   #isCrashDue({ kind }: PendingWrite): boolean {
     const { crashRate } = this.#world.profile.disk;
-    return (
-      !this.#world.isPeaceful && this.#dice.chance(kind === 'save' ? 8 * crashRate : crashRate)
-    );
+    const rate = kind === 'install' ? INSTALL_CRASH_RATE : (kind === 'save' ? 8 : 1) * crashRate;
+    return !this.#world.isPeaceful && this.#dice.chance(rate);
   }
 
   #crashUser(user: DiskUser, reason: string): void {

@@ -143,6 +143,8 @@ export interface Profile {
   /** Mean time between faults. */
   readonly faultEveryUs: number;
   readonly faultWeights: readonly (readonly [FaultKind, number])[];
+  /** Chance that a process dies right after it has sent a vote, or asked for one. */
+  readonly voteCrashRate?: number;
   /** Longest time until a stopped node is started again. */
   readonly restartUsMax: number;
 }

@@ -5,6 +5,7 @@ import { featuresOf } from './features.ts';
 import { withAge } from './old-age.ts';
 import { themedProfile } from './profile.ts';
 import type { Profile } from './profile.ts';
+import { withRareFaults } from './rare-faults.ts';
 import { withSegments } from './segments.ts';
 
 const AGE_STREAM = 72;
@@ -26,6 +27,10 @@ export type ProfileName = keyof typeof PROFILES;
 
 /** The product as it ships. */
 function current(seed: number): Profile {
+  return withRareFaults(usual(seed), seed);
+}
+
+function usual(seed: number): Profile {
   const profile = withAge(themedProfile(seed), new Dice(seed, AGE_STREAM));
   const features = featuresOf(seed, profile.engineLimits);
   // Retention's timer also runs the compaction.
@@ -43,7 +48,7 @@ function current(seed: number): Profile {
 
 /** One member has a lasting fault before the random ones begin. Raft has its default timing. */
 function degraded(seed: number): Profile {
-  const profile = current(seed);
+  const profile = usual(seed);
   const kind = (['killed', 'paused', 'slowDisk', 'hungDisk'] as const)[seed % 4]!;
   return {
     ...profile,
@@ -58,7 +63,7 @@ function degraded(seed: number): Profile {
 
 /** Links, narrowed callers and watchers take the place of the other optional clients. */
 function entities(seed: number): Profile {
-  const profile = current(seed);
+  const profile = usual(seed);
   return {
     ...profile,
     features: { entities: true },
@@ -82,12 +87,12 @@ function routes(seed: number): Profile {
 
 /** A leader steps down even if all disks have stalled. Some regression seeds failed under this rule. */
 function impatient(seed: number): Profile {
-  return { ...current(seed), sharedStallTimeouts: 0 };
+  return { ...usual(seed), sharedStallTimeouts: 0 };
 }
 
 /** A cluster that is held at version 3, so its messages stay in the log's archive. */
 function legacy(seed: number): Profile {
-  const profile = current(seed);
+  const profile = usual(seed);
   return {
     ...profile,
     features: { ...profile.features, compaction: false, kafkaTransactions: false, mixed: false },

@@ -180,6 +180,11 @@ for (const traits of FEATURE_COMMANDS) {
   TRAITS.set(traits.kind, traits);
 }
 
+/** Every kind of command. */
+export function commandKinds(): string[] {
+  return [...TRAITS.keys()];
+}
+
 /** The priority at which a command waits to be planned. */
 export function priorityOf(kind: Command['kind']): Priority {
   return traitsOf(kind).priority;

@@ -1,0 +1,49 @@
+// Planted bugs of the features that the mixed workload uses.
+
+import { Engine } from '@queen-ts/engine';
+import { History } from '@queen-ts/engine/testing';
+import type { Command } from '@queen-ts/protocol';
+import type { Mutant } from './mutant.ts';
+import { replaceMethod } from './mutant.ts';
+
+/** A bug that loses a part of some commands on their way to the planner. */
+function changing(change: (command: Command) => Command): () => () => void {
+  return () =>
+    replaceMethod(Engine.prototype, 'plan', (plan) => {
+      return function (this: Engine, command, request) {
+        return plan.call(this, change(command), request);
+      };
+    });
+}
+
+/** All of them. */
+export const MIXED_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'condition-ignored',
+    what: 'an append is stored whatever its expectedOffset',
+    install: changing((it) =>
+      it.kind === 'push' && it.expectedOffsets
+        ? { ...it, expectedOffsets: it.expectedOffsets.map(() => -1) }
+        : it,
+    ),
+  },
+  {
+    name: 'narrowing-lost',
+    what: "a narrowed caller's timers and pops are checked only against its queues",
+    install: changing((it) =>
+      it.access && (it.kind === 'timers' || it.kind === 'pop')
+        ? { ...it, access: { ...it.access, narrowing: undefined } }
+        : it,
+    ),
+  },
+  {
+    name: 'history-skips-block',
+    what: 'a route leaves out the first block of each stretch of history',
+    install: () =>
+      replaceMethod(History.prototype, 'rankAt', (rankAt) => {
+        return function (this: History, position) {
+          return Math.max(1, rankAt.call(this, position));
+        };
+      }),
+  },
+];

@@ -1,0 +1,26 @@
+// The fixed seeds of the test suites.
+
+import { testSeed } from '../support/seeds.ts';
+
+/** The first seed of each range, unless `QUEEN_TEST_SEED` names another. */
+const DEFAULT_SEED = 20_260;
+
+/** Short runs that have every feature between them. */
+export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222];
+
+/** The one short run of the profile `legacy`. */
+export const LEGACY_SEED = 221;
+
+/** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
+export const RANGES = { current: 500, legacy: 50 } as const;
+
+/** Consecutive seeds. */
+export function seedRange(count: number, first = testSeed(DEFAULT_SEED)): number[] {
+  return Array.from({ length: count }, (_, i) => first + i);
+}
+
+/** The seeds of a profile that CI runs: the short ones, and the first tenth of the range. */
+export function ciSeeds(profile: keyof typeof RANGES): number[] {
+  const short = profile === 'legacy' ? [LEGACY_SEED] : SHORT_SEEDS;
+  return [...short, ...seedRange(RANGES[profile] / 10, DEFAULT_SEED)];
+}

@@ -1,0 +1,84 @@
+// Some bugs show only after a rare sequence of faults. Three seeds in thirteen aim at one such sequence each, so that a
+// short range of seeds has them all.
+
+import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
+import type { Profile } from './profile.ts';
+
+/** The profile of a seed, changed if the seed has an aim. */
+export function withRareFaults(profile: Profile, seed: number): Profile {
+  const aim = AIMS[seed % 13];
+  if (aim === undefined) return profile;
+  const store = { ...profile.store!, upgradeAtUs: 0, damageEveryUs: undefined };
+  return aim({ ...profile, store, foundsInPeace: true, electionMs: 3 * profile.heartbeatMs }, seed);
+}
+
+const AIMS: Partial<Record<number, (profile: Profile, seed: number) => Profile>> = {
+  5: splitVotes,
+  8: deposedReads,
+  9: lostDisks,
+};
+
+/** Messages are so slow that candidates meet in one term, and voters restart at once after their vote. */
+function splitVotes(profile: Profile): Profile {
+  const electionUs = profile.electionMs * 1000;
+  return {
+    ...profile,
+    network: {
+      ...profile.network,
+      latencyUs: electionUs / 15,
+      jitterUs: electionUs / 5,
+      dropRate: 0,
+    },
+    disk: { ...profile.disk, crashRate: 0 },
+    voteCrashRate: 0.4,
+    faultWeights: [['crashLeader', 1]],
+    faultEveryUs: electionUs,
+    safetyUs: 60 * electionUs,
+    restartUsMax: 1000,
+  };
+}
+
+/** Readers gather at a paused leader, which wakes up deposed and cut off. No write may wait there, or reads would wait for it. */
+function deposedReads(profile: Profile): Profile {
+  const electionUs = profile.electionMs * 1000;
+  const readers = { clients: 1, readers: 12, thinkUs: 30_000, patience: [1], waitRate: 0 };
+  return {
+    ...profile,
+    network: { ...profile.network, dropRate: 0, stragglerRate: 0 },
+    disk: { ...profile.disk, crashRate: 0 },
+    workload: {
+      ...profile.workload,
+      ...readers,
+      partitions: 100,
+      pinnedRate: 1,
+      queues: 1,
+      scratchRate: 0,
+      lateRate: 0,
+      strayRate: 0,
+    },
+    features: {},
+    faultWeights: [['pauseAndCut', 1]],
+    faultEveryUs: 5 * electionUs,
+    safetyUs: 25 * electionUs,
+  };
+}
+
+/** A disk is lost, or corrupted while nodes restart often and replay their whole log. */
+function lostDisks(profile: Profile, seed: number): Profile {
+  const common = {
+    spares: 0,
+    faultEveryUs: 2000 * profile.electionMs,
+    safetyUs: 20_000 * profile.electionMs,
+  };
+  if (seed % 2 === 0) return { ...profile, ...common, faultWeights: [['wipe', 1]] };
+  return {
+    ...profile,
+    ...common,
+    limits: { ...profile.limits, checkpointLogBytesMin: 1_000_000 },
+    logLimits: LOG_LIMITS_DEFAULT,
+    faultWeights: [
+      ['bitFlip', 1],
+      ['powerCut', 1],
+    ],
+  };
+}
