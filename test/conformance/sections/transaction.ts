@@ -144,10 +144,12 @@ const operations: readonly Rule[] = [
     const right = await transact(scene, [ack], { requiredLeases: [leaseId] });
     expect(right).toMatchObject({ success: true });
   }),
-  rule('§5.1 requiredLeases fences nothing by itself', async (scene) => {
+  rule('§5.1 a required lease that no ack uses is reported', async (scene) => {
     const push = { type: 'push', queue: scene.queue, payload: 1 };
-    const done = await transact(scene, [push], { requiredLeases: [FOREIGN_LEASE] });
-    expect(done.success).toBe(true);
+    const body = { operations: [push], requiredLeases: [FOREIGN_LEASE] };
+    const response = await scene.send('POST', '/transaction', body);
+    expect(JSON.parse(response.text)).toMatchObject({ success: true });
+    expect(response.headers['queen-warning']).toContain('fences nothing');
   }),
   rule('§5.1 an ack without any lease is unfenced', async (scene) => {
     const { acks } = await work(scene);

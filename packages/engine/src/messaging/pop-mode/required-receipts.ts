@@ -1,5 +1,6 @@
 // Pairs a transaction's acks that carry no receipt with the receipts in its `requiredLeases`. Each
-// ack for a pop mode group is matched by the message and the group that it names.
+// ack for a pop mode group is matched by the message and the group that it names. A required receipt
+// fences the transaction even if no ack uses it.
 
 import {
   ACK_LEASE,
@@ -88,6 +89,24 @@ export class RequiredReceipts {
     const key = keys.find((it) => this.#known.has(it));
     return key === undefined ? undefined : this.#known.get(key);
   }
+}
+
+/**
+ * The code of a message that the transaction requires and no longer holds; undefined if it holds them all. Of several
+ * receipts for one message and group, one must be valid. Those in the acks have been verified already.
+ */
+export function lostReceiptCode(
+  scope: Scope,
+  { settles = [], requiredReceipts }: TransactionCommand,
+): number | undefined {
+  if (requiredReceipts === undefined) return undefined;
+  const held = new Set(settles.flatMap(({ receipts }) => receiptsOf(receipts).map(addressOf)));
+  const checked = receiptsOf(requiredReceipts).map((receipts) => ({
+    address: addressOf(receipts),
+    code: verifyReceipt(scope, { receipts }, 0).code,
+  }));
+  for (const { address, code } of checked) if (code === RECEIPT_CODE.OK) held.add(address);
+  return checked.find(({ address }) => !held.has(address))?.code;
 }
 
 function receiptsOf(columns: Float64Array): Float64Array[] {

@@ -3,7 +3,14 @@
 // afterwards.
 
 import { assert } from '@queen-ts/base';
-import { ACK_ERROR, ackErrorText, PUSH_STATUS, RECEIPT, SETTLED_AS } from '@queen-ts/protocol';
+import {
+  ACK_ERROR,
+  ackErrorText,
+  PUSH_STATUS,
+  RECEIPT,
+  receiptCodeText,
+  SETTLED_AS,
+} from '@queen-ts/protocol';
 import type {
   AckCommand,
   AckOutcome,
@@ -26,7 +33,7 @@ import { examineTarget, settleExamined } from '../ack/ack-target.ts';
 import type { ExaminedTarget } from '../ack/ack-target.ts';
 import type { AckTarget, AckVerdicts } from '../ack/ack-work.ts';
 import { targetsOf } from '../ack/targets.ts';
-import { RequiredReceipts } from '../pop-mode/required-receipts.ts';
+import { lostReceiptCode, RequiredReceipts } from '../pop-mode/required-receipts.ts';
 import type { PairedItems } from '../pop-mode/required-receipts.ts';
 import { settleAtOnce } from '../pop-mode/settle.ts';
 import { examineSettles } from '../pop-mode/transaction.ts';
@@ -84,6 +91,8 @@ export function planTransaction(
   const paired = examined.flatMap((ack) => ack.paired.map(({ settle }) => settle));
   const failure = examineSettles(context, [...withReceipt, ...paired], budget);
   if (failure !== undefined) return rollback(failure.reason, failure.message);
+  const lost = lostReceiptCode(context.scope, command);
+  if (lost !== undefined) return rollback('rejected_ack', receiptCodeText(lost));
   const problem = push === undefined ? undefined : checkPush(context, push);
   if (problem !== undefined) return { kind: 'rolledBack', transactionId, ...problem };
   const overQuota = push && context.quotas.refusePush(context, push, demandOf);

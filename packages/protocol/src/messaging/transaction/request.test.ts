@@ -4,6 +4,7 @@ import { describe, expect, test } from 'vitest';
 import { ACK_LEASE, ACK_STATUS, PUSH_ITEM } from '../../commands/commands.ts';
 import type { AckOutcome, PushOutcome } from '../../commands/outcomes.ts';
 import { partitionIdText } from '../../commands/partition-id.ts';
+import { Findings } from '../../input/warning.ts';
 import { ACK_ITEMS_MAX, QUEUE_MODE_GROUP } from '../../limits.ts';
 import { parseTransaction } from './request.ts';
 import type { TransactionRequest } from './request.ts';
@@ -14,18 +15,22 @@ const LEASE_B = '01a00000-0000-7000-8000-00000000000b';
 const TRACE = '0123e4d5-6789-4abc-8def-0123456789ab';
 const PARTITION = partitionIdText(4);
 
-function parse(body: unknown) {
+function parse(body: unknown, findings?: Findings) {
   let minted = 0;
   const text = typeof body === 'string' ? body : JSON.stringify(body);
-  return parseTransaction(encodeUtf8(text), {
-    hashKey: Uint32Array.of(1, 2, 3, 4),
-    mintIds: (count): Id128 => {
-      minted += count;
-      return [0x01a0_0000, 0x0000_7000, 0x8000_0000, minted];
+  return parseTransaction(
+    encodeUtf8(text),
+    {
+      hashKey: Uint32Array.of(1, 2, 3, 4),
+      mintIds: (count): Id128 => {
+        minted += count;
+        return [0x01a0_0000, 0x0000_7000, 0x8000_0000, minted];
+      },
+      producerSub: null,
+      tenant: 't',
     },
-    producerSub: null,
-    tenant: 't',
-  });
+    findings,
+  );
 }
 
 function request(body: unknown): TransactionRequest {
@@ -148,6 +153,26 @@ describe('the lease of an ack in a transaction', () => {
       undefined,
     ]);
     expect(leases(request({ operations, requiredLeases: [] }))).toEqual([undefined]);
+  });
+
+  test.each([
+    ['no ack', [{ type: 'push', queue: 'q', payload: 1 }], [LEASE_A], true],
+    ['an ack of another lease', [ack({ leaseId: LEASE_B }), ack()], [LEASE_A], true],
+    ['an ack with a receipt', [ack({ receipt: 'r' })], [LEASE_A], true],
+    ['two leases for an ack without one', [ack()], [LEASE_A, LEASE_B], true],
+    ['one lease for an ack without one', [ack()], [LEASE_A, '', LEASE_A], false],
+    [
+      'the leases of the acks',
+      [LEASE_A, LEASE_B].map((leaseId) => ack({ leaseId })),
+      [LEASE_B.toUpperCase(), LEASE_A],
+      false,
+    ],
+    ['a malformed lease of an ack', [ack({ leaseId: 'x' })], ['x'], false],
+  ])('is reported if it is required in vain: %s', (_, operations, requiredLeases, isReported) => {
+    const findings = new Findings();
+    parse({ operations, requiredLeases }, findings);
+    const warning = { kind: 'ignored_value', message: expect.stringContaining(LEASE_A) };
+    expect(findings.warnings).toEqual(isReported ? [warning] : undefined);
   });
 
   test('matches nothing when the only one named is no lease id', () => {

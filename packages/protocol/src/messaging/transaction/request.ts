@@ -17,6 +17,7 @@ import { nameBudgetError } from '../../input/names.ts';
 import { refuse, refuseMalformed } from '../../input/refusal.ts';
 import { FieldNames, SentObject } from '../../input/sent-object.ts';
 import { allSteps } from '../../input/steps.ts';
+import { ignoredValue, quoted } from '../../input/warning.ts';
 import type { Findings } from '../../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT, QUOTE } from '../../json/characters.ts';
 import { MemberSpans } from '../../json/member-spans.ts';
@@ -33,7 +34,7 @@ import { PushItems } from '../push/push-items.ts';
 import { pushCommandOf, refuseSub } from '../push/request.ts';
 import type { Rider, TransactionContext } from '../transaction/rider.ts';
 import { RIDERS } from '../transaction/riders.ts';
-import { inferLeases } from './transaction-leases.ts';
+import { inferLeases, unusedLease } from './transaction-leases.ts';
 import type { SentReceipts } from './transaction-receipts.ts';
 
 const FIELD = { OPERATIONS: 0, REQUIRED_LEASES: 1 } as const;
@@ -175,6 +176,13 @@ class TransactionParser {
     const leases = required.filter((lease) => !isReceipt(lease));
     const requiredReceipts = required.filter(isReceipt);
     const hasReceipts = requiredReceipts.length > 0 || receipts.some((it) => it !== undefined);
+    const receiptCount = receipts.reduce((sum, it) => sum + (it?.size ?? 0), 0);
+    const unused =
+      leases.length === 0 ? undefined : leases[unusedLease(acks, leases, receiptCount)];
+    if (unused !== undefined) {
+      const text = `requiredLeases has ${quoted(unused)}, which fences nothing because no ack uses it: send it as the leaseId of an ack`;
+      this.#findings?.warn(ignoredValue(text));
+    }
     // Which acks have a receipt among the required ones is not known yet.
     if (!hasReceipts) inferLeases(acks, leases);
     const push = this.#push.count === 0 ? undefined : pushCommandOf(this.#push, this.#context);

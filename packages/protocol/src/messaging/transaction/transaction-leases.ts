@@ -26,6 +26,30 @@ export function inferLeases(acks: readonly AckCommand[], required: readonly stri
   }
 }
 
+/**
+ * The position of the first of `required` that no ack names or will infer, so that it checks nothing; -1 without one.
+ * @param receiptCount how many of the acks' items have a receipt of their own.
+ */
+export function unusedLease(
+  acks: readonly AckCommand[],
+  required: readonly string[],
+  receiptCount: number,
+): number {
+  const named = new Set<string>();
+  let bareCount = -receiptCount;
+  for (const ack of acks) {
+    // The transaction rolls back in any case.
+    if (ack.leaseKinds.includes(ACK_LEASE.MALFORMED)) return -1;
+    collectLeases(ack, named);
+    for (const kind of ack.leaseKinds) if (kind === ACK_LEASE.NONE) bareCount += 1;
+  }
+  const isOther = (lease: string): boolean => lease !== '' && !named.has(normalised(lease));
+  const first = required.findIndex(isOther);
+  if (first < 0 || bareCount === 0 || named.size > 0) return first;
+  named.add(normalised(required[first]!));
+  return required.some(isOther) ? first : -1;
+}
+
 function collectLeases({ itemCount, leaseKinds, leaseIds }: AckCommand, named: Set<string>): void {
   for (let item = 0; item < itemCount; item += 1) {
     if (leaseKinds[item] === ACK_LEASE.NAMED) {

@@ -43,22 +43,25 @@ export function tokensOf({ acks, required }: SentReceipts): string[] {
   return [...required, ...sent.map(({ token }) => token ?? '')];
 }
 
-/** Sorts the acks; one with a receipt that is not genuine rolls the transaction back. */
+/** Sorts the acks. A receipt that is not genuine rolls the transaction back. */
 export function splitTransaction(
   command: TransactionCommand,
   receipts: SentReceipts,
   open: OpenedTokens,
 ): SplitTransaction | RolledBack {
+  const rollback = (code: number): RolledBack => {
+    const { transactionId } = command;
+    const message = receiptCodeText(code);
+    return { kind: 'rolledBack', transactionId, reason: 'rejected_ack', message };
+  };
   const sorted: Sorted[] = [];
   for (const [source, ack] of command.acks.entries()) {
     const sortedAck = sortItems(ack, receipts.acks[source], open);
-    if (typeof sortedAck === 'number') {
-      const { transactionId } = command;
-      const message = receiptCodeText(sortedAck);
-      return { kind: 'rolledBack', transactionId, reason: 'rejected_ack', message };
-    }
+    if (typeof sortedAck === 'number') return rollback(sortedAck);
     sorted.push(sortedAck);
   }
+  const required = receipts.required.map((token) => open(token));
+  if (required.includes(undefined)) return rollback(RECEIPT_CODE.INVALID);
   const settles = sorted.map(({ shared }, source) => {
     const ack = command.acks[source]!;
     const namedGroup = ack.group === QUEUE_MODE_GROUP ? undefined : ack.group;
@@ -72,7 +75,7 @@ export function splitTransaction(
       ...command,
       acks,
       settles,
-      requiredReceipts: Float64Array.from(receipts.required.flatMap((token) => open(token) ?? [])),
+      requiredReceipts: Float64Array.from(required.flatMap((fields) => fields!)),
     },
     join: (outcome) => ({
       ...outcome,

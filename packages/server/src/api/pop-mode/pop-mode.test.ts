@@ -541,15 +541,23 @@ test('an empty pop that asks for conflation is told of the conflict', async () =
   expect(response).toMatchObject({ status: 200, body: { messages: [], conflationConflict: true } });
 });
 
-test('an expired receipt that a transaction requires for no ack fences nothing', async () => {
+test('a receipt that a transaction requires fences it without an ack', async () => {
   await share(2);
   const [expired] = await take(1, '&invisibleMs=100');
   const { receipt, partitionId, transactionId } = (await take(1))[0]!;
   edge.driver.wait(1);
-  const { body } = await edge.send('POST', '/api/v1/transaction', {
-    operations: [{ type: 'ack', partitionId, transactionId, consumerGroup: 'g' }],
-    requiredLeases: [expired!.receipt, receipt],
-  });
-  expect(body).toMatchObject({ success: true });
-  expect(await take()).toMatchObject([{ offset: 0, deliveryAttempt: 2 }]);
+  const commit = async (operation: object, ...requiredLeases: string[]) => {
+    const request = { operations: [operation], requiredLeases };
+    return (await edge.send('POST', '/api/v1/transaction', request)).body;
+  };
+  const push = { type: 'push', queue: 'out', payload: 1 };
+  const ack = { type: 'ack', partitionId, transactionId, consumerGroup: 'g' };
+  const rejected = { success: false, reason: 'rejected_ack' };
+  expect(await commit(push, expired!.receipt)).toMatchObject(rejected);
+  expect(await commit(push, receipt.slice(0, -4))).toMatchObject(rejected);
+  expect(await commit(ack, expired!.receipt, receipt)).toMatchObject(rejected);
+  expect(await commit(push, receipt)).toMatchObject({ success: true });
+  expect(await commit(ack, receipt)).toMatchObject({ success: true });
+  expect(await commit(push, receipt)).toMatchObject(rejected);
+  expect(edge.driver.pop({ queue: 'out' }).messages).toHaveLength(1);
 });
