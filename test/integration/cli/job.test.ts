@@ -1,5 +1,6 @@
-// The commands of `job`.
+// The commands of `job`, and the results that they and `request` print.
 
+import { JsonText } from '@queen-ts/client';
 import { expect, test } from 'vitest';
 import { startCli } from './fixture.ts';
 
@@ -28,4 +29,37 @@ test('jobs are listed, shown and cancelled, and their texts cannot steer the ter
 
   const { id: jobId } = await queen.queue('pages').submitFanOut([1]);
   expect(await json('job list --fan-outs')).toMatchObject([{ id: jobId, state: 'running' }]);
+});
+
+test('large integers in results and progress are kept, or reported', async () => {
+  const { broker, queen, run } = await startCli();
+  const text = '{"id":9007199254740993}';
+  const errors: string[] = [];
+  const plain = broker.connect({
+    logger: { info() {}, warn() {}, error: (it) => errors.push(it) },
+  });
+  const exact = broker.connect({
+    parseJson: (json) => JSON.parse(json.replaceAll(/-?\d{16}(?=\})/g, '"$&"')),
+  });
+  const { id } = await queen.queue('q').submit(1);
+  await queen
+    .queue('q')
+    .limit(1)
+    .each()
+    .consume((_, { progress }) => {
+      progress(new JsonText('-9007199254740995'));
+      return new JsonText(text);
+    });
+  const { out } = await run(`job get ${id}`);
+  expect(out).toContain(text);
+  expect(out).toContain('-9007199254740995');
+  expect((await run('job list -o ndjson')).out).toContain(`"result":${text}`);
+  expect(await exact.job(id).result()).toEqual({ id: '9007199254740993' });
+  await plain.job(id).status();
+  expect(await plain.job(id).result()).toEqual({ id: 2 ** 53 });
+  expect(errors).toEqual([expect.stringContaining('parseJson')]);
+
+  await queen.queue('quotes').create();
+  void queen.queue('quotes').respond(() => new JsonText(text));
+  expect(await run('request quotes 1')).toMatchObject({ code: 0, out: `${text}\n` });
 });

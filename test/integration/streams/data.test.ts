@@ -170,6 +170,24 @@ test('reduce reports once that it computes with large integers', async () => {
   expect(errors).toMatchObject([{ code: 'lossy_value', message }]);
 });
 
+test.each([
+  [
+    'a sum that looks like a copy',
+    (s) => windowed(s).reduce((sum, { id = 0 }) => sum + id, 1),
+    false,
+  ],
+  ['map', (s) => s.map(({ data }) => String(data.id)), false],
+  ['aggregate', (s) => windowed(s).aggregate({ max: ({ id }) => id }), true],
+])('%s does not round a large integer in silence', async (_, steps, bigInts) => {
+  const { source, run, pushText, errors } = await setUp();
+  const logger = { info() {}, warn() {}, error: (message) => errors.push({ message }) };
+  await pushText(LARGE[0], LARGE[2]);
+  await run(steps(source).to('out'), { bigInts, logger });
+  await eventually(() =>
+    expect(errors).toMatchObject([{ message: expect.stringContaining('2^53') }]),
+  );
+});
+
 test('reduce does not take Infinity for a large integer', async () => {
   const { source, run, pushText, sinkText, errors } = await setUp();
   await pushText(...LARGE);

@@ -82,7 +82,7 @@ export function addLock(program: Command, context: CliContext): void {
     .description('list and release locks and semaphores');
   listCommand(lock, 'list who holds which lock', 'queen-ts lock list --prefix nightly').action(
     ({ prefix, ...options }: ListOptions) =>
-      withBroker(context, { ...options, parsesPayloads: true }, ({ queen, out }) =>
+      withBroker(context, { ...options, parseJson: JSON.parse }, ({ queen, out }) =>
         printPages(context, out, {
           limit: options.limit,
           read: async (limit, after) => {

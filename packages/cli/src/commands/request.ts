@@ -1,12 +1,13 @@
 // `queen-ts request`: sends one request and prints the result of its handler.
 
 import { QueenError } from '@queen-ts/client';
+import { parsePayloadsWith } from '@queen-ts/client/internal';
 import type { Command } from 'commander';
 import { brokerCommand, withBroker } from '../conventions/connection.ts';
 import type { ConnectionOptions } from '../conventions/connection.ts';
 import { CliError, EXIT } from '../conventions/exit.ts';
 import { withExamples } from '../conventions/help.ts';
-import { stringifyJson } from '../conventions/json.ts';
+import { membersOf, RawJson, stringifyJson } from '../conventions/json.ts';
 import { addPair, parseDuration, parseName } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
 import { readJsonArgument, withJsonArgument } from '../input/json-argument.ts';
@@ -27,6 +28,15 @@ interface Options extends ConnectionOptions, JsonArgumentOptions {
   readonly wait?: number;
 }
 
+/** The SDK looks into a reply, but its result can stay text. */
+function parseReplies(text: string): unknown {
+  return parsePayloadsWith(text, (raw) => {
+    const reply = JSON.parse(raw) as object;
+    const result = membersOf(raw).get('result');
+    return result === undefined ? reply : { ...reply, result: new RawJson(result) };
+  });
+}
+
 /** Adds the command. */
 export function addRequest(program: Command, context: CliContext): void {
   const command = brokerCommand(program, 'request', 'send a request and print its reply')
@@ -37,7 +47,7 @@ export function addRequest(program: Command, context: CliContext): void {
   withExamples(withJsonArgument(command, 'payload'), [
     `queen-ts request quotes '{"sku":"tea","count":3}' --wait 5s`,
   ]).action((queue: string, argument: string | undefined, options: Options) =>
-    withBroker(context, { ...options, parsesPayloads: true }, async ({ queen, out }) => {
+    withBroker(context, { ...options, parseJson: parseReplies }, async ({ queen, out }) => {
       const payload = await readJsonArgument(context, argument, options);
       await requireQueue(queen, queue);
       const { partition, header: headers, wait: timeout } = options;

@@ -40,8 +40,8 @@ interface ClientChoices {
   readonly retryAttempts?: number;
   /** PEM text to trust, for a second cluster of the same command. */
   readonly authorities?: string | undefined;
-  /** The command or the SDK looks into payloads, so they must not stay text. */
-  readonly parsesPayloads?: boolean;
+  /** Replaces the parser that leaves payloads as text, if the command or the SDK looks into them. */
+  readonly parseJson?: (text: string) => unknown;
 }
 
 /** A broker or cluster, and the credentials for it. */
@@ -109,7 +109,7 @@ export async function withBroker(
       retryDelayMillis: RETRY_DELAY_MS,
       parseJson: (text) => {
         isForeign ||= !/^\s*[[{]/.test(text);
-        return options.parsesPayloads === true ? JSON.parse(text) : parseJson(text);
+        return (options.parseJson ?? parseJson)(text);
       },
       urls,
       bearerToken: target.token,

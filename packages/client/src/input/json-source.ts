@@ -43,6 +43,17 @@ export function membersOf(text: string): Map<string, string> {
   return members;
 }
 
+/** Whether `JSON.parse` changes the digits of an integer in valid JSON. */
+export function hasRoundedInteger(text: string): boolean {
+  const tokens = /"|\d[\d.eE+-]*/g;
+  for (let match; (match = tokens.exec(text)) !== null;) {
+    const [token] = match;
+    if (token === '"') tokens.lastIndex = stringEnd(text, match.index);
+    else if (/^\d{16,}$/.test(token) && String(Number(token)) !== token) return true;
+  }
+  return false;
+}
+
 /** Valid JSON without the white space between its tokens. */
 export function compact(text: string): string {
   const parts: string[] = [];

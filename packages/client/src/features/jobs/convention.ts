@@ -2,8 +2,10 @@
 // The message's transaction id names the record. Every change of a record expects the version that was read.
 
 import type { Message } from '../../consume/message.ts';
+import type { Connection } from '../../core/connection.ts';
 import { QueenError } from '../../errors.ts';
-import { withMember } from '../../input/json-text.ts';
+import { hasRoundedInteger, membersOf, parsePayloadsWith } from '../../input/json-source.ts';
+import { JsonText, withMember } from '../../input/json-text.ts';
 import { mintId } from '../../platform/ids.ts';
 import type { KvRow } from '../kv/types.ts';
 
@@ -12,6 +14,8 @@ export const JOBS = 'queen-jobs';
 
 const PREFIX = 'queen-job:';
 const TRANSACTION_ID = /^queen-job:([\w-]{1,64})(?::(.+))?$/s;
+
+const warnedOfRounding = new WeakSet<Connection>();
 
 /**
  * Only `waiting` and `running` jobs have not ended. `failed`: its message became a dead letter, or was dropped after its
@@ -90,9 +94,37 @@ export function isOpen(state: JobState | undefined): boolean {
   return state === 'waiting' || state === 'running';
 }
 
+/** Parses a response with KV rows. A progress or a result that `JSON.parse` would round becomes a `JsonText`. */
+export function parseRecords(text: string): unknown {
+  if (!hasRoundedInteger(text)) return JSON.parse(text);
+  return parsePayloadsWith(text, (raw) => {
+    const value = JSON.parse(raw) as Record<string, unknown>;
+    for (const [name, member] of membersOf(raw)) {
+      const isOfHandler = name === 'progress' || name === 'result';
+      if (isOfHandler && hasRoundedInteger(member)) value[name] = new JsonText(member);
+    }
+    return value;
+  });
+}
+
+/** Leaves large integers to the client's `parseJson`, which reads them as it does in a KV value. */
+function parsed(connection: Connection, value: unknown, job: string): unknown {
+  if (!(value instanceof JsonText)) return value;
+  const { parseJson } = connection.settings;
+  if (parseJson === JSON.parse && !warnedOfRounding.has(connection)) {
+    warnedOfRounding.add(connection);
+    const text = `a job's result or progress has an integer beyond 2^53, which is rounded: give the client a parseJson that keeps it`;
+    connection.log('error', text, { job });
+  }
+  return (parseJson(`{"value":${value.text}}`) as { value: unknown }).value;
+}
+
 /** The status in a record. */
-export function statusOf({ key, value, updatedAt }: JobRow): JobStatus {
-  const { state, queue, partition, group, progress, result, error } = value;
+export function statusOf(connection: Connection, { key, value, updatedAt }: JobRow): JobStatus {
+  const { state, queue, partition, group, error } = value;
+  const [progress, result] = [value.progress, value.result].map((it) =>
+    parsed(connection, it, key),
+  );
   const fields = { id: key, state, queue, partition, group, progress, result, error, updatedAt };
   const given = Object.entries(fields).filter(([, field]) => field !== undefined);
   return Object.fromEntries(given) as typeof fields;
@@ -112,10 +144,17 @@ export function isJobRow(row: KvRow): row is JobRow {
 /** The operation that writes a record if its version is `expect`. `resultText` is JSON. */
 export function putOf(key: string, expect: number, record: JobRecord, resultText?: string): string {
   const ttlSeconds = record.state === 'completed' ? record.keepSeconds : record.ttlSeconds;
-  const value =
-    resultText === undefined ? JSON.stringify(record) : withMember(record, 'result', resultText);
+  const { progress, result, ...rest } = record;
+  const texts = { progress: textOf(progress), result: resultText ?? textOf(result) };
+  let value = JSON.stringify(rest);
+  for (const [name, text] of Object.entries(texts))
+    if (text !== undefined) value = `${value.slice(0, -1)},"${name}":${text}}`;
   const operation = { op: 'put', ns: JOBS, key, ttlSeconds, expect, required: true };
   return withMember(operation, 'value', value);
+}
+
+function textOf(value: unknown): string | undefined {
+  return value instanceof JsonText ? value.text : JSON.stringify(value);
 }
 
 /** The operation that changes a record, unless it has changed since it was read. */

@@ -61,7 +61,7 @@ export class JobHandle<Result = unknown> {
     const key = this.#fanOutKey;
     if (key !== undefined)
       return this.#found(await readFanOut(this.#parts, key)) as JobStatus<Result>;
-    return statusOf(await this.#rowWithEnd()) as JobStatus<Result>;
+    return statusOf(this.#parts.connection, await this.#rowWithEnd()) as JobStatus<Result>;
   }
 
   /**
@@ -156,14 +156,14 @@ export class JobHandle<Result = unknown> {
   async #look(wait: Wait): Promise<JobStatus | undefined> {
     if (this.#fanOutKey !== undefined) return this.#lookAtFanOut(wait);
     const row = wait.ended ?? (await this.#row());
-    if (!isOpen(row.value.state)) return statusOf(row);
+    if (!isOpen(row.value.state)) return statusOf(this.#parts.connection, row);
     const nowMs = this.#parts.connection.http.now();
     const { state, error } = row.value;
     const isNewFailure = state === 'waiting' && error !== undefined && wait.version !== row.version;
     wait.version = row.version;
     if (isNewFailure) {
       const current = this.#found(await withEnd(this.#parts, row));
-      if (!isOpen(current.value.state)) return statusOf(current);
+      if (!isOpen(current.value.state)) return statusOf(this.#parts.connection, current);
     }
     if (isNewFailure || wait.search === undefined)
       wait.search = { atMs: nowMs + SEARCH_MS.min, gapMs: SEARCH_MS.min };

@@ -49,7 +49,9 @@ export async function listJobs(parts: ClientParts, options: JobListOptions): Pro
   const statuses: JobStatus[] = [];
   for (const left = rows.filter(isJobRow); left.length > 0;) {
     const current = await Promise.all(left.splice(0, SEARCHES_MAX).map(lookUp));
-    statuses.push(...current.flatMap((row) => (row === undefined ? [] : statusOf(row))));
+    statuses.push(
+      ...current.flatMap((row) => (row === undefined ? [] : statusOf(parts.connection, row))),
+    );
   }
   return { rows: statuses, nextAfter };
 }

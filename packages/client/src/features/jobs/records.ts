@@ -10,7 +10,7 @@ import type { Request } from '../../http/http-client.ts';
 import { api } from '../../http/paths.ts';
 import { sendPersistently } from '../../http/send-persistently.ts';
 import type { KvGetResult, KvListOptions, KvManyResult, KvPage, KvRow } from '../kv/types.ts';
-import { isJobRow, JOBS } from './convention.ts';
+import { isJobRow, JOBS, parseRecords } from './convention.ts';
 import type { JobRow } from './convention.ts';
 
 /** The broker's limits for the keys of one read, and the KV operations of one transaction. */
@@ -144,7 +144,12 @@ export class JobRecords {
       body === undefined
         ? ({ method: 'GET' } as const)
         : ({ method: 'POST', body: JSON.stringify(body) } as const);
-    return this.#connection.http.send({ ...request, path, repeat: 'safe', parseJson: JSON.parse });
+    return this.#connection.http.send({
+      ...request,
+      path,
+      repeat: 'safe',
+      parseJson: parseRecords,
+    });
   }
 
   /** Splits a transaction that is refused until the write at fault is alone. Never rejects. */

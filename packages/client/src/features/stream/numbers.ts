@@ -28,8 +28,11 @@ export class NumberReader {
   /** No payload can contain it. */
   readonly #mark = `${mintId()}:`;
   readonly #usesBigInts: boolean;
+  #onRounded: ((message: Message) => void) | undefined;
 
-  constructor({ bigInts }: { readonly bigInts: boolean }) {
+  /** @param onRounded gets the first message with an integer beyond 2^53 that functions see as a number. */
+  constructor(bigInts: boolean, onRounded: (message: Message) => void) {
+    this.#onRounded = onRounded;
     this.#usesBigInts = bigInts;
   }
 
@@ -66,7 +69,10 @@ export class NumberReader {
     const isLarge = INTEGER.test(text) && !Number.isSafeInteger(value);
     if (isLarge && this.#usesBigInts) return BigInt(text);
     remember({ owner, key }, text);
-    if (isLarge) addInteger(message, text);
+    if (!isLarge) return value;
+    addInteger(message, text);
+    this.#onRounded?.(message);
+    this.#onRounded = undefined;
     return value;
   }
 }

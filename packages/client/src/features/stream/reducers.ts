@@ -53,6 +53,10 @@ export function aggregatingReducer(given: Readonly<Record<string, unknown>>): Re
       for (const field of fields) {
         const result = await field.extract(value);
         const number = typeof result === 'bigint' ? Number(result) : result;
+        if (typeof result === 'bigint' && !Number.isSafeInteger(number)) {
+          const text = `aggregate() rounds integers beyond 2^53 in the field ${field.name}: use reduce()`;
+          report('lossy_value', text);
+        }
         if (Number.isFinite(number)) add(acc as Totals, field, number as number);
         else if (field.operator === 'count') add(acc as Totals, field, 1);
         else if (number !== undefined && number !== null) {

@@ -5,6 +5,7 @@ import type { PopSettings } from '../../consume/pop.ts';
 import { createConnection } from '../../core/connection.ts';
 import type { Connection } from '../../core/connection.ts';
 import { createLog } from '../../core/log.ts';
+import type { Log } from '../../core/log.ts';
 import { readSettings } from '../../core/options.ts';
 import { invalidArgument } from '../../errors.ts';
 import {
@@ -60,7 +61,9 @@ export async function startStream(
   }
   const { consumers } = source;
   const popSettings = popSettingsOf(source, options);
-  const numbers = numberReaderOf(consumers.connection, options);
+  const { structuredLogs } = consumers.connection.settings;
+  const log = logger ? createLog(logger, structuredLogs) : consumers.connection.log;
+  const numbers = numberReaderOf(consumers.connection, options, log);
   const configHash = await configHashOf(pipeline);
   const connection = connectionOf(consumers.connection, options);
   const close = (): void => {
@@ -83,7 +86,6 @@ export async function startStream(
   const { group } = popSettings;
   const query = new RegisteredQuery(connection.http, { id, configHash, group }, stopping.signal);
   const metrics = newMetrics(name, id);
-  const log = logger ? createLog(logger, connection.settings.structuredLogs) : connection.log;
   for (const warning of pipeline.reducer?.warnings ?? []) log('error', warning, { queryId: name });
   const runner = new Runner({
     consumers,
@@ -131,9 +133,16 @@ function popSettingsOf(
 
 function numberReaderOf(
   { settings }: Connection,
-  { bigInts = false }: StreamRunOptions,
+  { bigInts = false, queryId }: StreamRunOptions,
+  log: Log,
 ): NumberReader | undefined {
-  if (settings.parseJson === JSON.parse) return new NumberReader({ bigInts });
+  // A computed number that rounds to the integer looks like a copy of it, so only the input can be reported.
+  const text =
+    'a message has an integer beyond 2^53. Copies keep its digits, but what a function computes from it is rounded: pass bigInts: true to run()';
+  if (settings.parseJson === JSON.parse)
+    return new NumberReader(bigInts, ({ transactionId }) =>
+      log('error', text, { queryId, transactionId }),
+    );
   if (bigInts) throw invalidArgument("bigInts cannot be combined with the client's parseJson");
   return undefined;
 }
