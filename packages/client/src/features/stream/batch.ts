@@ -8,7 +8,7 @@ import type { GateVerdict } from './types.ts';
 import { toStored } from './values.ts';
 import { OpenWindows } from './window-state.ts';
 import type { PartitionState } from './window-state.ts';
-import { timeOf } from './windows.ts';
+import { CLOCK_SLACK_MS, timeOf } from './windows.ts';
 import type { Window } from './windows.ts';
 
 /** What a cycle commits besides the changes of the state. */
@@ -42,18 +42,21 @@ export async function readInputs(
   return { inputs };
 }
 
-/**
- * Passes the inputs through the window or gate, and records the changes in `state`.
- * @param nowMs the time for a gate, or the broker's time at which a cycle without inputs closes windows.
- */
+/** What a cycle is computed from, besides its inputs. */
+interface Situation {
+  readonly state: PartitionState;
+  /** The time for a gate, or the broker's time at which a cycle without inputs closes windows. */
+  readonly nowMs: number;
+  /** The broker's time at which the state was read. */
+  readonly brokerMs: number;
+  readonly closedMax: number;
+}
+
+/** Passes the inputs through the window or gate, and records the changes in `state`. */
 export async function compute(
   { window, reducer, gate }: Pipeline,
   inputs: readonly Input[],
-  {
-    state,
-    nowMs,
-    closedMax,
-  }: { readonly state: PartitionState; readonly nowMs: number; readonly closedMax: number },
+  { state, nowMs, brokerMs, closedMax }: Situation,
 ): Promise<Output> {
   if (gate !== undefined) return admit(gate, inputs, { state, nowMs });
   if (window === undefined || reducer === undefined) {
@@ -63,6 +66,8 @@ export async function compute(
   const hasEventTime = window.eventTime !== undefined;
   const idleMs = nowMs - state.writtenAtMs;
   if (inputs.length === 0 && idleMs >= window.idleTimeoutMs) windows.passIdleTime(idleMs);
+  if (inputs.length === 0 && !hasEventTime)
+    windows.closeAhead(brokerMs + CLOCK_SLACK_MS, closedMax);
   let clockMs = inputs.length === 0 ? nowMs : -Infinity;
   const close = (): boolean =>
     windows.close(hasEventTime ? windows.watermarkMs : clockMs, closedMax);
@@ -70,6 +75,7 @@ export async function compute(
   // No message is added while a window that is due is still open.
   while (close() && doneCount < inputs.length) {
     const input = inputs[doneCount]!;
+    if (!windows.followClock(input.message, closedMax)) break;
     await windows.add(input);
     if (!hasEventTime) clockMs = input.timeMs;
     doneCount += 1;

@@ -93,8 +93,9 @@ export class Cycles {
       const stored = await this.#readState(work);
       const problems = new Map<string, string>();
       const state = stateOf(source, stored, problems);
-      const nowMs = work.clockMs ?? stored?.now_ms ?? 0;
-      const output = await compute(this.#pipeline, inputs, { state, nowMs, closedMax });
+      const brokerMs = stored?.now_ms ?? 0;
+      const nowMs = work.clockMs ?? brokerMs;
+      const output = await compute(this.#pipeline, inputs, { state, nowMs, brokerMs, closedMax });
       if (inputs.length === 0 && state.changes.size === 0) return output;
       const onLoss = (text: string): void => this.#report('lossy_value', text, source);
       const ops = [...state.changes].map((change) => opOf(change, onLoss));

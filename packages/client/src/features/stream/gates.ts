@@ -3,7 +3,7 @@
 import { invalidArgument } from '../../errors.ts';
 import { knownKeys } from '../../input/arguments.ts';
 import type { Gate } from './types.ts';
-import { millisOf } from './windows.ts';
+import { CLOCK_SLACK_MS, millisOf } from './windows.ts';
 
 /** Options of {@link tokenBucketGate}. */
 export interface TokenBucketOptions<Value> {
@@ -43,7 +43,8 @@ export function tokenBucketGate<Value = unknown>(options: TokenBucketOptions<Val
   return (value, { state, streamTimeMs }) => {
     const cost = costOf(value) || (options.allowZeroCost === false ? 1 : 0);
     const bucket = state as { tokens?: number; lastRefillAt?: number };
-    const { tokens = capacity, lastRefillAt = streamTimeMs } = bucket;
+    const wasReset = (bucket.lastRefillAt ?? 0) > streamTimeMs + CLOCK_SLACK_MS;
+    const { tokens = capacity, lastRefillAt = streamTimeMs } = wasReset ? {} : bucket;
     const elapsedMs = Math.max(0, streamTimeMs - lastRefillAt);
     const available = Math.min(capacity, tokens + (elapsedMs * refillPerSec) / 1000);
     if (available < cost) return false;
@@ -63,7 +64,9 @@ export function slidingWindowGate<Value = unknown>(
   return (value, { state, streamTimeMs }) => {
     const cost = costOf(value);
     const log = state as { spent?: [atMs: number, cost: number][] };
-    const spent = (log.spent ?? []).filter(([atMs]) => atMs > streamTimeMs - windowMs);
+    const spent = (log.spent ?? []).filter(
+      ([atMs]) => atMs > streamTimeMs - windowMs && atMs <= streamTimeMs + CLOCK_SLACK_MS,
+    );
     if (spent.reduce((sum, entry) => sum + entry[1], cost) > limit) return false;
     const last = spent.at(-1);
     if (last?.[0] === streamTimeMs) last[1] += cost;

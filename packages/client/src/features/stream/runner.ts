@@ -37,6 +37,8 @@ export interface RunnerParts {
 interface Due {
   readonly version: number;
   readonly dueMs: number;
+  /** The broker's time when this was found. An earlier one means that the clock was reset. */
+  readonly foundMs: number;
 }
 
 /** Starts at once. After an error the batch is left alone, and comes back when its lease expires. */
@@ -159,13 +161,13 @@ export class Runner {
         // An unprocessed message may belong to a window that is due.
         if (!row.caught_up || this.#busy.has(partitionId) || this.#signal.aborted) continue;
         const due = known.get(partitionId);
-        if (due?.version === version && due.dueMs > page.now_ms) {
-          dues.set(partitionId, due);
+        if (due?.version === version && due.foundMs <= page.now_ms && due.dueMs > page.now_ms) {
+          dues.set(partitionId, { ...due, foundMs: page.now_ms });
           continue;
         }
         await this.#inTurn({ phase: 'flush', partitionId }, async () => {
           const dueMs = await this.#cycles.flush({ partition, partitionId }, page.now_ms);
-          dues.set(partitionId, { version, dueMs });
+          dues.set(partitionId, { version, dueMs, foundMs: page.now_ms });
         });
       }
       after = page.next;

@@ -1,6 +1,7 @@
 // The open windows of one partition during one cycle: values go in, and closed windows come out.
 // The clock moves after each message, so nothing here depends on where a batch begins or ends.
 
+import type { Message } from '../../consume/message.ts';
 import { digitsIn, recall } from './numbers.ts';
 import type { Digits } from './numbers.ts';
 import type { Input, Item, Reducer, Report } from './pipeline.ts';
@@ -19,6 +20,16 @@ type Session = Folded & { sessionStart: number; lastEventTime: number };
 
 /** A window as the broker stores it. */
 type Row = Session | (Folded & { windowStart: number; windowEnd: number });
+
+/** The row of the watermark. Releases up to 0.4.0 write only `eventTimeMs`. */
+interface Watermark {
+  readonly eventTimeMs?: number | undefined;
+  /** Of the message that moved it last. A later message with an earlier push time shows a reset of the cluster's clock. */
+  readonly pushedAtMs?: number;
+  readonly offset?: number;
+  /** The date of the latest reset, while messages have that date: they may be from before it. */
+  readonly resetAtMs?: number | undefined;
+}
 
 /** When the window under a state key closes. */
 interface Due {
@@ -68,13 +79,47 @@ export class OpenWindows {
 
   /** The newest event time less the allowed lateness. Windows by push time have none. */
   get watermarkMs(): number {
-    const row = this.#state.rows.get(WATERMARK_KEY) as { eventTimeMs: number } | undefined;
-    return row?.eventTimeMs ?? -Infinity;
+    return this.#watermark.eventTimeMs ?? -Infinity;
+  }
+
+  get #watermark(): Watermark {
+    return (this.#state.rows.get(WATERMARK_KEY) as Watermark | undefined) ?? {};
   }
 
   /** When the first open window closes, by the partition's clock. */
   get nextDueMs(): number {
     return this.#dues.at(-1)?.dueMs ?? Infinity;
+  }
+
+  /**
+   * Before a message that follows a reset of the cluster's clock, closes the windows of the wrong dates and forgets
+   * their watermark. Returns as {@link close} does.
+   */
+  followClock(message: Message, resultsMax: number): boolean {
+    const { pushedAtMs, offset } = placeOf(message);
+    if (this.#window.eventTime === undefined) return this.closeAhead(pushedAtMs, resultsMax);
+    const row = this.#watermark;
+    const isFirst = offset > (row.offset ?? Infinity) && pushedAtMs < row.pushedAtMs!;
+    if (!isFirst && pushedAtMs <= (row.resetAtMs ?? Infinity)) return true;
+    const isAhead = this.watermarkMs + this.#window.latenessMs > pushedAtMs;
+    if (isAhead && !this.closeAhead(pushedAtMs, resultsMax)) return false;
+    const eventTimeMs = isAhead ? undefined : row.eventTimeMs;
+    const resetAtMs = isFirst ? pushedAtMs : undefined;
+    this.#set(WATERMARK_KEY, { eventTimeMs, pushedAtMs, offset, resetAtMs });
+    return true;
+  }
+
+  /** Closes the windows that start after `clockMs`, and sessions with a later event. Returns as {@link close} does. */
+  closeAhead(clockMs: number, resultsMax: number): boolean {
+    const { shape, graceMs } = this.#window;
+    const dueMs = clockMs + graceMs + (shape.kind === 'session' ? shape.gapMs : shape.sizeMs);
+    let count = 0;
+    while ((this.#dues[count]?.dueMs ?? -Infinity) > dueMs) count += 1;
+    for (; count > 0; count -= 1) {
+      if (this.results.length >= resultsMax) return false;
+      this.#closeWindow(this.#dues[count - 1]!);
+    }
+    return true;
   }
 
   /** Folds the values of a message into their windows, and moves the watermark. */
@@ -93,7 +138,7 @@ export class OpenWindows {
     }
     if (isLate) this.lateCount += 1;
     if (eventTime === undefined || items.length === 0) return;
-    if (timeMs <= limitMs) return this.#raiseWatermark(timeMs - latenessMs);
+    if (timeMs <= limitMs) return this.#raiseWatermark(timeMs - latenessMs, message);
     const text =
       `message ${message.transactionId} was pushed at ${message.createdAt} with the event time ` +
       `${new Date(timeMs).toISOString()}, so it does not move the watermark: correct its producer, or raise maxFuture`;
@@ -111,11 +156,14 @@ export class OpenWindows {
   close(clockMs: number, resultsMax: number): boolean {
     while (this.nextDueMs <= clockMs) {
       if (this.results.length >= resultsMax) return false;
-      const { key } = this.#dues.at(-1)!;
-      this.#emit(key, this.#state.rows.get(key) as Row);
-      this.#put(key, undefined);
+      this.#closeWindow(this.#dues.at(-1)!);
     }
     return true;
+  }
+
+  #closeWindow({ key }: Due): void {
+    this.#emit(key, this.#state.rows.get(key) as Row);
+    this.#put(key, undefined);
   }
 
   /** False if one of its windows has closed. */
@@ -167,8 +215,9 @@ export class OpenWindows {
     return windowEnd + this.#window.graceMs <= this.watermarkMs;
   }
 
-  #raiseWatermark(eventTimeMs: number): void {
-    if (eventTimeMs > this.watermarkMs) this.#set(WATERMARK_KEY, { eventTimeMs });
+  #raiseWatermark(eventTimeMs: number, message?: Message): void {
+    if (eventTimeMs <= this.watermarkMs) return;
+    this.#set(WATERMARK_KEY, { ...this.#watermark, eventTimeMs, ...(message && placeOf(message)) });
   }
 
   async #fold(row: Row | undefined, item: Item): Promise<Folded> {
@@ -224,6 +273,10 @@ export class OpenWindows {
     else rows.set(key, value);
     changes.set(key, value);
   }
+}
+
+function placeOf({ createdAt, offset }: Message): { pushedAtMs: number; offset: number } {
+  return { pushedAtMs: Date.parse(createdAt), offset };
 }
 
 /** Windows that are due together close in the order of their keys. */

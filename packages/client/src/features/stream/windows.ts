@@ -17,6 +17,9 @@ const COMMON = [
 
 const MAX_FUTURE_SECONDS = 3600;
 
+/** A stored time that is further ahead of the broker's is from before a reset of the cluster's clock. */
+export const CLOCK_SLACK_MS = 5000;
+
 const DAY_MS = 86_400_000;
 
 const PERIODS_MS = { second: 1000, minute: 60_000, hour: 3_600_000, day: DAY_MS, week: 7 * DAY_MS };
