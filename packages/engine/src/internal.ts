@@ -72,6 +72,7 @@ export type { FeedQuery } from './inspect/routing/feed.ts';
 export { readCopyHolders, readRoute, readRouteHealth } from './inspect/routing/route-view.ts';
 export { withoutNewKey } from './features/keys/plan.ts';
 export { readKeyTable } from './features/keys/state.ts';
+export { lookUpMessage } from './inspect/messages/messages.ts';
 export { readLinkSources } from './inspect/messages/link-sources.ts';
 export { listenToPartitions, needsLeader, readWatched } from './inspect/messages/watch.ts';
 export type { PartitionListener, WatchedPage, WatchedPlace } from './inspect/messages/watch.ts';

@@ -998,6 +998,8 @@ export type QueueStatus = {
       processing: number;
       completed: number;
       deadLetter: number;
+      /** `pending` may be too low. That of each group is exact. */
+      pendingIsLowerBound?: true;
     };
   };
 };
@@ -1168,6 +1170,8 @@ export type StatusSummary = {
     processing: number;
     completed: number;
     deadLetter: number;
+    /** `pending` may be too low. That of each group is exact. */
+    pendingIsLowerBound?: true;
     /** Failed acks in the range. */
     failed: number;
     requests: { push: number; pop: number; ack: number };
@@ -1751,6 +1755,8 @@ export type Overview = {
     completed: number;
     failed: number;
     deadLetter: number;
+    /** `pending` may be too low. That of each group is exact. */
+    pendingIsLowerBound?: true;
   };
   lag: {
     /** Seconds. */
@@ -1808,6 +1814,8 @@ export type QueueDetail = {
     completed: number;
     failed: null;
     deadLetter: number;
+    /** `pending` may be too low. That of each group is exact. */
+    pendingIsLowerBound?: true;
   };
   retainedBytes: number;
   /**
@@ -1853,6 +1861,8 @@ export type QueueRow = {
     processing: number;
     completed: number;
     deadLetter: number;
+    /** `pending` may be too low. That of each group is exact. */
+    pendingIsLowerBound?: true;
   };
   route?: QueueRoute;
   retainedBytes: number;

@@ -9,6 +9,12 @@ const MILLISECONDS_FORM = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
 /** An id that the broker has minted, in lower case. */
 export const Uuid = z.string().regex(UUID_FORM).meta({ format: 'uuid' });
 
+/** Beside the `pending` of whole queues. */
+export const PendingIsLowerBound = z
+  .literal(true)
+  .optional()
+  .describe('`pending` may be too low. That of each group is exact.');
+
 /** Identifies one delivery of a message in pop mode. */
 export const Receipt = z.string().regex(/^r1\.\d+\.[\w-]+\.[\w-]{22}$/);
 

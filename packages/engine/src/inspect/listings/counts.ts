@@ -83,9 +83,11 @@ export class CountsSum {
   total = 0;
   pending = 0;
   processing = 0;
+  #isLowerBound = false;
 
   /** Adds one partition or queue. */
-  add(counts: Pick<PartitionCounts, 'total' | 'pending' | 'processing'>): void {
+  add(counts: Omit<MessageCounts, 'completed' | 'deadLetter'>): void {
+    this.#isLowerBound ||= counts.pendingIsLowerBound === true;
     this.total += counts.total;
     this.pending += counts.pending;
     this.processing += counts.processing;
@@ -95,7 +97,8 @@ export class CountsSum {
   withLeased(deadLetter: number): MessageCounts {
     const { total, pending, processing } = this;
     const completed = Math.max(0, total - pending - deadLetter);
-    return { total, pending, processing, completed, deadLetter };
+    const counts = { total, pending, processing, completed, deadLetter };
+    return this.#isLowerBound ? { ...counts, pendingIsLowerBound: true } : counts;
   }
 
   /** The sums with the dead-letter count; `pending` excludes what is leased. */
@@ -113,4 +116,6 @@ export interface MessageCounts {
   readonly processing: number;
   readonly completed: number;
   readonly deadLetter: number;
+  /** Set if `pending` may be too low, and `completed` too high. */
+  readonly pendingIsLowerBound?: true | undefined;
 }

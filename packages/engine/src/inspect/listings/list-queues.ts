@@ -28,11 +28,10 @@ export function* readQueuePage(view: EngineView, filter: QueueFilter): Read<Queu
   const rows: QueueView[] = [];
   for (const queue of queues) {
     const lag = filter.withLag === true ? yield* readQueueLag(view, queue) : undefined;
-    const { pending, processing, partitions } =
-      knownCounts(view, queue) ?? (yield* countQueue(view, queue));
+    const { partitions, ...counts } = knownCounts(view, queue) ?? (yield* countQueue(view, queue));
     if (queue.isDeleted) continue;
     const sum = new CountsSum();
-    sum.add({ total: queue.retainedMessages, pending, processing });
+    sum.add({ total: queue.retainedMessages, ...counts });
     const { id, name, createdUs, options } = queue;
     const route = routeViewOf(view, queue);
     rows.push({

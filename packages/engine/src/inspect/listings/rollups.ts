@@ -18,6 +18,7 @@ export interface LabelRollup {
   readonly total: number;
   /** Excludes what is leased, as in the listing of queues. */
   readonly pending: number;
+  readonly pendingIsLowerBound?: true | undefined;
 }
 
 /** Counts by namespace or by task, ordered by label; queues without the label do not count. */
@@ -33,14 +34,14 @@ export function* readLabels(
     rollups.set(name, rollup);
     rollup.queues += 1;
     rollup.partitions += queue.partitions.count;
-    const { pending, processing } = knownCounts(view, queue) ?? (yield* countQueue(view, queue));
-    rollup.sum.add({ total: queue.retainedMessages, pending, processing });
+    const counts = knownCounts(view, queue) ?? (yield* countQueue(view, queue));
+    rollup.sum.add({ total: queue.retainedMessages, ...counts });
     if (view.spend(8)) yield;
   }
   return [...rollups]
     .map(([name, { queues, partitions, sum }]) => {
-      const { total, pending } = sum.withoutLeased(0);
-      return { label: name, queues, partitions, total, pending };
+      const { total, pending, pendingIsLowerBound } = sum.withoutLeased(0);
+      return { label: name, queues, partitions, total, pending, pendingIsLowerBound };
     })
     .sort((a, b) => (a.label < b.label ? -1 : 1));
 }
@@ -81,13 +82,13 @@ export function* readOverview(view: EngineView): Read<Overview> {
     deadLetters += queue.deadLetters;
     namespaces.add(queue.options.namespace);
     tasks.add(queue.options.task);
-    const { pending, processing } = isKafkaOnly(view.state, queue)
+    const counts = isKafkaOnly(view.state, queue)
       ? { pending: 0, processing: 0 }
       : (knownCounts(view, queue) ?? (yield* countQueue(view, queue)));
-    sum.add({ total: queue.retainedMessages, pending, processing });
-    if (pending > 0) {
+    sum.add({ total: queue.retainedMessages, ...counts });
+    if (counts.pending > 0) {
       times.push(knownLagSeconds(view, queue) ?? (yield* readQueueLag(view, queue)).lagSeconds);
-      offsets.push(pending);
+      offsets.push(counts.pending);
     }
     if (view.spend(6)) yield;
   }

@@ -47,15 +47,25 @@ export interface MessageAddress {
   readonly transactionId: string;
 }
 
-/**
- * Finds the first retained message of a partition with a transaction id. It reads at most 4,096
- * block headers and, for an id with a timestamp, as many again around that time. If the search
- * finds nothing, it falls back to the first match in the dedup index.
- */
+/** Like {@link lookUpMessage}, but undefined also if the search was incomplete. */
 export function* readMessage(
   view: EngineView,
   address: MessageAddress,
 ): Read<MessageView | undefined> {
+  const found = yield* lookUpMessage(view, address);
+  return found === 'incomplete' ? undefined : found;
+}
+
+/**
+ * Finds the first retained message of a partition with a transaction id. It reads at most 4,096
+ * block headers and, for an id with a timestamp, as many again around that time. If the search
+ * finds nothing, it falls back to the first match in the dedup index. `incomplete` means that
+ * the message may be in a block that was not read.
+ */
+export function* lookUpMessage(
+  view: EngineView,
+  address: MessageAddress,
+): Read<MessageView | 'incomplete' | undefined> {
   const { state } = view;
   if (state.identity === undefined || view.scope.partitionRow(address.partition) === 0)
     return undefined;
@@ -63,11 +73,11 @@ export function* readMessage(
   const remembered = rememberedOffset(state, search);
   // An earlier message outside the dedup window may have the same id, so search before the
   // remembered one too.
-  const offset =
+  const searched =
     (remembered === undefined ? yield* mintedOffset(view, search) : undefined) ??
-    (yield* searchedOffset(view, search, remembered ?? Infinity)) ??
-    remembered;
-  if (offset === undefined) return undefined;
+    (yield* searchedOffset(view, search, remembered ?? Infinity));
+  const offset = typeof searched === 'number' ? searched : remembered;
+  if (offset === undefined) return searched === 'incomplete' ? searched : undefined;
   const partition = yield* partitionStatus(view, address.partition);
   const row = state.partitions.numbers.get(address.partition);
   const queue = row === 0 ? undefined : state.queueOf(row);
@@ -161,32 +171,38 @@ function* mintedOffset(view: EngineView, { partition, uuid }: Search): Read<numb
 
 /**
  * Searches a bounded number of blocks, up to the one that holds `offsetMax`. It starts at a minted
- * id's timestamp, or else at the log start.
+ * id's timestamp, and goes on at the log start. For any other id it starts there.
  */
 function* searchedOffset(
   view: EngineView,
   search: Search,
   offsetMax: number,
-): Read<number | undefined> {
+): Read<number | 'incomplete' | undefined> {
   const { blocks, partitions } = view.state;
   const { partition, uuid } = search;
   let fromUs = uuid === undefined ? 0 : earliestUs(view, uuid);
-  let nextOffset = 0;
-  for (let i = 0; i < BLOCKS_SEARCHED_MAX; i += 1) {
+  let [nextOffset, lastOffset, skippedBelow] = [0, offsetMax, 0];
+  for (let readCount = 0; ;) {
     const row = partitions.numbers.get(partition);
     if (row === 0 || view.state.queueOf(row) === undefined) return undefined;
     const record =
       (fromUs > 0 ? blocks.firstCreatedAtOrAfter(row, fromUs) : undefined) ??
       blocks.firstAtOrAfter(row, nextOffset);
-    if (record === undefined || record.baseOffset > offsetMax) return undefined;
+    if (fromUs > 0) skippedBelow = record?.baseOffset ?? 0;
+    fromUs = 0;
+    if (record === undefined || record.baseOffset > lastOffset) {
+      if (skippedBelow === 0) return undefined;
+      [nextOffset, lastOffset, skippedBelow] = [0, Math.min(offsetMax, skippedBelow - 1), 0];
+      continue;
+    }
+    if (readCount === BLOCKS_SEARCHED_MAX) return 'incomplete';
+    readCount += 1;
     const block = openBlock(view.state, record);
     const ordinal = ordinalOf(block, search);
     if (ordinal >= 0) return block.baseOffset + ordinal;
-    fromUs = 0;
     nextOffset = block.baseOffset + block.count;
     if (view.spend(BLOCK_READ_UNITS + block.count)) yield;
   }
-  return undefined;
 }
 
 /** The earliest log time at which a minted id can have been stored. Only UUIDv7 has a timestamp. */

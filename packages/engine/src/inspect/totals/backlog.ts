@@ -16,6 +16,8 @@ import { BUCKET_UNITS, groupsWithUnread, unreadLag } from './lag.ts';
 export interface Backlog {
   readonly pending: number;
   readonly partitions: number;
+  /** Set if there may be more of both. */
+  readonly pendingIsLowerBound?: true;
 }
 
 /** A backlog with its messages in flight. */
@@ -31,11 +33,13 @@ export const UNREAD_VISITS_MAX = 64;
 /** Counts a queue by the slowest group of each partition, as `countPartition` does. */
 export function* countQueue(view: EngineView, queue: QueueState): Read<BacklogInFlight> {
   let most = NO_BACKLOG;
+  let isLowerBound = false;
   for (const it of countedQueues(queue)) {
     const counts = yield* countOwn(view, it);
     if (counts.pending >= most.pending) most = counts;
+    isLowerBound ||= counts.pendingIsLowerBound === true;
   }
-  return most;
+  return isLowerBound ? { ...most, pendingIsLowerBound: true } : most;
 }
 
 /** The queues whose groups make up a queue's backlog. What only routes read has none of its own. */
@@ -92,7 +96,7 @@ function* queueBacklog(view: EngineView, queue: QueueState): Read<Backlog> {
       pending = Math.max(pending, own.pending);
       partitions = Math.max(partitions, own.partitions);
     }
-    return { pending, partitions };
+    return { pending, partitions, pendingIsLowerBound: true };
   }
   for (const row of rows) {
     const counted = countByCursors(view, queue, row).pending;

@@ -167,3 +167,47 @@ describe('one message', () => {
     },
   );
 });
+
+test('a lookup finds a message whose id is forgotten, or says that it is incomplete', async () => {
+  const { driver } = edge;
+  await edge.send('POST', '/api/v1/configure', { queue: 'q', options: { dedupWindowSeconds: 0 } });
+  const uuidOf = (us: number) => formatUuid([Math.floor(us / 1000 / 2 ** 16), 0x7000, 2 ** 31, 1]);
+  // The time in this id is after its push.
+  const early = uuidOf(driver.nowUs + 600e6);
+  driver.push({ queue: 'q', id: early });
+  driver.wait(1200);
+  driver.push({ queue: 'q', id: 'second' });
+  const lookUp = async (id: string) => (await edge.send('GET', `/api/v1/messages/1/${id}`)).body;
+  expect(await lookUp(early)).toMatchObject({ transactionId: early });
+  for (let i = 2; i < 4096; i += 1) driver.push({ queue: 'q' });
+  expect(await lookUp('last')).toEqual({ error: 'Message not found' });
+  driver.push({ queue: 'q', id: 'last' });
+  expect(await lookUp('last')).toEqual({
+    error: expect.stringContaining('/api/v1/find/messages'),
+    complete: false,
+  });
+});
+
+test('counts say when pending is a lower bound', async () => {
+  const { driver } = edge;
+  const configure = { queue: 'q', namespace: 'n', task: 't', options: {} };
+  await edge.send('POST', '/api/v1/configure', configure);
+  await edge.send('GET', '/api/v1/pop/queue/q?consumerGroup=g&subscriptionMode=new&wait=false');
+  const paths = ['queues', 'queues/q', 'namespaces', 'tasks', 'overview'].map(
+    (it) => `resources/${it}`,
+  );
+  const flagged = async () => {
+    const texts = [...paths, 'status/queues/q', 'status'].map(async (it) =>
+      JSON.stringify(await edge.get(`/api/v1/${it}`)),
+    );
+    return (await Promise.all(texts)).map((it) => it.includes('"pendingIsLowerBound":true'));
+  };
+  const push = (from: number, to: number) => {
+    for (let i = from; i < to; i += 1) driver.push({ queue: 'q', partition: `p${i}` });
+  };
+  push(0, 64);
+  expect(await flagged()).not.toContain(true);
+  await edge.send('GET', '/api/v1/pop/queue/q/partition/p0?consumerGroup=h');
+  push(64, 70);
+  expect(await flagged()).not.toContain(false);
+});

@@ -1,7 +1,8 @@
 // Messages: list and detail (wire contract §10). They take nothing and change nothing.
 
-import { MESSAGE_STATUSES, readMessage, readMessages } from '@queen-ts/engine';
+import { MESSAGE_STATUSES, readMessages } from '@queen-ts/engine';
 import type { MessageFilter } from '@queen-ts/engine';
+import { lookUpMessage } from '@queen-ts/engine/internal';
 import { BrokerError, NO_PARTITION, renderMessage, renderMessages } from '@queen-ts/protocol';
 import type { QueryReader } from '@queen-ts/protocol';
 import type { Calendar } from '@queen-ts/protocol/internal';
@@ -86,7 +87,12 @@ export async function showMessage(edge: Edge, exchange: Exchange): Promise<Respo
   const message =
     address.partition === NO_PARTITION
       ? undefined
-      : await readState(edge, (view) => readMessage(view, address));
+      : await readState(edge, (view) => lookUpMessage(view, address));
+  if (message === 'incomplete') {
+    const error =
+      'Message not found in the part of the partition that a lookup reads: search all of it with GET /api/v1/find/messages';
+    return json({ error, complete: false }, 404);
+  }
   if (message === undefined) return json({ error: 'Message not found' }, 404);
   const { payloads, calendar } = edge.broker;
   const source = { payloads, opener: edge.encryption.opener, calendar };

@@ -1,6 +1,5 @@
 // Routes that inspect messages without consuming them.
 
-import { PlainError } from '../error-schemas.ts';
 import { MESSAGE_ID, MICROSECONDS, PARTITION_ID, QUEUE_OPTIONS } from '../examples.ts';
 import {
   BAD_QUERY,
@@ -11,7 +10,7 @@ import {
 } from '../../http/operation.ts';
 import type { Feature, RouteRecord } from '../route.ts';
 import { listMessages, showMessage } from './messages.ts';
-import { MessageDetail, MessageList, SCHEMAS } from './schemas.ts';
+import { MessageDetail, MessageList, MessageNotFound, SCHEMAS } from './schemas.ts';
 
 const MODE = { hasQueueMode: false, busGroupsCount: 1, type: 'bus' };
 
@@ -112,8 +111,9 @@ const ROUTES: readonly RouteRecord[] = [
         },
       },
       404: {
-        description: 'No message has this partition id and transaction id.',
-        schema: PlainError,
+        description:
+          'No message has this partition id and transaction id, or the lookup was incomplete.',
+        schema: MessageNotFound,
         example: { error: 'Message not found' },
       },
     },

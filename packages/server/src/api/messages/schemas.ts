@@ -2,6 +2,7 @@
 
 import { z } from 'zod';
 import { QueueOptions } from '../configure/schemas.ts';
+import { PlainError } from '../error-schemas.ts';
 import {
   Count,
   Headers,
@@ -16,6 +17,13 @@ import {
 import type { NamedSchemas } from '../route.ts';
 
 const Status = z.enum(['pending', 'processing', 'completed', 'dead_letter']);
+
+export const MessageNotFound = PlainError.extend({
+  complete: z
+    .literal(false)
+    .optional()
+    .describe('The lookup has not read the whole partition, so the message may exist.'),
+});
 
 const Mode = z.object({
   hasQueueMode: z.boolean(),
@@ -101,5 +109,5 @@ export const MessageDetail = z.object({
 
 export const SCHEMAS: NamedSchemas = {
   requests: {},
-  responses: { MessageList, MessageRow, MessageDetail },
+  responses: { MessageList, MessageRow, MessageDetail, MessageNotFound },
 };

@@ -46,7 +46,7 @@ export function queueDetail(
   calendar: Calendar,
 ): Iterable<Piece> {
   const { options, totals, partitions, laneBytes } = queue;
-  const { total, pending, processing, completed, deadLetter } = totals;
+  const { total, pending, processing, completed, deadLetter, pendingIsLowerBound } = totals;
   return objectPieces([
     ['id', formatUuid(queue.id)],
     ['name', queue.name],
@@ -56,7 +56,10 @@ export function queueDetail(
     ['options', showQueueOptions(options)],
     ['partitions', new Pieces(arrayPieces(partitions, (row) => partitionRow(row, calendar)))],
     ['segments', { segments: queue.segments, messages: total }],
-    ['totals', { total, pending, processing, completed, failed: null, deadLetter }],
+    [
+      'totals',
+      { total, pending, processing, completed, failed: null, deadLetter, pendingIsLowerBound },
+    ],
     ['retainedBytes', queue.retainedBytes],
     ...(diskBytes === undefined ? [] : [['diskBytes', diskBytes] as const]),
     ...(laneBytes === undefined ? [] : [['kafkaRetainedBytes', laneBytes] as const]),

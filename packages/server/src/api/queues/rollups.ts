@@ -23,11 +23,11 @@ export async function listLabels(
   member: string,
 ): Promise<Response> {
   const rollups = await readState(edge, (view) => readLabels(view, label));
-  const row = ({ label: name, queues, partitions, total, pending }: LabelRollup): unknown => ({
+  const row = ({ label: name, queues, partitions, ...messages }: LabelRollup): unknown => ({
     [label]: name,
     queues,
     partitions,
-    messages: { total, pending },
+    messages,
   });
   return pacedJson(edge.clock, objectPieces([[member, new Pieces(arrayPieces(rollups, row))]]));
 }
@@ -39,13 +39,13 @@ export async function showOverview(edge: Edge, exchange: Exchange): Promise<Resp
     edge,
     readOverview,
   );
-  const { total, pending, processing, completed, deadLetter } = messages;
+  const { total, pending, processing, completed, deadLetter, pendingIsLowerBound } = messages;
   return json({
     queues,
     partitions,
     namespaces,
     tasks,
-    messages: { total, pending, processing, completed, failed: 0, deadLetter },
+    messages: { total, pending, processing, completed, failed: 0, deadLetter, pendingIsLowerBound },
     lag: { time: rangeOf(lag.time, isFull), offset: rangeOf(lag.offset, isFull) },
     timestamp: formatTimestampMs(edge.clock.wallUs()),
     statsAge: 0,

@@ -7,6 +7,7 @@ import {
   Microseconds,
   Milliseconds,
   PartitionId,
+  PendingIsLowerBound,
   Seconds,
   Uuid,
   groupFilter,
@@ -32,7 +33,9 @@ const QueueRow = z.object({
   storage: z.literal('segments'),
   partitions: Count,
   segments: z.object({ segments: Count, messages: Count }),
-  messages: MessageCounts.describe('`pending` excludes leased messages.'),
+  messages: MessageCounts.extend({ pendingIsLowerBound: PendingIsLowerBound }).describe(
+    '`pending` excludes leased messages.',
+  ),
   route: QueueRoute.optional(),
   retainedBytes: Count,
   options: QueueOptions,
@@ -103,6 +106,7 @@ export const QueueDetail = z.object({
     completed: Count,
     failed: z.null(),
     deadLetter: Count,
+    pendingIsLowerBound: PendingIsLowerBound,
   }),
   retainedBytes: Count,
   diskBytes: Count.optional().describe(
@@ -166,7 +170,7 @@ export const HasReaders = z.object({
 const rollup = {
   queues: Count,
   partitions: Count,
-  messages: z.object({ total: Count, pending: Count }),
+  messages: z.object({ total: Count, pending: Count, pendingIsLowerBound: PendingIsLowerBound }),
 };
 
 /** Counts by namespace. */
@@ -192,6 +196,7 @@ export const Overview = z.object({
     completed: Count,
     failed: Count,
     deadLetter: Count,
+    pendingIsLowerBound: PendingIsLowerBound,
   }),
   lag: z.object({ time: LagRange.describe('Seconds.'), offset: LagRange }),
   timestamp: Milliseconds,

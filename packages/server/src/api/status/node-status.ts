@@ -25,7 +25,6 @@ export async function showQueueStatus(edge: Edge, exchange: Exchange): Promise<R
   const detail = await readState(edge, (view) => readQueueDetail(view, name, page));
   if (detail === undefined) return json({ error: 'Queue not found' }, 404);
   const { id, options, createdUs, partitions, partitionCount } = detail;
-  const { total, pending, processing, completed, deadLetter } = detail.totals;
   const { namespace, task, priority } = options;
   const { calendar } = edge.broker;
   const createdAt = calendar.formatUs(createdUs);
@@ -36,7 +35,7 @@ export async function showQueueStatus(edge: Edge, exchange: Exchange): Promise<R
       ['queue', { id: formatUuid(id), name, namespace, task, priority, createdAt, config }],
       ['partitions', new Pieces(arrayPieces(partitions, (row) => partitionRow(row, calendar)))],
       ['partitionCount', partitionCount],
-      ['totals', { messages: { total, pending, processing, completed, deadLetter } }],
+      ['totals', { messages: detail.totals }],
     ]),
   );
 }

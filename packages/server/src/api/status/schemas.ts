@@ -3,7 +3,7 @@
 import { z } from 'zod';
 import { Amount, EVENT_LOOP, LAG, NodesMissing, RANGE, WorkerRow } from '../analytics/schemas.ts';
 import { QueueOptions } from '../configure/schemas.ts';
-import { Count, Microseconds, Milliseconds, Uuid } from '../fields.ts';
+import { Count, Microseconds, Milliseconds, PendingIsLowerBound, Uuid } from '../fields.ts';
 import { QueueDetail } from '../queues/schemas.ts';
 import type { NamedSchemas } from '../route.ts';
 import { CatchUp } from '../cluster/schemas.ts';
@@ -109,6 +109,7 @@ const TOTALS = {
   processing: Count,
   completed: Count,
   deadLetter: Count,
+  pendingIsLowerBound: PendingIsLowerBound,
 };
 
 /** Throughput over a range, and the present totals. */

@@ -104,7 +104,7 @@ function* readPresent(view: EngineView, selection: QueueSelection): Read<Present
 
 function showTotals(present: Present, count: (column: number) => number): object {
   const { queues, leaseCount, letters } = present;
-  const total = (name: keyof QueueView['messages']): number =>
+  const total = (name: Exclude<keyof QueueView['messages'], 'pendingIsLowerBound'>): number =>
     sum(queues, ({ messages }) => messages[name]);
   const [push, pop, ack] = [COUNT.PUSH_REQUESTS, COUNT.POP_REQUESTS, COUNT.ACK_REQUESTS].map(count);
   const ratio = (messages: number, requests = 0): number =>
@@ -118,6 +118,7 @@ function showTotals(present: Present, count: (column: number) => number): object
       completed: total('completed'),
       failed: count(COUNT.FAILED),
       deadLetter: total('deadLetter'),
+      pendingIsLowerBound: queues.some(({ messages }) => messages.pendingIsLowerBound) || undefined,
       requests: { push, pop, ack },
       batchEfficiency: {
         push: ratio(count(COUNT.PUSHED), push),
