@@ -127,7 +127,7 @@ export { prebuildPush, withItemResults } from './messaging/push/prebuilt.ts';
 export { WAIT_MS_MAX, ACK_ITEMS_MAX } from './limits.ts';
 export { partitionColumn } from './commands/partition-id.ts';
 export type { PartitionColumn } from './commands/ids.ts';
-export { encodePlaceholder, placeholderSize } from './block/placeholder.ts';
+export { encodePlaceholder, isPlaceholder, placeholderSize } from './block/placeholder.ts';
 export { encodeLanePlaceholder, withLostPointers } from './messaging/lanes/lane-placeholder.ts';
 export { INT32, offValueOf, QUEUE_OPTIONS, WORD_FORM } from './messaging/queues/option-table.ts';
 export type { QueueOptionDescriptor } from './messaging/queues/option-table.ts';

@@ -9,6 +9,7 @@ export interface ShownMessage {
   readonly offset: number;
   readonly transactionId: string;
   readonly data: unknown;
+  readonly lost?: true | undefined;
   readonly headers?: Readonly<Record<string, string>> | undefined;
 }
 
@@ -21,7 +22,11 @@ export const PLACE_COLUMNS: readonly Column<ShownMessage>[] = [
 /** What a message holds. */
 export const CONTENT_COLUMNS: readonly Column<ShownMessage>[] = [
   { header: 'HEADERS', value: (message) => message.headers, isElastic: true },
-  { header: 'DATA', value: (message) => stringifyJson(message.data), isElastic: true },
+  {
+    header: 'DATA',
+    value: (message) => (message.lost ? '(lost)' : stringifyJson(message.data)),
+    isElastic: true,
+  },
 ];
 
 /** A message that was read by its offset. */

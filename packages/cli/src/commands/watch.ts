@@ -64,7 +64,8 @@ async function watch(
   const stream = out.stream(STORED_COLUMNS);
   let count = 0;
   for await (const event of events) {
-    if (event.type === 'removed') out.note(`Offsets ${event.from} to ${event.to} were removed.`);
+    if (event.type === 'removed')
+      out.note(`Offsets ${event.from} to ${event.to} were ${event.lost ? 'lost' : 'removed'}.`);
     else if (event.type === 'reset')
       out.note('The partition was removed or restored: its offsets start again.');
     else {

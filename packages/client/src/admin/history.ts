@@ -42,6 +42,11 @@ export class EntityHistory<T = unknown> implements AsyncIterable<Event<T>> {
     // Only a history with a replayed dead letter needs memory that grows with its length.
     let ids: Set<string> | undefined;
     for await (const event of this.#records(this.#from, first.highWatermark, first)) {
+      if (event.lost) {
+        const { offset } = event;
+        const message = `offset ${offset} of partition ${JSON.stringify(this.#place.partition)} was lost with a damaged file: restore a backup, or go on with { from: ${offset + 1} }`;
+        throw new QueenError('message_lost', message, { status: 200, body: { offset } });
+      }
       // A replayed dead letter is a copy. It counts only if this partition does not have its original.
       const original = event.originalTransactionId;
       if (original === undefined) yield event;

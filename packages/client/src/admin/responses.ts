@@ -1486,6 +1486,8 @@ export type FetchedRecordFields = {
   /** Position in the partition, starting at 0. */
   offset: number;
   transactionId: string;
+  /** `recover --salvage` has given the message up. Its ids and its payload are placeholders. */
+  lost?: true;
   /** Only in a replayed dead letter: the transaction id that it was first pushed with. */
   originalTransactionId?: string;
   /** Absent when the message has none. */
@@ -1520,6 +1522,8 @@ export type FoundMessageFields = {
   payloadAvailable: boolean;
   leaseExpiresAt: string | null;
   isEncrypted: boolean;
+  /** `recover --salvage` has given the message up. Its ids and its payload are placeholders. */
+  lost?: true;
 };
 
 export type GaugeRange = { avg: number; min: number; max: number; last: number };
@@ -1729,6 +1733,8 @@ export type MessageDetail = {
   errorMessage: string | null;
   retryCount: number;
   isEncrypted: boolean;
+  /** `recover --salvage` has given the message up. Its ids and its payload are placeholders. */
+  lost?: true;
   queueConfig: QueueOptions;
   mode: {
     hasQueueMode: boolean;

@@ -22,7 +22,7 @@ export interface WatchOptions {
 }
 
 /**
- * A message, or a gap. `removed`: the offsets `from` to `to` were removed before they could be sent.
+ * A message, or a gap. `removed`: the offsets `from` to `to` were removed before they could be sent, or `lost` with a damaged file.
  * `reset`: the partition was erased or restored, so its offsets start again.
  */
 export type WatchEvent<T = unknown> = { readonly position: string } & (
@@ -34,7 +34,7 @@ export type WatchEvent<T = unknown> = { readonly position: string } & (
       readonly payload: T;
       readonly headers?: Readonly<Record<string, string>>;
     }
-  | { readonly type: 'removed'; readonly from: number; readonly to: number }
+  | { readonly type: 'removed'; readonly from: number; readonly to: number; readonly lost?: true }
   | { readonly type: 'reset' }
 );
 

@@ -2,6 +2,7 @@
 
 import { ByteWriter, decodeUtf8 } from '@queen-ts/base';
 import { expect, test } from 'vitest';
+import { Calendar } from '../features/clock/calendar.ts';
 import {
   LANE_RUN,
   readLaneRuns,
@@ -9,6 +10,7 @@ import {
   writeLanePointer,
 } from '../messaging/lanes/lane-block.ts';
 import { encodeLanePlaceholder, withLostPointers } from '../messaging/lanes/lane-placeholder.ts';
+import { renderEvents } from '../messaging/reads/watch.ts';
 import { BlockReader, payloadOf } from './block-reader.ts';
 import { encodePlaceholder } from './placeholder.ts';
 
@@ -44,6 +46,18 @@ test.each([
       size < sizeMin + 3 * count ? 0 : null,
     );
   }
+});
+
+test.each([
+  [1, 33],
+  [3, 75],
+])('a watch reports %d lost messages as a gap', (count, size) => {
+  const block = { ...addressOf(size), stream: 5, count, baseOffset: 7, createdUs: 9 };
+  const page = { number: 5, log: 'L', removedFrom: 7, from: 7, spans: [{ ...block, first: 0 }] };
+  const source = { payloads: payloadOf(encodePlaceholder(block)), calendar: Calendar.UNCORRECTED };
+  expect([...renderEvents(page, source)]).toEqual([
+    [`event: removed\nid: L:${7 + count}\ndata: {"from":7,"to":${6 + count},"lost":true}\n\n`],
+  ]);
 });
 
 test('stands for a lane block of any size', () => {

@@ -3,6 +3,7 @@
 import { ByteWriter, encodeUtf8 } from '@queen-ts/base';
 import type { FoundBlock } from '@queen-ts/base/internal';
 import { MINTED_TXN } from '../commands/commands.ts';
+import type { BlockReader } from './block-reader.ts';
 import {
   BLOCK_FLAG,
   BLOCK_FORMAT_VERSION,
@@ -14,6 +15,11 @@ import {
 } from './block.ts';
 
 const NULL = 'null';
+
+/** Whether a block stands for lost messages. Its ids count up from zero, which no node generates. */
+export function isPlaceholder(block: BlockReader): boolean {
+  return block.flags === BLOCK_FLAG.ALL_MINTED && block.messageId(0).every((word) => word === 0);
+}
 
 /** The size that a placeholder needs if it may choose one. */
 export function placeholderSize(count: number): number {

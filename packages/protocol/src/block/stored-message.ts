@@ -6,6 +6,7 @@ import type { BlockSpan } from '../commands/outcomes.ts';
 import { BLOCK_FRAME, BlockReader } from './block-reader.ts';
 import type { PayloadReader } from './block.ts';
 import { splitContent } from './message-headers.ts';
+import { isPlaceholder } from './placeholder.ts';
 import { isSealed, SealBindings } from './sealing.ts';
 import type { PayloadOpener, SealPlace } from './sealing.ts';
 
@@ -26,6 +27,8 @@ export interface StoredMessage {
   readonly isEncrypted: boolean;
   /** True when the client gave no transaction id: it is the message id. */
   readonly isMinted: boolean;
+  /** Set if a salvage has given the message up. Its payload is then empty. */
+  readonly lost?: true;
 }
 
 /** Reads single messages; neighbours in one block cost one opening of it. */
@@ -72,6 +75,7 @@ export function storedMessageAt(block: BlockReader, ordinal: number): StoredMess
     ),
     isEncrypted: isSealed(block),
     isMinted: txnLength === MINTED_TXN,
+    ...(isPlaceholder(block) && { lost: true, payload: new Uint8Array(0) }),
   };
 }
 

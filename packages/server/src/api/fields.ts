@@ -15,6 +15,14 @@ export const PendingIsLowerBound = z
   .optional()
   .describe('`pending` may be too low. That of each group is exact.');
 
+/** Of a message that is read without a group. */
+export const Lost = z
+  .literal(true)
+  .optional()
+  .describe(
+    '`recover --salvage` has given the message up. Its ids and its payload are placeholders.',
+  );
+
 /** Identifies one delivery of a message in pop mode. */
 export const Receipt = z.string().regex(/^r1\.\d+\.[\w-]+\.[\w-]{22}$/);
 

@@ -51,8 +51,12 @@ const COLUMNS: readonly Column<FoundMessage>[] = [
   {
     header: 'Payload',
     kind: 'fill',
-    cell: ({ data, payloadAvailable }) =>
-      payloadAvailable ? <JsonPreview value={data} /> : <span className="muted">Not shown</span>,
+    cell: ({ data, payloadAvailable, lost }) =>
+      payloadAvailable && !lost ? (
+        <JsonPreview value={data} />
+      ) : (
+        <span className="muted">{lost ? 'Lost' : 'Not shown'}</span>
+      ),
   },
 ];
 

@@ -70,7 +70,11 @@ export function MessageDrawer({
               />
               <Headers headers={record.headers} />
               <h3>Payload</h3>
-              <Json value={record.payload} />
+              {record.lost ? (
+                <p className="muted">Lost with a damaged file</p>
+              ) : (
+                <Json value={record.payload} />
+              )}
               <MessageTrace partitionId={partitionId} transactionId={record.transactionId} />
             </div>
           )

@@ -109,7 +109,12 @@ function columnsOf(explanation: Explanation): Column<MessageRecord>[] {
     },
     { header: 'State', cell: ({ offset }) => stateOf(offset, explanation) },
     { header: 'Pushed', isOptional: true, cell: ({ ts }) => <Time value={ts} /> },
-    { header: 'Payload', kind: 'fill', cell: ({ payload }) => <JsonPreview value={payload} /> },
+    {
+      header: 'Payload',
+      kind: 'fill',
+      cell: ({ payload, lost }) =>
+        lost ? <span className="muted">Lost</span> : <JsonPreview value={payload} />,
+    },
   ];
 }
 

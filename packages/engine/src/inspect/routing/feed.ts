@@ -2,7 +2,7 @@
 
 import { accessKey, BrokerError, isGranted } from '@queen-ts/protocol';
 import type { Id128, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
-import { Candidate, FeedWriter } from '@queen-ts/protocol/internal';
+import { Candidate, FeedWriter, isPlaceholder } from '@queen-ts/protocol/internal';
 import type { Filter, LogPosition } from '@queen-ts/protocol/internal';
 import { AppendJournal, STAMP_SLACK_US } from '../../state/routing/append-list.ts';
 import type { Append } from '../../state/routing/append-list.ts';
@@ -81,6 +81,8 @@ class FeedRead {
   readonly #selection: FeedSelection;
   /** The state may be ahead of the commit, but the read returns only when what it saw is committed. */
   readonly #applied: number;
+  /** By queue, the newest entry of this page whose messages a salvage has given up. */
+  readonly #lost = new Map<string, number>();
   #next: number;
   #resolvedUs = 0;
   #slices = 0;
@@ -127,11 +129,11 @@ class FeedRead {
   *#removedFrom(from: number): Read<FeedPage['removedThrough']> {
     const { state, scope } = this.#view;
     const removals = state.feature(Removals);
-    if (removals.newest < from) return [];
-    const found = new Map<string, number>();
+    const found = this.#lost;
+    if (removals.newest < from) return [...found];
     for (const [queue, entry] of removals.through) {
       const isLost = entry >= from && this.#selection.has(queue);
-      if (isLost) found.set(queue.name, entry);
+      if (isLost) found.set(queue.name, Math.max(entry, found.get(queue.name) ?? 0));
       if (this.#view.spend(entry >= from ? MESSAGE_UNITS : 1)) yield;
     }
     for (const [name, entry] of removals.deletedOf(scope.tenant)) {
@@ -296,6 +298,10 @@ class FeedRead {
     if (retainingRow(view.state, block) === 0) return block.count;
     message.block.stream = block.partition;
     message.block.open(payloads, block.entryIndex, block.blockStart, block.blockSize);
+    if (isPlaceholder(message.block)) {
+      this.#lost.set(message.queue, block.entryIndex);
+      return block.count;
+    }
     for (let ordinal = first; ordinal < block.count; ordinal += 1) {
       if (ordinal > first && view.spend(0)) return ordinal;
       message.moveTo(ordinal);

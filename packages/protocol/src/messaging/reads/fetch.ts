@@ -3,6 +3,7 @@
 import { BLOCK_FRAME, BlockReader } from '../../block/block-reader.ts';
 import type { BlockFrames } from '../../block/block-reader.ts';
 import type { PayloadReader } from '../../block/block.ts';
+import { isPlaceholder } from '../../block/placeholder.ts';
 import { isSealed, openFrames } from '../../block/sealing.ts';
 import type { PayloadOpener } from '../../block/sealing.ts';
 import { MINTED_TXN } from '../../commands/commands.ts';
@@ -17,6 +18,7 @@ const OFFSET = fragment('{"offset":');
 const NEXT_OFFSET = fragment(',{"offset":');
 const TRANSACTION_ID = fragment(',"transactionId":"');
 const PAYLOAD = fragment('","payload":');
+const LOST = fragment('null,"lost":true');
 
 /** Size of one record's fixed parts. */
 const RECORD_SIZE_HINT = 140;
@@ -94,6 +96,7 @@ function renderSpan(
   const writer = new JsonWriter(bytes.length + span.count * RECORD_SIZE_HINT);
   const tail = fragment(`,"ts":"${calendar.formatUs(block.createdUs)}"}`);
   const id = new Uint32Array(4);
+  const isLost = isPlaceholder(block);
   for (let i = 0; i < span.count; i++) {
     const row = i * BLOCK_FRAME.WIDTH;
     const txnStart = spans[row + BLOCK_FRAME.TXN_START]!;
@@ -105,7 +108,8 @@ function renderSpan(
     if (txnSize === MINTED_TXN) writer.uuid(id, 0);
     else writer.text(bytes, txnStart, txnStart + txnSize);
     writer.raw(PAYLOAD);
-    writeContent(writer, frames, i);
+    if (isLost) writer.raw(LOST);
+    else writeContent(writer, frames, i);
     writer.raw(tail);
   }
   return writer.finish();

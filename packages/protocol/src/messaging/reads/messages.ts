@@ -119,6 +119,7 @@ function* renderMessageRow(
     leaseExpiresAt: instantMs(row.leaseExpiresUs, calendar),
     segment: { seq: row.span.entryIndex, frameIdx: row.span.first },
     isEncrypted,
+    lost: message.lost,
   };
   const json = payload === undefined ? 'null' : payloadJson(payload);
   yield* withPayload(head, { payload: json, headers: message.headers }, tail);
@@ -168,6 +169,7 @@ export function* renderMessage(
       errorMessage: failure?.error ?? null,
       retryCount: failure?.retryCount ?? 0,
       isEncrypted,
+      lost: message.lost,
       queueConfig: showQueueOptions(options),
       mode: modeOf(readers),
       consumerGroups: detail.groups.map(({ name, committed, isConsumed, leaseExpiresUs }) => ({

@@ -1,6 +1,7 @@
 // Messages as server-sent events (wire contract §11.4). The id of an event is the position after it.
 
 import { BlockReader } from '../../block/block-reader.ts';
+import { isPlaceholder } from '../../block/placeholder.ts';
 import { openPayload, payloadJson, storedMessageAt } from '../../block/stored-message.ts';
 import type { BlockSpan } from '../../commands/outcomes.ts';
 import { headersMember } from '../../responses/content.ts';
@@ -31,6 +32,12 @@ export function* renderEvents(page: Page, source: Required<PayloadSource>): Gene
   }
   for (const span of page.spans) {
     const block = new BlockReader(source.payloads, span, page.number);
+    if (isPlaceholder(block)) {
+      const start = span.baseOffset + span.first;
+      const gap = JSON.stringify({ from: start, to: start + span.count - 1, lost: true });
+      yield [`event: removed\nid: ${log}:${start + span.count}\ndata: ${gap}\n\n`];
+      continue;
+    }
     const ts = source.calendar.formatUs(block.createdUs);
     for (let ordinal = span.first; ordinal < span.first + span.count; ordinal += 1) {
       const message = storedMessageAt(block, ordinal);

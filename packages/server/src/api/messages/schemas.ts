@@ -6,6 +6,7 @@ import { PlainError } from '../error-schemas.ts';
 import {
   Count,
   Headers,
+  Lost,
   Microseconds,
   Milliseconds,
   Offset,
@@ -64,6 +65,7 @@ export const MessageRow = z.object({
   leaseExpiresAt: Milliseconds.nullable(),
   segment: z.object({ seq: Count, frameIdx: Count }),
   isEncrypted: z.boolean(),
+  lost: Lost,
 });
 
 /** A page, newest first. */
@@ -95,6 +97,7 @@ export const MessageDetail = z.object({
   errorMessage: z.string().nullable(),
   retryCount: Count,
   isEncrypted: z.boolean(),
+  lost: Lost,
   queueConfig: QueueOptions,
   mode: Mode,
   consumerGroups: z.array(

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import {
   Count,
   Headers,
+  Lost,
   Microseconds,
   Offset,
   OriginalTransactionId,
@@ -98,6 +99,7 @@ export const FetchAnswer = z.object({
           offset: Offset,
           transactionId: z.string(),
           payload: Payload,
+          lost: Lost,
           originalTransactionId: OriginalTransactionId,
           headers: Headers,
           ts: Microseconds,

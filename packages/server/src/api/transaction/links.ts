@@ -62,9 +62,11 @@ export async function submitWithLinks(
     const open = function* (): Generator<undefined, (LinkedMessage | undefined)[]> {
       const found: (LinkedMessage | undefined)[] = [];
       for (const source of sources) {
-        const message = source && stored.read(source.spans[0]!, source.number);
+        const record = source && stored.read(source.spans[0]!, source.number);
+        const message = record?.lost ? undefined : record;
         // The stored bytes are only lent.
-        const payload = message && Uint8Array.from(openPayload(message, source, encryption.opener));
+        const payload =
+          source && message && Uint8Array.from(openPayload(message, source, encryption.opener));
         found.push(
           payload && {
             ...source,
