@@ -109,17 +109,26 @@ export const ADDITIONS: Section = {
     }),
     rule('§17 an increment creates the hold that it names, which can be removed', async (scene) => {
       const [name, path] = [`h${Date.now()}`, '/system/log-holds'];
-      const read = async (hold: string) => {
-        const after = Number((await scene.get(path)).commitIndex);
-        const headers = { 'queen-log-hold': hold };
-        return scene.client.request('GET', `/api/v1/system/backup/increment?after=${after}`, {
-          headers,
+      const read = (hold: string, after: unknown) =>
+        scene.client.request('GET', `/api/v1/system/backup/increment?after=${Number(after)}`, {
+          headers: { 'queen-log-hold': hold },
         });
-      };
-      expect((await read('a b')).status).toBe(400);
-      // A busy node with a short log may have compacted that index already.
-      for (let left = 10; left > 0 && (await read(name)).text.includes('"afterTerm":null');) left--;
-      expect((await scene.get(path)).holds).toContainEqual(expect.objectContaining({ name }));
+      expect((await read('a b', 0)).status).toBe(400);
+      for (let triesLeft = 10; ; triesLeft -= 1) {
+        const { commitIndex } = await scene.get(path);
+        const { status } = await read(name, commitIndex);
+        const { holds } = await scene.get(path);
+        // A busy node with a short log may compact that index before the hold is committed.
+        if (triesLeft > 0 && (await read(name, commitIndex)).text.includes('"afterTerm":null')) {
+          await scene.client.request('DELETE', `/api/v1${path}/${name}`);
+          continue;
+        }
+        expect(status).toBe(200);
+        expect(holds).toContainEqual(
+          expect.objectContaining({ name, afterIndex: commitIndex, lost: false }),
+        );
+        break;
+      }
       for (const removed of [true, false]) {
         const { text } = await scene.client.request('DELETE', `/api/v1${path}/${name}`);
         expect(JSON.parse(text)).toEqual({ name, removed });
