@@ -23,6 +23,11 @@ const LAST = { maxWorkers: Math.min(2, availableParallelism()), sequence: { grou
 /** CI runs these files at a low priority, so they can wait for a core until the cluster tests have ended. */
 const LOW_PRIORITY = { testTimeout: 3_600_000, hookTimeout: 3_600_000 };
 
+/** Most tests end before the work of V8's last compiler tier pays off. It took a third of a broker's CPU time. */
+const NO_TURBOFAN = '--max-opt=2';
+
+const SAVE_COMPILE_CACHE = `--import=${new URL('test/support/save-compile-cache.mjs', import.meta.url).href}`;
+
 const SHARED_WORKERS = {
   isolate: false,
   // Node loads the modules itself. Vite's module runner turns every use of an import into a getter call, which slows
@@ -30,6 +35,7 @@ const SHARED_WORKERS = {
   experimental: { viteModuleRunner: false, nodeLoader: false },
   execArgv: [
     '--conditions=source',
+    SAVE_COMPILE_CACHE,
     // Tests allocate many large buffers, for which V8 would collect the whole heap several times a second, and
     // drop the code that the next file needs.
     '--external-memory-accounted-in-global-limit',
@@ -42,6 +48,8 @@ const SHARED_WORKERS = {
 // Workers and the brokers that they start then share their type-stripped and compiled modules.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
 
+process.env['QUEEN_TEST_NODE_FLAGS'] ??= `${NO_TURBOFAN} ${SAVE_COMPILE_CACHE}`;
+
 export default defineConfig({
   resolve: { conditions: ['source'] },
   ssr: { resolve: { conditions: ['source'] } },
@@ -49,7 +57,13 @@ export default defineConfig({
     reporters: ['default', new TotalsReporter(files)],
     // Many tests make a handler fail on purpose. What is logged shows only if the test fails too.
     silent: 'passed-only',
-    setupFiles: ['test/support/fix-seeds.ts', 'test/support/fail-on-internal-errors.ts'],
+    globalSetup: 'test/support/run-folder.ts',
+    setupFiles: [
+      ...(suite === 'any' ? [] : ['test/support/resolve-quickly.ts']),
+      'test/support/fix-seeds.ts',
+      'test/support/fail-on-internal-errors.ts',
+      'test/support/measure-cpu.ts',
+    ],
     // Far beyond what any test takes: a machine that is busy with other work is no failure.
     testTimeout: suite === 'short' ? 180_000 : 900_000,
     hookTimeout: 120_000,
@@ -63,6 +77,8 @@ export default defineConfig({
         ...(name === 'cluster' ? LAST : PARALLEL),
         ...(name !== 'isolated' && SHARED_WORKERS),
         ...(name === 'virtual-time' && LOW_PRIORITY),
+        ...(name !== 'isolated' &&
+          name !== 'virtual-time' && { execArgv: [...SHARED_WORKERS.execArgv, NO_TURBOFAN] }),
       },
     })),
   },

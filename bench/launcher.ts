@@ -14,6 +14,9 @@ export const BROKER_NODE_FLAGS = [
   '--no-allocation-site-pretenuring',
 ];
 
+/** Further flags, separated by spaces. `vitest.config.ts` sets them. */
+const TEST_NODE_FLAGS = process.env['QUEEN_TEST_NODE_FLAGS']?.match(/\S+/g) ?? [];
+
 /** The settings of every broker, unless its owner overrides them. */
 export const BROKER_ENVIRONMENT = {
   QUEEN_BIND_ADDR: '127.0.0.1',
@@ -55,7 +58,8 @@ export function launchBroker(launch: Launch): ChildProcess {
   const { entry, args = [], environment, preload, cgroup, stdio } = launch;
   if (!existsSync(entry)) throw new Error(`${entry} is missing: run "npm run setup" to build it`);
   const preloads = preload === undefined ? [] : ['--import', preload];
-  const command = [process.execPath, ...BROKER_NODE_FLAGS, ...preloads, entry, ...args];
+  const flags = [...BROKER_NODE_FLAGS, ...TEST_NODE_FLAGS];
+  const command = [process.execPath, ...flags, ...preloads, entry, ...args];
   if (cgroup !== undefined)
     command.unshift('sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', cgroup);
   return spawn(command[0]!, command.slice(1), {

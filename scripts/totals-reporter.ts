@@ -7,7 +7,7 @@ import type { TestFile } from './test-files.ts';
 /**
  * Prints why tests were skipped, and `Tests: 3 passed, 0 failed, 1 skipped` after everything else.
  * Appends the three numbers to the file that `QUEEN_TEST_TOTALS` names, for `.ci/run` to add up, a line for
- * each failure to the one that `QUEEN_TEST_FAILURES` names, and the seconds of each test file to the one
+ * each failure to the one that `QUEEN_TEST_FAILURES` names, and the CPU time and duration of each test file to the one
  * that `QUEEN_TEST_DURATIONS` names.
  */
 export class TotalsReporter implements Reporter {
@@ -62,7 +62,9 @@ export class TotalsReporter implements Reporter {
 }
 
 function durationLine(module: TestModule): string {
-  return `${Math.round(module.diagnostic().duration / 1000)} s ${module.relativeModuleId}\n`;
+  const { cpuSeconds = 0 } = module.meta() as { cpuSeconds?: number };
+  const seconds = [cpuSeconds, module.diagnostic().duration / 1000].map((it) => it.toFixed(1));
+  return `${seconds.join(' ')} ${module.project.name} ${module.relativeModuleId}\n`;
 }
 
 function failureLine(place: string, error: unknown): string {

@@ -26,6 +26,17 @@ interface KnownOperation {
   readonly responses: Readonly<Record<string, Response>>;
 }
 
+// All checkers of a process share the validators, because compiling them takes longer than using them.
+const DOCUMENT = closed(JSON.parse(readFileSync(FILE, 'utf8'))) as OpenApiDocument;
+const OPERATIONS = operationsOf(DOCUMENT);
+const ajv = new Ajv2020({
+  strict: false,
+  validateFormats: false,
+  inlineRefs: false,
+  code: { optimize: false },
+}).addSchema(DOCUMENT, DOCUMENT_ID);
+const validators = new Map<object, ValidateFunction>();
+
 /** Collects what does not fit. */
 export class ResponseChecker {
   /** One line for each kind of answer that does not fit, with the first that was seen. */
@@ -33,21 +44,11 @@ export class ResponseChecker {
   /** Answers looked at. */
   checkedCount = 0;
 
-  readonly #document: OpenApiDocument;
-  readonly #operations: readonly KnownOperation[];
   readonly #seen = new Set<string>();
-  readonly #ajv = new Ajv2020({ strict: false, validateFormats: false });
-  readonly #validators = new Map<object, ValidateFunction>();
-
-  constructor() {
-    this.#document = closed(JSON.parse(readFileSync(FILE, 'utf8'))) as OpenApiDocument;
-    this.#ajv.addSchema(this.#document, DOCUMENT_ID);
-    this.#operations = operationsOf(this.#document);
-  }
 
   /** Ids of operations that no answer came from. */
   get unseen(): string[] {
-    return this.#operations.map(({ id }) => id).filter((id) => !this.#seen.has(id));
+    return OPERATIONS.map(({ id }) => id).filter((id) => !this.#seen.has(id));
   }
 
   /**
@@ -56,9 +57,9 @@ export class ResponseChecker {
   check(method: string, path: string, response: ReceivedResponse): string | undefined {
     const sent = path.split('?', 1)[0] ?? '';
     // A trailing slash is dropped unless an operation has it.
-    const isExact = this.#operations.some((it) => it.method === method && it.path === sent);
+    const isExact = OPERATIONS.some((it) => it.method === method && it.path === sent);
     const route = isExact ? sent : sent.replace(/(?<=.)\/$/, '');
-    const matches = this.#operations.filter(({ pattern }) => pattern.test(route));
+    const matches = OPERATIONS.filter(({ pattern }) => pattern.test(route));
     // A literal segment wins over a parameter.
     const [operation] = matches
       .filter((candidate) => candidate.method === method)
@@ -83,7 +84,7 @@ export class ResponseChecker {
 
   /** Answers to what is no request of an operation. */
   #common(status: number, matches: readonly KnownOperation[]): Response | undefined {
-    const { responses } = this.#document.components;
+    const { responses } = DOCUMENT.components;
     if (status === 403) return responses['CrossOrigin'];
     if (status === 405 && matches.length > 0) return responses['MethodNotAllowed'];
     // A path whose segments cannot be decoded may be one of several.
@@ -99,10 +100,10 @@ export class ResponseChecker {
     for (const [name, { $ref: ref }] of Object.entries(named)) {
       const value = headers[name.toLowerCase()];
       if (value === undefined && name === 'Queen-Warning') continue;
-      const schema = this.#document.components.headers[ref.split('/').at(-1) as 'Allow'].schema;
+      const schema = DOCUMENT.components.headers[ref.split('/').at(-1) as 'Allow'].schema;
       const type = (schema as { type: string }).type;
       const parsed = type === 'integer' ? Number(value) : value;
-      if (!this.#ajv.validate(schema, parsed)) return `the header ${name} is ${String(value)}`;
+      if (!ajv.validate(schema, parsed)) return `the header ${name} is ${String(value)}`;
     }
     const type = headers['content-type'];
     if (content === undefined) return type === undefined && text === '' ? undefined : 'a body came';
@@ -113,16 +114,16 @@ export class ResponseChecker {
   }
 
   #bodyProblem(text: string, schema: object): string | undefined {
-    let validate = this.#validators.get(schema);
+    let validate = validators.get(schema);
     if (validate === undefined) {
-      validate = this.#ajv.compile(absolute(schema) as object);
-      this.#validators.set(schema, validate);
+      validate = ajv.compile(absolute(schema) as object);
+      validators.set(schema, validate);
     }
     const body = parse(text);
     if (body === undefined) return 'the body is not JSON';
     if (validate(body)) return undefined;
     // The last error of a union is the union's own; the ones before say why its parts do not fit.
-    return this.#ajv.errorsText(validate.errors, { dataVar: 'body' });
+    return ajv.errorsText(validate.errors, { dataVar: 'body' });
   }
 }
 

@@ -1,6 +1,6 @@
 // Large incompressible messages whose content follows from their number, for tests that fill a disk and read it back.
 
-import { createHash } from 'node:crypto';
+import { createCipheriv } from 'node:crypto';
 import { expect } from 'vitest';
 import type { HttpClient } from './http-client.ts';
 
@@ -9,8 +9,12 @@ export const PER_MEBIBYTE = 16;
 
 const PARTITIONS = 7;
 
+const ZEROS = Buffer.alloc(49_152);
+
+/** A cipher's key stream, which is several times as fast as a hash of this length. */
 function textOf(n: number): string {
-  return createHash('shake256', { outputLength: 49_152 }).update(`${n}`).digest('base64');
+  const cipher = createCipheriv('aes-128-ctr', `${n}`.padStart(16), ZEROS.subarray(0, 16));
+  return cipher.update(ZEROS).toString('base64');
 }
 
 /** The items of a push with the numbers from `first` on. */

@@ -2,12 +2,11 @@
 
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdir, rm, symlink, writeFile } from 'node:fs/promises';
+import { rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-// @boundaries-ignore the scripts belong to no workspace
-import { acquirePrepareLock } from '../../scripts/prepare-lock.mjs';
+import { builtOnce } from '../support/built-once.ts';
 import { CURRENT } from './releases.ts';
 
 const TOOLS = join(CURRENT, 'node_modules');
@@ -46,29 +45,17 @@ export function setUpRelease(commit: string): Promise<string> {
   );
 }
 
-/** Extracts and builds a commit once. Other processes wait for that build, and redo one that was interrupted. */
-async function cachedCopy(
+/** Extracts and builds a commit once. */
+function cachedCopy(
   commit: string,
   kind: string,
   build: (root: string) => Promise<unknown>,
 ): Promise<string> {
   const root = join(tmpdir(), `queen-ts-release-${commit}-${kind}-${userInfo().uid}`);
-  const stamp = join(root, '.built');
-  const lock = await acquirePrepareLock(`${root}.lock`, () => {});
-  try {
-    if (existsSync(stamp)) return root;
-    await rm(root, { recursive: true, force: true });
-    await extract(commit, root);
-    await build(root);
-    await writeFile(stamp, '');
-    return root;
-  } finally {
-    lock.release();
-  }
+  return builtOnce(root, () => extract(commit, root).then(() => build(root)));
 }
 
 async function extract(commit: string, root: string): Promise<void> {
-  await mkdir(root);
   const archive = join(root, 'source.tar');
   await run('git', ['archive', '--output', archive, commit], { cwd: CURRENT }).catch(
     (cause: unknown) => {

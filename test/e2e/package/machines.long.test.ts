@@ -26,7 +26,7 @@ const nodes = {};
 
 beforeAll(async () => {
   project = await Project.create();
-  await project.install(await project.pack(ROOT));
+  await project.install(await project.tarball());
   await project.addPrograms();
   for (const major of [20, 22, 24]) nodes[major] = await installNode(project, major);
 }, INSTALL_MS_MAX);

@@ -6,8 +6,7 @@ import type { ChildProcess } from 'node:child_process';
 import { cp, mkdir, mkdtemp, realpath, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
-// @boundaries-ignore the scripts belong to no workspace
-import { acquirePrepareLock } from '../../../scripts/prepare-lock.mjs';
+import { builtOnce } from '../../support/built-once.ts';
 import { eventually } from '../../support/eventually.ts';
 import { outputOf } from '../../support/output-of.ts';
 
@@ -39,6 +38,14 @@ const MACHINE_ENV = {
 /** The `PATH` of a shell on this machine, with `folder` in front. */
 export function pathWith(folder: string): string {
   return `${folder}${delimiter}${MACHINE_ENV.PATH}`;
+}
+
+/** Returns a folder that `build` has filled, and that the test files of this run share. */
+export function oncePerRun(
+  name: string,
+  build: (folder: string) => Promise<unknown>,
+): Promise<string> {
+  return builtOnce(join(process.env['QUEEN_TEST_RUN_FOLDER']!, name), build);
 }
 
 /** A command that was started. */
@@ -124,14 +131,16 @@ export class Project {
   /** Runs `npm pack` with `args` in `cwd`, and returns the path of the tarball. */
   async pack(cwd: string, args: readonly string[] = []): Promise<string> {
     const command = ['npm', 'pack', '--json', '--pack-destination', this.scratch, ...args] as const;
-    // Packing rewrites `dist/`, and several test files pack.
-    const lock = await acquirePrepareLock(join(cwd, '.prepare-lock-pack'), () => {});
-    try {
-      const [{ filename }] = JSON.parse(await this.run(command, { cwd }));
-      return join(this.scratch, filename);
-    } finally {
-      lock.release();
-    }
+    const [{ filename }] = JSON.parse(await this.run(command, { cwd }));
+    return join(this.scratch, filename);
+  }
+
+  /** Returns the path of this checkout's tarball. A run packs it once. */
+  async tarball(): Promise<string> {
+    const name = 'queen-ts.tgz';
+    const pack = async (folder: string): Promise<void> =>
+      cp(await this.pack(ROOT), join(folder, name));
+    return join(await oncePerRun('tarball', pack), name);
   }
 
   /** Copies the user's programs of `programs/` into the project. */

@@ -24,7 +24,7 @@ let tarball: string;
 
 beforeAll(async () => {
   project = await Project.create();
-  tarball = await project.pack(ROOT);
+  tarball = await project.tarball();
   await project.install(tarball);
 }, INSTALL_MS_MAX);
 

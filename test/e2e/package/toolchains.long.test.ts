@@ -73,7 +73,7 @@ const tool = (path) => join(project.scratch, 'tools/node_modules', path);
 
 beforeAll(async () => {
   project = await Project.create();
-  tarball = await project.pack(ROOT);
+  tarball = await project.tarball();
   registry = (await project.run(['npm', 'config', 'get', 'registry'])).trim();
   oldest = { PATH: pathWith(await installNode(project, 20)) };
   await project.run(['npm', 'install', '--prefix', join(project.scratch, 'tools'), ...TOOLS]);
