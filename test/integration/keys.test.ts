@@ -50,7 +50,7 @@ const timer = (timerKey: string, partition: string) => [
 const popOf = (partition: string, group = 'app') =>
   `GET pop/queue/inbox/partition/${partition}?consumerGroup=${group}&wait=false`;
 
-test('every route that is not listed is closed to a key, a token and a scope header, whatever their grants', async () => {
+test('every route that is not listed is closed to a key, a token and a scope header, whatever their grants @slow', async () => {
   const grants = [
     { queue: '*', group: 'g', ops: ['produce', 'consume', 'read'] },
     { kv: '*', ops: ['read', 'write'] },

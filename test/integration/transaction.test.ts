@@ -41,7 +41,7 @@ beforeEach(async () => {
 });
 
 describe('a transaction', () => {
-  it('acks what it consumed and pushes what it made, and survives a crash as a whole', async () => {
+  it('acks what it consumed and pushes what it made, and survives a crash as a whole @slow', async () => {
     const { success, results } = await transact([
       await take(),
       { type: 'push', items: [{ queue: output, payload: { n: 2 }, transactionId: 'b' }] },

@@ -91,7 +91,7 @@ test('a bad position is refused, and a signal ends the loop', async () => {
   expect((await next).done).toBe(true);
 });
 
-test('a reader that takes nothing does not hold up another, and a stop ends both', async () => {
+test('a reader that takes nothing does not hold up another, and a stop ends both @slow', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'queen-ts-watch-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
   await using broker = await startBroker({ dir });

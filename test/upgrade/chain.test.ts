@@ -73,7 +73,12 @@ describe.each(WITH_CHAIN)('the continuous backup of %s', (commit) => {
   const atEarlier = ['--at', new Date(earlier.atMs).toISOString()];
   it.each([
     ['at its end @slow', last, [], false],
-    ['before a queue was deleted', earlier, atEarlier, false],
+    [
+      `before a queue was deleted${commit === RELEASES.at(-1) ? '' : ' @slow'}`,
+      earlier,
+      atEarlier,
+      false,
+    ],
     ['at its end, after it was continued @slow', last, [], true],
     ['before a queue was deleted, after it was continued @slow', earlier, atEarlier, true],
   ])('is whole when it is restored %s', async (_, moment, flags, isContinued) => {

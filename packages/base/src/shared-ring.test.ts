@@ -45,7 +45,7 @@ test('sizes have limits, and a use after the release is noticed', () => {
   expect(() => ring.release(new Uint8Array(1))).toThrow('not in the ring');
 });
 
-test('threads that allocate at once never get the same bytes', async () => {
+test('threads that allocate at once never get the same bytes @slow', async () => {
   const ring = SharedRing.ofSize(128 * KIB);
   const program = `
     import { workerData as data } from 'node:worker_threads';

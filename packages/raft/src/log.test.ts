@@ -94,7 +94,7 @@ describe('RaftLog', () => {
     ]);
   });
 
-  it('agrees with a plain array over random appends, persists, commits and reads', () => {
+  it('agrees with a plain array over random appends, persists, commits and reads @slow', () => {
     for (let seed = 1; seed <= 60; seed++) compareWithArray(new SeededRng(seed));
   });
 });

@@ -62,7 +62,7 @@ describe('ReadRounds', () => {
     expect(reads.hasWaiting).toBe(false);
   });
 
-  it('bounds the reads, and has room again when they are answered', () => {
+  it('bounds the reads, and has room again when they are answered @slow', () => {
     const reads = new ReadRounds();
     for (let i = 0; i < READ_COUNT_MAX; i++) expect(reads.add(i)).toBe(true);
     expect(reads.add(-1)).toBe(false);

@@ -64,7 +64,7 @@ test('a table fits the terminal and aligns wide characters; a pipe gets all', as
   expect((await run('tail q')).out).toContain('x'.repeat(300));
 });
 
-test('every command that talks to a broker has examples', async () => {
+test('every command that talks to a broker has examples @slow', async () => {
   const { run } = await startCli();
   const below = async (words) => {
     const { out } = await run([...words, '--help']);

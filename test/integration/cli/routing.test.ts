@@ -42,7 +42,7 @@ test('routes are set up, consumed and shown', async () => {
   expect((await run('queue delete orders --yes --force')).code).toBe(0);
 });
 
-test('an export of routes makes another broker equal, and changes nothing when it is applied again', async () => {
+test('an export of routes makes another broker equal, and changes nothing when it is applied again @slow', async () => {
   const [source, copy] = [await startWithRoutes(), await startCli()];
   await source.queen.admin.setFilter('orders', 'odd', [['data.a b', '=', { c: 9.99 }]], {
     start: 'now',

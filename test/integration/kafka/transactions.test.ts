@@ -124,7 +124,7 @@ test('a member that has just failed leads no partition, but stays listed for lib
   await cluster.startNode(3);
 });
 
-test('below cluster version 4 there is no coordinator, and the reason is given', async () => {
+test('below cluster version 4 there is no coordinator, and the reason is given @slow', async () => {
   await using held = await KafkaNodes.start(1, { QUEEN_RAFT_MAX_CLUSTER_VERSION: 3 });
   const client = await held.first.connect();
   const found = await client.request(FIND_COORDINATOR, { keyType: 1, key: 'a' }, 3);

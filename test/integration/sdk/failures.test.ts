@@ -147,7 +147,7 @@ describe('the last try of a batch', () => {
     expect(calls.findIndex((call) => call.length === 1)).toBe(4);
   });
 
-  test('finds the message also for a pop by label, and drops it where dead letters are off', async () => {
+  test('finds the message also for a pop by label, and drops it where dead letters are off @slow', async () => {
     const labelled = await scene(20, { namespace: 'n' });
     await runBatches(labelled, failsAtSeven, labelled.queen.queue().namespace('n').group('g'));
     expect(await labelled.letters()).toMatchObject([{ data: 7 }]);

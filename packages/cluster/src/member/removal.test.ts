@@ -61,7 +61,7 @@ test('a member that has itself removed gets the answer, and is let go then', asy
   expect(connected()).not.toContain(idOf(follower));
 });
 
-test('a change that another leader replaced is refused, and one that is not clear is in doubt', async () => {
+test('a change that another leader replaced is refused, and one that is not clear is in doubt @slow', async () => {
   const cluster = await TestMembers.start();
   const old = cluster.leader;
   const [follower] = cluster.followers as [Member];

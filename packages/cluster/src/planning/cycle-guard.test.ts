@@ -111,7 +111,7 @@ test('a command that breaks the end of its cycle is found by planning each alone
   expect(await all(...pushes)).toEqual([0, 'internal', 1]);
 });
 
-test('a partition that retention always fails on is kept and shown, and the others go on', async () => {
+test('a partition that retention always fails on is kept and shown, and the others go on @slow', async () => {
   const { cluster, rebuilds, submit, push, all } = await start();
   throwAfter(
     PlanContext.prototype,

@@ -20,7 +20,7 @@ test('a first discovery pop registers its group over several entries', async () 
   expect(node.broker.status().entriesTotal - entriesBefore).toBeGreaterThan(1);
 });
 
-test('long polls that arrive together all wait, and a push wakes the oldest', async () => {
+test('long polls that arrive together all wait, and a push wakes the oldest @slow', async () => {
   const node = await nodeWithQueues();
   const fields = { namespace: 'jobs', group: 'g', subscription: { mode: 'new' } } as const;
   const polls = Array.from({ length: 200 }, () => node.pop(fields, { waitUs: 30_000_000 }));
@@ -31,7 +31,7 @@ test('long polls that arrive together all wait, and a push wakes the oldest', as
   expect(node.broker.status().parkedPops).toBe(199);
 });
 
-test('a single long poll goes on by itself until it has seen every queue', async () => {
+test('a single long poll goes on by itself until it has seen every queue @slow', async () => {
   const node = await nodeWithQueues();
   const poll = node.pop({ namespace: 'jobs', group: 'g', batch: 1 }, { waitUs: 30_000_000 });
   expect(expectKind(await node.finish(poll), 'pop').messageCount).toBe(1);

@@ -49,7 +49,7 @@ test('a leader without a majority never reports the end that it has planned', as
   expect(await Promise.all(results)).toEqual(['failed', 'failed', 'failed']);
 });
 
-test('records whose partitions are gone are read after a purge, a snapshot and a restart', async () => {
+test('records whose partitions are gone are read after a purge, a snapshot and a restart @slow', async () => {
   const started = await startTopicCluster();
   const { cluster, submit } = started;
   await expectRecordsOutlastPartitions(started, () => {

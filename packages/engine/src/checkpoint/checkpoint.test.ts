@@ -247,7 +247,7 @@ describe('a restored engine', () => {
     expect(dump(engine)).toEqual(dump(driver.engine));
   });
 
-  it('leads on like the other one: same duplicates, same messages for every group', () => {
+  it('leads on like the other one: same duplicates, same messages for every group @slow', () => {
     const workload = new Workload(21);
     const { driver } = workload;
     workload.run(700);

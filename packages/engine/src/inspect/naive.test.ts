@@ -476,7 +476,7 @@ describe.each(SEEDS)('on the random state %i', (seed) => {
   });
 });
 
-test('the random states have messages of every status, leases and removed prefixes', () => {
+test('the random states have messages of every status, leases and removed prefixes @slow', () => {
   const statuses = new Set<string>();
   let leases = 0;
   let starts = 0;

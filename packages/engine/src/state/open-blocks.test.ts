@@ -36,7 +36,7 @@ function acks(popped: Popped, status: NonNullable<AckItem['status']>): AckItem[]
   }));
 }
 
-test('filing many dead letters of one block reads the block once', () => {
+test('filing many dead letters of one block reads the block once @slow', () => {
   const driver = newDriver();
   driver.push(items('m'));
   const stored = sizeOf(driver);
@@ -46,7 +46,7 @@ test('filing many dead letters of one block reads the block once', () => {
   expect(read).toBeLessThan(stored * 3);
 });
 
-test('filing dead letters of one block reads many of its messages at once', () => {
+test('filing dead letters of one block reads many of its messages at once @slow', () => {
   const driver = newDriver();
   driver.push(items('m'));
   const popped = driver.pop({ queue: 'q', batch: COUNT });

@@ -9,7 +9,7 @@ const HASHES: readonly { name: string; hash: CursorHash | undefined; rows: numbe
 ];
 
 describe.each(HASHES)('with $name', ({ hash, rows }) => {
-  test('agrees with a map on random keys', () => {
+  test('agrees with a map on random keys @slow', () => {
     const rng = new SeededRng(5);
     const index = new CursorIndex(hash === undefined ? { seed: 3 } : { hash });
     const model = new Map<string, number>();

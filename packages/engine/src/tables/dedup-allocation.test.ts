@@ -62,7 +62,7 @@ test('expired ids wait for the end of a checkpoint', () => {
   expect(index.bytes).toBeLessThan(bytes * 0.75);
 });
 
-test('a steady load reuses the slots of expired ids, and loses no other', () => {
+test('a steady load reuses the slots of expired ids, and loses no other @slow', () => {
   const { index, insert, lostIds } = steadyIndex();
   expect(bytesAllocatedBy(() => insert(WINDOW_IDS))).toBeLessThan(index.bytes / 2);
   expect(index.bytes / index.count).toBeLessThan(26.3);

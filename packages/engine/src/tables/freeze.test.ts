@@ -232,7 +232,7 @@ describe('a frozen dedup index', () => {
     });
   }
 
-  test('restores to what it was, whatever was inserted and forgotten meanwhile', () => {
+  test('restores to what it was, whatever was inserted and forgotten meanwhile @slow', () => {
     const index = new DedupIndex({ sliceUs: SLICE_US });
     fill(index, 0, 30_000);
     index.forgetBefore(1_200_000);

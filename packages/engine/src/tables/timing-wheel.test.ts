@@ -175,7 +175,7 @@ function checkAdvance(
   for (const [row] of due) model.delete(row);
 }
 
-test('strictly future deadlines fire in the order of their milliseconds', () => {
+test('strictly future deadlines fire in the order of their milliseconds @slow', () => {
   const rng = new SeededRng(8);
   const wheel = new TimingWheel(START_US);
   const atUs = new Map<number, number>();

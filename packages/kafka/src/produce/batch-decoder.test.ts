@@ -181,7 +181,7 @@ describe('a batch is refused', () => {
     );
   });
 
-  it('whose escaped text would store more than twice the limit of its records', async () => {
+  it('whose escaped text would store more than twice the limit of its records @slow', async () => {
     const value = '\0'.repeat(Math.ceil(BATCH_LIMITS.inflatedBytes / 3));
     await expect(decodeBatch(batchOf([{ value }]))).rejects.toThrow(
       /5592406 bytes would store more than 33554432 .* control character: send smaller values/,
@@ -190,7 +190,7 @@ describe('a batch is refused', () => {
     await expect(decodeBatch(batchOf(halves))).rejects.toThrow('send smaller batches');
   });
 
-  it('one past the limits of headers, and not at them', async () => {
+  it('one past the limits of headers, and not at them @slow', async () => {
     const headers = (length) => [{ headers: Array.from({ length }, () => ['\0', null] as const) }];
     // Control characters in a name take the most space. Five bytes are lengths and the count.
     const headerBytes = (size) => [{ headers: [['\x01'.repeat(size - 5), null] as const] }];

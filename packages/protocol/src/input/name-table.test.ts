@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { NAME_ROW, NameTable } from './name-table.ts';
 
 describe('NameTable', () => {
-  it('numbers pairs as a map does, also after clear, and whatever the hash is worth', () => {
+  it('numbers pairs as a map does, also after clear, and whatever the hash is worth @slow', () => {
     const rng = new SeededRng(6);
     const text = Uint8Array.from({ length: 4096 }, () => rng.u32() % 3);
     const table = new NameTable();

@@ -23,7 +23,7 @@ it('keeps a tick object, and leaves promises fast and V8 without a complaint', (
   expect(stdout).not.toContain('PromiseHook');
 });
 
-it('keeps the hidden class of tick objects through many ticks and collections', () => {
+it('keeps the hidden class of tick objects through many ticks and collections @slow', () => {
   const program = `
     import { tuneHttpThread, tuneRuntime } from ${JSON.stringify(import.meta.resolve('./tune-runtime.ts'))};
     tuneRuntime();

@@ -207,7 +207,7 @@ describe('openDataDirectory', () => {
     await directory.close();
   });
 
-  it('is not held up by what a killed process left', async () => {
+  it('is not held up by what a killed process left @slow', async () => {
     await create();
     const holder = startOther(path);
     expect(await nextLine(holder)).toBe('opened');

@@ -21,7 +21,7 @@ beforeEach(async () => {
 
 afterEach(() => rm(root, { recursive: true }));
 
-it('reads back any range of what was appended', async () => {
+it('reads back any range of what was appended @slow', async () => {
   const rng = new SeededRng(3);
   const words = Uint32Array.from({ length: 50_000 }, () => rng.u32());
   const file = new SpillFile(join(root, 'spill'), latch);

@@ -74,7 +74,7 @@ describe('EntryCache', () => {
     expect(cache.get(last - 15)?.index).toBe(last - 15);
   });
 
-  it('gives back what it got, for good, while its ring is overwritten many times', () => {
+  it('gives back what it got, for good, while its ring is overwritten many times @slow', () => {
     const rng = new SeededRng(5);
     const cache = new EntryCache(9973);
     const bytes = (sizeMax: number) =>

@@ -9,7 +9,7 @@ import { ENTRY_BYTES_MAX } from './record-fields.ts';
 import { entryOf } from '../testing/fixtures.ts';
 
 describe('records', () => {
-  it('decode to what was encoded', () => {
+  it('decode to what was encoded @slow', () => {
     const rng = new SeededRng(2);
     for (let round = 0; round < 300; round++) {
       const entry = entryOf({

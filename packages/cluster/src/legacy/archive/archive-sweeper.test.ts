@@ -179,7 +179,7 @@ describe('a quiet cluster with the default hold and no checkpoint due', () => {
 });
 
 describe('the archive', () => {
-  it('loses what is dead on every node, and nothing that is not', async () => {
+  it('loses what is dead on every node, and nothing that is not @slow', async () => {
     const cluster = await TestCluster.start(EAGER, SHORT, ARCHIVE_VERSION);
     const history = new History();
     await configure(cluster);

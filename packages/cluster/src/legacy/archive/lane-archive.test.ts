@@ -20,7 +20,7 @@ test('records whose partitions are gone are read after a purge, a snapshot and a
   expect(cluster.failures).toEqual([]);
 });
 
-test('the message store takes them over when the cluster version is raised', async () => {
+test('the message store takes them over when the cluster version is raised @slow', async () => {
   const { cluster, purged } = await archivedTopic();
   const recordsOf = ({ replica }) => laneRecords(replica.engine, 't', { lane: 0 });
   const expected = recordsOf(cluster.leader().broker);

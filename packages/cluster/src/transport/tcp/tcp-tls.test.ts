@@ -205,7 +205,7 @@ it('turns TLS on and off node by node while the other two exchange requests @slo
   }
 });
 
-it('an intermediate without its root is trusted by both sides, also after a reload', async () => {
+it('an intermediate without its root is trusted by both sides, also after a reload @slow', async () => {
   const intermediate = new TestAuthority('intermediate', authority);
   const issue = () => ({ ...intermediate.issue(), ca: intermediate.cert });
   const credentials = { current: issue() };

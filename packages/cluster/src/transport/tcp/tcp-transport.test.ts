@@ -276,7 +276,7 @@ describe('a large message', () => {
     expect(entry!.payload.buffer.byteLength).toBe(96 * MIB + 8);
   });
 
-  it('of more entries than one message may carry arrives as several that follow each other', async () => {
+  it('of more entries than one message may carry arrives as several that follow each other @slow', async () => {
     const { one, two } = await startTwo();
     const entries = Array.from({ length: TOO_MANY_ENTRIES }, (_, i) =>
       entryOf({ index: i + 1, headSize: 0, payloadSize: 0 }),

@@ -27,7 +27,7 @@ describe('a declaration of an ephemeral queue', () => {
     expect(driver.entries.length).toBe(before);
   });
 
-  test('is refused beyond their number, and changes of those that are there are not', () => {
+  test('is refused beyond their number, and changes of those that are there are not @slow', () => {
     const driver = new EngineDriver();
     driver.checksRows = false;
     for (let i = 0; i < 10_000; i += 1) declare(driver, `q${i}`, '{}');

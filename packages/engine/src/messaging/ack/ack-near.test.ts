@@ -50,7 +50,7 @@ describe('a repeated ack of a minted id', () => {
     }
   });
 
-  test('is found among ids that do not exist, whose search is bounded', () => {
+  test('is found among ids that do not exist, whose search is bounded @slow', () => {
     const { driver, ids } = consumed(() => 0);
     const unknown = ids.map((id) => id.replace('-8000-', '-9000-'));
     const errorsOf = (others: readonly string[]) =>

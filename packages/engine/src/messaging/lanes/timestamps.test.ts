@@ -65,7 +65,7 @@ test('a lane that was never written has no record at any time', () => {
   expect([find(engine, 0), find(engine)]).toEqual([undefined, undefined]);
 });
 
-test('a search of a long lane reads few headers, and survives a trim between its slices', () => {
+test('a search of a long lane reads few headers, and survives a trim between its slices @slow', () => {
   const driver = start(Array.from({ length: 2000 }, (_, i) => [i]));
   const cold = restoredFrom(driver);
   expect(find(cold, 777)).toEqual({ offset: 777, timestamp: 777 });

@@ -276,7 +276,7 @@ describe('claims in pop mode', () => {
     expect(offsets(take(driver, 9))).toEqual([1, 2]);
   });
 
-  test('many windows that end at once: each message comes back once', () => {
+  test('many windows that end at once: each message comes back once @slow', () => {
     const driver = withShared(0, { maxInFlight: 10_000, expiryBackoffMs: [0] });
     driver.checksRows = false;
     const partitions = ['a', 'b', 'c', 'd'];

@@ -163,7 +163,7 @@ it('the copies of a large message go into separate entries', () => {
   );
 });
 
-it('history of several stretches keeps the commit order, in a route and in the feed', () => {
+it('history of several stretches keeps the commit order, in a route and in the feed @slow', () => {
   const { driver, read, drain } = setUp();
   driver.checksRows = false;
   const filling = 'x'.repeat(500_000);

@@ -232,7 +232,7 @@ test('an erasure and a purge reach survivors whose partitions are gone', () => {
   expect([read(), clean()]).toEqual([[], 0]);
 });
 
-test('a wide block takes several steps, which a new leader may repeat, and goes with its topic', () => {
+test('a wide block takes several steps, which a new leader may repeat, and goes with its topic @slow', () => {
   const { driver, write, read, clean, state } = start(COMPACT);
   driver.checksRows = false;
   write(Array.from({ length: 3000 }, (_, i) => [`k${i % 2000}`, i % 7 || null]));

@@ -72,7 +72,7 @@ function mixed(count: number, partitionCount: number): Item[] {
 }
 
 describe('a large push', () => {
-  it('comes to the same items in parts within bounds', () => {
+  it('comes to the same items in parts within bounds @slow', () => {
     const push = pushOf(mixed(PUSH_PART.ITEMS_MAX * 2, PUSH_PART.GROUPS_MAX * 2 + 5));
     const parts = [...partsOfPush(push)];
     expect(parts.length).toBeGreaterThan(2);

@@ -250,7 +250,7 @@ describe('parsePush', () => {
     expect(refusal(`{"items":[{${head},"payload":1},{${head}}]}`)).toMatch(/payload is missing/);
   });
 
-  it('agrees with JSON.parse and maps on random requests, with one scratch for all', () => {
+  it('agrees with JSON.parse and maps on random requests, with one scratch for all @slow', () => {
     const rng = new SeededRng(12);
     const pick = (choices: readonly string[]): string => choices[rng.u32() % choices.length]!;
     for (let run = 0; run < 400; run++) {
@@ -390,7 +390,7 @@ describe('parsePush refuses', () => {
     expect(parse(body(200, 212), { tenant: '' }).kind).toBe('push');
   });
 
-  it('more items than one push may carry', () => {
+  it('more items than one push may carry @slow', () => {
     const item = '{"queue":"q","payload":1},';
     const body = (count: number): Uint8Array =>
       Buffer.concat([

@@ -68,7 +68,7 @@ function ackOf({ transactionId, partitionId, leaseId }, status, error?) {
   return { transactionId, partitionId, leaseId, status, error, consumerGroup: 'g' };
 }
 
-test('every member shows the activity of both leaders once, and the same lag', async () => {
+test('every member shows the activity of both leaders once, and the same lag @slow', async () => {
   const { cluster, leader, follower, other, pass } = await start();
   await follower.push('orders', 10);
   for (const [status, error] of [
@@ -132,7 +132,7 @@ test('every member shows the activity of both leaders once, and the same lag', a
   expect(summary).toMatchObject({ totalPushMessages: 5, totalAckRequests: 3, totalDlq: 2 });
 });
 
-test('a group without a consumer differs from one that waits, also by a discovery pop', async () => {
+test('a group without a consumer differs from one that waits, also by a discovery pop @slow', async () => {
   const { leader, follower, pass } = await start();
   await leader.call('POST', '/configure', { queue: 'idle', options: { namespace: 'n' } });
   await leader.push('orders', 2);

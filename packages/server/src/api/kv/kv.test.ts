@@ -105,7 +105,7 @@ describe('the path routes', () => {
 });
 
 describe('reads', () => {
-  it('stop at 4 MiB and say where to go on', async () => {
+  it('stop at 4 MiB and say where to go on @slow', async () => {
     const { kv } = start();
     for (const op of many(70, (key) => put(key, LARGE))) await kv(op);
     const [some] = (await kv({ op: 'getMany', ns: 'n', keys: ['none', ...many(80, String)] }))

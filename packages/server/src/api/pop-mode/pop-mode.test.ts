@@ -87,7 +87,7 @@ test('a receipt of another tenant is refused as a forged one is', async () => {
 });
 
 describe('a batch of acks', () => {
-  test('takes 10,000 receipts; one more, and nothing is settled', async () => {
+  test('takes 10,000 receipts; one more, and nothing is settled @slow', async () => {
     await share(1);
     const [{ receipt } = { receipt: '' }] = await take();
     const body = { acknowledgments: Array(10_001).fill({ receipt }) };

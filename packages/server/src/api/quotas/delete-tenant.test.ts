@@ -57,7 +57,7 @@ test('removes everything of one tenant and nothing of the others, and is repeata
   expect(await counts(acme)).toEqual([1, 1, 1, 2]);
 });
 
-test('takes as many steps as the tenant needs', async () => {
+test('takes as many steps as the tenant needs @slow', async () => {
   const { operator, acme } = await tenantBroker();
   const names = Array.from({ length: 2100 }, (_, i) => `q${i}`);
   await acme('POST', '/push', { items: names.map((queue) => ({ queue, payload: 1 })) });

@@ -104,7 +104,7 @@ test('a clock that was behind is caught up, and a restart after that ends nothin
   expect(those(await ended(), false)).toEqual([]);
 });
 
-test('after a start with the clock a day ahead, a reset brings the stamps back', async () => {
+test('after a start with the clock a day ahead, a reset brings the stamps back @slow', async () => {
   const it = await startCluster();
   await it.push('q', 'right');
   it.setWall(DAY_US);

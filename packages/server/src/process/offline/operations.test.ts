@@ -49,7 +49,7 @@ test('verify reports what a backup holds, through either transport', async () =>
   }
 });
 
-test('a restored node has the positions of groups, and can be backed up and recovered', async () => {
+test('a restored node has the positions of groups, and can be backed up and recovered @slow', async () => {
   const dir = join(folder, 'restored');
   // A new file system, and a restore that was killed while it moved its files up.
   for (const name of ['lost+found', 'restoring/checkpoints', 'log/leftover']) {

@@ -170,7 +170,7 @@ describe('the cache', () => {
     expect(authenticator.cachedCount).toBe(0);
   });
 
-  test('holds no refused token, and drops the oldest when it is full', async () => {
+  test('holds no refused token, and drops the oldest when it is full @slow', async () => {
     const { authenticator, check } = setUp();
     expect(await check(sign({}, { alg: 'HS256' }, Buffer.alloc(32)))).toBe('signature');
     expect(authenticator.cachedCount).toBe(0);

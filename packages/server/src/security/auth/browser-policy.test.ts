@@ -46,7 +46,7 @@ test.each([
   expect(response.headers.has('access-control-allow-origin')).toBe(false);
 });
 
-test('every route refuses another origin, and no response may be cached', async () => {
+test('every route refuses another origin, and no response may be cached @slow', async () => {
   await using broker = await createTestBroker({ env: { LOG_LEVEL: 'silent' } });
   for (const { method, path, query } of ROUTES) {
     const waits = query?.some(({ name }) => name === 'wait');

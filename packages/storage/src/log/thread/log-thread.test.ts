@@ -99,7 +99,7 @@ describe('a log with a thread', () => {
       }),
     ));
 
-  it('returns no damaged bytes, and leaves the report to the log', () =>
+  it('returns no damaged bytes, and leaves the report to the log @slow', () =>
     withTemporaryDirectory(async (path) => {
       await withLog(path, {}, async ({ log }) => {
         await log.append(ENTRIES);

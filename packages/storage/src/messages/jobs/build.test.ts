@@ -69,7 +69,7 @@ function move({ reader, payload }, blocks) {
   return decodedBytes;
 }
 
-it('decodes only small blocks, wherever slices end, and copies no byte of a dead block', () => {
+it('decodes only small blocks, wherever slices end, and copies no byte of a dead block @slow', () => {
   const rng = new SeededRng(1);
   const choices = [
     1,

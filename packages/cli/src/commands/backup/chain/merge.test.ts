@@ -38,7 +38,7 @@ async function problemsOf(backup: BackupSimulation) {
   return reader.problems();
 }
 
-test('files and requests are bounded, and no name is written twice', async () => {
+test('files and requests are bounded, and no name is written twice @slow', async () => {
   const backup = new BackupSimulation();
   const written: string[] = [];
   let [filesMax, requests] = [0, 0];
