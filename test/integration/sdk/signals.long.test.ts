@@ -56,7 +56,7 @@ test.each([[['SIGTERM']], [['SIGINT', 'SIGTERM']]])(
   },
 );
 
-test('a later signal exits at once @slow', async () => {
+test('a later signal exits at once', async () => {
   const { child, exit, signal } = await start();
   await signal('SIGINT');
   const repeat = setInterval(() => child.kill('SIGINT'), 100);
@@ -65,7 +65,7 @@ test('a later signal exits at once @slow', async () => {
 });
 
 test.each(['on', 'once'])(
-  'a listener added with %s() can send after the workers have stopped @slow',
+  'a listener added with %s() can send after the workers have stopped',
   async (add) => {
     const { child, exit, signal, left } = await start(`
     process.${add}('SIGTERM', async () => {

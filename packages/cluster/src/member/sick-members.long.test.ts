@@ -115,7 +115,7 @@ describe('syncs of 600 ms', () => {
     expect(causesOf(cluster)).toEqual([]);
   });
 
-  test('on whichever member leads do not keep the leadership moving @slow', async () => {
+  test('on whichever member leads do not keep the leadership moving', async () => {
     const { cluster } = await founded();
     for (const member of cluster.members.values())
       slowDown(cluster, member, () => (member.local.isLeader ? 600_000 : 1000));

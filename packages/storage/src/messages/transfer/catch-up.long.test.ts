@@ -69,7 +69,7 @@ async function resumeAtEachPacket(seed: number) {
 }
 
 it.each([1, 2, 3])(
-  'goes on with another sender after a power cut at any packet (%i) @slow',
+  'goes on with another sender after a power cut at any packet (%i)',
   resumeAtEachPacket,
 );
 
@@ -95,7 +95,7 @@ it.each<[string, (target: SegmentTarget) => Partial<SegmentTarget>, RegExp]>([
     }),
     /^lost: /,
   ],
-])('finds a planted bug: %s @slow', async (_, changesOf, finding) => {
+])('finds a planted bug: %s', async (_, changesOf, finding) => {
   // oxlint-disable-next-line typescript/unbound-method -- called with the receiver of the spy
   const { targetAfter } = CatchUp.prototype;
   const spy = vi.spyOn(CatchUp.prototype, 'targetAfter');

@@ -82,7 +82,7 @@ it('lets a load wait for the repair of a missing file', async () => {
 });
 
 it.each(SEEDS)(
-  'finds a changed byte in any part of any file without a read (%i) @slow',
+  'finds a changed byte in any part of any file without a read (%i)',
   async (seed) => {
     const nodes = await clusterOf(seed);
     const node = nodes[seed % 3]!;
@@ -104,7 +104,7 @@ function damage(node: StoreNode, isChosen: (piece: { stream: number; index: numb
 }
 
 it.each(SEEDS)(
-  'loses nothing when each piece is good on only one member (%i) @slow',
+  'loses nothing when each piece is good on only one member (%i)',
   async (seed) => {
     const nodes = await clusterOf(seed);
     // Large pieces have their pages to themselves.
@@ -117,7 +117,7 @@ it.each(SEEDS)(
   },
 );
 
-it('waits for absent members, and stops only when none has a good copy @slow', async () => {
+it('waits for absent members, and stops only when none has a good copy', async () => {
   const nodes = await clusterOf(1);
   const [first, , third] = nodes;
   for (const node of nodes) damage(node, ({ stream }) => stream === 3);
@@ -139,7 +139,7 @@ it('does not take a missing directory for an empty one', async () => {
   expect(nodes[0].latch.failure?.message).toContain('no member has a good copy');
 });
 
-it('goes on after a power cut at any write @slow', async () => {
+it('goes on after a power cut at any write', async () => {
   const nodes = await clusterOf(2);
   const [node] = nodes;
   for (let step = 1, isCut = true; isCut; step += 1) {
@@ -203,7 +203,7 @@ describe.each([
   it.each([
     ['and waits', () => undefined, 'being repaired'],
     ['or else loses data (planted bug)', plant, 'lost: '],
-  ])('%s @slow', async (_, change, error) => {
+  ])('%s', async (_, change, error) => {
     const node = await loseFiles((await clusterOf(1, ENTRIES / 2))[0]);
     await arrange(node);
     change(node);
@@ -213,7 +213,7 @@ describe.each([
   });
 });
 
-it('reads the payloads of a damaged segment in large pieces @slow', async () => {
+it('reads the payloads of a damaged segment in large pieces', async () => {
   const history = new StoreHistory({ seed: 1, entries: 400, partitions: 6, blockBytesMax: 40_000 });
   const large = { moveBytes: 2 ** 30, moveAgeUs: 1e12, directoryRows: 1000 };
   const node = await new StoreNode(history, large).start();

@@ -42,7 +42,7 @@ test.each([
     400,
     '1048577 bytes',
   ],
-])('%s refuses body %# @slow', async (path, bodyOf, status, words) => {
+])('%s refuses body %#', async (path, bodyOf, status, words) => {
   const response = await start()(path, bodyOf());
   expect([response.status, response.text]).toEqual([status, expect.stringContaining(words)]);
 });
@@ -60,7 +60,7 @@ test.each([
   ['ephemeral/push', 'messages', '{}', 262_144, 400],
   ['../../streams/v1/cycle', 'push_items', '{}', 262_144, 413],
 ])(
-  '%s stops reading a list that is far too long @slow',
+  '%s stops reading a list that is far too long',
   async (path, field, item, limit, status) => {
     const response = await start()(path, `{"${field}":[${`${item},`.repeat(limit + 140_000)}?`);
     expect(response.status).toBe(status);

@@ -242,7 +242,7 @@ test.each([
 });
 
 test.each([1, 2])(
-  'tombstones in any order free a topic far beyond a lowered limit, seed %i @slow',
+  'tombstones in any order free a topic far beyond a lowered limit, seed %i',
   (seed) => {
     const rng = new SeededRng(seed);
     const { driver, state, produce, clean } = start({}, COMPACT);

@@ -64,7 +64,7 @@ describe.each(WITH_CHAIN)('the continuous backup of %s', (commit) => {
     return () => rm(folder, { recursive: true });
   });
 
-  it('is verified up to its end @slow', async () => {
+  it('is verified up to its end', async () => {
     const { code, stdout, stderr } = await cli('backup', 'verify', folder, '-o', 'json');
     expect(code, stderr).toBe(0);
     expect(Date.parse(JSON.parse(stdout).at)).toBeGreaterThan(last.atMs);
@@ -72,15 +72,15 @@ describe.each(WITH_CHAIN)('the continuous backup of %s', (commit) => {
 
   const atEarlier = ['--at', new Date(earlier.atMs).toISOString()];
   it.each([
-    ['at its end @slow', last, [], false],
+    ['at its end', last, [], false],
     [
-      `before a queue was deleted${commit === RELEASES.at(-1) ? '' : ' @slow'}`,
+      'before a queue was deleted',
       earlier,
       atEarlier,
       false,
     ],
-    ['at its end, after it was continued @slow', last, [], true],
-    ['before a queue was deleted, after it was continued @slow', earlier, atEarlier, true],
+    ['at its end, after it was continued', last, [], true],
+    ['before a queue was deleted, after it was continued', earlier, atEarlier, true],
   ])('is whole when it is restored %s', async (_, moment, flags, isContinued) => {
     const deployment = await Deployment.create(1);
     onTestFinished(() => deployment.dispose());
