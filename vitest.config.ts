@@ -20,11 +20,8 @@ const PARALLEL = { maxWorkers: availableParallelism() + 2, sequence: { groupOrde
  */
 const LAST = { maxWorkers: Math.min(2, availableParallelism()), sequence: { groupOrder: 2 } };
 
-/** CI runs these files at a low priority, so they can wait for a core until the cluster tests have ended. */
+/** CI runs these files at a low priority, so they can wait for a core until the other tests have ended. */
 const LOW_PRIORITY = { testTimeout: 3_600_000, hookTimeout: 3_600_000 };
-
-/** Most tests end before the work of V8's last compiler tier pays off. It took a third of a broker's CPU time. */
-const NO_TURBOFAN = '--max-opt=2';
 
 const SAVE_COMPILE_CACHE = `--import=${new URL('test/support/save-compile-cache.mjs', import.meta.url).href}`;
 
@@ -48,7 +45,8 @@ const SHARED_WORKERS = {
 // Workers and the brokers that they start then share their type-stripped and compiled modules.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, 'node_modules/.cache/node');
 
-process.env['QUEEN_TEST_NODE_FLAGS'] ??= `${NO_TURBOFAN} ${SAVE_COMPILE_CACHE}`;
+// Most brokers of tests end before the work of V8's last compiler tier pays off. It took a third of their CPU time.
+process.env['QUEEN_TEST_NODE_FLAGS'] ??= `--max-opt=2 ${SAVE_COMPILE_CACHE}`;
 
 export default defineConfig({
   resolve: { conditions: ['source'] },
@@ -77,8 +75,6 @@ export default defineConfig({
         ...(name === 'cluster' ? LAST : PARALLEL),
         ...(name !== 'isolated' && SHARED_WORKERS),
         ...(name === 'virtual-time' && LOW_PRIORITY),
-        ...(name !== 'isolated' &&
-          name !== 'virtual-time' && { execArgv: [...SHARED_WORKERS.execArgv, NO_TURBOFAN] }),
       },
     })),
   },

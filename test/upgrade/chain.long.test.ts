@@ -73,12 +73,7 @@ describe.each(WITH_CHAIN)('the continuous backup of %s', (commit) => {
   const atEarlier = ['--at', new Date(earlier.atMs).toISOString()];
   it.each([
     ['at its end', last, [], false],
-    [
-      'before a queue was deleted',
-      earlier,
-      atEarlier,
-      false,
-    ],
+    ['before a queue was deleted', earlier, atEarlier, false],
     ['at its end, after it was continued', last, [], true],
     ['before a queue was deleted, after it was continued', earlier, atEarlier, true],
   ])('is whole when it is restored %s', async (_, moment, flags, isContinued) => {

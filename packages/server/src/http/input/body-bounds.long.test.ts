@@ -59,14 +59,11 @@ test.each([
   ['locks', 'operations', '{"op":"get"}', 64, 413],
   ['ephemeral/push', 'messages', '{}', 262_144, 400],
   ['../../streams/v1/cycle', 'push_items', '{}', 262_144, 413],
-])(
-  '%s stops reading a list that is far too long',
-  async (path, field, item, limit, status) => {
-    const response = await start()(path, `{"${field}":[${`${item},`.repeat(limit + 140_000)}?`);
-    expect(response.status).toBe(status);
-    expect(response.body.error).toContain(`at most ${limit}`);
-  },
-);
+])('%s stops reading a list that is far too long', async (path, field, item, limit, status) => {
+  const response = await start()(path, `{"${field}":[${`${item},`.repeat(limit + 140_000)}?`);
+  expect(response.status).toBe(status);
+  expect(response.body.error).toContain(`at most ${limit}`);
+});
 
 // A review that went on would report the unknown fields at the end instead.
 test.each([

@@ -81,15 +81,12 @@ it('lets a load wait for the repair of a missing file', async () => {
   expect(history.bytesOf(piece).equals(bytes!)).toBe(true);
 });
 
-it.each(SEEDS)(
-  'finds a changed byte in any part of any file without a read (%i)',
-  async (seed) => {
-    const nodes = await clusterOf(seed);
-    const node = nodes[seed % 3]!;
-    for (const bytes of node.disk.contents.values()) bytes[node.history.below(bytes.length)]! ^= 1;
-    await expectWhole(nodes);
-  },
-);
+it.each(SEEDS)('finds a changed byte in any part of any file without a read (%i)', async (seed) => {
+  const nodes = await clusterOf(seed);
+  const node = nodes[seed % 3]!;
+  for (const bytes of node.disk.contents.values()) bytes[node.history.below(bytes.length)]! ^= 1;
+  await expectWhole(nodes);
+});
 
 /** Changes a byte of each of some live pieces. */
 function damage(node: StoreNode, isChosen: (piece: { stream: number; index: number }) => boolean) {
@@ -103,19 +100,16 @@ function damage(node: StoreNode, isChosen: (piece: { stream: number; index: numb
   }
 }
 
-it.each(SEEDS)(
-  'loses nothing when each piece is good on only one member (%i)',
-  async (seed) => {
-    const nodes = await clusterOf(seed);
-    // Large pieces have their pages to themselves.
-    const large = nodes[0].history
-      .liveAt(ENTRIES)
-      .filter((it) => !it.isPointer && it.toExclusive - it.from > 128);
-    for (const [i, node] of nodes.entries())
-      damage(node, (piece) => large.includes(piece as never) && piece.index % 3 !== i);
-    await expectWhole(nodes);
-  },
-);
+it.each(SEEDS)('loses nothing when each piece is good on only one member (%i)', async (seed) => {
+  const nodes = await clusterOf(seed);
+  // Large pieces have their pages to themselves.
+  const large = nodes[0].history
+    .liveAt(ENTRIES)
+    .filter((it) => !it.isPointer && it.toExclusive - it.from > 128);
+  for (const [i, node] of nodes.entries())
+    damage(node, (piece) => large.includes(piece as never) && piece.index % 3 !== i);
+  await expectWhole(nodes);
+});
 
 it('waits for absent members, and stops only when none has a good copy', async () => {
   const nodes = await clusterOf(1);
