@@ -5,4 +5,4 @@ import { flushCompileCache } from 'node:module';
 
 const INTERVAL_MS = 1500;
 
-setInterval(flushCompileCache, INTERVAL_MS).unref();
+setInterval(() => flushCompileCache(), INTERVAL_MS).unref();
