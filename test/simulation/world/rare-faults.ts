@@ -1,4 +1,4 @@
-// Some bugs show only after a rare sequence of faults. Three seeds in thirteen aim at one such sequence each, so that a
+// Some bugs show only after a rare sequence of faults. Four seeds in thirteen aim at one such sequence each, so that a
 // short range of seeds has them all.
 
 import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
@@ -16,6 +16,7 @@ const AIMS: Partial<Record<number, (profile: Profile, seed: number) => Profile>>
   5: splitVotes,
   8: deposedReads,
   9: lostDisks,
+  10: snapshotLeaders,
 };
 
 /** Messages are so slow that candidates meet in one term, and voters restart at once after their vote. */
@@ -80,5 +81,26 @@ function lostDisks(profile: Profile, seed: number): Profile {
       ['bitFlip', 1],
       ['powerCut', 1],
     ],
+  };
+}
+
+/** Members fall behind a short log, install snapshots, and lead without a restart while clients repeat old pushes. */
+function snapshotLeaders(profile: Profile): Profile {
+  const electionUs = profile.electionMs * 1000;
+  const short = { holdUs: 0, holdBytesMax: 1, trailBytesMin: 0, startMoveUs: 5000, coverBytesMin: 1 };
+  const quick = { pieceUs: 100_000, finishUs: 200_000, retryUs: 20_000, giveUpUs: 1_000_000 };
+  return {
+    ...profile,
+    network: { ...profile.network, dropRate: 0 },
+    disk: { ...profile.disk, crashRate: 0 },
+    workload: { ...profile.workload, clients: 2, thinkUs: 40_000, pushWeight: 4, ownIdRate: 1, repeatRate: 0.85 },
+    limits: { ...profile.limits, checkpointLogBytesMin: 500 },
+    logLimits: { ...profile.logLimits, ...short, ...quick },
+    faultWeights: [
+      ['isolate', 1],
+      ['transfer', 2],
+    ],
+    faultEveryUs: 2 * electionUs,
+    safetyUs: 30 * electionUs,
   };
 }
