@@ -142,12 +142,16 @@ function* readBody(
     return refuse('bad_body', `"items" must be an array: ${FORM}`);
   // Only the first and the last of repeated lists are read, however many there are.
   if (isRepeated) yield* items.readInSteps(itemsStart, itemsContext);
-  return items.problem ?? (items.conditions && refuseBesideCondition(items));
+  return items.problem ?? refuseBesideCondition(items);
 }
 
-/** Checks the items of the partitions that have a condition. */
-function refuseBesideCondition(items: PushItems): Refused | undefined {
-  const groups = items.conditions!.groupsOf(items.groupOf);
+/** Checks the items of the partitions that have a condition. `links` are the positions of those whose message id tells them apart. */
+export function refuseBesideCondition(
+  items: PushItems,
+  links?: ReadonlySet<number>,
+): Refused | undefined {
+  if (items.conditions === undefined) return undefined;
+  const groups = items.conditions.groupsOf(items.groupOf);
   const delays = items.delays?.column(items.count);
   for (let position = 0; position < items.count; position += 1) {
     if (!groups.has(items.groupOf[position]!)) continue;
@@ -156,15 +160,15 @@ function refuseBesideCondition(items: PushItems): Refused | undefined {
       const message = `${items.placeOf(position)} is delayed, so no item of its partition can have an expectedOffset: remove one of the two`;
       return refuse('bad_request', message);
     }
-    if (isOtherEventWithSameId(items, position)) {
-      const message = `${items.placeOf(position)} repeats an earlier transactionId with another payload or expectedOffset, so it would be dropped: give each message its own id`;
+    if (links?.has(position) !== true && isOtherEventWithSameId(items, position)) {
+      const message = `${items.placeOf(position)} repeats an earlier transactionId in a partition with an expectedOffset, so it would be dropped: give each message its own id`;
       return refuse('bad_request', message);
     }
   }
   return undefined;
 }
 
-/** A repeat gets the result of the first item with its id, and is neither checked nor stored. */
+/** A repeat gets the result of the first item with its id, and is not stored. Only one with the same payload and condition is the same event. */
 function isOtherEventWithSameId(items: PushItems, position: number): boolean {
   const { columns, conditions, scanner } = items;
   const first = columns[position * PUSH_ITEM.WIDTH + PUSH_ITEM.FIRST_POSITION]!;
@@ -175,7 +179,7 @@ function isOtherEventWithSameId(items: PushItems, position: number): boolean {
     return scanner.bytes.subarray(start, start + size);
   }) as [Uint8Array, Uint8Array];
   const expected = conditions!.at(position);
-  if (expected !== ANY_OFFSET && expected !== conditions!.at(first)) return true;
+  if (expected === ANY_OFFSET || expected !== conditions!.at(first)) return true;
   return a.length !== b.length || a.some((byte, i) => byte !== b[i]);
 }
 

@@ -31,7 +31,7 @@ import { ERROR_WITHOUT_STATUS } from '../ack/ack-status.ts';
 import { RECEIPT_PREFIX } from '../pop-mode/receipt.ts';
 import { readLinkSource } from '../push/links.ts';
 import { PushItems } from '../push/push-items.ts';
-import { pushCommandOf, refuseSub } from '../push/request.ts';
+import { pushCommandOf, refuseBesideCondition, refuseSub } from '../push/request.ts';
 import type { Rider, TransactionContext } from '../transaction/rider.ts';
 import { RIDERS } from '../transaction/riders.ts';
 import { inferLeases, unusedLease } from './transaction-leases.ts';
@@ -185,6 +185,12 @@ class TransactionParser {
     }
     // Which acks have a receipt among the required ones is not known yet.
     if (!hasReceipts) inferLeases(acks, leases);
+    this.#push.placeOf = (position) => `pushed message ${position}`;
+    const problem = refuseBesideCondition(
+      this.#push,
+      this.#links && new Set(this.#links.map((it) => it.position)),
+    );
+    if (problem !== undefined) throw bad(problem.message);
     const push = this.#push.count === 0 ? undefined : pushCommandOf(this.#push, this.#context);
     return {
       kind: 'request',

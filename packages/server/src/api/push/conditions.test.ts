@@ -170,7 +170,7 @@ test.each([
   [[at(0, { delayMs: 1000 })], 'items[1] is delayed'],
   [[at(0), { deliverAt: '2030-01-02T00:00:00Z' }], 'items[2] is delayed'],
   [[at(0, { transactionId: 't' }), at(1, { transactionId: 't' })], 'its own id'],
-  [[at(0, { transactionId: 't' }), { transactionId: 't', payload: 2 }], 'its own id'],
+  [[at(0, { transactionId: 't' }), { transactionId: 't' }], 'its own id'],
   [[{ transactionId: 't' }, { transactionId: 't', payload: 2 }, at(1)], 'its own id'],
 ])('%j is refused, and nothing is stored', async (items, text) => {
   const { send, take } = start();
@@ -178,6 +178,18 @@ test.each([
   expect(await send([{ partition: 'b' }, items].flat())).toMatchObject(refusal);
   expect(await take('q')).toEqual([]);
 });
+
+test.each([[at(7, { transactionId: 't' })], [{ transactionId: 't', payload: 2 }]])(
+  'a transaction refuses one id on two events, the second %j',
+  async (second) => {
+    const { commit, take } = start();
+    expect(await commit([at(0, { transactionId: 't' }), second])).toMatchObject({
+      success: false,
+      error: expect.stringContaining('its own id'),
+    });
+    expect(await take('q')).toEqual([]);
+  },
+);
 
 test('a delay in another partition is allowed', async () => {
   const results = await start().send([at(0), { partition: 'b', delayMs: 1000 }]);
