@@ -112,8 +112,8 @@ test.each([
   ['has no list', noList, 1],
   ['refuses unknown paths to this role', () => refusal(403, 'forbidden'), 1],
   ['lacks the capabilities', () => listing(), 3],
-  ['is behind a proxy that sends a page', () => new Response('<html>'), 3],
-  ['is behind a proxy that fails', () => new Response('', { status: 502 }), 3],
+  ['is behind a proxy that sends a page', () => new Response('<html>'), 1],
+  ['is behind a proxy that fails', () => new Response('', { status: 502 }), 1],
 ])('a broker that %s gets the paths that it cannot misread', async (_, list, reads) => {
   const { queen, paths } = await recording(list);
   await useCapabilities(queen);

@@ -19,6 +19,8 @@ export class Capabilities {
   /** Undefined if the broker has no list. */
   #names: readonly string[] | undefined;
   #trustedUntilMs = -Infinity;
+  /** After a failed read, callers that can go on without the list do so until then. */
+  #pausedUntilMs = -Infinity;
   #quickRead: Promise<void> | undefined;
 
   constructor(readList: ReadList, now: () => number) {
@@ -35,10 +37,11 @@ export class Capabilities {
   /** Whether the broker is known to have it. Never rejects: it is for callers that can go on without the list. */
   async isListed(name: string): Promise<boolean> {
     try {
-      if (this.#mustRead(name))
+      if (this.#mustRead(name) && this.#now() >= this.#pausedUntilMs)
         await (this.#quickRead ??= this.#read(true).finally(() => (this.#quickRead = undefined)));
-      return this.#names?.includes(name) === true;
+      return this.#now() < this.#trustedUntilMs && this.#names?.includes(name) === true;
     } catch {
+      this.#pausedUntilMs = this.#now() + TRUSTED_MS;
       return false;
     }
   }
