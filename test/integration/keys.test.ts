@@ -118,7 +118,9 @@ describe('one subject', () => {
 
   test('can make its own group conflate', async () => {
     const { call, mint } = await start({ grants: [{ ...GRANTS[0], group: 'of-{sub}' }] });
-    const ana = await mint('ana');
+    const ana = await mint('ana', {
+      allow: [{ queue: 'inbox', partition: 'ana', ops: ['produce', 'consume'] }],
+    });
     await call(ana, 'POST push', { items: [item('ana'), item('ana', { payload: 2 })] });
     const { json } = await call(ana, `${popOf('ana', 'of-ana')}&conflation=true&batch=9`);
     expect(json.messages).toMatchObject([{ data: 2 }]);

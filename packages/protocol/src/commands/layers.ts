@@ -32,10 +32,12 @@ export function allows(layers: Layers, need: Need): boolean {
 
 /** Whether a caller may decide how a group starts and delivers, which affects every partition of the queue. */
 export function mayRegister(layers: Layers, name: string, group: string): boolean {
-  const widened = layers.map((layer) =>
-    layer.map((grant) => (grant.ownsGroup === true ? { ...grant, partition: '*' } : grant)),
+  const isOwn = (it: Grant): boolean =>
+    it.ownsGroup === true && covers(it.name, name) && covers(it.group, group);
+  return (
+    layers.some((layer) => layer.some(isOwn)) ||
+    allows(layers, { kind: 'queue', op: 'consume', name, partition: { prefix: '' }, group })
   );
-  return allows(widened, { kind: 'queue', op: 'consume', name, partition: { prefix: '' }, group });
 }
 
 /** The text of the refusal for the first of `needs` that is not allowed. It stops reading them there. */
