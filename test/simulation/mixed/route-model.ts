@@ -45,10 +45,10 @@ export class RouteModel {
     );
   }
 
-  /** The numbers of the queues that read a queue's new messages. */
+  /** The numbers of the queues that get a queue's notices, which no filter of the workload matches. */
   readersOf(queue: number): number[] {
     const routes = [...this.#routes].filter(([, { rules }]) =>
-      rules.some(({ source }) => source === queue),
+      rules.some(({ source, where }) => source === queue && where === '[]'),
     );
     return routes.map(([reader]) => reader);
   }

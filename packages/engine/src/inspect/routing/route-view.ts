@@ -1,6 +1,6 @@
 // What listings, metrics and erasures need to know about routes.
 
-import { whereText } from '@queen-ts/protocol/internal';
+import { whereText, withMeantNumbers } from '@queen-ts/protocol/internal';
 import type { Where } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../../state/queue-state.ts';
 import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';
@@ -136,7 +136,7 @@ export function* readCopyHolders(
 
 function conditionsOf(route: Route, source: QueueState): Where {
   const rule = currentRules(route).find((it) => it.source === source);
-  return rule === undefined ? [] : JSON.parse(rule.stored.where);
+  return rule === undefined ? [] : withMeantNumbers(JSON.parse(rule.stored.where));
 }
 
 function healthOf({ nowUs }: EngineView, route: Route): RouteHealth {

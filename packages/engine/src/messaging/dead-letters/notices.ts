@@ -55,7 +55,21 @@ export function appendNotices(context: PlanContext): void {
   }
 }
 
-interface Notice extends Readonly<Record<string, unknown>> {
+/** The members of a notice's payload. */
+export const NOTICE_FIELDS = [
+  'deadLetterId',
+  'queue',
+  'partition',
+  'consumerGroup',
+  'transactionId',
+  'originalTransactionId',
+  'messageId',
+  'offset',
+  'retryCount',
+  'errorMessage',
+] as const;
+
+interface Notice extends Readonly<Record<(typeof NOTICE_FIELDS)[number], unknown>> {
   readonly deadLetterId: string;
   readonly partition: string;
 }

@@ -67,7 +67,7 @@ export function planConfigure(
       : refuseLaneCount(command.queue, laneCount, kafkaPartitions ?? 0)) ??
     refuseNewCycle(context, known, {
       name: command.queue,
-      sources: sources.map(({ source }) => source),
+      sources,
       noticeQueue: options.deadLetterNoticeQueue,
     });
   if (problem !== undefined) return problem;

@@ -6,7 +6,7 @@ import type { PrefetchEnd } from '@queen-ts/base/internal';
 import { EFFECT } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
-import { readersSinceUs } from '../../state/routing/routes.ts';
+import { isOldestRouted } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, WORK } from '../../state/work.ts';
 import type { LeftBlocks } from '../../tables/block-index.ts';
@@ -264,7 +264,7 @@ function progressOf(state: State, queue: QueueState, row: number): Progress {
     else if (group.isRegistered) subscribedUs = Math.min(subscribedUs, group.fromUs);
   }
   // Readers count as a group, unless the oldest message is from before their start. The cutoffs hold back what they have yet to read.
-  const isUnread = lowest === Infinity && state.blocks.tails.oldestUs(row) <= readersSinceUs(queue);
+  const isUnread = lowest === Infinity && !isOldestRouted(state, queue, row);
   return isUnread ? NO_PROGRESS : { completedTo: lowest, subscribedUs };
 }
 

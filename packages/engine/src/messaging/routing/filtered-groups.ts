@@ -2,7 +2,7 @@
 
 import { EFFECT, QUEUE_MODE_GROUP, tenantField } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor, PopCommand, Refused, Subscription } from '@queen-ts/protocol';
-import { whereText } from '@queen-ts/protocol/internal';
+import { whereText, withMeantNumbers } from '@queen-ts/protocol/internal';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
@@ -34,8 +34,9 @@ export function admitFilter(
   const { where } = currentRules(hidden.routing!.route)[0]!.stored;
   if (where === pop.where) return undefined;
   // Release 0.4.0 stored some filters in another form.
-  const text = whereText(JSON.parse(where));
-  if (text === whereText(JSON.parse(pop.where))) return undefined;
+  const text = whereText(withMeantNumbers(JSON.parse(where)));
+  if ([text, whereText(JSON.parse(where))].includes(whereText(JSON.parse(pop.where))))
+    return undefined;
   const stored = JSON.stringify(text);
   return refused(
     'where_mismatch',

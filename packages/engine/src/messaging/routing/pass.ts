@@ -11,7 +11,7 @@ import {
   SEALING,
 } from '@queen-ts/protocol';
 import type { PayloadReader } from '@queen-ts/protocol';
-import { Candidate } from '@queen-ts/protocol/internal';
+import { Candidate, isPlaceholder } from '@queen-ts/protocol/internal';
 import type { LogPosition } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -111,6 +111,8 @@ export class Pass {
     const source = state.queueOf(row)!;
     block.stream = append.partition;
     block.open(payloads, append.entryIndex, append.blockStart, append.blockSize);
+    // A salvage has given these messages up.
+    if (isPlaceholder(block)) return true;
     message.queue = source.name;
     message.partition = state.partitions.names.nameText(row);
     const { entry, start, ordinal: resumed } = this.#stored.position;

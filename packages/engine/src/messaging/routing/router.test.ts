@@ -6,6 +6,7 @@ import { expect, it, onTestFinished, vi } from 'vitest';
 import { readFeed } from '../../inspect/routing/feed.ts';
 import { readCopyHolders, readRoute } from '../../inspect/routing/route-view.ts';
 import { readTotals } from '../../inspect/totals/queries.ts';
+import { PlanContext } from '../../state/plan-context.ts';
 import { History } from '../../state/routing/history.ts';
 import { completed } from '../../state/view.ts';
 import { popCommand } from '../../testing/commands.ts';
@@ -364,4 +365,49 @@ it('accepts the filter of a group that release 0.4.0 has stored in another form'
   const pop = popCommand({ queue: 'a', group: 'g' }, driver.mintId());
   expect(driver.plan({ ...pop, where: filter('data.n = {"text":"9.99"}') }).kind).toBe('pop');
   expect(driver.plan({ ...pop, where: filter('data.n = 1') }).kind).toBe('refused');
+});
+
+it('accepts a cycle whose filter no notice can match, until the filter changes', () => {
+  const { driver, read } = setUp();
+  read('r', ['a'], { where: filter("data.type = 'order'") });
+  expect(driver.configure('r', { deadLetterNoticeQueue: 'a' }).kind).toBe('configure');
+  expect(read('r', ['a'], { where: filter('data.retryCount > 0') })).toMatchObject({
+    code: 'route_loop',
+  });
+});
+
+it('keeps the backlog of a source that release 0.4.0 has added to an older reading queue', () => {
+  const { driver, read, push, drain } = setUp();
+  driver.configure('a', { preset: 'jobs' });
+  read('r', ['b']);
+  push('a', 0);
+  // That release stored no time with a rule.
+  const { emit } = PlanContext.prototype as { emit: (this: PlanContext, effect: unknown) => void };
+  const spy = vi.spyOn(PlanContext.prototype, 'emit').mockImplementation(function (
+    this: PlanContext,
+    it,
+  ) {
+    emit.call(
+      this,
+      it.kind === 'routePut'
+        ? { ...it, rules: it.rules.map((rule) => ({ ...rule, sinceUs: 0 })) }
+        : it,
+    );
+  });
+  read('r', ['b', 'a']);
+  spy.mockRestore();
+  push('a', 1);
+  expect(drain('r')).toEqual([1]);
+  driver.wait(8 * 86_400);
+  driver.cycle(() => driver.engine.planRetention(100));
+  expect(drain('a')).toEqual([0]);
+});
+
+it('shows a number that release 0.4.0 has stored as an object, and takes a pop with it', () => {
+  const { driver, routeOf } = setUp();
+  const where = JSON.stringify([{ field: 'data.n', op: '=', value: { text: '9.99' } }]);
+  driver.plan({ kind: 'setFilter', queue: 'a', group: 'g', where, start: 'all' });
+  expect(routeOf('a').readers).toMatchObject([{ where: 'data.n = 9.99' }]);
+  const pop = popCommand({ queue: 'a', group: 'g' }, driver.mintId());
+  expect(driver.plan({ ...pop, where: filter('data.n = 9.99') }).kind).toBe('pop');
 });

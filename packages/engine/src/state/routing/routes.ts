@@ -3,7 +3,8 @@
 import type { PayloadOpener } from '@queen-ts/protocol';
 import type { LogPosition, RouteRule } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../queue-state.ts';
-import { comparePositions } from './append-list.ts';
+import type { State } from '../state.ts';
+import { comparePositions, isBefore } from './append-list.ts';
 import type { History } from './history.ts';
 import type { RouteOf } from './route.ts';
 
@@ -82,12 +83,24 @@ export function readSinceUs({ queue }: Route, { sinceUs, from }: RouteRule): num
   return sinceUs === 0 && from.entry > 0 ? queue.createdUs : sinceUs;
 }
 
-/** The earliest such time among the readers of a queue; Infinity without any. */
-export function readersSinceUs(queue: QueueState): number {
-  let sinceUs = Infinity;
+/** Whether some route has read, or is to read, the oldest retained message of a partition. */
+export function isOldestRouted(
+  { blocks }: Pick<State, 'blocks'>,
+  queue: QueueState,
+  row: number,
+): boolean {
+  const oldestUs = blocks.tails.oldestUs(row);
   for (const route of queue.routing?.readers ?? []) {
-    for (const { source, stored } of route.rules)
-      if (source === queue) sinceUs = Math.min(sinceUs, readSinceUs(route, stored));
+    for (const { source, stored } of route.rules) {
+      if (source !== queue || oldestUs <= readSinceUs(route, stored)) continue;
+      // A rule without a time may be younger than its queue, and only the block's position can tell.
+      if (
+        stored.sinceUs > 0 ||
+        stored.from.entry === 0 ||
+        !isBefore(blocks.oldest(row)!, stored.from)
+      )
+        return true;
+    }
   }
-  return sinceUs;
+  return false;
 }

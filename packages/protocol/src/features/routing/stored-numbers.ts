@@ -20,6 +20,15 @@ export function wantedValues(condition: Condition): readonly unknown[] {
   return [...values, ...values.filter(hasStoredNumber).map(withStoredNumbers)];
 }
 
+/** A stored filter with the numbers that were nearly always meant, for showing and exporting it. */
+export function withMeantNumbers(where: readonly Condition[]): Condition[] {
+  return where.map((it) =>
+    Object.keys(it)[1] === 'value' || !hasStoredNumber(it.value)
+      ? it
+      : { ...it, value: withStoredNumbers(it.value) },
+  );
+}
+
 /** Copies an array or object with changed members. Other values stay as they are. */
 export function mapMembers(value: unknown, change: (member: unknown) => unknown): unknown {
   if (typeof value !== 'object' || value === null) return value;

@@ -64,3 +64,10 @@ test('a link does not copy a lost message', async () => {
   const { body } = await send('POST', '/api/v1/transaction', { operations });
   expect(body).toMatchObject({ success: false, reason: 'source_gone' });
 });
+
+test('a route copies no lost message', async () => {
+  const { queen, driver } = salvaged();
+  await queen.queue('copy').config({ from: 'q', start: 'all' }).create();
+  driver.cycle(() => driver.engine.planRoutes());
+  expect(driver.pop({ queue: 'copy' }).messages).toHaveLength(1);
+});
