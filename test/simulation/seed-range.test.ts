@@ -41,6 +41,8 @@ function watchUnused(): Set<string> {
     return function (this: Engine, command, request) {
       const outcome = plan.call(this, command, request);
       if (outcome.kind !== 'refused') unused.delete(command.kind);
+      if (command.kind === 'transaction' && outcome.kind === 'transaction')
+        for (const { kind } of command.riders ?? []) unused.delete(kind);
       if (command.kind === 'configure' && outcome.kind === 'configure')
         for (const name of Object.keys(command.options)) unused.delete(name);
       return outcome;

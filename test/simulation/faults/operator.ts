@@ -136,7 +136,8 @@ export class Operator {
   /** Two changes in one breath: the second must wait for the first. */
   #askTwice(leader: Process, membership: Membership): void {
     const first = this.#changeOf('demote', leader, membership);
-    const second = this.#changeOf('promote', leader, membership);
+    const second =
+      this.#changeOf('promote', leader, membership) ?? this.#changeOf('demote', leader, membership);
     if (first === undefined || second === undefined) return;
     const isFirstTaken = this.#ask(leader, first);
     const isSecondTaken = this.#ask(leader, second);

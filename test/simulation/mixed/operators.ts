@@ -199,12 +199,19 @@ export function* moveGroup(scene: Scene): Script {
   const action = dice.pick(['skip', 'dlq'] as const);
   const mode = dice.pick([CONSUMPTION.POP, CONSUMPTION.ORDERED]);
   const position = { ...at, partition, offset: dice.below(3), subscriptionMode: 'all' } as const;
+  const positions = { kind: 'positions', positions: [position] };
   yield* submit(
     dice.pick<Command>([
       { kind: 'seek', ...at, partition: undefined, target: { kind: 'instant', atUs: fromUs } },
       { kind: 'seek', ...at, partition, target: { kind: 'end' } },
       { kind: 'subscribe', group: GROUP.ops, fromUs },
-      { kind: 'positions', positions: [position] },
+      {
+        kind: 'transaction',
+        transactionId: scene.mint(),
+        acks: [],
+        push: undefined,
+        riders: [positions],
+      },
       { kind: 'repair', ...at, partition, action, offset: undefined, error: 'repaired' },
       setModeCommand({ ...at, mode, inFlight: 'force' }),
       {

@@ -15,7 +15,7 @@ import type { Dice } from '../world/dice.ts';
 
 /** The workload has a tenant of its own, so that its quotas and deletions leave other clients alone. */
 export const TENANT = 'mixed';
-export const ADMIN: Access = { tenant: TENANT };
+const ADMIN: Access = { tenant: TENANT };
 
 /** Producers push to the sources. The readers usually read other queues. */
 export const SOURCES = ['a', 'b'].map((name) => MIXED_PREFIX + name);

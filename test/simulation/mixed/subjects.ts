@@ -10,7 +10,7 @@ import { linkFrom, timerFor } from './producers.ts';
 import { GROUP, QUEUES, read, SUBJECTS, submit, TENANT } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 
-export const CONFINED = 'a narrowed caller neither sees nor changes what another gets';
+const CONFINED = 'a narrowed caller neither sees nor changes what another gets';
 
 /** One caller. */
 export class Subject {

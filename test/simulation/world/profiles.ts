@@ -95,7 +95,13 @@ function legacy(seed: number): Profile {
   const profile = usual(seed);
   return {
     ...profile,
-    features: { ...profile.features, compaction: false, kafkaTransactions: false, mixed: false },
+    features: {
+      ...profile.features,
+      topics: true,
+      compaction: false,
+      kafkaTransactions: false,
+      mixed: false,
+    },
     store: { ...profile.store!, upgradeAtUs: Infinity },
   };
 }
