@@ -11,7 +11,7 @@ const SEQUENCES = Number(process.env['MODEL_SEQUENCES'] ?? caseCount(250));
 const MAX_COMMANDS = 200;
 
 /** Bounds the shrinking of a failure. At a low priority, the test can wait many minutes for a core. */
-const TIME_LIMIT_MS = 1_800_000 + SEQUENCES * 800;
+const TIME_LIMIT_MS = 3_000_000 + SEQUENCES * 800;
 
 describe('the engine', () => {
   it(

@@ -61,16 +61,12 @@ export function planConfigure(
       kafkaCleanup,
     }),
   );
-  const problem =
-    (ended
-      ? refuseTopicEnd(context, ended)
-      : refuseLaneCount(command.queue, laneCount, kafkaPartitions ?? 0)) ??
-    refuseNewCycle(context, known, {
-      name: command.queue,
-      sources,
-      noticeQueue: options.deadLetterNoticeQueue,
-    });
+  const problem = ended
+    ? refuseTopicEnd(context, ended)
+    : refuseLaneCount(command.queue, laneCount, kafkaPartitions ?? 0);
   if (problem !== undefined) return problem;
+  const cycle = refuseNewCycle(context, command.queue, { sources, options });
+  if (cycle !== undefined) return cycle;
   if (ended) endTopic(context, ended);
   const id = known?.id ?? command.queueId;
   if (known === undefined || !areEqualOptions(known.options, options)) {

@@ -1,7 +1,7 @@
 // Routes and dead-letter notices both lead from one queue to another. In a cycle of them, a worker that fails every
 // message would cause new ones forever.
 
-import type { Refused } from '@queen-ts/protocol';
+import type { QueueOptions, Refused } from '@queen-ts/protocol';
 import type { Where } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -14,9 +14,8 @@ import type { Wanted } from './rules.ts';
 
 /** How a queue is about to be connected. */
 interface Connections {
-  readonly name: string;
   readonly sources: readonly Wanted[];
-  readonly noticeQueue: string | undefined;
+  readonly options: QueueOptions;
 }
 
 /**
@@ -25,9 +24,10 @@ interface Connections {
  */
 export function refuseNewCycle(
   { state, scope }: PlanContext,
-  known: QueueState | undefined,
-  { name, sources, noticeQueue }: Connections,
+  name: string,
+  { sources, options: { deadLetterNoticeQueue: noticeQueue } }: Connections,
 ): Refused | undefined {
+  const known = scope.queueNamed(name);
   const hasNewTarget =
     noticeQueue !== undefined && noticeQueue !== known?.options.deadLetterNoticeQueue;
   const ends = sources
