@@ -28,6 +28,8 @@ export const FIRST_FILES: readonly string[] = [
   // mostly wait, and assert neither a pause in service nor a stable leader.
   'test/e2e/cluster/chaos.long.test.ts',
   'test/upgrade/rolling.long.test.ts',
+  'test/e2e/cluster/standby/kills.long.test.ts',
+  'test/upgrade/sdk.long.test.ts',
   'test/e2e/cluster/backup/delete-during-backup.long.test.ts',
   'test/e2e/cluster/starting.long.test.ts',
   'test/e2e/cluster/ephemeral.long.test.ts',

@@ -1,9 +1,7 @@
-// Nodes are killed at each step of seeding, of a switch and of a promotion, while clients use both sites. A full run
-// takes every step in turn, and a shorter one some of them, chosen by the seed.
+// Nodes are killed at each step of seeding, of a switch and of a promotion, while clients use both sites.
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { SeededRng } from '@queen-ts/base';
-import { caseCount } from '@queen-ts/base/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../../support/eventually.ts';
 import { testSeed } from '../../../support/seeds.ts';
@@ -21,19 +19,22 @@ const TIMEOUT = { timeout: 900_000 };
 const PROMOTION_STEPS = [1, 2, 3, 4, 5, 6, 7, 8];
 const SEED_STEPS = 24;
 
-/** `count` items, spread evenly from a place that the seed chooses. */
-function someOf<T>(items: readonly T[], count: number): T[] {
-  const at = (i) => (SEED + Math.floor((i * items.length) / count)) % items.length;
-  return Array.from({ length: count }, (_, i) => items[at(i)]!);
-}
-
 /** Pauses after a failure, since half of the nodes refuse at once. */
 class PatientClient extends MemberClient {
+  /** Pauses after every request, which leaves the CPU to nodes that start. */
+  static isSlow = false;
+
   override async ask(...request: Parameters<MemberClient['ask']>) {
     const asked = await super.ask(...request);
-    if (asked.outcome.kind !== 'ok') await pause(50);
+    if (PatientClient.isSlow) await pause(200);
+    else if (asked.outcome.kind !== 'ok') await pause(50);
     return asked;
   }
+}
+
+async function underLightLoad(work: () => Promise<unknown>) {
+  PatientClient.isSlow = true;
+  await work().finally(() => (PatientClient.isSlow = false));
 }
 
 async function startLoad(urls: string[]) {
@@ -77,12 +78,13 @@ test('a node that is killed at a step of its seeding ends with a whole copy', TI
   await source.start();
   const load = await startLoad(source.urls);
   const [node] = standby.follow(source).nodes;
-  const steps = Array.from({ length: SEED_STEPS }, (_, i) => i + 1);
-  for (const step of someOf(steps, caseCount(SEED_STEPS))) {
+  for (let step = 1; step <= SEED_STEPS; step += 1) {
     await standby.wipe();
-    await node.spawn({ DIE_AT_STEP: String(step) });
-    expect((await node.exited(WAIT_MS)).signal, node.log).toBe('SIGKILL');
-    await standby.start();
+    await underLightLoad(async () => {
+      await node.spawn({ DIE_AT_STEP: String(step) });
+      expect((await node.exited(WAIT_MS)).signal, node.log).toBe('SIGKILL');
+      await standby.start();
+    });
     await standby.caughtUp(source);
   }
   await load.stop();
@@ -132,11 +134,10 @@ test('switches there and back lose nothing, whichever step is interrupted', TIME
   let [source, standby] = await Site.pair(3);
   const urls = [...source.urls, ...standby.urls];
   const load = await startLoad(urls);
-  const faults = someOf(SWITCH_FAULTS, Math.max(2, caseCount(SWITCH_FAULTS.length)));
-  for (const [round, fault] of faults.entries()) {
+  for (const [round, fault] of SWITCH_FAULTS.entries()) {
     if (round > 0) {
       await standby.wipe();
-      await standby.follow(source).start();
+      await underLightLoad(() => standby.follow(source).start());
     }
     await load.progress();
     const run = () => source.command('switch', '--to', standby.urls.join(','));
@@ -159,7 +160,7 @@ test('switches there and back lose nothing, whichever step is interrupted', TIME
 
 const DISASTERS = PROMOTION_STEPS.map((step) => ({ step, count: step % 2 === 0 ? 3 : 1 }));
 
-test.for(someOf(DISASTERS, caseCount(DISASTERS.length)))(
+test.for(DISASTERS)(
   'promotions at once give one cluster with a prefix, if $count of its nodes die at step $step',
   TIMEOUT,
   async ({ step, count }) => {

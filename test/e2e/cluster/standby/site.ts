@@ -26,9 +26,9 @@ export class SiteNode extends MemberProcess {
   /** Resolves with the first status that is as wanted. */
   until(what: string, isWanted: (link: LinkStatus) => boolean | undefined): Promise<LinkStatus> {
     const attempt = async (): Promise<LinkStatus> => {
-      const link = await this.link();
-      if (isWanted(link) === true) return link;
-      throw new Error(`${JSON.stringify(link)}\n${this.log.slice(-2000)}`);
+      const link = await this.link().catch(String);
+      if (typeof link !== 'string' && isWanted(link) === true) return link;
+      throw new Error(`${JSON.stringify(link)}\n${this.log.slice(-4000)}`);
     };
     return eventually(`node ${this.id}: ${what}`, attempt, WAIT_MS);
   }
