@@ -25,7 +25,7 @@ const RULE = field.struct({
   /** The JSON text of the filter's normal form. */
   where: field.text,
   partitionBy: field.text,
-  /** Older messages are left out. */
+  /** Older messages are left out, and were not read by an earlier rule. 0 is unknown unless `from` is the start of the log. */
   sinceUs: field.uint,
   from: POSITION,
   /** Set once the rule was replaced. It still applies to the messages before this position. */
