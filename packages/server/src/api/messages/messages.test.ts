@@ -179,7 +179,10 @@ test('a lookup finds a message whose id is forgotten, or says that it is incompl
   driver.push({ queue: 'q', id: 'second' });
   const lookUp = async (id: string) => (await edge.send('GET', `/api/v1/messages/1/${id}`)).body;
   expect(await lookUp(early)).toMatchObject({ transactionId: early });
-  for (let i = 2; i < 4096; i += 1) driver.push({ queue: 'q' });
+  // One entry, because the driver compares all rows after each.
+  driver.cycle(() => {
+    for (let i = 2; i < 4096; i += 1) driver.push({ queue: 'q' });
+  });
   expect(await lookUp('last')).toEqual({ error: 'Message not found' });
   driver.push({ queue: 'q', id: 'last' });
   expect(await lookUp('last')).toEqual({
