@@ -1,11 +1,13 @@
 // The simulator checks itself: equal seeds give equal histories, and extreme names and numbers reach the nodes.
 
 import { describe, expect, it } from 'vitest';
+import { replaceMethod } from './mutants/mutant.ts';
 import { runSeed } from './run-seed.ts';
 import { describeFailure } from './runner/failure.ts';
 import { runTask } from './runner/worker.ts';
 import { aged, HIGH_NUMBERS, LAST_SHORT_NUMBERS, LATE_DATES_US } from './world/old-age.ts';
 import { PROFILES } from './world/profiles.ts';
+import { Trace } from './world/trace.ts';
 
 describe('the simulator', () => {
   it('plays the same history for the same seed, bit for bit', async () => {
@@ -34,10 +36,15 @@ describe('the simulator', () => {
   });
 });
 
-it.each([12, 99, 221, 222])('seed %i violates nothing with awkward names', async (seed) => {
-  const { violation, trace } = await runSeed({ seed, isTraced: true });
+it.each([12, 110, 221, 222])('seed %i violates nothing with awkward names', async (seed) => {
+  // A trace keeps only its last lines.
+  let hasNul = false;
+  const restore = replaceMethod(Trace.prototype, 'add', () => (text) => {
+    hasNul ||= text().includes('\0');
+  });
+  const { violation } = await runSeed({ seed }).finally(restore);
   expect(violation).toBeUndefined();
-  expect(trace.some((line) => line.includes('\0'))).toBe(true);
+  expect(hasNul).toBe(true);
 });
 
 // These seeds have pop mode, timers, a stream, KV, topics, Kafka and acks by lease between them.
