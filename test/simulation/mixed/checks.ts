@@ -94,7 +94,8 @@ export class MixedChecks {
       for (const ends of [this.#leased, this.#handedOut])
         ends.delete(`${effect.partition} ${effect.group}`);
     }
-    if (effect.kind === EFFECT.HANDOUT_PUT) {
+    // A repair settles a message that was never handed out.
+    if (effect.kind === EFFECT.HANDOUT_PUT || effect.kind === EFFECT.HANDOUT_SETTLE) {
       const key = `${effect.partition} ${effect.group}`;
       this.#handedOut.set(
         key,
@@ -169,7 +170,7 @@ export class MixedChecks {
     if (cursor === undefined && handedOut === undefined)
       return group.registered && group.fromUs <= partition.createdUs[offset]! ? false : undefined;
     const { open } = this.#scene.host.handouts.of(group.group, partition.number);
-    return offset < Math.max(cursor?.next ?? 0, handedOut ?? 0) && !open.has(offset);
+    return offset < (cursor?.next ?? 0) || (offset < (handedOut ?? 0) && !open.has(offset));
   }
 
   /** A replay may be meant for another group. */
