@@ -82,6 +82,8 @@ async function buildModules(): Promise<OutputChunk[]> {
       cli: 'packages/cli/src/index.ts',
     },
     plugins: [plainFields(), constantBindings()],
+    // It would name the source file of each module in a comment, and the package has no sources.
+    experimental: { attachDebugInfo: 'none' },
     // One copy of the SDK serves every entry point, so that `instanceof` works across them.
     external: [...BUNDLE_OPTIONS.external, CLIENT],
     output: {
