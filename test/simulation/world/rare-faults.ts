@@ -87,13 +87,26 @@ function lostDisks(profile: Profile, seed: number): Profile {
 /** Members fall behind a short log, install snapshots, and lead without a restart while clients repeat old pushes. */
 function snapshotLeaders(profile: Profile): Profile {
   const electionUs = profile.electionMs * 1000;
-  const short = { holdUs: 0, holdBytesMax: 1, trailBytesMin: 0, startMoveUs: 5000, coverBytesMin: 1 };
+  const short = {
+    holdUs: 0,
+    holdBytesMax: 1,
+    trailBytesMin: 0,
+    startMoveUs: 5000,
+    coverBytesMin: 1,
+  };
   const quick = { pieceUs: 100_000, finishUs: 200_000, retryUs: 20_000, giveUpUs: 1_000_000 };
   return {
     ...profile,
     network: { ...profile.network, dropRate: 0 },
     disk: { ...profile.disk, crashRate: 0 },
-    workload: { ...profile.workload, clients: 2, thinkUs: 40_000, pushWeight: 4, ownIdRate: 1, repeatRate: 0.85 },
+    workload: {
+      ...profile.workload,
+      clients: 2,
+      thinkUs: 40_000,
+      pushWeight: 4,
+      ownIdRate: 1,
+      repeatRate: 0.85,
+    },
     limits: { ...profile.limits, checkpointLogBytesMin: 500 },
     logLimits: { ...profile.logLimits, ...short, ...quick },
     faultWeights: [
