@@ -31,7 +31,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'install-without-fsync': [20260, 'I1 nothing acknowledged is lost'],
   'keep-deposed-state': [222, 'I9 replicas are identical'],
   'keep-old-assignments': [20260, 'gets the assignment'],
-  'lane-end-uncommitted': [20307, 'lanes hold every message of their topic'],
+  'lane-end-uncommitted': [337, 'lanes hold every message of their topic'],
   'lane-keeps-no-blocks': [20264, 'lanes hold every message of their topic'],
   'lane-start-lost-in-checkpoint': [167, 'nodes stop for a reason'],
   'lease-ack-ignores-exception': [124, 'acks by lease count committed completions'],
