@@ -17,6 +17,11 @@ export class TotalsReporter implements Reporter {
     this.#files = files;
   }
 
+  onTestModuleEnd(module: TestModule): void {
+    const durations = process.env['QUEEN_TEST_DURATIONS'];
+    if (durations !== undefined) appendFileSync(durations, durationLine(module));
+  }
+
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {
     const counts = { passed: 0, failed: 0, skipped: 0, pending: 0 };
     const failures = unhandledErrors.map((error) => failureLine('an unhandled error', error));
@@ -56,8 +61,6 @@ export class TotalsReporter implements Reporter {
     if (file !== undefined) appendFileSync(file, `${passed} ${failed} ${skipped}\n`);
     const list = process.env['QUEEN_TEST_FAILURES'];
     if (list !== undefined) appendFileSync(list, failures.join(''));
-    const durations = process.env['QUEEN_TEST_DURATIONS'];
-    if (durations !== undefined) appendFileSync(durations, modules.map(durationLine).join(''));
   }
 }
 
