@@ -3,6 +3,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { BlockReader, BlockRecord } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { spanOf } from '../../messaging/pop/spans.ts';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import { BLOCK_READ_UNITS, partitionRow } from '../../state/view.ts';
@@ -21,12 +22,17 @@ const PAYLOAD_BYTES_PER_UNIT = 8;
 /** A larger message is not searched, because reading it would stall the node. */
 const SEARCHED_BYTES_MAX = 1024 * 1024;
 
+/** Most matches that the lookup lists, because the cursor names each. The scan finds the others. */
+const LISTED_MAX = 32;
+
 /** The position at which a search resumes. */
 export interface SearchPosition {
   /** A search for an id first asks the deduplication index about every partition, which reads no log. */
   readonly isLookup: boolean;
   readonly partition: number;
   readonly offset: number;
+  /** The lookup's matches, as the offset for each partition number. The scan leaves them out. */
+  readonly listed: ReadonlyMap<number, number>;
 }
 
 /** Decides about the payload of one message. Returns undefined if it cannot read it. */
@@ -69,6 +75,9 @@ class SearchStep {
   readonly #sought: SoughtMessageId | PayloadTest;
   readonly #partitionName: Uint8Array;
   readonly #messages: ListedMessage[] = [];
+  readonly #listed: Map<number, number>;
+  /** False while a member may be unable to read a cursor with matches. */
+  readonly #recordsListed: boolean;
   #isLookup: boolean;
   #partition: number;
   #offset: number;
@@ -85,6 +94,8 @@ class SearchStep {
     this.#isLookup = typeof sought === 'string' && (position?.isLookup ?? true);
     this.#partition = position?.partition ?? 0;
     this.#offset = position?.offset ?? 0;
+    this.#listed = new Map(position?.listed);
+    this.#recordsListed = view.state.clusterVersion >= SINCE_VERSION.searchCursors;
   }
 
   *run(): Read<FoundMessages> {
@@ -95,7 +106,8 @@ class SearchStep {
         if (this.#isLookup) yield* this.#lookUp();
         else if (!(yield* this.#scanPartition())) break;
       }
-      this.#partition = this.#view.state.partitions.numbers.next(this.#partition);
+      const isFull = this.#isLookup && this.#listed.size >= LISTED_MAX;
+      this.#partition = isFull ? 0 : this.#view.state.partitions.numbers.next(this.#partition);
       this.#offset = 0;
       if (this.#partition === 0) {
         isComplete = !this.#isLookup;
@@ -105,7 +117,12 @@ class SearchStep {
       }
       if (this.#spend(UNITS.PARTITION)) yield;
     }
-    const next = { isLookup: this.#isLookup, partition: this.#partition, offset: this.#offset };
+    const next = {
+      isLookup: this.#isLookup,
+      partition: this.#partition,
+      offset: this.#offset,
+      listed: this.#listed,
+    };
     const counts = { scanned: this.#scanned, skipped: this.#skipped };
     return { messages: this.#messages, ...counts, next: isComplete ? undefined : next };
   }
@@ -137,9 +154,16 @@ class SearchStep {
     return rememberedOffset(this.#view.state, { ...sought, partition: this.#partition });
   }
 
+  #listedOffset(): number | undefined {
+    return this.#recordsListed ? this.#listed.get(this.#partition) : this.#rememberedOffset();
+  }
+
   *#lookUp(): Read<void> {
     const offset = this.#rememberedOffset();
-    if (offset !== undefined) yield* this.#add(offset);
+    if (offset !== undefined) {
+      if (this.#recordsListed) this.#listed.set(this.#partition, offset);
+      yield* this.#add(offset);
+    }
     if (this.#spend(UNITS.LOOKUP)) yield;
   }
 
@@ -160,7 +184,7 @@ class SearchStep {
       }
       this.#offset = Math.max(this.#offset, record.baseOffset, partitions.logStart.get(row));
       const match = this.#scanBlock(row, record);
-      if (match !== undefined && match !== this.#rememberedOffset()) yield* this.#add(match);
+      if (match !== undefined && match !== this.#listedOffset()) yield* this.#add(match);
       previous = record;
       if (this.#spend(BLOCK_READ_UNITS)) yield;
     }

@@ -61,6 +61,8 @@ export const SINCE_VERSION = {
   routing: 5,
   clientTokens: 5,
   links: 5,
+  searchCursors: 6,
+  ephemeralHandover: 6,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

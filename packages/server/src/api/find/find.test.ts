@@ -55,6 +55,21 @@ test('an id is found through the index first, and once, however often it was use
   expect(await places('transactionId=x&queue=none')).toEqual([]);
 });
 
+test.each([3, 40])(
+  'an id in %i partitions is listed once if it is forgotten meanwhile',
+  async (count) => {
+    const { push, driver, step } = start();
+    const names = Array.from({ length: count }, (_, i) => `p${i}`);
+    await push(names.map((partition) => ({ partition, transactionId: 'x' })));
+    const all = [await step('transactionId=x')];
+    driver.nowUs += 86_400_000_000;
+    await push([{ transactionId: 'y' }]);
+    while (all.at(-1).next !== null)
+      all.push(await step(`transactionId=x&cursor=${all.at(-1).next}`));
+    expect(all.flatMap(({ messages }) => messages.map((it) => it.partition))).toEqual(names);
+  },
+);
+
 test('an id that the broker minted is found', async () => {
   const { push, places } = start();
   const results = await push([{ payload: 0 }, { payload: 1 }, { payload: 2 }]);

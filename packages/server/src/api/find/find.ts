@@ -20,7 +20,8 @@ import { messageSource } from '../messages/messages.ts';
 /** Rows of one response. */
 export const FOUND_LIMITS = { limitDefault: 100, limitMax: 1000 } as const;
 
-const CURSOR = /^([is])(\d{1,15})-(\d{1,15})$/;
+/** The phase, then pairs of a partition number and an offset: the position, and the matches of the lookup. */
+const CURSOR = /^[is]\d{1,15}-\d{1,15}(\.\d{1,15}-\d{1,15})*$/;
 const PARTITION_NUMBER_MAX = 2 ** 48 - 1;
 
 /** Lists the matches of one step. */
@@ -86,14 +87,19 @@ function readSearch({ broker, encryption }: Edge, query: QueryReader): MessageSe
 
 function positionOf(cursor: string): SearchPosition | undefined {
   if (cursor === '') return undefined;
-  const [, phase, partition, offset] = CURSOR.exec(cursor) ?? [];
-  if (Number(partition) <= PARTITION_NUMBER_MAX) {
-    return { isLookup: phase === 'i', partition: Number(partition), offset: Number(offset) };
+  const pairs = cursor
+    .slice(1)
+    .split('.')
+    .map((pair) => pair.split('-').map(Number) as [number, number]);
+  const [partition, offset] = pairs.shift()!;
+  if (CURSOR.test(cursor) && partition <= PARTITION_NUMBER_MAX) {
+    return { isLookup: cursor.startsWith('i'), partition, offset, listed: new Map(pairs) };
   }
   throw new QueryError(`cursor must be the "next" of an earlier response, not ${shown(cursor)}`);
 }
 
 function cursorOf(position: SearchPosition | undefined): string | null {
   if (position === undefined) return null;
-  return `${position.isLookup ? 'i' : 's'}${position.partition}-${position.offset}`;
+  const pairs = [[position.partition, position.offset], ...position.listed];
+  return (position.isLookup ? 'i' : 's') + pairs.map((pair) => pair.join('-')).join('.');
 }
