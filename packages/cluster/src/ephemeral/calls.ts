@@ -44,10 +44,20 @@ export type EphemeralCall =
   | { readonly op: 'catchUp'; readonly index: number }
   /** Transfers messages to their new owner; the response is how many of them did not fit. */
   | { readonly op: 'adopt'; readonly shipments: readonly Shipment[] }
+  /** Gives a new owner the keys of recent pushes. From cluster version 6. */
+  | { readonly op: 'adoptKeys'; readonly keys: PushKeys }
+  /** Responds with true once the receiver has nothing left to move, or with false after a wait. From cluster version 6. */
+  | { readonly op: 'hasMoved' }
   /** The leader publishes the owner view; the response is a {@link Presence}. */
   | { readonly op: 'view'; readonly proof: Proof | undefined }
   /** Tells the leader that the sender is shutting down. */
   | { readonly op: 'leave' };
+
+/** The request ids of pushes, four words each, and the age of each push. */
+export interface PushKeys {
+  readonly ids: Uint32Array;
+  readonly agesUs: Float64Array;
+}
 
 /** One page of the consumer groups of all queues. */
 export interface GroupsPage {

@@ -3,6 +3,7 @@
 
 import type { Clock, Rng } from '@queen-ts/base';
 import type { BrokerError } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { votersOf } from '@queen-ts/raft';
 import type { NodeId } from '@queen-ts/raft';
 import type { NodeBroker } from '../broker/node-interface.ts';
@@ -11,6 +12,7 @@ import type { Scheduler } from '../node/scheduler.ts';
 import type { CallTransport } from '../transport/calls/peer-calls.ts';
 import { EphemeralQueues } from './ephemeral-queues.ts';
 import type { EphemeralLimits } from './ephemeral-queues.ts';
+import { endsWithin, MOVE_WAIT_PART } from './incoming-moves.ts';
 import { Mover } from './mover.ts';
 import { ViewPublisher } from './view-publisher.ts';
 
@@ -77,7 +79,7 @@ export class EphemeralMember {
       transport,
       standbyRefusal,
     });
-    const { peers, ownership, counters, local: held } = this.queues;
+    const { peers, ownership, counters, repeats, local: held } = this.queues;
     this.#mover = new Mover({
       self,
       local: held,
@@ -86,6 +88,8 @@ export class EphemeralMember {
       counters,
       clock,
       scheduler,
+      pushKeys: () =>
+        settings().clusterVersion >= SINCE_VERSION.ephemeralHandover ? repeats.pushKeys() : [],
       onDropped: (messageCount) => this.#lost(self, messageCount),
     });
     this.#publisher = new ViewPublisher({
@@ -106,6 +110,8 @@ export class EphemeralMember {
       void this.#mover.move().catch((error: unknown) => {
         this.#parts.local.report({ site: 'background', work: 'ephemeral handover', error });
       });
+    peers.hasMoved = () =>
+      endsWithin(scheduler, limits.memberTtlUs * MOVE_WAIT_PART, this.#mover.ended);
     peers.onMisplaced = move;
     ownership.onChange.push(move);
   }

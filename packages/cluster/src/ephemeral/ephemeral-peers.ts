@@ -35,8 +35,6 @@ const CATCH_UP_US = 500_000;
 /** The calls that a node refuses unless it is an owner. */
 const OWNER_CALLS: ReadonlySet<EphemeralCall['op']> = new Set(['push', 'pop', 'join']);
 
-const NO_RESULT = new Uint8Array(0);
-
 /** A signal that never aborts. */
 const NEVER: CancelSignal = {
   aborted: false,
@@ -62,8 +60,10 @@ export class EphemeralPeers {
   commitIndex: () => number = () => 0;
   /** Resolves when this node has applied `index`, or at the deadline. */
   applied: (index: number, deadlineUs: number) => Promise<boolean> | undefined = () => undefined;
-  /** Returns a promise that pushes must await, or undefined when they need not wait. */
-  pushGate: () => Promise<void> | undefined = () => undefined;
+  /** Serves the call `hasMoved`. */
+  hasMoved: () => Promise<boolean> | boolean = () => true;
+  /** Returns a promise that a push must await, or undefined when it need not wait. */
+  pushGate: (place: PartitionPlace) => Promise<void> | undefined = () => undefined;
   readonly #parts: EphemeralPeersParts;
 
   constructor(parts: EphemeralPeersParts) {
@@ -192,6 +192,10 @@ export class EphemeralPeers {
         return this.applied(call.index, clock.monotonicUs() + CATCH_UP_US);
       case 'adopt':
         return this.#adopt(call.shipments);
+      case 'adoptKeys':
+        return repeats.adopt(call.keys);
+      case 'hasMoved':
+        return this.hasMoved();
       case 'view':
         return this.presence();
       case 'leave':
@@ -202,12 +206,12 @@ export class EphemeralPeers {
   /** Returns true for a repeat. The node that stored the first push recognises it even if it owns nothing now. */
   #push(push: EphemeralPush, requestId: RequestId | undefined): boolean | Promise<boolean> {
     const { local, repeats } = this.#parts;
-    if (repeats.find(requestId) !== undefined) return true;
+    if (repeats.hasPush(requestId)) return true;
     this.#refuseForeign(push);
-    const gate = this.pushGate();
+    const gate = this.pushGate(push);
     if (gate !== undefined) return gate.then(() => this.#push(push, requestId));
     local.push(push);
-    repeats.remember(requestId, NO_RESULT);
+    repeats.rememberPush(requestId);
     return false;
   }
 

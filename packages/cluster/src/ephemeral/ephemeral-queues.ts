@@ -36,6 +36,7 @@ import type { CallTransport } from '../transport/calls/peer-calls.ts';
 import { EphemeralCounters } from './counters.ts';
 import { EphemeralPeers } from './ephemeral-peers.ts';
 import { GroupHandover } from './group-handover.ts';
+import { IncomingMoves } from './incoming-moves.ts';
 import { KnownGroups } from './known-groups.ts';
 import { DELETE_STEP_QUEUES, LocalQueues } from './local-queues.ts';
 import { LongPolls } from './long-polls.ts';
@@ -101,10 +102,10 @@ export class EphemeralQueues {
   readonly ownership: Ownership;
   readonly local: LocalQueues;
   readonly peers: EphemeralPeers;
+  readonly repeats: RepeatedWrites;
   readonly #parts: EphemeralQueuesParts;
   readonly #longPolls: LongPolls;
   readonly #rate: PushRate;
-  readonly #repeats: RepeatedWrites;
   readonly #knownGroups: KnownGroups;
   #rotation = 0;
 
@@ -124,7 +125,7 @@ export class EphemeralQueues {
     });
     const { counters, local, ownership } = this;
     const repeats = new RepeatedWrites(clock);
-    this.#repeats = repeats;
+    this.repeats = repeats;
     this.peers = new EphemeralPeers({
       self,
       local,
@@ -137,7 +138,8 @@ export class EphemeralQueues {
     const { peers } = this;
     const { memberTtlUs } = limits;
     const handover = new GroupHandover({ self, local, ownership, peers, clock, memberTtlUs });
-    peers.pushGate = () => handover.pending;
+    const incoming = new IncomingMoves({ ...parts, ownership, peers, memberTtlUs });
+    peers.pushGate = (place) => handover.pending ?? incoming.waitFor(place);
     this.#knownGroups = new KnownGroups(limits.idleMs);
     peers.onDelete = (queue) => this.#knownGroups.forgetQueue(queue);
     peers.onDeleteTenant = () => this.#knownGroups.forgetAll();
@@ -232,7 +234,7 @@ export class EphemeralQueues {
    * learns the result for `requestId`, because a retry may arrive at any of them.
    */
   async reset(queue: string, requestId?: RequestId): Promise<number> {
-    const count = this.#repeats.once(requestId, () => this.local.store.reset(queue));
+    const count = this.repeats.once(requestId, () => this.local.store.reset(queue));
     if (requestId === undefined) return count;
     const call = { op: 'wasReset', requestId, count } as const;
     // The reset has happened, so an unreachable member does not fail it.

@@ -5,6 +5,7 @@ import type { Clock } from '@queen-ts/base';
 import type { Shipment } from '@queen-ts/ephemeral';
 import type { NodeId } from '@queen-ts/raft';
 import type { Scheduler } from '../node/scheduler.ts';
+import type { PushKeys } from './calls.ts';
 import type { EphemeralCounters } from './counters.ts';
 import type { EphemeralPeers } from './ephemeral-peers.ts';
 import type { LocalQueues } from './local-queues.ts';
@@ -13,6 +14,9 @@ import type { Ownership, PartitionPlace } from './ownership.ts';
 /** The approximate size of one request, in payload bytes and in partitions. */
 const REQUEST_BYTES = 1024 * 1024;
 const REQUEST_PARTITIONS_MAX = 1000;
+
+/** A partition up to this size goes in one request. Its newest messages are shipped first, so a pop must not see a part. */
+const WHOLE_PARTITION_BYTES = 64 * 1024 * 1024;
 
 /** Partitions checked per turn of the event loop. */
 const PARTITIONS_A_TURN = 500;
@@ -33,6 +37,8 @@ export interface MoverParts {
   readonly counters: EphemeralCounters;
   readonly clock: Clock;
   readonly scheduler: Scheduler;
+  /** The keys that a member gets when it takes partitions over. */
+  readonly pushKeys: () => Iterable<PushKeys>;
   /** Called with the number of messages that no owner took. */
   readonly onDropped: (messageCount: number) => void;
 }
@@ -41,6 +47,8 @@ export interface MoverParts {
 export class Mover {
   readonly #parts: MoverParts;
   #run: Promise<void> | undefined;
+  /** The owners at the last pass that knew any. */
+  #owners: readonly NodeId[] = [];
   #isAsked = false;
   #isStopped = false;
   /** The latest deadline of any transfer, in monotonic microseconds. */
@@ -68,6 +76,11 @@ export class Mover {
     return this.#run !== undefined;
   }
 
+  /** Settles when the current move has ended. */
+  get ended(): Promise<void> {
+    return this.#run ?? Promise.resolve();
+  }
+
   /** Sets the latest deadline of all later transfers, in monotonic microseconds. */
   endBy(deadlineUs: number): void {
     this.#deadlineUs = deadlineUs;
@@ -76,16 +89,40 @@ export class Mover {
   /** Starts no more transfers; resolves when messages in transit have arrived or returned. */
   stop(): Promise<void> {
     this.#isStopped = true;
-    return this.#run ?? Promise.resolve();
+    return this.ended;
   }
 
   async #moveAll(): Promise<void> {
     while (this.#isAsked && !this.#isStopped) {
       this.#isAsked = false;
-      const isDone = await this.#pass();
+      const [isDone] = await Promise.all([
+        this.#pass(),
+        ...this.#newOwners().map((id) => this.#sendKeys(id)),
+      ]);
       if (isDone) continue;
       this.#isAsked = true;
       await this.#pause(RETRY_US);
+    }
+  }
+
+  /** The members that have gained partitions of this one since the last call. */
+  #newOwners(): readonly NodeId[] {
+    const { self, ownership } = this.#parts;
+    const [before, { members }] = [this.#owners, ownership];
+    if (members.length > 0) this.#owners = members;
+    if (!before.includes(self)) return [];
+    return members.includes(self) ? members.filter((id) => !before.includes(id)) : members;
+  }
+
+  async #sendKeys(owner: NodeId): Promise<void> {
+    const { peers, clock, pushKeys } = this.#parts;
+    try {
+      for (const keys of pushKeys()) {
+        const deadlineUs = Math.min(clock.monotonicUs() + RESPONSE_US, this.#deadlineUs);
+        await peers.at(owner, { op: 'adoptKeys', keys }, { deadlineUs });
+      }
+    } catch {
+      // An owner that does not respond loses its partitions, and keys do not outlast a failure.
     }
   }
 
@@ -114,12 +151,15 @@ export class Mover {
     for (;;) {
       const options = { nowMs: local.nowMs, bytesMax: REQUEST_BYTES };
       const shipment = local.store.ship(place, options);
-      if (shipment === undefined) return true;
-      load.push(shipment);
+      if (shipment !== undefined) load.push(shipment);
       const bytes = load.reduce((sum, { body }) => sum + body.length, 0);
-      const isFull = bytes >= REQUEST_BYTES / 2 || load.length >= REQUEST_PARTITIONS_MAX;
+      const isFull =
+        shipment === undefined
+          ? bytes >= REQUEST_BYTES / 2 || load.length >= REQUEST_PARTITIONS_MAX
+          : bytes >= WHOLE_PARTITION_BYTES;
       // After a failure the messages are back in the store, and the next pass retries them.
       if (isFull && !(await this.#send(owner, load))) return false;
+      if (shipment === undefined) return true;
     }
   }
 

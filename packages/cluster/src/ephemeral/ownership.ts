@@ -19,6 +19,8 @@ export interface OwnerView {
   readonly holdings: readonly string[];
   /** Former owners that went silent while holding messages, with their epoch. They may return. */
   readonly missing: readonly (readonly [member: NodeId, epoch: string])[];
+  /** Former owners that still respond, and so hand their messages over. Releases up to 0.4.0 ignore it. */
+  readonly leaving?: readonly NodeId[];
 }
 
 /** Names one partition. */
@@ -89,8 +91,7 @@ export class Ownership {
   }
 
   /** The owner of a partition; undefined when none is known. */
-  ownerOf({ queue, partition }: PartitionPlace): NodeId | undefined {
-    const { members } = this;
+  ownerOf({ queue, partition }: PartitionPlace, members = this.members): NodeId | undefined {
     if (members.length <= 1) return members[0];
     const { tenant, name } = splitTenantKey(queue);
     return ownerOf(members, { tenant, queue: name, partition });

@@ -86,11 +86,12 @@ export class ViewPublisher {
     if (members.length === 0) members.push(self);
     const holdings = members.map((id) => present.get(id) ?? '');
     const missing = [...this.#missing].map(([id, { epoch }]) => [id, epoch] as const);
-    const published = JSON.stringify([members, holdings, missing]);
+    const leaving = this.#leaving(members);
+    const published = JSON.stringify([members, holdings, missing, leaving]);
     if (published !== this.#published) this.#version += 1;
     this.#published = published;
     this.#members = members;
-    const view = { term, version: this.#version, members, holdings, missing };
+    const view = { term, version: this.#version, members, holdings, missing, leaving };
     ownership.learn(view, this.#quorumUs());
     for (const id of voters) if (id !== self) void this.#sendView(id);
     // A removed member that still holds messages needs the view to hand them over.
@@ -102,6 +103,20 @@ export class ViewPublisher {
   /** Removes a member that is shutting down from the owners. */
   leave(member: NodeId): void {
     if (this.#present?.delete(member) === true) this.publish();
+  }
+
+  /** The former owners that have responded lately. */
+  #leaving(members: readonly NodeId[]): NodeId[] {
+    const { local, ownership, clock, memberTtlUs } = this.#parts;
+    const responds = (id: NodeId): boolean =>
+      id === local.raftStatus.id || clock.monotonicUs() - this.#heardUs(id) < memberTtlUs / 2;
+    const { members: before, leaving = [] } = ownership.view;
+    return [...before, ...leaving].filter((id) => !members.includes(id) && responds(id));
+  }
+
+  /** When a member last responded, or else when this leadership began. */
+  #heardUs(member: NodeId): number {
+    return Math.max(this.#begunUs, this.#heard.get(member)?.heardUs ?? 0);
   }
 
   /** A new leader starts from the previous leader's view. */
@@ -153,7 +168,7 @@ export class ViewPublisher {
     );
     for (const [id, epoch] of this.#present ?? []) {
       // Raft tracks silence only for voters.
-      const heardUs = Math.max(this.#begunUs, this.#heard.get(id)?.heardUs ?? 0);
+      const heardUs = this.#heardUs(id);
       const isVoter = voters.includes(id);
       if ((isVoter ? (silentUs.get(id) ?? 0) : nowUs - heardUs) <= memberTtlUs) continue;
       this.#present?.delete(id);

@@ -150,6 +150,20 @@ export class RecentRequests {
       yield this.#recordsOf(chunk, entity).map(({ queue }) => queue);
   }
 
+  /** Yields the records of the newest chunks, one chunk at a time and oldest first. The table may change meanwhile. */
+  *newest(
+    chunkCount: number,
+  ): Generator<{ id: Uint32Array; outcome: Uint8Array; lastUs: number }[]> {
+    for (const chunk of this.#chunks.slice(-chunkCount)) {
+      const records = [];
+      for (let at = 0; at < chunk.used; at += this.#sizeAt(chunk, at)) {
+        const id = this.#readId(chunk, at).slice();
+        records.push({ id, outcome: this.#outcomeAt(chunk, at), lastUs: chunk.lastUs });
+      }
+      yield records;
+    }
+  }
+
   /** Overwrites the outcomes that have a subject with zeros. Their ids stay, so no repeat is applied again. */
   blank({ entity, queue }: Subject): void {
     for (const chunk of this.#chunksOf(entity)) {

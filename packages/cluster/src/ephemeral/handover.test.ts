@@ -1,0 +1,104 @@
+// A partition that moves between running members keeps its order and its idempotency keys.
+
+import { describe, expect, test } from 'vitest';
+import { Cluster, delayed, placeAt } from '../testing/ephemeral-cluster.ts';
+import { RepeatedWrites } from './repeated-writes.ts';
+
+const KEY = { words: [1, 2, 3, 4], isClientKey: true } as const;
+
+async function start(role: string) {
+  const cluster = await Cluster.start();
+  const { members } = cluster;
+  const leaving = role === 'leader' ? members.leader : members.followers[0]!;
+  const staying = cluster.all.find((member) => member !== leaving)!;
+  const { partition } = placeAt(leaving);
+  const push = (payload: string, key?) => cluster.push(staying, partition, payload, key);
+  const slowTransfers = (beforeUs: number) =>
+    delayed(members, leaving, (_, { op }) => (op === 'adopt' ? { beforeUs } : {}));
+  /** Pops for a second, and returns the first letter of each payload. */
+  const consume = async () => {
+    let letters = '';
+    for (let i = 0; i < 20; i += 1) {
+      await members.time.pass(50_000);
+      for (const { payload } of await cluster.drain(staying)) letters += payload[0];
+    }
+    return letters;
+  };
+  const leave = async () => {
+    void leaving.handOverEphemeral();
+    await members.time.pass(10_000);
+  };
+  return { cluster, members, leaving, staying, push, slowTransfers, consume, leave };
+}
+
+describe.each(['leader', 'follower'])('when the %s hands its partitions over', (role) => {
+  test('no push overtakes the messages in transit, and other partitions do not wait', async () => {
+    const { cluster, members, staying, push, slowTransfers, consume, leave } = await start(role);
+    const { partition } = placeAt(staying);
+    await members.finish(push('a'), 10_000);
+    slowTransfers(300_000);
+    await leave();
+    const later = [push('b'), cluster.push(staying, partition, 'x')];
+    expect(await consume()).toBe('xab');
+    await Promise.all(later);
+  });
+
+  test('a repeated push is recognised by the new owner', async () => {
+    const { members, staying, push, consume, leave } = await start(role);
+    await members.finish(push('a', KEY), 10_000);
+    expect(await consume()).toBe('a');
+    await leave();
+    await members.finish(push('b', KEY), 10_000);
+    expect(await consume()).not.toContain('b');
+    expect(staying.ephemeral.queues.counters.pushedTotal).toBe(1);
+  });
+});
+
+test('a partition of several shipments arrives in order', async () => {
+  const { members, push, slowTransfers, consume, leave } = await start('follower');
+  for (const letter of 'abc') await members.finish(push(letter.repeat(1_100_000)), 10_000);
+  slowTransfers(200_000);
+  await leave();
+  expect(await consume()).toBe('abc');
+});
+
+test('during a long transfer a push is refused, and changes nothing', async () => {
+  const { members, push, slowTransfers, consume, leave } = await start('follower');
+  await members.finish(push('a'), 10_000);
+  slowTransfers(3_500_000);
+  await leave();
+  const refused = push('b').catch(({ code }) => code);
+  await members.time.pass(3_000_000);
+  expect(await refused).toBe('owner_moved');
+  expect(await consume()).toBe('a');
+});
+
+test('a member that becomes an owner again gets the messages and keys of the meantime first', async () => {
+  const { cluster, members, leaving, push, consume, leave } = await start('follower');
+  await leave();
+  await members.time.pass(100_000);
+  await members.finish(push('a', KEY), 10_000);
+  for (const member of cluster.all)
+    delayed(members, member, (_, { op }) => (op === 'adopt' ? { beforeUs: 300_000 } : {}));
+  const { peers, ownership } = leaving.ephemeral.queues;
+  peers.isLeaving = false;
+  while (ownership.members.length < 3) await members.time.pass(10_000);
+  const later = [push('a', KEY), push('b')];
+  expect(await consume()).toBe('ab');
+  await Promise.all(later);
+});
+
+test('a key expires ten minutes after its push, however often it has moved', () => {
+  let nowUs = 0;
+  const tables = [0, 1, 2].map(() => new RepeatedWrites({ monotonicUs: () => nowUs } as never));
+  const ack = { ...KEY, words: [5, 6, 7, 8] } as const;
+  tables[0].rememberPush(KEY);
+  tables[0].remember(ack, Uint8Array.of(0));
+  for (const from of [0, 1]) {
+    nowUs += 290_000_000;
+    for (const keys of tables[from].pushKeys()) tables[from + 1].adopt(keys);
+  }
+  expect([tables[2].hasPush(KEY), tables[2].hasPush(ack)]).toEqual([true, false]);
+  nowUs += 30_000_000;
+  expect(tables[2].hasPush(KEY)).toBe(false);
+});
