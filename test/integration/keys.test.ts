@@ -135,7 +135,7 @@ describe('routing', () => {
 
   test('a narrowed caller consumes a filtered group, but neither makes one nor gets around its filter', async () => {
     const grants = [{ queue: 'inbox', group: 'app', ops: ['produce', 'consume'] }];
-    const { call, key, mint, admin, adminToken } = await start({ grants });
+    const { broker, call, key, mint, admin, adminToken } = await start({ grants });
     const ana = await mint('ana');
     const items = [1, 2].map((payload) => item('ana', { payload, transactionId: `t${payload}` }));
     await call(ana, 'POST push', { items });
@@ -160,6 +160,14 @@ describe('routing', () => {
     const [unmatched] = (await call(adminToken, 'POST feed', { from: 0 })).json.entries;
     expect(JSON.stringify(await link(unmatched))).toContain('scope_denied');
     expect(await link(messages[0])).toMatchObject({ success: true });
+
+    const waiting = call(ana, popOf('ana').replace('wait=false', 'wait=true&timeout=1000'));
+    await broker.clock.advance();
+    await admin.admin.deleteConsumerGroupForQueue('app', 'inbox');
+    await broker.clock.advance(2000);
+    expect((await waiting).json.messages ?? []).toEqual([]);
+    expect((await call(key.secret, popOf('ana'))).code).toBe('scope_denied');
+    expect(JSON.stringify(await link(unmatched))).toContain('scope_denied');
   });
 
   test('the feed and a watch show a reading queue only to those with a grant for it', async () => {

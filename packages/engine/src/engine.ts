@@ -53,7 +53,8 @@ import type { ClusterIdentity, Maintenance } from './state/state.ts';
 import { ownerOf } from './state/tenancy/owner.ts';
 import { completed, EngineView } from './state/view.ts';
 import { BLOCK_CACHE_SIZES_DEFAULT } from './tables/block-index.ts';
-import { planRoutes, ROUTING_JOB } from './messaging/routing/router.ts';
+import { planRouting } from './messaging/routing/resume.ts';
+import { ROUTING_JOB } from './messaging/routing/router.ts';
 import { Routes } from './state/routing/routes.ts';
 
 /** The state of all queues, and the rules that change it. */
@@ -317,8 +318,8 @@ export class Engine {
 
   /** Copies a bounded number of messages to the queues that read them. Inside a cycle. */
   planRoutes(): void {
-    if (this.#routes.due.size > 0)
-      this.#context.quarantine.run(ROUTING_JOB, () => planRoutes(this.#context));
+    if (this.#routes.due.size + this.#routes.resumable.size > 0)
+      this.#context.quarantine.run(ROUTING_JOB, () => planRouting(this.#context));
   }
 
   /** Keys of receipts, newest first. */

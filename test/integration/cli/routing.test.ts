@@ -40,6 +40,11 @@ test('routes are set up, consumed and shown', async () => {
   expect((await run('doctor')).out).toMatch(/large-orders left out 1 message/);
   expect((await run('queue delete orders --yes')).error).toMatch(/other queues read/);
   expect((await run('queue delete orders --yes --force')).code).toBe(0);
+  expect((await run('doctor')).out).toMatch(/large-orders reads the deleted queue orders/);
+  expect((await run('queue describe large-orders')).out).toMatch(/source deleted/);
+  expect((await run('apply --check -f -', { input: (await run('export')).out })).code).toBe(0);
+  await run('push orders', { input: '{"total":200,"region":"us"}' });
+  expect(await json('pop large-orders -n 9')).toMatchObject([{ partition: 'us' }]);
 });
 
 test('an export of routes makes another broker equal, and changes nothing when it is applied again @slow', async () => {

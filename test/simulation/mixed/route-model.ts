@@ -19,6 +19,8 @@ interface Match {
 interface Route {
   /** The rules for new messages. */
   rules: readonly Rule[];
+  /** The deleted sources. */
+  awaited: readonly { readonly name: string }[];
   due: Match[];
 }
 
@@ -35,6 +37,10 @@ export class RouteModel {
 
   /** A retained match that has not been copied, if there is one. */
   get missing(): string | undefined {
+    const returned = this.#host.ledger.liveQueues.find(({ name }) =>
+      [...this.#routes.values()].some(({ awaited }) => awaited.some((it) => it.name === name)),
+    );
+    if (returned !== undefined) return `the recreated source ${returned.name}`;
     const match = [...this.#routes.values()].flatMap(({ due }) => due).find(isRetained);
     return match && `offset ${match.offset} of ${match.source.queue}/${match.source.name}`;
   }
@@ -68,8 +74,12 @@ export class RouteModel {
       this.#host.count('routeStalled');
     if (effect.kind !== EFFECT.QUEUE_DELETE) return;
     this.#routes.delete(effect.queue);
-    for (const route of this.#routes.values())
-      route.rules = route.rules.filter(({ source }) => source !== effect.queue);
+    const name = this.#host.ledger.liveQueues.find((it) => it.queue === effect.queue)?.name;
+    for (const route of this.#routes.values()) {
+      const rule = route.rules.find(({ source }) => source === effect.queue);
+      if (rule !== undefined) route.awaited = [...route.awaited, { name: name! }];
+      route.rules = route.rules.filter((it) => it !== rule);
+    }
   }
 
   appended(source: PartitionFacts, baseOffset: number, messages: readonly MessageFacts[]): void {
@@ -98,11 +108,12 @@ export class RouteModel {
     return this.#routes.get(queue)?.due.filter(isRetained) ?? [];
   }
 
-  #put({ queue, rules: all }: EffectOf<'routePut'>): void {
-    const route = this.#routes.get(queue) ?? { rules: [], due: [] };
+  #put({ queue, rules: all, awaited = [] }: EffectOf<'routePut'>): void {
+    const route = this.#routes.get(queue) ?? { rules: [], awaited: [], due: [] };
     this.#routes.set(queue, route);
     const rules = all.filter(({ until }) => until === undefined);
-    if (rules.length === 0) route.due = [];
+    route.awaited = awaited;
+    if (rules.length + awaited.length === 0) route.due = [];
     for (const rule of rules) {
       const isNew = !route.rules.some(({ source }) => source === rule.source);
       if (!isNew || rule.from.entry > 0) continue;

@@ -36,6 +36,7 @@ fillProducers(driver);
 fillTransactions(driver);
 switchSite();
 holdLog();
+deleteSources();
 route();
 changeKeys();
 moveClock(7_200_000_000);
@@ -170,6 +171,22 @@ function route(): void {
   driver.plan({ kind: 'setFilter', queue: 'routed', group: 'g', where: where('>'), start: 'all' });
   driver.push({ queue: 'routed', data: { n: 1, to: 'late' } });
   read('>=');
+}
+
+/** A reading queue with one source that has returned and one that has not, and their deleted filtered groups. */
+function deleteSources(): void {
+  const where = JSON.stringify([{ field: 'data.n', op: '=', value: 1 }]);
+  const from = ['returned', 'awaited'].map((queue) => ({ queue, where }));
+  for (const { queue } of from) {
+    driver.configure(queue);
+    driver.plan({ kind: 'setFilter', queue, group: 'g', where, start: 'now' });
+  }
+  const change = { from, where: undefined, partitionBy: undefined, start: undefined };
+  const hub = { kind: 'configure', queue: 'hub', mode: 'merge', options: {} } as const;
+  driver.plan({ ...hub, queueId: driver.mintId(), route: change });
+  for (const { queue } of from) driver.plan({ kind: 'deleteQueue', queue, isForced: true });
+  driver.push({ queue: 'returned', data: { n: 1 } });
+  driver.cycle(() => driver.engine.planRoutes());
 }
 
 /** A key that is rotated and has a block, one that is revoked, and one that goes with its tenant. */

@@ -11,7 +11,7 @@ import { formatDuration } from '../conventions/text.ts';
 import { parseName } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
 
-type Row = QueueRoute['readers'][number] & { readonly source: string };
+type Row = QueueRoute['readers'][number] & { readonly source: string; readonly missing?: true };
 
 export const ROUTE_COLUMNS: readonly Column<Row>[] = [
   { header: 'SOURCE', value: (row) => row.source },
@@ -22,12 +22,14 @@ export const ROUTE_COLUMNS: readonly Column<Row>[] = [
   { header: 'WHERE', value: (row) => row.where },
   {
     header: 'STATE',
-    value: ({ stalled, catchingUp, lagSeconds }) =>
-      stalled
-        ? `stalled: ${stalled}`
-        : catchingUp
-          ? `${formatDuration(lagSeconds)} behind`
-          : 'current',
+    value: ({ missing, stalled, catchingUp, lagSeconds }) =>
+      missing
+        ? 'source deleted'
+        : stalled
+          ? `stalled: ${stalled}`
+          : catchingUp
+            ? `${formatDuration(lagSeconds)} behind`
+            : 'current',
   },
   { header: 'MISSED', value: (row) => row.unrouted + row.expired },
 ];
@@ -37,7 +39,7 @@ export function routesOf(name: string, route: QueueRoute | undefined): Row[] {
   if (route === undefined) return [];
   const { from, readers, group: _, ...health } = route;
   return [
-    ...from.map(({ queue: source, where }) => ({ ...health, source, queue: name, where })),
+    ...from.map((it) => ({ ...health, ...it, source: it.queue, queue: name })),
     ...readers.map((reader) => ({ ...reader, source: name })),
   ];
 }

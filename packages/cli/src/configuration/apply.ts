@@ -42,6 +42,9 @@ export async function* applyAll(
     const needed = it.kind === 'group' ? [it] : it.kind === 'queue' ? (it.reads?.from ?? []) : [];
     for (const { queue } of needed) {
       if (queues.has(queue) || (await findQueue(queen, queue)) !== undefined) continue;
+      // A reading queue may go on waiting for a source that was deleted.
+      const route = it.kind === 'queue' ? (await findQueue(queen, it.name))?.route : undefined;
+      if (route?.from.some((source) => source.queue === queue)) continue;
       throw lineError(it.source, it.line, `there is no queue "${queue}": add it to the file`);
     }
   }

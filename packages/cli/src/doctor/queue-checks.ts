@@ -35,7 +35,10 @@ export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Fin
 
 async function checkRoutes(queen: Queen): Promise<Finding> {
   const problems = new Set<string>();
-  for (const { route } of await listQueues(queen)) {
+  for (const { name: reader, route } of await listQueues(queen)) {
+    for (const { queue, missing } of route?.from ?? [])
+      if (missing)
+        problems.add(`${reader} reads the deleted queue ${queue}: create it, or change from`);
     for (const { queue, group, stalled, unrouted, expired } of route?.readers ?? []) {
       const name = group === undefined ? queue : `group ${group} of ${queue}`;
       if (stalled !== null) problems.add(`${name} is stalled: ${stalled}`);

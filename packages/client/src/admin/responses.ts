@@ -298,6 +298,8 @@ export type QueueRoute = {
     queue: string;
     where: string;
     conditions: { field: string; op: string; value?: unknown }[];
+    /** The source was deleted, and is read again once it exists. */
+    missing?: true;
   }[];
   partitionBy: string;
   group: null;

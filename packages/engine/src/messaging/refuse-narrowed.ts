@@ -4,11 +4,14 @@ import { LOCKS_NAMESPACE, RECEIPT } from '@queen-ts/protocol';
 import type { Command, KvOp, Refused } from '@queen-ts/protocol';
 import { allows, deniedNeed, needsOfPush } from '@queen-ts/protocol/internal';
 import type { Layers, Need } from '@queen-ts/protocol/internal';
+import { hasLostFilter } from '../state/routing/deleted-filters.ts';
 import type { State } from '../state/state.ts';
 import { chargeWork, WORK } from '../state/work.ts';
 import { rowsOfLease } from './pop/leases.ts';
 
 const CLOSED = 'a key or client token cannot do this: use a token with a role';
+const FILTER_LOST =
+  'a filtered group was deleted, and a key or client token cannot use a plain group in its place: create the filtered group again with a token that has a role';
 /** Partition ids are easy to guess, so this must not show the name behind one. */
 const NOT_OWN =
   'the caller has no grant for "consume" on the partition and group of a message that it names';
@@ -38,9 +41,11 @@ class Check {
       const { scope, group } = command;
       if (scope.kind === 'labels') return CLOSED;
       const partition = scope.kind === 'partition' ? scope.partition : { prefix: '' };
-      return deniedNeed(layers, [
-        { kind: 'queue', op: 'consume', name: scope.queue, partition, group },
-      ]);
+      return (
+        deniedNeed(layers, [
+          { kind: 'queue', op: 'consume', name: scope.queue, partition, group },
+        ]) ?? this.#problemOfFilter(scope.queue, group)
+      );
     }
     if (command.kind === 'kv' || command.kind === 'kvRead') {
       const { ops } = command;
@@ -64,6 +69,13 @@ class Check {
     return requiredReceipts === undefined || this.#ownsReceipts(requiredReceipts)
       ? undefined
       : NOT_OWN;
+  }
+
+  /** A pop must get around its filter neither through a plain group, nor by the name of another group's hidden queue. */
+  #problemOfFilter(name: string, group: string): string | undefined {
+    const tenant = this.#tenant;
+    if (this.#state.tenants.queuesOf(tenant).get(name)?.isHidden === true) return CLOSED;
+    return hasLostFilter(this.#state, { tenant, name }, group) ? FILTER_LOST : undefined;
   }
 
   #problemOfSettling(command: Command): string | undefined {

@@ -133,9 +133,10 @@ export class QueueState {
     return this.routing?.key !== undefined;
   }
 
-  /** Whether it reads other queues. */
+  /** Whether it reads other queues, or waits for a deleted source. */
   get isReader(): boolean {
-    return (this.routing?.route?.rules.length ?? 0) > 0;
+    const route = this.routing?.route;
+    return route !== undefined && route.rules.length + route.awaited.length > 0;
   }
 
   /** The source of a hidden queue, and otherwise the queue itself. */

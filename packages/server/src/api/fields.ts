@@ -84,7 +84,17 @@ const Conditions = z.array(
 
 export const QueueRoute = z
   .object({
-    from: z.array(z.object({ queue: z.string(), where: z.string(), conditions: Conditions })),
+    from: z.array(
+      z.object({
+        queue: z.string(),
+        where: z.string(),
+        conditions: Conditions,
+        missing: z
+          .literal(true)
+          .optional()
+          .describe('The source was deleted, and is read again once it exists.'),
+      }),
+    ),
     partitionBy: z.string(),
     group: z.null(),
     ...routeHealth,

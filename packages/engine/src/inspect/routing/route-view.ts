@@ -1,10 +1,11 @@
 // What listings, metrics and erasures need to know about routes.
 
+import { isGranted } from '@queen-ts/protocol';
 import { whereText, withMeantNumbers } from '@queen-ts/protocol/internal';
 import type { Where } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../../state/queue-state.ts';
 import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';
-import { currentRules, isBehind, Routes } from '../../state/routing/routes.ts';
+import { currentRules, isBehind, namedSources, Routes } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 
@@ -26,6 +27,8 @@ export interface RouteView extends RouteHealth {
     readonly queue: string;
     readonly where: string;
     readonly conditions: Where;
+    /** The source was deleted, and is read again once it exists. */
+    readonly missing?: true;
   }[];
   readonly partitionBy: string;
   readonly group: null;
@@ -50,16 +53,22 @@ const IDLE: RouteHealth = {
 export function routeViewOf(view: EngineView, queue: QueueState): RouteView | undefined {
   if (queue.routing === undefined) return undefined;
   const { route, readers } = queue.routing;
-  const rules = currentRules(route);
+  const rules = namedSources(route);
   if (rules.length + readers.length === 0) return undefined;
   return {
     from: rules
-      .filter(({ source }) => view.scope.has(source))
-      .map(({ source, stored }) => {
+      .filter(({ name }) => isGranted(view.scope.grants, name))
+      .map((stored) => {
         const conditions: Where = JSON.parse(stored.where);
-        return { queue: source.name, where: whereText(conditions), conditions };
+        const missing = route!.awaited.includes(stored);
+        return {
+          queue: stored.name,
+          where: whereText(conditions),
+          conditions,
+          ...(missing && { missing }),
+        };
       }),
-    partitionBy: rules[0]?.stored.partitionBy ?? 'same',
+    partitionBy: rules[0]?.partitionBy ?? 'same',
     group: null,
     ...(route === undefined ? IDLE : healthOf(view, route)),
     readers: readers

@@ -36,10 +36,15 @@ export function planDeleteGroup(
       return outcome(cursors, true, undefined);
     }
     // The hidden queue stays for the dead letters, without its route and its copies.
-    putRoute(context, group.queue, [], {
-      group: group.queue.routing!.route!.group!,
-      sinceUs: undefined,
-    });
+    putRoute(
+      context,
+      group.queue,
+      { wanted: [] },
+      {
+        group: group.queue.routing!.route!.group!,
+        sinceUs: undefined,
+      },
+    );
   }
   return deleteRows(context, command, group);
 }

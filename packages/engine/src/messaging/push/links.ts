@@ -3,6 +3,9 @@
 import { allows } from '@queen-ts/protocol/internal';
 import type { PushLink } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { hasLostFilter } from '../../state/routing/deleted-filters.ts';
+import type { QueueState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
 
 /** Why a link cannot be stored. */
 export interface LinkProblem {
@@ -32,12 +35,10 @@ export function checkLinks(
         partition: names.partition,
         group: queue?.routing?.route?.group ?? group,
       } as const);
-    // A grant for a filtered group covers its copies, but not the other messages of the queue.
-    const isUnfiltered = queue?.routing?.filtered.has(group) === true;
     if (
       need !== undefined &&
       scope.narrowing !== undefined &&
-      (isUnfiltered || !allows(scope.narrowing.layers, need))
+      (isUnfiltered(state, queue, group) || !allows(scope.narrowing.layers, need))
     ) {
       return {
         reason: 'scope_denied',
@@ -58,4 +59,10 @@ export function checkLinks(
     }
   }
   return undefined;
+}
+
+/** A grant for a filtered group covers its copies, but not the other messages of the queue, also once the group is deleted. */
+function isUnfiltered(state: State, queue: QueueState | undefined, group: string): boolean {
+  if (queue === undefined) return false;
+  return queue.routing?.filtered.has(group) === true || hasLostFilter(state, queue, group);
 }

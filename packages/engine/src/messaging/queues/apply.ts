@@ -7,6 +7,7 @@ import { unwatchQueue } from '../../state/discoveries.ts';
 import { queueByNumber } from '../../state/invariants.ts';
 import { QueueState } from '../../state/queue-state.ts';
 import { restartWalks } from '../../state/readiness.ts';
+import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 
 /** Creates a queue, or replaces the options of one. */
@@ -40,6 +41,8 @@ export function applyQueuePut(state: State, effect: QueuePutEffect): void {
   state.nextQueue += 1;
   state.queues.set(queue.number, queue);
   publishQueue(state, queue);
+  const routes = state.feature(Routes);
+  for (const route of routes.waitingFor(queue)) routes.resumable.add(route);
 }
 
 function waitsOf({ delayUs, windowUs, windowMaxUs }: QueueState): string {

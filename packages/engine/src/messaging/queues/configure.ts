@@ -10,11 +10,12 @@ import {
 import type { ConfigureCommand, ConfigureOutcome, QueueOptions, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
+import { chargeWork } from '../../state/work.ts';
 import { refuseNoticeQueue } from '../dead-letters/notices.ts';
 import { endTopic, refuseTopicEnd } from '../lanes/end-topic.ts';
 import { refuseNewQueue, withDefaultPreset } from './create.ts';
 import { refuseLaneCount } from './lane-count.ts';
-import { refuseNewCycle } from '../routing/cycles.ts';
+import { QueueGraph } from '../routing/cycles.ts';
 import { areEqualOptions, inheritedOptions, updateReaders } from '../routing/inheritance.ts';
 import { decideSources } from '../routing/reading-queues.ts';
 import { putRoute } from '../routing/rules.ts';
@@ -33,9 +34,9 @@ export function planConfigure(
   if (refusal !== undefined) return refusal;
   const { state } = context;
   const known = context.scope.queueNamed(command.queue);
-  const sources = decideSources(context, known, command);
-  if ('kind' in sources) return sources;
-  const inherited = sources.length > 0 ? inheritedOptions(sources.map(({ source }) => source)) : {};
+  const reading = decideSources(context, known, command);
+  if ('kind' in reading) return reading;
+  const inherited = inheritedOptions(reading.wanted.map(({ source }) => source));
   const base =
     command.mode === 'merge'
       ? (known?.options ?? withDefaultPreset(context, CONFIGURED_QUEUE_DEFAULTS))
@@ -65,7 +66,15 @@ export function planConfigure(
     ? refuseTopicEnd(context, ended)
     : refuseLaneCount(command.queue, laneCount, kafkaPartitions ?? 0);
   if (problem !== undefined) return problem;
-  const cycle = refuseNewCycle(context, command.queue, { sources, options });
+  const graph = new QueueGraph(state, context.scope.tenant);
+  const cycle = graph.connect(command.queue, {
+    sources: [
+      ...reading.wanted.map(({ source: { name }, where }) => ({ name, where })),
+      ...reading.awaited,
+    ],
+    noticeQueue: options.deadLetterNoticeQueue,
+  });
+  chargeWork(state, graph.work);
   if (cycle !== undefined) return cycle;
   if (ended) endTopic(context, ended);
   const id = known?.id ?? command.queueId;
@@ -82,7 +91,7 @@ export function planConfigure(
   }
   const queue = context.scope.queueNamed(command.queue)!;
   if (command.route)
-    putRoute(context, queue, sources, { sinceUs: command.route.start === 'all' ? 0 : undefined });
+    putRoute(context, queue, reading, { sinceUs: command.route.start === 'all' ? 0 : undefined });
   updateReaders(context, queue);
   return {
     kind: 'configure',

@@ -1,14 +1,16 @@
 // Applies the effects of routes, and writes them for a checkpoint.
 
+import { tenantKey } from '@queen-ts/protocol';
 import type { Effect, EffectOf } from '@queen-ts/protocol';
-import { fieldReader, filterOf } from '@queen-ts/protocol/internal';
+import { fieldReader, filterOf, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { LogPosition, RouteRule } from '@queen-ts/protocol/internal';
 import { queueByNumber } from '../../state/invariants.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { AppendJournal, comparePositions } from '../../state/routing/append-list.ts';
+import { DeletedFilters } from '../../state/routing/deleted-filters.ts';
 import { Routing } from '../../state/routing/route.ts';
 import type { Rule } from '../../state/routing/route.ts';
-import { isBehind, Routes } from '../../state/routing/routes.ts';
+import { currentRules, isBehind, Routes } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 
@@ -18,8 +20,11 @@ const JOURNAL_ROWS_MAX = 32_768;
 /** The memory of a rule beside its texts. */
 const RULE_BYTES = 512;
 
+/** The stored form of a filter without conditions. */
+export const NO_FILTER = '[]';
+
 /** What rules count for in a quota. */
-export function sizeOfRules(rules: readonly RouteRule[]): number {
+export function sizeOfRules(rules: readonly Pick<RouteRule, 'where' | 'partitionBy'>[]): number {
   return rules.reduce((sum, it) => sum + RULE_BYTES + it.where.length + it.partitionBy.length, 0);
 }
 
@@ -29,7 +34,7 @@ export function applyRoutePut(state: State, effect: EffectOf<'routePut'>): void 
   const queue = queueByNumber(state, effect.queue);
   const routing = (queue.routing ??= new Routing(due));
   const health = { stall: undefined, unrouted: 0, expired: 0 };
-  const derived = { rules: [], sources: [], sizeBytes: 0, retryUs: 0 };
+  const derived = { rules: [], awaited: [], sources: [], sizeBytes: 0, retryUs: 0 };
   const route = (routing.route ??= {
     queue,
     group,
@@ -54,10 +59,38 @@ export function applyRoutePut(state: State, effect: EffectOf<'routePut'>): void 
     const partitionOf = stored.partitionBy === 'same' ? undefined : fieldReader(stored.partitionBy);
     return { stored, source, matches: filterOf(JSON.parse(stored.where)), partitionOf };
   });
+  if (rules.length === 0) noteDeletedFilter(state, route);
+  else if (group !== undefined) state.feature(DeletedFilters).remove(queue, group);
+  setAwaited(state, route, effect.awaited ?? []);
   setRules(state, route, rules);
   const isRetired = group !== undefined && rules.length === 0;
   const source = isRetired ? state.queues.get(origins[0]!.source) : undefined;
   setRetired(state, queue, source?.isDeleted === false ? source : undefined);
+}
+
+/** Call it before a route loses its rules. */
+function noteDeletedFilter(state: State, route: Route): void {
+  if (route.group === undefined || state.clusterVersion < SINCE_VERSION.lastingRoutes) return;
+  if (currentRules(route).some(({ stored }) => stored.where !== NO_FILTER))
+    state.feature(DeletedFilters).add(route.queue, route.group);
+}
+
+/** Call `setRules` afterwards, which counts their size. */
+function setAwaited(state: State, route: Route, awaited: Route['awaited']): void {
+  const { awaiting, resumable } = state.feature(Routes);
+  const { tenant } = route.queue;
+  resumable.delete(route);
+  for (const { name } of route.awaited) {
+    const key = tenantKey(tenant, name);
+    awaiting.get(key)!.delete(route);
+    if (awaiting.get(key)!.size === 0) awaiting.delete(key);
+  }
+  route.awaited = awaited;
+  for (const { name } of awaited) {
+    const key = tenantKey(tenant, name);
+    awaiting.set(key, (awaiting.get(key) ?? new Set<Route>()).add(route));
+    if (state.tenants.queuesOf(tenant).get(name)?.isDeleted === false) resumable.add(route);
+  }
 }
 
 /** Lists the hidden queue of a deleted group with its former source, or with none. */
@@ -95,18 +128,29 @@ export function applyRouteHealth(state: State, effect: EffectOf<'routeHealth'>):
   Object.assign(queueByNumber(state, effect.queue).routing!.route!, { stall, unrouted, expired });
 }
 
-/** Ends the route of a deleted queue, and the rules that read it. */
+/** Ends the route of a deleted queue, and the rules that read it. Its reading queues wait for its name. */
 export function forgetRoutes(state: State, queue: QueueState): void {
   if (queue.routing === undefined) return;
   const { route, readers, retired } = queue.routing;
   for (const it of [queue, ...retired]) setRetired(state, it, undefined);
-  for (const reader of readers.slice())
+  for (const reader of readers.slice()) {
+    const rule = currentRules(reader).find(({ source }) => source === queue);
+    if (rule && reader.group === undefined && state.clusterVersion >= SINCE_VERSION.lastingRoutes) {
+      const { source, where, partitionBy } = rule.stored;
+      setAwaited(state, reader, [
+        ...reader.awaited,
+        { name: queue.name, source, where, partitionBy },
+      ]);
+    }
     setRules(
       state,
       reader,
       reader.rules.filter(({ source }) => source !== queue),
     );
+  }
   if (route === undefined) return;
+  noteDeletedFilter(state, route);
+  setAwaited(state, route, []);
   setRules(state, route, []);
   // No checkpoint has the route of a deleted queue.
   queue.name = queue.key;
@@ -135,8 +179,9 @@ export function routeEffects(state: State): Effect[] {
     const queue = route.queue.number;
     const rules = route.rules.map(({ stored }) => stored);
     const ends = route.rules.map(({ source }) => source.routing!.journal!.end);
+    const awaited = route.awaited.length > 0 ? route.awaited : undefined;
     return [
-      { kind: 'routePut', queue, group, rules, origins, ends, position, floorUs },
+      { kind: 'routePut', queue, group, rules, origins, ends, position, floorUs, awaited },
       { kind: 'routeHealth', queue, stall, unrouted, expired },
     ];
   });
@@ -161,7 +206,7 @@ function setRules(state: State, route: Route, all: Route['rules']): void {
     if (isRead) routing.filtered.set(route.group, route.queue);
     else routing.filtered.delete(route.group);
   }
-  const sizeBytes = sizeOfRules(rules.map(({ stored }) => stored));
+  const sizeBytes = sizeOfRules(rules.map(({ stored }) => stored)) + sizeOfRules(route.awaited);
   route.queue.addObjectBytes(sizeBytes - route.sizeBytes);
   Object.assign(route, { rules, sources, sizeBytes });
   const { due } = state.feature(Routes);

@@ -4,6 +4,7 @@ import { EFFECT } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
 import type { EngineFeature } from '../../state/feature.ts';
 import { queueByNumber } from '../../state/invariants.ts';
+import { DeletedFilters } from '../../state/routing/deleted-filters.ts';
 import { Removals } from '../../state/routing/removals.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
@@ -15,12 +16,13 @@ import {
   routeEffects,
 } from './apply.ts';
 import { planSetFilter } from './filtered-groups.ts';
-import { planRoutes, ROUTING_JOB } from './router.ts';
+import { planRouting } from './resume.ts';
+import { ROUTING_JOB } from './router.ts';
 
 /** Fixes the order of keys in a dump: the leader keeps the objects that it has emitted. */
 const DUMPED_KEYS = (
   'kind queue group rules source where partitionBy sinceUs from until origins isSame ends position ' +
-  'entry start ordinal floorUs stall unrouted expired tenant name through'
+  'entry start ordinal floorUs stall unrouted expired tenant name through awaited key'
 ).split(' ');
 
 /** Reading queues and filtered groups. A route's memory counts with its queue. */
@@ -30,6 +32,10 @@ export const ROUTING: EngineFeature = {
     routePut: { apply: applyRoutePut, livePayload: null },
     routesAdvanced: { apply: applyRoutesAdvanced, livePayload: null },
     routeHealth: { apply: applyRouteHealth, livePayload: null },
+    filterDeleted: {
+      apply: (state, it) => state.feature(DeletedFilters).apply(it),
+      livePayload: null,
+    },
     queueLost: {
       apply: (state, it) => state.feature(Removals).applyDeleted(it),
       livePayload: null,
@@ -44,14 +50,14 @@ export const ROUTING: EngineFeature = {
   deadlines: {
     job: ROUTING_JOB,
     nextUs(state) {
-      const { due, notBeforeUs, unused } = state.feature(Routes);
-      if (unused.size > 0) return 0;
+      const { due, notBeforeUs, unused, resumable } = state.feature(Routes);
+      if (unused.size + resumable.size > 0) return 0;
       return due.size === 0 ? Infinity : notBeforeUs;
     },
     planDue(context) {
       const [unused] = context.state.feature(Routes).unused;
       if (unused !== undefined) context.emit({ kind: EFFECT.QUEUE_DELETE, queue: unused.number });
-      planRoutes(context);
+      planRouting(context);
     },
   },
   data: {
@@ -60,6 +66,8 @@ export const ROUTING: EngineFeature = {
     removeTenant(context, tenant) {
       if (context.state.feature(Removals).deleted.has(tenant))
         context.emit({ kind: 'queueLost', tenant, name: undefined, through: 0 });
+      if (context.state.feature(DeletedFilters).byTenant.has(tenant))
+        context.emit({ kind: 'filterDeleted', tenant, key: undefined });
       return true;
     },
     messages: null,
@@ -72,5 +80,9 @@ export const ROUTING: EngineFeature = {
 };
 
 function effectsOf(state: State): Effect[] {
-  return [...routeEffects(state), ...state.feature(Removals).effects];
+  return [
+    ...routeEffects(state),
+    ...state.feature(Removals).effects,
+    ...state.feature(DeletedFilters).effects,
+  ];
 }

@@ -10,7 +10,7 @@ import { currentRules } from '../../state/routing/routes.ts';
 import { ensureRegistered, subscriptionStartUs } from '../groups/create.ts';
 import { implicitQueueId, refuseNewQueue } from '../queues/create.ts';
 import { hiddenOptions } from './inheritance.ts';
-import { planRoutes } from './router.ts';
+import { planRouting } from './resume.ts';
 import { putRoute, refused, refuseRules } from './rules.ts';
 
 type NewGroup = Pick<PopCommand, 'group' | 'subscription' | 'conflation'> & {
@@ -59,8 +59,8 @@ export function planSetFilter(
     );
   }
   const wanted = [{ source: hidden.base, where, partitionBy: 'same' }];
-  const refusal = refuseRules(context, hidden, wanted);
-  if (refusal === undefined) putRoute(context, hidden, wanted, { group, sinceUs: undefined });
+  const refusal = refuseRules(context, hidden, { wanted });
+  if (refusal === undefined) putRoute(context, hidden, { wanted }, { group, sinceUs: undefined });
   return refusal ?? found;
 }
 
@@ -96,19 +96,24 @@ function createGroup(context: PlanContext, source: QueueState, pop: NewGroup): R
   return context.within({ access: { tenant: source.tenant } }, () => {
     const refusal =
       (retired ? undefined : refuseNewQueue(context, key)) ??
-      (context.spent.group ? noNumberLeft('group') : refuseRules(context, retired, wanted));
+      (context.spent.group ? noNumberLeft('group') : refuseRules(context, retired, { wanted }));
     if (refusal !== undefined) return refusal;
     const hidden = retired ?? createHidden(context, source, key);
     const sinceUs =
       subscription.mode === 'from' ? subscriptionStartUs(state, subscription.fromUs) : 0;
-    putRoute(context, hidden, wanted, {
-      group,
-      sinceUs: subscription.mode === 'new' ? undefined : sinceUs,
-    });
+    putRoute(
+      context,
+      hidden,
+      { wanted },
+      {
+        group,
+        sinceUs: subscription.mode === 'new' ? undefined : sinceUs,
+      },
+    );
     // The route decides where the group starts, so the group takes every copy.
     ensureRegistered(context, hidden, { ...pop, subscription: { mode: 'all' } });
     // The first pop gets the first matches. A large entry leaves them to the next cycle.
-    if (context.payload.length === 0) planRoutes(context);
+    if (context.payload.length === 0) planRouting(context);
     return undefined;
   });
 }

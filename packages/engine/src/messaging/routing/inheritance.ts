@@ -8,6 +8,7 @@ import { currentRules } from '../../state/routing/routes.ts';
 
 /** A reading queue keeps messages as long as any of its sources would, and never deduplicates. */
 export function inheritedOptions(sources: readonly QueueState[]): Partial<QueueOptions> {
+  if (sources.length === 0) return {};
   const all = sources.map(({ options }) => options);
   const longest = (secondsOf: (options: QueueOptions) => number): number =>
     all.some((it) => secondsOf(it) <= 0) ? 0 : Math.max(...all.map(secondsOf));
@@ -42,23 +43,31 @@ export function areEqualOptions(a: QueueOptions, b: QueueOptions): boolean {
 /** Passes a change of a queue's options on to its readers, and to theirs. */
 export function updateReaders(context: PlanContext, source: QueueState): void {
   const { readers = [], retired = [] } = source.routing ?? {};
-  for (const queue of [...readers.map((it) => it.queue), ...retired]) {
-    const sources = currentRules(queue.routing!.route).map((rule) => rule.source);
-    if (sources.length === 0 && !queue.isHidden) continue;
-    const options = queue.isHidden
-      ? hiddenOptions(source)
-      : { ...queue.options, ...inheritedOptions(sources) };
-    if (areEqualOptions(queue.options, options)) continue;
-    const { number, key: name, id, createdUs, tenant } = queue;
-    context.emit({
-      kind: EFFECT.QUEUE_PUT,
-      queue: number,
-      ...tenantField(tenant),
-      name,
-      id,
-      createdUs,
-      options,
-    });
-    updateReaders(context, queue);
-  }
+  for (const queue of [...readers.map((it) => it.queue), ...retired]) updateReader(context, queue);
+}
+
+/** Gives a reader the options of its sources. */
+export function updateReader(context: PlanContext, queue: QueueState): void {
+  const sources = currentRules(queue.routing!.route).map((rule) => rule.source);
+  // An encrypted source may have been deleted, or created again without encryption.
+  const staysEncrypted = context.limits.forbidsEncryptionOff && queue.options.encryptionEnabled;
+  const options = queue.isHidden
+    ? hiddenOptions(queue.base)
+    : {
+        ...queue.options,
+        ...inheritedOptions(sources),
+        ...(staysEncrypted && { encryptionEnabled: true }),
+      };
+  if (areEqualOptions(queue.options, options)) return;
+  const { number, key: name, id, createdUs, tenant } = queue;
+  context.emit({
+    kind: EFFECT.QUEUE_PUT,
+    queue: number,
+    ...tenantField(tenant),
+    name,
+    id,
+    createdUs,
+    options,
+  });
+  updateReaders(context, queue);
 }

@@ -7,6 +7,7 @@ import type { RouteRule } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { comparePositions, LOG_START, STAMP_SLACK_US } from '../../state/routing/append-list.ts';
+import type { AwaitedSource } from '../../state/routing/route.ts';
 import { currentRules, isBehind, readSinceUs, Routes } from '../../state/routing/routes.ts';
 import { sizeOfRules } from './apply.ts';
 
@@ -18,6 +19,12 @@ export interface Wanted extends Pick<RouteRule, 'where' | 'partitionBy'> {
   readonly source: QueueState;
 }
 
+/** Everything that a queue shall read. */
+export interface Reading {
+  readonly wanted: readonly Wanted[];
+  readonly awaited?: readonly AwaitedSource[];
+}
+
 export function refused(code: Refused['code'], message: string): Refused {
   return { kind: 'refused', code, message };
 }
@@ -26,30 +33,35 @@ export function refused(code: Refused['code'], message: string): Refused {
 export function refuseRules(
   context: PlanContext,
   reader: QueueState | undefined,
-  wanted: readonly Wanted[],
+  reading: Reading,
 ): Refused | undefined {
+  const { wanted, awaited = [] } = reading;
+  const routes = context.state.feature(Routes);
   const { readersMax, routesMax, bytesMax } = ROUTE_LIMITS;
   const route = reader?.routing?.route;
   const full = wanted.find(({ source }) => {
     const { readers = [], retired = [] } = source.routing ?? {};
     return (
       route?.sources.includes(source) !== true &&
-      readers.length + retired.filter((it) => it !== reader).length >= readersMax
+      readers.length +
+        routes.waitingFor(source).length +
+        retired.filter((it) => it !== reader).length >=
+        readersMax
     );
   });
   if (full !== undefined) {
     const message = `queue "${full.source.name}" has ${readersMax} reading queues and filtered groups, which is the limit; a deleted group counts while it has dead letters`;
     return refused('too_many_readers', message);
   }
-  const count = context.state.feature(Routes).byTenant.get(context.scope.tenant)?.size ?? 0;
+  const count = routes.byTenant.get(context.scope.tenant)?.size ?? 0;
   if (route === undefined && count >= routesMax)
     return refused(
       'too_many_readers',
       `a tenant may have ${routesMax} reading queues and filtered groups: delete some`,
     );
-  const rules = rulesAfter(context, reader, wanted, undefined);
-  const size = sizeOfRules(rules);
-  if (sizeOfRules(rules.filter(({ until }) => until === undefined)) > bytesMax)
+  const rules = rulesAfter(context, reader, reading, undefined);
+  const size = sizeOfRules([...rules, ...awaited]);
+  if (sizeOfRules([...wanted, ...awaited]) > bytesMax)
     return refused(
       'bad_where',
       `the filters of one queue may have ${bytesMax} characters together`,
@@ -59,7 +71,7 @@ export function refuseRules(
       'bad_request',
       'the route has not reached its earlier changes yet: wait until it has caught up',
     );
-  if (originsAfter(context, reader, wanted).length > ORIGINS_MAX)
+  if (originsAfter(context, reader, reading).length > ORIGINS_MAX)
     return refused(
       'too_many_sources',
       `a queue may have read ${ORIGINS_MAX} queues in its lifetime: use a new one`,
@@ -75,12 +87,14 @@ export function refuseRules(
 export function putRoute(
   context: PlanContext,
   reader: QueueState,
-  wanted: readonly Wanted[],
+  reading: Reading,
   { group, sinceUs }: { readonly group?: string; readonly sinceUs: number | undefined },
 ): void {
+  const { wanted, awaited = [] } = reading;
   const route = reader.routing?.route;
   const current = currentRules(route);
   if (
+    JSON.stringify(awaited) === JSON.stringify(route?.awaited ?? []) &&
     wanted.length === current.length &&
     wanted.every((it) => current.some(({ stored }) => isSame(stored, it)))
   )
@@ -91,7 +105,7 @@ export function putRoute(
   const reached = isResumed ? route : { position: now, floorUs: nowFloorUs };
   const isNew = ({ source }: Wanted): boolean => route?.sources.includes(source) !== true;
   const rewinds = sinceUs !== undefined && wanted.some(isNew);
-  const rules = rulesAfter(context, reader, wanted, sinceUs).map((rule) => {
+  const rules = rulesAfter(context, reader, reading, sinceUs).map((rule) => {
     // When the route goes back for a new source, the others must not be copied again.
     const isOld = route?.sources.some(({ number }) => number === rule.source) === true;
     return isOld && comparePositions(rule.from, reached.position) < 0
@@ -107,7 +121,8 @@ export function putRoute(
     queue: reader.number,
     group,
     rules,
-    origins: originsAfter(context, reader, wanted),
+    origins: originsAfter(context, reader, reading),
+    ...(awaited.length > 0 && { awaited }),
     ends: rules.map(({ source }) => context.state.queues.get(source)!.routing?.journal?.end ?? now),
     position: rewinds ? LOG_START : reached.position,
     floorUs: rewinds ? Math.min(sinceUs, reached.floorUs) : reached.floorUs,
@@ -131,11 +146,11 @@ function isSame(rule: RouteRule, { source, where, partitionBy }: Wanted): boolea
 function rulesAfter(
   context: PlanContext,
   reader: QueueState | undefined,
-  wanted: readonly Wanted[],
+  { wanted, awaited = [] }: Reading,
   sinceUs: number | undefined,
 ): RouteRule[] {
   const route = reader?.routing?.route;
-  if (wanted.length === 0) return [];
+  if (wanted.length + awaited.length === 0) return [];
   const now = hereOf(context);
   const kept = (route?.rules ?? []).map(({ stored }) =>
     stored.until !== undefined || wanted.some((it) => isSame(stored, it))
@@ -157,16 +172,24 @@ function rulesAfter(
   ];
 }
 
+/** A source that has returned takes the place of the deleted one. Other deleted queues become source 0. */
 function originsAfter(
   { state }: PlanContext,
   reader: QueueState | undefined,
-  wanted: readonly Wanted[],
+  { wanted, awaited = [] }: Reading,
 ): { source: number; isSame: boolean }[] {
-  const known = reader?.routing?.route?.origins ?? [];
-  const origins = new Map(known.map((it) => [it.source, it.isSame]));
-  for (const { source, partitionBy } of wanted)
-    origins.set(source.number, partitionBy === 'same' && origins.get(source.number) !== false);
-  return [...origins]
-    .filter(([source]) => state.queues.get(source)?.isDeleted === false)
-    .map(([source, keepsNames]) => ({ source, isSame: keepsNames }));
+  const route = reader?.routing?.route;
+  const origins = new Map<number, boolean>();
+  const add = (source: number, keepsNames: boolean): void =>
+    void origins.set(source, keepsNames && origins.get(source) !== false);
+  for (const origin of route?.origins ?? []) {
+    const name = route!.awaited.find((it) => it.source === origin.source)?.name;
+    const isKept =
+      state.queues.get(origin.source)?.isDeleted === false ||
+      awaited.some((it) => it.name === name);
+    const returned = wanted.find(({ source }) => source.name === name)?.source;
+    add(isKept ? origin.source : (returned?.number ?? 0), origin.isSame);
+  }
+  for (const { source, partitionBy } of wanted) add(source.number, partitionBy === 'same');
+  return Array.from(origins, ([source, keepsNames]) => ({ source, isSame: keepsNames }));
 }

@@ -13,11 +13,15 @@ export interface Rule<Q> {
   readonly partitionOf: ((message: Parameters<Filter>[0]) => unknown) | undefined;
 }
 
+/** A deleted source of a reading queue. */
+export type AwaitedSource = NonNullable<EffectOf<'routePut'>['awaited']>[number];
+
 /** What a queue reads, and how far it has come. See the effects `routePut` and `routeHealth`. */
 export interface RouteOf<Q> extends Omit<EffectOf<'routeHealth'>, 'kind' | 'queue'> {
   readonly queue: Q;
   readonly group: string | undefined;
   rules: readonly Rule<Q>[];
+  awaited: readonly AwaitedSource[];
   origins: EffectOf<'routePut'>['origins'];
   position: LogPosition;
   floorUs: number;

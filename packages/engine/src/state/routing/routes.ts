@@ -1,5 +1,6 @@
 // The routes of all queues.
 
+import { tenantKey } from '@queen-ts/protocol';
 import type { PayloadOpener } from '@queen-ts/protocol';
 import type { LogPosition, RouteRule } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../queue-state.ts';
@@ -38,8 +39,17 @@ export class Routes {
   lastStep = { entryIndex: 0, payloadBytes: 0 };
   /** The hidden queues of deleted groups that have no dead letters left. Derived. */
   readonly unused = new Set<QueueState>();
+  /** The routes that wait for a deleted source, by its `tenantKey`. Derived. */
+  readonly awaiting = new Map<string, Set<Route>>();
+  /** Those for which such a source may exist again. Derived. */
+  readonly resumable = new Set<Route>();
   /** Undefined on a node without a key. */
   cipherOf: ((tenant: string) => RouteCipher) | undefined = undefined;
+
+  /** The routes that wait for a queue of this name. */
+  waitingFor({ tenant, name }: Pick<QueueState, 'tenant' | 'name'>): Route[] {
+    return this.awaiting.size === 0 ? [] : [...(this.awaiting.get(tenantKey(tenant, name)) ?? [])];
+  }
 
   /** Updates a queue's place in {@link unused}. */
   noteUse(queue: QueueState): void {
@@ -68,6 +78,15 @@ export function isBehind(route: Route): boolean {
 /** The rules that apply to new messages: one for each source. */
 export function currentRules(route: Route | undefined): Route['rules'] {
   return route?.rules.filter(({ stored }) => stored.until === undefined) ?? [];
+}
+
+/** What a route is configured to read, including its deleted sources. */
+export function namedSources(route: Route | undefined): Route['awaited'] {
+  const current = currentRules(route).map(({ source, stored }) => ({
+    ...stored,
+    name: source.name,
+  }));
+  return [...current, ...(route?.awaited ?? [])];
 }
 
 /** The time from which the readers of a queue still need its messages; Infinity if they have read all. */

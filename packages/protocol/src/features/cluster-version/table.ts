@@ -63,6 +63,7 @@ export const SINCE_VERSION = {
   links: 5,
   searchCursors: 6,
   ephemeralHandover: 6,
+  lastingRoutes: 6,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

@@ -35,6 +35,14 @@ const RULE = field.struct({
 /** What a route copies from one source, in one stretch of the log. */
 export type RouteRule = ReturnType<typeof RULE.load>;
 
+/** A deleted source, which is read again once a queue has its name. `source` is the number that it had. */
+const AWAITED = field.struct({
+  name: field.text,
+  source: field.uint,
+  where: field.text,
+  partitionBy: field.text,
+});
+
 const PROGRESS = {
   /** Everything before it has been copied or left out. */
   position: POSITION,
@@ -42,18 +50,22 @@ const PROGRESS = {
   floorUs: field.uint,
 };
 
-const ROUTE_PUT = storedRecord('routePut', {
-  queue: field.uint,
-  /** The filtered group, if the queue is the hidden one of a group. */
-  group: field.optional(field.text),
-  /** Empty once the queue has stopped reading. */
-  rules: field.list(RULE),
-  /** Every queue that it has ever read, and whether all copies kept the names of their partitions. */
-  origins: field.list(field.struct({ source: field.uint, isSame: field.boolean })),
-  /** For each rule: the end of its source's newest append. */
-  ends: field.list(POSITION),
-  ...PROGRESS,
-});
+const ROUTE_PUT = storedRecord(
+  'routePut',
+  {
+    queue: field.uint,
+    /** The filtered group, if the queue is the hidden one of a group. */
+    group: field.optional(field.text),
+    /** Empty once the queue has stopped reading. */
+    rules: field.list(RULE),
+    /** Every queue that it has ever read, and whether all copies kept the names of their partitions. Source 0 stands for deleted ones. */
+    origins: field.list(field.struct({ source: field.uint, isSame: field.boolean })),
+    /** For each rule: the end of its source's newest append. */
+    ends: field.list(POSITION),
+    ...PROGRESS,
+  },
+  { awaited: field.list(AWAITED) },
+);
 
 const ROUTES_ADVANCED = storedRecord('routesAdvanced', {
   queues: field.list(field.uint),
@@ -83,6 +95,12 @@ const QUEUE_LOST = storedRecord('queueLost', {
   through: field.uint,
 });
 
+const FILTER_DELETED = storedRecord('filterDeleted', {
+  tenant: field.text,
+  /** A checkpoint's row for a deleted filtered group. Without it, the effect forgets those of the tenant. */
+  key: field.optional(field.text),
+});
+
 /** Changes the filter of a filtered group. */
 export interface SetFilterCommand {
   readonly kind: 'setFilter';
@@ -108,5 +126,5 @@ const SET_FILTER: FeatureCommandTraits<SetFilterCommand, RecordOf<typeof SET_FIL
 /** The command and effects of routes. A pop and a configuration create them. */
 export const ROUTING = {
   commands: [SET_FILTER],
-  effects: [ROUTE_PUT, ROUTES_ADVANCED, ROUTE_HEALTH, MESSAGES_REMOVED, QUEUE_LOST],
+  effects: [ROUTE_PUT, ROUTES_ADVANCED, ROUTE_HEALTH, MESSAGES_REMOVED, QUEUE_LOST, FILTER_DELETED],
 } as const satisfies ProtocolFeature;

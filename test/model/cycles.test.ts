@@ -1,0 +1,84 @@
+// No order of configurations and deletions lets messages circle. The test has no model of the connections: it fails every
+// message in every group, and that must come to an end.
+
+import { caseCount, isLongSuite } from '@queen-ts/base/testing';
+import { EngineDriver } from '@queen-ts/engine/testing';
+import type { Command } from '@queen-ts/protocol';
+import { readWhere } from '@queen-ts/protocol/internal';
+import { expect, it } from 'vitest';
+import { Dice } from '../simulation/world/dice.ts';
+import { testSeed } from '../support/seeds.ts';
+
+const QUEUES = ['a', 'b', 'c', 'd'];
+const FILTERED = 'some';
+
+/** A notice passes all but the last. */
+const FILTERS = ['', '', 'data.retryCount >= 0', "partition != 'x'", 'data.n = 1'].map((it) =>
+  JSON.stringify(readWhere(it)),
+);
+
+function anyChange(dice: Dice, driver: EngineDriver): Command {
+  const [queue, other] = [dice.pick(QUEUES), dice.pick(QUEUES)];
+  const where = dice.pick(FILTERS);
+  const mode = dice.chance(0.1) ? 'replace' : 'merge';
+  const configure = { kind: 'configure', queue, mode, options: {}, queueId: driver.mintId() };
+  const options = {
+    deadLetterNoticeQueue: dice.pick(QUEUES) + (dice.chance(0.2) ? `\u0001${FILTERED}` : ''),
+  };
+  const from = [...new Set([other, dice.pick([other, ...QUEUES])])].map((it) => ({ queue: it }));
+  return dice.weighted<Command>([
+    [configure, 2],
+    [{ ...configure, options }, 4],
+    [{ ...configure, route: { from, where } }, 4],
+    [{ ...configure, options, route: { from, where } }, 2],
+    [{ ...configure, route: { where } }, 2],
+    [{ ...configure, route: { from: null } }, 0.5],
+    [{ kind: 'setFilter', queue, group: FILTERED, where, start: 'all' }, 2],
+    [{ kind: 'deleteGroup', queue, group: FILTERED, withRegistration: true }, 0.5],
+    [{ kind: 'deleteQueue', queue, isForced: true }, 2],
+  ]);
+}
+
+/** Makes a dead letter of the newest message of each group, and returns whether there was any. */
+function failMessages(driver: EngineDriver): boolean {
+  let hasFailed = false;
+  driver.cycle(() => driver.engine.planRoutes());
+  for (const queue of QUEUES) {
+    for (const group of ['all', FILTERED]) {
+      const { messages, lease } = driver.pop({ queue, group, batch: 1000 });
+      if (messages.length === 0) continue;
+      hasFailed = true;
+      const acks = messages.map(({ partitionNumber: partition, id }, i) => ({
+        partition,
+        id,
+        lease,
+        status: i === messages.length - 1 ? 'dlq' : 'completed',
+      }));
+      driver.ack(acks, group);
+    }
+  }
+  return hasFailed;
+}
+
+it(
+  'failures come to an end, however routes and notices were configured',
+  { timeout: 600_000 },
+  () => {
+    const codes = new Set<string>();
+    for (let i = 0; i < (isLongSuite() ? caseCount(1000) : 40); i += 1) {
+      const dice = new Dice(testSeed() + i, 1);
+      const driver = new EngineDriver();
+      driver.checksRows = false;
+      for (let left = dice.between(10, 40); left > 0; left -= 1) {
+        const outcome = driver.plan(anyChange(dice, driver));
+        if (outcome.kind === 'refused') codes.add(outcome.code);
+        if (dice.chance(0.5)) driver.cycle(() => driver.engine.planRoutes());
+      }
+      // This also creates the deleted queues again.
+      driver.push(QUEUES.map((queue) => ({ queue, data: { n: 1, retryCount: 0 } })));
+      for (let round = 0; failMessages(driver); round += 1)
+        expect(round, `seed ${testSeed() + i}`).toBeLessThan(3 * QUEUES.length);
+    }
+    expect(codes).toContain('route_loop');
+  },
+);
