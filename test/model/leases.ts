@@ -14,7 +14,8 @@ interface NamedLease {
   readonly acceptsLate?: boolean | undefined;
 }
 
-function holdersOf(
+/** The cursors that hold a lease. */
+export function holdersOf(
   queues: ModelQueues,
   { leaseId, acceptsLate }: NamedLease,
   nowUs: number,

@@ -100,6 +100,8 @@ export type Operation =
       readonly delivery: number;
       /** A second delivery; it takes part when it is of another group. */
       readonly other: number | null;
+      /** A delivery whose lease is required, with or without an ack. */
+      readonly required?: number | null;
       readonly fenced: boolean;
       readonly statuses: readonly ('completed' | 'failed' | 'retry' | 'dlq' | null)[];
       readonly items: readonly PushPart[];
@@ -316,6 +318,7 @@ const transaction = fc.record({
   late: fc.boolean(),
   delivery: recent,
   other: fc.option(fc.nat({ max: 5 }), { freq: 2 }),
+  required: pick(null, null, null, 0, 1),
   fenced: fc.oneof(
     { weight: 4, arbitrary: fc.constant(true) },
     { weight: 1, arbitrary: fc.constant(false) },

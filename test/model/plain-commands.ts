@@ -61,6 +61,7 @@ export interface PlainTransaction {
   readonly transactionId: Id128;
   readonly acks: readonly PlainAck[];
   readonly push: PlainPush | undefined;
+  readonly requiredLeases?: readonly Id128[] | undefined;
 }
 
 /** Everything the model understands. */
@@ -83,8 +84,7 @@ export function packCommand(command: PlainCommand, hashKey: HashKey): Command {
       return packAck(command, hashKey);
     case 'transaction':
       return {
-        kind: 'transaction',
-        transactionId: command.transactionId,
+        ...command,
         acks: command.acks.map((ack) => packAck(ack, hashKey)),
         push: command.push === undefined ? undefined : packPush(command.push, hashKey),
       };

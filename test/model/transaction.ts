@@ -1,8 +1,10 @@
 // What keeps a transaction from committing (wire contract §5.3), decided on a copy of the model.
 
+import { formatUuid } from '@queen-ts/base';
 import { ACK_ERROR, ACK_STATUS, PUSH_STATUS } from '@queen-ts/protocol';
 import type { RollbackReason } from '@queen-ts/protocol';
 import { modelAck } from './ack.ts';
+import { holdersOf } from './leases.ts';
 import { OVERSIZED } from './operations.ts';
 import type { PlainTransaction } from './plain-commands.ts';
 import { modelPush } from './push.ts';
@@ -17,7 +19,7 @@ export interface Obstacles {
 /** Tries the transaction on a copy. */
 export function transactionObstacles(
   queues: ModelQueues,
-  { acks, push }: PlainTransaction,
+  { acks, push, requiredLeases = [] }: PlainTransaction,
   nowUs: number,
 ): Obstacles {
   const copy = structuredClone(queues);
@@ -29,6 +31,12 @@ export function transactionObstacles(
   }
   const possible = new Set<RollbackReason>();
   const certain = new Set<RollbackReason>();
+  if (
+    requiredLeases.some((id) => holdersOf(copy, { leaseId: formatUuid(id) }, nowUs).length === 0)
+  ) {
+    possible.add('rejected_ack');
+    certain.add('rejected_ack');
+  }
   for (const ack of acks) {
     modelAck(copy, ack, nowUs).forEach((verdict, i) => {
       const { lease, status } = ack.items[i]!;

@@ -163,13 +163,16 @@ export class Translator {
     operation: Extract<Operation, { readonly op: 'transaction' }>,
   ): PlainTransaction | undefined {
     const first = this.#ackEach(operation);
-    const { other, items } = operation;
+    const { other, items, required = null } = operation;
     const second = other === null ? undefined : this.#ackEach({ ...operation, delivery: other });
     const acks = first === undefined ? [] : [first];
     if (second !== undefined && second.group !== first?.group) acks.push(second);
     const push = items.length === 0 ? undefined : this.#push(items, false);
     if (acks.length === 0 && push === undefined) return undefined;
-    return { kind: 'transaction', transactionId: this.mint(1), acks, push };
+    const isFenced = required !== null && this.#clusterVersion >= SINCE_VERSION.requiredLeases;
+    const leaseId = isFenced ? this.#deliveries.recent(required)?.leaseId : undefined;
+    const requiredLeases = leaseId && [leaseId];
+    return { kind: 'transaction', transactionId: this.mint(1), acks, push, requiredLeases };
   }
 
   #pop(operation: Extract<Operation, { readonly op: 'pop' }>, nowUs: number): PopCommand {

@@ -144,12 +144,13 @@ const operations: readonly Rule[] = [
     const right = await transact(scene, [ack], { requiredLeases: [leaseId] });
     expect(right).toMatchObject({ success: true });
   }),
-  rule('§5.1 a required lease that no ack uses is reported', async (scene) => {
+  rule('§5.1 a required lease fences without an ack', async (scene) => {
     const push = { type: 'push', queue: scene.queue, payload: 1 };
-    const body = { operations: [push], requiredLeases: [FOREIGN_LEASE] };
-    const response = await scene.send('POST', '/transaction', body);
-    expect(JSON.parse(response.text)).toMatchObject({ success: true });
-    expect(response.headers['queen-warning']).toContain('fences nothing');
+    const { leaseId } = await work(scene);
+    const wrong = await transact(scene, [push], { requiredLeases: [leaseId, FOREIGN_LEASE] });
+    expect(wrong).toMatchObject({ success: false, reason: 'rejected_ack' });
+    const right = await transact(scene, [push], { requiredLeases: [leaseId] });
+    expect(right).toMatchObject({ success: true });
   }),
   rule('§5.1 an ack without any lease is unfenced', async (scene) => {
     const { acks } = await work(scene);

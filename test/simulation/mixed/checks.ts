@@ -10,7 +10,7 @@ import type {
   QueuePutEffect,
 } from '@queen-ts/protocol';
 import type { Entry } from '@queen-ts/raft';
-import { MIXED_PREFIX, messagesOf } from '../facts/ledger.ts';
+import { leaseText, MIXED_PREFIX, messagesOf } from '../facts/ledger.ts';
 import type { MessageFacts, PartitionFacts } from '../facts/ledger.ts';
 import { RouteModel } from './route-model.ts';
 import { GROUP } from './scene.ts';
@@ -51,6 +51,7 @@ export class MixedChecks {
         'a conditional append is stored once, where it was expected',
         this.#conditions(effect, messages),
       );
+      if (!isKnown) report('a required lease fences', this.#fence(messages[0]!, at.nowUs));
       if (isKnown && this.routes.isReader(partition))
         report(
           'routes copy each retained match once, in order',
@@ -117,6 +118,16 @@ export class MixedChecks {
         return `stores message ${message.data[0]} at offset ${baseOffset + i}, not ${expected}`;
     }
     return undefined;
+  }
+
+  #fence({ transactionId }: MessageFacts, nowUs: number): string | undefined {
+    const lease = this.#scene.fences.get(transactionId);
+    if (lease === undefined) return undefined;
+    const isHeld = this.#scene.host.ledger.everyPartition.some(({ cursors, isRemoved }) => {
+      const cursor = isRemoved ? undefined : cursors.get(GROUP.work)?.latest;
+      return cursor && leaseText(cursor.leaseId) === lease && cursor.leaseExpiresUs > nowUs;
+    });
+    return isHeld ? undefined : `stores ${transactionId} after lease ${lease} has ended`;
   }
 
   #links(messages: readonly MessageFacts[]): string | undefined {

@@ -7,6 +7,7 @@ import type { AckItem, PopFields } from '@queen-ts/engine/testing';
 import { NO_OPENER } from '@queen-ts/protocol';
 import type { Access, Outcome, PopOutcome } from '@queen-ts/protocol';
 import { renderEvents } from '@queen-ts/protocol/internal';
+import { leaseText } from '../facts/ledger.ts';
 import { Watches } from '../invariants/entities.ts';
 import { GROUP, read, REJECTED, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
@@ -44,6 +45,26 @@ export function* work(scene: Scene): Script {
     ['dlq', 0.5],
   ] as const);
   yield* settle(scene, outcome, status);
+}
+
+/** Pushes under a lease without an ack, before and after it settles that lease. */
+export function* pushFenced(scene: Scene): Script {
+  const fields = { queue: scene.source(), group: GROUP.work, leaseSeconds: 1 };
+  const popped = yield* submit(popCommand(fields, scene.mint()));
+  if (popped?.kind !== 'pop' || popped.claims.length === 0) return;
+  const fenced = { kind: 'transaction', acks: [], requiredLeases: [popped.leaseId] } as const;
+  for (const isSettled of [false, true]) {
+    if (isSettled) yield* settle(scene, popped, 'completed');
+    const item = scene.item(scene.source(), scene.entity());
+    scene.fences.set(item.id, leaseText(popped.leaseId));
+    const outcome = yield* submit({
+      ...fenced,
+      transactionId: scene.mint(),
+      push: scene.push([item]),
+    });
+    if (outcome?.kind === 'transaction') scene.host.count('mixedFencePassed');
+    if (outcome?.kind === 'rolledBack') scene.host.count('mixedFenceStopped');
+  }
 }
 
 /** Pops and completes. */

@@ -68,6 +68,8 @@ export const MIXED_EVENTS = [
   'conditionRepeated',
   'conditionFailed',
   'mixedLinkStored',
+  'mixedFencePassed',
+  'mixedFenceStopped',
   'mixedGrantUsed',
   'mixedGrantDenied',
   'mixedWatchDelivered',
@@ -86,6 +88,8 @@ export class Scene {
   readonly dice: Dice;
   /** By queue, how many requests that remove its messages are open or have an unknown outcome. */
   readonly removals = new Map<string, number>();
+  /** By transaction id, the lease that the push of a message has required. */
+  readonly fences = new Map<string, string>();
   readonly #ids: UuidMinter;
   /** Other clients count from 1. */
   #value = 1_000_000;

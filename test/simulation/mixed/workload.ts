@@ -3,7 +3,7 @@
 
 import { administer, startAll, stopBriefly } from './cluster-admin.ts';
 import { MixedChecks } from './checks.ts';
-import { consume, Watcher, work } from './consumers.ts';
+import { consume, pushFenced, Watcher, work } from './consumers.ts';
 import * as operator from './operators.ts';
 import { presetOptions } from './options.ts';
 import { append, link, push, setTimer } from './producers.ts';
@@ -33,6 +33,7 @@ export class MixedWorkload {
       [work, 12],
       [append, 4],
       [link, 2],
+      [pushFenced, 1.5],
       [setTimer, 1],
       [() => dice.pick(this.#subjects).act(), 10],
       [() => dice.pick(this.#watchers).readPage(), 3],

@@ -74,7 +74,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     growsDisk: (command) => partsOf(command).some(growsDisk),
     clusterVersion: (command) =>
       Math.max(
-        1,
+        command.requiredLeases ? SINCE_VERSION.requiredLeases : 1,
         ...partsOf(command).map(clusterVersionOf),
         command.acks.reduce((version, ack) => Math.max(version, ackVersion(ack)), 1),
       ),

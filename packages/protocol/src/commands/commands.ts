@@ -270,6 +270,8 @@ export interface TransactionCommand {
    * its receipt here.
    */
   readonly requiredReceipts?: Float64Array;
+  /** The leases in `requiredLeases` that no ack names, with zeros for a malformed one. Needs cluster version 6. */
+  readonly requiredLeases?: readonly Id128[] | undefined;
   /** Commands of features that apply with it, in the order of their results; absent where there are none. */
   readonly riders?: readonly Kinded[];
 }

@@ -5,6 +5,7 @@
 import { assert } from '@queen-ts/base';
 import {
   ACK_ERROR,
+  ACK_LEASE,
   ackErrorText,
   PUSH_STATUS,
   RECEIPT,
@@ -41,6 +42,7 @@ import { refuseRiderPartitions } from '../push/partition-room.ts';
 import { refusePaused } from '../push/paused.ts';
 import { checkPush, demandOf, planAdmittedPush } from '../push/push.ts';
 import { refuseUnsealed } from '../push/sealing.ts';
+import { checkRequiredLeases } from './required-leases.ts';
 import { prepareRiders } from './riders.ts';
 
 /**
@@ -93,6 +95,10 @@ export function planTransaction(
   if (failure !== undefined) return rollback(failure.reason, failure.message);
   const lost = lostReceiptCode(context.scope, command);
   if (lost !== undefined) return rollback('rejected_ack', receiptCodeText(lost));
+  if (command.requiredLeases !== undefined && !examined.some(usesInferredLease)) {
+    const stopped = checkRequiredLeases(context, command);
+    if (stopped !== undefined) return stopped;
+  }
   const problem = push === undefined ? undefined : checkPush(context, push);
   if (problem !== undefined) return { kind: 'rolledBack', transactionId, ...problem };
   const overQuota = push && context.quotas.refusePush(context, push, demandOf);
@@ -150,6 +156,12 @@ function examineAck(
     if (examined !== undefined) targets.push(examined);
   }
   return { command, verdicts, targets, paired };
+}
+
+/** Whether an ack of an ordered group has inferred the only required lease, and so has checked it. */
+function usesInferredLease({ command, paired }: ExaminedAck): boolean {
+  const pairedCount = paired.reduce((sum, { items }) => sum + items.length, 0);
+  return command.leaseKinds.includes(ACK_LEASE.INFERRED) && pairedCount < command.itemCount;
 }
 
 /** The cost of settling the examined acks, whose dead letters were already taken from the budget. */

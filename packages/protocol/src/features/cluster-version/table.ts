@@ -64,6 +64,7 @@ export const SINCE_VERSION = {
   searchCursors: 6,
   ephemeralHandover: 6,
   lastingRoutes: 6,
+  requiredLeases: 6,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

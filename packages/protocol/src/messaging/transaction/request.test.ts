@@ -15,7 +15,7 @@ const LEASE_B = '01a00000-0000-7000-8000-00000000000b';
 const TRACE = '0123e4d5-6789-4abc-8def-0123456789ab';
 const PARTITION = partitionIdText(4);
 
-function parse(body: unknown, findings?: Findings) {
+function parse(body: unknown, findings?: Findings, clusterVersion = Infinity) {
   let minted = 0;
   const text = typeof body === 'string' ? body : JSON.stringify(body);
   return parseTransaction(
@@ -28,6 +28,7 @@ function parse(body: unknown, findings?: Findings) {
       },
       producerSub: null,
       tenant: 't',
+      hasClusterVersion: (version) => version <= clusterVersion,
     },
     findings,
   );
@@ -168,9 +169,10 @@ describe('the lease of an ack in a transaction', () => {
       false,
     ],
     ['a malformed lease of an ack', [ack({ leaseId: 'x' })], ['x'], false],
-  ])('is reported if it is required in vain: %s', (_, operations, requiredLeases, isReported) => {
+  ])('is reported if version 5 ignores it: %s', (_, operations, requiredLeases, isReported) => {
     const findings = new Findings();
-    parse({ operations, requiredLeases }, findings);
+    const parsed = parse({ operations, requiredLeases }, findings, 5);
+    expect(parsed).not.toHaveProperty('command.requiredLeases');
     const warning = { kind: 'ignored_value', message: expect.stringContaining(LEASE_A) };
     expect(findings.warnings).toEqual(isReported ? [warning] : undefined);
   });

@@ -4,11 +4,10 @@
 import { formatUuid, parseUuid, readIdWords } from '@queen-ts/base';
 import { ACK_LEASE, ID_WORDS } from '../../commands/commands.ts';
 import type { AckCommand } from '../../commands/commands.ts';
-
-const NO_LEASE = [0, 0, 0, 0];
+import type { Id128 } from '../../commands/ids.ts';
 
 /**
- * Fills in the leases of acks that name none; one that is not a lease id becomes zeros, which match nothing.
+ * Fills in the leases of acks that name none.
  * @param required `requiredLeases` as it was sent.
  */
 export function inferLeases(acks: readonly AckCommand[], required: readonly string[]): void {
@@ -16,7 +15,7 @@ export function inferLeases(acks: readonly AckCommand[], required: readonly stri
   for (const ack of acks) collectLeases(ack, named);
   const [lease] = named;
   if (lease === undefined || named.size > 1) return;
-  const id = parseUuid(lease) ?? NO_LEASE;
+  const id = leaseIdOf(lease);
   for (const { itemCount, leaseKinds, leaseIds } of acks) {
     for (let item = 0; item < itemCount; item += 1) {
       if (leaseKinds[item] !== ACK_LEASE.NONE) continue;
@@ -26,28 +25,27 @@ export function inferLeases(acks: readonly AckCommand[], required: readonly stri
   }
 }
 
+/** The distinct entries of `required` that no ack names. */
+export function unnamedLeases(acks: readonly AckCommand[], required: readonly string[]): string[] {
+  // With a malformed lease, the transaction rolls back in any case.
+  if (acks.some(({ leaseKinds }) => leaseKinds.includes(ACK_LEASE.MALFORMED))) return [];
+  const named = new Set(['']);
+  for (const ack of acks) collectLeases(ack, named);
+  return [...new Set(required.map(normalised))].filter((lease) => !named.has(lease));
+}
+
 /**
- * The position of the first of `required` that no ack names or will infer, so that it checks nothing; -1 without one.
+ * Whether some ack would infer a single required lease.
  * @param receiptCount how many of the acks' items have a receipt of their own.
  */
-export function unusedLease(
-  acks: readonly AckCommand[],
-  required: readonly string[],
-  receiptCount: number,
-): number {
-  const named = new Set<string>();
-  let bareCount = -receiptCount;
-  for (const ack of acks) {
-    // The transaction rolls back in any case.
-    if (ack.leaseKinds.includes(ACK_LEASE.MALFORMED)) return -1;
-    collectLeases(ack, named);
-    for (const kind of ack.leaseKinds) if (kind === ACK_LEASE.NONE) bareCount += 1;
-  }
-  const isOther = (lease: string): boolean => lease !== '' && !named.has(normalised(lease));
-  const first = required.findIndex(isOther);
-  if (first < 0 || bareCount === 0 || named.size > 0) return first;
-  named.add(normalised(required[first]!));
-  return required.some(isOther) ? first : -1;
+export function infersLease(acks: readonly AckCommand[], receiptCount: number): boolean {
+  if (acks.some(({ leaseKinds }) => leaseKinds.includes(ACK_LEASE.NAMED))) return false;
+  return acks.reduce((sum, { itemCount }) => sum + itemCount, 0) > receiptCount;
+}
+
+/** The id of a lease. A malformed one gives zeros, which match nothing. */
+export function leaseIdOf(lease: string): Id128 {
+  return parseUuid(lease) ?? [0, 0, 0, 0];
 }
 
 function collectLeases({ itemCount, leaseKinds, leaseIds }: AckCommand, named: Set<string>): void {

@@ -77,7 +77,7 @@ export const TransactionBody = z.object({
     .array(z.string())
     .optional()
     .describe(
-      'If this list and the acks together name exactly one lease, that lease fences every ack that has none.',
+      'The transaction commits only while these leases and receipts are held. If this list and the acks together name exactly one lease, that lease fences every ack that has none.',
     ),
   kv: z.array(KvOperation).optional().describe('At most 64 operations, and no `getPrefix`.'),
   timers: z.array(TimerOperation).optional(),

@@ -69,3 +69,62 @@ describe('a transaction', () => {
     expect(body).toMatchObject({ success: false, reason: 'bad_request', results: [] });
   });
 });
+
+describe('a lease in requiredLeases', () => {
+  const PUSH = { type: 'push', queue: 'out', payload: 1 };
+  const ack = (partition: number) => {
+    return { type: 'ack', transactionId: 'm', partitionId: partitionIdText(partition) };
+  };
+
+  /** Partition 1 has the short lease, and partition 2 the long one. */
+  function leased() {
+    const { driver, app, edge } = engineEdge();
+    const view = edge.admin.view();
+    edge.admin.view = () => ({ ...view, clusterVersion: driver.engine.clusterVersion });
+    const [short, long] = [1, 60].map((leaseSeconds) => {
+      driver.push({ queue: 'in', partition: `p${leaseSeconds}`, id: 'm' });
+      return formatUuid(driver.pop({ queue: 'in', leaseSeconds }).lease);
+    });
+    const commit = async (operations: object[], ...requiredLeases: string[]) => {
+      const response = await app.request(PATH, {
+        method: 'POST',
+        headers: { 'queen-accept-late': 'true' },
+        body: JSON.stringify({ operations, requiredLeases }),
+      });
+      return (await response.json()).reason ?? response.headers.get('queen-warning') ?? 'committed';
+    };
+    return { driver, short, long, commit };
+  }
+
+  test('fences without an ack, until it expires or is settled', async () => {
+    const { driver, short, long, commit } = leased();
+    expect(await commit([PUSH], short, long.toUpperCase(), '')).toBe('committed');
+    driver.wait(2);
+    expect(await commit([PUSH], long, short)).toBe('rejected_ack');
+    expect(await commit([PUSH, { ...ack(2), leaseId: long }], short)).toBe('rejected_ack');
+    expect(await commit([PUSH], 'no lease id')).toBe('rejected_ack');
+    expect(await commit([ack(2)], long)).toBe('committed');
+    expect(await commit([PUSH], long)).toBe('rejected_ack');
+    expect(driver.pop({ queue: 'out' }).messages).toHaveLength(1);
+  });
+
+  test('fences acks that cannot infer their lease', async () => {
+    const { driver, short, long, commit } = leased();
+    driver.wait(2);
+    driver.pop({ queue: 'in' });
+    expect(await commit([ack(1), ack(2)], short, long)).toBe('rejected_ack');
+  });
+
+  test('ends with its queue', async () => {
+    const { driver, long, commit } = leased();
+    driver.deleteQueue('in');
+    expect(await commit([PUSH], long)).toBe('rejected_ack');
+  });
+
+  test.each(['named', 'inferred'])('allows a late ack whose lease is %s', async (how) => {
+    const { driver, short, commit } = leased();
+    driver.wait(2);
+    const leaseId = how === 'named' ? short : undefined;
+    expect(await commit([{ ...ack(1), leaseId }], short)).toBe('committed');
+  });
+});

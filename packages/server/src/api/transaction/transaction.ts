@@ -50,6 +50,7 @@ export function transactionHandler(edge: HotEdge): Handler {
     producerSub: null,
     tenant: DEFAULT_TENANT,
     defaultSubscriptionMode: edge.config.defaultSubscriptionMode,
+    hasClusterVersion: edge.hasClusterVersion,
     binary: binarySettings(edge.config.bodyBytesMax),
     ...timerSettings(edge),
   };
