@@ -64,7 +64,7 @@ export type Operation =
       readonly autoAck: boolean;
       readonly leaseSeconds: number;
       /** `from` is relative to now, in seconds. */
-      readonly subscription: 'all' | 'new' | { readonly from: number };
+      readonly subscription: 'all' | 'new' | { readonly from: number; readonly isResent?: boolean };
       readonly conflation: boolean | null;
       /** How long it parks when it finds nothing; 0 does not. */
       readonly waitSeconds: number;
@@ -254,7 +254,10 @@ const pop = fc.record({
   subscription: fc.oneof(
     { weight: 4, arbitrary: fc.constant('all' as const) },
     { weight: 2, arbitrary: fc.constant('new' as const) },
-    { weight: 1, arbitrary: fc.record({ from: pick(-3600, -60, -5, 0, 5, 60) }) },
+    {
+      weight: 1,
+      arbitrary: fc.record({ from: pick(-3600, -60, -5, 0, 5, 60), isResent: fc.boolean() }),
+    },
   ),
   conflation: pick(null, null, null, null, true, false),
   waitSeconds: pick(0, 5, 600),

@@ -176,7 +176,7 @@ function subscribedFromUs(subscription: Subscription, nowUs: number): number {
     case 'all':
       return 0;
     case 'new':
-      return nowUs;
+      return subscription.sinceUs ?? nowUs;
     case 'from':
       return subscription.fromUs;
   }

@@ -323,6 +323,8 @@ function subscriptionOf(
   nowUs: number,
 ): Subscription {
   if (typeof subscription === 'string') return { mode: subscription };
+  if (subscription.isResent === true && subscription.from <= 0)
+    return { mode: 'new', sinceUs: nowUs + subscription.from * SECOND_US };
   // What a future instant means to a group that is not registered is open.
   const seconds = route === 'partition' ? Math.min(subscription.from, 0) : subscription.from;
   return { mode: 'from', fromUs: nowUs + seconds * SECOND_US };

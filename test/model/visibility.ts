@@ -41,7 +41,7 @@ export function startOf(
     case 'all':
       return partition.logStart;
     case 'new':
-      return tailOf(partition);
+      return firstSince(partition, subscription.sinceUs ?? Infinity);
     case 'from':
       return firstSince(partition, subscription.fromUs);
   }

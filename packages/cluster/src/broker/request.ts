@@ -16,6 +16,9 @@ const COMMAND_OVERHEAD_BYTES = 256;
  */
 export const POP_GRACE_US = 2_000_000;
 
+/** What the age of a resent pop may lack: its way to the leader, and the drift of clocks. */
+const TRANSIT_US = 1_000_000;
+
 /**
  * The state of a request. `queued`: it waits for a planning cycle. `parked`: it is an empty pop that waits for
  * messages. `planned`: its outcome waits for a commit. `finished`: its promise is settled.
@@ -134,8 +137,21 @@ export class PopRequest extends Request<PopCommand> {
    * arrive while the pop waits then count as new, even if its group is only registered later.
    */
   anchorAt(nowUs: number): void {
-    if (this.command.subscription.mode !== 'new') return;
-    this.command = { ...this.command, subscription: { mode: 'from', fromUs: nowUs } };
+    const { subscription } = this.command;
+    if (subscription.mode !== 'new' || subscription.sinceUs !== undefined) return;
+    this.command = { ...this.command, subscription: { mode: 'new', sinceUs: nowUs } };
+  }
+
+  /**
+   * Pins the mode `new` of a resent pop to the later of two times that both precede its arrival. The sender's `sinceUs`
+   * is too early if that node was behind. The age gives the other, because log time runs no faster than real time.
+   */
+  anchorAtArrival(nowUs: number, monotonicUs: number): void {
+    const { subscription } = this.command;
+    if (subscription.mode !== 'new' || subscription.ageUs === undefined) return;
+    const ageUs = Math.ceil(subscription.ageUs + TRANSIT_US + monotonicUs - this.sinceUs);
+    const sinceUs = Math.min(nowUs, Math.max(subscription.sinceUs ?? 0, nowUs - ageUs));
+    this.command = { ...this.command, subscription: { mode: 'new', sinceUs } };
   }
 }
 

@@ -17,6 +17,7 @@ import type {
   PopCommand,
   PopOutcome,
   ReceiptKey,
+  Subscription,
 } from '@queen-ts/protocol';
 import { priorityOf } from '@queen-ts/protocol/internal';
 import type { Priority } from '@queen-ts/protocol/internal';
@@ -113,8 +114,9 @@ interface Attempts<T> {
   readonly deadlineUs: number;
   readonly kind: Command['kind'] | 'read';
   readonly signal?: CancelSignal;
-  here(): Promise<T>;
-  there(leader: NodeId): Promise<T>;
+  /** `isLate` says that an attempt has failed, or that the request has waited for a leader. */
+  here(isLate: boolean): Promise<T>;
+  there(leader: NodeId, isLate: boolean): Promise<T>;
   /** Called between an attempt that may have had an effect and the next one. */
   again?(): Promise<void>;
 }
@@ -291,9 +293,13 @@ export class MemberBroker implements Broker {
   }
 
   async #pop(command: PopCommand, options: PopOptions): Promise<Outcome> {
-    const { local } = this.#parts;
+    const { local, transport } = this.#parts;
     const { deadlineUs, wait, signal } = options;
-    const attempts = new PopAttempts(command, () => this.#ids.mint(1));
+    const attempts = new PopAttempts(
+      command,
+      () => this.#ids.mint(1),
+      command.subscription.mode === 'new' ? this.#fromNow() : undefined,
+    );
     // A retried auto-ack pop is recognised by its request id; a claim is released by its lease id.
     const requestId = options.requestId ?? mintRequestId(this.#parts.rng);
     try {
@@ -305,10 +311,13 @@ export class MemberBroker implements Broker {
           for (const leaseId of attempts.doubt())
             await this.#giveBack(leaseId, deadlineUs + POP_GRACE_US);
         },
-        here: () => local.pop(attempts.begin(), { deadlineUs, wait, signal, requestId }),
-        there: async (leader) => {
+        here: (isLate) =>
+          local.pop(attempts.begin(isLate), { deadlineUs, wait, signal, requestId }),
+        there: async (leader, isLate) => {
           this.#checkVersion(command, leader);
-          const call: PopCall = { command: attempts.begin(), wait, requestId };
+          const tellsArrival =
+            isLate && (transport.requestVersion(leader) ?? Infinity) >= SINCE_VERSION.popArrivals;
+          const call: PopCall = { command: attempts.begin(tellsArrival), wait, requestId };
           const request = { kind: CALL.POP, body: call };
           const response = await this.#ask(leader, request, {
             priority: 'pop',
@@ -330,6 +339,14 @@ export class MemberBroker implements Broker {
       for (const leaseId of attempts.doubt()) this.release(leaseId);
       throw error;
     }
+  }
+
+  /** Returns a function that gives the subscription mode `new`, counted from this moment. */
+  #fromNow(): () => Subscription {
+    const { local, clock } = this.#parts;
+    const sinceUs = (local.replica.committedUs ?? 0) + 1;
+    const arrivedUs = clock.monotonicUs();
+    return () => ({ mode: 'new', sinceUs, ageUs: clock.monotonicUs() - arrivedUs });
   }
 
   /**
@@ -411,14 +428,14 @@ export class MemberBroker implements Broker {
     let isInDoubt = false;
     const failed = (): Error =>
       isInDoubt && kind !== 'read' ? inDoubtOf(kind) : nodeFailed(local.failure!);
-    for (;;) {
+    for (let isLate = false; ; isLate = true) {
       const seen = watch.changes;
       const { leaderId } = local;
       let mayHaveActed = false;
       try {
-        if (local.isLeader) return await attempts.here();
-        if (leaderId !== 0) return await attempts.there(leaderId);
-        if (local.isMirror === true) return await attempts.here();
+        if (local.isLeader) return await attempts.here(isLate);
+        if (leaderId !== 0) return await attempts.there(leaderId, isLate);
+        if (local.isMirror === true) return await attempts.here(isLate);
       } catch (error) {
         if (local.failure !== undefined && !isInDoubt) throw error;
         if (local.failure !== undefined) throw failed();

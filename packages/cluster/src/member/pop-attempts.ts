@@ -2,26 +2,32 @@
 // saw fail, and then releases that claim by lease id. With a shared id, this would also release the
 // claim of a later attempt.
 
-import type { Id128, PopCommand } from '@queen-ts/protocol';
+import type { Id128, PopCommand, Subscription } from '@queen-ts/protocol';
 
 /** The attempts of one forwarded pop, each with its own lease id. */
 export class PopAttempts {
   readonly #mint: () => Id128;
+  readonly #lateSubscription: (() => Subscription) | undefined;
   /** Leases of attempts that may have claimed something. */
   readonly #doubted: Id128[] = [];
   #command: PopCommand;
   #isBegun = false;
 
-  /** @param mint returns a new lease id. */
-  constructor(command: PopCommand, mint: () => Id128) {
+  /**
+   * @param mint returns a new lease id.
+   * @param lateSubscription replaces the subscription in a late attempt.
+   */
+  constructor(command: PopCommand, mint: () => Id128, lateSubscription?: () => Subscription) {
     this.#command = command;
     this.#mint = mint;
+    this.#lateSubscription = lateSubscription;
   }
 
   /** Starts an attempt and returns its command. From now on it may have claimed messages. */
-  begin(): PopCommand {
+  begin(isLate: boolean): PopCommand {
     this.#isBegun = true;
-    return this.#command;
+    const subscription = isLate ? this.#lateSubscription?.() : undefined;
+    return subscription === undefined ? this.#command : { ...this.#command, subscription };
   }
 
   /**

@@ -365,9 +365,9 @@ export class Planner {
       return;
     }
     if (this.#long.refuse(request)) return;
-    if (request instanceof PopRequest && this.#isHeld(request)) {
-      this.#park(request, emptyOutcome(request.command));
-      return;
+    if (request instanceof PopRequest) {
+      request.anchorAtArrival(this.#engine.nowUs, this.#monotonicUs);
+      if (this.#isHeld(request)) return this.#park(request, emptyOutcome(request.command));
     }
     const { command } = request;
     const wouldWait = command.kind === 'pop' && command.prefersFullBatch === true;

@@ -4,6 +4,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { Engine } from '@queen-ts/engine';
+import { EntryHeadReader } from '@queen-ts/protocol';
 import type { Entry, LogReader } from '@queen-ts/raft';
 import type { Scheduler } from '../node/scheduler.ts';
 
@@ -33,6 +34,8 @@ export interface ReplicaView extends EngineState {
   readonly isCurrent: boolean;
   /** The engine's settings or, during a rebuild, those from before it. */
   readonly settings: Settings;
+  /** The time of the newest entry that this node has seen committed. Every leader stamps later entries with later times. */
+  readonly committedUs?: number;
 }
 
 /** Dependencies of a {@link Replica}. */
@@ -51,6 +54,7 @@ export interface ReplicaParts {
 
 /** The state of one node. */
 export class Replica implements ReplicaView {
+  committedUs: number;
   readonly #parts: ReplicaParts;
   #engine: Engine;
   #appliedIndex: number;
@@ -66,6 +70,7 @@ export class Replica implements ReplicaView {
     this.#parts = parts;
     this.#engine = initial.engine;
     this.#appliedIndex = initial.appliedIndex;
+    this.committedUs = initial.engine.nowUs;
   }
 
   get engine(): Engine {
@@ -91,6 +96,7 @@ export class Replica implements ReplicaView {
    * here.
    */
   commit(entry: Entry, isPlanned: boolean): void {
+    if (entry.type === 'command') this.committedUs = new EntryHeadReader(entry.head).nowUs;
     if (this.#rebuildTo !== undefined) {
       // The rebuild reads it from the log when it gets there.
       this.#rebuildTo = entry.index;

@@ -146,7 +146,13 @@ export interface PushCommand {
 /** Where a cursor that does not exist yet starts (wire contract §2.4). */
 export type Subscription =
   | { readonly mode: 'all' }
-  | { readonly mode: 'new' }
+  | {
+      readonly mode: 'new';
+      /** The log time from which messages are new. Without it, they are new from the moment of planning. */
+      readonly sinceUs?: number;
+      /** In a resent pop, the time since its arrival. The leader uses it to raise `sinceUs`. */
+      readonly ageUs?: number;
+    }
   | { readonly mode: 'from'; readonly fromUs: number };
 
 /** What a pop looks at: one queue, one partition of it, or all queues with the given labels. */

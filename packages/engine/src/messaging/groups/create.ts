@@ -93,11 +93,15 @@ export function seedOfGroup(state: State, group: GroupState, partitionRow: numbe
 
 /**
  * First offset for an unregistered group. The request's own subscription applies, and `new` means
- * the tail.
+ * the tail unless the request has waited.
  */
 export function seedOfCall(state: State, command: PopCommand, partitionRow: number): number {
   const { group, subscription } = command;
-  if (group !== QUEUE_MODE_GROUP && subscription.mode === 'new') {
+  if (
+    group !== QUEUE_MODE_GROUP &&
+    subscription.mode === 'new' &&
+    subscription.sinceUs === undefined
+  ) {
     return state.partitions.tail.get(partitionRow);
   }
   return seed(state, partitionRow, startOf(group, subscription, state));
@@ -117,7 +121,8 @@ function startOf(group: string, subscription: Subscription, state: State): Start
   if (group === QUEUE_MODE_GROUP || subscription.mode === 'all') {
     return { mode: SUBSCRIPTION_START.ALL, fromUs: 0 };
   }
-  if (subscription.mode === 'new') return { mode: SUBSCRIPTION_START.NEW, fromUs: state.nowUs };
+  if (subscription.mode === 'new')
+    return { mode: SUBSCRIPTION_START.NEW, fromUs: subscription.sinceUs ?? state.nowUs };
   return { mode: SUBSCRIPTION_START.FROM, fromUs: subscriptionStartUs(state, subscription.fromUs) };
 }
 

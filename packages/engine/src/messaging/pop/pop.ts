@@ -80,7 +80,10 @@ function refuse(command: PopCommand): Refused | undefined {
 function refuseFilter(context: PlanContext, command: PopCommand): Refused | undefined {
   const { where, scope } = command;
   if (where === undefined || scope.kind === 'labels') return undefined;
-  return admitFilter(context, scope.queue, { ...command, where });
+  let { subscription } = command;
+  if (subscription.mode === 'new' && subscription.sinceUs !== undefined)
+    subscription = { mode: 'from', fromUs: context.state.calendar.dateUs(subscription.sinceUs) };
+  return admitFilter(context, scope.queue, { ...command, where, subscription });
 }
 
 function withFilter({ route }: Claiming, outcome: PopOutcome): PopOutcome {

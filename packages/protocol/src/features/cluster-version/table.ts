@@ -65,6 +65,7 @@ export const SINCE_VERSION = {
   ephemeralHandover: 6,
   lastingRoutes: 6,
   requiredLeases: 6,
+  popArrivals: 6,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */
