@@ -163,6 +163,9 @@ export class LogRows {
       case 'queueLost':
         // Only the feed reads them.
         return;
+      case 'offsetKept':
+        // It shows in what the cleanup removes.
+        return;
       case 'partitionPauseSet':
         if (effect.pause === undefined) this.pauses.delete(`${effect.partition}/${effect.group}`);
         else this.pauses.add(`${effect.partition}/${effect.group}`);

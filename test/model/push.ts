@@ -163,6 +163,7 @@ function store(
   const partition = queue.partitions.get(name) ?? newPartition(name);
   partition.activeUs = choices.nowUs;
   partition.touchedUs = choices.nowUs;
+  partition.hadCondition ||= survivors.some(([, it]) => it.expectedOffset !== undefined);
   queue.partitions.set(name, partition);
   const newestUs = partition.appends.at(-1)?.createdUs ?? 0;
   const createdUs = Math.max(choices.nowUs, newestUs + 1);

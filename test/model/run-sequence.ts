@@ -206,7 +206,8 @@ export class SequenceRun {
     while (!leader.planCleanup({ budget, idleUs }));
     const isRemoved = (number: number | undefined): boolean =>
       number !== undefined && leader.partitionName(number) === undefined;
-    modelCleanup(this.#model, { nowUs: this.#nowUs, idleUs, isRemoved });
+    const keepsOffsets = leader.clusterVersion >= 6;
+    modelCleanup(this.#model, { nowUs: this.#nowUs, idleUs, keepsOffsets, isRemoved });
     this.#compareListing();
     this.#close();
   }

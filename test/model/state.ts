@@ -87,6 +87,8 @@ export interface ModelPartition {
   readonly cursors: Map<string, ModelCursor>;
   /** The groups for which `pauseOnFailure` has paused it. */
   readonly paused: Set<string>;
+  /** Whether it has stored a message with an `expectedOffset`. */
+  hadCondition?: boolean;
   /** Last push or claim. */
   activeUs: number;
   /** Last command that named it in any way. */

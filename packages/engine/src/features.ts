@@ -28,6 +28,7 @@ import { FLOW_CONTROL } from './messaging/flow-control/feature.ts';
 import { PARTITION_PAUSES } from './messaging/flow-control/partition-pauses.ts';
 import { LANES } from './messaging/lanes/feature.ts';
 import { POSITIONS } from './messaging/positions/feature.ts';
+import { KEPT_OFFSETS } from './messaging/push/kept-offsets.ts';
 import { ROUTING } from './messaging/routing/feature.ts';
 import { COMPACTION } from './messaging/topic-cleanup/feature.ts';
 import type { EngineFeature } from './state/feature.ts';
@@ -64,4 +65,5 @@ export const FEATURES: readonly EngineFeature[] = [
   SITE,
   ROUTING,
   KEYS,
+  KEPT_OFFSETS,
 ];

@@ -26,6 +26,7 @@ import { FLOW_CONTROL } from './messaging/flow-control/feature.ts';
 import { LANES } from './messaging/lanes/feature.ts';
 import { LEASE_ACKS } from './messaging/lease-acks/feature.ts';
 import { POSITIONS } from './messaging/positions/feature.ts';
+import { KEPT_OFFSETS } from './messaging/push/kept-offsets.ts';
 
 /** Every feature whose records are MessagePack tuples. */
 export const FEATURES = [
@@ -54,4 +55,5 @@ export const FEATURES = [
   SITE,
   ROUTING,
   KEYS,
+  KEPT_OFFSETS,
 ] as const satisfies readonly ProtocolFeature[];

@@ -29,6 +29,8 @@ export class MixedChecks {
   /** By partition and group, the end of what was ever leased, and of what was handed out in pop mode. */
   readonly #leased = new Map<string, number>();
   readonly #handedOut = new Map<string, number>();
+  /** The partitions that have stored a conditional append. */
+  readonly #conditional = new Set<number>();
 
   constructor(scene: Scene) {
     this.#scene = scene;
@@ -60,6 +62,11 @@ export class MixedChecks {
       else if (isKnown) report('a link copies a retained message', this.#links(messages));
       this.routes.appended(partition, effect.baseOffset, messages);
     }
+    if (effect.kind === EFFECT.PARTITION_DELETE && this.#conditional.has(effect.partition))
+      report(
+        'only an operator resets the offset of an entity',
+        this.#scene.removals.get(partition.queue) ? undefined : `removes ${partition.name}`,
+      );
     if (effect.kind === EFFECT.LOG_START)
       report(
         'retention removes only what is old or completed',
@@ -109,10 +116,15 @@ export class MixedChecks {
     else if (key.includes(MIXED_PREFIX)) this.timers.add(key);
   }
 
-  #conditions({ baseOffset }: AppendEffect, messages: readonly MessageFacts[]): string | undefined {
+  #conditions(
+    { baseOffset, partition }: AppendEffect,
+    messages: readonly MessageFacts[],
+  ): string | undefined {
     for (const [i, message] of messages.entries()) {
       if (this.#originals.has(message.id)) continue;
       this.#originals.set(message.id, message);
+      if (typeof message.data[4] === 'number' && !isReplay(message))
+        this.#conditional.add(partition);
       const expected = message.data[4] ?? baseOffset + i;
       if (expected !== baseOffset + i && !isReplay(message))
         return `stores message ${message.data[0]} at offset ${baseOffset + i}, not ${expected}`;

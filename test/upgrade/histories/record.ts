@@ -39,6 +39,7 @@ holdLog();
 deleteSources();
 route();
 changeKeys();
+appendConditionally();
 moveClock(7_200_000_000);
 const frozenAt = driver.entries.at(-1)?.index ?? 0;
 const frozen = driver.engine.freeze();
@@ -208,6 +209,13 @@ function changeKeys(): void {
   change('kept', { op: 'rotate', hash: 'new', graceSeconds: 60 });
   change('revoked', { op: 'revoke' });
   driver.plan({ kind: 'deleteTenant', tenant: 'of-removed' });
+}
+
+/** A partition that the cleanup keeps when it is empty, and one that goes with its queue. */
+function appendConditionally(): void {
+  const items = ['orders', 'mails.eu'].map((queue) => ({ queue, partition: 'conditional' }));
+  const push = pushCommand(items, { idBase: driver.mintId(), hashKey: driver.hashKey });
+  driver.plan({ ...push, expectedOffsets: Float64Array.of(0, 0) });
 }
 
 function moveClock(stepUs: number): void {

@@ -31,6 +31,9 @@ export const NO_COST: Cost = { bytes: 0, work: 0 };
  */
 const PARTITION_EFFECTS_BYTES = 64;
 
+/** Upper bound on the size of the effect that a partition's first conditional append adds. */
+const KEPT_OFFSET_BYTES = 32;
+
 /**
  * Upper bound on the size of the effect that creates a queue, excluding its name and the labels
  * derived from it.
@@ -97,7 +100,9 @@ export function pushCost(context: PlanContext, command: PushCommand): Cost {
   const { state, scope, limits } = context;
   const { groupColumns, queues, text, producerSub } = command;
   const headBytes = BLOCK_HEADER_SIZE + (producerSub === null ? 0 : utf8Size(producerSub));
-  let bytes = 0;
+  let bytes = command.expectedOffsets
+    ? (groupColumns.length / PUSH_GROUP.WIDTH) * KEPT_OFFSET_BYTES
+    : 0;
   let work = command.itemCount * WORK.MESSAGE;
   const known: (QueueState | undefined)[] = [];
   for (const name of queues) {

@@ -102,6 +102,15 @@ export class PushPlan {
     return isComplete ? prebuilt[this.group / PUSH_GROUP.WIDTH] : undefined;
   }
 
+  /** Whether one of the current group's items to store has a condition. */
+  get storesCondition(): boolean {
+    const { expectedOffsets } = this.command;
+    if (expectedOffsets === undefined) return false;
+    for (let i = 0; i < this.count; i += 1)
+      if (expectedOffsets[this.survivors[i]!] !== ANY_OFFSET) return true;
+    return false;
+  }
+
   /** Moves to the next group that has something to store, and settles duplicates and conflicts on the way. */
   nextGroup(): boolean {
     const { groupColumns } = this.command;

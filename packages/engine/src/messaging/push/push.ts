@@ -22,6 +22,7 @@ import { OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
 import { laneDemandOf } from '../lanes/demand.ts';
 import { ensureQueue, refuseOverQueueLimit } from '../queues/create.ts';
 import { Appender, NextBlock } from './appender.ts';
+import { keepOffset } from './kept-offsets.ts';
 import { checkLinks } from './links.ts';
 import type { LinkProblem } from './links.ts';
 import { hasRoomForAll } from './partition-room.ts';
@@ -74,7 +75,11 @@ function storeGroups(
       refusalOf(context, plan, 0) ??
       (plan.row !== 0 || ignoresPartitionLimit ? undefined : refuseWithoutRoom(context, plan, 0));
     if (refusal !== undefined) plan.refuse(refusal);
-    else plan.accept(appender.append(plan.row === 0 ? createPartition(context, plan) : plan.row));
+    else {
+      const row = plan.row === 0 ? createPartition(context, plan) : plan.row;
+      plan.accept(appender.append(row));
+      if (plan.storesCondition) keepOffset(context, row);
+    }
   }
   appender.finish();
   const delayedCount = plan.delayed?.store() ?? 0;

@@ -66,6 +66,7 @@ export const SINCE_VERSION = {
   lastingRoutes: 6,
   requiredLeases: 6,
   popArrivals: 6,
+  keptOffsets: 6,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

@@ -273,3 +273,16 @@ describe('in a cluster', () => {
     },
   );
 });
+
+test('the cleanup of idle partitions keeps the offset of those that had a condition', async () => {
+  const { driver, push, commit } = start();
+  const [a, b, plain] = ['a', 'b', 'plain'].map((partition) => at(0, { partition }));
+  driver.configure('q', { maxWaitTimeSeconds: 1 });
+  await push(a, { partition: 'plain' });
+  await commit([b]);
+  driver.wait(10);
+  driver.cycle(() => driver.engine.planRetention(100));
+  driver.cycle(() => driver.engine.planCleanup({ budget: 100, idleUs: 1 }));
+  expect(await push(a, b, plain)).toEqual(['conflict 1', 'conflict 1', 'queued 0']);
+  expect(await push(at(1))).toEqual(['queued 1']);
+});

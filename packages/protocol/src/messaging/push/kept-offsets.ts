@@ -1,0 +1,14 @@
+// The partitions that have had a conditional append. Pushes write these records, so there is no command. Cluster version 6.
+
+import type { ProtocolFeature } from '../../features/feature.ts';
+import { field } from '../../records/field.ts';
+import { storedRecord } from '../../records/stored-record.ts';
+
+export const KEPT_OFFSETS = {
+  commands: [],
+  effects: [
+    storedRecord('offsetKept', { partition: field.uint }),
+    // Only checkpoints have this one: a page of rows.
+    storedRecord('keptOffsetRows', { rows: field.bytes }),
+  ],
+} as const satisfies ProtocolFeature;
