@@ -60,6 +60,16 @@ test('has a replayed dead letter once, in the place of its original', async () =
   expect(await payloadsOf(queen.queue('q').partition('elsewhere').history())).toEqual([1]);
 });
 
+test('has each edit of a replayed dead letter once, after its original', async () => {
+  const { queen, queue, letters } = await scene(1);
+  for (const payload of [7, undefined, 8]) {
+    await queen.ack(await queue().pop(), 'dlq');
+    await queen.deadLetters.replay((await letters())[0].id, { payload });
+  }
+  expect(await payloadsOf(entity(queen).history())).toEqual([0, 7, 8]);
+  expect(await payloadsOf(entity(queen).history({ from: 2 }))).toEqual([8]);
+});
+
 test('goes on if events before `from` are removed while it looks for an original', async () => {
   const parts = await scene(2, { retentionEnabled: true, retentionSeconds: 600 });
   const { queen, queue, letters, clock } = parts;

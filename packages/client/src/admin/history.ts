@@ -47,11 +47,11 @@ export class EntityHistory<T = unknown> implements AsyncIterable<Event<T>> {
         const message = `offset ${offset} of partition ${JSON.stringify(this.#place.partition)} was lost with a damaged file: restore a backup, or go on with { from: ${offset + 1} }`;
         throw new QueenError('message_lost', message, { status: 200, body: { offset } });
       }
-      // A replayed dead letter is a copy. It counts only if this partition does not have its original.
-      const original = event.originalTransactionId;
-      if (original === undefined) yield event;
-      else if (!(ids ??= await this.#idsBefore(event.offset, first)).has(original)) yield event;
-      ids?.add(idOf(event));
+      // A replayed dead letter is a copy. It counts only if this partition does not have its original with that payload.
+      const isCopy = event.originalTransactionId !== undefined;
+      if (isCopy) ids ??= await this.#idsBefore(event.offset, first);
+      const isKnown = ids !== undefined && !addNew(ids, idOf(event));
+      if (!isCopy || !isKnown) yield event;
     }
     this.#nextOffset = first.highWatermark;
   }
@@ -120,6 +120,21 @@ async function rethrowUnsupported(
   throw new QueenError('not_supported', message, { status: 400, cause });
 }
 
-function idOf({ originalTransactionId, transactionId }: Event<unknown>): string {
-  return originalTransactionId ?? transactionId;
+function addNew(ids: Set<string>, id: string): boolean {
+  const { size } = ids;
+  return ids.add(id).size > size;
+}
+
+/** What an event shares with its unedited replays: a 64-bit hash of the payload, and the first transaction id. */
+function idOf({ originalTransactionId, transactionId, payload }: Event<unknown>): string {
+  // The client's `parseJson` may have made big integers.
+  const text = JSON.stringify([payload], (_, it: unknown) =>
+    typeof it === 'bigint' ? `${it}n` : it,
+  );
+  let [a, b] = [1, 1];
+  for (let i = 0; i < text.length; i += 1) {
+    a = Math.imul(a ^ (a >>> 15) ^ text.charCodeAt(i), 0x9e3779b1);
+    b = Math.imul(b ^ (b >>> 13) ^ text.charCodeAt(i), 0x85ebca77);
+  }
+  return `${a} ${b} ${originalTransactionId ?? transactionId}`;
 }
