@@ -158,6 +158,8 @@ export type { PushLink } from './commands/commands.ts';
 export { withLinkedMessages } from './messaging/push/links.ts';
 export type { LinkedMessage } from './messaging/push/links.ts';
 export { renderEvents } from './messaging/reads/watch.ts';
+export { parseTransactionInSteps } from './messaging/transaction/request.ts';
+export { renderTransactionInSteps } from './messaging/transaction/response.ts';
 export { joinPushOutcomesInSteps } from './messaging/push/push-parts.ts';
 export { queueOfItems } from './messaging/push/response.ts';
 export { openPayload, StoredMessages } from './block/stored-message.ts';

@@ -75,18 +75,19 @@ export class PushItems extends PushColumns {
   /** As {@link read}, but yields after every {@link ITEMS_PER_STEP} items, and throws soon after the limit of a push. */
   readInSteps(start: number, context: PushItemsContext): Generator<void, number> {
     this.clear();
-    return this.#appendInSteps(start, context, PUSH_ITEMS_MAX);
+    return this.appendInSteps(start, context, PUSH_ITEMS_MAX);
   }
 
   /** Reads the array that starts at `start` as {@link read} does, behind what was read before. */
   append(start: number, context: PushItemsContext): number {
-    return allSteps(this.#appendInSteps(start, context, BODY_BOUNDS.elements));
+    return allSteps(this.appendInSteps(start, context));
   }
 
-  *#appendInSteps(
+  /** As {@link append}, but yields after every {@link ITEMS_PER_STEP} items. */
+  *appendInSteps(
     start: number,
     context: PushItemsContext,
-    scannedMax: number,
+    scannedMax: number = BODY_BOUNDS.elements,
   ): Generator<void, number> {
     const { scanner } = this;
     let at = this.#appendSome(scanner.firstElement(start), context);

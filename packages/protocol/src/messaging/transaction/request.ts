@@ -17,7 +17,7 @@ import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import { nameBudgetError } from '../../input/names.ts';
 import { refuse, refuseMalformed } from '../../input/refusal.ts';
 import { FieldNames, SentObject } from '../../input/sent-object.ts';
-import { allSteps } from '../../input/steps.ts';
+import { allSteps, ITEMS_PER_STEP } from '../../input/steps.ts';
 import { ignoredValue, quoted } from '../../input/warning.ts';
 import type { Findings } from '../../input/warning.ts';
 import { OPEN_ARRAY, OPEN_OBJECT, QUOTE } from '../../json/characters.ts';
@@ -112,9 +112,18 @@ export function parseTransaction(
   context: TransactionContext,
   findings?: Findings,
 ): TransactionRequest | Refused | BadTransaction {
+  return allSteps(parseTransactionInSteps(body, context, findings));
+}
+
+/** As {@link parseTransaction}, but yields after every few thousand operations or pushed items. */
+export function* parseTransactionInSteps(
+  body: Uint8Array,
+  context: TransactionContext,
+  findings?: Findings,
+): Generator<void, TransactionRequest | Refused | BadTransaction> {
   const transactionId = context.mintIds(1);
   try {
-    const request = new TransactionParser(body, context, findings).parse(transactionId);
+    const request = yield* new TransactionParser(body, context, findings).parse(transactionId);
     // Operations are read by parsers that each know only some of their fields.
     if (findings !== undefined) findings.needsReview = true;
     return request;
@@ -161,13 +170,14 @@ class TransactionParser {
     this.#body = head?.length === 0 ? EMPTY_HEAD : (head ?? body);
   }
 
-  parse(transactionId: Id128): TransactionRequest {
+  *parse(transactionId: Id128): Generator<void, TransactionRequest> {
     const subRefusal = refuseSub(this.#context.producerSub);
     if (subRefusal !== undefined) throw new Rejection(subRefusal);
     const top = this.#readTop();
-    if (top.starts[FIELD.OPERATIONS]! >= 0) this.#readOperations(top.starts[FIELD.OPERATIONS]!);
+    if (top.starts[FIELD.OPERATIONS]! >= 0)
+      yield* this.#readOperations(top.starts[FIELD.OPERATIONS]!);
     const riders = RIDERS.flatMap((rider) => this.#readRider(top, rider) ?? []);
-    if (this.#outline !== undefined) this.#readGroups(this.#outline);
+    if (this.#outline !== undefined) yield* this.#readGroups(this.#outline);
     if (this.#sources.length + riders.length === 0) {
       throw rolledBack(`nothing to do, operations is empty: ${FORM}`);
     }
@@ -256,16 +266,17 @@ class TransactionParser {
     }
   }
 
-  #readOperations(start: number): void {
+  *#readOperations(start: number): Generator<void, void> {
     const { scanner } = this.#push;
     const spans = new MemberSpans(OPERATION_SET);
     let at = scanner.firstElement(start);
     for (let operation = 0; at >= 0; operation += 1) {
+      if (operation > 0 && operation % ITEMS_PER_STEP === 0) yield;
       const place = `operations[${operation}]`;
       if (this.#body[at] !== OPEN_OBJECT) throw bad(`${place} must be an object`);
       const end = spans.read(scanner, at);
       const type = spans.name(this.#body, OPERATION.TYPE)?.trim().toLowerCase();
-      if (type === 'push') this.#readPush(spans, at, place);
+      if (type === 'push') yield* this.#readPush(spans, at, place);
       else if (type === 'ack') this.#noteAck(spans, at, operation);
       else if (type === 'link') this.#readLink(spans, at, place);
       else if (type === undefined) throw bad(`${place}.type is missing: send "push" or "ack"`);
@@ -274,7 +285,7 @@ class TransactionParser {
     }
   }
 
-  #readPush(spans: MemberSpans, start: number, place: string): void {
+  *#readPush(spans: MemberSpans, start: number, place: string): Generator<void, void> {
     const push = this.#push;
     const { hashKey, headerLimits, tenant } = this.#context;
     const items = { hashKey, tenantSize: utf8Size(tenant), keepsTraceIds: true, headerLimits };
@@ -291,10 +302,12 @@ class TransactionParser {
       }
       // Column positions run across all operations, but an error must name the index within this one.
       push.placeOf = (position) => `${place}.items[${position - before}]`;
-      push.append(spans.starts[OPERATION.ITEMS]!, items);
+      yield* push.appendInSteps(spans.starts[OPERATION.ITEMS]!, items);
     } else throw bad(`${place}.items must be an array; leave it out for one inline item`);
     if (push.problem !== undefined) throw ofItem(push.problem);
     this.#notePushes(before);
+    // Many short lists add up to a step too.
+    if (push.count % ITEMS_PER_STEP < push.count - before) yield;
   }
 
   #readLink(spans: MemberSpans, start: number, place: string): void {
@@ -323,7 +336,7 @@ class TransactionParser {
   }
 
   /** The messages of a binary body follow the operations of its head. */
-  #readGroups(outline: Outline): void {
+  *#readGroups(outline: Outline): Generator<void, void> {
     const { binary, hashKey, headerLimits, tenant } = this.#context;
     const context = {
       hashKey,
@@ -333,7 +346,8 @@ class TransactionParser {
       findings: this.#findings,
     };
     const before = this.#push.count;
-    rejecting(() => allSteps(readGroups(this.#push, outline, context)));
+    const steps = readGroups(this.#push, outline, context);
+    while (rejecting(() => steps.next()).done !== true) yield;
     this.#notePushes(before);
   }
 

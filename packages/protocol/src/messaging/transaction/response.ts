@@ -12,6 +12,7 @@ import type {
 } from '../../commands/outcomes.ts';
 import { Calendar } from '../../features/clock/calendar.ts';
 import { renderPrecondition } from '../../features/kv/responses.ts';
+import { allSteps, ITEMS_PER_STEP } from '../../input/steps.ts';
 import { fragment, JsonWriter } from '../../responses/json-writer.ts';
 import { ackErrorText } from '../ack/ack-error-text.ts';
 import { countPush, queueOfItems } from '../push/response.ts';
@@ -43,9 +44,18 @@ const ELEMENT_SIZE_HINT = 240;
 /** Returns the body of the response to a committed transaction. */
 export function renderTransaction(
   outcome: TransactionOutcome,
+  request: TransactionRequest,
+  calendar?: Calendar,
+): Uint8Array {
+  return allSteps(renderTransactionInSteps(outcome, request, calendar));
+}
+
+/** As {@link renderTransaction}, but yields after every few thousand results. */
+export function* renderTransactionInSteps(
+  outcome: TransactionOutcome,
   { command, echo }: TransactionRequest,
   calendar = Calendar.UNCORRECTED,
-): Uint8Array {
+): Generator<void, Uint8Array> {
   const { sources, positions } = echo;
   const writer = new JsonWriter(96 + sources.length * ELEMENT_SIZE_HINT);
   const queueOf = command.push === undefined ? undefined : queueOfItems(command.push);
@@ -54,6 +64,7 @@ export function renderTransaction(
   writer.raw(RESULTS);
   let linkCount = 0;
   for (let index = 0; index < sources.length; index += 1) {
+    if (index > 0 && index % ITEMS_PER_STEP === 0) yield;
     if (index > 0) writer.raw(COMMA);
     writer.raw(INDEX);
     writer.integer(index);

@@ -1,8 +1,10 @@
 // Transactions over an engine.
 
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { formatUuid } from '@queen-ts/base';
 import { partitionIdText } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
+import { STRETCH_US } from '../../system/paced.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
 
 const PATH = '/api/v1/transaction';
@@ -128,3 +130,21 @@ describe('a lease in requiredLeases', () => {
     expect(await commit([{ ...ack(1), leaseId }], short)).toBe('committed');
   });
 });
+
+test.each([1, 100, 7000])(
+  'others get turns while lists of %i items are read and answered',
+  async (length) => {
+    const { edge, broker, send } = engineEdge();
+    // Each step seems to use up a whole stretch.
+    let nowUs = 0;
+    edge.clock.monotonicUs = () => (nowUs += STRETCH_US);
+    const items = Array.from({ length }, () => ({ queue: 'q', payload: 1 }));
+    const operations = Array.from({ length: 7000 / length }, () => ({ type: 'push', items }));
+    const sent = send('POST', PATH, { operations });
+    const turns = [0, 0];
+    while ((await Promise.race([sent, nextTurn()])) === undefined)
+      turns[broker.commands.length] += 1;
+    expect(Math.min(...turns)).toBeGreaterThanOrEqual(2);
+    expect((await sent).body.results).toHaveLength(7000);
+  },
+);

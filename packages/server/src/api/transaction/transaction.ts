@@ -7,10 +7,8 @@ import {
   DEFAULT_TENANT,
   Findings,
   inflationBytes,
-  parseTransaction,
   RECEIPTS_MAX,
   renderRolledBack,
-  renderTransaction,
   renderTransactionCounts,
   splitTransaction,
   tokensOf,
@@ -23,7 +21,11 @@ import type {
   TransactionContext,
   TransactionRequest,
 } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import {
+  parseTransactionInSteps,
+  renderTransactionInSteps,
+  SINCE_VERSION,
+} from '@queen-ts/protocol/internal';
 import type { RequestOptions } from '@queen-ts/cluster';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge, HotEdge } from '../../edge.ts';
@@ -37,6 +39,7 @@ import { takeItemRoom } from '../../http/budgets/item-room.ts';
 import { requestOptions } from '../request-options.ts';
 import { withBody } from '../../http/body/with-body.ts';
 import { withProducer } from '../../security/auth/producer.ts';
+import { paced } from '../../system/paced.ts';
 import { submittedAck } from '../ack/late.ts';
 import type { Handler } from '../route.ts';
 import { timerSettings } from '../timers/request.ts';
@@ -77,7 +80,8 @@ async function commit(
   const inflatedBytes = inflationBytes(body, config.bodyBytesMax);
   if (inflatedBytes > 0) await reservation.widen(reservation.bytes + inflatedBytes);
   const findings = new Findings();
-  const request = parseTransaction(body, withProducer(context, exchange), findings);
+  const own = withProducer(context, exchange);
+  const request = await paced(edge.clock, parseTransactionInSteps(body, own, findings));
   reportFindings(exchange, findings, request.kind === 'request' ? request.echo.body : body);
   if (request.kind === 'refused') return refusalResponse(request, counters);
   if (request.kind === 'rolledBack') {
@@ -102,8 +106,9 @@ async function commit(
   assert(outcome.kind === 'transaction', () => `a transaction came to ${outcome.kind}`);
   counters.pushMessages += command.push?.itemCount ?? 0;
   counters.ackMessages += request.command.acks.reduce((sum, { itemCount }) => sum + itemCount, 0);
-  const render = asksForCounts(body) ? renderTransactionCounts : renderTransaction;
-  return jsonBytes(render(split.join(outcome), request, edge.broker.calendar));
+  const [joined, { calendar }] = [split.join(outcome), edge.broker];
+  if (asksForCounts(body)) return jsonBytes(renderTransactionCounts(joined, request, calendar));
+  return jsonBytes(await paced(edge.clock, renderTransactionInSteps(joined, request, calendar)));
 }
 
 async function submitLinking(
