@@ -64,6 +64,9 @@ export class RecordReader {
   readonly #copies = new Slab();
   /** Small slices are decompressed into this buffer, and copied from it at once. */
   readonly #scratch = new Uint8Array(SMALL_SLICE_BYTES + 1);
+  /** The slice of the last lent read, and the memory that such slices share. */
+  #lent: { header: RecordHeader; chunk: number; slice: Slice } | undefined;
+  #lentBytes: Uint8Array | undefined;
 
   /**
    * @param path the log directory, for error messages.
@@ -175,15 +178,20 @@ export class RecordReader {
     return this.#slices.has(index, from, toExclusive);
   }
 
-  /** Bytes [from, toExclusive) of the payload; reads only the chunks they lie in. Throws as {@link header}. */
-  payload(header: RecordHeader, from: number, toExclusive: number): Uint8Array {
+  /**
+   * Bytes [from, toExclusive) of the payload; reads only the chunks they lie in. Throws as {@link header}.
+   * @param isLent makes the result valid only until the next such read. A pass over the log then leaves little garbage.
+   */
+  payload(header: RecordHeader, from: number, toExclusive: number, isLent = false): Uint8Array {
     assert(
       from >= 0 && from <= toExclusive && toExclusive <= header.payloadBytes,
       () => `payload [${from}, ${toExclusive}) of ${header.payloadBytes} bytes at ${header.index}`,
     );
     if (from === toExclusive) return new Uint8Array(0);
     const sliceBytes = sliceBytesOf(header);
-    const bytes = join(sliceBytes, from, toExclusive, (number) => this.#slice(header, number));
+    const bytes = join(sliceBytes, from, toExclusive, (number) =>
+      this.#slice(header, number, isLent),
+    );
     if (bytes !== undefined) return bytes;
     throw this.#purged(header.index, sliceChunk(sliceBytes, Math.floor(from / sliceBytes)));
   }
@@ -243,14 +251,31 @@ export class RecordReader {
   }
 
   /** Reads one slice; `undefined` if the record is sparse and does not keep that slice. */
-  #slice(header: RecordHeader, number: number): Slice | undefined {
+  #slice(header: RecordHeader, number: number, isLent: boolean): Slice | undefined {
     const { index, packing } = header;
     if (packing?.slices?.includes(number) === false) return undefined;
     const chunk = sliceChunk(sliceBytesOf(header), number);
+    if (isLent) return this.#lend(header, chunk);
     return (
       this.#chunks.get(index, chunk) ??
       this.#keep(index, chunk, decodePayloadChunk(header, chunk, this.#readChunk(header, chunk)))
     );
+  }
+
+  #lend(header: RecordHeader, chunk: number): Slice {
+    if (this.#lent?.header === header && this.#lent.chunk === chunk) return this.#lent.slice;
+    // A failed read may overwrite the memory too.
+    this.#lent = undefined;
+    this.#lentBytes ??= new Uint8Array(PAYLOAD_CHUNK_BYTES + 1);
+    const slice = decodePayloadChunk(
+      header,
+      chunk,
+      this.#readChunk(header, chunk),
+      this.#lentBytes,
+    );
+    if (typeof slice === 'string') throw this.#damage(header.index, chunk, slice);
+    this.#lent = { header, chunk, slice };
+    return slice;
   }
 
   #keep(index: number, chunk: number, decoded: Slice | string): Slice {

@@ -137,11 +137,15 @@ export function payloadChunksOf(header: RecordHeader): number[] {
   return slices.map((number) => sliceChunk(sliceBytes, number));
 }
 
-/** Verifies and decodes one payload chunk of a record. Returns a string if it is invalid. */
+/**
+ * Verifies and decodes one payload chunk of a record. Returns a string if it is invalid.
+ * @param scratch memory to decompress into, larger than a slice.
+ */
 export function decodePayloadChunk(
   header: RecordHeader,
   chunk: number,
   value: Uint8Array,
+  scratch?: Uint8Array,
 ): Slice | string {
   const { index, packing, payloadBytes } = header;
   if (packing === undefined) {
@@ -152,7 +156,8 @@ export function decodePayloadChunk(
   const length = Math.min(sliceBytes, payloadBytes - from);
   // The size of a whole slice would cost every small record a buffer of 64 KiB.
   const isOwn = recordChecksumOf(value) === header.checksum;
-  const slice = decodeSlice({ index, chunk }, value, isOwn && length > 0 ? length : sliceBytes);
+  const sizeMax = isOwn && length > 0 ? length : sliceBytes;
+  const slice = decodeSlice({ index, chunk }, value, sizeMax, scratch?.subarray(0, sizeMax + 1));
   if (typeof slice === 'string') return slice;
   if (!isOwn) return OF_ANOTHER_RECORD;
   const { bytes, runs } = slice;

@@ -204,7 +204,7 @@ export function sourceRecordsOf(reader: RecordReader): SourceRecords {
       return { index, term, type, head, payloadBytes, chunks };
     },
     payload: ({ index, from, toExclusive }) =>
-      reader.payload(reader.header(index), from, toExclusive),
+      reader.payload(reader.header(index), from, toExclusive, true),
     parts: ({ index, from, toExclusive }) => parts.read(reader.header(index), from, toExclusive),
   };
 }

@@ -1,7 +1,7 @@
 // A move from packed records whose slices are split at large blocks.
 
 import { SeededRng } from '@queen-ts/base';
-import { ROW, RowList } from '@queen-ts/base/internal';
+import { FAMILY, ROW, RowList } from '@queen-ts/base/internal';
 import { expect, it } from 'vitest';
 import { Packer } from '../../log/packing/packer.ts';
 import { decodeParts, LARGE_BLOCK_BYTES } from '../../log/packing/parts.ts';
@@ -30,11 +30,11 @@ function logOf(sizes, { hasSegments = true, isCompressible = true } = {}) {
 }
 
 /** Moves some blocks, and checks that the segment's pages hold them and nothing else. Returns the bytes that it decoded. */
-function move({ reader, payload }, blocks) {
+function move({ reader, payload }, blocks, family = 1) {
   const rows = new RowList();
   for (const { from, size } of blocks) {
     const row = rows.add();
-    const values = { FAMILY: 1, SERIES: from + 1, INDEX: 1, FROM: from, LENGTH: size };
+    const values = { FAMILY: family, SERIES: from + 1, INDEX: 1, FROM: from, LENGTH: size };
     for (const [name, value] of Object.entries(values)) rows.set(row, ROW[name], value);
   }
   const source = sourceRecordsOf(reader);
@@ -105,6 +105,21 @@ it.each([true, false])(
     expect(move(log, log.blocks)).toBe(isCompressible ? 600 : 4_000_600);
   },
 );
+
+it('moves dead letters without a buffer for all of them', () => {
+  const log = logOf(
+    Array.from({ length: 100 }, (_, i) => [300, 70_000][i] ?? 5000),
+    { hasSegments: false },
+  );
+  expect(move(log, log.blocks, FAMILY.DEAD_LETTERS)).toBe(560_300);
+});
+
+it('decompresses all slices into the same memory', () => {
+  const { reader, blocks } = logOf(Array.from({ length: 100 }, () => 5000));
+  const source = sourceRecordsOf(reader);
+  const reads = blocks.map(({ from }) => source.payload({ index: 1, from, toExclusive: from + 1 }));
+  expect(new Set(reads.map(({ buffer }) => buffer)).size).toBe(1);
+});
 
 it('copies no damaged frame', () => {
   const log = logOf([30_000, 30_000]);

@@ -19,6 +19,7 @@ export interface SourceRecord extends EntryHead {
 export interface SourceRecords {
   /** The first record in [from, toExclusive) that was not purged. */
   next(from: number, toExclusive: number): SourceRecord | undefined;
+  /** The bytes are valid until the next call. */
   payload(range: StoredRange): Uint8Array;
   /** See `PartReader.read`. */
   parts?(range: StoredRange): Part[] | undefined;

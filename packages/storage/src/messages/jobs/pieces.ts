@@ -1,6 +1,6 @@
 // The bytes of one move, which are read in the order of the log and written in the order of a segment.
 
-import { ROW } from '@queen-ts/base/internal';
+import { FAMILY, ROW } from '@queen-ts/base/internal';
 import type { RowList } from '@queen-ts/base/internal';
 
 import { PAYLOAD_CHUNK_BYTES } from '../../log/keys.ts';
@@ -24,6 +24,9 @@ const STORED_SHARE_MAX = 0.7;
 
 /** A longer block that is compressed again is read piece by piece while it is written. It can be larger than a whole move. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
+
+/** Dead letters keep the order of the log, so they need no buffer. Shorter ones than this are cheaper to read together. */
+const LETTER_BYTES_MIN = 1024;
 
 /** The pieces of some rows. Large blocks stay as the log stores them. Most others are in one buffer, at their rows' places. */
 export class Pieces {
@@ -74,12 +77,15 @@ export class Pieces {
     }
   }
 
-  /** Adds rows to a writer until it has output, and returns how many it has added in full. */
+  /** Adds rows to a writer until it has output or a dead letter was read, and returns how many it has added in full. */
   write(order: Uint32Array, writer: SegmentWriter): number {
     this.#prefetch(order);
     let count = 0;
-    while (count < order.length && !writer.hasOutput)
-      if (this.#writePiece(order[count]!, writer)) count += 1;
+    while (count < order.length && !writer.hasOutput) {
+      const row = order[count]!;
+      if (this.#writePiece(row, writer)) count += 1;
+      if (this.#rows.get(row, ROW.PLACE) < 0) break;
+    }
     return count;
   }
 
@@ -109,7 +115,7 @@ export class Pieces {
     return row;
   }
 
-  /** Gives the other pieces their places. Returns the entry, start and end of each run of adjacent ones. */
+  /** Gives the other pieces their places, or -Infinity if they need none. Returns the entry, start and end of each run of adjacent ones. */
   #place(): { readonly ranges: readonly number[]; readonly size: number } {
     const rows = this.#rows;
     const ranges: number[] = [];
@@ -118,6 +124,10 @@ export class Pieces {
       const length = rows.get(row, ROW.LENGTH);
       rows.set(row, ROW.PLACE, size);
       if (length === 0 || (length >= LARGE_BLOCK_BYTES && this.#partsByRow.has(row))) continue;
+      if (length >= LETTER_BYTES_MIN && rows.get(row, ROW.FAMILY) === FAMILY.DEAD_LETTERS) {
+        rows.set(row, ROW.PLACE, -Infinity);
+        continue;
+      }
       const index = rows.get(row, ROW.INDEX);
       const from = rows.get(row, ROW.FROM);
       if (ranges.at(-3) === index && ranges.at(-1) === from)
@@ -137,7 +147,8 @@ export class Pieces {
     const part = parts?.shift();
     const size = part?.size ?? Math.min(this.#pieceBytes, length);
     rows.set(row, ROW.LENGTH, size);
-    if (parts === undefined) writer.add(rows, row, this.#bytes, rows.get(row, ROW.PLACE));
+    const place = rows.get(row, ROW.PLACE);
+    if (parts === undefined && place >= 0) writer.add(rows, row, this.#bytes, place);
     else if (part !== undefined) writer.addPage(rows, row, part);
     else {
       const range = { index: rows.get(row, ROW.INDEX), from, toExclusive: from + size };
@@ -145,7 +156,7 @@ export class Pieces {
     }
     if (size === length) return true;
     rows.set(row, ROW.FROM, from + size);
-    rows.set(row, ROW.PLACE, rows.get(row, ROW.PLACE) + size);
+    rows.set(row, ROW.PLACE, place + size);
     rows.set(row, ROW.LENGTH, length - size);
     rows.set(row, ROW.BLOCK_SIZE, 0);
     return false;
