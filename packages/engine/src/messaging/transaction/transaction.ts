@@ -93,12 +93,8 @@ export function planTransaction(
   const paired = examined.flatMap((ack) => ack.paired.map(({ settle }) => settle));
   const failure = examineSettles(context, [...withReceipt, ...paired], budget);
   if (failure !== undefined) return rollback(failure.reason, failure.message);
-  const lost = lostReceiptCode(context.scope, command);
-  if (lost !== undefined) return rollback('rejected_ack', receiptCodeText(lost));
-  if (command.requiredLeases !== undefined && !examined.some(usesInferredLease)) {
-    const stopped = checkRequiredLeases(context, command);
-    if (stopped !== undefined) return stopped;
-  }
+  const fenced = checkFences(context, command, examined);
+  if (fenced !== undefined) return fenced;
   const problem = push === undefined ? undefined : checkPush(context, push);
   if (problem !== undefined) return { kind: 'rolledBack', transactionId, ...problem };
   const overQuota = push && context.quotas.refusePush(context, push, demandOf);
@@ -156,6 +152,22 @@ function examineAck(
     if (examined !== undefined) targets.push(examined);
   }
   return { command, verdicts, targets, paired };
+}
+
+/** Checks the receipts and leases in `requiredLeases` that the acks have not checked. */
+function checkFences(
+  context: PlanContext,
+  command: TransactionCommand,
+  acks: readonly ExaminedAck[],
+): RolledBack | Refused | undefined {
+  const { transactionId, requiredLeases } = command;
+  const lost = lostReceiptCode(context.scope, command);
+  if (lost !== undefined) {
+    const message = receiptCodeText(lost);
+    return { kind: 'rolledBack', transactionId, reason: 'rejected_ack', message };
+  }
+  if (requiredLeases === undefined || acks.some(usesInferredLease)) return undefined;
+  return checkRequiredLeases(context, command);
 }
 
 /** Whether an ack of an ordered group has inferred the only required lease, and so has checked it. */

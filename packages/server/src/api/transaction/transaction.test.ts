@@ -1,8 +1,8 @@
 // Transactions over an engine.
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { formatUuid } from '@queen-ts/base';
-import { partitionIdText } from '@queen-ts/protocol';
+import { formatUuid, parseUuid } from '@queen-ts/base';
+import { DEFAULT_TENANT, partitionIdText } from '@queen-ts/protocol';
 import { describe, expect, test } from 'vitest';
 import { STRETCH_US } from '../../system/paced.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
@@ -115,6 +115,19 @@ describe('a lease in requiredLeases', () => {
     driver.wait(2);
     driver.pop({ queue: 'in' });
     expect(await commit([ack(1), ack(2)], short, long)).toBe('rejected_ack');
+  });
+
+  test('counts only for a caller that may consume its messages', () => {
+    const { driver, long } = leased();
+    const command = { kind: 'transaction', acks: [], requiredLeases: [parseUuid(long)] };
+    const as = (access) => driver.plan({ ...command, transactionId: driver.mintId(), access }).kind;
+    const narrowed = (partition) => {
+      const grant = { kind: 'queue', name: 'in', partition, group: '*', ops: ['consume'] };
+      return { tenant: DEFAULT_TENANT, narrowing: { layers: [[grant]] } };
+    };
+    expect(as({ tenant: 'other' })).toBe('rolledBack');
+    expect(as(narrowed('p1'))).toBe('refused');
+    expect(as(narrowed('p60'))).toBe('transaction');
   });
 
   test('ends with its queue', async () => {
