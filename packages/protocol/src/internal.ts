@@ -147,6 +147,7 @@ export type { Filter } from './features/routing/candidate.ts';
 export { ROUTE_LIMITS } from './features/routing/feature.ts';
 export type { LogPosition, RouteRule } from './features/routing/feature.ts';
 export { FeedWriter } from './features/routing/feed-response.ts';
+export { PayloadFields } from './features/routing/payload-fields.ts';
 export { withMeantNumbers } from './features/routing/stored-numbers.ts';
 export { FEED_WHERE, readWhere, whereText } from './features/routing/where.ts';
 export type { Where } from './features/routing/where.ts';

@@ -6,8 +6,11 @@ import { hasOriginalId, headersJson, headersSizeAt } from '../../block/message-h
 import { isSealed, NO_OPENER, SealBindings } from '../../block/sealing.ts';
 import type { PayloadOpener } from '../../block/sealing.ts';
 import { MINTED_TXN } from '../../commands/commands.ts';
-import { Container, pathOf, PayloadFields } from './payload-fields.ts';
+import { Field } from './field-tree.ts';
+import { PayloadFields } from './payload-fields.ts';
+import type { WantedField } from './payload-fields.ts';
 import { wantedValues } from './stored-numbers.ts';
+import { textTestOf } from './text-tests.ts';
 import type { Condition } from './where-text.ts';
 import type { Where } from './where.ts';
 
@@ -24,15 +27,21 @@ export class Candidate {
   position = 0;
   ordinal = 0;
   #payload: Uint8Array | undefined = undefined;
+  /** Scans the payloads. */
+  fields: PayloadFields;
   #data: PayloadFields | undefined = undefined;
-  #hasData = false;
   #headers: unknown = UNREAD;
 
-  moveTo(ordinal: number): void {
+  constructor(fields: PayloadFields = new PayloadFields()) {
+    this.fields = fields;
+  }
+
+  /** @param scanned the fields of this message, if they were scanned in steps. */
+  moveTo(ordinal: number, scanned?: PayloadFields): void {
     this.block.seek(ordinal);
     this.ordinal = ordinal;
     this.#payload = undefined;
-    this.#hasData = false;
+    this.#data = scanned;
     this.#headers = UNREAD;
   }
 
@@ -58,10 +67,9 @@ export class Candidate {
 
   /** The fields of the payload. An empty one is null. */
   get data(): PayloadFields {
-    this.#data ??= new PayloadFields();
-    if (!this.#hasData) this.#data.reset(this.payload.length === 0 ? NULL : this.payload);
-    this.#hasData = true;
-    return this.#data;
+    if (this.#data === undefined)
+      this.fields.reset(this.payload.length === 0 ? NULL : this.payload);
+    return (this.#data ??= this.fields);
   }
 
   get headers(): Readonly<Record<string, string>> | undefined {
@@ -86,7 +94,7 @@ export class Candidate {
 
   /** The source text of the number in a field of `data`. */
   numberText(field: string): string {
-    return this.data.numberText(pathOf(field));
+    return this.data.numberText(field);
   }
 
   /** What the sealed payload is bound to in this partition. */
@@ -104,18 +112,52 @@ type Fields = Pick<
   'queue' | 'partition' | 'transactionId' | 'offset' | 'position' | 'data' | 'headers'
 >;
 
-export type Filter = (message: Fields) => boolean;
+export interface Filter {
+  (message: Fields): boolean;
+  /** What it reads of a payload. */
+  readonly fields?: readonly WantedField[];
+  /** Tests only the conditions that do not need the payload. */
+  readonly mayMatch?: (message: Fields) => boolean;
+}
 
 /** Compiles a valid filter. */
 export function filterOf(where: Where): Filter {
-  const tests = where.map((condition): Filter => {
-    const [read, holds] = [fieldReader(condition.field), testOf(condition)];
+  const ofData = where.filter(({ field }) => field.startsWith('data'));
+  const others = where.filter((it) => !ofData.includes(it));
+  const fields = ofData.map((it) => ({
+    path: it.field,
+    containers: wantedValues(it).filter(isContainer),
+  }));
+  return Object.assign(allOf([...others, ...ofData]), { fields, mayMatch: allOf(others) });
+}
+
+function allOf(where: Where): Filter {
+  const tests = where.map(conditionOf);
+  return tests.length === 1 ? tests[0]! : (message) => tests.every((test) => test(message));
+}
+
+function conditionOf(condition: Condition): Filter {
+  const { field: path } = condition;
+  const [read, holds] = [fieldReader(path), testOf(condition)];
+  const holdsText = path.startsWith('data') ? textTestOf(condition) : undefined;
+  if (holdsText === undefined) {
     return (message) => {
       const value = read(message);
       return value !== undefined && holds(value, message);
     };
-  });
-  return tests.length === 1 ? tests[0]! : (message) => tests.every((test) => test(message));
+  }
+  return (message) => {
+    const { data } = message;
+    const field = data.find(path);
+    if (field === undefined) return false;
+    if (field.isPlainText)
+      return holdsText(data.bytes, field.start + 1, field.end - field.start - 2);
+    return holds(data.valueAt(field), message);
+  };
+}
+
+function isContainer(value: unknown): boolean {
+  return typeof value === 'object' && value !== null;
 }
 
 /** Returns a function that reads a valid field, as {@link PayloadFields.read} does. */
@@ -125,8 +167,7 @@ export function fieldReader(field: string): (message: Fields) => unknown {
     return ({ headers }) => (headers && Object.hasOwn(headers, name) ? headers[name] : undefined);
   }
   if (!field.startsWith('data')) return (message) => message[field as keyof Fields];
-  const path = pathOf(field);
-  return (message) => message.data.read(path);
+  return (message) => message.data.read(field);
 }
 
 type Test = (found: unknown, message: Fields) => boolean;
@@ -134,9 +175,10 @@ type Test = (found: unknown, message: Fields) => boolean;
 function testOf(condition: Condition): Test {
   const { op, value } = condition;
   const wanted = wantedValues(condition);
+  const containers = wanted.filter(isContainer);
   const isWanted: Test = (found, message) =>
-    found instanceof Container
-      ? wanted.some((it) => message.data.isEqual(found, it))
+    found instanceof Field
+      ? containers.some((it) => message.data.isEqual(found, it))
       : wanted.includes(found);
   const tests: Record<Condition['op'], Test> = {
     exists: () => true,
