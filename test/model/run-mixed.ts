@@ -48,7 +48,12 @@ export class MixedRun implements Host {
   constructor(seed: number) {
     this.#seed = seed;
     this.dice = new Dice(seed, 1);
-    const small: Partial<EngineLimits> = { stepRowsMax: 1, commandBytesMax: 8000 };
+    const small: Partial<EngineLimits> = {
+      stepRowsMax: 1,
+      commandBytesMax: 8000,
+      scanBytesMax: 16,
+      stretchShare: 1 / 16_384,
+    };
     this.#replicas = new Replicas(this.dice.chance(0.5) ? small : {});
     this.#replicas.compareEvery = 32;
     this.#workload = new MixedWorkload(this);

@@ -68,7 +68,7 @@ export { refuseLaneCount } from './messaging/queues/lane-count.ts';
 export { salvageState } from './store/salvage/salvage.ts';
 export type { Loss } from './store/salvage/survey.ts';
 export { readFeed } from './inspect/routing/feed.ts';
-export type { FeedQuery } from './inspect/routing/feed.ts';
+export type { FeedPage, FeedQuery } from './inspect/routing/feed.ts';
 export { readCopyHolders, readRoute, readRouteHealth } from './inspect/routing/route-view.ts';
 export { withoutNewKey } from './features/keys/plan.ts';
 export { readKeyTable } from './features/keys/state.ts';

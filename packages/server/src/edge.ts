@@ -19,7 +19,11 @@ import type { EncryptionSettings } from './config/encryption-settings.ts';
 import { fitted } from './config/memory-fit.ts';
 import { ByteBudget } from './http/budgets/byte-budget.ts';
 import { LongResponses } from './http/response/long-responses.ts';
-import { RESPONSE_BYTES_MAX, ResponseBudget } from './http/budgets/response-budget.ts';
+import {
+  FEED_HOLD_MS,
+  RESPONSE_BYTES_MAX,
+  ResponseBudget,
+} from './http/budgets/response-budget.ts';
 import { EdgeCounters } from './monitoring/edge-counters.ts';
 import type { StandbyNode } from './monitoring/link-status.ts';
 import { Monitor } from './monitoring/monitor.ts';
@@ -129,6 +133,8 @@ export interface HotEdge extends HotEdgeParts {
   readonly ackBudget: ByteBudget;
   readonly controlBudget: ByteBudget;
   readonly responses: ResponseBudget;
+  /** Pages of the feed, until they count as responses. */
+  readonly feedBudget: ByteBudget;
   /** Pops in progress, of durable queues. */
   readonly pops: LongResponses;
   readonly watchers: Watchers;
@@ -224,6 +230,10 @@ export function createHotEdge(parts: HotEdgeParts, sources: ClusterSources): Hot
       shared?.responseBytes,
       parts.responseBytesMax ?? fitted(config, RESPONSE_BYTES_MAX),
     ),
+    feedBudget: new ByteBudget({
+      bytesMax: fitted(config, RESPONSE_BYTES_MAX) / 2,
+      holdMs: FEED_HOLD_MS,
+    }),
     pops: new LongResponses(parts.popsMax ?? POPS_MAX, shared?.pops),
     watchers: new Watchers(sources.watches, clock),
     scratch: { push: new PushItems(), ack: new AckItems() },

@@ -82,6 +82,10 @@ export interface EngineLimits {
   readonly stateBytesMax: number;
   /** The number of the first queue, group, partition and dead letter; 1 if absent. Tests raise it on all members alike. */
   readonly numberMin?: number;
+  /** Payload bytes that routes scan in one step; `SCAN_BYTES` if absent. */
+  readonly scanBytesMax?: number;
+  /** The size of a route's stretch of history, as a share of the usual one; 1 if absent. */
+  readonly stretchShare?: number;
   /** The size of one Kafka transaction; `KAFKA_TRANSACTION_LIMITS.bytesMax` if absent. */
   readonly kafkaTransactionBytesMax?: number;
   /** Whether a queue that encrypts must go on doing so (`QUEEN_ENCRYPTION_FORBID_OFF`). The leader's value applies. */

@@ -212,6 +212,15 @@ export class BlockReader {
     this.payloadStart = end - shift - this.payloadLength;
   }
 
+  /** Where the last look-up has ended. Setting it after the same block was opened again spares the walk to that message. */
+  get bookmark(): readonly [ordinal: number, start: number] {
+    return [this.#knownOrdinal, this.#knownStart];
+  }
+
+  set bookmark(it: readonly [ordinal: number, start: number]) {
+    [this.#knownOrdinal, this.#knownStart] = it;
+  }
+
   /** The frame of one message, read as {@link seek} reads it. */
   frame(ordinal: number): BlockFrames {
     this.seek(ordinal);

@@ -1,36 +1,28 @@
 // Reads a page of the feed: the pushes of a tenant in commit order (wire contract §27.2, ADR 0091).
 
-import { accessKey, BrokerError, isGranted } from '@queen-ts/protocol';
+import { isGranted, payloadOf } from '@queen-ts/protocol';
 import type { Id128, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
 import { Candidate, FeedWriter, isPlaceholder } from '@queen-ts/protocol/internal';
 import type { Filter, LogPosition } from '@queen-ts/protocol/internal';
-import { AppendJournal, STAMP_SLACK_US } from '../../state/routing/append-list.ts';
+import { AppendJournal, STAMP_SLACK_US, startOf } from '../../state/routing/append-list.ts';
 import type { Append } from '../../state/routing/append-list.ts';
 import { Feeds } from '../../state/routing/feeds.ts';
-import type { Stretch } from '../../state/routing/feeds.ts';
-import { History, retainingRow } from '../../state/routing/history.ts';
+import { retainingRow, SCAN_BYTES } from '../../state/routing/history.ts';
+import type { History } from '../../state/routing/history.ts';
 import { Removals } from '../../state/routing/removals.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { FeedSelection } from './feed-selection.ts';
 import type { SelectedNames } from './feed-selection.ts';
+import { FeedStretches } from './feed-stretches.ts';
 
 /** The newest appends that are listed in memory. A reader that is further behind reads history. */
 const JOURNAL_ROWS_MAX = 131_072;
 
-/** The memory for history, in full stretches; that of one tenant; and how long an unused stretch is protected. */
-const STRETCHES_MAX = 6;
-const TENANT_STRETCHES_MAX = 4;
-const STRETCH_WEIGHT_MIN = 1 / 32;
-const STRETCH_IDLE_US = 5_000_000;
-
-/** A memory limit that lowers the store's cache below this size leaves room for fewer stretches. */
-const SMALL_NODE = { CACHE_BYTES: 48 * 1024 * 1024, STRETCHES_MAX: 2.5 } as const;
-
 /** A page ends after so many slices of work, even if it is empty. */
 const SLICES_MAX = 512;
 
-/** About the size of a small message in a page. */
-const RECORD_BYTES_HINT = 640;
+/** About what a message adds to a page beside its stored bytes and its names. */
+const RECORD_BYTES = 280;
 
 /** The work of a message, in the units of a view: for itself, and for so many of its bytes. */
 const MESSAGE_UNITS = 8;
@@ -49,13 +41,19 @@ export interface FeedQuery extends SelectedNames {
   readonly maxRecords: number;
   readonly maxBytes: number;
   readonly opener: PayloadOpener;
+  /** Asks for memory before each entry, as a total for the page. If it returns false, the page ends. */
+  readonly takeRoom?: (sizeBytes: number) => boolean;
+  /** As in the engine's limits. */
+  readonly stretchShare?: number;
 }
 
 export interface FeedPage {
   readonly count: number;
-  /** The JSON of the entries, with commas between them. */
-  readonly entries: Uint8Array;
+  /** The JSON of the entries, with commas between them, in pieces. */
+  readonly entries: readonly Uint8Array[];
   readonly next: number;
+  /** Set if the page has ended early: the bytes that `takeRoom` has refused, or `turn` without memory for history. */
+  readonly awaits: number | 'turn' | undefined;
   readonly applied: number;
   /** No message from `next` on is this old. */
   readonly resolvedUs: number;
@@ -67,7 +65,7 @@ export interface FeedPage {
 /** The blocks of one entry, each with the reader of its bytes. */
 type Entry = (readonly [Append, PayloadReader])[];
 
-/** Throws `overloaded` if there is no memory for more history, and what the opener throws. */
+/** Throws `overloaded` if too many readers wait for history, and what the opener throws. */
 export function* readFeed(view: EngineView, query: FeedQuery): Read<FeedPage> {
   return yield* new FeedRead(view, query).run();
 }
@@ -76,6 +74,7 @@ class FeedRead {
   readonly #view: EngineView;
   readonly #query: FeedQuery;
   readonly #feeds: Feeds<History>;
+  readonly #stretches: FeedStretches;
   readonly #writer: FeedWriter;
   readonly #message = new Candidate();
   readonly #selection: FeedSelection;
@@ -86,6 +85,7 @@ class FeedRead {
   #next: number;
   #resolvedUs = 0;
   #slices = 0;
+  #awaits: FeedPage['awaits'] = undefined;
 
   constructor(view: EngineView, query: FeedQuery) {
     const { state } = view;
@@ -97,10 +97,9 @@ class FeedRead {
     state.feeds ??= new Feeds(new AppendJournal(startOf(this.#applied + 1), JOURNAL_ROWS_MAX));
     this.#feeds = state.feeds as Feeds<History>;
     this.#feeds.usedUs = Math.max(view.nowUs, state.nowUs);
-    // A page of history is usually full, and a buffer that grows to its size leaves as much garbage.
-    const isBehind = this.#next <= (state.payload.stored?.movedIndex ?? 0);
-    const fullBytes = Math.min(2 * query.maxBytes, query.maxRecords * RECORD_BYTES_HINT);
-    this.#writer = new FeedWriter(state.calendar, isBehind ? fullBytes : undefined);
+    this.#stretches = new FeedStretches(view, this.#selection, query.key, query.stretchShare);
+    this.#writer = new FeedWriter(state.calendar);
+    this.#message.fields.want(query.matches.fields);
     this.#message.opener = query.opener;
   }
 
@@ -118,6 +117,7 @@ class FeedRead {
       count: this.#writer.count,
       entries: this.#writer.finish(),
       next,
+      awaits: this.#awaits,
       applied,
       resolvedUs,
       clusterId: identity!.clusterId,
@@ -148,6 +148,7 @@ class FeedRead {
   get #isFull(): boolean {
     const { count, sizeBytes } = this.#writer;
     return (
+      this.#awaits !== undefined ||
       count >= this.#query.maxRecords ||
       sizeBytes >= this.#query.maxBytes ||
       this.#slices >= SLICES_MAX
@@ -172,7 +173,11 @@ class FeedRead {
 
   *#readHistory(): Read<void> {
     const view = this.#view;
-    const stretch = this.#stretch();
+    const stretch = this.#stretches.at(this.#next);
+    if (stretch === undefined) {
+      this.#awaits = 'turn';
+      return;
+    }
     const { history } = stretch;
     while (!history.isReady) {
       if (this.#isFull) return;
@@ -182,7 +187,7 @@ class FeedRead {
       yield;
       stretch.usedUs = this.#feeds.usedUs;
     }
-    if (history.isGathered) this.#readAhead(stretch);
+    if (history.isGathered) this.#stretches.readAhead(stretch);
     // Another read may have built it when more was applied.
     const end = Math.min(history.end.entry, this.#applied + 1);
     for (let rank = history.rankAt(startOf(this.#next)); this.#next < end && !this.#isFull;) {
@@ -194,121 +199,84 @@ class FeedRead {
         rank += 1
       )
         entry.push([history.at(rank), history.payloadsAt(rank)]);
+      const entering = this.#next === history.from.entry ? 1 : 0;
+      stretch.readers += entering;
       yield* this.#readEntry(entry, Math.min(end, index + 1));
+      stretch.usedUs = this.#feeds.usedUs;
+      if (this.#awaits !== undefined) stretch.readers -= entering;
+      else stretch.firstReadUs = Math.min(stretch.firstReadUs, stretch.usedUs);
+      // Its memory counts no longer.
+      if (!this.#feeds.stretches.has(stretch)) return;
     }
-    if (this.#next > this.#applied) this.#feeds.stretches.delete(stretch);
-  }
-
-  /** The stretch that holds the next position. Readers of the same queues share it. */
-  #stretch(): Stretch<History> {
-    const { stretches, usedUs } = this.#feeds;
-    const key = `${accessKey(this.#view.scope)}\n${this.#query.key}`;
-    const before = [...stretches].find(
-      (it) => it.key === key && it.history.isReady && it.history.end.entry === this.#next,
-    );
-    if (before !== undefined) stretches.delete(before);
-    const stretch = this.#find(key, this.#next) ?? this.#add(key, this.#next, before?.history);
-    if (stretch === undefined) {
-      this.#feeds.refusedUs = usedUs;
-      const message = "too many readers are in the feed's history: retry, or use another node";
-      throw new BrokerError('overloaded', message);
-    }
-    stretch.usedUs = usedUs;
-    return stretch;
-  }
-
-  /** Lets the store copy the next stretch while this one is read, unless another reader needs the memory. */
-  #readAhead({ key, history }: Stretch<History>): void {
-    const { stretches, usedUs, refusedUs } = this.#feeds;
-    const isAlone = stretches.size === 1 && refusedUs + STRETCH_IDLE_US < usedUs;
-    const { entry } = history.end;
-    const movedIndex = this.#view.state.payload.stored?.movedIndex ?? 0;
-    const isMoved = entry <= Math.min(this.#applied, movedIndex);
-    const next = this.#find(key, entry);
-    if (next !== undefined) next.usedUs = usedUs;
-    else if (isMoved && isAlone) this.#add(key, entry, history);
-  }
-
-  /** The end of an unfinished stretch is not known yet. */
-  #find(key: string, entry: number): Stretch<History> | undefined {
-    const holds = ({ from, end, isReady }: History): boolean =>
-      from.entry === entry || (isReady && from.entry < entry && entry < end.entry);
-    return [...this.#feeds.stretches].find((it) => it.key === key && holds(it.history));
-  }
-
-  /** Begins a stretch at an entry; undefined if there is no room for it. */
-  #add(key: string, entry: number, before: History | undefined): Stretch<History> | undefined {
-    if (!this.#makeRoom()) return undefined;
-    const { state, scope } = this.#view;
-    const source = this.#selection.source();
-    const range = { from: startOf(entry), end: startOf(this.#applied + 1) };
-    const history = new History(state, source, range, before?.nextHint ?? { floorUs: 0 });
-    const stretch = { key, tenant: scope.tenant, history, usedUs: this.#feeds.usedUs };
-    this.#feeds.stretches.add(stretch);
-    return stretch;
-  }
-
-  #makeRoom(): boolean {
-    const { stretches, usedUs } = this.#feeds;
-    let [total, own] = [1, 1];
-    for (const stretch of stretches) {
-      const weight = Math.max(STRETCH_WEIGHT_MIN, stretch.history.weight);
-      const { gathering } = stretch.history;
-      const isCopying = gathering !== undefined && gathering.result === undefined;
-      if (!isCopying && stretch.usedUs + STRETCH_IDLE_US < usedUs) stretches.delete(stretch);
-      else
-        [total, own] = [
-          total + weight,
-          own + (stretch.tenant === this.#view.scope.tenant ? weight : 0),
-        ];
-    }
-    const cacheBytes = this.#view.state.payload.stored?.cacheBytes ?? Infinity;
-    const max = cacheBytes < SMALL_NODE.CACHE_BYTES ? SMALL_NODE.STRETCHES_MAX : STRETCHES_MAX;
-    return total <= max && own <= TENANT_STRETCHES_MAX;
+    if (this.#next > this.#applied) this.#stretches.leave(stretch);
   }
 
   /** Adds the matches of one entry, by queue, partition and offset. */
   *#readEntry(entry: Entry, next: number): Read<void> {
     const [view, query, message] = [this.#view, this.#query, this.#message];
     const named = [];
+    let sizeBytes = this.#writer.writtenBytes + entry.length * RECORD_BYTES;
+    if (!this.#takeRoom(sizeBytes)) return;
     for (const [block, payloads] of entry) {
       const names = block.createdUs < query.sinceUs ? undefined : this.#namesOf(block);
-      if (names !== undefined)
+      if (names !== undefined) {
         named.push({ block, payloads, queue: names[0], partition: names[1] });
+        sizeBytes +=
+          block.blockSize + block.count * (RECORD_BYTES + names[0].length + names[1].length);
+      }
       if (view.spend(MESSAGE_UNITS)) yield* this.#pause();
     }
+    if (!this.#takeRoom(sizeBytes)) return;
     named.sort((a, b) => compare(a.queue, b.queue) || compare(a.partition, b.partition));
     for (const { block, payloads, queue, partition } of named) {
       message.queue = queue;
       message.partition = partition;
       message.position = block.entryIndex;
-      for (let ordinal = 0; ordinal < block.count;) {
-        ordinal = this.#readBlock(block, payloads, ordinal);
-        if (ordinal < block.count || view.spend(0)) yield* this.#pause();
+      if (!this.#open(block, payloads)) continue;
+      for (let ordinal = 0; ordinal < block.count; ordinal += 1) {
+        message.moveTo(ordinal);
+        if (this.#isScannedInSteps) while (!message.data.scan(SCAN_BYTES / 4)) yield;
+        if (query.matches(message)) this.#writer.add(message);
+        view.charge(MESSAGE_UNITS + message.block.payloadLength / BYTES_PER_UNIT);
+        if ((isLarge(block) || ordinal === block.count - 1) && view.spend(0)) {
+          yield* this.#pause();
+          if (retainingRow(view.state, block) === 0) break;
+        }
       }
     }
     if (entry.length > 0) this.#resolvedUs = entry[0]![0].createdUs - STAMP_SLACK_US;
     this.#next = next;
   }
 
-  /** Reads from an ordinal on until the slice is used up, and returns the next ordinal. */
-  #readBlock(block: Append, payloads: PayloadReader, first: number): number {
-    const [view, message] = [this.#view, this.#message];
-    // The block may have been removed while the read yielded.
-    if (retainingRow(view.state, block) === 0) return block.count;
-    message.block.stream = block.partition;
-    message.block.open(payloads, block.entryIndex, block.blockStart, block.blockSize);
-    if (isPlaceholder(message.block)) {
-      this.#lost.set(message.queue, block.entryIndex);
-      return block.count;
-    }
-    for (let ordinal = first; ordinal < block.count; ordinal += 1) {
-      if (ordinal > first && view.spend(0)) return ordinal;
-      message.moveTo(ordinal);
-      if (this.#query.matches(message)) this.#writer.add(message);
-      view.charge(MESSAGE_UNITS + message.block.payloadLength / BYTES_PER_UNIT);
-    }
-    return block.count;
+  #takeRoom(sizeBytes: number): boolean {
+    if (this.#query.takeRoom?.(sizeBytes) === false) this.#awaits = sizeBytes;
+    return this.#awaits === undefined;
+  }
+
+  get #isScannedInSteps(): boolean {
+    const { fields, mayMatch } = this.#query.matches;
+    return (
+      this.#message.block.payloadLength > SCAN_BYTES && !!fields?.length && mayMatch!(this.#message)
+    );
+  }
+
+  /** Opens a block once, because finding a message again costs as much as all before it. Returns false if it is gone. */
+  #open(block: Append, payloads: PayloadReader): boolean {
+    const { state } = this.#view;
+    const message = this.#message;
+    const { entryIndex: index, blockStart: from, blockSize, partition: stream } = block;
+    if (retainingRow(state, block) === 0) return false;
+    message.block.stream = stream;
+    if (payloads === state.payload && isLarge(block)) {
+      // The log only lends its bytes.
+      const copy = new Uint8Array(
+        payloads.payload({ index, from, toExclusive: from + blockSize, stream }),
+      );
+      message.block.open(payloadOf(copy), index, 0, blockSize);
+    } else message.block.open(payloads, index, from, blockSize);
+    if (!isPlaceholder(message.block)) return true;
+    this.#lost.set(message.queue, index);
+    return false;
   }
 
   *#pause(): Read<void> {
@@ -331,8 +299,9 @@ class FeedRead {
   }
 }
 
-function startOf(entry: number): LogPosition {
-  return { entry, start: 0, ordinal: 0 };
+/** Whether a read may yield within a block. */
+function isLarge({ count, blockSize }: Append): boolean {
+  return count > 512 || blockSize > SCAN_BYTES;
 }
 
 function compare(a: string, b: string): number {

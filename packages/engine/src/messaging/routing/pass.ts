@@ -11,7 +11,7 @@ import {
   SEALING,
 } from '@queen-ts/protocol';
 import type { PayloadReader } from '@queen-ts/protocol';
-import { Candidate, isPlaceholder } from '@queen-ts/protocol/internal';
+import { Candidate, isPlaceholder, PayloadFields } from '@queen-ts/protocol/internal';
 import type { LogPosition } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -22,12 +22,13 @@ import {
   STAMP_SLACK_US,
 } from '../../state/routing/append-list.ts';
 import type { Append } from '../../state/routing/append-list.ts';
-import { retainingRow } from '../../state/routing/history.ts';
+import { retainingRow, SCAN_BYTES } from '../../state/routing/history.ts';
 import type { Rule } from '../../state/routing/route.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { Route, RouteCipher } from '../../state/routing/routes.ts';
 import { checkPush, planUnchargedPush } from '../push/push.ts';
 import { Copies } from './copies.ts';
+import { fieldsOf, wantFields } from './scans.ts';
 
 /** A stalled route is tried again after this time. */
 const RETRY_US = 1_000_000;
@@ -74,7 +75,10 @@ export class Pass {
   readonly #context: PlanContext;
   readonly #budget: Budget;
   readonly #cipher: RouteCipher | undefined;
-  readonly #message = new Candidate();
+  readonly #message: Candidate;
+  readonly #scanBytes: number;
+  /** Whether the pass has ended before a large message whose scan is not complete. */
+  #awaitsScan = false;
   #readers: Reader[];
   /** The start of the batch whose copies are not stored yet. */
   #stored: Progress;
@@ -85,9 +89,11 @@ export class Pass {
   #batchKind: { readonly producerSub: string | null; readonly isSealed: boolean } | undefined;
 
   constructor(context: PlanContext, routes: readonly Route[], budget: Budget) {
-    const [{ queue, position, floorUs }] = routes as [Route];
+    const [{ queue, position, floorUs, sources }] = routes as [Route];
     this.#context = context;
     this.#budget = budget;
+    this.#message = new Candidate(fieldsOf(context.state.feature(Routes), sources[0]!));
+    this.#scanBytes = context.limits.scanBytesMax ?? SCAN_BYTES;
     this.#batchBytesMax = Math.min(BATCH_BYTES, context.limits.commandBytesMax / 16);
     this.#cipher = context.state.feature(Routes).cipherOf?.(queue.tenant);
     this.#message.opener = this.#cipher?.opener ?? NO_OPENER;
@@ -117,6 +123,8 @@ export class Pass {
     message.partition = state.partitions.names.nameText(row);
     const { entry, start, ordinal: resumed } = this.#stored.position;
     const first = append.entryIndex === entry && append.blockStart === start ? resumed : 0;
+    if (first > 0)
+      block.bookmark = state.feature(Routes).bookmarks.get(this.#stored.position) ?? block.bookmark;
     const kind = { producerSub: block.producerSub, isSealed: isSealed(block) };
     const { producerSub, isSealed: wasSealed } = this.#batchKind ?? kind;
     if (producerSub !== kind.producerSub || wasSealed !== kind.isSealed)
@@ -126,7 +134,9 @@ export class Pass {
       const isSpent = this.#budget.left <= 0 || !hasRoom(this.#context, this.#batchBytes);
       if (isSpent && this.#hasRead) return this.finish(progressAt(append, ordinal));
       this.#hasRead = true;
-      message.moveTo(ordinal);
+      if (block.frameSize(ordinal) <= this.#scanBytes) message.moveTo(ordinal);
+      else if (!this.#moveToLarge(source, append, ordinal))
+        return this.#awaitScan(progressAt(append, ordinal));
       // A large message is stored reader by reader, so that the pass can end between two of them.
       const isLarge = block.payloadLength >= this.#batchBytesMax / 16;
       if (isLarge || this.#batchBytes >= this.#batchBytesMax)
@@ -142,11 +152,64 @@ export class Pass {
 
   /** Stores the remaining copies, and moves the routes to where the pass has ended. */
   finish(progress: Progress): false {
+    if (progress.position.ordinal > 0)
+      this.#context.state
+        .feature(Routes)
+        .bookmarks.set(progress.position, this.#message.block.bookmark);
     this.#store(progress);
     if (this.#readers.length > 0) this.#advance(this.#readers, progress);
     for (const reader of this.#readers) this.#noteHealth(reader, undefined);
     this.#readers = [];
     return false;
+  }
+
+  /** Call it last. Returns false if the routes wait for a scan. */
+  close(): boolean {
+    this.#message.fields.release();
+    return !this.#awaitsScan;
+  }
+
+  /** Moves to a message that is scanned in steps. Returns false until its scan is complete. */
+  #moveToLarge(source: QueueState, append: Append, ordinal: number): boolean {
+    const routes = this.#context.state.feature(Routes);
+    const [message, position] = [this.#message, positionOf(append, ordinal)];
+    const { readers } = source.routing!;
+    const rules = this.#readers
+      .flatMap(({ route }) => ruleFor(route, source, append, ordinal) ?? [])
+      .filter(readsPayload);
+    if (routes.scan !== undefined && rules.length > 0) {
+      const { fields, position: scanned } = routes.scan;
+      // A rule that was added meanwhile starts the scan again.
+      if (comparePositions(scanned, position) !== 0 || !wantFields(fields, readers).isScanned)
+        return false;
+      message.moveTo(ordinal, fields);
+      return true;
+    }
+    message.moveTo(ordinal);
+    if (!rules.some(({ matches }) => matches.mayMatch!(message))) return true;
+    const shared = message.fields;
+    try {
+      message.fields = wantFields(new PayloadFields(), readers);
+      const fields = message.data;
+      // Most of a large payload is often one string, after which little is left for the second call.
+      if (fields.scan(this.#scanBytes / 2) || fields.scan(this.#scanBytes / 2)) return true;
+      fields.keep();
+      routes.scan = { source, position, fields };
+      return false;
+    } catch (error) {
+      // A payload that cannot be decrypted stalls each route that tries to read it.
+      if (error instanceof BrokerError) return true;
+      throw error;
+    } finally {
+      message.fields = shared;
+    }
+  }
+
+  /** Ends the pass, and writes nothing if it has not moved. */
+  #awaitScan(progress: Progress): false {
+    this.#awaitsScan = true;
+    const { position } = this.#readers[0]!.route;
+    return comparePositions(position, progress.position) < 0 && this.finish(progress);
   }
 
   #offer(reader: Reader, source: QueueState, append: Append): void {
@@ -245,6 +308,10 @@ export function progressAt(block: Append, ordinal: number): Progress {
     position: positionOf(block, ordinal),
     floorUs: Math.max(0, block.createdUs - STAMP_SLACK_US),
   };
+}
+
+function readsPayload({ matches, stored }: Rule<QueueState>): boolean {
+  return matches.fields!.length > 0 || stored.partitionBy.startsWith('data');
 }
 
 function ruleFor(

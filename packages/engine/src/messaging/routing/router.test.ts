@@ -190,7 +190,9 @@ it('history of several stretches keeps the commit order, in a route and in the f
       opener: NO_OPENER,
     };
     const { entries, next } = completed(readFeed(driver.replica.view(driver.nowUs), query));
-    for (const { payload } of JSON.parse(`[${decodeUtf8(entries, 0, entries.length)}]`))
+    for (const { payload } of JSON.parse(
+      `[${entries.map((it) => decodeUtf8(it, 0, it.length)).join('')}]`,
+    ))
       seen.push(payload.n);
     from = next;
   }

@@ -8,7 +8,6 @@ import {
   positionOf,
   STAMP_SLACK_US,
 } from '../../state/routing/append-list.ts';
-import type { Append } from '../../state/routing/append-list.ts';
 import { History, partitionsOf } from '../../state/routing/history.ts';
 import type { HistorySource } from '../../state/routing/history.ts';
 import { endOf, Routes } from '../../state/routing/routes.ts';
@@ -16,6 +15,7 @@ import type { Backlog, Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { hasRoom, Pass, progressAt } from './pass.ts';
 import type { Budget } from './pass.ts';
+import { stepScan } from './scans.ts';
 
 /** The name of this work in the log and in `doctor`, if it fails. */
 export const ROUTING_JOB = 'routing';
@@ -39,7 +39,7 @@ interface StepBudget extends Budget {
   readonly storedBytes: number;
 }
 
-/** The most blocks of one source in a pass. */
+/** The most blocks in a pass. */
 const PASS_BLOCKS = 4096;
 
 /** The pause while segments are loaded or history is listed. */
@@ -56,18 +56,20 @@ export function planRoutes(context: PlanContext): void {
     storedBytes: context.payload.length - stepEnd,
   };
   const effectCount = context.head.effectCount;
-  const waiting = new Set<Route>();
+  const paused = new Set<Route>();
+  passBacklogOn(context);
+  stepScan(context);
   // A set's iterator also visits what is added meanwhile, such as the readers of a reader.
   for (const route of routes.due) {
     if (budget.left <= 0 || !hasRoom(context)) break;
-    if (route.retryUs > nowUs || waiting.has(route)) continue;
+    if (route.retryUs > nowUs || routes.waiting.has(route) || paused.has(route)) continue;
     const together = route.sources[0]!.routing!.readers.filter((it) =>
       isAlongside(it, route, nowUs),
     );
-    budget.left -= TURN_BYTES;
     const hasRead = takeTurn(context, together, budget);
+    if (hasRead) budget.left -= TURN_BYTES;
     for (const it of together) {
-      if (!hasRead) waiting.add(it);
+      if (!hasRead) paused.add(it);
       else if (routes.due.delete(it)) routes.due.add(it);
     }
   }
@@ -77,29 +79,37 @@ export function planRoutes(context: PlanContext): void {
   const hasWritten = context.head.effectCount > effectCount;
   routes.notBeforeUs =
     nextUs === Infinity ? 0 : Math.max(nextUs, hasWritten ? 0 : nowUs + PAUSE_US);
-  if (routes.due.size === 0) routes.backlog = undefined;
+  if (routes.due.size > 0) return;
+  routes.backlog = routes.scan = undefined;
+  if (routes.waiting.size > 0) routes.waiting.clear();
 }
 
 function isAlongside(a: Route, b: Route, nowUs: number): boolean {
   const isSamePlace =
     a.retryUs <= nowUs && a.floorUs === b.floorUs && comparePositions(a.position, b.position) === 0;
-  return isSamePlace && (a === b || keyOf(a) === keyOf(b));
+  return isSamePlace && hasSources(a, b.sources);
 }
 
-function keyOf({ sources }: Route): string {
-  return sources.map(({ number }) => number).join();
+function hasSources({ sources }: Route, others: Route['sources']): boolean {
+  return sources.length === others.length && sources.every((it, i) => it === others[i]);
 }
 
-/** Returns false if the routes have to wait for their history. */
+function isInJournals({ payload }: State, { sources, position }: Route): boolean {
+  return sources.every((it) =>
+    it.routing!.journal!.serves(position, payload.stored?.movedIndex ?? 0),
+  );
+}
+
+/** Returns false if the routes have to wait for their history, or for a scan. */
 function takeTurn(context: PlanContext, routes: readonly Route[], budget: StepBudget): boolean {
   const { state } = context;
   const [route] = routes as [Route];
-  const movedIndex = state.payload.stored?.movedIndex ?? 0;
-  if (route.sources.every((it) => it.routing!.journal!.serves(route.position, movedIndex))) {
-    readJournals(context, routes, budget);
-    return true;
+  if (isInJournals(state, route)) {
+    const pass = new Pass(context, routes, budget);
+    readJournals(state, pass, route);
+    return pass.close();
   }
-  const history = historyFor(context, route);
+  const history = historyFor(context, routes);
   const { stepRowsMax } = context.limits;
   while (history?.isReady === false && budget.left > 0 && history.step(stepRowsMax))
     budget.left -= HISTORY_STEP_BYTES;
@@ -109,11 +119,15 @@ function takeTurn(context: PlanContext, routes: readonly Route[], budget: StepBu
   const own = { left: Math.min(budget.left, budget.historyLeft + extraBytes) };
   const before = own.left;
   if (budget.historyLeft + extraBytes <= 0) return false;
-  state.feature(Routes).backlog!.isTried = true;
-  copyHistory(new Pass(context, routes, own), history, route);
+  const pass = new Pass(context, routes, own);
+  copyHistory(pass, history, route);
+  const hasRead = pass.close();
+  const { backlog, spans } = state.feature(Routes);
+  backlog!.isTried = hasRead;
+  spans.set(route, history.nextHint.span);
   budget.left -= before - own.left;
   budget.historyLeft -= before - own.left;
-  return true;
+  return hasRead;
 }
 
 function copyHistory(pass: Pass, history: History, { position }: Route): void {
@@ -123,51 +137,62 @@ function copyHistory(pass: Pass, history: History, { position }: Route): void {
   pass.finish({ position: history.end, floorUs: history.nextHint.floorUs });
 }
 
-function readJournals(context: PlanContext, routes: readonly Route[], budget: Budget): void {
-  const { state } = context;
-  const [route] = routes as [Route];
-  const appends: Append[] = [];
-  let end = { position: endOf(route), floorUs: Math.max(0, state.nowUs - STAMP_SLACK_US) };
-  for (const source of route.sources) {
-    const journal = source.routing!.journal!;
-    const first = journal.rowAt(route.position);
-    const last = Math.min(journal.list.count, first + PASS_BLOCKS);
-    for (let row = first; row < last; row += 1) appends.push(journal.list.at(row));
-    const next = last < journal.list.count ? journal.list.at(last) : undefined;
-    if (next !== undefined && isBefore(next, end.position)) end = progressAt(next, 0);
+/** Merges the journals of the sources, and looks only at the blocks that the pass takes. */
+function readJournals(state: State, pass: Pass, route: Route): void {
+  const end = { position: endOf(route), floorUs: Math.max(0, state.nowUs - STAMP_SLACK_US) };
+  const journals = route.sources.map((source) => source.routing!.journal!);
+  const sources = journals.map((journal) => journal.appendsFrom(route.position));
+  const heads = sources.map((it) => it.next().value);
+  for (let left = PASS_BLOCKS; ; left -= 1) {
+    let first = 0;
+    for (let i = 1; i < heads.length; i += 1)
+      if (!heads[first] || (heads[i] && isBefore(heads[i]!, positionOf(heads[first]!)))) first = i;
+    const append = heads[first];
+    if (append === undefined || left === 0)
+      return void pass.finish(append ? progressAt(append, 0) : end);
+    if (!pass.read(append, state.payload)) return;
+    heads[first] = sources[first]!.next().value;
   }
-  if (route.sources.length > 1)
-    appends.sort((a, b) => comparePositions(positionOf(a), positionOf(b)));
-  const pass = new Pass(context, routes, budget);
-  for (const append of appends) {
-    if (isBefore(append, end.position) && !pass.read(append, state.payload)) return;
+}
+
+/** The stretch at the position of some routes; undefined while others read theirs. One at a time bounds the memory. */
+function historyFor(context: PlanContext, together: readonly Route[]): History | undefined {
+  const routes = context.state.feature(Routes);
+  const [route] = together as [Route];
+  if (!uses(route, routes.backlog)) {
+    for (const it of together) routes.waiting.add(it);
+    passBacklogOn(context);
   }
-  pass.finish(end);
+  if (!uses(route, routes.backlog)) return undefined;
+  for (const it of together) routes.waiting.delete(it);
+  return routes.backlog!.history;
 }
 
 /**
- * The stretch at a route's position; undefined while other routes read theirs. One at a time bounds the memory. A stalled
- * route keeps its stretch until it has tried it once, or two of them would replace each other's unfinished ones forever.
+ * Once no route needs the stretch, begins that of the route that has waited longest. A stalled route keeps its stretch until
+ * it has tried it once, or two of them would replace each other's unfinished ones forever.
  */
-function historyFor({ state }: PlanContext, route: Route): History | undefined {
+function passBacklogOn({ state, limits }: PlanContext): void {
   const routes = state.feature(Routes);
-  const { backlog } = routes;
-  if (backlog !== undefined) {
-    if (uses(route, backlog)) return backlog.history;
-    for (const other of routes.due)
-      if ((other.stall === undefined || !backlog.isTried) && uses(other, backlog)) return undefined;
+  const { backlog, due, waiting } = routes;
+  if (waiting.size === 0) return;
+  const users =
+    backlog?.sources[0]!.routing!.readers.filter((it) => due.has(it) && uses(it, backlog)) ?? [];
+  for (const it of users) waiting.delete(it);
+  if (users.some((it) => (it.stall === undefined || !backlog!.isTried) && !isInJournals(state, it)))
+    return;
+  for (const route of waiting) {
+    waiting.delete(route);
+    if (!due.has(route)) continue;
+    const { sources, position: from, floorUs } = route;
+    const range = { from, end: endOf(route), share: limits.stretchShare ?? 1 };
+    const history = new History(state, sourceOf(state, sources), range, {
+      floorUs,
+      span: routes.spans.get(route),
+    });
+    routes.backlog = { sources, history, isTried: false };
+    return;
   }
-  const key = keyOf(route);
-  const follows =
-    backlog?.key === key && comparePositions(backlog.history.end, route.position) === 0;
-  const hint = {
-    ...(follows && backlog.history.isReady && backlog.history.nextHint),
-    floorUs: route.floorUs,
-  };
-  const range = { from: route.position, end: endOf(route) };
-  const history = new History(state, sourceOf(state, route.sources), range, hint);
-  routes.backlog = { key, history, isTried: false };
-  return history;
 }
 
 /** A function of its own, because its closure would otherwise keep the previous stretch, and so all earlier ones. */
@@ -175,15 +200,12 @@ function sourceOf(state: State, sources: Route['sources']): HistorySource {
   return { partitions: partitionsOf(state, sources), hasQueue: (queue) => sources.includes(queue) };
 }
 
-function uses(route: Route, { key, history }: Backlog): boolean {
-  return keyOf(route) === key && covers(history, route);
-}
-
-function covers({ from, end, floorUs }: History, route: Route): boolean {
+/** The end of an unfinished stretch is not known yet, so only the routes in its first block use it. */
+function uses(route: Route, backlog: Backlog | undefined): boolean {
+  if (backlog === undefined || !hasSources(route, backlog.sources)) return false;
+  const { from, end, floorUs, isReady } = backlog.history;
   const { position } = route;
-  return (
-    floorUs <= route.floorUs &&
-    comparePositions(from, position) <= 0 &&
-    comparePositions(position, end) < 0
-  );
+  if (floorUs > route.floorUs) return false;
+  if (!isReady) return position.entry === from.entry && position.start === from.start;
+  return comparePositions(from, position) <= 0 && comparePositions(position, end) < 0;
 }

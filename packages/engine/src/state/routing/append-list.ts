@@ -7,6 +7,9 @@ const COLUMN = { ENTRY: 0, START: 1, SIZE: 2, PARTITION: 3, OFFSET: 4, COUNT: 5,
 const WIDTH = 7;
 const ROWS_MIN = 16;
 
+/** A list with room for more rows shrinks when most of them are dropped. A journal may always have so many. */
+const ROWS_KEPT = 4096;
+
 export const LOG_START: LogPosition = { entry: 0, start: 0, ordinal: 0 };
 
 /** Appends to one partition in one entry are stamped a microsecond apart, so stamps may run ahead of commit order. */
@@ -19,6 +22,11 @@ export interface Append extends BlockRecord {
 
 export function comparePositions(a: LogPosition, b: LogPosition): number {
   return a.entry - b.entry || a.start - b.start || a.ordinal - b.ordinal;
+}
+
+/** The position before the first block of an entry. */
+export function startOf(entry: number): LogPosition {
+  return { entry, start: 0, ordinal: 0 };
 }
 
 export function positionOf({ entryIndex, blockStart }: BlockRecord, ordinal = 0): LogPosition {
@@ -71,6 +79,8 @@ export class AppendList {
   dropFirst(count: number): void {
     this.#rows.copyWithin(0, count * WIDTH, this.count * WIDTH);
     this.count -= count;
+    const length = Math.max(ROWS_KEPT, 2 * this.count) * WIDTH;
+    if (2 * length <= this.#rows.length) this.#rows = this.#rows.slice(0, length);
   }
 }
 
@@ -97,6 +107,7 @@ export class AppendJournal {
   readonly #rowsMax: number;
   #entry: number;
   #start: number;
+  #forgotten = 0;
 
   constructor(from: LogPosition, rowsMax: number) {
     this.from = from;
@@ -110,9 +121,11 @@ export class AppendJournal {
     return { entry: this.#entry, start: this.#start, ordinal: 0 };
   }
 
-  add(partition: number, block: BlockRecord): void {
-    if (this.list.count === this.#rowsMax)
-      this.forgetBefore(positionOf(this.list.at(this.#rowsMax / 2)));
+  /** @param rowsMax lowers its limit, for now. */
+  add(partition: number, block: BlockRecord, rowsMax: number = this.#rowsMax): void {
+    const { count } = this.list;
+    if (count >= Math.min(this.#rowsMax, Math.max(ROWS_KEPT, rowsMax)))
+      this.forgetBefore(positionOf(this.list.at(count >>> 1)));
     this.list.add(partition, block);
     this.#entry = block.entryIndex;
     this.#start = block.blockStart + block.blockSize;
@@ -121,6 +134,13 @@ export class AppendJournal {
   /** The first row at or after a position. */
   rowAt(position: LogPosition): number {
     return countBefore(this.list.count, (row) => this.list.at(row), position);
+  }
+
+  /** The appends from a position on. Meanwhile it may forget those that were yielded. */
+  *appendsFrom(position: LogPosition): Generator<Append, undefined> {
+    const end = this.#forgotten + this.list.count;
+    for (let row = this.#forgotten + this.rowAt(position); row < end; row += 1)
+      yield this.list.at(row - this.#forgotten);
   }
 
   /** Whether it has every append from a position on, and none of those is in a segment. */
@@ -135,5 +155,6 @@ export class AppendJournal {
     if (count === 0) return;
     this.from = count === this.list.count ? this.end : positionOf(this.list.at(count));
     this.list.dropFirst(count);
+    this.#forgotten += count;
   }
 }

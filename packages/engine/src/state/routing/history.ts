@@ -11,8 +11,12 @@ import type { QueueState } from '../queue-state.ts';
 import type { State } from '../state.ts';
 import { AppendList, countBefore, isBefore, positionOf, STAMP_SLACK_US } from './append-list.ts';
 import type { Append } from './append-list.ts';
+import type { HistoryHint } from './feeds.ts';
 
-/** A stretch ends with the entry that reaches either. */
+/** Payload bytes that a filter scans in one step. */
+export const SCAN_BYTES = 512 * 1024;
+
+/** A full stretch ends with the entry that reaches either. */
 const BYTES_MAX = 32 * 1024 * 1024;
 const ROWS_MAX = 98_304;
 
@@ -38,14 +42,6 @@ export interface HistorySource {
   readonly partitions: Iterator<number>;
   /** Set if those are all partitions of the queues that pass this test. */
   readonly hasQueue: ((queue: QueueState) => boolean) | undefined;
-}
-
-/** What a stretch can learn from the one before it. */
-export interface HistoryHint {
-  /** No block of the stretch is older; 0 if that is unknown. */
-  readonly floorUs: number;
-  /** About how many entries fit. */
-  readonly span?: number;
 }
 
 /** The numbers of the partitions of some queues, and 0 for a gap. */
@@ -102,6 +98,7 @@ export class History {
   isGathered = false;
   readonly #state: Tables;
   readonly #source: HistorySource;
+  readonly #share: number;
   readonly #wait = new LoadWait();
   /** Blocks from this entry on are left out. */
   #entryEnd: number;
@@ -121,22 +118,24 @@ export class History {
   /** The rows that were copied, or the parts of the store's copy that were listed. */
   #copied = 0;
 
-  /** @param range the state must have every block before `range.end`. */
+  /** @param range the state must have every block before `range.end`. `share` is the part of the full size to use. */
   constructor(
     state: Tables,
     source: HistorySource,
-    range: { readonly from: LogPosition; readonly end: LogPosition },
+    range: { readonly from: LogPosition; readonly end: LogPosition; readonly share: number },
     { floorUs, span }: HistoryHint,
   ) {
     this.#state = state;
     this.#source = source;
+    this.#share = range.share;
     this.from = { ...range.from, ordinal: 0 };
     this.end = range.end;
     this.floorUs = floorUs;
     // Without a hint, it assumes that the node's blocks are spread evenly over the range.
     const share = ROWS_MAX / Math.max(1, state.blocks.blockCount);
     const guess = Math.ceil(share * (range.end.entry + 1 - range.from.entry));
-    this.#entryEnd = range.from.entry + Math.min(span ?? Math.max(1, guess), SPAN_MAX);
+    this.#entryEnd =
+      range.from.entry + Math.min(Math.max(1, Math.ceil((span ?? guess) * range.share)), SPAN_MAX);
     this.gathering = this.#gather();
   }
 
@@ -144,16 +143,16 @@ export class History {
     return this.#list.count;
   }
 
-  /** The part of its limits that it uses; 1 until it is ready. */
+  /** Once it is ready: the part of the full size that it uses. */
   get weight(): number {
-    return this.isReady ? Math.max(this.#fullness, this.#bytes.length / BYTES_MAX) : 1;
+    return Math.max(this.count / ROWS_MAX, this.#bytes.length / BYTES_MAX);
   }
 
   /** For the stretch that starts at {@link end}. */
   get nextHint(): HistoryHint {
     if (this.count === 0) return { floorUs: this.floorUs };
     const [first, last] = [this.at(0), this.at(this.count - 1)];
-    const span = Math.ceil((last.entryIndex - first.entryIndex + 1) / this.#fullness);
+    const span = Math.ceil((last.entryIndex - first.entryIndex + 1) / this.#fullness / this.#share);
     return { floorUs: Math.max(0, last.createdUs - STAMP_SLACK_US), span };
   }
 
@@ -189,7 +188,7 @@ export class History {
   }
 
   get #fullness(): number {
-    return Math.max(this.#sizeBytes / BYTES_MAX, this.count / ROWS_MAX);
+    return Math.max(this.#sizeBytes / BYTES_MAX, this.count / ROWS_MAX) / this.#share;
   }
 
   #gather(): Gathering | undefined {
@@ -202,8 +201,8 @@ export class History {
     return stored.gather?.({
       from: this.from.entry,
       toExclusive,
-      rowsMax: ROWS_MAX,
-      bytesMax: BYTES_MAX,
+      rowsMax: ROWS_MAX * this.#share,
+      bytesMax: BYTES_MAX * this.#share,
       sinceUs: this.floorUs,
       hasQueue: (number) => queues.has(number) && hasQueue(queues.get(number)!),
     });
@@ -315,7 +314,10 @@ export class History {
     let [bytes, count, entry] = [0, 0, 0];
     for (const row of this.#sorted()) {
       const block = list.at(row);
-      if (block.entryIndex > entry && (bytes >= BYTES_MAX || count >= ROWS_MAX)) {
+      if (
+        block.entryIndex > entry &&
+        Math.max(bytes / BYTES_MAX, count / ROWS_MAX) >= this.#share
+      ) {
         this.end = { ...positionOf(block), start: 0 };
         break;
       }

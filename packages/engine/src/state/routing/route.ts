@@ -4,6 +4,9 @@ import type { BlockRecord, EffectOf } from '@queen-ts/protocol';
 import type { Filter, LogPosition, RouteRule } from '@queen-ts/protocol/internal';
 import type { AppendJournal } from './append-list.ts';
 
+/** The journal rows that the routes which are behind share. */
+const JOURNALS_ROWS_MAX = 262_144;
+
 /** A rule with its compiled filter. */
 export interface Rule<Q> {
   readonly stored: RouteRule;
@@ -59,7 +62,8 @@ export class Routing<Q> {
 
   noteAppend(partition: number, block: BlockRecord): void {
     if (this.journal === undefined) return;
-    this.journal.add(partition, block);
+    const share = this.readers.length / this.readers[0]!.sources.length / (this.#due.size + 1);
+    this.journal.add(partition, block, share * JOURNALS_ROWS_MAX);
     // Adding them once for an entry is not enough: a route may catch up in the middle of it.
     for (const route of this.readers) this.#due.add(route);
   }

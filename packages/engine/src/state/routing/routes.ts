@@ -1,11 +1,12 @@
 // The routes of all queues.
 
 import { tenantKey } from '@queen-ts/protocol';
-import type { PayloadOpener } from '@queen-ts/protocol';
-import type { LogPosition, RouteRule } from '@queen-ts/protocol/internal';
+import type { BlockReader, PayloadOpener } from '@queen-ts/protocol';
+import type { LogPosition, PayloadFields, RouteRule } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../queue-state.ts';
 import type { State } from '../state.ts';
 import { comparePositions, isBefore } from './append-list.ts';
+import type { AppendJournal } from './append-list.ts';
 import type { History } from './history.ts';
 import type { RouteOf } from './route.ts';
 
@@ -19,11 +20,17 @@ export interface RouteCipher {
 
 /** The older messages that routes are reading. */
 export interface Backlog {
-  /** The same for routes with the same sources. */
-  readonly key: string;
+  readonly sources: Route['sources'];
   readonly history: History;
   /** Whether a route has tried to copy from it. */
   isTried: boolean;
+}
+
+/** The scan of a large payload, which takes several steps. */
+interface LargeScan {
+  readonly source: QueueState;
+  readonly position: LogPosition;
+  readonly fields: PayloadFields;
 }
 
 export class Routes {
@@ -35,6 +42,19 @@ export class Routes {
   notBeforeUs = 0;
   /** Derived. */
   backlog: Backlog | undefined = undefined;
+  /** The routes that wait for a backlog of their own, in the order of their turns. Derived. */
+  readonly waiting = new Set<Route>();
+  /** About how many entries fit into a route's next stretch. Derived. */
+  readonly spans = new WeakMap<Route, number | undefined>();
+  /** For a route's position within a block. Derived. */
+  readonly bookmarks = new WeakMap<LogPosition, BlockReader['bookmark']>();
+  /** Derived. */
+  scan: LargeScan | undefined = undefined;
+  /** By the journal of a source: the scanner of its readers, and the rules that it was made for. Derived. */
+  readonly scanners = new WeakMap<
+    AppendJournal,
+    { readonly fields: PayloadFields; readonly rules: readonly Route['rules'][] }
+  >();
   /** Where the leader's last step of copying ended. Derived. */
   lastStep = { entryIndex: 0, payloadBytes: 0 };
   /** The hidden queues of deleted groups that have no dead letters left. Derived. */

@@ -16,27 +16,38 @@ const ID = fragment(',"id":"');
 const TRANSACTION_ID = fragment('","transactionId":"');
 const PAYLOAD = fragment('","payload":');
 
+/** A page is written in pieces, because a buffer that doubles would take several times its size. */
+const PIECE = { BYTES: 60 * 1024, SPARE_BYTES: 4096 } as const;
+
 /** Writes the `entries` array of a feed response. */
 export class FeedWriter {
   count = 0;
   /** The stored size of the messages. */
   sizeBytes = 0;
-  readonly #writer: JsonWriter;
+  #writer = new JsonWriter(4096);
+  readonly #pieces: Uint8Array[] = [];
+  #piecesBytes = 0;
   readonly #calendar: Calendar;
   readonly #id = new Uint32Array(4);
   /** The start and the end of the last entry, which the next one usually shares. */
   #head = { position: 0, queue: '', bytes: NULL };
   #tail = { createdUs: -1, bytes: NULL };
 
-  constructor(calendar: Calendar, sizeHint = 4096) {
-    this.#writer = new JsonWriter(sizeHint);
+  constructor(calendar: Calendar) {
     this.#calendar = calendar;
   }
 
   /** Throws as `Candidate.payload` does. */
   add(message: Candidate): void {
-    const writer = this.#writer;
     const { block, payload, storedHeaders } = message;
+    if (this.#writer.size + payload.length > PIECE.BYTES) {
+      this.#pieces.push(this.#writer.finish());
+      this.#piecesBytes += this.#writer.size;
+      this.#writer = new JsonWriter(
+        Math.max(PIECE.BYTES, block.frameSize(message.ordinal)) + PIECE.SPARE_BYTES,
+      );
+    }
+    const writer = this.#writer;
     if (this.count > 0) writer.raw(COMMA);
     writer.raw(this.#headOf(message));
     writer.string(message.partition);
@@ -58,8 +69,12 @@ export class FeedWriter {
     this.sizeBytes += block.frameSize(message.ordinal);
   }
 
-  finish(): Uint8Array {
-    return this.#writer.finish();
+  get writtenBytes(): number {
+    return this.#piecesBytes + this.#writer.size;
+  }
+
+  finish(): Uint8Array[] {
+    return [...this.#pieces, this.#writer.finish()];
   }
 
   #addHeaders(message: Candidate, stored: Uint8Array): void {

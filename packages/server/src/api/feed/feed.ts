@@ -2,7 +2,7 @@
 
 import { formatUuid } from '@queen-ts/base';
 import { readFeed } from '@queen-ts/engine/internal';
-import type { FeedQuery } from '@queen-ts/engine/internal';
+import type { FeedPage, FeedQuery } from '@queen-ts/engine/internal';
 import {
   BrokerError,
   ignoredValue,
@@ -13,9 +13,12 @@ import {
   TIME_WORDS,
 } from '@queen-ts/protocol';
 import { FEED_WHERE, filterOf, readWhere } from '@queen-ts/protocol/internal';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
+import type { Reservation } from '../../http/budgets/byte-budget.ts';
+import { FEED_HOLD_MS } from '../../http/budgets/response-budget.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { warn } from '../../http/input/warn.ts';
 import { pacedJson } from '../../http/response/paced-json.ts';
@@ -28,8 +31,23 @@ const RECORDS = { absent: 1000, max: 10_000 };
 const BYTES = { absent: 1024 * 1024, max: 16 * 1024 * 1024 };
 const WAIT_MS_MAX = 30_000;
 
+/** A page of this size needs no room in the budget. */
+const FREE_BYTES = 256 * 1024;
+
+/** How often a reader asks whether its turn in the history has come. */
+const TURN_POLL_MS = 20;
+
 /** Reads a page, and waits for a message if the body asks for that. */
 export async function serveFeed(edge: Edge, exchange: Exchange): Promise<Response> {
+  const room = edge.feedBudget.open(edge.caller);
+  try {
+    return await respond(edge, exchange, room);
+  } finally {
+    room.release();
+  }
+}
+
+async function respond(edge: Edge, exchange: Exchange, room: Reservation): Promise<Response> {
   const { broker, clock, caller } = edge;
   const body = await takeBody(edge, exchange, (bytes) => readJsonBody(FeedBody, bytes));
   if (body.since != null && body.from == null)
@@ -38,7 +56,7 @@ export async function serveFeed(edge: Edge, exchange: Exchange): Promise<Respons
   const signal = outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
   const endUs = clock.monotonicUs() + Math.min(body.maxWaitMs ?? 0, WAIT_MS_MAX) * 1000;
   for (let query = queryOf(edge, body); ;) {
-    const page = await readState(edge, (view) => readFeed(view, query));
+    const page = await readPage(edge, query, room, signal);
     const { entries, next, applied, removedThrough } = page;
     const caughtUp = next > applied;
     const wait = { waitUs: endUs - clock.monotonicUs(), signal, caller };
@@ -60,8 +78,40 @@ export async function serveFeed(edge: Edge, exchange: Exchange): Promise<Respons
       clusterId: formatUuid(page.clusterId),
       removedThrough: Object.fromEntries(removedThrough),
     });
-    await edge.responses.reserve(caller, outgoing, { bytes: entries.length + rest.length });
-    return pacedJson(clock, ['{"entries":[', entries, `],${rest.slice(1)}`]);
+    const bytes = entries.reduce((sum, { length }) => sum + length, rest.length);
+    await edge.responses.reserve(caller, outgoing, { bytes });
+    return pacedJson(clock, ['{"entries":[', ...entries, `],${rest.slice(1)}`]);
+  }
+}
+
+/** Waits for a while if the node has no memory to get any further. A page with messages keeps its `room`. */
+async function readPage(
+  edge: Edge,
+  query: FeedQuery,
+  room: Reservation,
+  signal: Pick<AbortSignal, 'aborted'>,
+): Promise<FeedPage> {
+  const takeRoom = (bytes: number): boolean =>
+    bytes <= Math.max(FREE_BYTES, room.bytes) ||
+    (edge.feedBudget.waiterCount === 0 && room.widenNow(bytes));
+  for (const endMs = performance.now() + FEED_HOLD_MS; ;) {
+    const page = await readState(edge, (view) => readFeed(view, { ...query, takeRoom }));
+    const { awaits, count, next } = page;
+    if (count > 0) return page;
+    room.release();
+    if (
+      awaits === undefined ||
+      next > Math.max(1, query.from!) ||
+      signal.aborted ||
+      performance.now() > endMs
+    )
+      return page;
+    try {
+      await (awaits === 'turn' ? sleep(TURN_POLL_MS) : room.widen(awaits));
+    } catch (error) {
+      if (error instanceof BrokerError) return page;
+      throw error;
+    }
   }
 }
 

@@ -15,6 +15,9 @@ export const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
 /** How long a pop or fetch waits for room. */
 const HOLD_MS = 10_000;
 
+/** How long a page of the feed waits for memory before it is returned empty. It is within the SDK's margin for a response. */
+export const FEED_HOLD_MS = 4000;
+
 const FULL =
   'too many large responses are waiting to be read on this node; nothing was changed: read or close them, and try again';
 
