@@ -1,11 +1,12 @@
 // The operation `link` of transactions and stream cycles.
 
+import { BlockReader } from '@queen-ts/protocol';
 import { startBroker } from '@queen-ts/server/embed';
 import { createTestBroker } from '@queen-ts/server/test-broker';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 
 /** The test broker always has the newest cluster version. */
 async function startAtVersion4() {
@@ -226,3 +227,25 @@ test.each([
     expect(await pop('in', 'other')).toHaveLength(1);
   },
 );
+
+test('many links, in any order, open each block of their sources twice', async () => {
+  const { call, commit, pop } = await start();
+  const sources = Array.from({ length: 200 }, (_, n) => ({
+    partition: `p${n % 2}`,
+    offset: n >> 1,
+    transactionId: `t${n}`,
+  }));
+  const items = sources.map(({ partition, transactionId }, payload) => ({
+    queue: 'in',
+    partition,
+    transactionId,
+    payload,
+  }));
+  await call('POST push', { items });
+  const open = vi.spyOn(BlockReader.prototype, 'open');
+  onTestFinished(() => open.mockRestore());
+  await commit(sources.toReversed().map((it) => linkOf(it.partition, it)));
+  expect(open.mock.calls.length).toBeGreaterThanOrEqual(4);
+  expect(open.mock.calls.length).toBeLessThan(10);
+  expect((await pop('out')).slice(0, 3).map(({ data }) => data)).toEqual([199, 198, 197]);
+});

@@ -60,19 +60,23 @@ export async function submitWithLinks(
     await reservation.widen(Math.min(bytes + links.length * ORIGIN_BYTES, bodyBytesMax));
     const stored = new StoredMessages(broker.payloads);
     const open = function* (): Generator<undefined, (LinkedMessage | undefined)[]> {
-      const found: (LinkedMessage | undefined)[] = [];
-      for (const source of sources) {
+      const found = sources.map((): LinkedMessage | undefined => undefined);
+      // In this order, each block is opened once and read from front to back.
+      const numberOf = (i: number): number => sources[i]?.number ?? 0;
+      const order = [...links.keys()].sort(
+        (a, b) => numberOf(a) - numberOf(b) || links[a]!.offset - links[b]!.offset,
+      );
+      for (const i of order) {
+        const source = sources[i];
         const record = source && stored.read(source.spans[0]!, source.number);
         const message = record?.lost ? undefined : record;
         // The stored bytes are only lent.
         const payload =
           source && message && Uint8Array.from(openPayload(message, source, encryption.opener));
-        found.push(
-          payload && {
-            ...source,
-            message: { ...message, payload, headers: Uint8Array.from(message.headers) },
-          },
-        );
+        found[i] = payload && {
+          ...source,
+          message: { ...message, payload, headers: Uint8Array.from(message.headers) },
+        };
         yield;
       }
       return found;
