@@ -161,6 +161,7 @@ export class LogRows {
         return;
       case 'messagesRemoved':
       case 'queueLost':
+      case 'deletedQueuePut':
         // Only the feed reads them.
         return;
       case 'offsetKept':

@@ -66,6 +66,8 @@ export class QueueState {
   tenantUsage: { storedBytes: number; handouts: number } | undefined = undefined;
   /** Time of the newest append that its partitions saw, 0 before the first. Derived. */
   newestAppendUs = 0;
+  /** The entry of its newest append; after a restore, of the newest that is retained. Derived. */
+  newestEntry = 0;
   /** No client's transaction id was remembered for it after this time. Derived, and later after a restore. */
   newestIdUs = 0;
   /**

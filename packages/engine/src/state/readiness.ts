@@ -24,6 +24,7 @@ export function arm(state: State, group: GroupState, partitionRow: number): void
 export function noteAppend(state: State, queue: QueueState, partitionRow: number): void {
   const lastAppendUs = state.partitions.lastAppendUs.get(partitionRow);
   queue.newestAppendUs = Math.max(queue.newestAppendUs, lastAppendUs);
+  queue.newestEntry = state.entryIndex;
   const waitUs = Math.max(queue.delayUs, Math.min(queue.windowUs, queue.windowMaxUs));
   if (waitUs > 0) {
     // Every append extends the window. The timer checks for that when it fires.

@@ -1,15 +1,18 @@
 // Reads a page of the feed: the pushes of a tenant in commit order (wire contract §27.2, ADR 0091).
 
+import { Fifo } from '@queen-ts/base';
 import { isGranted, payloadOf } from '@queen-ts/protocol';
 import type { Id128, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
 import { Candidate, FeedWriter, isPlaceholder } from '@queen-ts/protocol/internal';
 import type { Filter, LogPosition } from '@queen-ts/protocol/internal';
 import { AppendJournal, STAMP_SLACK_US, startOf } from '../../state/routing/append-list.ts';
 import type { Append } from '../../state/routing/append-list.ts';
+import { DeletedQueues } from '../../state/routing/deleted-queues.ts';
+import type { Deletion } from '../../state/routing/deleted-queues.ts';
 import { Feeds } from '../../state/routing/feeds.ts';
 import { retainingRow, SCAN_BYTES } from '../../state/routing/history.ts';
 import type { History } from '../../state/routing/history.ts';
-import { Removals } from '../../state/routing/removals.ts';
+import { DELETED_MAX, Removals } from '../../state/routing/removals.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { FeedSelection } from './feed-selection.ts';
 import type { SelectedNames } from './feed-selection.ts';
@@ -130,16 +133,28 @@ class FeedRead {
     const { state, scope } = this.#view;
     const removals = state.feature(Removals);
     const found = this.#lost;
-    if (removals.newest < from) return [...found];
-    for (const [queue, entry] of removals.through) {
-      const isLost = entry >= from && this.#selection.has(queue);
-      if (isLost) found.set(queue.name, Math.max(entry, found.get(queue.name) ?? 0));
+    const note = (name: string, entry: number): unknown =>
+      found.set(name, Math.max(entry, found.get(name) ?? 0));
+    const isSelected = (name: string): boolean =>
+      isGranted(scope.grants, name) && this.#query.hasQueue(name);
+    for (const [queue, entry] of removals.newest < from ? [] : removals.through) {
+      if (entry >= from && this.#selection.has(queue)) note(queue.name, entry);
       if (this.#view.spend(entry >= from ? MESSAGE_UNITS : 1)) yield;
     }
-    for (const [name, entry] of removals.deletedOf(scope.tenant)) {
-      if (entry < from) continue;
-      if (name === undefined || (isGranted(scope.grants, name) && this.#query.hasQueue(name)))
-        found.set(name ?? '*', Math.max(entry, found.get(name ?? '*') ?? 0));
+    // Only the newest are named, so a name never appears for the first time on a later page.
+    const named = new Fifo<Deletion>();
+    for (let last: Deletion | undefined = ['', from]; last !== undefined;) {
+      const deletions: Deletion[] = state.feature(DeletedQueues).after(scope.tenant, last, 256);
+      for (const it of deletions) {
+        if (isSelected(it[0])) named.push(it);
+        if (named.size > DELETED_MAX) note('*', named.shift()![1]);
+        if (this.#view.spend(MESSAGE_UNITS)) yield;
+      }
+      last = deletions.at(-1);
+    }
+    for (const it of named.drain()) note(...it);
+    for (const [name, entry] of removals.newest < from ? [] : removals.deletedOf(scope.tenant)) {
+      if (entry >= from && (name === undefined || isSelected(name))) note(name ?? '*', entry);
       if (this.#view.spend(MESSAGE_UNITS)) yield;
     }
     return [...found];

@@ -177,5 +177,6 @@ export class PartitionReader {
     if (!isValid) throw new CodecError(`${retained} blocks of partition ${this.#before.number}`);
     blocks.tails.restore(row, tail);
     queue.retainedBlocks += retained;
+    queue.newestEntry = Math.max(queue.newestEntry, newest.entryIndex);
   }
 }

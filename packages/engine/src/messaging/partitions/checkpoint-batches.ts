@@ -184,6 +184,8 @@ export class PartitionBatchReader {
       messages += values.tail[i]! - values.logStart[i]!;
       blocks += values.blockCount[i]!;
       bytes += values.retainedBytes[i]!;
+      if (values.blockCount[i]! > 0)
+        queue.newestEntry = Math.max(queue.newestEntry, values.entryIndex[i]!);
       newestUs = Math.max(newestUs, values.lastAppendUs[i]!);
     }
     queue.newestAppendUs = newestUs;

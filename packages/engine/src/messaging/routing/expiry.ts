@@ -7,28 +7,16 @@ import { comparePositions } from '../../state/routing/append-list.ts';
 import { firstBlockFrom } from '../../state/routing/history.ts';
 import { Removals } from '../../state/routing/removals.ts';
 import { isBehind } from '../../state/routing/routes.ts';
-import { chargeWork, WORK } from '../../state/work.ts';
 
-/** The most partitions in which a deletion looks for the newest message. */
-const SEARCHED_MAX = 65_536;
-
-/** Notes that a queue is about to be deleted. One that is too large to search counts as written until now. */
+/** Notes that a queue is about to be deleted. */
 export function noteDeleted(context: PlanContext, queue: QueueState): void {
   const { state } = context;
   if (state.clusterVersion < SINCE_VERSION.routing || queue.isHidden) return;
-  const { tails } = state.blocks;
-  const { tenant, name, partitions } = queue;
-  const end = queue.retainedMessages === 0 ? 0 : partitions.end;
-  let through = state.feature(Removals).through.get(queue) ?? 0;
-  if (end > SEARCHED_MAX) through = state.entryIndex;
-  else {
-    chargeWork(state, end * WORK.CURSOR_VISIT);
-    for (let ordinal = 0; ordinal < end; ordinal += 1) {
-      const row = partitions.row(ordinal);
-      if (row !== 0 && tails.retained(row) > 0) through = Math.max(through, tails.entryIndex(row));
-    }
-  }
-  if (through > 0) context.emit({ kind: 'queueLost', tenant, name, through });
+  const { tenant, name } = queue;
+  const retained = queue.retainedMessages === 0 ? 0 : queue.newestEntry;
+  const through = Math.max(retained, state.feature(Removals).through.get(queue) ?? 0);
+  const kind = state.clusterVersion < SINCE_VERSION.deletedQueues ? 'queueLost' : 'deletedQueuePut';
+  if (through > 0) context.emit({ kind, tenant, name, through });
 }
 
 /** Notes that a queue loses messages, of which the newest is in the entry `through`. */

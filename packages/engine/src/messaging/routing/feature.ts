@@ -3,8 +3,10 @@
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect } from '@queen-ts/protocol';
 import type { EngineFeature } from '../../state/feature.ts';
+import { frozenRows } from '../../state/frozen-rows.ts';
 import { queueByNumber } from '../../state/invariants.ts';
 import { DeletedFilters } from '../../state/routing/deleted-filters.ts';
+import { DeletedQueues } from '../../state/routing/deleted-queues.ts';
 import { Removals } from '../../state/routing/removals.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
@@ -37,7 +39,18 @@ export const ROUTING: EngineFeature = {
       livePayload: null,
     },
     queueLost: {
-      apply: (state, it) => state.feature(Removals).applyDeleted(it),
+      apply(state, it) {
+        state.feature(Removals).applyDeleted(it);
+        if (it.through === 0) state.feature(DeletedQueues).forget(it.tenant!);
+      },
+      livePayload: null,
+    },
+    deletedQueuePut: {
+      apply: (state, it) => state.feature(DeletedQueues).apply(it),
+      livePayload: null,
+    },
+    deletedQueueRows: {
+      apply: (state, { rows }) => state.feature(DeletedQueues).table.load(rows),
       livePayload: null,
     },
     messagesRemoved: {
@@ -45,8 +58,17 @@ export const ROUTING: EngineFeature = {
       livePayload: null,
     },
   },
-  checkpoint: effectsOf,
-  dump: (state) => effectsOf(state).map((effect) => JSON.stringify(effect, DUMPED_KEYS)),
+  checkpoint: (state) =>
+    frozenRows(
+      state.feature(DeletedQueues).table,
+      (rows) => ({ kind: 'deletedQueueRows', rows }),
+      effectsOf(state),
+    ),
+  *dump(state) {
+    for (const effect of effectsOf(state)) yield JSON.stringify(effect, DUMPED_KEYS);
+    for (const { key } of state.feature(DeletedQueues).table.rows())
+      yield `deleted queue ${key.join()}`;
+  },
   deadlines: {
     job: ROUTING_JOB,
     nextUs(state) {
@@ -64,7 +86,10 @@ export const ROUTING: EngineFeature = {
     stateBytes: null,
     otherBytes: null,
     removeTenant(context, tenant) {
-      if (context.state.feature(Removals).deleted.has(tenant))
+      if (
+        context.state.feature(Removals).deleted.has(tenant) ||
+        context.state.feature(DeletedQueues).has(tenant)
+      )
         context.emit({ kind: 'queueLost', tenant, name: undefined, through: 0 });
       if (context.state.feature(DeletedFilters).byTenant.has(tenant))
         context.emit({ kind: 'filterDeleted', tenant, key: undefined });

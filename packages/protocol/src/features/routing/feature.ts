@@ -101,6 +101,15 @@ const FILTER_DELETED = storedRecord('filterDeleted', {
   key: field.optional(field.text),
 });
 
+/** From cluster version 6 on, it replaces the `queueLost` of a deletion. */
+const DELETED_QUEUE_PUT = storedRecord('deletedQueuePut', {
+  tenant: field.text,
+  name: field.text,
+  through: field.uint,
+});
+
+const DELETED_QUEUE_ROWS = storedRecord('deletedQueueRows', { rows: field.bytes });
+
 /** Changes the filter of a filtered group. */
 export interface SetFilterCommand {
   readonly kind: 'setFilter';
@@ -126,5 +135,14 @@ const SET_FILTER: FeatureCommandTraits<SetFilterCommand, RecordOf<typeof SET_FIL
 /** The command and effects of routes. A pop and a configuration create them. */
 export const ROUTING = {
   commands: [SET_FILTER],
-  effects: [ROUTE_PUT, ROUTES_ADVANCED, ROUTE_HEALTH, MESSAGES_REMOVED, QUEUE_LOST, FILTER_DELETED],
+  effects: [
+    ROUTE_PUT,
+    ROUTES_ADVANCED,
+    ROUTE_HEALTH,
+    MESSAGES_REMOVED,
+    QUEUE_LOST,
+    DELETED_QUEUE_PUT,
+    DELETED_QUEUE_ROWS,
+    FILTER_DELETED,
+  ],
 } as const satisfies ProtocolFeature;
