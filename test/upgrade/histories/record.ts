@@ -37,6 +37,8 @@ fillTransactions(driver);
 switchSite();
 holdLog();
 deleteSources();
+driver.push({ queue: 'unread' });
+driver.deleteQueue('unread');
 route();
 changeKeys();
 appendConditionally();
