@@ -1,5 +1,5 @@
 // What routes cost: CPU time for eight filtered groups beside eight plain ones, and the time from a push to its
-// delivery through a filtered group beside a plain one.
+// delivery through a filtered group beside a plain one. Then filters beside another build, and ten times the work.
 
 import type { HttpConnection } from '../http/connection.ts';
 import { whole } from '../options.ts';
@@ -10,6 +10,7 @@ import type { Turn } from '../runner/run.ts';
 import type { Server, Stage } from '../runner/stage.ts';
 import { percentile } from '../runner/statistics.ts';
 import { inParallel, timeIsUp, times } from '../runner/timing.ts';
+import { measureCosts } from './routing-costs.ts';
 
 const CPU = 'CPU per pushed message (µs)';
 const P50 = 'push to delivery p50 (ms)';
@@ -28,7 +29,7 @@ export const benchmark = defineBenchmark({
     batch: whole(128, 'messages in a push, each for another partition', GROUPS),
     partitions: whole(1024, 'partitions of the queue'),
     nodes: whole(1, 'members of the cluster'),
-    seconds: whole(4, 'length of a turn'),
+    seconds: whole(2, 'length of a turn'),
   },
   quick: '--seconds=1',
   measure: async (run, { batch, partitions, nodes, seconds }) => {
@@ -45,6 +46,7 @@ export const benchmark = defineBenchmark({
     });
     run.ratio(CPU, ['8 filtered groups', '8 plain groups'], atMost(1));
     run.ratio(P50, ['routed', 'direct'], atMost(2));
+    await measureCosts(run);
   },
 });
 
