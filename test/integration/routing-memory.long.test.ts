@@ -31,7 +31,7 @@ function useOf(pid) {
 
 test.runIf(process.platform === 'linux')(
   'all reach the end within the memory, and the core thread never stops for an election timeout',
-  async () => {
+  async ({ annotate }) => {
     const env = {
       QUEEN_MEMORY_LIMIT_BYTES: String(512 * MIB),
       NODE_OPTIONS: '--max-old-space-size=256',
@@ -61,13 +61,20 @@ test.runIf(process.platform === 'linux')(
         counts[source][k] += 1;
         return `{"queue":"s${source}","partition":"p${rng.u32() % 20}","payload":{${members},"k":${k}}}`;
       };
-      const size = round % 23 === 0 ? 200 : 10_000;
+      const size = round % 47 === 20 ? 200 : [10_000, 30_000, 300_000][round % 3];
       const items =
-        round % 71 === 50
-          ? [item(AWKWARD[Math.floor(round / 71) % 4](), 0)]
+        round % 151 === 50
+          ? [item(AWKWARD[Math.floor(round / 151) % 4](), 0)]
           : Array.from({ length: 1e6 / (size + 300) }, (_, i) =>
               item(`"x":"${noise.slice(i * size, (i + 1) * size)}"`),
             );
+      if (round % 1000 === 500) {
+        // Nearly the most messages that a push may have, in one block.
+        items.push(
+          Array.from({ length: 250_000 }).fill(`{"queue":"s${source}","payload":{"k":99}}`).join(),
+        );
+        counts[source][99] += 250_000;
+      }
       const body = `{"items":[${items.join()}]}`;
       await call('push', body);
       bytes += body.length;
@@ -92,7 +99,7 @@ test.runIf(process.platform === 'linux')(
       const list = async () => JSON.parse(await call('resources/queues?search=r')).queues;
       await eventually(
         'the copies',
-        async () => (await sleep(500), (await list()).every((it) => !it.route.catchingUp)),
+        async () => (await sleep(2000), (await list()).every((it) => !it.route.catchingUp)),
         DEADLINE_MS,
       );
       expect(Object.fromEntries((await list()).map((it) => [it.name, it.messages.total]))).toEqual(
@@ -117,7 +124,7 @@ test.runIf(process.platform === 'linux')(
     };
     const work = Promise.all([copy(), ...Array.from({ length: READERS }, read)]).then(() => true);
     const peak = { mib: 0, cpuMs: 0 };
-    while (!(await Promise.race([work, sleep(25, false)]))) {
+    while (!(await Promise.race([work, sleep(100, false)]))) {
       const before = useOf(broker.pid);
       await broker.client.request('GET', '/health');
       const { mib, cpuMs } = useOf(broker.pid);
@@ -126,7 +133,7 @@ test.runIf(process.platform === 'linux')(
         cpuMs: Math.max(peak.cpuMs, cpuMs - before.cpuMs),
       });
     }
-    console.log(peak, useOf(broker.pid));
+    await annotate(`${Math.round(peak.mib)} MiB, ${Math.round(peak.cpuMs)} ms`);
     expect(peak.mib).toBeLessThan(512);
     expect(peak.cpuMs).toBeLessThan(1000);
     expect(await metric(broker, 'queen_raft_term')).toBe(term);

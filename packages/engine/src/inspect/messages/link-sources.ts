@@ -29,24 +29,25 @@ export function* readLinkSources(
     own.sort((a, b) => links[a]!.offset - links[b]!.offset);
     const offsetAt = (at: number): number => (at < own.length ? links[own[at]!]!.offset : Infinity);
     for (let at = 0; at < own.length;) {
-      const record = yield* blockAt(view, entry.number, offsetAt(at));
-      if (record === undefined) at += 1;
-      else {
-        const block = openBlock(view.state, record);
-        for (; offsetAt(at) < record.baseOffset + record.count; at += 1) {
-          const ordinal = offsetAt(at) - record.baseOffset;
-          const storedBytes = block.frameSize(ordinal);
-          const sizeBytes = storedBytes + MESSAGE_OVERHEAD_BYTES;
-          found[own[at]!] = {
-            ...entry,
-            spans: [spanOf(record, ordinal, 1)],
-            sizeBytes,
-            storedBytes,
-          };
-          view.charge(4);
-        }
-      }
       if (view.spend(32)) yield;
+      const record = yield* blockAt(view, entry.number, offsetAt(at));
+      if (record === undefined) {
+        at += 1;
+        continue;
+      }
+      const block = openBlock(view.state, record);
+      for (; offsetAt(at) < record.baseOffset + record.count; at += 1) {
+        const ordinal = offsetAt(at) - record.baseOffset;
+        const storedBytes = block.frameSize(ordinal);
+        const sizeBytes = storedBytes + MESSAGE_OVERHEAD_BYTES;
+        found[own[at]!] = {
+          ...entry,
+          spans: [spanOf(record, ordinal, 1)],
+          sizeBytes,
+          storedBytes,
+        };
+        view.charge(4);
+      }
     }
   }
   return found;

@@ -4,7 +4,7 @@ import { Fifo } from '@queen-ts/base';
 import { isGranted, payloadOf } from '@queen-ts/protocol';
 import type { Id128, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
 import { Candidate, FeedWriter, isPlaceholder } from '@queen-ts/protocol/internal';
-import type { Filter, LogPosition } from '@queen-ts/protocol/internal';
+import type { Filter } from '@queen-ts/protocol/internal';
 import { AppendJournal, STAMP_SLACK_US, startOf } from '../../state/routing/append-list.ts';
 import type { Append } from '../../state/routing/append-list.ts';
 import { DeletedQueues } from '../../state/routing/deleted-queues.ts';
@@ -248,19 +248,36 @@ class FeedRead {
       message.partition = partition;
       message.position = block.entryIndex;
       if (!this.#open(block, payloads)) continue;
-      for (let ordinal = 0; ordinal < block.count; ordinal += 1) {
-        message.moveTo(ordinal);
-        if (this.#isScannedInSteps) while (!message.data.scan(SCAN_BYTES / 4)) yield;
-        if (query.matches(message)) this.#writer.add(message);
-        view.charge(MESSAGE_UNITS + message.block.payloadLength / BYTES_PER_UNIT);
-        if ((isLarge(block) || ordinal === block.count - 1) && view.spend(0)) {
-          yield* this.#pause();
-          if (retainingRow(view.state, block) === 0) break;
-        }
-      }
+      if (isLarge(block)) yield* this.#readLarge(block);
+      else this.#readSmall(block);
+      if (view.spend(0)) yield* this.#pause();
     }
     if (entry.length > 0) this.#resolvedUs = entry[0]![0].createdUs - STAMP_SLACK_US;
     this.#next = next;
+  }
+
+  #readSmall({ count }: Append): void {
+    for (let ordinal = 0; ordinal < count; ordinal += 1) {
+      this.#message.moveTo(ordinal);
+      this.#offer();
+    }
+  }
+
+  *#readLarge(block: Append): Read<void> {
+    const [view, message] = [this.#view, this.#message];
+    for (let ordinal = 0; ordinal < block.count; ordinal += 1) {
+      if (view.spend(0)) yield* this.#pause();
+      message.moveTo(ordinal);
+      if (this.#isScannedInSteps) while (!message.data.scan(SCAN_BYTES / 4)) yield;
+      if (retainingRow(view.state, block) === 0) return;
+      this.#offer();
+    }
+  }
+
+  #offer(): void {
+    const message = this.#message;
+    if (this.#query.matches(message)) this.#writer.add(message);
+    this.#view.charge(MESSAGE_UNITS + message.block.payloadLength / BYTES_PER_UNIT);
   }
 
   #takeRoom(sizeBytes: number): boolean {

@@ -24,7 +24,7 @@ function setUp(limits = {}) {
     driver,
     routes,
     step,
-    route(queue, source, filter) {
+    route: (queue, source, filter) => {
       const from = [{ queue: source, where: JSON.stringify(readWhere(filter)) }];
       const route = { from, start: 'all' };
       driver.plan({

@@ -47,7 +47,7 @@ export class Routes {
   /** About how many entries fit into a route's next stretch. Derived. */
   readonly spans = new WeakMap<Route, number | undefined>();
   /** For a route's position within a block. Derived. */
-  readonly bookmarks = new WeakMap<LogPosition, BlockReader['bookmark']>();
+  readonly bookmarks: WeakMap<LogPosition, BlockReader['bookmark']> = new WeakMap();
   /** Derived. */
   scan: LargeScan | undefined = undefined;
   /** By the journal of a source: the scanner of its readers, and the rules that it was made for. Derived. */
