@@ -146,7 +146,7 @@ const operations: readonly Rule[] = [
   }),
   rule('§5.1 a required lease fences without an ack', async (scene) => {
     const push = { type: 'push', queue: scene.queue, payload: 1 };
-    const { leaseId } = await work(scene);
+    const { leaseId } = (await work(scene)).acks[0];
     const wrong = await transact(scene, [push], { requiredLeases: [leaseId, FOREIGN_LEASE] });
     expect(wrong).toMatchObject({ success: false, reason: 'rejected_ack' });
     const right = await transact(scene, [push], { requiredLeases: [leaseId] });
