@@ -212,6 +212,49 @@ describe('a reading queue', () => {
   });
 });
 
+describe('an erasure leaves what did not come from its queue', () => {
+  it.each(['another source', 'a former source', 'a deleted source', 'a push'])(
+    '%s',
+    async (kind) => {
+      const { queen, push } = await setUp();
+      const read = (from) => queen.queue('hub').config({ from }).create();
+      const held = async () => (await queen.admin.findEntity('c1')).queues;
+      await queen.queue('other').create();
+      await read(kind === 'a push' ? 'orders' : ['orders', 'other']);
+      await queen.queue('chained').config({ from: 'hub' }).create();
+      await push(1);
+      if (kind === 'a push') await read(null);
+      await queen
+        .queue(kind === 'a push' ? 'hub' : 'other')
+        .partition('c1')
+        .send(3);
+      if (kind === 'a deleted source') await queen.queue('other').delete({ force: true });
+      if (/former|deleted/.test(kind)) await read('orders');
+      const before = await held();
+      await expect(queen.admin.erasePartition('orders', 'c1')).rejects.toMatchObject({
+        code: 'has_copies',
+      });
+      expect(await held()).toEqual(before);
+      await queen.admin.erasePartition('orders', 'c1', { keepCopies: true });
+      expect(await held()).toEqual(before.filter(({ queue }) => queue !== 'orders'));
+      await push(1);
+      for (const { queue } of await held()) await queen.admin.erasePartition(queue, 'c1');
+      expect(await held()).toEqual([]);
+    },
+  );
+
+  it('but reaches a former reader, and the copies of an earlier queue of its name', async () => {
+    const { queen, push } = await setUp();
+    await queen.queue('hub').config({ from: 'orders' }).create();
+    await push(1);
+    await queen.queue('orders').delete({ force: true });
+    await push(3);
+    await queen.queue('hub').config({ from: null }).create();
+    await queen.admin.erasePartition('orders', 'c1');
+    expect((await queen.admin.findEntity('c1')).queues).toEqual([]);
+  });
+});
+
 describe('a route stalls visibly, and goes on without a gap', () => {
   const stallOf = async (queen) => (await queen.admin.getQueue('copy')).route.stalled;
 

@@ -2,7 +2,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { readDeadLetters } from '@queen-ts/engine';
-import { findEntity, readCopyHolders } from '@queen-ts/engine/internal';
+import { findEntity, readCopyHolders, readSharedHolders } from '@queen-ts/engine/internal';
 import { setModeCommand } from '@queen-ts/engine/testing';
 import { CONSUMPTION, SEALING } from '@queen-ts/protocol';
 import type { Command, ConfigureCommand, QueueOptionsPatch } from '@queen-ts/protocol';
@@ -92,11 +92,15 @@ export function* purge(scene: Scene): Script {
   yield* remove(scene, [queue], { kind: 'purgeQueue', queue, withDeadLetters, isDryRun: false });
 }
 
-/** Erases an entity in a queue and then in its readers, as the receiving node does. */
+/** Erases an entity in a queue and then in its readers, as the receiving node does with `keepCopies`. */
 export function* erase(scene: Scene): Script {
   const [first, partition] = [scene.queue(), scene.entity()];
-  const holders = yield* read((view) => readCopyHolders(view, first));
-  for (const queue of [first, ...(holders?.result?.same ?? [])]) {
+  const holders = yield* read(function* (view) {
+    const { same } = yield* readCopyHolders(view, first);
+    const shared = yield* readSharedHolders(view, { queue: first, partition }, same);
+    return same.filter((it) => !shared.includes(it));
+  });
+  for (const queue of [first, ...(holders?.result ?? [])]) {
     const before = scene.partition(queue, partition);
     const found = yield* read((view) => findEntity(view, partition, { queue, limit: 1 }));
     if (found?.result === undefined) return;

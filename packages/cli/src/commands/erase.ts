@@ -54,7 +54,10 @@ export function addErase(program: Command, context: CliContext): void {
     .argument('<name>', 'the name of its partitions', parseName)
     .option('--queue <queue>', 'only in this queue', parseName)
     .option('--dry-run', 'show what there is, and remove nothing')
-    .option('--keep-copies', 'accept that copies remain in queues that read with partitionBy')
+    .option(
+      '--keep-copies',
+      'accept that copies remain in queues that read with partitionBy or from several sources',
+    )
     .option('--wait', "wait until the data has left every member's disk")
     .action((name: string, options: Options) =>
       withBroker(context, options, (session) => run(context, session, name, options)),

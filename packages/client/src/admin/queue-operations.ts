@@ -255,7 +255,7 @@ export class QueueOperations {
 
   /**
    * Removes a partition with its messages, dead letters, timers, stream state and traces. It cannot be undone.
-   * `keepCopies` accepts that copies remain in queues that read this one with `partitionBy`.
+   * `keepCopies` accepts that copies remain in queues that read this one with `partitionBy` or beside other sources.
    */
   async erasePartition(
     queue: string,

@@ -1,8 +1,13 @@
 // Handlers that find an entity, erase it, and clear removed data from the members' disks.
 
-import { findEntity } from '@queen-ts/engine/internal';
+import {
+  findEntity,
+  inErasureOrder,
+  readCopyHolders,
+  readSharedHolders,
+} from '@queen-ts/engine/internal';
 import type { EntityPart } from '@queen-ts/engine/internal';
-import { BrokerError, QueryError } from '@queen-ts/protocol';
+import { BrokerError, isGranted, QueryError } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { queryOf, readState, submitCommand } from '../control.ts';
@@ -14,8 +19,6 @@ import { json } from '../../http/response/responses.ts';
 import { pathSegment } from '../../http/request/target.ts';
 import { FOUND_LIMITS, whilePresent } from '../find/find.ts';
 import { ClearDisksBody } from './schemas.ts';
-import { readCopyHolders } from '@queen-ts/engine/internal';
-import { isGranted } from '@queen-ts/protocol';
 
 /** The search reads all timers and the old part of each topic, so it gets more time than other requests. */
 const TIMEOUT_MS = 3_600_000;
@@ -32,7 +35,8 @@ export async function showEntity(edge: Edge, exchange: Exchange): Promise<Respon
     queue: query.text('queue') || undefined,
     limit: limit + 1,
   });
-  const queues = parts.slice(0, limit).map(({ queue, counts }) => ({ queue, ...counts }));
+  const ordered = await readState(edge, (view) => inErasureOrder(view, name, parts));
+  const queues = ordered.slice(0, limit).map(({ queue, counts }) => ({ queue, ...counts }));
   return json({ name, queues, truncated: parts.length > limit });
 }
 
@@ -52,11 +56,31 @@ export async function erase(edge: Edge, exchange: Exchange): Promise<Response> {
       `copies cannot be erased in ${names}: remove them there, and send keepCopies=true`,
     );
   }
+  const shared = await readState(edge, (view) => readSharedHolders(view, at, holders.same));
+  if (!keepsCopies) await refuseShared(edge, exchange, at.partition, shared);
   // The source goes first, so that no route makes another copy.
   const counts = await eraseIn(edge, exchange, at, '');
-  for (const queue of holders.same.filter(isOwn))
+  for (const queue of holders.same.filter((it) => isOwn(it) && !shared.includes(it)))
     await eraseIn(edge, exchange, { ...at, queue }, queue);
+  // A route may have made a copy between the first check and the erasure.
+  if (!keepsCopies) await refuseShared(edge, exchange, at.partition, shared);
   return json({ success: true, ...at, erased: counts !== undefined, ...(counts ?? NOTHING) });
+}
+
+/** Throws `has_copies` if one of these queues, which hold messages from elsewhere too, has anything of the entity. */
+async function refuseShared(
+  edge: Edge,
+  exchange: Exchange,
+  partition: string,
+  shared: readonly string[],
+): Promise<void> {
+  for (const queue of shared) {
+    if ((await search(edge, exchange, partition, { queue, limit: 1 })).length === 0) continue;
+    throw new BrokerError(
+      'has_copies',
+      `the copies in ${JSON.stringify(queue)} may share their partition with messages from other sources: erase it there first, or send keepCopies=true`,
+    );
+  }
 }
 
 /** @param step tells the commands of one request apart. */
