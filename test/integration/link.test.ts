@@ -249,3 +249,46 @@ test('many links, in any order, open each block of their sources twice', async (
   expect(open.mock.calls.length).toBeLessThan(10);
   expect((await pop('out')).slice(0, 3).map(({ data }) => data)).toEqual([199, 198, 197]);
 });
+
+test.each(
+  [
+    ['link', 'link'],
+    ['link', 'link', 'link', 'link'],
+    ['route', 'link'],
+    ['filter', 'link'],
+    ['route', 'link', 'route', 'link'],
+  ].map((way) => [way]),
+)('a message that returns by %j is a duplicate, whoever made its id', async (way) => {
+  const { queen, commit, pop } = await start();
+  const pushes = [undefined, undefined, 't', undefined].map((transactionId, payload) =>
+    pushOf('a', { transactionId, payload }),
+  );
+  for (const part of [pushes.slice(0, 3), pushes.slice(3)]) await commit(part);
+  let [at, messages] = ['in', await pop('in')];
+  const linkTo = async (queue: string, partition = 'a') => {
+    const { results } = await queen
+      .transaction()
+      .queue(queue)
+      .partition(partition)
+      .link(messages)
+      .commit();
+    return [...new Set(results.map((it) => it.duplicate === true))];
+  };
+  for (const [i, step] of way.slice(0, -1).entries()) {
+    const next = step === 'filter' ? at : `q${i}`;
+    if (step === 'link') await linkTo(next);
+    else if (step === 'filter') await queen.admin.setFilter(at, 'h', 'data > 0', { start: 'all' });
+    else await queen.queue(next).config({ from: at, where: 'data > 0', start: 'all' }).create();
+    // The way back must not depend on the queues in between.
+    if (step === 'link' && at !== 'in') await queen.admin.purgeQueue(at);
+    [at, messages] = [next, await pop(next, 'h')];
+  }
+  messages.push(messages[0]);
+  expect(await linkTo('in')).toEqual([true]);
+  expect(await pop('in')).toEqual([]);
+  messages.pop();
+  await commit([pushOf('b')]);
+  expect(await linkTo('in', 'b')).toEqual([false]);
+  await queen.queue('in').config({ dedupWindowSeconds: 0 }).create();
+  expect(await linkTo('in')).toEqual([false]);
+});

@@ -74,6 +74,7 @@ export { readCopyHolders, readRoute, readRouteHealth } from './inspect/routing/r
 export { withoutNewKey } from './features/keys/plan.ts';
 export { readKeyTable } from './features/keys/state.ts';
 export { lookUpMessage } from './inspect/messages/messages.ts';
+export { withOriginals } from './inspect/messages/link-originals.ts';
 export { readLinkSources } from './inspect/messages/link-sources.ts';
 export { listenToPartitions, needsLeader, readWatched } from './inspect/messages/watch.ts';
 export type { PartitionListener, WatchedPage, WatchedPlace } from './inspect/messages/watch.ts';

@@ -156,6 +156,7 @@ export { allows, deniedNeed, mayRegister, needsOfPush } from './commands/layers.
 export type { Need } from './commands/layers.ts';
 export type { KeyChange, KeyTable, StoredKey } from './features/keys/feature.ts';
 export type { PushLink } from './commands/commands.ts';
+export { firstLinkOf } from './block/message-headers.ts';
 export { withLinkedMessages } from './messaging/push/links.ts';
 export type { LinkedMessage } from './messaging/push/links.ts';
 export { renderEvents } from './messaging/reads/watch.ts';

@@ -1,13 +1,13 @@
 // Scripts that store messages: pushes, conditional appends and their repeats, links, delays and timers.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import { readLinkSources } from '@queen-ts/engine/internal';
+import { readLinkSources, withOriginals } from '@queen-ts/engine/internal';
 import type { PushItem } from '@queen-ts/engine/testing';
 import { PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { Access, Outcome, ScheduleOperation } from '@queen-ts/protocol';
 import { ANY_OFFSET, StoredMessages, withLinkedMessages } from '@queen-ts/protocol/internal';
 import type { PartitionFacts } from '../facts/ledger.ts';
-import { GROUP, read, submit } from './scene.ts';
+import { GROUP, read, SOURCES, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 
 /** Pushes a few messages, now and then with a delay. */
@@ -52,11 +52,38 @@ export function* append(scene: Scene): Script {
 
 /** Links one of the newest messages of a partition into a source. */
 export function* link(scene: Scene): Script {
+  if (scene.dice.chance(0.3)) return yield* linkAndReturn(scene);
   const from = scene.partition(scene.queue(), scene.entity());
   if (from !== undefined) yield* linkFrom(scene, from, scene.entity());
 }
 
-/** Reads the source and then submits its copy, as the receiving node does. */
+/** Links a message with a generated id into another source and back. */
+function* linkAndReturn(scene: Scene): Script {
+  const { host } = scene;
+  const [queue, other] = SOURCES as [string, string];
+  const partition = scene.entity();
+  const { id: _, ...item } = scene.item(queue, partition);
+  const offsetIn = (it: PartitionFacts): number =>
+    it.messages.findIndex(({ data }) => data[0] === (item.data as number[])[0]);
+  yield* submit(scene.push([item]));
+  const home = scene.partition(queue, partition);
+  if (home === undefined) return;
+  const options = host.ledger.optionsOf(home.number);
+  const there = yield* linkAt(scene, home, offsetIn(home), { queue: other, partition });
+  const away = scene.partition(other, partition);
+  if (!isStored(there) || away === undefined) return;
+  if (!isStored(yield* linkAt(scene, away, offsetIn(away), { queue, partition }))) return;
+  if (home.isRemoved || home.logStart > offsetIn(home)) return;
+  const ageUs = home.createdUs.at(-1)! - home.createdUs[offsetIn(home)]!;
+  // The receiving node's clock decides, so a message near the end of the window may be stored again.
+  if (
+    host.ledger.optionsOf(home.number) === options &&
+    ageUs / 1e6 + 60 < options.dedupWindowSeconds
+  )
+    host.violate('a link that returns is a duplicate', `${queue}/${partition} has a second copy`);
+}
+
+/** Links one of the newest messages of `from` into a partition of a source. */
 export function* linkFrom(
   scene: Scene,
   from: PartitionFacts,
@@ -64,28 +91,48 @@ export function* linkFrom(
   access?: Access,
 ): Script<Outcome | undefined> {
   const offset = Math.max(0, from.messages.length - scene.dice.between(1, 3));
+  return yield* linkAt(scene, from, offset, { queue: scene.source(), partition }, access);
+}
+
+/** Reads the source and then submits its copy, as the receiving node does. */
+function* linkAt(
+  scene: Scene,
+  from: PartitionFacts,
+  offset: number,
+  to: Pick<PushItem, 'queue' | 'partition'>,
+  access?: Access,
+): Script<Outcome | undefined> {
   const id = from.messages[offset]?.transactionId;
   if (id === undefined) return undefined;
   const links = [{ position: 0, from: from.number, offset, transactionId: id, group: GROUP.web }];
-  const command = { ...scene.push([{ queue: scene.source(), partition, id }]), links };
+  const command = { ...scene.push([{ ...to, id }]), links };
   const found = yield* read((view) => readLinkSources(view, links), {
     open: (sources, { payloads }) => {
       const stored = new StoredMessages(payloads);
       const messages = sources.map(
         (it) => it && { ...it, message: stored.read(it.spans[0]!, it.number) },
       );
-      return withLinkedMessages(command, messages);
+      // The stored bytes are only lent.
+      for (const it of messages)
+        if (it) it.message = { ...it.message, headers: Uint8Array.from(it.message.headers) };
+      return { push: withLinkedMessages(command, messages), messages };
     },
   });
   if (found?.result === undefined) return undefined;
+  const { push: filled, messages: linked } = found.result;
+  const checked = yield* read((view) => withOriginals(view, filled, linked));
+  if (checked?.result === undefined) return undefined;
   const transactionId = scene.mint();
   const outcome = yield* submit(
-    { kind: 'transaction', transactionId, acks: [], push: found.result },
+    { kind: 'transaction', transactionId, acks: [], push: checked.result },
     access,
   );
-  const status = outcome?.kind === 'transaction' ? outcome.push?.statuses[0] : undefined;
-  if (status === PUSH_STATUS.QUEUED) scene.host.count('mixedLinkStored');
+  if (isStored(outcome)) scene.host.count('mixedLinkStored');
   return outcome;
+}
+
+function isStored(outcome: Outcome | undefined): boolean {
+  return outcome?.kind === 'transaction' && outcome.push?.statuses[0] === PUSH_STATUS.QUEUED;
 }
 
 /** A timer for a new message. Its transaction id starts with the name of its partition. */

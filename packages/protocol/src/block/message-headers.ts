@@ -87,12 +87,25 @@ export function withOriginalId(headers: Uint8Array, transactionId: string): Uint
 /** The reserved header in which a linked message names its origin. */
 export const LINK_HEADER = 'queen-link';
 
+/** From the second link of a chain on, the origin of the first. Only a message with a generated transaction id has it. */
+const FIRST_LINK_HEADER = 'queen-first-link';
+
+/** The JSON text of the origin of a message's first link; undefined if it was never linked. */
+export function firstLinkOf(stored: Uint8Array): string | undefined {
+  const headers = headersOf(stored) as Partial<Record<string, string>> | undefined;
+  return headers?.[FIRST_LINK_HEADER] ?? headers?.[LINK_HEADER];
+}
+
 /**
  * The stored headers of a link: those of its source, then its own, then `queen-link` with its origin. A string says what
  * is wrong, as in {@link parseHeaders}.
  */
 export function linkHeaders(
-  stored: { readonly source: Uint8Array; readonly own: Uint8Array },
+  stored: {
+    readonly source: Uint8Array;
+    readonly own: Uint8Array;
+    readonly hasGeneratedId?: boolean;
+  },
   origin: { readonly queue: string; readonly partition: string; readonly offset: number },
   limits: HeaderLimits,
 ): Uint8Array | string {
@@ -101,7 +114,14 @@ export function linkHeaders(
   const ordinary = Object.entries(merged).filter(([name]) => !name.startsWith(RESERVED_PREFIX));
   const checked = stored.own.length === 0 ? NONE : storedHeaders(ordinary, limits);
   if (typeof checked === 'string') return checked;
-  const headers = storedForm(JSON.stringify({ ...merged, [LINK_HEADER]: JSON.stringify(origin) }));
+  const first = stored.hasGeneratedId === true ? firstLinkOf(stored.source) : undefined;
+  const headers = storedForm(
+    JSON.stringify({
+      ...merged,
+      [FIRST_LINK_HEADER]: first,
+      [LINK_HEADER]: JSON.stringify(origin),
+    }),
+  );
   const originalId = originalIdOf(stored.source);
   return originalId === undefined ? headers : withOriginalId(headers, originalId);
 }

@@ -74,6 +74,8 @@ export interface PushLink {
   readonly source?: number | undefined;
   /** That message has another transaction id. */
   readonly isMismatch?: boolean | undefined;
+  /** Where the link's target has the message already, under a generated transaction id. Needs cluster version 6. */
+  readonly original?: { readonly source: number; readonly offset: number } | undefined;
 }
 
 /**

@@ -305,14 +305,15 @@ export class PushPlan {
     return true;
   }
 
-  /** The same for a link into the partition of its source. The index lacks minted ids, and those outside the window. */
+  /** The same for a link into the partition of its source or original. The index lacks minted ids, and those outside the window. */
   #settleOwnLink(position: number): boolean {
     const link = this.#links!.get(position);
-    if (link?.source !== this.#context.state.partitions.number.get(this.row)) return false;
+    const stored = link?.original ?? link;
+    if (stored?.source !== this.#context.state.partitions.number.get(this.row)) return false;
     const at = position * ID_WORDS;
     this.messageIds.set(this.command.clientIds!.subarray(at, at + ID_WORDS), at);
     this.statuses[position] = PUSH_STATUS.DUPLICATE;
-    this.offsets[position] = link.offset;
+    this.offsets[position] = stored.offset;
     return true;
   }
 

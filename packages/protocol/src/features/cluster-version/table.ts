@@ -64,6 +64,7 @@ export const SINCE_VERSION = {
   searchCursors: 6,
   ephemeralHandover: 6,
   lastingRoutes: 6,
+  returningLinks: 6,
   deletedQueues: 6,
   requiredLeases: 6,
   popArrivals: 6,

@@ -104,7 +104,7 @@ export function withLinkedMessages(
       return { ...link, source: number, isMismatch: true };
     const own = splitContent(contents[position]!).headers;
     const headers = linkHeaders(
-      { source: message.headers, own },
+      { source: message.headers, own, hasGeneratedId: message.transactionId === message.id },
       { queue, partition, offset },
       limits,
     );

@@ -3,7 +3,7 @@
 
 import type { RequestOptions } from '@queen-ts/cluster';
 import type { EngineView, FetchedEntry, Read } from '@queen-ts/engine';
-import { readLinkSources } from '@queen-ts/engine/internal';
+import { readLinkSources, withOriginals } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import type { CommandOf, Outcome } from '@queen-ts/protocol';
 import {
@@ -18,8 +18,8 @@ import type { Edge } from '../../edge.ts';
 import { paced } from '../../system/paced.ts';
 import { ScopedBroker } from '../tenancy/scoped-broker.ts';
 
-/** What the header with the origin adds to each message, at most. */
-const ORIGIN_BYTES = 4096;
+/** What the headers with the origins add to each message, at most. */
+const ORIGIN_BYTES = 8192;
 
 type Sources = readonly (FetchedEntry | undefined)[];
 
@@ -82,7 +82,12 @@ export async function submitWithLinks(
       return found;
     };
     const found = await paced(edge.clock, open());
-    const push = withLinkedMessages(command.push!, found, headerLimits);
+    const filled = withLinkedMessages(command.push!, found, headerLimits);
+    const push = await broker.read((view) => withOriginals(view, filled, found), {
+      from: 'node',
+      caller,
+      deadlineUs: options.deadlineUs,
+    });
     // What was encrypted stays so, whatever the options of its new queue.
     const queueOf = queueOfItems(push);
     const sealed = links.flatMap(({ position }, i) =>
