@@ -3,7 +3,7 @@
 import { encodeUtf8 } from '@queen-ts/base';
 import { readDeadLetters } from '@queen-ts/engine';
 import { findEntity, readCopyHolders, readSharedHolders } from '@queen-ts/engine/internal';
-import { setModeCommand } from '@queen-ts/engine/testing';
+import { popCommand, setModeCommand } from '@queen-ts/engine/testing';
 import { CONSUMPTION, SEALING } from '@queen-ts/protocol';
 import type { Command, ConfigureCommand, QueueOptionsPatch } from '@queen-ts/protocol';
 import { FILTERS } from './consumers.ts';
@@ -132,13 +132,43 @@ export function* deleteSomething(scene: Scene): Script {
     yield* submit({ kind: 'deleteQueue', queue, ...(dice.chance(0.7) && { isForced: true }) });
   } else {
     const group = dice.pick(Object.values(GROUP));
+    const numberOf = (name: string): number | undefined =>
+      scene.host.ledger.liveQueues.find((it) => it.name === name)?.queue;
+    const [source, hidden] = [numberOf(queue), numberOf(`${queue}\u0001${group}`)];
     yield* remove(scene, [queue], {
       kind: 'deleteGroup',
       queue,
       group,
       withRegistration: dice.chance(0.8),
     });
+    // Only the deletion of the tenant frees the name, and that removes the queue too.
+    if (
+      hidden !== undefined &&
+      (yield* popsUnfiltered(scene, queue, group)) &&
+      numberOf(queue) === source
+    )
+      scene.host.violate('a grant for a filtered group opens no plain one', `${queue}/${group}`);
   }
+}
+
+/** Whether a narrowed caller may pop as a plain group. It names a partition that does not exist, so nothing changes. */
+function* popsUnfiltered(scene: Scene, queue: string, group: string): Script<boolean> {
+  const grant = {
+    kind: 'queue',
+    name: queue,
+    partition: '*',
+    group,
+    key: '*',
+    ops: ['consume'],
+  } as const;
+  const access = { tenant: TENANT, grants: [queue], narrowing: { id: group, layers: [[grant]] } };
+  const outcome = yield* submit(
+    popCommand({ queue, group, partition: 'none' }, scene.mint()),
+    access,
+  );
+  return (
+    outcome?.kind === 'pop' && outcome.filtered === undefined && outcome.emptyReason !== 'paused'
+  );
 }
 
 /** Replays or deletes dead letters. */
