@@ -104,6 +104,30 @@ describe('one subject', () => {
     expect((await call(ana, 'DELETE timers/inbox/a')).status).toBe(200);
   });
 
+  test("passes a bounded number of another's timers in one request, and learns none of their keys", async () => {
+    const grants = [GRANTS[0], { timers: 'inbox', partition: '{sub}', ops: ['read', 'write'] }];
+    const { call, mint } = await start({ grants });
+    const [ana, bob] = [await mint('ana'), await mint('bob')];
+    for (let i = 0; i < 21; i += 1)
+      await call(
+        bob,
+        'POST timers',
+        Array.from({ length: 200 }, (_, n) => timer(`of bob ${i} ${n}`, 'bob')).flat(),
+      );
+    await call(ana, 'POST timers', [...timer('a', 'ana'), ...timer('z', 'ana')]);
+    const list = (query: string) => call(ana, `GET timers/inbox?${query}`);
+    const { json, text } = await list('');
+    expect(json).toMatchObject({ rows: [{ timerKey: 'a' }], truncated: true });
+    expect(text).not.toContain('of bob');
+    expect((await list(`after=${json.nextAfter}`)).json).toMatchObject({
+      rows: [{ timerKey: 'z' }],
+      nextAfter: null,
+    });
+    expect((await list(`after=~${'a'.repeat(60)}`)).json.rows).toEqual([]);
+    expect((await list('mode=count')).text).toContain('longer prefix');
+    expect((await list('mode=count&prefix=z')).json).toEqual({ count: 1 });
+  });
+
   test.each(['', '&subscriptionFrom=2099-01-01T00:00:00Z'])(
     'cannot make a shared group conflate%s',
     async (more) => {

@@ -20,6 +20,9 @@ const ROW_UNITS = 4;
 /** A page ends early once its records, without payloads, have this size. */
 const PAGE_BYTES_MAX = 4 * 1024 * 1024;
 
+/** The most timers of other partitions that one request reads. Only a timer's record on disk names its partition. */
+const SKIPPED_MAX = 4096;
+
 /** A pending timer without its payload. `headers` is a borrowed view. */
 export interface TimerView
   extends TimerAddress, TimerHead, Pick<TimerRow, 'createdUs' | 'attempts' | 'lastError'> {}
@@ -53,16 +56,23 @@ export function* readTimer(
   throw new BrokerError(OTHERS_TIMER.code, OTHERS_TIMER.message);
 }
 
-/** Up to `limit` of the caller's timers whose keys follow `after`, in the byte order of their keys. */
+/**
+ * Up to `limit` of the caller's timers whose keys follow `after`, in the byte order of their keys. A page that ends
+ * among the timers of others has `skippedKey`, after which the next one starts. The caller must not see that key.
+ */
 export function* readTimers(
   view: EngineView,
   page: TimerFilter & { readonly after: string; readonly limit: number },
-): Read<{ readonly timers: readonly TimerView[]; readonly isTruncated: boolean }> {
+): Read<{
+  readonly timers: readonly TimerView[];
+  readonly isTruncated: boolean;
+  readonly skippedKey?: string;
+}> {
   const { state } = view;
   const prefix = grantedKey(view, page.queue, page.prefix);
   let after = tableKey(view.scope.tenant, page.queue, page.after);
   const timers: TimerView[] = [];
-  for (let bytes = 0; ;) {
+  for (let bytes = 0, skipped = 0; ;) {
     const [next] = state.feature(Timers).table.rows({ prefix, after });
     if (next === undefined) return { timers, isTruncated: false };
     const row = decodeRow(next);
@@ -72,7 +82,8 @@ export function* readTimers(
         return { timers, isTruncated: true };
       timers.push(timer);
       bytes += row.headSize;
-    }
+    } else if (addressOf(row.key).queue === page.queue && ++skipped === SKIPPED_MAX)
+      return { timers, isTruncated: true, skippedKey: addressOf(row.key).timerKey };
     after = row.key;
     if (view.spend(BLOCK_READ_UNITS)) yield;
   }
@@ -86,7 +97,7 @@ export function* readTimerCount(view: EngineView, filter: TimerFilter): Read<num
   const isAll = readsAllPartitions(view.scope, filter.queue, filter.prefix);
   if (filter.prefix === '' && isAll)
     return usage.get(view.scope.tenant)?.queues.get(filter.queue)?.count ?? 0;
-  let count = 0;
+  let [count, skipped] = [0, 0];
   for (let after: Uint8Array | undefined = undefined; ; yield) {
     const rows = table.rows({ prefix, after });
     after = undefined;
@@ -95,6 +106,12 @@ export function* readTimerCount(view: EngineView, filter: TimerFilter): Read<num
         ? timers.ownerOf(row.key).queue === filter.queue
         : grantedTimer(view, filter.queue, decodeRow(row)) !== undefined;
       if (isCounted) count += 1;
+      else if (!isAll && ++skipped > SKIPPED_MAX) {
+        throw new BrokerError(
+          'bad_request',
+          `a count may pass at most ${SKIPPED_MAX} timers of partitions without a grant: send a longer prefix, or list the timers in pages`,
+        );
+      }
       if (!view.spend(isAll ? ROW_UNITS : BLOCK_READ_UNITS)) continue;
       after = row.key.slice();
       break;

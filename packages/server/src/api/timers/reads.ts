@@ -12,6 +12,7 @@ import { queryOf, readState } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { addressOf, checkedName, queueOf } from './request.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
+import { openCursor, sealCursor } from './sealed-cursor.ts';
 
 /** Rows of a page. */
 export const TIMER_PAGE = { limitDefault: 100, limitMax: 1000 } as const;
@@ -42,9 +43,17 @@ export async function listTimers(edge: Edge, exchange: Exchange): Promise<Respon
   const prefix = checkedName(query.text('prefix') ?? '', { field: 'prefix', reason });
   requireGrants(edge, [{ kind: 'timers', op: 'read', name: queue, key: { prefix } }]);
   if (mode === 'list') {
-    const page = { queue, prefix, ...pageOf(query) };
-    const { timers, isTruncated } = await readState(edge, (it) => readTimers(it, page), 'leader');
-    const nextAfter = isTruncated ? timers.at(-1)!.timerKey : null;
+    const { hashKey } = edge.broker;
+    const { after, limit } = pageOf(query);
+    const page = { queue, prefix, limit, after: openCursor(hashKey, after) };
+    const { timers, isTruncated, skippedKey } = await readState(
+      edge,
+      (it) => readTimers(it, page),
+      'leader',
+    );
+    const last =
+      skippedKey === undefined ? timers.at(-1)?.timerKey : sealCursor(hashKey, skippedKey);
+    const nextAfter = isTruncated ? last : null;
     const rows = timers.map((timer) => rowOf(timer, edge.broker.calendar));
     return json({ rows, truncated: isTruncated, nextAfter });
   }
