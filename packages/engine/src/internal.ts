@@ -69,6 +69,7 @@ export { salvageState } from './store/salvage/salvage.ts';
 export type { Loss } from './store/salvage/survey.ts';
 export { readFeed } from './inspect/routing/feed.ts';
 export type { FeedPage, FeedQuery } from './inspect/routing/feed.ts';
+export { checkConnections } from './inspect/routing/check-connections.ts';
 export { inErasureOrder, readSharedHolders } from './inspect/routing/origins.ts';
 export { readCopyHolders, readRoute, readRouteHealth } from './inspect/routing/route-view.ts';
 export { withoutNewKey } from './features/keys/plan.ts';

@@ -71,3 +71,31 @@ test('an export of routes makes another broker equal, and changes nothing when i
   await results('name: large-orders');
   expect((await copy.queen.admin.getQueue('large-orders')).route).toBeUndefined();
 });
+
+test('apply changes nothing if a route of the file cannot be made', async () => {
+  const { run, queen } = await startCli();
+  await queen.queue('a').create();
+  await queen.queue('used').send(1);
+  await queen.queue('r').config({ from: 'a' }).create();
+  const reader = (name: string, queue: string, where?: string) => ({
+    name,
+    reads: { from: [{ queue, where }] },
+  });
+  const options = { deadLetterNoticeQueue: 'a' };
+  const apply = (queues: object[]) =>
+    run('apply -f -', { input: JSON.stringify([{ name: 'q0' }, ...queues]) });
+  const before = await run('export');
+  for (const [queues, problem] of [
+    [[reader('s', 'r'), reader('a', 's')], 'reads "a" itself'],
+    [[{ ...reader('s', 'r'), options }], 'back to it'],
+    [Array.from({ length: 9 }, (_, i) => reader(`q${i + 1}`, `q${i}`)), '8 links'],
+    [[reader('used', 'a')], 'was pushed to'],
+  ]) {
+    expect((await apply(queues)).error).toContain(problem);
+    expect(await run('export')).toEqual(before);
+  }
+  expect(await apply([{ ...reader('s', 'r', 'data.total > 1'), options }])).toMatchObject({
+    code: 0,
+  });
+  expect(await apply([reader('a', 'r'), { name: 'r' }])).toMatchObject({ code: 0 });
+});

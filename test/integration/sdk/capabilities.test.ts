@@ -198,6 +198,13 @@ test('apply changes nothing if the cluster version does not allow an option of t
     code: 1,
     error: expect.stringContaining('preset needs the capability presets'),
   });
+  for (const object of [
+    '{ name: b, reads: { from: [{ queue: a }] } }',
+    '{ kind: Group, queue: a, name: g, where: data exists }',
+  ]) {
+    const { error } = await run('apply -f -', { ...held, input: `name: a\n---\n${object}` });
+    expect(error).toContain('needs the capability routing');
+  }
   expect(await json('queue list', held)).toEqual([]);
   expect(await apply('{ maxDeliveries: 9, maxExpiries: 0 }')).toMatchObject({ code: 0 });
 });

@@ -5,6 +5,7 @@ import { QueenError } from '@queen-ts/client';
 import type { Queen } from '@queen-ts/client';
 import { findQueue } from '../commands/lookups.ts';
 import { lineError, sourceOf } from '../input/lines.ts';
+import { checkValues } from './changes.ts';
 import type { Plan } from './changes.ts';
 import { fetchDeclarations, planEphemeral } from './ephemeral.ts';
 import type { Declarations } from './ephemeral.ts';
@@ -16,6 +17,13 @@ import { planQueue } from './queues.ts';
 import { fetchQuotas, planQuota } from './quotas.ts';
 import type { TenantQuotas } from './quotas.ts';
 import { planSchedule } from './schedules.ts';
+
+/** The capability that a kind of object needs. */
+const CAPABILITIES: Partial<Record<Manifest['kind'], string>> = {
+  schedule: 'schedules',
+  key: 'clientTokens',
+  quota: 'tenants',
+};
 
 /** What happened to one object, or would. */
 export interface Applied {
@@ -56,9 +64,16 @@ export async function* applyAll(
   const planOf = plannerOf(queen, force);
   for (const it of manifests) {
     const plan = await atLine(it, planOf(it));
-    if (plan.isNew || plan.changes.length > 0) await atLine(it, plan.check());
+    if (plan.isNew || plan.changes.length > 0) {
+      await atLine(it, plan.check());
+      await requireCapabilities(queen, it, plan);
+    }
     plans.push(plan);
   }
+  const connections = plans.flatMap((it) => it.connections ?? []);
+  // A broker that lists no capabilities does not have this check either.
+  if (connections.length > 0 && (await queen.admin.hasCapability('routing')) === true)
+    await checkValues(queen, { connections });
   for (const [i, it] of manifests.entries()) {
     const { isNew, changes, remarks = [], execute } = plans[i]!;
     const result = isNew ? 'created' : changes.length > 0 ? 'configured' : 'unchanged';
@@ -74,6 +89,19 @@ export async function applyFiles(queen: Queen, paths: readonly string[]): Promis
     paths.map((path) => sourceOf({ readInput: () => [] }, path)),
   );
   for await (const _ of applyAll(queen, manifests));
+}
+
+async function requireCapabilities(
+  queen: Queen,
+  { kind, source, line }: Manifest,
+  { needs = [] }: Plan,
+): Promise<void> {
+  for (const [setting, capability] of [[`a ${kind}`, CAPABILITIES[kind]], ...needs]) {
+    if (capability === undefined || (await queen.admin.hasCapability(capability)) !== false)
+      continue;
+    const remedy = 'upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION';
+    throw lineError(source, line, `${setting} needs the capability ${capability}: ${remedy}`);
+  }
 }
 
 /** Follows each queue's notices through the queues as they will be when its turn comes. */

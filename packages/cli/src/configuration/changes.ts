@@ -8,6 +8,10 @@ export interface Plan {
   readonly changes: readonly string[];
   /** A sentence for each setting that will have no effect. */
   readonly remarks?: readonly string[];
+  /** For a queue whose sources or notice queue change: its item in the check of all `connections`. */
+  readonly connections?: object | undefined;
+  /** The capability that each changed setting needs. */
+  readonly needs?: Iterable<readonly [setting: string, capability: string]>;
   /** Throws if the broker would refuse the requests. */
   readonly check: () => Promise<unknown>;
   readonly execute: () => Promise<unknown>;

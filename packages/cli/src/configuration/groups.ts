@@ -144,5 +144,8 @@ export async function planGroup(
     if (ofMode.length > 0) await setMode(false);
     if (ofLimits.length > 0) await queen.admin.setLimits(queue, name, limits);
   };
-  return { isNew: false, changes: [...ofFilter, ...ofMode, ...ofLimits], check, execute };
+  const needs = new Map<string, string>();
+  if (ofFilter.length > 0) needs.set('where', 'routing');
+  if (ofLimits.length > 0) needs.set('limits', 'flowControl');
+  return { isNew: false, changes: [...ofFilter, ...ofMode, ...ofLimits], needs, check, execute };
 }

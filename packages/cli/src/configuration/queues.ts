@@ -68,15 +68,17 @@ export async function planQueue(
       },
       ...(setsConfigs && { kafkaConfigs: { configs } }),
     });
-    for (const [option, capability] of neededCapabilities(old, options)) {
-      if ((await queen.admin.hasCapability(capability)) !== false) continue;
-      const remedy = 'upgrade every member, and unset QUEEN_RAFT_MAX_CLUSTER_VERSION';
-      throw lineError(source, line, `${option} needs the capability ${capability}: ${remedy}`);
-    }
   };
   const remarks = ineffectiveSettings(manifest, options).map((it) => `Queue ${name}: ${it}`);
   const changes = [...ofOptions, ...ofConfigs];
-  return { isNew: before === undefined, changes, remarks, check, execute };
+  const needs = new Map<string, string>(neededCapabilities(old, options));
+  if (reads) needs.set('reads', 'routing');
+  const deadLetterNoticeQueue = options.deadLetterNoticeQueue || undefined;
+  const isReconnected = ofRoute.length > 0 || deadLetterNoticeQueue !== old.deadLetterNoticeQueue;
+  const connections = isReconnected
+    ? { queue: name, from: reads?.from, deadLetterNoticeQueue }
+    : undefined;
+  return { isNew: before === undefined, changes, remarks, needs, connections, check, execute };
 }
 
 /** A sentence for each setting of a queue that has no effect. */

@@ -116,7 +116,8 @@ export class QueueOperations {
         | 'schedule'
         | 'ephemeral'
         | 'quota'
-        | 'key',
+        | 'key'
+        | 'connections',
         object
       >
     > & {

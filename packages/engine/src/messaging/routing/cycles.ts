@@ -62,7 +62,7 @@ export class QueueGraph {
     if (above.length + below.length <= ROUTE_LIMITS.depthMax) return undefined;
     return refused(
       'route_loop',
-      `a chain of reading queues may have ${ROUTE_LIMITS.depthMax} links`,
+      `a chain of reading queues may have ${ROUTE_LIMITS.depthMax} links, and the one through "${name}" would have more`,
     );
   }
 

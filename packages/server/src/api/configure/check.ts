@@ -1,6 +1,7 @@
 // POST /api/v1/configure/check: runs the checks of the configuring routes on their bodies. It changes nothing.
 
 import {
+  checkConnections,
   encryptionMustStay,
   popOptionsProblem,
   refuseLaneCount,
@@ -11,6 +12,7 @@ import {
   CONFIGURED_QUEUE_DEFAULTS,
   DEFAULT_TENANT,
   Findings,
+  NAME_BUDGET_BYTES,
   parseConfigure,
   parseEphemeralConfigure,
 } from '@queen-ts/protocol';
@@ -19,6 +21,7 @@ import {
   FieldNames,
   readWhere,
   requiredText,
+  ROUTE_LIMITS,
   whereText,
 } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
@@ -39,6 +42,19 @@ import { Where } from '../fields.ts';
 
 const bodyOf = (route: string) => z.unknown().optional().describe(`A body of \`${route}\`.`);
 
+const Name = z.string().max(NAME_BUDGET_BYTES);
+
+const Connections = z.array(
+  z.object({
+    queue: Name,
+    from: z
+      .array(z.object({ queue: Name, where: Where }))
+      .max(ROUTE_LIMITS.sourcesMax)
+      .optional(),
+    deadLetterNoticeQueue: Name.optional(),
+  }),
+);
+
 export const CheckBody = z.object({
   configure: bodyOf('POST /configure'),
   kafkaConfigs: bodyOf('PUT …/kafka-configs'),
@@ -49,6 +65,9 @@ export const CheckBody = z.object({
   quota: bodyOf('POST /resources/quota'),
   key: bodyOf('POST /api/cp/keys'),
   where: Where,
+  connections: Connections.optional().describe(
+    'All sources and the notice queue of several queues, in the order in which they would be configured.',
+  ),
   name: z.string().optional().describe('The name of the group or schedule.'),
   queue: z.string().optional().describe('The queue of the group.'),
 });
@@ -69,6 +88,7 @@ const BODIES = [
   'quota',
   'key',
   'where',
+  'connections',
 ] as const;
 const FIELDS = new FieldNames(CheckBody.keyof().options);
 
@@ -84,7 +104,18 @@ export async function checkConfiguration(
     const it = sent.source(field);
     return it && it.scanner.bytes.subarray(it.start, it.scanner.skipValue(it.start));
   });
-  const [configure, kafkaConfigs, mode, limits, schedule, ephemeral, quota, key, filter] = bodies;
+  const [
+    configure,
+    kafkaConfigs,
+    mode,
+    limits,
+    schedule,
+    ephemeral,
+    quota,
+    key,
+    filter,
+    connections,
+  ] = bodies;
   if (!bodies.some(Boolean))
     throw new BrokerError(
       'bad_request',
@@ -104,6 +135,7 @@ export async function checkConfiguration(
     throw new BrokerError(declaration.code, declaration.message);
   if (quota) readQuotaBody(quota);
   if (key) await checkKey(edge, { exchange, body: key });
+  if (connections) await checkSeries(edge, connections);
   const where = filter && whereText(readWhere(readJsonBody(Where, filter)));
   return json({ valid: true, queueExists, where });
 }
@@ -129,6 +161,21 @@ async function checkQueue(edge: Edge, body: Uint8Array): Promise<boolean> {
   if (refusal) throw new BrokerError(refusal.code, refusal.message);
   await refuseUnconfirmedCleanup(edge, command, body);
   return before !== undefined;
+}
+
+async function checkSeries(edge: Edge, body: Uint8Array): Promise<void> {
+  const changes = readJsonBody(Connections, body).map(
+    ({ queue, from = [], deadLetterNoticeQueue }) => ({
+      queue,
+      sources: from.map((it) => ({
+        name: it.queue,
+        where: JSON.stringify(readWhere(it.where ?? null)),
+      })),
+      noticeQueue: deadLetterNoticeQueue || undefined,
+    }),
+  );
+  const refusal = await readState(edge, (view) => checkConnections(view, changes), 'leader');
+  if (refusal) throw new BrokerError(refusal.code, refusal.message);
 }
 
 function checkMode(body: Uint8Array): void {

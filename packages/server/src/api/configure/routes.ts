@@ -88,6 +88,7 @@ const ROUTES: readonly RouteRecord[] = [
       'payload_too_large',
       'bad_where',
       'too_many_sources',
+      'route_loop',
       'not_configured',
     ],
     handler: (edge) =>
