@@ -99,3 +99,14 @@ test('apply changes nothing if a route of the file cannot be made', async () => 
   });
   expect(await apply([reader('a', 'r'), { name: 'r' }])).toMatchObject({ code: 0 });
 });
+
+test('doctor names a backlog from before a route that no group reads', async () => {
+  const { run, queen } = await startCli();
+  await queen.queue('a').config({ preset: 'jobs' }).create();
+  await queen.queue('a').partition('old').send(1);
+  await queen.queue('r').config({ from: 'a' }).create();
+  await queen.queue('a').partition('new').send(2);
+  expect((await run('doctor')).out).toMatch(/a keeps everything in 1 partition /);
+  await run('pop a -g workers');
+  expect((await run('doctor')).out).not.toMatch(/keeps everything/);
+});

@@ -4,7 +4,7 @@ import { QueenError } from '@queen-ts/client';
 import type { Explanation, Queen, ScheduleList } from '@queen-ts/client';
 import { CONFIGURED_DEFAULTS, hasRetention } from '@queen-ts/client/internal';
 import { fetchFlowControls, listFlowControls, pauseText } from '../commands/flow-control.ts';
-import { listGroups, listQueues, requireQueue } from '../commands/lookups.ts';
+import { findQueue, listGroups, listQueues, requireQueue } from '../commands/lookups.ts';
 import { holdText } from '../commands/why.ts';
 import { formatBytes, plural } from '../conventions/text.ts';
 import { warnOf } from './finding.ts';
@@ -35,10 +35,16 @@ export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Fin
 
 async function checkRoutes(queen: Queen): Promise<Finding> {
   const problems = new Set<string>();
-  for (const { name: reader, route } of await listQueues(queen)) {
+  for (const { name: own, route, options } of await listQueues(queen)) {
+    const mayHold = route?.readers.length && options.completedRetentionSeconds;
+    const unread = mayHold && (await findQueue(queen, own))?.route?.unreadPartitions;
+    if (unread)
+      problems.add(
+        `${own} keeps everything in ${plural(unread, 'partition')} with a backlog from before its routes: consume or purge that backlog, or set retentionSeconds`,
+      );
     for (const { queue, missing } of route?.from ?? [])
       if (missing)
-        problems.add(`${reader} reads the deleted queue ${queue}: create it, or change from`);
+        problems.add(`${own} reads the deleted queue ${queue}: create it, or change from`);
     for (const { queue, group, stalled, unrouted, expired } of route?.readers ?? []) {
       const name = group === undefined ? queue : `group ${group} of ${queue}`;
       if (stalled !== null) problems.add(`${name} is stalled: ${stalled}`);

@@ -327,6 +327,11 @@ export type QueueRoute = {
   }[];
   /** Always empty: a link is a copy. */
   holders: { queue: string }[];
+  /**
+   * In the detail of a queue: how many of its first 10,000 partitions `completedRetentionSeconds` cannot
+   * shorten, because no route or group reads their oldest message.
+   */
+  unreadPartitions?: number;
 };
 
 /** The partitions that have a name, oldest queue first. */

@@ -108,6 +108,9 @@ export const QueueRoute = z
       }),
     ),
     holders: z.array(z.object({ queue: z.string() })).describe('Always empty: a link is a copy.'),
+    unreadPartitions: Count.optional().describe(
+      'In the detail of a queue: how many of its first 10,000 partitions `completedRetentionSeconds` cannot shorten, because no route or group reads their oldest message.',
+    ),
   })
   .describe('What a queue reads, and the queues and filtered groups that read it.');
 

@@ -8,7 +8,7 @@ import { countQueue } from '../totals/backlog.ts';
 import { CountsSum, countPartition } from './counts.ts';
 import type { MessageCounts } from './counts.ts';
 import { pageByName } from './name-page.ts';
-import { routeViewOf } from '../routing/route-view.ts';
+import { countUnread, routeViewOf } from '../routing/route-view.ts';
 import type { RouteView } from '../routing/route-view.ts';
 
 /** One partition. Times are microseconds; 0 means that there is none. */
@@ -57,6 +57,7 @@ export function* readQueueDetail(
   const queue = view.queueNamed(name);
   if (queue === undefined) return undefined;
   const partitions = yield* readPartitionViews(view, queue, yield* pageByName(view, queue, page));
+  const unreadPartitions = yield* countUnread(view, queue);
   const sum = new CountsSum();
   sum.add({ ...(yield* countQueue(view, queue)), total: queue.retainedMessages });
   const route = routeViewOf(view, queue);
@@ -70,7 +71,7 @@ export function* readQueueDetail(
     partitionCount: queue.partitions.count,
     segments: queue.retainedBlocks,
     totals: sum.withLeased(queue.allDeadLetters),
-    ...(route && { route }),
+    ...(route && { route: unreadPartitions > 0 ? { ...route, unreadPartitions } : route }),
     retainedBytes: queue.retainedBytes,
     ...(queue.laneCount > 0 && { laneBytes: queue.laneBytes, topicConfigs: queue.topicConfigs }),
   };

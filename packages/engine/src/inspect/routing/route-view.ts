@@ -5,7 +5,13 @@ import { whereText, withMeantNumbers } from '@queen-ts/protocol/internal';
 import type { Where } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../../state/queue-state.ts';
 import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';
-import { currentRules, isBehind, namedSources, Routes } from '../../state/routing/routes.ts';
+import {
+  currentRules,
+  isBehind,
+  isOldestRouted,
+  namedSources,
+  Routes,
+} from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 
@@ -39,7 +45,12 @@ export interface RouteView extends RouteHealth {
     readonly conditions?: Where;
   })[];
   readonly holders: readonly never[];
+  /** Only in the detail of a queue, and only above 0. See {@link countUnread}. */
+  readonly unreadPartitions?: number;
 }
+
+/** The most partitions that {@link countUnread} looks at. The oldest come first. */
+const SEARCHED_MAX = 10_000;
 
 const IDLE: RouteHealth = {
   catchingUp: false,
@@ -86,6 +97,32 @@ export function routeViewOf(view: EngineView, queue: QueueState): RouteView | un
       }),
     holders: [],
   };
+}
+
+/** Counts the partitions that completed retention cannot shorten: they begin before every route's start, and no group reads them. */
+export function* countUnread(view: EngineView, queue: QueueState): Read<number> {
+  const { state } = view;
+  const { options, partitions, routing } = queue;
+  if (
+    !routing?.readers.length ||
+    !options.retentionEnabled ||
+    options.completedRetentionSeconds <= 0
+  )
+    return 0;
+  let count = 0;
+  for (let ordinal = 0; ordinal < Math.min(partitions.end, SEARCHED_MAX); ordinal += 1) {
+    const row = partitions.row(ordinal);
+    if (row !== 0 && state.blocks.tails.retained(row) > 0) {
+      const oldestUs = state.blocks.tails.oldestUs(row);
+      const hasGroup = queue.groups.some(
+        (it) =>
+          (it.isRegistered && it.fromUs <= oldestUs) || state.cursors.find(row, it.number) !== 0,
+      );
+      if (!hasGroup && !isOldestRouted(state, queue, row)) count += 1;
+    }
+    if (view.spend(queue.groups.length + routing.readers.length)) yield;
+  }
+  return count;
 }
 
 /** The filter of the group that consumes this queue, if it is a filtered group's. */
