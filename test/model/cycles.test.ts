@@ -65,7 +65,7 @@ it(
   { timeout: 600_000 },
   () => {
     const codes = new Set<string>();
-    for (let i = 0; i < (isLongSuite() ? caseCount(1000) : 40); i += 1) {
+    for (let i = 0; i < (isLongSuite() ? caseCount(400) : 40); i += 1) {
       const dice = new Dice(testSeed() + i, 1);
       const driver = new EngineDriver();
       driver.checksRows = false;

@@ -28,7 +28,7 @@ export async function planQueue(
   const { options: stored = {}, kafkaConfigs: oldConfigs = {} } = before ?? {};
   const { reads } = manifest;
   // The file does not state what a reading queue inherits.
-  const old = reads ? withoutInherited(stored) : stored;
+  const old: QueueConfig = reads ? withoutInherited(stored) : stored;
   const ofRoute = await routeChanges(queen, before?.route, reads);
   const route = ofRoute.length > 0 ? routeOptions(reads) : {};
   const options = { ...keptOptions(manifest, old), ...manifest.options };

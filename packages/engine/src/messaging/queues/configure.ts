@@ -19,6 +19,7 @@ import { QueueGraph } from '../routing/cycles.ts';
 import { areEqualOptions, inheritedOptions, updateReaders } from '../routing/inheritance.ts';
 import { decideSources } from '../routing/reading-queues.ts';
 import { putRoute } from '../routing/rules.ts';
+import type { Reading } from '../routing/rules.ts';
 
 const MIN_POP_WAIT_TIME_MS_MAX = 60_000;
 
@@ -66,15 +67,7 @@ export function planConfigure(
     ? refuseTopicEnd(context, ended)
     : refuseLaneCount(command.queue, laneCount, kafkaPartitions ?? 0);
   if (problem !== undefined) return problem;
-  const graph = new QueueGraph(state, context.scope.tenant);
-  const cycle = graph.connect(command.queue, {
-    sources: [
-      ...reading.wanted.map(({ source: { name }, where }) => ({ name, where })),
-      ...reading.awaited,
-    ],
-    noticeQueue: options.deadLetterNoticeQueue,
-  });
-  chargeWork(state, graph.work);
+  const cycle = refuseCycle(context, command.queue, reading, options);
   if (cycle !== undefined) return cycle;
   if (ended) endTopic(context, ended);
   const id = known?.id ?? command.queueId;
@@ -100,6 +93,19 @@ export function planConfigure(
     options,
     ...(endsEncryption && { endsEncryption }),
   };
+}
+
+function refuseCycle(
+  { state, scope }: PlanContext,
+  queue: string,
+  { wanted, awaited }: Required<Reading>,
+  options: QueueOptions,
+): Refused | undefined {
+  const graph = new QueueGraph(state, scope.tenant);
+  const sources = [...wanted.map(({ source: { name }, where }) => ({ name, where })), ...awaited];
+  const refusal = graph.connect(queue, { sources, noticeQueue: options.deadLetterNoticeQueue });
+  chargeWork(state, graph.work);
+  return refusal;
 }
 
 /** Whether a command would end the encryption of a queue that has these options. */
