@@ -53,7 +53,8 @@ export function readMode(reader: ByteReader, state: State): void {
     const toExclusive = from + reader.varint();
     const exit = Object.values(EXIT)[reader.u8()];
     if (exit === undefined) throw new CodecError('an unknown exit');
-    group.noteExit({ partition, from, toExclusive, exit });
+    // `noteExit` would join ranges that became neighbours when those between them were forgotten.
+    group.exits.push({ partition, from, toExclusive, exit });
   }
 }
 
