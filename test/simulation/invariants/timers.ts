@@ -35,7 +35,11 @@ export class TimersFireOnce implements Invariant {
   effect(effect: Effect, at: { index: number; nowUs: number }, entry: Entry): string | undefined {
     let problem: string | undefined;
     // The mixed workload has its own check of timers.
-    if ('key' in effect && Buffer.from(effect.key as Uint8Array).includes(MIXED_PREFIX))
+    if (
+      effect.kind !== 'filterDeleted' &&
+      'key' in effect &&
+      Buffer.from(effect.key as Uint8Array).includes(MIXED_PREFIX)
+    )
       return undefined;
     if (effect.kind === 'timerPut') problem = this.#put(effect, entry);
     else if (effect.kind === 'timerDelete') problem = this.#delete(textOf(effect.key));
