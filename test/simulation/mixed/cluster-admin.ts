@@ -48,15 +48,13 @@ export function* administer({ dice, host }: Scene): Script {
     signingKey: 's',
     policy: '{}',
   } as const;
-  const change = dice.pick([
-    key,
-    { op: 'block', sub: 'eve', reason: '' },
-    { op: 'revoke' },
-  ] as const);
-  const command = dice.pick<Command>([
+  const change = dice.pick([{ op: 'block', sub: 'eve', reason: '' }, { op: 'revoke' }] as const);
+  // This script is rare, so it sends every command.
+  const commands: Command[] = [
+    { kind: 'changeKey', id: 'k', change: key },
     { kind: 'changeKey', id: 'k', change },
     { kind: 'rotateReceiptKey', secret: new Uint8Array(32).fill(dice.below(256)) },
     { kind: 'setClock', dateUs: host.nowUs(), mayGoBack: true },
-  ]);
-  yield* submit(command, null);
+  ];
+  for (const command of commands) yield* submit(command, null);
 }
