@@ -292,3 +292,24 @@ test.each(
   await queen.queue('in').config({ dedupWindowSeconds: 0 }).create();
   expect(await linkTo('in')).toEqual([false]);
 });
+
+test('many links that return open the block of their originals once', async () => {
+  const { call, commit } = await start();
+  const items = Array.from({ length: 100 }, () => ({ queue: 'in', payload: 1 }));
+  const pushed = await call('POST push', { items });
+  const linkAll = (from: string, queue: string) =>
+    commit(
+      pushed.map(({ message_id: transactionId }, offset) => ({
+        type: 'link',
+        queue,
+        from: { queue: from, offset, transactionId },
+      })),
+    );
+  await linkAll('in', 'out');
+  const open = vi.spyOn(BlockReader.prototype, 'open');
+  onTestFinished(() => open.mockRestore());
+  expect((await linkAll('out', 'in')).results).toMatchObject(
+    items.map(() => ({ duplicate: true })),
+  );
+  expect(open.mock.calls.length).toBeLessThan(10);
+});

@@ -99,6 +99,7 @@ class Target {
   *find(links: readonly Candidate[]): Read<void> {
     const view = this.#view;
     const { blocks, calendar, partitions, tenants } = view.state;
+    const offsets: number[] = [];
     // Of several links of one message, the planner decides only the first.
     for (const link of links.toReversed()) {
       if (view.spend(4)) yield;
@@ -107,8 +108,11 @@ class Target {
       const source = tenants.queuesOf(view.scope.tenant).get(queue);
       const isCopy = source !== this.#queue && withOrigins(view, source).has(this.#queue);
       if (isHere || isCopy) this.#open.set(link.id.join(), link);
-      if (isHere) yield* this.#search(offset, 1);
+      if (isHere) offsets.push(offset);
     }
+    let searched = Infinity;
+    for (const offset of offsets.sort((a, b) => b - a))
+      if (offset < searched) searched = yield* this.#search(offset);
     // A route's copy does not have the offset of its original, which was stored between the time in its id and the copy.
     const row = partitions.numbers.get(this.#number);
     if (row === 0 || this.#open.size === 0) return;
@@ -122,11 +126,11 @@ class Target {
       blocks.firstSince(row, us)?.baseOffset ?? partitions.tail.get(row);
     const start = offsetAt(fromUs - CLOCK_SKEW_US);
     for (let end = offsetAt(untilUs); end > start && this.#open.size > 0;)
-      end = yield* this.#search(end - 1, STEP_MESSAGES);
+      end = yield* this.#search(end - 1);
   }
 
-  /** Compares up to `count` messages of one block, ending at `last`. Returns the first one's offset, or 0 if the block is gone or too old. */
-  *#search(last: number, count: number): Read<number> {
+  /** Compares some messages of one block, ending at `last`. Returns the first one's offset, or 0 if the block is gone or too old. */
+  *#search(last: number): Read<number> {
     const view = this.#view;
     const { blocks, partitions } = view.state;
     const rowOf = (): number => partitions.numbers.get(this.#number);
@@ -135,9 +139,11 @@ class Target {
     yield* view.loading(() => blocks.prefetch(rowOf(), last, end));
     if (rowOf() === 0 || last < partitions.logStart.get(rowOf())) return 0;
     const record = blocks.firstAtOrAfter(rowOf(), last);
-    if (record === undefined || record.createdUs <= view.nowUs - this.#queue.dedupUs) return 0;
+    // An offset beyond the tail is from an earlier partition of this name.
+    if (record === undefined) return last;
+    if (record.createdUs <= view.nowUs - this.#queue.dedupUs) return 0;
     const block = openBlock(view.state, record);
-    const first = Math.max(record.baseOffset, last + 1 - count);
+    const first = Math.max(record.baseOffset, last + 1 - STEP_MESSAGES);
     for (let offset = first; offset <= last; offset += 1) {
       const id = block.messageId(offset - record.baseOffset).join();
       const link = this.#open.get(id);
