@@ -39,14 +39,11 @@ export async function submitWithLinks(
     access === undefined ? edge.encryption : edge.encryption.scopedTo(broker, access.tenant);
   const caller = edge.caller ?? callerOfAccess(access);
   const links = command.push!.links!;
-  const read = (from: 'node' | 'leader'): Promise<Sources> =>
-    broker.read((view: EngineView): Read<Sources> => readLinkSources(view, links), {
-      from,
-      caller,
-      deadlineUs: options.deadlineUs,
-    });
-  let sources = await read('node');
-  if (sources.includes(undefined)) sources = await read('leader');
+  const read = <T>(from: 'node' | 'leader', query: (view: EngineView) => Read<T>): Promise<T> =>
+    broker.read(query, { from, caller, deadlineUs: options.deadlineUs });
+  const findSources = (view: EngineView): Read<Sources> => readLinkSources(view, links);
+  let sources = await read('node', findSources);
+  if (sources.includes(undefined)) sources = await read('leader', findSources);
   const bytes = sources.reduce((sum, it) => sum + (it?.storedBytes ?? 0), 0);
   const { bodyBytesMax, headerLimits } = edge.config;
   if (bytes > bodyBytesMax) {
@@ -83,11 +80,7 @@ export async function submitWithLinks(
     };
     const found = await paced(edge.clock, open());
     const filled = withLinkedMessages(command.push!, found, headerLimits);
-    const push = await broker.read((view) => withOriginals(view, filled, found), {
-      from: 'node',
-      caller,
-      deadlineUs: options.deadlineUs,
-    });
+    const push = await read('node', (view) => withOriginals(view, filled, found));
     // What was encrypted stays so, whatever the options of its new queue.
     const queueOf = queueOfItems(push);
     const sealed = links.flatMap(({ position }, i) =>
