@@ -4,7 +4,6 @@
 import { readFileSync } from 'node:fs';
 import { InvalidArgumentError, Option } from 'commander';
 import type { Command } from 'commander';
-import { SignJWT } from 'jose';
 import { durationOf } from '../conventions/values.ts';
 import type { CliContext, CliHost } from '../host.ts';
 
@@ -46,7 +45,7 @@ export function addToken(program: Command, context: CliContext): void {
     });
 }
 
-function mint(
+async function mint(
   { role, subject, tenant, queue, expiresIn }: TokenOptions,
   env: CliHost['env'],
   fail: (message: string) => never,
@@ -81,6 +80,8 @@ function mint(
     // A claim that the broker does not read would give the token the default tenant.
     claims[setting('JWT_TENANT_CLAIM') ?? fail('--tenant needs JWT_TENANT_CLAIM')] = tenant;
   }
+  // Every other command starts sooner without it.
+  const { SignJWT } = await import('jose');
   return new SignJWT(claims)
     .setProtectedHeader({ alg, typ: 'JWT' })
     .sign(new TextEncoder().encode(secret));
