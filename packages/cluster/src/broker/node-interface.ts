@@ -32,6 +32,8 @@ export interface NodeBroker extends Broker {
   unreachable(to: NodeId): void;
   /** Reports that this peer's process may have ended. */
   disconnected(peer: NodeId): void;
+  /** Lengthens Raft's timeouts for some seconds, because a request is about to block the members. */
+  expectLongStep?(): void;
   /**
    * This node's copy of the state, read-only. Members compare its digest with each other's (I9).
    */

@@ -72,6 +72,7 @@ import type { ForwardLimits } from './forward-budget.ts';
 import { forwardCallOf } from './forward-counters.ts';
 import type { ForwardCounters } from './forward-counters.ts';
 import type { LeaderWatch } from './leader-watch.ts';
+import { announceLongStep, isLongStep } from './long-steps.ts';
 import { responseMarginUs } from './peer-service.ts';
 import { PopAttempts } from './pop-attempts.ts';
 import { missingBlocks, newestIndexOf, OverlaidPayloads } from './remote-payloads.ts';
@@ -180,6 +181,12 @@ export class MemberBroker implements Broker {
   }
 
   submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
+    return isLongStep(command)
+      ? announceLongStep(this.#parts).then(() => this.#submit(command, options))
+      : this.#submit(command, options);
+  }
+
+  #submit(command: WriteCommand, options: RequestOptions): Promise<Outcome> {
     const { local } = this.#parts;
     const { deadlineUs } = options;
     const requestId = options.requestId ?? mintRequestId(this.#parts.rng);

@@ -116,6 +116,9 @@ export class PeerService {
       case CALL.DISK:
         this.#parts.disks?.heard(request.from, decodeCall<DiskCall>(request));
         return Promise.resolve(undefined);
+      case CALL.LONG_STEP:
+        local.expectLongStep?.();
+        return Promise.resolve(undefined);
       case CALL.EPHEMERAL:
         return this.#parts.ephemeral.respond(request);
       case CALL.DIGEST:

@@ -183,6 +183,10 @@ export class LocalBroker implements NodeBroker {
     this.#parts.raft.reportDisconnected(peer);
   }
 
+  expectLongStep(): void {
+    this.#loop.expectLongStep();
+  }
+
   handBack(): void {
     this.#loop.plans.handBack();
   }

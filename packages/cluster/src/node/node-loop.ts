@@ -37,6 +37,9 @@ import { Maintenance } from './maintenance.ts';
 import type { NodeParts, SharedParts } from './parts.ts';
 import { RepairPending } from '../broker/refusals.ts';
 
+/** For this long after the warning of a long step, Raft gets only one in so many ticks. Its safety does not depend on time. */
+const LONG_STEP = { WINDOW_US: 10_000_000, TICKS: 3 } as const;
+
 /** The running parts of one node. */
 export class NodeLoop implements Loop, RaftDriverEvents {
   readonly parts: SharedParts;
@@ -48,6 +51,8 @@ export class NodeLoop implements Loop, RaftDriverEvents {
   readonly appendWatch: AppendWatch;
   readonly maintenance: Maintenance;
   #reportedCause: ElectionCause | undefined;
+  #slowUntilUs = -Infinity;
+  #tickCount = 0;
   #cancelTick: () => void = () => {};
 
   /** @param initial the state after the log was opened and replayed. */
@@ -167,6 +172,11 @@ export class NodeLoop implements Loop, RaftDriverEvents {
     lifecycle.changed();
   }
 
+  /** See `NodeBroker.expectLongStep`. */
+  expectLongStep(): void {
+    this.#slowUntilUs = this.parts.clock.monotonicUs() + LONG_STEP.WINDOW_US;
+  }
+
   halt(error: Error): void {
     this.#cancelTimers();
     this.#rejectAll(() => nodeFailed(error));
@@ -234,7 +244,9 @@ export class NodeLoop implements Loop, RaftDriverEvents {
     this.#cancelTick = scheduler.after(tickUs, () => this.#tick(nowUs + tickUs));
     if (lifecycle.failure !== undefined) return;
     if (nowUs - dueUs >= STALL_US_MIN) this.stalled('core', nowUs - dueUs);
-    raft.tick();
+    this.#tickCount = (this.#tickCount + 1) % LONG_STEP.TICKS;
+    if (nowUs >= this.#slowUntilUs || leadership.leaderId === 0 || this.#tickCount === 0)
+      raft.tick();
     this.diskWatch.tick(this.driver.appendingBytes);
     this.plans.expire(leadership.leaderId !== 0);
     this.pump();

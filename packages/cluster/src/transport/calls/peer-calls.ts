@@ -46,6 +46,8 @@ export const CALL = {
   HISTORY: 15,
   /** Lists or reads segments for a repair; the message store defines it. From peer protocol 4 on. */
   SEGMENTS: 17,
+  /** Warns of a request that will block each member for a while. It has no body. From peer protocol 6 on. */
+  LONG_STEP: 18,
 } as const;
 
 /** The initial buffer size of a response: enough for a push of 150 messages, or an ack of 800. */

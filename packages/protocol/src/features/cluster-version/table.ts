@@ -69,6 +69,7 @@ export const SINCE_VERSION = {
   requiredLeases: 6,
   popArrivals: 6,
   keptOffsets: 6,
+  longSteps: 6,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */
