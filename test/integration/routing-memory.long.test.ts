@@ -45,7 +45,7 @@ test.runIf(process.platform === 'linux')(
         body,
       };
       const response = await fetch(`${broker.url}/api/v1/${path}`, init);
-      const text = await response.text();
+      const text = Buffer.from(await response.arrayBuffer()).toString('latin1');
       expect(response.status, text.slice(0, 200)).toBeLessThan(300);
       return text;
     };
@@ -59,14 +59,14 @@ test.runIf(process.platform === 'linux')(
       const source = round % SOURCES;
       const item = (members, k = rng.u32() % 100) => {
         counts[source][k] += 1;
-        return `{"queue":"s${source}","partition":"p${rng.u32() % 20}","payload":{${members},"k":${k}}}`;
+        return `{"queue":"s${source}","partition":"p${rng.u32() % 20}","headers":{"k":"${k}"},"payload":{${members},"k":${k}}}`;
       };
       const size = round % 47 === 20 ? 200 : [10_000, 30_000, 300_000][round % 3];
       const items =
         round % 151 === 50
           ? [item(AWKWARD[Math.floor(round / 151) % 4](), 0)]
           : Array.from({ length: 1e6 / (size + 300) }, (_, i) =>
-              item(`"x":"${noise.slice(i * size, (i + 1) * size)}"`),
+              item(`"x":"${noise.slice(i * size, (i + 0.1) * size).padEnd(size)}"`),
             );
       if (round % 1000 === 500) {
         // Nearly the most messages that a push may have, in one block.
@@ -107,11 +107,12 @@ test.runIf(process.platform === 'linux')(
       );
     };
     const read = async (_, i) => {
-      const [source, below] = [i % SOURCES, i < SOURCES ? 100 : 3];
+      const [source, below] = [i % SOURCES, i < 3 ? 100 : 3];
       // The second name keeps the readers from sharing their history.
       const query = {
         queues: [`s${source}`, `own${i}`],
-        where: below < 100 ? `data.k < ${below}` : '',
+        where:
+          below < 100 ? `${i < SOURCES ? 'data.k' : 'headers.k'} in (0, 1, 2, '0', '1', '2')` : '',
         maxBytes: 16 * MIB,
       };
       let count = 0;

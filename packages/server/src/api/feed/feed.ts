@@ -21,7 +21,7 @@ import type { Reservation } from '../../http/budgets/byte-budget.ts';
 import { FEED_HOLD_MS } from '../../http/budgets/response-budget.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { warn } from '../../http/input/warn.ts';
-import { pacedJson } from '../../http/response/paced-json.ts';
+import { JSON_TYPE, jsonBytes, NO_STORE } from '../../http/response/responses.ts';
 import { clientSignal } from '../../http/sockets/delivery.ts';
 import { readState, takeBody } from '../control.ts';
 import { FeedBody } from './schemas.ts';
@@ -33,6 +33,9 @@ const WAIT_MS_MAX = 30_000;
 
 /** A page of this size needs no room in the budget. */
 const FREE_BYTES = 256 * 1024;
+
+/** A larger page is sent in pieces. It grows only while no other has room, since the budget lets one holder overdraw. */
+const LARGE_BYTES = 4 * 1024 * 1024;
 
 /** How often a reader asks whether its turn in the history has come. */
 const TURN_POLL_MS = 20;
@@ -78,10 +81,21 @@ async function respond(edge: Edge, exchange: Exchange, room: Reservation): Promi
       clusterId: formatUuid(page.clusterId),
       removedThrough: Object.fromEntries(removedThrough),
     });
-    const bytes = entries.reduce((sum, { length }) => sum + length, rest.length);
+    const pieces = [Buffer.from('{"entries":['), ...entries, Buffer.from(`],${rest.slice(1)}`)];
+    const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
     await edge.responses.reserve(caller, outgoing, { bytes });
-    return pacedJson(clock, ['{"entries":[', ...entries, `],${rest.slice(1)}`]);
+    return bytes > LARGE_BYTES ? streamed(pieces, bytes) : jsonBytes(Buffer.concat(pieces));
   }
+}
+
+/** Joining the pieces would take their memory again. */
+function streamed(pieces: Uint8Array[], bytes: number): Response {
+  const body = new ReadableStream<Uint8Array>({
+    pull: (to) => (pieces.length > 0 ? to.enqueue(pieces.shift()!) : to.close()),
+  });
+  return new Response(body, {
+    headers: { 'Content-Type': JSON_TYPE, 'Content-Length': String(bytes), ...NO_STORE },
+  });
 }
 
 /** Waits for a while if the node has no memory to get any further. A page with messages keeps its `room`. */
@@ -93,7 +107,9 @@ async function readPage(
 ): Promise<FeedPage> {
   const takeRoom = (bytes: number): boolean =>
     bytes <= Math.max(FREE_BYTES, room.bytes) ||
-    (edge.feedBudget.waiterCount === 0 && room.widenNow(bytes));
+    (edge.feedBudget.waiterCount === 0 &&
+      (bytes <= LARGE_BYTES || edge.feedBudget.usedBytes === room.bytes) &&
+      room.widenNow(bytes));
   for (const endMs = performance.now() + FEED_HOLD_MS; ;) {
     const page = await readState(edge, (view) => readFeed(view, { ...query, takeRoom }));
     const { awaits, count, next } = page;
