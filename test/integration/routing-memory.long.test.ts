@@ -96,7 +96,9 @@ test.runIf(process.platform === 'linux')(
     };
     const copy = async () => {
       const expected = Object.fromEntries(await Promise.all(Array.from({ length: ROUTES }, route)));
-      const list = async () => JSON.parse(await call('resources/queues?search=r')).queues;
+      // A large page of the feed fills the budget of unread responses for a moment, and the list then gets 429.
+      const list = async () =>
+        JSON.parse(await eventually('the list', () => call('resources/queues?search=r'))).queues;
       await eventually(
         'the copies',
         async () => (await sleep(2000), (await list()).every((it) => !it.route.catchingUp)),
