@@ -118,3 +118,11 @@ test('a reader that takes nothing does not hold up another, and a stop ends both
   await once(stalled.resume(), 'close');
   expect(stalled.bytesRead).toBeLessThan(24 * 1024 * 1024);
 });
+
+test('a body that is cancelled before its first read throws nothing', async () => {
+  const { broker, order } = await start();
+  await order.send(1);
+  for (const path of [PATH, `${PATH}?wait=false`]) await (await broker.fetch(path)).body.cancel();
+  await order.send(2);
+  expect(await take(order.watch(), 2)).toMatchObject([{ payload: 1 }, { payload: 2 }]);
+});

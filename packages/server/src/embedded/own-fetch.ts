@@ -5,8 +5,8 @@ import type { QueenOptions } from '@queen-ts/client';
 import type { CredentialSource } from '@queen-ts/cluster';
 import type { IncomingMessage } from 'node:http';
 import { Agent, request } from 'node:https';
-import { Readable } from 'node:stream';
 import { arrayBuffer, text } from 'node:stream/consumers';
+import { webStreamOf } from '../system/web-stream.ts';
 
 /** Well below the time after which the broker closes an idle connection. */
 const IDLE_TIMEOUT_MS = 4000;
@@ -30,7 +30,7 @@ export function ownFetch(credentials: CredentialSource): NonNullable<QueenOption
       text: () => text(response),
       arrayBuffer: () => arrayBuffer(response),
       get body() {
-        return Readable.toWeb(response);
+        return webStreamOf(response);
       },
     };
   };

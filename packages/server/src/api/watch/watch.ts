@@ -9,7 +9,7 @@ import {
   QueryError,
   shown,
 } from '@queen-ts/protocol';
-import { PassThrough, Readable } from 'node:stream';
+import { PassThrough } from 'node:stream';
 import type { HotEdge } from '../../edge.ts';
 import { requestHeader, socketSides } from '../../http/exchange.ts';
 import type { Exchange } from '../../http/exchange.ts';
@@ -18,6 +18,7 @@ import { pathSegment } from '../../http/request/target.ts';
 import { NO_STORE } from '../../http/response/responses.ts';
 import { watchKey } from '../../http/watch/source.ts';
 import type { Position } from '../../http/watch/source.ts';
+import { webStreamOf } from '../../system/web-stream.ts';
 import { queryOf, refuseLongNames } from '../control.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
 
@@ -56,7 +57,7 @@ export async function watch(edge: HotEdge, exchange: Exchange): Promise<Response
     if (signal.aborted) sink.destroy();
     signal.addEventListener('abort', () => sink.destroy(), { once: true });
     edge.watchers.add({ ...common, sink }, first);
-    return new Response(Readable.toWeb(sink) as ReadableStream, { headers: HEADERS });
+    return new Response(webStreamOf(sink), { headers: HEADERS });
   }
   const streams = waits ? exchange.env.waits?.streams : undefined;
   const sink = streams?.begin(sides, HEADERS) ?? sides.outgoing.writeHead(200, HEADERS);
