@@ -313,3 +313,26 @@ test('many links that return open the block of their originals once', async () =
   );
   expect(open.mock.calls.length).toBeLessThan(10);
 });
+
+test('a link is compared with few of the earlier ones that have its transaction id', async () => {
+  const { commit, call } = await start();
+  const partitions = Array.from({ length: 200 }, (_, n) => `p${n}`);
+  await commit(partitions.map((it) => pushOf(it)));
+  await commit(partitions.slice(0, 100).map((it) => linkOf(it)));
+  const compare = vi.spyOn(BlockReader.prototype, 'keyEquals');
+  onTestFinished(() => compare.mockRestore());
+  await commit(partitions.map((it) => linkOf(it)));
+  expect(compare.mock.calls.length).toBeLessThan(10 * partitions.length);
+  await call('POST push', { items: [{ queue: 'out', transactionId: 't', payload: 0 }] });
+  const { messages } = await call('GET pop/queue/out?batch=1000');
+  expect(messages.map(({ data }) => data)).toEqual(partitions);
+});
+
+test('a removed link makes its repeat a duplicate, but no other message with its transaction id', async () => {
+  const { commit, call, pop } = await start();
+  await commit([pushOf('a'), pushOf('b')]);
+  await commit([linkOf('a')]);
+  await call('POST resources/queues/out/purge', {});
+  await commit([linkOf('a'), linkOf('b')]);
+  expect((await pop('out')).map(({ data }) => data)).toEqual(['b']);
+});

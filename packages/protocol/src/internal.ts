@@ -53,7 +53,12 @@ export { KAFKA_TRANSACTION_ROWS } from './features/kafka-transactions/rows.ts';
 export type { KafkaTransactionRow } from './features/kafka-transactions/rows.ts';
 export { readStagedBatch, writeStagedBatch } from './features/kafka-transactions/staged-batch.ts';
 export { REPAIR_ACTIONS } from './features/repair/feature.ts';
-export { originalIdOf, storedHeaders, withOriginalId } from './block/message-headers.ts';
+export {
+  originalIdOf,
+  storedHeaders,
+  withOriginalId,
+  LINK_HEADER,
+} from './block/message-headers.ts';
 export type { CursorsCompleteEffect, CursorsLeaseEffect } from './entry/effects.ts';
 export { HEADERS_PREFIX_SIZE, isHeaderName, putHeadersPrefix } from './block/message-headers.ts';
 export { readZstdHeader, skipZstdBlock } from './binary/zstd-frame.ts';

@@ -2,14 +2,15 @@
 // and the clients' transaction ids are remembered for deduplication.
 
 import { InvariantError } from '@queen-ts/base';
-import { BLOCK_FLAG, ID_WORDS } from '@queen-ts/protocol';
-import { BlockLayout } from '@queen-ts/protocol/internal';
+import { BLOCK_FLAG, BlockReader, ID_WORDS, payloadOf } from '@queen-ts/protocol';
+import { BlockLayout, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { AppendsEffect } from '@queen-ts/protocol/internal';
 import { partitionRowByNumber } from '../../state/invariants.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { noteAppend } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { emptyBlock } from '../../tables/recent-blocks.ts';
+import { rememberLink } from './link-keys.ts';
 
 /** Transaction ids that are collected before they go into the index together. */
 const KEYS_MAX = 256;
@@ -120,13 +121,18 @@ function appendBlock(state: State, queue: QueueState, row: number): void {
 function collectKeys(state: State): void {
   const { bytes } = state.payload;
   const hashKey = state.identity?.hashKey;
+  const mayHaveLinks =
+    (LAYOUT.flags & BLOCK_FLAG.HAS_CLIENT_IDS) !== 0 &&
+    state.clusterVersion >= SINCE_VERSION.linkKeys;
+  const block = mayHaveLinks ? new BlockReader(payloadOf(bytes), BLOCK) : undefined;
+  if (block !== undefined) block.hashKey = hashKey;
   for (let ordinal = 0; ordinal < BLOCK.count; ordinal += 1) {
     if (KEYS.count === KEYS_MAX) rememberKeys(state);
     const { count: i, words } = KEYS;
     const at = i * ID_WORDS;
     LAYOUT.writeKey(bytes, ordinal, hashKey, words, at);
     const isMinted = (words[at]! | words[at + 1]! | words[at + 2]! | words[at + 3]!) === 0;
-    if (isMinted) continue;
+    if (isMinted || (block !== undefined && rememberLink(state, block, ordinal))) continue;
     KEYS.partitions[i] = LAYOUT.partitionNumber;
     KEYS.offsets[i] = BLOCK.baseOffset + ordinal;
     KEYS.createdUs[i] = BLOCK.createdUs;

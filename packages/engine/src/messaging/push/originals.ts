@@ -18,7 +18,6 @@ export interface IdQuery {
  * or -1. If retention has removed the message, the index decides alone, by its 64-bit tag and a time that is exact
  * to the minute. The time of the oldest retained block may then show that the message is outside the window.
  * @param messageIds receives the original's id at `at`, if that message is still stored.
- * @param linkIds for a link: its message id at `at`, which a stored original must have too.
  */
 export function findOriginal(
   state: State,
@@ -27,7 +26,6 @@ export function findOriginal(
   words: Uint32Array,
   at: number,
   messageIds: Uint32Array,
-  linkIds?: Uint32Array,
 ): number {
   const { partitions, blocks, dedup } = state;
   // An original exactly as old as the window is outside of it.
@@ -44,11 +42,6 @@ export function findOriginal(
     const block = openBlock(state, record);
     const ordinal = offset - block.baseOffset;
     if (!block.keyEquals(ordinal, words, at)) continue;
-    if (
-      linkIds !== undefined &&
-      block.messageId(ordinal).some((word, n) => word !== linkIds[at + n])
-    )
-      continue;
     block.writeMessageId(ordinal, messageIds, at);
     return offset;
   }
@@ -56,7 +49,7 @@ export function findOriginal(
 }
 
 /** No removed message of the partition is newer than this: the time of its oldest retained block, or of its last append. */
-function removedBeforeUs(state: State, partitionRow: number): number {
+export function removedBeforeUs(state: State, partitionRow: number): number {
   const { blocks, partitions } = state;
   return blocks.tails.oldestUs(partitionRow) || partitions.lastAppendUs.get(partitionRow);
 }

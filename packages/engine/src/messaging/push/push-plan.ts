@@ -11,6 +11,7 @@ import type { PrebuiltBody } from '@queen-ts/protocol/internal';
 import type { DelayedItems, PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { NameColumns } from '../../tables/name-index.ts';
+import { findLinked } from './link-keys.ts';
 import { findOriginal } from './originals.ts';
 
 /** Groups that are looked up together. Their rows must fit into the processor's cache. */
@@ -290,15 +291,16 @@ export class PushPlan {
     this.#setId(position, this.stored + this.count);
     const linkIds = this.#links?.has(position) === true ? this.command.clientIds : undefined;
     if (linkIds !== undefined) this.messageIds.set(linkIds.subarray(at, at + ID_WORDS), at);
-    const offset = findOriginal(
-      state,
-      queue,
-      this.row,
-      this.command.txnHashes,
-      at,
-      this.messageIds,
-      linkIds,
-    );
+    const words = this.command.txnHashes;
+    const offset =
+      linkIds === undefined
+        ? findOriginal(state, queue, this.row, words, at, this.messageIds)
+        : findLinked(
+            state,
+            queue,
+            { partitionRow: this.row, words, at },
+            linkIds.subarray(at, at + ID_WORDS),
+          );
     if (offset < 0) return false;
     this.statuses[position] = PUSH_STATUS.DUPLICATE;
     this.offsets[position] = offset;
