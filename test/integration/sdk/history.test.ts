@@ -62,12 +62,12 @@ test('has a replayed dead letter once, in the place of its original', async () =
 
 test('has each edit of a replayed dead letter once, after its original', async () => {
   const { queen, queue, letters } = await scene(1);
-  for (const payload of [7, undefined, 8]) {
+  for (const payload of [7, undefined, 8, 0]) {
     await queen.ack(await queue().pop(), 'dlq');
     await queen.deadLetters.replay((await letters())[0].id, { payload });
   }
-  expect(await payloadsOf(entity(queen).history())).toEqual([0, 7, 8]);
-  expect(await payloadsOf(entity(queen).history({ from: 2 }))).toEqual([8]);
+  expect(await payloadsOf(entity(queen).history())).toEqual([0, 7, 8, 0]);
+  expect(await payloadsOf(entity(queen).history({ from: 2 }))).toEqual([8, 0]);
 });
 
 test('goes on if events before `from` are removed while it looks for an original', async () => {

@@ -40,28 +40,28 @@ export class EntityHistory<T = unknown> implements AsyncIterable<Event<T>> {
     this.#nextOffset = undefined;
     const first = await this.#page(this.#from);
     // Only a history with a replayed dead letter needs memory that grows with its length.
-    let ids: Set<string> | undefined;
+    let ids: Map<string, string> | undefined;
     for await (const event of this.#records(this.#from, first.highWatermark, first)) {
       if (event.lost) {
         const { offset } = event;
         const message = `offset ${offset} of partition ${JSON.stringify(this.#place.partition)} was lost with a damaged file: restore a backup, or go on with { from: ${offset + 1} }`;
         throw new QueenError('message_lost', message, { status: 200, body: { offset } });
       }
-      // A replayed dead letter is a copy. It counts only if this partition does not have its original with that payload.
+      // A replayed dead letter is a copy. It counts only if this partition does not have its original, or if it changes the payload.
       const isCopy = event.originalTransactionId !== undefined;
       if (isCopy) ids ??= await this.#idsBefore(event.offset, first);
-      const isKnown = ids !== undefined && !addNew(ids, idOf(event));
+      const isKnown = ids !== undefined && !noteChange(ids, event);
       if (!isCopy || !isKnown) yield event;
     }
     this.#nextOffset = first.highWatermark;
   }
 
-  /** The ids from the partition's start on. Retention may pass this read only where nobody asked for the events. */
-  async #idsBefore(end: number, { logStartOffset }: FetchEntry): Promise<Set<string>> {
-    const ids = new Set<string>();
+  /** The latest payload hash of each id, from the partition's start on. Retention may pass this read only where nobody asked for the events. */
+  async #idsBefore(end: number, { logStartOffset }: FetchEntry): Promise<Map<string, string>> {
+    const ids = new Map<string, string>();
     for (let from = logStartOffset; ;) {
       try {
-        for await (const event of this.#records(from, end)) ids.add(idOf(event));
+        for await (const event of this.#records(from, end)) noteChange(ids, event);
         return ids;
       } catch (error) {
         const page = (error as QueenError).body as Partial<FetchEntry> | undefined;
@@ -120,13 +120,16 @@ async function rethrowUnsupported(
   throw new QueenError('not_supported', message, { status: 400, cause });
 }
 
-function addNew(ids: Set<string>, id: string): boolean {
-  const { size } = ids;
-  return ids.add(id).size > size;
+/** Records an event under its first transaction id, and returns whether the id is new or had another payload. */
+function noteChange(ids: Map<string, string>, event: Event<unknown>): boolean {
+  const [id, hash] = [event.originalTransactionId ?? event.transactionId, hashOf(event.payload)];
+  const isChange = ids.get(id) !== hash;
+  ids.set(id, hash);
+  return isChange;
 }
 
-/** What an event shares with its unedited replays: a 64-bit hash of the payload, and the first transaction id. */
-function idOf({ originalTransactionId, transactionId, payload }: Event<unknown>): string {
+/** A 64-bit hash, as text. */
+function hashOf(payload: unknown): string {
   // The client's `parseJson` may have made big integers.
   const text = JSON.stringify([payload], (_, it: unknown) =>
     typeof it === 'bigint' ? `${it}n` : it,
@@ -136,5 +139,5 @@ function idOf({ originalTransactionId, transactionId, payload }: Event<unknown>)
     a = Math.imul(a ^ (a >>> 15) ^ text.charCodeAt(i), 0x9e3779b1);
     b = Math.imul(b ^ (b >>> 13) ^ text.charCodeAt(i), 0x85ebca77);
   }
-  return `${a} ${b} ${originalTransactionId ?? transactionId}`;
+  return `${a} ${b}`;
 }
