@@ -102,3 +102,12 @@ test('a key expires ten minutes after its push, however often it has moved', () 
   nowUs += 30_000_000;
   expect(tables[2].hasPush(KEY)).toBe(false);
 });
+
+test('a large partition gets the time that a slow network needs', async () => {
+  const { members, push, slowTransfers, consume, leave } = await start('follower');
+  for (const letter of 'abc') await members.finish(push(letter.repeat(1_100_000)), 10_000);
+  slowTransfers(7_000_000);
+  await leave();
+  await members.time.pass(16_000_000);
+  expect([await consume(), members.losses]).toEqual(['abc', []]);
+});

@@ -21,7 +21,7 @@ const WHOLE_PARTITION_BYTES = 64 * 1024 * 1024;
 /** Partitions checked per turn of the event loop. */
 const PARTITIONS_A_TURN = 500;
 
-/** The timeout of one transfer, and the delay before a retry, in microseconds. */
+/** The timeout of a transfer for each {@link REQUEST_BYTES}, and the delay before a retry, in microseconds. */
 const RESPONSE_US = 5_000_000;
 const RETRY_US = 250_000;
 
@@ -152,7 +152,7 @@ export class Mover {
       const options = { nowMs: local.nowMs, bytesMax: REQUEST_BYTES };
       const shipment = local.store.ship(place, options);
       if (shipment !== undefined) load.push(shipment);
-      const bytes = load.reduce((sum, { body }) => sum + body.length, 0);
+      const bytes = bytesOf(load);
       const isFull =
         shipment === undefined
           ? bytes >= REQUEST_BYTES / 2 || load.length >= REQUEST_PARTITIONS_MAX
@@ -172,7 +172,10 @@ export class Mover {
     const nowUs = clock.monotonicUs();
     try {
       const call = { op: 'adopt', shipments } as const;
-      const deadlineUs = Math.min(nowUs + RESPONSE_US, this.#deadlineUs);
+      const deadlineUs = Math.min(
+        nowUs + RESPONSE_US * Math.max(1, bytesOf(shipments) / REQUEST_BYTES),
+        this.#deadlineUs,
+      );
       const lost = await peers.at<number>(owner, call, { deadlineUs });
       counters.movedTotal += messageCount - lost;
       this.#failingSinceUs = undefined;
@@ -205,4 +208,8 @@ export class Mover {
       else scheduler.after(delayUs, resolve);
     });
   }
+}
+
+function bytesOf(shipments: readonly Shipment[]): number {
+  return shipments.reduce((sum, { body }) => sum + body.length, 0);
 }

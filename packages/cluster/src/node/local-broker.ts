@@ -135,7 +135,7 @@ export class LocalBroker implements NodeBroker {
   }
 
   quorumAgeUs(): number | undefined {
-    return this.#parts.leadership.quorumAgeUs(this.#parts.tickUs);
+    return this.#parts.leadership.quorumAgeUs(this.#loop.raftTickUs);
   }
 
   get knownCommitIndex(): number {

@@ -177,6 +177,12 @@ export class NodeLoop implements Loop, RaftDriverEvents {
     this.#slowUntilUs = this.parts.clock.monotonicUs() + LONG_STEP.WINDOW_US;
   }
 
+  /** The present time between two of Raft's ticks, in microseconds. */
+  get raftTickUs(): number {
+    const { clock, tickUs } = this.parts;
+    return clock.monotonicUs() < this.#slowUntilUs ? tickUs * LONG_STEP.TICKS : tickUs;
+  }
+
   halt(error: Error): void {
     this.#cancelTimers();
     this.#rejectAll(() => nodeFailed(error));
@@ -261,12 +267,12 @@ export class NodeLoop implements Loop, RaftDriverEvents {
 
   /** Must run while `leadership` still has the state before the change. */
   #reportElection({ term }: SoftState): void {
-    const { raft, leadership, tickUs, onElection } = this.parts;
+    const { raft, leadership, onElection } = this.parts;
     const cause = raft.electionCause;
     if (cause === this.#reportedCause) return;
     this.#reportedCause = cause;
     if (cause === undefined) return;
-    const silentUs = leadership.isLeader ? undefined : leadership.quorumAgeUs(tickUs);
+    const silentUs = leadership.isLeader ? undefined : leadership.quorumAgeUs(this.raftTickUs);
     onElection?.({
       cause,
       term,
