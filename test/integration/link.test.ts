@@ -255,6 +255,7 @@ test.each(
     ['link', 'link'],
     ['link', 'link', 'link', 'link'],
     ['route', 'link'],
+    ['route', 'link', 'link'],
     ['filter', 'link'],
     ['route', 'link', 'route', 'link'],
   ].map((way) => [way]),
@@ -280,7 +281,10 @@ test.each(
     else if (step === 'filter') await queen.admin.setFilter(at, 'h', 'data > 0', { start: 'all' });
     else await queen.queue(next).config({ from: at, where: 'data > 0', start: 'all' }).create();
     // The way back must not depend on the queues in between.
-    if (step === 'link' && at !== 'in') await queen.admin.purgeQueue(at);
+    if (step === 'link' && at !== 'in')
+      await (way.length === 3 && way[0] === 'route'
+        ? queen.queue(at).delete()
+        : queen.admin.purgeQueue(at));
     [at, messages] = [next, await pop(next, 'h')];
   }
   messages.push(messages[0]);

@@ -213,19 +213,20 @@ describe('a reading queue', () => {
 });
 
 describe('an erasure leaves what did not come from its queue', () => {
-  it.each(['another source', 'a former source', 'a deleted source', 'a push'])(
+  it.each(['another source', 'a former source', 'a deleted source', 'a push', 'a former push'])(
     '%s',
     async (kind) => {
       const { queen, push } = await setUp();
       const read = (from) => queen.queue('hub').config({ from }).create();
       const held = async () => (await queen.admin.findEntity('c1')).queues;
       await queen.queue('other').create();
-      await read(kind === 'a push' ? 'orders' : ['orders', 'other']);
+      const isPush = kind.endsWith('push');
+      await read(isPush ? 'orders' : ['orders', 'other']);
       await queen.queue('chained').config({ from: 'hub' }).create();
       await push(1);
-      if (kind === 'a push') await read(null);
+      if (isPush) await read(null);
       await queen
-        .queue(kind === 'a push' ? 'hub' : 'other')
+        .queue(isPush ? 'hub' : 'other')
         .partition('c1')
         .send(3);
       if (kind === 'a deleted source') await queen.queue('other').delete({ force: true });

@@ -34,6 +34,8 @@ export async function* exportAll(queen: Queen): AsyncGenerator<string> {
     const kafkaConfigs = isTopic ? await fetchKafkaConfigs(queen, name) : undefined;
     const reads = readsOf(route);
     const own = ownOptions(options);
+    if (route?.from.some(({ missing }) => missing))
+      yield '# The next queue reads a deleted queue. For another cluster, add that queue or remove it from `reads`.\n';
     yield documentOf({
       kind: 'Queue',
       name,

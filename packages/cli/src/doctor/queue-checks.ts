@@ -5,6 +5,7 @@ import type { Explanation, Queen, ScheduleList } from '@queen-ts/client';
 import { CONFIGURED_DEFAULTS, hasRetention } from '@queen-ts/client/internal';
 import { fetchFlowControls, listFlowControls, pauseText } from '../commands/flow-control.ts';
 import { findQueue, listGroups, listQueues, requireQueue } from '../commands/lookups.ts';
+import { routesOf } from '../commands/routes.ts';
 import { holdText } from '../commands/why.ts';
 import { formatBytes, plural } from '../conventions/text.ts';
 import { warnOf } from './finding.ts';
@@ -45,7 +46,7 @@ async function checkRoutes(queen: Queen): Promise<Finding> {
     for (const { queue, missing } of route?.from ?? [])
       if (missing)
         problems.add(`${own} reads the deleted queue ${queue}: create it, or change from`);
-    for (const { queue, group, stalled, unrouted, expired } of route?.readers ?? []) {
+    for (const { queue, group, stalled, unrouted, expired } of routesOf(own, route)) {
       const name = group === undefined ? queue : `group ${group} of ${queue}`;
       if (stalled !== null) problems.add(`${name} is stalled: ${stalled}`);
       if (unrouted > 0)
@@ -54,12 +55,12 @@ async function checkRoutes(queen: Queen): Promise<Finding> {
         );
       if (expired > 0)
         problems.add(
-          `${name} missed ${plural(expired, 'message')} that expired or were purged first`,
+          `${name} missed ${plural(expired, 'message')} that expired, or went in a purge or deletion`,
         );
     }
   }
   const fix =
-    'A stalled route goes on by itself once the cause is gone. See `queen-ts queue describe QUEUE`.';
+    'See `queen-ts queue describe QUEUE`. If a route is stalled, it goes on by itself once the cause is gone.';
   return warnOf(
     [...problems],
     'no reading queue or filtered group is stalled or has missed a message',

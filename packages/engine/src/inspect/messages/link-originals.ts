@@ -106,7 +106,9 @@ class Target {
       const { queue, partition, offset } = link.first;
       const isHere = queue === this.#queue.name && partition === this.#name;
       const source = tenants.queuesOf(view.scope.tenant).get(queue);
-      const isCopy = source !== this.#queue && withOrigins(view, source).has(this.#queue);
+      // A deleted queue may have read any other.
+      const origins = withOrigins(view, source);
+      const isCopy = source !== this.#queue && (origins.has(this.#queue) || origins.has(undefined));
       if (isHere || isCopy) this.#open.set(link.id.join(), link);
       if (isHere) offsets.push(offset);
     }

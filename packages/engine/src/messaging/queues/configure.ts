@@ -37,7 +37,7 @@ export function planConfigure(
   const known = context.scope.queueNamed(command.queue);
   const reading = decideSources(context, known, command);
   if ('kind' in reading) return reading;
-  const inherited = inheritedOptions(reading.wanted.map(({ source }) => source));
+  const inherited = inheritedOptions(known, reading);
   const base =
     command.mode === 'merge'
       ? (known?.options ?? withDefaultPreset(context, CONFIGURED_QUEUE_DEFAULTS))

@@ -7,7 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { readRoute } from '../../inspect/routing/route-view.ts';
 import { DELETED_FILTERS_MAX, DeletedFilters } from '../../state/routing/deleted-filters.ts';
 import { completed } from '../../state/view.ts';
-import { popCommand } from '../../testing/commands.ts';
+import { popCommand, pushCommand } from '../../testing/commands.ts';
 import { restoredFrom } from '../../testing/deliveries.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
@@ -76,6 +76,40 @@ describe('a reading queue whose source is deleted', () => {
     driver.configure('a', { encryptionEnabled: true });
     copies();
     expect(driver.engine.view(0).queueNamed('hub')!.options.encryptionEnabled).toBe(true);
+  });
+
+  it('stays encrypted when a push creates the source again', () => {
+    const { driver, copies } = setUp();
+    driver.configure('a', { encryptionEnabled: true });
+    copies();
+    driver.plan({ kind: 'deleteQueue', queue: 'a', isForced: true });
+    driver.push({ queue: 'a', data: 0 });
+    copies();
+    expect(driver.engine.view(0).queueNamed('hub')!.options.encryptionEnabled).toBe(true);
+  });
+
+  it('keeps its retention until it no longer names that source', () => {
+    const { driver, read } = setUp();
+    const seconds = () => driver.engine.view(0).queueNamed('hub')!.options.maxWaitTimeSeconds;
+    driver.configure('b', { maxWaitTimeSeconds: 1 });
+    driver.configure('hub', { retryLimit: 5 });
+    expect(seconds()).toBe(0);
+    read('hub', { from: [{ queue: 'b' }] });
+    expect(seconds()).toBe(1);
+  });
+
+  it('counts the messages that it had not read as missed', () => {
+    const { driver, copies } = setUp();
+    driver.push({ queue: 'b', data: 1 });
+    expect(copies()).toEqual([1]);
+    const items = [2, 3].map((data) => ({ queue: 'b', data }));
+    const { hashKey } = driver.engine.identity!;
+    driver.cycle(() => {
+      driver.engine.plan(pushCommand(items, { idBase: driver.mintId(), hashKey }));
+      driver.engine.plan({ kind: 'deleteQueue', queue: 'b', isForced: true });
+    });
+    expect(copies()).toEqual([]);
+    expect(completed(readRoute(driver.engine.view(driver.nowUs), 'hub'))!.expired).toBe(2);
   });
 
   it('forgets it at cluster version 5', () => {

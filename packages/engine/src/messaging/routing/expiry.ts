@@ -7,6 +7,7 @@ import { comparePositions } from '../../state/routing/append-list.ts';
 import { firstBlockFrom } from '../../state/routing/history.ts';
 import { Removals } from '../../state/routing/removals.ts';
 import { isBehind } from '../../state/routing/routes.ts';
+import type { Route } from '../../state/routing/routes.ts';
 
 /** Notes that a queue is about to be deleted. */
 export function noteDeleted(context: PlanContext, queue: QueueState): void {
@@ -17,6 +18,23 @@ export function noteDeleted(context: PlanContext, queue: QueueState): void {
   const through = Math.max(retained, state.feature(Removals).through.get(queue) ?? 0);
   const kind = state.clusterVersion < SINCE_VERSION.deletedQueues ? 'queueLost' : 'deletedQueuePut';
   if (through > 0) context.emit({ kind, tenant, name, through });
+  for (const route of queue.routing?.readers ?? [])
+    if (route.group === undefined) addExpired(context, route, unreadCount(route, queue));
+}
+
+/** The messages of a source that a route has yet to read. Beyond the journal, all that are retained count. */
+function unreadCount(route: Route, queue: QueueState): number {
+  const { from } = route.rules.find(({ source }) => source === queue)!.stored;
+  const position = comparePositions(from, route.position) > 0 ? from : route.position;
+  const journal = queue.routing!.journal!;
+  if (comparePositions(position, journal.end) >= 0) return 0;
+  if (!journal.serves(position, 0)) return queue.retainedMessages;
+  let count = 0;
+  for (const it of journal.appendsFrom(position)) {
+    const isBegun = it.entryIndex === position.entry && it.blockStart === position.start;
+    count += it.count - (isBegun ? position.ordinal : 0);
+  }
+  return Math.min(count, queue.retainedMessages);
 }
 
 /** Notes that a queue loses messages, of which the newest is in the entry `through`. */
@@ -46,14 +64,18 @@ export function noteExpired(
       continue;
     const position = comparePositions(from, route.position) > 0 ? from : route.position;
     const count = offset - (firstBlockFrom(state, row, position)?.baseOffset ?? offset);
-    if (count <= 0) continue;
-    const { stall, unrouted, expired } = route;
-    context.emit({
-      kind: 'routeHealth',
-      queue: route.queue.number,
-      stall,
-      unrouted,
-      expired: expired + count,
-    });
+    addExpired(context, route, count);
   }
+}
+
+function addExpired(context: PlanContext, route: Route, count: number): void {
+  if (count <= 0) return;
+  const { stall, unrouted, expired } = route;
+  context.emit({
+    kind: 'routeHealth',
+    queue: route.queue.number,
+    stall,
+    unrouted,
+    expired: expired + count,
+  });
 }

@@ -7,9 +7,20 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { currentRules } from '../../state/routing/routes.ts';
 
 /** A reading queue keeps messages as long as any of its sources would, and never deduplicates. */
-export function inheritedOptions(sources: readonly QueueState[]): Partial<QueueOptions> {
-  if (sources.length === 0) return {};
-  const all = sources.map(({ options }) => options);
+export function inheritedOptions(
+  reader: QueueState | undefined,
+  {
+    wanted,
+    awaited,
+  }: {
+    readonly wanted: readonly { readonly source: QueueState }[];
+    readonly awaited: readonly unknown[];
+  },
+): Partial<QueueOptions> {
+  if (wanted.length === 0) return {};
+  const all = wanted.map(({ source }) => source.options);
+  // The reader may have the only copies from a deleted source, so its own options stand for those of that source.
+  if (awaited.length > 0) all.push(reader!.options);
   const longest = (secondsOf: (options: QueueOptions) => number): number =>
     all.some((it) => secondsOf(it) <= 0) ? 0 : Math.max(...all.map(secondsOf));
   return {
@@ -47,15 +58,19 @@ export function updateReaders(context: PlanContext, source: QueueState): void {
 }
 
 /** Gives a reader the options of its sources. */
-export function updateReader(context: PlanContext, queue: QueueState): void {
-  const sources = currentRules(queue.routing!.route).map((rule) => rule.source);
+export function updateReader(
+  context: PlanContext,
+  queue: QueueState,
+  keepsEncryption = context.limits.forbidsEncryptionOff,
+): void {
+  const route = queue.routing!.route!;
   // An encrypted source may have been deleted, or created again without encryption.
-  const staysEncrypted = context.limits.forbidsEncryptionOff && queue.options.encryptionEnabled;
+  const staysEncrypted = keepsEncryption && queue.options.encryptionEnabled;
   const options = queue.isHidden
     ? hiddenOptions(queue.base)
     : {
         ...queue.options,
-        ...inheritedOptions(sources),
+        ...inheritedOptions(queue, { wanted: currentRules(route), awaited: route.awaited }),
         ...(staysEncrypted && { encryptionEnabled: true }),
       };
   if (areEqualOptions(queue.options, options)) return;

@@ -21,7 +21,7 @@ export function decideSources(
     return refused('bad_request', 'this name belongs to a filtered group: use another');
   const reading = readingOf(context, known, command);
   if ('kind' in reading || reading.wanted.length + reading.awaited.length === 0) return reading;
-  const inherited = inheritedOptions(reading.wanted.map(({ source }) => source));
+  const inherited = inheritedOptions(known, reading);
   const names = Object.keys(inherited) as (keyof QueueOptions)[];
   const own = names.find((name) => (command.options[name] ?? inherited[name]) !== inherited[name]);
   if (own !== undefined) {

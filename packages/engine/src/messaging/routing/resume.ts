@@ -33,5 +33,6 @@ function resume(context: PlanContext, route: Route): void {
   const createdUs = Math.min(...returned.map(({ source }) => source.createdUs));
   const sinceUs = Math.max(0, createdUs - STAMP_SLACK_US);
   putRoute(context, route.queue, { wanted: [...current, ...returned], awaited }, { sinceUs });
-  updateReader(context, route.queue);
+  // Any push can create the source, and must not turn the reader's encryption off.
+  updateReader(context, route.queue, true);
 }

@@ -172,7 +172,7 @@ function rulesAfter(
   ];
 }
 
-/** A source that has returned takes the place of the deleted one. Other deleted queues become source 0. */
+/** A source that has returned takes the place of the deleted one. Source 0 stands for other deleted queues, and for pushes. */
 function originsAfter(
   { state }: PlanContext,
   reader: QueueState | undefined,
@@ -189,6 +189,11 @@ function originsAfter(
       awaited.some((it) => it.name === name);
     const returned = wanted.find(({ source }) => source.name === name)?.source;
     add(isKept ? origin.source : (returned?.number ?? 0), origin.isSame);
+  }
+  if (route !== undefined) {
+    const { isReader, isHidden, newestEntry, partitions } = route.queue;
+    if (partitions.count === 0) origins.delete(0);
+    else if (!isReader && !isHidden && newestEntry > route.position.entry) add(0, true);
   }
   for (const { source, partitionBy } of wanted) add(source.number, partitionBy === 'same');
   return Array.from(origins, ([source, keepsNames]) => ({ source, isSame: keepsNames }));

@@ -58,7 +58,7 @@ const ROUTE_PUT = storedRecord(
     group: field.optional(field.text),
     /** Empty once the queue has stopped reading. */
     rules: field.list(RULE),
-    /** Every queue that it has ever read, and whether all copies kept the names of their partitions. Source 0 stands for deleted ones. */
+    /** Every queue that it has ever read, and whether all copies kept the names of their partitions. Source 0 stands for deleted ones, and for pushes. */
     origins: field.list(field.struct({ source: field.uint, isSame: field.boolean })),
     /** For each rule: the end of its source's newest append. */
     ends: field.list(POSITION),
