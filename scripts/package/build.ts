@@ -20,6 +20,7 @@ const ROOT = dirname(dirname(import.meta.dirname));
 const DIST = join(ROOT, 'dist');
 const CONSOLE = join(ROOT, 'packages/console/dist');
 const CLIENT = '@queen-ts/client';
+const MINIFIED_LIBRARIES = /node_modules[\\/](@aws-sdk|yaml|csv-parse)[\\/]/;
 const IN_PROCESS_ENTRIES = {
   embed: 'packages/server/src/embed.ts',
   testing: 'packages/server/src/test-broker.ts',
@@ -32,13 +33,12 @@ cpSync(join(CONSOLE, 'index.html'), join(DIST, 'console.html'));
 
 const chunks = await buildModules();
 await buildCommonJs();
-// This chunk is nearly all AWS SDK, and minifying halves it.
-const s3Chunk = join(DIST, 's3-target.js');
-writeFileSync(
-  s3Chunk,
-  minifySync(s3Chunk, readFileSync(s3Chunk, 'utf8'), { module: true, codegen: { asciiOnly: true } })
-    .code,
-);
+// These chunks of the command line are nearly all library code, and minifying halves them.
+for (const { fileName, code, moduleIds } of chunks) {
+  if (!moduleIds.some((id) => MINIFIED_LIBRARIES.test(id))) continue;
+  const options = { module: true, codegen: { asciiOnly: true } };
+  writeFileSync(join(DIST, fileName), minifySync(fileName, code, options).code);
+}
 
 const modules = chunks.flatMap((chunk) => chunk.moduleIds);
 const licenses = [thirdPartyLicenses(modules), readFileSync(join(CONSOLE, 'licenses.md'), 'utf8')];
