@@ -1,4 +1,4 @@
-// Some bugs show only after a rare sequence of faults. Four seeds in thirteen aim at one such sequence each, so that a
+// Some bugs show only after a rare sequence of faults. Five seeds in thirteen aim at one such sequence each, so that a
 // short range of seeds has them all.
 
 import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
@@ -13,11 +13,23 @@ export function withRareFaults(profile: Profile, seed: number): Profile {
 }
 
 const AIMS: Partial<Record<number, (profile: Profile, seed: number) => Profile>> = {
+  4: damagedSegments,
   5: splitVotes,
   8: deposedReads,
   9: lostDisks,
   10: snapshotLeaders,
 };
+
+/** Segments are damaged often, and the scrub finds that soon, so that many repairs meet a bad page of messages. */
+function damagedSegments(profile: Profile): Profile {
+  const limits = { ...profile.store!.limits, scrubUs: 200_000, pageBytes: 4096, directoryRows: 16 };
+  return {
+    ...profile,
+    disk: { ...profile.disk, crashRate: 0 },
+    store: { ...profile.store!, limits, damageEveryUs: profile.safetyUs / 60 },
+    faultWeights: [['transfer', 1]],
+  };
+}
 
 /** Messages are so slow that candidates meet in one term, and voters restart at once after their vote. */
 function splitVotes(profile: Profile): Profile {
