@@ -16,10 +16,14 @@ async function start(listener = '') {
     import { once } from 'node:events';
     import { Queen } from '@queen-ts/client';
     const [url, name] = process.argv.slice(1);
+    // A listener would change what the SDK does, and another signal as a marker could overtake this one.
+    const emit = process.emit.bind(process);
+    process.emit = (event, ...args) => {
+      if (event === 'SIGINT' || event === 'SIGTERM') console.log('seen');
+      return emit(event, ...args);
+    };
     ${listener}
     const queen = new Queen(url);
-    // Signals arrive in order: after this one, the SDK has seen those before it.
-    process.on('SIGWINCH', () => console.log('seen'));
     const worker = queen.queue(name).batch(2).each().consume(async () => {
       console.log('running');
       await once(process.stdin.resume(), 'end');
@@ -38,8 +42,8 @@ async function start(listener = '') {
   const lines = createInterface(child.stdout)[Symbol.asyncIterator]();
   await lines.next();
   const signal = async (...names: NodeJS.Signals[]) => {
-    for (const it of [...names, 'SIGWINCH' as const]) child.kill(it);
-    await lines.next();
+    for (const it of names) child.kill(it);
+    await Promise.all(names.map(() => lines.next()));
   };
   const left = async () => (await connect().queue(name).wait(false).pop()).map(({ data }) => data);
   return { child, exit, signal, left };
