@@ -36,13 +36,16 @@ export function isCutPush({ itemCount, body, groupColumns }: PushCommand): boole
  * The parts of a push that is not sealed yet, in order. Each is copied when it is asked for, and has at most what
  * {@link PUSH_PART} says, or a single partition.
  */
-export function* partsOfPush(push: PushCommand): Generator<PushPart, void> {
+export function* partsOfPush(
+  push: PushCommand,
+  groupsMax: number = PUSH_PART.GROUPS_MAX,
+): Generator<PushPart, void> {
   const isPlain = push.sealings === undefined && push.traceIds === undefined;
   assert(isPlain, 'a sealed push, or one of a transaction, is not cut');
   const places = new Uint32Array(push.itemCount);
   const groupCount = push.groupColumns.length / PUSH_GROUP.WIDTH;
   for (let from = 0; from < groupCount;) {
-    const toExclusive = endOfPart(push, from);
+    const toExclusive = endOfPart(push, from, groupsMax);
     yield partOf(push, places, { from, toExclusive });
     from = toExclusive;
   }
@@ -81,9 +84,13 @@ export function* joinPushOutcomesInSteps(
 }
 
 /** The group after the last one of the part that begins with `from`. */
-function endOfPart({ groupColumns, itemColumns, order }: PushCommand, from: number): number {
+function endOfPart(
+  { groupColumns, itemColumns, order }: PushCommand,
+  from: number,
+  groupsMax: number,
+): number {
   const groupCount = groupColumns.length / PUSH_GROUP.WIDTH;
-  const { ITEMS_MAX, GROUPS_MAX, BYTES_MAX } = PUSH_PART;
+  const { ITEMS_MAX, BYTES_MAX } = PUSH_PART;
   let [items, bytes] = [0, 0];
   for (let group = from; group < groupCount; group += 1) {
     const row = group * PUSH_GROUP.WIDTH;
@@ -93,7 +100,7 @@ function endOfPart({ groupColumns, itemColumns, order }: PushCommand, from: numb
     for (let i = start; i < start + count; i += 1) {
       bytes += itemColumns[order[i]! * PUSH_ITEM.WIDTH + PUSH_ITEM.PAYLOAD_LENGTH]!;
     }
-    const isOver = items > ITEMS_MAX || bytes > BYTES_MAX || group - from === GROUPS_MAX;
+    const isOver = items > ITEMS_MAX || bytes > BYTES_MAX || group - from === groupsMax;
     if (isOver && group > from) return group;
   }
   return groupCount;

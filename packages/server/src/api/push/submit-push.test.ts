@@ -138,3 +138,19 @@ test('no turn of the event loop visits all the queues, items or results of a wid
   );
   expect(visitedMax).toBeLessThanOrEqual(count / 2);
 });
+
+test.each([
+  [17, {}],
+  [5, { 'Idempotency-Key': 'k' }],
+])('a push to 4,097 queues has %i parts with the headers %j @slow', async (count, headers) => {
+  const { app, broker, driver } = engineEdge();
+  driver.checksRows = false;
+  const items = Array.from({ length: 4097 }, (_, i) => ({ queue: `q${i}`, payload: i }));
+  const response = await app.request(PATH, {
+    method: 'POST',
+    body: JSON.stringify({ items }),
+    headers,
+  });
+  expect((await response.text()).match(/"queued"/g)).toHaveLength(4097);
+  expect(broker.commands).toHaveLength(count);
+});

@@ -23,6 +23,9 @@ import { requireGrants } from '../tenancy/require-grants.ts';
 
 type Parts = Parameters<typeof joinPushOutcomesInSteps>[1][number][];
 
+/** A push to so many queues gets smaller parts, because a new queue costs several times as much as a new partition. */
+const MANY_QUEUES = { COUNT: 4096, GROUPS_MAX: 256 } as const;
+
 /**
  * Stores the items of a push. A refusal means that nothing was stored. After the first part is stored, a failure is
  * thrown as `outcome_unknown`, unless its own code already implies that. A quota instead fails the items of a later
@@ -36,20 +39,24 @@ export function submitPush(edge: HotEdge, push: PushCommand, write: Write): Prom
     const options = requestId === undefined ? { deadlineUs } : { deadlineUs, requestId };
     return edge.encryption.submit(command, options);
   };
-  return isCutPush(push) ? submitParts(edge, push, submit) : submit(push, '');
+  if (!isCutPush(push)) return submit(push, '');
+  // A retry with a key must have the same parts, also on a member of another release.
+  const isFine = requestIdOf === undefined && push.queues.length > MANY_QUEUES.COUNT;
+  return submitParts(edge, push, submit, isFine ? MANY_QUEUES.GROUPS_MAX : undefined);
 }
 
 async function submitParts(
   edge: HotEdge,
   push: PushCommand,
   submit: (command: PushCommand, part: string) => Promise<Outcome>,
+  groupsMax: number | undefined,
 ): Promise<Outcome> {
   // The leader checks grants for each part, but by then the earlier parts would be stored.
   const refusal = await paced(edge.clock, checkGrants(edge, push));
   if (refusal !== undefined) return refusal;
   const done: Parts = [];
   let hasStored = false;
-  for (const { command, positions } of partsOfPush(push)) {
+  for (const { command, positions } of partsOfPush(push, groupsMax)) {
     const part = `part ${done.length}`;
     let outcome: Outcome = await (done.length === 0
       ? submit({ ...command, rest: await paced(edge.clock, restAfter(push, positions)) }, part)
