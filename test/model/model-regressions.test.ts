@@ -285,6 +285,18 @@ describe('engine and model agree', () => {
     );
   });
 
+  it('when a failure has paused the only partition with messages', () => {
+    expectAgreement(
+      configure({ leaseTime: 1, maxDeliveries: 1 }),
+      push({}),
+      pop(),
+      configure({ preset: 'events', retryLimit: 0, maxExpiries: 1 }),
+      { op: 'wait', ms: 1000 },
+      pop(),
+      pop(),
+    );
+  });
+
   it('when no engine has the many appends in memory that a pop takes @slow', () => {
     // Appends of other partitions in between push the older ones out: blocks then list only one before them.
     const rounds = Array.from({ length: 40 }, () =>

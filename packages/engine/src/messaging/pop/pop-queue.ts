@@ -1,6 +1,7 @@
 // Claims for one group from the partitions of one queue, in the order of the group's ready ring.
 
 import type { EmptyReason } from '@queen-ts/protocol';
+import { PartitionPauses } from '../../state/partition-pauses.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { claimWithinLimits, holdOf, isPartitionWaiting } from '../flow-control/throttle.ts';
@@ -112,5 +113,6 @@ export function standingReason({ state, capped }: PlanContext, group: GroupState
   if (group.backoffs > 0 && !group.isPopMode) return 'delayed';
   if (group.handouts > 0 && group.isPopMode) return group.blockedBy;
   if (group.isPopMode && capped.has(group)) return 'node_cap';
+  if (state.feature(PartitionPauses).failedByGroup.has(group.number)) return 'delayed';
   return group.queue.holdAt(state.nowUs) ?? 'empty';
 }
