@@ -1,3 +1,5 @@
+// Converts a Node stream into a web stream, for the body of a response.
+
 import type { Readable } from 'node:stream';
 
 /** Replaces `Readable.toWeb`, which throws an uncaught error if it is cancelled while buffered data is about to flow. */
