@@ -66,6 +66,7 @@ export const SINCE_VERSION = {
   lastingRoutes: 6,
   returningLinks: 6,
   deletedQueues: 6,
+  sharedTimerKeys: 6,
   linkKeys: 6,
   requiredLeases: 6,
   popArrivals: 6,
