@@ -244,6 +244,39 @@ describe('an erasure leaves what did not come from its queue', () => {
     },
   );
 
+  it.each([
+    ['a pending timer', undefined, [{ queue: 'hub', messages: 0, timers: 1 }]],
+    ['a fired timer', 'has_copies', [{ messages: 2 }, { messages: 2 }, { messages: 1 }]],
+    ['a dead letter of other', 'has_copies', [{ messages: 2 }, { messages: 2 }, { messages: 1 }]],
+    ['but not a dead letter of hub', undefined, []],
+  ])('%s', async (kind, code, left) => {
+    const { queen, push, send, take } = await setUp();
+    const held = async () => (await queen.admin.findEntity('c1')).queues;
+    await queen.queue('hub').config({ from: 'orders' }).create();
+    await queen.queue('chained').config({ from: 'hub' }).create();
+    await push(1);
+    const to = { queue: 'hub', partition: 'c1' };
+    if (kind.endsWith('timer')) {
+      const delayMs = kind.includes('pending') ? 1e6 : 0;
+      await send('POST', '/timers', [
+        { op: 'schedule', ...to, timerKey: 'k', payload: 'Mw==', delayMs },
+      ]);
+    } else {
+      const queue = kind.split(' ').at(-1);
+      await queen.queue('other').send(3);
+      const [{ transactionId, partitionId, leaseId }] = await take(queen.queue(queue));
+      await send('POST', '/ack', { transactionId, partitionId, leaseId, status: 'dlq' });
+      const [{ id }] = (await send('GET', `/dlq?queue=${queue}`)).json.messages;
+      expect((await send('POST', `/dlq/${id}/replay`, to)).status).toBe(200);
+    }
+    await push(2);
+    await queen.admin.erasePartition('orders', 'c0');
+    expect((await send('DELETE', '/resources/queues/orders/partitions/c1')).json.code).toBe(code);
+    expect(await held()).toMatchObject(left);
+    for (const { queue } of await held()) await queen.admin.erasePartition(queue, 'c1');
+    expect(await held()).toEqual([]);
+  });
+
   it('but reaches a former reader, and the copies of an earlier queue of its name', async () => {
     const { queen, push } = await setUp();
     await queen.queue('hub').config({ from: 'orders' }).create();

@@ -28,6 +28,7 @@ import { FLOW_CONTROL } from './messaging/flow-control/feature.ts';
 import { PARTITION_PAUSES } from './messaging/flow-control/partition-pauses.ts';
 import { LANES } from './messaging/lanes/feature.ts';
 import { POSITIONS } from './messaging/positions/feature.ts';
+import { DIRECT_MESSAGES } from './messaging/push/direct-messages.ts';
 import { KEPT_OFFSETS } from './messaging/push/kept-offsets.ts';
 import { ROUTING } from './messaging/routing/feature.ts';
 import { COMPACTION } from './messaging/topic-cleanup/feature.ts';
@@ -66,4 +67,5 @@ export const FEATURES: readonly EngineFeature[] = [
   ROUTING,
   KEYS,
   KEPT_OFFSETS,
+  DIRECT_MESSAGES,
 ];

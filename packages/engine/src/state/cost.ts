@@ -31,8 +31,8 @@ export const NO_COST: Cost = { bytes: 0, work: 0 };
  */
 const PARTITION_EFFECTS_BYTES = 64;
 
-/** Upper bound on the size of the effect that a partition's first conditional append adds. */
-const KEPT_OFFSET_BYTES = 32;
+/** Upper bound on the size of the effect that marks a partition, as its first conditional append does. */
+const MARK_BYTES = 32;
 
 /**
  * Upper bound on the size of the effect that creates a queue, excluding its name and the labels
@@ -90,7 +90,7 @@ export function newQueueCost(name: string): Cost {
  * strings and payload.
  */
 export const APPEND_BYTES =
-  PARTITION_EFFECTS_BYTES + BLOCK_HEADER_SIZE + BLOCK_LINKS_SIZE_MAX + MESSAGE_BYTES;
+  MARK_BYTES + PARTITION_EFFECTS_BYTES + BLOCK_HEADER_SIZE + BLOCK_LINKS_SIZE_MAX + MESSAGE_BYTES;
 
 /** What such a message adds to a lane, excluding its partition's name. */
 export const LANE_APPEND_BYTES = LANE_BYTES + POINTER_BYTES;
@@ -100,9 +100,10 @@ export function pushCost(context: PlanContext, command: PushCommand): Cost {
   const { state, scope, limits } = context;
   const { groupColumns, queues, text, producerSub } = command;
   const headBytes = BLOCK_HEADER_SIZE + (producerSub === null ? 0 : utf8Size(producerSub));
-  let bytes = command.expectedOffsets
-    ? (groupColumns.length / PUSH_GROUP.WIDTH) * KEPT_OFFSET_BYTES
-    : 0;
+  let bytes =
+    command.expectedOffsets || command.madeBy === 'engine'
+      ? (groupColumns.length / PUSH_GROUP.WIDTH) * MARK_BYTES
+      : 0;
   let work = command.itemCount * WORK.MESSAGE;
   const known: (QueueState | undefined)[] = [];
   for (const name of queues) {

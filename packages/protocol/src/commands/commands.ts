@@ -143,6 +143,8 @@ export interface PushCommand {
   readonly prebuilt?: readonly PrebuiltBody[] | undefined;
   /** Set if the leader has built it, and no client. Only such a push may go to a queue that reads others. */
   readonly madeBy?: 'engine' | 'route';
+  /** Set for a dead letter that returns to its own partition. */
+  readonly isReturn?: boolean;
 }
 
 /** Where a cursor that does not exist yet starts (wire contract §2.4). */

@@ -5,6 +5,7 @@ import { encodeUtf8 } from '@queen-ts/base';
 import { EFFECT } from '@queen-ts/protocol';
 import type { CommandOf, OutcomeFor } from '@queen-ts/protocol';
 import { clearDeadLetters, clearPartition } from '../../messaging/partitions/remove-deleted.ts';
+import { hasDirectMessages } from '../../messaging/push/direct-messages.ts';
 import { trimPartition } from '../../messaging/retention/retention.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
@@ -30,7 +31,16 @@ const TRACES_MAX = 128;
 /** Plans one step. Timers and traces can exist without their queue. */
 export function planErase(context: PlanContext, command: Command): OutcomeFor<'erase'> {
   const { counts, from = START } = command;
+  if (command.onlyCopies === true && from.removed === undefined && isShared(context, command))
+    return { kind: 'erase', counts: undefined, next: undefined };
   return { kind: 'erase', counts, next: counts && step(context, command, from) };
+}
+
+function isShared({ state, scope }: PlanContext, command: Command): boolean {
+  const queue = scope.queueNamed(command.queue);
+  const name = encodeUtf8(command.partition);
+  const row = queue ? state.partitions.names.find(queue.number, name, 0, name.length) : 0;
+  return row !== 0 && hasDirectMessages(state, row);
 }
 
 function step(context: PlanContext, command: Command, from: Progress): Progress | undefined {

@@ -1,6 +1,7 @@
 // Where the messages of a reading queue may have come from. A copy does not name its source, so only its queue can tell.
 
 import { encodeUtf8 } from '@queen-ts/base';
+import { hasDirectMessages } from '../../messaging/push/direct-messages.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { partitionRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -63,11 +64,14 @@ export function* inErasureOrder<T extends { readonly queue: string }>(
   return parts.toSorted((a, b) => ranks.get(b)! - ranks.get(a)!);
 }
 
-/** Whether a partition was appended to after its queue had stopped reading. */
+/** Whether a partition has direct messages, or was appended to after its queue had stopped reading. */
 function wasPushedTo(view: EngineView, queue: QueueState, partition: string): boolean {
-  const row = queue.isReader ? 0 : partitionRow(view, queue, encodeUtf8(partition));
+  const { state } = view;
+  const row = partitionRow(view, queue, encodeUtf8(partition));
+  if (row === 0) return false;
+  const readEntry = queue.routing?.route?.position.entry ?? 0;
   return (
-    row !== 0 &&
-    view.state.blocks.tails.entryIndex(row) > (queue.routing?.route?.position.entry ?? 0)
+    hasDirectMessages(state, row) ||
+    (!queue.isReader && state.blocks.tails.entryIndex(row) > readEntry)
   );
 }

@@ -36,7 +36,8 @@ export function planReplayDeadLetter(
   if (source === undefined) return gone(command);
   const record = readDeadLetter(state, row);
   const queue = command.queue ?? source.name;
-  const partition = command.partition ?? state.partitions.names.nameText(partitionRow);
+  const home = state.partitions.names.nameText(partitionRow);
+  const partition = command.partition ?? home;
   const number = state.deadLetters.number.get(row);
   const groupNumber = state.deadLetters.group.get(row);
   const group = state.groups.get(groupNumber)?.name ?? '';
@@ -61,10 +62,11 @@ export function planReplayDeadLetter(
     producerSub: null,
     sealing: command.sealing ?? SEALING.NONE,
   });
+  const isReturn = queue === source.name && partition === home;
   // Kafka consumers are other groups, so they do not get a reserved copy.
   const sent = isReserved
-    ? { ...copy, lanes: Uint32Array.of(NO_LANE), queues: [source.key] }
-    : copy;
+    ? { ...copy, isReturn, lanes: Uint32Array.of(NO_LANE), queues: [source.key] }
+    : { ...copy, isReturn };
   // The grant for a queue covers the hidden queues of its filtered groups.
   const push =
     isReserved && source.isHidden

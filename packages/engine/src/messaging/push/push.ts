@@ -22,6 +22,7 @@ import { OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
 import { laneDemandOf } from '../lanes/demand.ts';
 import { ensureQueue, refuseOverQueueLimit } from '../queues/create.ts';
 import { Appender, NextBlock } from './appender.ts';
+import { markDirect } from './direct-messages.ts';
 import { keepOffset } from './kept-offsets.ts';
 import { checkLinks } from './links.ts';
 import type { LinkProblem } from './links.ts';
@@ -70,6 +71,7 @@ function storeGroups(
 ): PushOutcome {
   const plan = new PushPlan(context, command, !isCharged, isStoredWhole(context, command));
   const appender = new Appender(context, plan);
+  const isDirect = command.madeBy === 'engine' && command.isReturn !== true;
   while (plan.nextGroup()) {
     const refusal =
       refusalOf(context, plan, 0) ??
@@ -79,6 +81,7 @@ function storeGroups(
       const row = plan.row === 0 ? createPartition(context, plan) : plan.row;
       plan.accept(appender.append(row));
       if (plan.storesCondition) keepOffset(context, row);
+      if (isDirect && context.state.queueOf(row)?.isReader === true) markDirect(context, row);
     }
   }
   appender.finish();

@@ -67,6 +67,7 @@ export const SINCE_VERSION = {
   returningLinks: 6,
   deletedQueues: 6,
   sharedTimerKeys: 6,
+  directMessages: 6,
   linkKeys: 6,
   requiredLeases: 6,
   popArrivals: 6,

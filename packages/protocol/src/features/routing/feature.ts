@@ -110,6 +110,11 @@ const DELETED_QUEUE_PUT = storedRecord('deletedQueuePut', {
 
 const DELETED_QUEUE_ROWS = storedRecord('deletedQueueRows', { rows: field.bytes });
 
+/** A partition of a reading queue has got a message that is not a copy. Cluster version 6. */
+const DIRECTLY_SENT = storedRecord('directlySent', { partition: field.uint });
+
+const DIRECTLY_SENT_ROWS = storedRecord('directlySentRows', { rows: field.bytes });
+
 /** Changes the filter of a filtered group. */
 export interface SetFilterCommand {
   readonly kind: 'setFilter';
@@ -144,5 +149,7 @@ export const ROUTING = {
     DELETED_QUEUE_PUT,
     DELETED_QUEUE_ROWS,
     FILTER_DELETED,
+    DIRECTLY_SENT,
+    DIRECTLY_SENT_ROWS,
   ],
 } as const satisfies ProtocolFeature;

@@ -56,14 +56,17 @@ export async function erase(edge: Edge, exchange: Exchange): Promise<Response> {
       `copies cannot be erased in ${names}: remove them there, and send keepCopies=true`,
     );
   }
-  const shared = await readState(edge, (view) => readSharedHolders(view, at, holders.same));
+  const readShared = (): Promise<string[]> =>
+    readState(edge, (view) => readSharedHolders(view, at, holders.same), 'leader');
+  const shared = holders.same.length === 0 ? [] : await readShared();
   if (!keepsCopies) await refuseShared(edge, exchange, at.partition, shared);
   // The source goes first, so that no route makes another copy.
   const counts = await eraseIn(edge, exchange, at, '');
   for (const queue of holders.same.filter((it) => isOwn(it) && !shared.includes(it)))
     await eraseIn(edge, exchange, { ...at, queue }, queue);
-  // A route may have made a copy between the first check and the erasure.
-  if (!keepsCopies) await refuseShared(edge, exchange, at.partition, shared);
+  // A route may have made a copy, or a timer may have fired, between the first check and the erasure.
+  if (!keepsCopies && holders.same.length > 0)
+    await refuseShared(edge, exchange, at.partition, await readShared());
   return json({ success: true, ...at, erased: counts !== undefined, ...(counts ?? NOTHING) });
 }
 
@@ -83,7 +86,7 @@ async function refuseShared(
   }
 }
 
-/** @param step tells the commands of one request apart. */
+/** @param step tells the commands of one request apart. It is empty for the source, and a reader's name otherwise. */
 async function eraseIn(
   edge: Edge,
   exchange: Exchange,
@@ -91,12 +94,15 @@ async function eraseIn(
   step: string,
 ): Promise<EntityPart['counts'] | undefined> {
   const [part] = await search(edge, exchange, at.partition, { queue: at.queue, limit: 1 });
+  const onlyCopies = step !== '';
   const found = {
-    counts: part?.counts,
+    // A pending timer is never a copy.
+    counts: part && onlyCopies ? { ...part.counts, timers: 0 } : part?.counts,
+    ...(onlyCopies && { onlyCopies }),
     inLanes: [...(part?.inLanes ?? [])],
     inTraces: part?.inTraces ?? [],
   };
-  const write = { exchange, part: step, ...(part?.counts.timers && { timeoutMs: TIMEOUT_MS }) };
+  const write = { exchange, part: step, ...(found.counts?.timers && { timeoutMs: TIMEOUT_MS }) };
   const { counts } = await submitCommand(edge, write, { kind: 'erase', ...at, ...found });
   return counts;
 }
