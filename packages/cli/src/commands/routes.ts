@@ -31,7 +31,11 @@ export const ROUTE_COLUMNS: readonly Column<Row>[] = [
             ? `${formatDuration(lagSeconds)} behind`
             : 'current',
   },
-  { header: 'MISSED', value: (row) => row.unrouted + row.expired },
+  {
+    header: 'MISSED',
+    value: ({ unrouted, expired, expiredIsUpperBound }) =>
+      expiredIsUpperBound ? `up to ${unrouted + expired}` : unrouted + expired,
+  },
 ];
 
 /** One row for each source of a queue, and for each of its readers. */

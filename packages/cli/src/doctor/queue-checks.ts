@@ -46,7 +46,10 @@ async function checkRoutes(queen: Queen): Promise<Finding> {
     for (const { queue, missing } of route?.from ?? [])
       if (missing)
         problems.add(`${own} reads the deleted queue ${queue}: create it, or change from`);
-    for (const { queue, group, stalled, unrouted, expired } of routesOf(own, route)) {
+    for (const { queue, group, stalled, unrouted, expired, expiredIsUpperBound } of routesOf(
+      own,
+      route,
+    )) {
       const name = group === undefined ? queue : `group ${group} of ${queue}`;
       if (stalled !== null) problems.add(`${name} is stalled: ${stalled}`);
       if (unrouted > 0)
@@ -55,7 +58,7 @@ async function checkRoutes(queen: Queen): Promise<Finding> {
         );
       if (expired > 0)
         problems.add(
-          `${name} missed ${plural(expired, 'message')} that expired, or went in a purge or deletion`,
+          `${name} missed ${expiredIsUpperBound ? 'up to ' : ''}${plural(expired, 'message')} that expired, or went in a purge or deletion`,
         );
     }
   }

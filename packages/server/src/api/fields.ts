@@ -76,6 +76,10 @@ const routeHealth = {
   stalled: z.string().nullable().describe('Why it cannot go on.'),
   unrouted: Count.describe('Matches without a usable `partitionBy` value.'),
   expired: Count.describe('Messages that were removed before it had read them.'),
+  expiredIsUpperBound: z
+    .literal(true)
+    .optional()
+    .describe('Set if `expired` may be too high, after the deletion of a source.'),
 };
 
 const Conditions = z.array(

@@ -31,7 +31,12 @@ const COLUMNS: readonly Column<Row>[] = [
   {
     header: 'Missed',
     kind: 'number',
-    cell: (row) => <Count value={row.unrouted + row.expired} tone="bad" />,
+    cell: (row) => (
+      <>
+        {row.expiredIsUpperBound && 'up to '}
+        <Count value={row.unrouted + row.expired} tone="bad" />
+      </>
+    ),
   },
 ];
 

@@ -25,6 +25,7 @@ export interface RouteHealth {
   readonly stalled: string | null;
   readonly unrouted: number;
   readonly expired: number;
+  readonly expiredIsUpperBound?: true;
 }
 
 /** The `route` of a queue in responses. Queues outside the caller's grants are left out. */
@@ -190,5 +191,12 @@ function healthOf({ nowUs }: EngineView, route: Route): RouteHealth {
   const catchingUp = isBehind(route);
   const nextUs = floorUs === 0 ? queue.createdUs : floorUs + STAMP_SLACK_US;
   const lagSeconds = catchingUp ? Math.max(0, Math.round((nowUs - nextUs) / 1_000_000)) : 0;
-  return { catchingUp, lagSeconds, stalled: stall, unrouted, expired };
+  return {
+    catchingUp,
+    lagSeconds,
+    stalled: stall,
+    unrouted,
+    expired,
+    ...(route.expiredIsUpperBound && { expiredIsUpperBound: true }),
+  };
 }

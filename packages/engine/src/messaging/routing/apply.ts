@@ -125,7 +125,9 @@ export function applyRoutesAdvanced(state: State, effect: EffectOf<'routesAdvanc
 
 export function applyRouteHealth(state: State, effect: EffectOf<'routeHealth'>): void {
   const { stall, unrouted, expired } = effect;
-  Object.assign(queueByNumber(state, effect.queue).routing!.route!, { stall, unrouted, expired });
+  const route = queueByNumber(state, effect.queue).routing!.route!;
+  Object.assign(route, { stall, unrouted, expired });
+  if (effect.expiredIsUpperBound === true) route.expiredIsUpperBound = true;
 }
 
 /** Ends the route of a deleted queue, and the rules that read it. Its reading queues wait for its name. */
@@ -175,14 +177,15 @@ function inheritOrigins(route: Route, deleted: Route): void {
 /** The effects that rebuild all routes. */
 export function routeEffects(state: State): Effect[] {
   return state.feature(Routes).all.flatMap((route): Effect[] => {
-    const { group, origins, position, floorUs, stall, unrouted, expired } = route;
+    const { group, origins, position, floorUs, stall, unrouted, expired, expiredIsUpperBound } =
+      route;
     const queue = route.queue.number;
     const rules = route.rules.map(({ stored }) => stored);
     const ends = route.rules.map(({ source }) => source.routing!.journal!.end);
     const awaited = route.awaited.length > 0 ? route.awaited : undefined;
     return [
       { kind: 'routePut', queue, group, rules, origins, ends, position, floorUs, awaited },
-      { kind: 'routeHealth', queue, stall, unrouted, expired },
+      { kind: 'routeHealth', queue, stall, unrouted, expired, expiredIsUpperBound },
     ];
   });
 }

@@ -1,6 +1,8 @@
 // Notes which removed messages a route or a reader of the feed may have missed.
 
+import type { BlockRecord } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import type { LogPosition } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { comparePositions } from '../../state/routing/append-list.ts';
@@ -8,6 +10,10 @@ import { firstBlockFrom } from '../../state/routing/history.ts';
 import { Removals } from '../../state/routing/removals.ts';
 import { isBehind } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
+import type { State } from '../../state/state.ts';
+
+/** The most partitions that one deletion searches, for all routes together. Each search may read the disk. */
+const SEARCHED_MAX = 64;
 
 /** Notes that a queue is about to be deleted. */
 export function noteDeleted(context: PlanContext, queue: QueueState): void {
@@ -18,23 +24,51 @@ export function noteDeleted(context: PlanContext, queue: QueueState): void {
   const through = Math.max(retained, state.feature(Removals).through.get(queue) ?? 0);
   const kind = state.clusterVersion < SINCE_VERSION.deletedQueues ? 'queueLost' : 'deletedQueuePut';
   if (through > 0) context.emit({ kind, tenant, name, through });
-  for (const route of queue.routing?.readers ?? [])
-    if (route.group === undefined) addExpired(context, route, unreadCount(route, queue));
+  const routes = queue.routing?.readers.filter(({ group }) => group === undefined) ?? [];
+  for (const route of routes) {
+    const rules = route.rules.filter(({ source }) => source === queue).map((it) => it.stored);
+    const { from } = rules[0]!;
+    const position = comparePositions(from, route.position) > 0 ? from : route.position;
+    const count = unreadCount(state, queue, position, SEARCHED_MAX / routes.length);
+    // The count includes what was pushed while the queue was no longer a source.
+    const hasGap = rules.some(
+      ({ until }, i) => until && comparePositions(until, rules[i + 1]?.from ?? from) !== 0,
+    );
+    addExpired(context, route, count ?? queue.retainedMessages, count === undefined || hasGap);
+  }
 }
 
-/** The messages of a source that a route has yet to read. Beyond the journal, all that are retained count. */
-function unreadCount(route: Route, queue: QueueState): number {
-  const { from } = route.rules.find(({ source }) => source === queue)!.stored;
-  const position = comparePositions(from, route.position) > 0 ? from : route.position;
+/** The retained messages from a position on; undefined if more than `partitionsMax` partitions would have to be searched. */
+function unreadCount(
+  state: State,
+  queue: QueueState,
+  position: LogPosition,
+  partitionsMax: number,
+): number | undefined {
+  const { numbers, logStart, tail } = state.partitions;
   const journal = queue.routing!.journal!;
   if (comparePositions(position, journal.end) >= 0) return 0;
-  if (!journal.serves(position, 0)) return queue.retainedMessages;
+  if (position.entry === 0) return queue.retainedMessages;
+  const unread = (row: number, first: BlockRecord, end: number): number => {
+    const isBegun = first.entryIndex === position.entry && first.blockStart === position.start;
+    const start = Math.max(logStart.get(row), first.baseOffset + (isBegun ? position.ordinal : 0));
+    return Math.max(0, end - start);
+  };
   let count = 0;
-  for (const it of journal.appendsFrom(position)) {
-    const isBegun = it.entryIndex === position.entry && it.blockStart === position.start;
-    count += it.count - (isBegun ? position.ordinal : 0);
+  if (journal.serves(position, 0)) {
+    for (const it of journal.appendsFrom(position)) {
+      const row = numbers.get(it.partition);
+      if (row !== 0) count += unread(row, it, it.baseOffset + it.count);
+    }
+    return count;
   }
-  return Math.min(count, queue.retainedMessages);
+  if (queue.partitions.end > partitionsMax) return undefined;
+  for (let ordinal = 0; ordinal < queue.partitions.end; ordinal += 1) {
+    const row = queue.partitions.row(ordinal);
+    const first = row === 0 ? undefined : firstBlockFrom(state, row, position);
+    if (first !== undefined) count += unread(row, first, tail.get(row));
+  }
+  return count;
 }
 
 /** Notes that a queue loses messages, of which the newest is in the entry `through`. */
@@ -68,8 +102,9 @@ export function noteExpired(
   }
 }
 
-function addExpired(context: PlanContext, route: Route, count: number): void {
+function addExpired(context: PlanContext, route: Route, count: number, isUpperBound = false): void {
   if (count <= 0) return;
+  const isMarked = isUpperBound && context.state.clusterVersion >= SINCE_VERSION.lastingRoutes;
   const { stall, unrouted, expired } = route;
   context.emit({
     kind: 'routeHealth',
@@ -77,5 +112,6 @@ function addExpired(context: PlanContext, route: Route, count: number): void {
     stall,
     unrouted,
     expired: expired + count,
+    ...(isMarked && { expiredIsUpperBound: true }),
   });
 }

@@ -24,7 +24,7 @@ import { ROUTING_JOB } from './router.ts';
 /** Fixes the order of keys in a dump: the leader keeps the objects that it has emitted. */
 const DUMPED_KEYS = (
   'kind queue group rules source where partitionBy sinceUs from until origins isSame ends position ' +
-  'entry start ordinal floorUs stall unrouted expired tenant name through awaited key'
+  'entry start ordinal floorUs stall unrouted expired tenant name through awaited key expiredIsUpperBound'
 ).split(' ');
 
 /** Reading queues and filtered groups. A route's memory counts with its queue. */

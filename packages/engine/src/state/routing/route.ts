@@ -31,6 +31,7 @@ export interface RouteOf<Q> extends Omit<EffectOf<'routeHealth'>, 'kind' | 'queu
   stall: string | undefined;
   unrouted: number;
   expired: number;
+  expiredIsUpperBound?: true;
   /** The distinct sources of the rules, and what the rules count for in a quota. Derived. */
   sources: readonly Q[];
   sizeBytes: number;

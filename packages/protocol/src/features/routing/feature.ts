@@ -72,14 +72,21 @@ const ROUTES_ADVANCED = storedRecord('routesAdvanced', {
   ...PROGRESS,
 });
 
-const ROUTE_HEALTH = storedRecord('routeHealth', {
-  queue: field.uint,
-  /** Why the route cannot go on. */
-  stall: field.optional(field.text),
-  /** Matches without a usable partition name, and messages that were removed before the route had read them. */
-  unrouted: field.uint,
-  expired: field.uint,
-});
+const ROUTE_HEALTH = storedRecord(
+  'routeHealth',
+  {
+    queue: field.uint,
+    /** Why the route cannot go on. */
+    stall: field.optional(field.text),
+    /** Matches without a usable partition name, and messages that were removed before the route had read them. */
+    unrouted: field.uint,
+    expired: field.uint,
+  },
+  {
+    /** Once set, it stays for the route. Cluster version 6. */
+    expiredIsUpperBound: field.boolean,
+  },
+);
 
 const MESSAGES_REMOVED = storedRecord('messagesRemoved', {
   queue: field.uint,
