@@ -100,6 +100,47 @@ test('apply changes nothing if a route of the file cannot be made', async () => 
   expect(await apply([reader('a', 'r'), { name: 'r' }])).toMatchObject({ code: 0 });
 });
 
+const readerOf = (name: string, queue: string, options = {}) => ({
+  name,
+  options,
+  reads: { from: [{ queue }] },
+});
+const filtered = (name: string, queue = 'a') => ({ kind: 'group', queue, name, where: 'data > 1' });
+
+test.each([
+  [
+    'which is the limit',
+    Array.from({ length: 64 }, (_, i) => (i % 2 ? filtered : readerOf)(`n${i}`, 'a')),
+  ],
+  ['does not deduplicate', [readerOf('s', 'a', { dedupWindowSeconds: 5 })]],
+  ['takes retentionSeconds', [readerOf('r', 'a', { retentionSeconds: 5 })]],
+  ['takes maxWaitTimeSeconds', [{ name: 'a' }, readerOf('s', 'r', { maxWaitTimeSeconds: 60 })]],
+  ['exists without a filter', [filtered('plain')]],
+  ['needs a consumerGroup', [filtered('__QUEUE_MODE__')]],
+  [
+    undefined,
+    [{ name: 'a', options: { retentionSeconds: 5 } }, readerOf('s', 'r', { retentionSeconds: 5 })],
+  ],
+  [
+    undefined,
+    [
+      {
+        ...readerOf('s', 'a', { kafkaPartitions: 1 }),
+        kafkaConfigs: { 'cleanup.policy': 'compact' },
+      },
+    ],
+  ],
+])('apply changes all or nothing, case %#: %s', async (problem, objects) => {
+  const { run, queen } = await startCli();
+  await queen.queue('a').config({ maxWaitTimeSeconds: 60 }).create();
+  await queen.queue('r').config({ from: 'a' }).create();
+  await queen.queue('a').group('plain').wait(false).pop();
+  const before = await run('export');
+  const result = await run('apply -f -', { input: JSON.stringify([{ name: 'new' }, ...objects]) });
+  expect(result).toMatchObject(problem ? { error: expect.stringContaining(problem) } : { code: 0 });
+  expect((await run('export')).out === before.out).toBe(problem !== undefined);
+});
+
 test('doctor names a backlog from before a route that no group reads', async () => {
   const { run, queen } = await startCli();
   await queen.queue('a').config({ preset: 'jobs' }).create();

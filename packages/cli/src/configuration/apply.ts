@@ -70,7 +70,7 @@ export async function* applyAll(
     }
     plans.push(plan);
   }
-  const connections = plans.flatMap((it) => it.connections ?? []);
+  const connections = connectionsOf(plans);
   // A broker that lists no capabilities does not have this check either.
   if (connections.length > 0 && (await queen.admin.hasCapability('routing')) === true)
     await checkValues(queen, { connections });
@@ -89,6 +89,15 @@ export async function applyFiles(queen: Queen, paths: readonly string[]): Promis
     paths.map((path) => sourceOf({ readInput: () => [] }, path)),
   );
   for await (const _ of applyAll(queen, manifests));
+}
+
+/** The changes that can make another one fail: those of queues with routes, readers or notices. */
+function connectionsOf(plans: readonly Plan[]): object[] {
+  const sources = new Set(plans.flatMap((it) => it.connections?.from ?? []).map((it) => it.queue));
+  return plans.flatMap(({ isNew, changes, connections: it, wasConnected = false }) => {
+    if (it === undefined || (!isNew && changes.length === 0)) return [];
+    return wasConnected || it.from || it.deadLetterNoticeQueue || sources.has(it.queue) ? [it] : [];
+  });
 }
 
 async function requireCapabilities(

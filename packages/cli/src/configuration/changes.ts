@@ -2,14 +2,23 @@
 
 import type { Queen, QueenError } from '@queen-ts/client';
 
+/** An item of `connections` in `POST /configure/check`. */
+interface Connections {
+  readonly queue: string;
+  readonly from: readonly { readonly queue: string }[] | undefined;
+  readonly deadLetterNoticeQueue?: string | undefined;
+}
+
 /** The differences of one object, and the requests that remove them. */
 export interface Plan {
   readonly isNew: boolean;
   readonly changes: readonly string[];
   /** A sentence for each setting that will have no effect. */
   readonly remarks?: readonly string[];
-  /** For a queue whose sources or notice queue change: its item in the check of all `connections`. */
-  readonly connections?: object | undefined;
+  /** For a queue, or a group whose filter changes: its item in the check of all `connections`. */
+  readonly connections?: Connections | undefined;
+  /** Whether the queue has a route, readers or notices before the change. */
+  readonly wasConnected?: boolean;
   /** The capability that each changed setting needs. */
   readonly needs?: Iterable<readonly [setting: string, capability: string]>;
   /** Throws if the broker would refuse the requests. */

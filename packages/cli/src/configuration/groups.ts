@@ -147,5 +147,8 @@ export async function planGroup(
   const needs = new Map<string, string>();
   if (ofFilter.length > 0) needs.set('where', 'routing');
   if (ofLimits.length > 0) needs.set('limits', 'flowControl');
-  return { isNew: false, changes: [...ofFilter, ...ofMode, ...ofLimits], needs, check, execute };
+  const connections =
+    ofFilter.length > 0 ? { queue, group: name, from: [{ queue, where }] } : undefined;
+  const changes = [...ofFilter, ...ofMode, ...ofLimits];
+  return { isNew: false, changes, needs, connections, check, execute };
 }

@@ -74,11 +74,25 @@ export async function planQueue(
   const needs = new Map<string, string>(neededCapabilities(old, options));
   if (reads) needs.set('reads', 'routing');
   const deadLetterNoticeQueue = options.deadLetterNoticeQueue || undefined;
-  const isReconnected = ofRoute.length > 0 || deadLetterNoticeQueue !== old.deadLetterNoticeQueue;
-  const connections = isReconnected
-    ? { queue: name, from: reads?.from, deadLetterNoticeQueue }
-    : undefined;
-  return { isNew: before === undefined, changes, remarks, needs, connections, check, execute };
+  const { from, partitionBy } = reads ?? {};
+  const connections = {
+    queue: name,
+    from,
+    partitionBy,
+    deadLetterNoticeQueue,
+    options: changedOptions(old, options),
+  };
+  const wasConnected = Boolean(before?.route ?? old.deadLetterNoticeQueue);
+  return {
+    isNew: before === undefined,
+    changes,
+    remarks,
+    needs,
+    connections,
+    wasConnected,
+    check,
+    execute,
+  };
 }
 
 /** A sentence for each setting of a queue that has no effect. */

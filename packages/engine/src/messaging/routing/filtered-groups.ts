@@ -7,6 +7,7 @@ import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { currentRules } from '../../state/routing/routes.ts';
+import type { State } from '../../state/state.ts';
 import { ensureRegistered, subscriptionStartUs } from '../groups/create.ts';
 import { implicitQueueId, refuseNewQueue } from '../queues/create.ts';
 import { hiddenOptions } from './inheritance.ts';
@@ -73,24 +74,9 @@ function createGroup(context: PlanContext, source: QueueState, pop: NewGroup): R
       'scope_denied',
       'a key or client token cannot give a group a filter: create the filtered group with a token that has a role',
     );
-  if (group === QUEUE_MODE_GROUP || group === '')
-    return refused('bad_request', 'where needs a consumerGroup');
+  const problem = refuseNewGroup(state, source, group);
+  if (problem !== undefined) return problem;
   const retired = source.retiredQueueOf(group);
-  if (retired?.groupByName(group)?.isRegistered === true)
-    return refused(
-      'retry',
-      'the group is being deleted: retry, or repeat its deletion if that has failed',
-    );
-  if (source.isHidden || state.tenants.queuesOf(source.tenant).get(key) !== retired)
-    return refused(
-      'bad_request',
-      `a queue has the name ${JSON.stringify(key)}, which this group needs: rename the group`,
-    );
-  if (isInUse(context, source.groupByName(group)))
-    return refused(
-      'where_mismatch',
-      'the group exists without a filter: delete it, or use another name',
-    );
   const wanted = [{ source, where, partitionBy: 'same' }];
   // The caller's grants cover the source, but not the name of the hidden queue.
   return context.within({ access: { tenant: source.tenant } }, () => {
@@ -118,6 +104,35 @@ function createGroup(context: PlanContext, source: QueueState, pop: NewGroup): R
   });
 }
 
+/** Refuses a name for a new filtered group. `source` is undefined if the queue does not exist yet. */
+export function refuseNewGroup(
+  state: State,
+  source: QueueState | undefined,
+  group: string,
+): Refused | undefined {
+  if (group === QUEUE_MODE_GROUP || group === '')
+    return refused('bad_request', 'where needs a consumerGroup');
+  if (source === undefined) return undefined;
+  const key = `${source.name}\u0001${group}`;
+  const retired = source.retiredQueueOf(group);
+  if (retired?.groupByName(group)?.isRegistered === true)
+    return refused(
+      'retry',
+      'the group is being deleted: retry, or repeat its deletion if that has failed',
+    );
+  if (source.isHidden || state.tenants.queuesOf(source.tenant).get(key) !== retired)
+    return refused(
+      'bad_request',
+      `a queue has the name ${JSON.stringify(key)}, which this group needs: rename the group`,
+    );
+  if (isInUse(state, source.groupByName(group)))
+    return refused(
+      'where_mismatch',
+      'the group exists without a filter: delete it, or use another name',
+    );
+  return undefined;
+}
+
 function createHidden(context: PlanContext, source: QueueState, key: string): QueueState {
   const { state } = context;
   context.emit({
@@ -133,7 +148,7 @@ function createHidden(context: PlanContext, source: QueueState, key: string): Qu
 }
 
 /** A deleted group may have left a row for its dead letters. */
-function isInUse({ state }: PlanContext, group: GroupState | undefined): boolean {
+function isInUse(state: State, group: GroupState | undefined): boolean {
   if (group === undefined) return false;
   return group.isRegistered || group.cursors > 0 || group.isPopMode || state.flow.groups.has(group);
 }

@@ -21,6 +21,11 @@ export function inheritedOptions(
   const all = wanted.map(({ source }) => source.options);
   // The reader may have the only copies from a deleted source, so its own options stand for those of that source.
   if (awaited.length > 0) all.push(reader!.options);
+  return inheritedFrom(all);
+}
+
+/** What a reader takes from sources with these options. */
+export function inheritedFrom(all: readonly QueueOptions[]): Partial<QueueOptions> {
   const longest = (secondsOf: (options: QueueOptions) => number): number =>
     all.some((it) => secondsOf(it) <= 0) ? 0 : Math.max(...all.map(secondsOf));
   return {

@@ -21,16 +21,23 @@ export function decideSources(
     return refused('bad_request', 'this name belongs to a filtered group: use another');
   const reading = readingOf(context, known, command);
   if ('kind' in reading || reading.wanted.length + reading.awaited.length === 0) return reading;
-  const inherited = inheritedOptions(known, reading);
-  const names = Object.keys(inherited) as (keyof QueueOptions)[];
-  const own = names.find((name) => (command.options[name] ?? inherited[name]) !== inherited[name]);
-  if (own !== undefined) {
-    const why =
-      own === 'dedupWindowSeconds' ? 'does not deduplicate' : `takes ${own} from its sources`;
-    return refused('reading_queue', `a queue that reads others ${why}: set ${own} on the source`);
-  }
+  const conflict = refuseOwnOptions(command.options, inheritedOptions(known, reading));
+  if (conflict !== undefined) return conflict;
   if (command.route === undefined) return reading;
   return refusePushedTo(known) ?? refuseRules(context, known, reading) ?? reading;
+}
+
+/** Refuses an option of a reading queue that differs from what it inherits. */
+export function refuseOwnOptions(
+  options: ConfigureCommand['options'],
+  inherited: Partial<QueueOptions>,
+): Refused | undefined {
+  const names = Object.keys(inherited) as (keyof QueueOptions)[];
+  const own = names.find((name) => (options[name] ?? inherited[name]) !== inherited[name]);
+  if (own === undefined) return undefined;
+  const why =
+    own === 'dedupWindowSeconds' ? 'does not deduplicate' : `takes ${own} from its sources`;
+  return refused('reading_queue', `a queue that reads others ${why}: set ${own} on the source`);
 }
 
 /** Refuses to let a queue with messages of its own begin to read. */

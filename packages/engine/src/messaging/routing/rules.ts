@@ -9,6 +9,7 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { comparePositions, LOG_START, STAMP_SLACK_US } from '../../state/routing/append-list.ts';
 import type { AwaitedSource } from '../../state/routing/route.ts';
 import { currentRules, isBehind, readSinceUs, Routes } from '../../state/routing/routes.ts';
+import type { State } from '../../state/state.ts';
 import { sizeOfRules } from './apply.ts';
 
 /** The most queues that one queue may ever have read, as far as they still exist. */
@@ -29,6 +30,37 @@ export function refused(code: Refused['code'], message: string): Refused {
   return { kind: 'refused', code, message };
 }
 
+/** The queues that count as readers of a source, which need not exist. */
+export function readersOf(
+  state: State,
+  source: Pick<QueueState, 'tenant' | 'name' | 'routing'>,
+): QueueState[] {
+  const { readers = [], retired = [] } = source.routing ?? {};
+  const routes = [...readers, ...state.feature(Routes).waitingFor(source)];
+  return [...routes.map(({ queue }) => queue), ...retired];
+}
+
+/** Checks the limits that do not depend on a route's past. `otherRoutes` is 0 unless the route is new. */
+export function refuseLimits(route: {
+  readonly added: readonly (readonly [source: string, otherReaders: number])[];
+  readonly otherRoutes: number;
+  readonly rules: readonly Pick<RouteRule, 'where' | 'partitionBy'>[];
+}): Refused | undefined {
+  const { readersMax, routesMax, bytesMax } = ROUTE_LIMITS;
+  const [full] = route.added.find(([, count]) => count >= readersMax) ?? [];
+  if (full !== undefined) {
+    const message = `queue "${full}" has ${readersMax} reading queues and filtered groups, which is the limit; a deleted group counts while it has dead letters`;
+    return refused('too_many_readers', message);
+  }
+  if (route.otherRoutes >= routesMax)
+    return refused(
+      'too_many_readers',
+      `a tenant may have ${routesMax} reading queues and filtered groups: delete some`,
+    );
+  if (sizeOfRules(route.rules) <= bytesMax) return undefined;
+  return refused('bad_where', `the filters of one queue may have ${bytesMax} characters together`);
+}
+
 /** Checks the limits of routes. `reader` is undefined if the queue does not exist yet. */
 export function refuseRules(
   context: PlanContext,
@@ -36,37 +68,21 @@ export function refuseRules(
   reading: Reading,
 ): Refused | undefined {
   const { wanted, awaited = [] } = reading;
-  const routes = context.state.feature(Routes);
-  const { readersMax, routesMax, bytesMax } = ROUTE_LIMITS;
+  const { state, scope } = context;
   const route = reader?.routing?.route;
-  const full = wanted.find(({ source }) => {
-    const { readers = [], retired = [] } = source.routing ?? {};
-    return (
-      route?.sources.includes(source) !== true &&
-      readers.length +
-        routes.waitingFor(source).length +
-        retired.filter((it) => it !== reader).length >=
-        readersMax
-    );
+  const refusal = refuseLimits({
+    added: wanted
+      .filter(({ source }) => route?.sources.includes(source) !== true)
+      .map(({ source }) => [
+        source.name,
+        readersOf(state, source).filter((it) => it !== reader).length,
+      ]),
+    otherRoutes: route ? 0 : (state.feature(Routes).byTenant.get(scope.tenant)?.size ?? 0),
+    rules: [...wanted, ...awaited],
   });
-  if (full !== undefined) {
-    const message = `queue "${full.source.name}" has ${readersMax} reading queues and filtered groups, which is the limit; a deleted group counts while it has dead letters`;
-    return refused('too_many_readers', message);
-  }
-  const count = routes.byTenant.get(context.scope.tenant)?.size ?? 0;
-  if (route === undefined && count >= routesMax)
-    return refused(
-      'too_many_readers',
-      `a tenant may have ${routesMax} reading queues and filtered groups: delete some`,
-    );
-  const rules = rulesAfter(context, reader, reading, undefined);
-  const size = sizeOfRules([...rules, ...awaited]);
-  if (sizeOfRules([...wanted, ...awaited]) > bytesMax)
-    return refused(
-      'bad_where',
-      `the filters of one queue may have ${bytesMax} characters together`,
-    );
-  if (size > 2 * bytesMax)
+  if (refusal !== undefined) return refusal;
+  const size = sizeOfRules([...rulesAfter(context, reader, reading, undefined), ...awaited]);
+  if (size > 2 * ROUTE_LIMITS.bytesMax)
     return refused(
       'bad_request',
       'the route has not reached its earlier changes yet: wait until it has caught up',

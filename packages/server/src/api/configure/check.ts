@@ -16,6 +16,7 @@ import {
   parseConfigure,
   parseEphemeralConfigure,
 } from '@queen-ts/protocol';
+import type { ConfigureCommand } from '@queen-ts/protocol';
 import {
   bodyObject,
   FieldNames,
@@ -52,6 +53,9 @@ const Connections = z.array(
       .max(ROUTE_LIMITS.sourcesMax)
       .optional(),
     deadLetterNoticeQueue: Name.optional(),
+    partitionBy: z.string().optional(),
+    options: z.record(z.string(), z.unknown()).optional().describe('The options that change.'),
+    group: Name.optional().describe('A filtered group of the queue. `from` has its filter.'),
   }),
 );
 
@@ -140,14 +144,19 @@ export async function checkConfiguration(
   return json({ valid: true, queueExists, where });
 }
 
-/** Returns whether the queue exists. */
-async function checkQueue(edge: Edge, body: Uint8Array): Promise<boolean> {
+function commandOf(edge: Edge, body: Uint8Array): ConfigureCommand {
   const command = parseConfigure(
     body,
     { mintIds: (count) => edge.ids.mint(count), tenant: DEFAULT_TENANT },
     new Findings(),
   );
   if (command.kind === 'refused') throw new BrokerError(command.code, command.message);
+  return command;
+}
+
+/** Returns whether the queue exists. */
+async function checkQueue(edge: Edge, body: Uint8Array): Promise<boolean> {
+  const command = commandOf(edge, body);
   const { queue, options } = command;
   const before = await readState(edge, function* (view) {
     if (view.spend(1)) yield;
@@ -165,8 +174,13 @@ async function checkQueue(edge: Edge, body: Uint8Array): Promise<boolean> {
 
 async function checkSeries(edge: Edge, body: Uint8Array): Promise<void> {
   const changes = readJsonBody(Connections, body).map(
-    ({ queue, from = [], deadLetterNoticeQueue }) => ({
+    ({ queue, group, from = [], partitionBy = 'same', options, deadLetterNoticeQueue }) => ({
       queue,
+      group,
+      partitionBy,
+      options: options
+        ? commandOf(edge, Buffer.from(JSON.stringify({ queue, options }))).options
+        : {},
       sources: from.map((it) => ({
         name: it.queue,
         where: JSON.stringify(readWhere(it.where ?? null)),
