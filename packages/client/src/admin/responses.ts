@@ -311,6 +311,8 @@ export type QueueRoute = {
   unrouted: number;
   /** Messages that were removed before it had read them. */
   expired: number;
+  /** Set if `expired` may be too high, after the deletion of a source. */
+  expiredIsUpperBound?: true;
   readers: {
     queue: string;
     group?: string;
@@ -324,6 +326,8 @@ export type QueueRoute = {
     unrouted: number;
     /** Messages that were removed before it had read them. */
     expired: number;
+    /** Set if `expired` may be too high, after the deletion of a source. */
+    expiredIsUpperBound?: true;
   }[];
   /** Always empty: a link is a copy. */
   holders: { queue: string }[];
