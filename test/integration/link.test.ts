@@ -9,10 +9,10 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 
 /** The test broker always has the newest cluster version. */
-async function startAtVersion4() {
+async function startAtVersion(version: number) {
   const dir = mkdtempSync(join(tmpdir(), 'queen-ts-link-'));
   onTestFinished(() => rmSync(dir, { recursive: true }));
-  const broker = await startBroker({ dir, env: { QUEEN_RAFT_MAX_CLUSTER_VERSION: 4 } });
+  const broker = await startBroker({ dir, env: { QUEEN_RAFT_MAX_CLUSTER_VERSION: version } });
   return {
     client: broker.client,
     close: () => broker.close(),
@@ -20,9 +20,9 @@ async function startAtVersion4() {
   };
 }
 
-async function start(version = 5) {
+async function start(version?: number) {
   const env = { QUEEN_ENCRYPTION_KEY: '07'.repeat(32) };
-  const broker = await (version === 4 ? startAtVersion4() : createTestBroker({ env }));
+  const broker = await (version ? startAtVersion(version) : createTestBroker({ env }));
   onTestFinished(() => broker.close());
   const call = async (request: string, body?: object, headers = {}) => {
     const [method, path] = request.split(' ') as [string, string];
@@ -339,4 +339,17 @@ test('a removed link makes its repeat a duplicate, but no other message with its
   await call('POST resources/queues/out/purge', {});
   await commit([linkOf('a'), linkOf('b')]);
   expect((await pop('out')).map(({ data }) => data)).toEqual(['b']);
+});
+
+test('at cluster version 5, the second link of a chain has only the header of release 0.4.0', async () => {
+  const { commit, pop } = await start(5);
+  await commit([pushOf('a', { transactionId: undefined })]);
+  for (const [source, queue] of [
+    ['in', 'mid'],
+    ['mid', 'out'],
+  ]) {
+    const [{ partitionId, offset, transactionId }] = await pop(source);
+    await commit([{ type: 'link', queue, from: { partitionId, offset, transactionId } }]);
+  }
+  expect(Object.keys((await pop('out'))[0].headers)).toEqual(['queen-link']);
 });

@@ -10,6 +10,7 @@ import {
   callerOfAccess,
   openPayload,
   queueOfItems,
+  SINCE_VERSION,
   StoredMessages,
   withLinkedMessages,
 } from '@queen-ts/protocol/internal';
@@ -79,7 +80,8 @@ export async function submitWithLinks(
       return found;
     };
     const found = await paced(edge.clock, open());
-    const filled = withLinkedMessages(command.push!, found, headerLimits);
+    const namesFirstLink = edge.hasClusterVersion(SINCE_VERSION.returningLinks);
+    const filled = withLinkedMessages(command.push!, found, headerLimits, namesFirstLink);
     const push = await read('node', (view) => withOriginals(view, filled, found));
     // What was encrypted stays so, whatever the options of its new queue.
     const queueOf = queueOfItems(push);
