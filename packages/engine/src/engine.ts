@@ -35,6 +35,7 @@ import { planHousekeeping } from './messaging/partitions/remove-deleted.ts';
 import { planCommand } from './messaging/plan-command.ts';
 import { needsSweep, planSweep } from './messaging/pop-mode/sweep.ts';
 import { holdUs } from './messaging/pop/hold.ts';
+import { noteUnmarked } from './messaging/push/kept-offsets.ts';
 import { memoryOf, recall, refuseNewKey, rememberedForm } from './messaging/requests/repeats.ts';
 import { planCleanup, planRetention } from './messaging/retention/retention.ts';
 import { planLaneCleanup } from './messaging/topic-cleanup/cleaner.ts';
@@ -185,7 +186,9 @@ export class Engine {
   /** Raises the cluster version. Inside a cycle, before any effect but the genesis. */
   planClusterVersion(version: number): void {
     this.#assertOpen();
+    const before = this.#state.clusterVersion;
     this.#context.emit({ kind: 'clusterVersion', version });
+    noteUnmarked(this.#context, before);
   }
 
   /**

@@ -31,7 +31,7 @@ export const NO_COST: Cost = { bytes: 0, work: 0 };
  */
 const PARTITION_EFFECTS_BYTES = 64;
 
-/** Upper bound on the size of the effect that marks a partition, as its first conditional append does. */
+/** Upper bound on the size of the effect that marks a partition, as its first conditional append does. A queue's takes two. */
 const MARK_BYTES = 32;
 
 /**
@@ -102,7 +102,7 @@ export function pushCost(context: PlanContext, command: PushCommand): Cost {
   const headBytes = BLOCK_HEADER_SIZE + (producerSub === null ? 0 : utf8Size(producerSub));
   let bytes =
     command.expectedOffsets || command.madeBy === 'engine'
-      ? (groupColumns.length / PUSH_GROUP.WIDTH) * MARK_BYTES
+      ? (groupColumns.length / PUSH_GROUP.WIDTH + 2 * queues.length) * MARK_BYTES
       : 0;
   let work = command.itemCount * WORK.MESSAGE;
   const known: (QueueState | undefined)[] = [];

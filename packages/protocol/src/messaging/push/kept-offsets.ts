@@ -8,6 +8,9 @@ export const KEPT_OFFSETS = {
   commands: [],
   effects: [
     storedRecord('offsetKept', { partition: field.uint }),
+    // The next numbers when the cluster left version 5.
+    storedRecord('offsetsUnmarked', { queue: field.uint, partition: field.uint }),
+    storedRecord('queueOffsetsKept', { queue: field.uint }),
     // Only checkpoints have this one: a page of rows.
     storedRecord('keptOffsetRows', { rows: field.bytes }),
   ],

@@ -1,7 +1,8 @@
 // Conditional appends: `expectedOffset` in pushes and transactions, and its refusal everywhere else.
 
 import { TestMembers } from '@queen-ts/cluster/testing';
-import { pushCommand } from '@queen-ts/engine/testing';
+import { dump, EngineDriver, pushCommand, restoredFrom } from '@queen-ts/engine/testing';
+import { DEFAULT_TENANT, PUSH_STATUS } from '@queen-ts/protocol';
 import { prebuildPush } from '@queen-ts/protocol/internal';
 import { describe, expect, test } from 'vitest';
 import { memberSender } from '../../testing/callers.ts';
@@ -285,4 +286,35 @@ test('the cleanup of idle partitions keeps the offset of those that had a condit
   driver.cycle(() => driver.engine.planCleanup({ budget: 100, idleUs: 1 }));
   expect(await push(a, b, plain)).toEqual(['conflict 1', 'conflict 1', 'queued 0']);
   expect(await push(at(1))).toEqual(['queued 1']);
+});
+
+test('a condition keeps the partitions that its queue had at cluster version 5, but no later ones', () => {
+  const driver = new EngineDriver({}, 5);
+  const create = (queue, partition, access?) => {
+    const ids = { idBase: driver.mintId(), hashKey: driver.hashKey };
+    const push = { ...pushCommand([{ queue, partition }], ids), access };
+    return (
+      driver.plan({ ...push, expectedOffsets: Float64Array.of(0) }).statuses[0] ===
+      PUSH_STATUS.QUEUED
+    );
+  };
+  for (const queue of ['q', 'other']) {
+    driver.configure(queue, { maxWaitTimeSeconds: 1 });
+    create(queue, 'old');
+  }
+  driver.cycle(() => driver.engine.planClusterVersion(6));
+  driver.push({ queue: 'q', partition: 'plain' });
+  create('q', 'new');
+  const layers = [[{ kind: 'queue', name: '*', partition: 'eve', ops: ['produce'] }]];
+  const eve = { tenant: DEFAULT_TENANT, grants: ['*'], narrowing: { id: 'eve', layers } };
+  expect(create('other', 'eve', eve)).toBe(true);
+  expect(dump(restoredFrom(driver))).toEqual(dump(driver.engine));
+  driver.wait(10);
+  driver.cycle(() => driver.engine.planRetention(100));
+  driver.cycle(() => driver.engine.planCleanup({ budget: 100, idleUs: 1 }));
+  expect([create('q', 'old'), create('q', 'plain'), create('other', 'old')]).toEqual([
+    false,
+    true,
+    true,
+  ]);
 });
