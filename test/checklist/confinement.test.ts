@@ -144,8 +144,9 @@ async function start(kind: string) {
   if (kind === 'filtered')
     await admin.admin.setFilter('inbox', 'app', 'data exists', { start: 'all' });
   return async (sub: string) => {
-    const authorization = `Bearer ${(await admin.tokens.mint({ key: 'app', sub })).token}`;
-    return async (method: string, path: string, body?: unknown, headers = {}) => {
+    const { token: bearerToken } = await admin.tokens.mint({ key: 'app', sub });
+    const authorization = `Bearer ${bearerToken}`;
+    const send = async (method: string, path: string, body?: unknown, headers = {}) => {
       const init = { method, headers: { authorization, ...headers }, body: JSON.stringify(body) };
       const pending = broker.fetch(`/api/v1/${path}`, init);
       const waits = path.includes('wait=true');
@@ -159,7 +160,31 @@ async function start(kind: string) {
         messages: text.includes('"messages":') ? JSON.parse(text).messages : [],
       };
     };
+    return Object.assign(send, {
+      connect: (options) => broker.connect({ bearerToken, ...options }),
+    });
   };
+}
+
+/** Eve sends each binary form: for her partition, for Bob's, for both, and with an ack of his message. */
+async function sendBinary(connect, held): Promise<void> {
+  const codeOf = (call) =>
+    call.then(
+      () => 'ok',
+      (error) => error.code,
+    );
+  for (const pushCompression of [false, true]) {
+    const eve = connect({ binaryPush: true, pushCompression });
+    for (const partitions of [['eve'], ['bob'], ['eve', 'bob']]) {
+      const items = partitions.map((partition) => ({ partition, data: 1 }));
+      const code = partitions.includes('bob') ? 'scope_denied' : 'ok';
+      expect(await codeOf(eve.queue('inbox').push(items))).toBe(code);
+      expect(await codeOf(eve.transaction().queue('inbox').push(items).commit())).toBe(code);
+      expect(await codeOf(eve.transaction().ack(held).queue('inbox').push(items).commit())).toBe(
+        'scope_denied',
+      );
+    }
+  }
 }
 
 async function firstChunkOf({ body }: Response): Promise<string> {
@@ -278,6 +303,8 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
       await eve('POST', 'push', { items: [{ queue: 'inbox', partition: 'eve', payload: 1 }] });
       own = (await eve('GET', popOf('eve'))).messages[0] ?? own;
     }
+    await sendBinary(eve.connect, bob.held);
+    expect(await bob.takeTurn(), 'after binary bodies').toEqual(await twin.takeTurn());
     expect(ROUTES.map(({ id }) => id).filter((id) => !accepted.has(id))).toEqual(['popQueue']);
   },
   120_000,

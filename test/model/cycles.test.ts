@@ -1,5 +1,5 @@
 // No order of configurations and deletions lets messages circle. The test has no model of the connections: it fails every
-// message in every group, and that must come to an end.
+// message in every group, and that must come to an end. So must linking every message, copy and notice to other queues.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { EngineDriver } from '@queen-ts/engine/testing';
@@ -8,6 +8,7 @@ import { readWhere } from '@queen-ts/protocol/internal';
 import { expect, it } from 'vitest';
 import { Dice } from '../simulation/world/dice.ts';
 import { testSeed } from '../support/seeds.ts';
+import { link } from './link.ts';
 
 const QUEUES = ['a', 'b', 'c', 'd'];
 const FILTERED = 'some';
@@ -60,11 +61,30 @@ function failMessages(driver: EngineDriver): boolean {
   return hasFailed;
 }
 
+/** Links the oldest messages of each queue, and all that have come of links, to random queues. Returns how many it stored. */
+function linkMessages(dice: Dice, driver: EngineDriver): number {
+  // A queue without a deduplication window stores every link.
+  const targets = QUEUES.filter((it) => driver.engine.view(0).queueNamed(it)!.dedupUs > 0);
+  const take = (queue: string) =>
+    driver.pop({ queue, group: 'links', batch: 1000, partitions: 0, autoAck: true }).messages;
+  let messages = QUEUES.flatMap((queue) => take(queue).slice(0, 2));
+  const storedMax = messages.length * targets.length;
+  let stored = 0;
+  while (messages.length > 0 && targets.length > 0) {
+    stored += messages.filter((it) => link(driver, it, { queue: dice.pick(targets) })).length;
+    expect(stored).toBeLessThanOrEqual(storedMax);
+    driver.cycle(() => driver.engine.planRoutes());
+    messages = QUEUES.flatMap(take);
+  }
+  return stored;
+}
+
 it(
-  'failures come to an end, however routes and notices were configured',
+  'failures and links come to an end, however routes and notices were configured',
   { timeout: 600_000 },
   () => {
     const codes = new Set<string>();
+    let links = 0;
     for (let i = 0; i < (isLongSuite() ? caseCount(400) : 40); i += 1) {
       const dice = new Dice(testSeed() + i, 1);
       const driver = new EngineDriver();
@@ -78,7 +98,9 @@ it(
       driver.push(QUEUES.map((queue) => ({ queue, data: { n: 1, retryCount: 0 } })));
       for (let round = 0; failMessages(driver); round += 1)
         expect(round, `seed ${testSeed() + i}`).toBeLessThan(3 * QUEUES.length);
+      links += linkMessages(dice, driver);
     }
+    expect(links).toBeGreaterThan(0);
     expect(codes).toContain('route_loop');
   },
 );

@@ -4,9 +4,12 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
-import { dump, MemoryPayloads } from '@queen-ts/engine/testing';
+import { parseUuid } from '@queen-ts/base';
+import { completed, Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
+import { readLinkSources } from '@queen-ts/engine/internal';
+import { dump, findLinked, MemoryPayloads, pushCommand } from '@queen-ts/engine/testing';
 import { EFFECT, EntryHeadReader, FEATURE_KINDS } from '@queen-ts/protocol';
+import { StoredMessages } from '@queen-ts/protocol/internal';
 import { describe, expect, it } from 'vitest';
 import { parseHistory } from './history-file.ts';
 import type { History } from './history-file.ts';
@@ -55,6 +58,29 @@ it('a state that uses no newer feature has the checkpoint of version 0.1, byte f
   for (const piece of history.pieces) restorer.accept(piece);
   const pieces = [...restorer.finish().freeze().pieces()];
   expect(Buffer.concat(pieces).toString('hex')).toBe(Buffer.concat(history.pieces).toString('hex'));
+});
+
+it('the keys of links, which no dump shows, are found in a checkpoint and in the log after it', () => {
+  const history = readHistory('cluster-version-6-links.history');
+  const options = optionsFor(history);
+  const restorer = new EngineRestorer(options);
+  for (const piece of history.pieces) restorer.accept(piece);
+  const engine = restorer.finish();
+  for (const entry of history.entries) if (entry.index > history.frozenAt) engine.apply(entry);
+  const view = engine.view(0);
+  const ids = { idBase: [0, 0, 0, 0], hashKey: engine.identity!.hashKey };
+  for (const queue of ['linked-before', 'linked-after']) {
+    const words = pushCommand([{ queue, id: 'same' }], ids).txnHashes;
+    const links = [0, 1, 2, 3, 4, 5].map((offset) => ({
+      from: { queue, partition: 'links' },
+      offset,
+    }));
+    for (const [offset, { spans, number }] of completed(readLinkSources(view, links)).entries()) {
+      const id = parseUuid(new StoredMessages(options.payloads).read(spans[0], number).id);
+      const query = { partitionRow: view.scope.partitionRow(number), words, at: 0 };
+      expect(findLinked(view.state, view.queueNamed(queue), query, id)).toBe(offset);
+    }
+  }
 });
 
 it('every kind of effect is in some history: record one before a new kind is released', () => {

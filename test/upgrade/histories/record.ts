@@ -4,10 +4,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeededRng } from '@queen-ts/base';
-import { CLUSTER_VERSION_MAX, CONSUMPTION } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MAX, CONSUMPTION, DEFAULT_TENANT, SEALING } from '@queen-ts/protocol';
 import type { KeyChange } from '@queen-ts/protocol/internal';
 import { EngineDriver, pushCommand, setMode, settle } from '@queen-ts/engine/testing';
 import type { AckItem, Popped } from '@queen-ts/engine/testing';
+import { link } from '../../model/link.ts';
 import { expireMarks, fillEntities } from './entity-steps.ts';
 import { drainFeatures, fillFeatures } from './feature-steps.ts';
 import { formatHistory } from './history-file.ts';
@@ -42,6 +43,9 @@ driver.deleteQueue('unread');
 route();
 changeKeys();
 appendConditionally();
+linkMessages('linked-before');
+shareTimerKey();
+deleteAhead();
 moveClock(7_200_000_000);
 const frozenAt = driver.entries.at(-1)?.index ?? 0;
 const frozen = driver.engine.freeze();
@@ -54,6 +58,7 @@ driver.wait(3 * 3600);
 driver.cycle(() => driver.engine.planDue());
 expireProducers(driver);
 expireMarks(driver);
+linkMessages('linked-after');
 const { entries } = driver;
 const content = formatHistory({ entries, frozenAt, pieces, digest: driver.engine.digest() });
 writeFileSync(join(import.meta.dirname, `${name}.history`), content, { flag: 'wx' });
@@ -213,11 +218,84 @@ function changeKeys(): void {
   driver.plan({ kind: 'deleteTenant', tenant: 'of-removed' });
 }
 
-/** A partition that the cleanup keeps when it is empty, and one that goes with its queue. */
+/** A partition that the cleanup keeps when it is empty, one that goes with its queue, and one in a queue from before the upgrade. */
 function appendConditionally(): void {
-  const items = ['orders', 'mails.eu'].map((queue) => ({ queue, partition: 'conditional' }));
+  const items = ['orders', 'mails.eu', 'mixed'].map((queue) => ({
+    queue,
+    partition: 'conditional',
+  }));
   const push = pushCommand(items, { idBase: driver.mintId(), hashKey: driver.hashKey });
-  driver.plan({ ...push, expectedOffsets: Float64Array.of(0, 0) });
+  driver.plan({ ...push, expectedOffsets: Float64Array.of(0, 0, 0) });
+}
+
+/** More links with one transaction id than the index keeps under that id alone. */
+function linkMessages(queue: string): void {
+  driver.configure(queue, { dedupWindowSeconds: 365 * 86_400 });
+  driver.push(Array.from({ length: 6 }, (_, i) => ({ queue, partition: `${i}`, id: 'same' })));
+  for (const message of driver.pop({ queue, partitions: 0, batch: 9, autoAck: true }).messages)
+    link(driver, message, { queue, partition: 'links' });
+}
+
+/** Three subjects use one key in a reading queue. The last timer fires at once. */
+function shareTimerKey(): void {
+  driver.plan({ kind: 'setSwitches', timersSchedule: true });
+  const message = {
+    txn: undefined,
+    headers: new Uint8Array(0),
+    payload: Uint8Array.of(49),
+    sealing: SEALING.NONE,
+  };
+  for (const [partition, delayUs] of Object.entries({ a: 1e12, b: 1e12, c: 0 })) {
+    const grant = {
+      kind: 'timers',
+      name: '*',
+      partition,
+      group: '*',
+      key: '*',
+      ops: ['write'],
+    } as const;
+    driver.plan({
+      kind: 'timers',
+      operations: [{ op: 'schedule', queue: 'hub', timerKey: 'k', partition, delayUs, ...message }],
+      idBase: driver.mintId(),
+      producerSub: partition,
+      access: {
+        tenant: DEFAULT_TENANT,
+        grants: ['*'],
+        narrowing: { id: partition, layers: [[grant]] },
+      },
+    });
+  }
+  driver.plan({ kind: 'setSwitches', timersSchedule: false });
+}
+
+/** A route whose count of missed messages is an upper bound, because it is still reading a former source. */
+function deleteAhead(): void {
+  const read = (queue: string): unknown => {
+    const change = {
+      from: [{ queue, where: undefined }],
+      where: undefined,
+      partitionBy: undefined,
+      start: undefined,
+    };
+    return driver.engine.plan({
+      kind: 'configure',
+      queue: 'behind',
+      mode: 'merge',
+      options: {},
+      queueId: driver.mintId(),
+      route: change,
+    });
+  };
+  driver.configure('ahead');
+  driver.cycle(() => {
+    read('ahead');
+    driver.engine.plan(
+      pushCommand([{ queue: 'ahead' }], { idBase: driver.mintId(), hashKey: driver.hashKey }),
+    );
+    read('returned');
+    driver.engine.plan({ kind: 'deleteQueue', queue: 'ahead', isForced: true });
+  });
 }
 
 function moveClock(stepUs: number): void {
