@@ -6,6 +6,9 @@ import type { Queen, QueenError } from '@queen-ts/client';
 interface Connections {
   readonly queue: string;
   readonly from: readonly { readonly queue: string }[] | undefined;
+  readonly group?: string;
+  readonly partitionBy?: string | undefined;
+  readonly options?: object;
   readonly deadLetterNoticeQueue?: string | undefined;
 }
 

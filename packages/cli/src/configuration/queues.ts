@@ -73,25 +73,24 @@ export async function planQueue(
   const changes = [...ofOptions, ...ofConfigs];
   const needs = new Map<string, string>(neededCapabilities(old, options));
   if (reads) needs.set('reads', 'routing');
-  const deadLetterNoticeQueue = options.deadLetterNoticeQueue || undefined;
-  const { from, partitionBy } = reads ?? {};
-  const connections = {
-    queue: name,
-    from,
-    partitionBy,
-    deadLetterNoticeQueue,
-    options: changedOptions(old, options),
+  const routing = {
+    connections: connectionsOf(manifest, old, options),
+    wasConnected: Boolean(before?.route ?? old.deadLetterNoticeQueue),
   };
-  const wasConnected = Boolean(before?.route ?? old.deadLetterNoticeQueue);
+  return { isNew: before === undefined, changes, remarks, needs, ...routing, check, execute };
+}
+
+function connectionsOf(
+  { name, reads }: QueueManifest,
+  old: QueueConfig,
+  options: QueueConfig,
+): Plan['connections'] {
   return {
-    isNew: before === undefined,
-    changes,
-    remarks,
-    needs,
-    connections,
-    wasConnected,
-    check,
-    execute,
+    queue: name,
+    from: reads?.from,
+    partitionBy: reads?.partitionBy,
+    deadLetterNoticeQueue: options.deadLetterNoticeQueue || undefined,
+    options: changedOptions(old, options),
   };
 }
 
