@@ -67,7 +67,7 @@ function textsOf(eve = {}, bob = {}): Record<string, string[]> {
     ns: ['drafts', 'queen-locks'],
     key: ['eve/1', 'bob/1'],
     keys: ['eve/1', 'bob/1'],
-    timerKey: ['eve', 'bob', 'eve\u0001partition=bob'],
+    timerKey: ['eve', 'bob'],
     prefix: ['eve/', 'bob', ''],
     after: ['a'],
     offset: ['0', 'end'],
@@ -215,7 +215,7 @@ class Bob {
     };
     const responses = [
       await this.#send('POST', 'push', { items: [item(1), item(2), { ...item(3), delayMs: 1e6 }] }),
-      await this.#send('POST', 'timers', [timer, { ...timer, timerKey: 'eve' }]),
+      await this.#send('POST', 'timers', [timer]),
       await this.#send('PUT', 'kv/drafts/bob/1', { value: SECRET, forever: true }),
     ];
     expect(responses.filter(({ status }) => status >= 300)).toEqual([]);
@@ -235,7 +235,6 @@ class Bob {
       await send('GET', 'watch/queue/inbox/partition/bob?wait=false'),
       await send('GET', 'timers/inbox?mode=count'),
       await send('GET', 'timers/inbox/bob'),
-      await send('GET', 'timers/inbox?prefix=eve'),
       await send('GET', 'kv/drafts/bob/1'),
       await send('POST', 'ack', ack, { 'idempotency-key': 'same' }),
       await send('GET', `${popOf('bob')}&attemptId=same&workerId=same`),
@@ -282,8 +281,6 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     const [shared, alone] = [await start(kind), await start(kind)];
     const [bob, twin] = [new Bob(await shared('bob')), new Bob(await alone('bob'))];
     const eve = await shared('eve');
-    const taken = { op: 'schedule', queue: 'inbox', partition: 'eve', timerKey: 'eve' };
-    await eve('POST', 'timers', [{ ...taken, payload: 'MQ==', delayMs: 1e6 }]);
     await Promise.all([bob.store(), twin.store()]);
     const accepted = new Set<string>();
     let own;

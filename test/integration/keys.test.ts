@@ -93,57 +93,15 @@ describe('one subject', () => {
     expect((await call(ana, 'GET timers/inbox?limit=1')).json.nextAfter).toBeNull();
     expect((await call(ana, 'GET timers/inbox?mode=count')).json).toEqual({ count: 1 });
     for (const { timerKey } of before.rows) {
-      expect((await call(ana, `GET timers/inbox/${timerKey}`)).json).toEqual({ found: false });
-      expect((await call(ana, `DELETE timers/inbox/${timerKey}`)).json.status).toBe('absent');
-      await call(ana, 'POST timers', timer(timerKey, 'ana'));
-      await call(ana, 'POST transaction', { timers: timer(timerKey, 'ana') });
+      for (const method of ['GET', 'DELETE'])
+        expect((await call(ana, `${method} timers/inbox/${timerKey}`)).code).toBe('scope_denied');
     }
+    expect((await call(ana, 'POST timers', timer('b', 'ana'))).code).toBe('scope_denied');
+    expect((await call(ana, 'POST transaction', { timers: timer('b', 'ana') })).text).toContain(
+      'scope_denied',
+    );
     expect(await listed(bob)).toEqual(before);
     expect((await call(ana, 'DELETE timers/inbox/a')).status).toBe(200);
-  });
-
-  test('has its own timer under a key that another has taken', async () => {
-    const grants = [{ timers: 'inbox', partition: '{sub}/*', ops: ['read', 'write'] }];
-    const { call, mint, adminToken } = await start({ grants });
-    const [ana, bob] = [await mint('ana'), await mint('bob')];
-    const key = 'k'.repeat(512);
-    const stored = `${key}\u0001partition=bob/2`;
-    const set = async (token, partition, name = key) => {
-      const { code, json } = await call(token, 'POST timers', timer(name, partition));
-      return code ?? json.results[0].status;
-    };
-    const listed = async (token, query = '') =>
-      (await call(token, `GET timers/inbox?${query}`)).json.rows.map((it) => [
-        it.timerKey,
-        it.partition,
-      ]);
-    expect(await set(ana, 'ana/1')).toBe('scheduled');
-    expect(await set(bob, 'bob/1')).toBe('scheduled');
-    expect(await set(ana, 'ana/1', stored)).toBe('scope_denied');
-    expect(await set(bob, 'bob/2')).toBe('rescheduled');
-    expect(await set(adminToken, 'bob/2')).toBe('rescheduled');
-    expect(await listed(adminToken)).toEqual([
-      [key, 'ana/1'],
-      [stored, 'bob/2'],
-    ]);
-    expect(await listed(bob)).toEqual([[key, 'bob/2']]);
-    for (const query of [`after=${key}`, `prefix=${encodeURIComponent(stored)}`])
-      expect(await listed(bob, query)).toEqual([]);
-    const twice = [...timer(key, 'bob/2'), { op: 'cancel', queue: 'inbox', timerKey: stored }];
-    expect((await call(adminToken, 'POST timers', twice)).status).toBe(400);
-    await call(ana, `DELETE timers/inbox/${key}`);
-    for (const [token, timerKey] of [
-      [bob, key],
-      [adminToken, stored],
-    ]) {
-      const { json } = await call(token, `GET timers/inbox/${encodeURIComponent(timerKey)}`);
-      expect(json).toMatchObject({ timerKey, partition: 'bob/2' });
-    }
-    expect(await set(adminToken, 'bob/3')).toBe('scheduled');
-    const { nextAfter } = (await call(bob, 'GET timers/inbox?limit=1')).json;
-    expect(await listed(bob, `after=${nextAfter}`)).toEqual([[key, 'bob/2']]);
-    for (let i = 0; i < 2; i += 1) await call(bob, `DELETE timers/inbox/${key}`);
-    expect(await listed(adminToken)).toEqual([]);
   });
 
   test("passes a bounded number of another's timers in one request, and learns none of their keys", async () => {

@@ -161,7 +161,6 @@ export { allows, deniedNeed, mayRegister, needsOfPush } from './commands/layers.
 export type { Need } from './commands/layers.ts';
 export type { KeyChange, KeyTable, StoredKey } from './features/keys/feature.ts';
 export type { PushLink } from './commands/commands.ts';
-export { TIMER_KEY_QUALIFIER } from './features/timers/request.ts';
 export { firstLinkOf } from './block/message-headers.ts';
 export { withLinkedMessages } from './messaging/push/links.ts';
 export type { LinkedMessage } from './messaging/push/links.ts';

@@ -116,7 +116,6 @@ export class Subject {
       this.#access,
     );
     if (outcome?.kind === 'refused') this.#timers.set(key, this.#timers.get(key)! - tries);
-    this.#judge(this.name, outcome);
     if (outcome?.kind !== 'timers') return;
     if (outcome.statuses[0] === TIMER_STATUS.rescheduled && this.#timers.get(key) === 1)
       this.#violate(`replaces the timer ${key}, which it has not set`);

@@ -4,7 +4,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { SeededRng } from '@queen-ts/base';
-import { CLUSTER_VERSION_MAX, CONSUMPTION, DEFAULT_TENANT, SEALING } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MAX, CONSUMPTION, SEALING } from '@queen-ts/protocol';
 import type { KeyChange } from '@queen-ts/protocol/internal';
 import { EngineDriver, pushCommand, setMode, settle } from '@queen-ts/engine/testing';
 import type { AckItem, Popped } from '@queen-ts/engine/testing';
@@ -44,7 +44,7 @@ route();
 changeKeys();
 appendConditionally();
 linkMessages('linked-before');
-shareTimerKey();
+sendDirectly();
 deleteAhead();
 moveClock(7_200_000_000);
 const frozenAt = driver.entries.at(-1)?.index ?? 0;
@@ -236,8 +236,8 @@ function linkMessages(queue: string): void {
     link(driver, message, { queue, partition: 'links' });
 }
 
-/** Three subjects use one key in a reading queue. The last timer fires at once. */
-function shareTimerKey(): void {
+/** A timer that fires into a reading queue at once. */
+function sendDirectly(): void {
   driver.plan({ kind: 'setSwitches', timersSchedule: true });
   const message = {
     txn: undefined,
@@ -245,27 +245,14 @@ function shareTimerKey(): void {
     payload: Uint8Array.of(49),
     sealing: SEALING.NONE,
   };
-  for (const [partition, delayUs] of Object.entries({ a: 1e12, b: 1e12, c: 0 })) {
-    const grant = {
-      kind: 'timers',
-      name: '*',
-      partition,
-      group: '*',
-      key: '*',
-      ops: ['write'],
-    } as const;
-    driver.plan({
-      kind: 'timers',
-      operations: [{ op: 'schedule', queue: 'hub', timerKey: 'k', partition, delayUs, ...message }],
-      idBase: driver.mintId(),
-      producerSub: partition,
-      access: {
-        tenant: DEFAULT_TENANT,
-        grants: ['*'],
-        narrowing: { id: partition, layers: [[grant]] },
-      },
-    });
-  }
+  driver.plan({
+    kind: 'timers',
+    operations: [
+      { op: 'schedule', queue: 'hub', timerKey: 'k', partition: 'c', delayUs: 0, ...message },
+    ],
+    idBase: driver.mintId(),
+    producerSub: null,
+  });
   driver.plan({ kind: 'setSwitches', timersSchedule: false });
 }
 

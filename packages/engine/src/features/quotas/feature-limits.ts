@@ -3,9 +3,9 @@
 
 import type { CommandOf, FeatureQuota, QuotaFeature, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { tableKey } from '../../tables/table-keys.ts';
 import { KvState } from '../kv/state.ts';
 import { Schedules } from '../schedules/state.ts';
-import { findTimer } from '../timers/granted.ts';
 import { Timers } from '../timers/state.ts';
 import { refuse } from './enforce.ts';
 import { Quotas } from './state.ts';
@@ -63,12 +63,14 @@ export function admitTimers(
   if (quota === undefined || operations.every(({ op }) => op === 'cancel')) return undefined;
   const refusal = admitKvCall(context, 'write');
   if (refusal !== undefined) return refusal;
+  const { tenant } = context.scope;
+  const timers = context.state.feature(Timers);
   let growth = 0;
   for (const operation of operations) {
     const isSchedule = operation.op === 'schedule';
     const tooLate = isSchedule ? refuseBeyondHorizon(context, operation.delayUs) : undefined;
     if (tooLate !== undefined) return tooLate;
-    const old = findTimer(context, 'write', operation);
+    const old = timers.get(tableKey(tenant, operation.queue, operation.timerKey));
     growth += Number(isSchedule) - Number(old !== undefined);
   }
   return refuseMoreTimers(context, growth);

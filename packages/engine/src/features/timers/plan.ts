@@ -11,7 +11,6 @@ import type {
   TimerOperation,
   TimersCommand,
 } from '@queen-ts/protocol';
-import { SINCE_VERSION, TIMER_KEY_QUALIFIER } from '@queen-ts/protocol/internal';
 import { refusePaused } from '../../messaging/push/paused.ts';
 import { encryptionRequired, missingKey } from '../../messaging/push/sealing.ts';
 import { refuseOverQueueLimit } from '../../messaging/queues/create.ts';
@@ -26,13 +25,7 @@ import { slabKey } from '../../tables/table-keys.ts';
 import { chargeMessages, refuseDemandOverQuota } from '../quotas/enforce.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import { appendMessage, mayFire, postponed, waitingBefore } from './fire.ts';
-import {
-  ALL_PARTITIONS,
-  findTimer,
-  isTimerGranted,
-  OTHERS_TIMER,
-  qualifiedKey,
-} from './granted.ts';
+import { isTimerGranted, OTHERS_TIMER } from './granted.ts';
 import { splitError } from './order.ts';
 import { readHead, TIMER_HEAD_FIXED_BYTES_MAX, writeRecord } from './record.ts';
 import type { TimerRecord } from './record.ts';
@@ -47,7 +40,7 @@ const ROW_EFFECT_BYTES = 192;
 
 /**
  * An operation and its timer's current row. A command names each timer once, so `old` stays valid
- * until the operation is committed. `key` is the array `old.key`, unless a qualified timer changes its partition.
+ * until the operation is committed.
  */
 interface Target<Operation = TimerOperation> {
   readonly operation: Operation;
@@ -69,13 +62,13 @@ export function prepareTimers(
   context: PlanContext,
   command: TimersCommand,
 ): PreparedRider<OutcomeFor<'timers'>> | Refused {
-  const targets = command.operations.map((operation) => targetOf(context, operation));
-  if (!targets.every((it) => it !== undefined)) return OTHERS_TIMER;
-  if (context.state.feature(Timers).mayHaveQualified && hasRepeat(targets)) {
-    const message =
-      'two operations name one timer, with and without the partition in its key: send only one';
-    return { kind: 'refused', code: 'bad_request', message };
-  }
+  const timers = context.state.feature(Timers);
+  const targets = command.operations.map((operation): Target => {
+    const key = slabKey(context.slab, context.scope.tenant, [operation.queue, operation.timerKey]);
+    return { operation, key, old: timers.get(key) };
+  });
+  if (context.scope.narrowing !== undefined && !targets.every((it) => isOwn(context, it)))
+    return OTHERS_TIMER;
   const schedules = targets.filter(
     (it): it is Target<ScheduleOperation> => it.operation.op === 'schedule',
   );
@@ -85,63 +78,27 @@ export function prepareTimers(
   for (const { key, old } of schedules) {
     // A reschedule changes a row by a few bytes at most, and must work while the budget is used up.
     if (old === undefined) growthBytes += ROW_OVERHEAD_BYTES + key.length + TIMER_VALUE_BYTES_MAX;
-    else growthBytes += Math.max(0, key.length - old.key.length);
   }
   const commit = (): OutcomeFor<'timers'> => {
     if (schedules.length > 0) chargeMessages(context, schedules.length);
     return commitTimers(context, command, targets);
   };
   const partitions = schedules.filter((it) => it.operation.delayUs <= 0).map((it) => it.operation);
-  return {
-    kind: 'prepared',
-    growthBytes,
-    partitions,
-    cost: costOf(context, command, targets),
-    commit,
-  };
+  return { kind: 'prepared', growthBytes, partitions, cost: costOf(context, command), commit };
 }
 
-/** Undefined if the operation would change a timer that the caller has no grant for. */
-function targetOf(context: PlanContext, operation: TimerOperation): Target | undefined {
-  const { state, scope, slab } = context;
-  const plain = slabKey(slab, scope.tenant, [operation.queue, operation.timerKey]);
-  const old = findTimer(context, 'write', operation, plain);
-  const target = { operation, key: old?.key ?? plain, old };
-  if (isTimerGranted(scope, 'write', operation, ALL_PARTITIONS)) return target;
-  if (operation.timerKey.includes(TIMER_KEY_QUALIFIER)) return undefined;
-  const timers = state.feature(Timers);
-  const taken = timers.get(plain);
-  const read = old ?? taken;
-  if (read === undefined) return target;
-  state.openBlocks.charge(read.headSize + RECORD_COST_BYTES);
-  // A timer that the caller can read must not be reported as absent.
-  if (operation.op !== 'schedule')
-    return old || !findTimer(context, 'read', operation) ? target : undefined;
-  if (old?.key === plain) return target;
-  if (state.clusterVersion < SINCE_VERSION.sharedTimerKeys) return undefined;
-  const key = qualifiedKey(scope, operation, operation.partition);
-  if (timers.get(key) === undefined) return { operation, key, old };
-  return old && target;
-}
-
-function hasRepeat(targets: readonly Target[]): boolean {
-  return (
-    targets.some(({ operation }) => operation.timerKey.includes(TIMER_KEY_QUALIFIER)) &&
-    new Set(targets.map(({ key }) => key.join())).size < targets.length
-  );
+function isOwn({ state, scope }: PlanContext, { operation, old }: Target): boolean {
+  if (old === undefined) return true;
+  state.openBlocks.charge(old.headSize + RECORD_COST_BYTES);
+  return isTimerGranted(scope, 'write', operation, readHead(state, old).partition);
 }
 
 /** A timer without a delay costs a push, and a row as well if that push fails. */
-function costOf(
-  { scope }: PlanContext,
-  { producerSub }: TimersCommand,
-  targets: readonly Target[],
-): Cost {
+function costOf({ scope }: PlanContext, { operations, producerSub }: TimersCommand): Cost {
   let bytes = 0;
-  let work = targets.length * WORK.ROW;
-  for (const { operation, key, old } of targets) {
-    bytes += ROW_EFFECT_BYTES + key.length;
-    if (old !== undefined && old.key !== key) bytes += ROW_EFFECT_BYTES + old.key.length;
+  let work = operations.length * WORK.ROW;
+  for (const operation of operations) {
+    bytes += ROW_EFFECT_BYTES + utf8Size(operation.queue) + utf8Size(operation.timerKey);
     if (operation.op !== 'schedule') {
       work += WORK.LOG_READ;
       continue;
@@ -261,10 +218,10 @@ function schedule(
   const earlier = firesNow ? waitingBefore(state, key, record) : undefined;
   let error = earlier && splitError(earlier.lastError).code;
   if (firesNow) error ??= appendMessage(context, queue, () => record);
-  const hasFired = firesNow && error === undefined;
-  if (old !== undefined && (hasFired || old.key !== key))
-    context.emit({ kind: 'timerDelete', key: old.key });
-  if (hasFired) return;
+  if (firesNow && error === undefined) {
+    if (old !== undefined) context.emit({ kind: 'timerDelete', key });
+    return;
+  }
   const put = { ...writeTimer(context, key, record), createdUs: old?.createdUs ?? state.nowUs };
   context.emit(error === undefined ? put : postponed(state, put, error, record));
 }

@@ -6,13 +6,7 @@ import { TopList } from '../../state/top-list.ts';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import {
-  ALL_PARTITIONS,
-  findTimer,
-  isTimerGranted,
-  plainKeyOf,
-  readsAllPartitions,
-} from './granted.ts';
+import { isTimerGranted, OTHERS_TIMER, readsAllPartitions } from './granted.ts';
 import { addressOf } from './key.ts';
 import { splitError } from './order.ts';
 import { readHead, readRecord } from './record.ts';
@@ -48,29 +42,27 @@ export interface TimerFilter {
   readonly prefix: string;
 }
 
-/** One timer with its payload, which is a borrowed view and is sealed when `isSealed`. */
+/** One timer with its payload, which is a borrowed view and is sealed when `isSealed`. Throws `scope_denied` for another entity's. */
 export function* readTimer(
   view: EngineView,
   { queue, timerKey }: TimerAddress,
 ): Read<(TimerView & { readonly payload: Uint8Array }) | undefined> {
   const key = grantedKey(view, queue, timerKey);
   if (view.spend(BLOCK_READ_UNITS)) yield;
-  const row = findTimer(view, 'read', { queue, timerKey }, key);
-  return row && { ...viewOf(row, readRecord(view.state, row)), timerKey };
+  const row = view.state.feature(Timers).get(key);
+  const timer = row && viewOf(row, readRecord(view.state, row));
+  if (timer === undefined || isTimerGranted(view.scope, 'read', timer, timer.partition))
+    return timer;
+  throw new BrokerError(OTHERS_TIMER.code, OTHERS_TIMER.message);
 }
 
 /**
  * Up to `limit` of the caller's timers whose keys follow `after`, in the byte order of their keys. A page that ends
  * among the timers of others has `skippedKey`, after which the next one starts. The caller must not see that key.
- * So has a page that ends between two timers with one plain key. `isResumed` says that `after` is such a key.
  */
 export function* readTimers(
   view: EngineView,
-  page: TimerFilter & {
-    readonly after: string;
-    readonly limit: number;
-    readonly isResumed?: boolean;
-  },
+  page: TimerFilter & { readonly after: string; readonly limit: number },
 ): Read<{
   readonly timers: readonly TimerView[];
   readonly isTruncated: boolean;
@@ -84,20 +76,10 @@ export function* readTimers(
     const [next] = state.feature(Timers).table.rows({ prefix, after });
     if (next === undefined) return { timers, isTruncated: false };
     const row = decodeRow(next);
-    const timer = grantedTimer(view, page, row);
-    // A qualified key follows `after` even if its plain form does not.
-    if (
-      timer !== undefined &&
-      (page.isResumed === true || !page.after.startsWith(timer.timerKey))
-    ) {
-      if (timers.length === page.limit || bytes >= PAGE_BYTES_MAX) {
-        const isSplit = timers.at(-1)?.timerKey.startsWith(timer.timerKey) === true;
-        return {
-          timers,
-          isTruncated: true,
-          ...(isSplit && { skippedKey: addressOf(after).timerKey }),
-        };
-      }
+    const timer = grantedTimer(view, page.queue, row);
+    if (timer !== undefined) {
+      if (timers.length === page.limit || bytes >= PAGE_BYTES_MAX)
+        return { timers, isTruncated: true };
       timers.push(timer);
       bytes += row.headSize;
     } else if (addressOf(row.key).queue === page.queue && ++skipped === SKIPPED_MAX)
@@ -122,7 +104,7 @@ export function* readTimerCount(view: EngineView, filter: TimerFilter): Read<num
     for (const row of rows) {
       const isCounted = isAll
         ? timers.ownerOf(row.key).queue === filter.queue
-        : grantedTimer(view, filter, decodeRow(row)) !== undefined;
+        : grantedTimer(view, filter.queue, decodeRow(row)) !== undefined;
       if (isCounted) count += 1;
       else if (!isAll && ++skipped > SKIPPED_MAX) {
         throw new BrokerError(
@@ -199,18 +181,10 @@ function grantedKey(view: EngineView, queue: string, timerKey: string): Uint8Arr
 }
 
 /** Undefined for a timer of another queue, or of a partition that the caller has no grant for. */
-function grantedTimer(
-  view: EngineView,
-  { queue, prefix }: TimerFilter,
-  row: TimerRow,
-): TimerView | undefined {
+function grantedTimer(view: EngineView, queue: string, row: TimerRow): TimerView | undefined {
   if (addressOf(row.key).queue !== queue) return undefined;
-  const stored = viewOf(row, readHead(view.state, row));
-  if (isTimerGranted(view.scope, 'read', stored, ALL_PARTITIONS)) return stored;
-  const timer = { ...stored, timerKey: plainKeyOf(stored.timerKey, stored.partition) };
-  const isShown =
-    timer.timerKey.startsWith(prefix) && isTimerGranted(view.scope, 'read', timer, timer.partition);
-  return isShown ? timer : undefined;
+  const timer = viewOf(row, readHead(view.state, row));
+  return isTimerGranted(view.scope, 'read', timer, timer.partition) ? timer : undefined;
 }
 
 function viewOf<T extends TimerHead>(row: TimerRow, record: T): T & TimerView {

@@ -62,7 +62,6 @@ export class Timers {
   /** Usage by tenant, derived from the rows. Tenants and queues without timers have no entry. */
   readonly #usage = new Map<string, TenantUsage>();
   #queueCount = 0;
-  #qualifiedCount = 0;
   readonly #value = new ByteWriter({ capacity: 64 });
   /** Caches the owner of the last key. Adjacent keys usually share it, so it is seldom decoded. */
   #owner = { prefix: new Uint8Array(0), tenant: '', queue: '' };
@@ -81,11 +80,6 @@ export class Timers {
   /** Distinct queue names that have timers, over all tenants. */
   get queueCount(): number {
     return this.#queueCount;
-  }
-
-  /** False if no key has the first byte of `TIMER_KEY_QUALIFIER`, which saves a second lookup for each operation. */
-  get mayHaveQualified(): boolean {
-    return this.#qualifiedCount > 0;
   }
 
   /** Whether any timer waits for its partition. */
@@ -193,7 +187,6 @@ export class Timers {
       this.#queueCount += 1;
     }
     const bytes = sign * (headSize + payloadSize);
-    if (key.includes(1)) this.#qualifiedCount += sign;
     ofTenant.count += sign;
     ofTenant.bytes += bytes;
     ofTenant.rowBytes += sign * (ROW_OVERHEAD_BYTES + key.length + TIMER_VALUE_BYTES_MAX);

@@ -66,7 +66,6 @@ export const SINCE_VERSION = {
   lastingRoutes: 6,
   returningLinks: 6,
   deletedQueues: 6,
-  sharedTimerKeys: 6,
   directMessages: 6,
   linkKeys: 6,
   requiredLeases: 6,

@@ -41,9 +41,6 @@ export const TIMER_LIMITS_DEFAULT: TimerLimits = {
 export const TIMER_REQUEST_BYTES_MAX = 16 * 1024 * 1024;
 
 const KEY_BYTES_MAX = 512;
-
-/** Joins a timer's key and its partition, if another partition's timer had that key first. */
-export const TIMER_KEY_QUALIFIER = '\u0001partition=';
 const TXN_BYTES_MAX = 1024;
 
 const [LF, CR] = [0x0a, 0x0d];
@@ -153,9 +150,9 @@ export function timerNameProblem(name: string): string | undefined {
   if (name.includes('\0')) return 'must not contain the character NUL';
   if (!name.isWellFormed()) return 'has an unpaired surrogate: send valid Unicode';
   const size = utf8Size(name);
-  if (size <= KEY_BYTES_MAX) return undefined;
-  if (size <= 2 * KEY_BYTES_MAX && name.includes(TIMER_KEY_QUALIFIER)) return undefined;
-  return `has ${size} bytes: at most ${KEY_BYTES_MAX} are allowed`;
+  return size > KEY_BYTES_MAX
+    ? `has ${size} bytes: at most ${KEY_BYTES_MAX} are allowed`
+    : undefined;
 }
 
 /** What the operations of one request share. */

@@ -45,8 +45,7 @@ export async function listTimers(edge: Edge, exchange: Exchange): Promise<Respon
   if (mode === 'list') {
     const { hashKey } = edge.broker;
     const { after, limit } = pageOf(query);
-    const opened = openCursor(hashKey, after);
-    const page = { queue, prefix, limit, after: opened, isResumed: opened !== after };
+    const page = { queue, prefix, limit, after: openCursor(hashKey, after) };
     const { timers, isTruncated, skippedKey } = await readState(
       edge,
       (it) => readTimers(it, page),
