@@ -33,6 +33,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   restart: () => import('./benchmarks/restart.ts'),
   retention: () => import('./benchmarks/retention.ts'),
   routing: () => import('./benchmarks/routing.ts'),
+  saturation: () => import('./benchmarks/saturation.ts'),
   scenarios: () => import('./benchmarks/scenarios.ts'),
   standby: () => import('./benchmarks/standby.ts'),
   start: () => import('./benchmarks/start.ts'),

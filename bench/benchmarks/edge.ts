@@ -131,7 +131,11 @@ function valuesOf(prefix: string, costs: Costs): Record<string, number> {
   );
 }
 
-async function costsOf(load: LoadOptions, queue?: string): Promise<{ costs: Costs; rate: number }> {
+/** Runs a load, and returns its rate and the costs of its processes. */
+export async function costsOf(
+  load: LoadOptions,
+  queue?: string,
+): Promise<{ costs: Costs; rate: number }> {
   const samples: { at: number; messages: number; used: Costs }[] = [];
   // Samples are taken at the end of each second, so the last second of the warm-up gives the baseline.
   const shifted = { ...load, warmupSeconds: load.warmupSeconds - 1, seconds: load.seconds + 1 };

@@ -13,6 +13,12 @@ export function edgeName(batch: number | string, partitions: number, setup: stri
   return `batch ${batch}, ${count}${setup}`;
 }
 
+/** The name of a `saturation` contestant. */
+export function saturationName(partitions: number, rate = 0): string {
+  const name = `${partitions.toLocaleString('en-US')} partitions`;
+  return rate === 0 ? name : `${name} at ${rate.toLocaleString('en-US')} a second`;
+}
+
 /** The highest cost among the threads of which a node has only one, except for the core threads. */
 export function busiestOtherSerial(costOf: CostOf): number {
   return highest(costOf, ['log', 'peer', 'store']);

@@ -19,7 +19,7 @@ import type { LogLevel } from '../../log/log-database.ts';
 import { RecordReader } from '../../log/record-reader.ts';
 import { sourceRecordsOf } from '../level-source.ts';
 import { SegmentDirectory } from '../segment-files.ts';
-import type { JobInputs } from './inputs.ts';
+import type { JobInputs, SourceRecords } from './inputs.ts';
 import { owned, startJob } from './jobs.ts';
 import type { JobName, JobOptions, JobOutput, JobRunner, OpenFile, Pace } from './jobs.ts';
 
@@ -163,8 +163,14 @@ function errorOf({ message, storage }: NonNullable<Reply['error']>): Error {
   return storage === undefined ? new Error(message) : new StorageError({ ...storage, message });
 }
 
-/** The thread's side: serves the calls that arrive on `port`. */
-export function serveStore(port: MessagePort): void {
+/**
+ * The thread's side: serves the calls that arrive on `port`.
+ * @param wrap lets a benchmark replace the log's records.
+ */
+export function serveStore(
+  port: MessagePort,
+  wrap = (it: SourceRecords): SourceRecords => it,
+): void {
   const jobs = new Map<number, Generator<unknown>>();
   const spare: JobInputs['spare'] = { bytes: new Uint8Array(0) };
   let opened: Promise<LogLevel> | undefined;
@@ -190,7 +196,7 @@ export function serveStore(port: MessagePort): void {
       jobs.set(
         id,
         startJob(
-          { records, spare, files: new SegmentDirectory(segmentsPath) },
+          { records: wrap(records), spare, files: new SegmentDirectory(segmentsPath) },
           call.name,
           call.options,
         ),

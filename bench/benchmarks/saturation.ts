@@ -1,0 +1,162 @@
+// The rate of each thread of which a node has only one. The thread runs in a real broker under the bulk load, and
+// stand-ins replace the others, so that it has a core to itself.
+
+import { join } from 'node:path';
+import type { BrokerProcess } from '../broker-process.ts';
+import { someOf, whole } from '../options.ts';
+import { leaderOf, metricOf, raftStatusOf } from '../probes/node-use.ts';
+import { defineBenchmark } from '../runner/benchmark.ts';
+import { atLeast } from '../runner/figure.ts';
+import type { Values } from '../runner/figure.ts';
+import { loadOn } from '../runner/loads.ts';
+import { STOP_MS_MAX } from '../runner/stage.ts';
+import type { Stage } from '../runner/stage.ts';
+import { saturationName } from '../runner/thread-costs.ts';
+import { until } from '../runner/timing.ts';
+import { call, fill, measure, startNodes } from '../saturation/nodes.ts';
+import type { Use } from '../saturation/nodes.ts';
+import { costsOf } from './edge.ts';
+
+const RATE_MIN = 1_000_000;
+const NO_PAYLOADS = { log: true, store: 'empty' } as const;
+/** The newest messages stay in the log, and the store does not hurry with those before them. */
+const UNMOVED_MESSAGES = 320_000;
+
+interface Setup {
+  readonly stage: Stage;
+  readonly only: readonly string[];
+  readonly partitions: number;
+  readonly rate: number;
+  readonly seconds: number;
+  readonly warmupSeconds: number;
+}
+
+export const benchmark = defineBenchmark({
+  what: 'the rate of each serial thread when it is kept busy',
+  options: {
+    only: someOf(['leader', 'follower', 'log', 'store', 'peer']),
+    partitions: whole(100_000, 'partitions, each with a cursor'),
+    seconds: whole(15, 'length of the measurement of one thread'),
+    rate: whole(
+      0,
+      'messages per second; above 0, a real cluster runs at that rate too, to check the stand-ins',
+      0,
+    ),
+  },
+  quick: '--seconds=2 --partitions=1000 --only=leader,peer',
+  measure: (run, options) =>
+    run.fresh({
+      [saturationName(options.partitions, options.rate)]: async (stage) => {
+        const setup = { ...options, stage };
+        return {
+          ...(options.only.some((it) => it !== 'peer') && (await recordAndReplay(setup))),
+          ...(options.only.includes('peer') && (await peerThreads(setup))),
+          ...(options.rate > 0 && (await realCluster(setup))),
+        };
+      },
+    }),
+});
+
+/** Measures the leader, and then followers that get its entries. */
+async function recordAndReplay(setup: Setup): Promise<Values> {
+  const { stage, only, rate } = setup;
+  const file = join(stage.folder(), 'entries');
+  const [leader] = await startNodes(stage, [1], {
+    ...NO_PAYLOADS,
+    clients: true,
+    peers: { role: 'followers', file },
+  });
+  const values = valuesOf(setup, 'leader core', await underLoad(setup, [leader!]));
+  const total = await call(leader!, 'stop');
+  await leader!.dispose();
+  const replays = [
+    ['follower', 'follower core', NO_PAYLOADS],
+    ['log', 'log', { store: 'empty' }],
+    ['store', 'store', { store: 'held' }],
+  ] as const;
+  for (const [name, thread, standIns] of replays.filter(([it]) => only.includes(it))) {
+    const node = (
+      await startNodes(stage, [2], { ...standIns, peers: { role: 'leader', file } })
+    )[0]!;
+    await until('the first entry', async () => Boolean((await raftStatusOf(node))?.appliedIndex));
+    await call(node, 'run', rate);
+    const window =
+      name === 'store'
+        ? await releaseStore(node, total)
+        : { total, count: () => call(node, 'count') };
+    Object.assign(values, valuesOf(setup, thread, await measure([node], { ...setup, ...window })));
+    await node.dispose();
+  }
+  return values;
+}
+
+/** Lets the store begin when the log has all entries. */
+async function releaseStore(
+  node: BrokerProcess,
+  total: number,
+): Promise<{ total: number; count: () => Promise<number> }> {
+  await until('the entries', async () => (await call(node, 'count')) >= total, STOP_MS_MAX);
+  await call(node, 'release');
+  const count = async (): Promise<number> =>
+    call(node, 'countAt', await metricOf(node, 'queen_store_moved_index'));
+  return { total: total - UNMOVED_MESSAGES, count };
+}
+
+/** Three brokers with their real core and peer threads. */
+async function peerThreads(setup: Setup): Promise<Values> {
+  const nodes = await leaderFirst(
+    await startNodes(setup.stage, [1, 2, 3], { ...NO_PAYLOADS, clients: true }),
+  );
+  const use = await underLoad(setup, nodes);
+  await Promise.all(nodes.map((node) => node.dispose()));
+  return { ...valuesOf(setup, 'leader peer', use), ...valuesOf(setup, 'follower peer', use, 1) };
+}
+
+/** The same load over HTTP, without stand-ins. */
+async function realCluster({
+  stage,
+  partitions,
+  rate,
+  seconds,
+  warmupSeconds,
+}: Setup): Promise<Values> {
+  const nodes = await leaderFirst(await stage.cluster(3, { QUEEN_HTTP_WORKERS: '1' }));
+  const flags = `--shape=bulk --prefill=tiny --pick=random --partitions=${partitions} --rate=${rate} --seconds=${seconds}`;
+  const { costs, rate: reached } = await costsOf(
+    loadOn(nodes, `${flags} --url=${nodes[0]!.url}`, warmupSeconds + 1),
+  );
+  const threads = ['leader core', 'follower core', 'log', 'store', 'leader peer', 'follower peer'];
+  const costOf = (thread: string): number =>
+    costs[thread.startsWith('leader') ? 0 : 1]![kindOf(thread)]!;
+  return {
+    ...Object.fromEntries(threads.map((it) => [`${it}, real cluster (µs)`, costOf(it)])),
+    'real cluster (1/s)': reached,
+  };
+}
+
+async function leaderFirst(nodes: readonly BrokerProcess[]): Promise<BrokerProcess[]> {
+  const leader = await leaderOf(nodes);
+  return [leader, ...nodes.filter((it) => it !== leader)];
+}
+
+/** @param nodes the leader comes first. */
+async function underLoad(setup: Setup, nodes: readonly BrokerProcess[]): Promise<Use> {
+  const leader = nodes[0]!;
+  await fill(setup.stage, leader, setup.partitions);
+  await call(leader, 'run', setup.rate);
+  return measure(nodes, { ...setup, count: () => call(leader, 'count') });
+}
+
+function valuesOf(setup: Setup, thread: string, { rate, costs }: Use, node = 0): Values {
+  const costUs = costs[node]![kindOf(thread)]!;
+  return {
+    [`${thread} (1/s)`]: [rate, setup.rate === 0 ? atLeast(RATE_MIN) : undefined],
+    [`${thread} (µs)`]: costUs,
+    [`${thread}, busy (%)`]: (rate * costUs) / 1e4,
+    [`${thread}, whole process (µs)`]: costs[node]!['total']!,
+  };
+}
+
+function kindOf(thread: string): string {
+  return thread.split(' ').at(-1)!;
+}

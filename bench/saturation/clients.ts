@@ -1,0 +1,170 @@
+// Stands in for the HTTP workers and their clients. It sends the bulk load's commands to the core thread with a
+// worker's own code, but parses only one push and renders no response.
+
+import { setTimeout as delay } from 'node:timers/promises';
+import { parentPort, workerData } from 'node:worker_threads';
+import { formatUuid } from '@queen-ts/base';
+import { Cancellation } from '@queen-ts/cluster/internal';
+import { DEFAULT_TENANT, parsePop, parsePush, PUSH_GROUP } from '@queen-ts/protocol';
+import type { Id128, Outcome, PushCommand } from '@queen-ts/protocol';
+import { parseLeaseAcks } from '@queen-ts/protocol/internal';
+import {
+  addBallast,
+  Channel,
+  EMPTY_REPORT,
+  openRings,
+  RemoteBroker,
+  SYSTEM_CLOCK,
+  SystemRng,
+} from '@queen-ts/server/internal';
+import type { ToCore, ToWorker, WorkerSettings } from '@queen-ts/server/internal';
+import { nowUs, PayloadMaker, randomBelow } from '../load/message.ts';
+import { inParallel, times } from '../runner/timing.ts';
+import { PUSH_MESSAGES, QUEUE, serveCalls } from './control.ts';
+
+/** Enough to fill several entries, so that the core thread never waits for a request. */
+const PRODUCERS = 160;
+const CONSUMERS = 16;
+const POP_MESSAGES = 1000;
+/** Pops must find their payloads in memory, because the log's stand-in stores none. */
+const BACKLOG_MAX = 50_000;
+const TIMEOUT_US = 60_000_000;
+
+addBallast();
+const { rings: memory } = workerData as WorkerSettings;
+const rings = openRings(memory);
+const core = new Channel<ToCore, ToWorker>(parentPort!, { receive, defer: setImmediate, rings });
+const rng = new SystemRng();
+const counts = { partitions: 0, pushed: 0, acked: 0 };
+let broker: RemoteBroker;
+let isStopped = false;
+
+// The core thread would replace a worker that dies, and the benchmark would wait for ever.
+process.on('uncaughtException', (error) => {
+  core.send({
+    kind: 'internalError',
+    work: 'stand-in',
+    message: error.message,
+    stack: error.stack,
+  });
+});
+core.send({ kind: 'loaded' });
+serveCalls({
+  fill,
+  run,
+  count: () => counts.acked,
+  stop: () => ((isStopped = true), counts.acked),
+});
+
+function receive(message: ToWorker): void {
+  if (message.kind === 'result' || message.kind === 'error') broker.receive(message);
+  if (message.kind === 'listen') core.send({ kind: 'listening' });
+  if (message.kind === 'requestReport')
+    core.send({ kind: 'report', report: EMPTY_REPORT, isRequested: true });
+  if (message.kind !== 'facts') return;
+  broker ??= new RemoteBroker(core, message.facts, rings.calls);
+  broker.facts = message.facts;
+}
+
+async function fill(partitions: number): Promise<number> {
+  const end = counts.partitions + partitions;
+  await inParallel(4, async () => {
+    while (counts.partitions < end) {
+      const count = Math.min(POP_MESSAGES, end - counts.partitions);
+      await push(parsed(times(count, () => itemOf(counts.partitions++, '0'))));
+      for (let left = count; left > 0;) left -= await consume(left, left);
+    }
+  });
+  return counts.partitions;
+}
+
+function run(rate: number): number {
+  const payloads = new PayloadMaker(256);
+  const template = parsed(times(PUSH_MESSAGES, (i) => itemOf(0, payloads.make(i, nowUs()))));
+  const startMs = performance.now();
+  let sent = 0;
+  void inParallel(PRODUCERS, async () => {
+    const text = Buffer.from(template.text);
+    while (!isStopped) {
+      sent += PUSH_MESSAGES;
+      if (rate > 0) await delay(Math.max(0, startMs + (1000 * sent) / rate - performance.now()));
+      while (counts.pushed - counts.acked > BACKLOG_MAX) await delay(1);
+      text.write(
+        nameOf(randomBelow(counts.partitions)),
+        template.groupColumns[PUSH_GROUP.NAME_START]!,
+      );
+      await push({ ...template, text, idBase: mintIds() });
+      counts.pushed += PUSH_MESSAGES;
+    }
+  });
+  void inParallel(CONSUMERS * (rate > 0 ? 1 : 3), async () => {
+    while (!isStopped) {
+      const count = await consume(POP_MESSAGES, POP_MESSAGES / PUSH_MESSAGES);
+      counts.acked += count;
+    }
+  });
+  return 0;
+}
+
+async function push(command: PushCommand): Promise<void> {
+  expect('push', await broker.submit(command, deadline()));
+}
+
+/** Pops and acks, and returns the number of messages. */
+async function consume(batch: number, partitions: number): Promise<number> {
+  const query: Record<string, string> = {
+    consumerGroup: 'g0',
+    subscriptionMode: 'all',
+    batch: String(batch),
+    partitions: String(partitions),
+  };
+  const context = {
+    mintIds,
+    hashKey: broker.hashKey,
+    tenant: DEFAULT_TENANT,
+    defaultTimeoutMs: 0,
+    defaultSubscriptionMode: 'all',
+  } as const;
+  const { command } = expect(
+    'request',
+    parsePop({ kind: 'queue', queue: QUEUE }, (name) => query[name], context),
+  );
+  const options = { ...deadline(), wait: true, signal: new Cancellation() };
+  const { claims, leaseId } = expect('pop', await broker.pop(command, options));
+  if (claims.length === 0) return 0;
+  const leases = parseLeaseAcks(Buffer.from(`{"leases":[{"leaseId":"${formatUuid(leaseId)}"}]}`));
+  const outcome: Outcome = await broker.submit(
+    { kind: 'ackLeases', leases, acceptsLate: false },
+    deadline(),
+  );
+  return expect('ackLeases', outcome).queues[0]!.acked;
+}
+
+function parsed(items: readonly string[]): PushCommand {
+  const context = { hashKey: broker.hashKey, mintIds, producerSub: null, tenant: DEFAULT_TENANT };
+  return expect('push', parsePush(Buffer.from(`{"items":[${items.join()}]}`), context));
+}
+
+function itemOf(partition: number, payload: string): string {
+  return `{"queue":"${QUEUE}","partition":"${nameOf(partition)}","payload":${payload}}`;
+}
+
+function nameOf(partition: number): string {
+  return `p${String(partition).padStart(8, '0')}`;
+}
+
+function mintIds(): Id128 {
+  return [rng.u32(), rng.u32(), rng.u32(), 0];
+}
+
+function deadline(): { readonly deadlineUs: number } {
+  return { deadlineUs: SYSTEM_CLOCK.monotonicUs() + TIMEOUT_US };
+}
+
+function expect<T extends { readonly kind: string }, K extends T['kind']>(
+  kind: K,
+  value: T,
+): Extract<T, { kind: K }> {
+  if (value.kind !== kind) throw new Error(`expected ${kind}, got ${JSON.stringify(value)}`);
+  return value as Extract<T, { kind: K }>;
+}

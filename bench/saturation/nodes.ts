@@ -1,0 +1,122 @@
+// Starts brokers with stand-ins, and measures their threads.
+
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { SeededRng } from '@queen-ts/base';
+import type { NodeId } from '@queen-ts/raft';
+import { openDataDirectory } from '@queen-ts/storage';
+import type { BrokerProcess } from '../broker-process.ts';
+import { threadUse } from '../probes/process-use.ts';
+import { membersOf, STOP_MS_MAX } from '../runner/stage.ts';
+import type { Stage } from '../runner/stage.ts';
+import { timeIsUp, until } from '../runner/timing.ts';
+import { QUEUE } from './control.ts';
+import type { Calls, StandIns } from './control.ts';
+
+const FILL_STEP = 100_000;
+const POLL_MS = 250;
+
+/** Calls a stand-in. */
+export async function call(node: BrokerProcess, name: keyof Calls, argument = 0): Promise<number> {
+  return (await node.ask<{ readonly result: number }>({ name, argument })).result;
+}
+
+/** Starts some members of a cluster of three. */
+export async function startNodes(
+  stage: Stage,
+  ids: readonly number[],
+  standIns: Omit<StandIns, 'incarnation'>,
+): Promise<BrokerProcess[]> {
+  const members = await membersOf(3);
+  const start = async (id: number): Promise<BrokerProcess> => {
+    const { port, environment } = members[id - 1]!;
+    const dataDirectory = stage.folder();
+    const incarnation = await createDirectory(dataDirectory, id);
+    return stage.node({
+      port,
+      dataDirectory,
+      preload: join(import.meta.dirname, 'preload.ts'),
+      startRoute: '/metrics/prometheus',
+      environment: {
+        ...environment,
+        QUEEN_HTTP_WORKERS: standIns.clients ? '2' : '1',
+        NODE_OPTIONS: '--conditions=source',
+        STAND_INS: JSON.stringify({ ...standIns, incarnation }),
+      },
+    });
+  };
+  return Promise.all(ids.map(start));
+}
+
+/** Every directory gets the same incarnation, so that a follower is a member of the recorded cluster. */
+async function createDirectory(path: string, id: number): Promise<number> {
+  const directory = await openDataDirectory({
+    path,
+    nodeId: id as NodeId,
+    rng: new SeededRng(1),
+    schedule: () => () => {},
+    onFailure: console.error,
+  });
+  await directory.close();
+  return directory.identity.incarnation;
+}
+
+/** Creates the queue and its partitions on a leader. */
+export async function fill(stage: Stage, leader: BrokerProcess, partitions: number): Promise<void> {
+  await leader.healthy();
+  await stage
+    .connect(leader)
+    .request('POST', '/api/v1/configure', { queue: QUEUE, options: { dedupWindowSeconds: 0 } });
+  for (let count = 0; count < partitions;)
+    count = await call(leader, 'fill', Math.min(FILL_STEP, partitions - count));
+}
+
+/** When a measurement begins and ends. */
+export interface Window {
+  readonly warmupSeconds: number;
+  readonly seconds: number;
+  /** Returns the messages that are complete. */
+  readonly count: () => Promise<number>;
+  /** The messages that there are. The warm-up takes at most a third of them. */
+  readonly total?: number;
+}
+
+/** What a measurement found. */
+export interface Use {
+  /** Messages per second. */
+  readonly rate: number;
+  /** For each node: microseconds of CPU time per message, by kind of thread. */
+  readonly costs: readonly Record<string, number>[];
+}
+
+/** Measures nodes whose load is running. */
+export async function measure(
+  nodes: readonly BrokerProcess[],
+  { warmupSeconds, seconds, count, total = Infinity }: Window,
+): Promise<Use> {
+  const sample = async (
+    after: number,
+    from: number,
+    to: number,
+  ): Promise<[messages: number, ms: number, used: Use['costs']]> => {
+    const isOver = timeIsUp(after);
+    const isLate = timeIsUp(after + 60);
+    let messages = await count();
+    for (; messages < to && (!isOver() || messages <= from) && !isLate(); messages = await count())
+      await delay(POLL_MS);
+    return [messages, performance.now(), nodes.map(({ pid }) => threadUse(pid!))];
+  };
+  await until('the first messages', async () => (await count()) > 0, STOP_MS_MAX);
+  const [first, startMs, before] = await sample(warmupSeconds, 0, total / 3);
+  const [last, endMs, after] = await sample(seconds, first, total * 0.9);
+  if (last === first) throw new Error('no messages were left to measure: raise --seconds');
+  const costs = after.map((used, i) =>
+    Object.fromEntries(
+      Object.entries(used).map(([kind, it]) => [
+        kind,
+        ((it - before[i]![kind]!) * 1e6) / (last - first),
+      ]),
+    ),
+  );
+  return { rate: ((last - first) * 1000) / (endMs - startMs), costs };
+}
