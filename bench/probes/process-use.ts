@@ -35,7 +35,7 @@ const THREAD_KINDS: Record<string, string> = {
 
 /**
  * Returns a broker's CPU seconds by kind of thread. `runtime` is V8's background compilation and
- * garbage collection. `storage` is every other thread: libuv's pool and LevelDB's compaction.
+ * garbage collection. `storage` is every other thread: libuv's pool, LevelDB's compaction and checkpoints.
  * `workers` includes the Kafka threads.
  */
 export function threadUse(pid: number): Record<string, number> {
@@ -49,11 +49,24 @@ export function threadUse(pid: number): Record<string, number> {
     runtime: 0,
   };
   for (const id of readdirSync(`/proc/${pid}/task`)) {
-    const stat = read(pid, `task/${id}/stat`);
+    const stat = threadStat(pid, id);
+    if (stat === undefined) continue;
     const other = THREAD_KINDS[/\((.*)\)/.exec(stat)![1]!] ?? 'storage';
     sums[Number(id) === pid ? 'core' : other]! += ticksOf(stat) / TICKS_PER_SECOND;
   }
-  return { ...sums, total: processUse([pid]).cpuSeconds };
+  const total = processUse([pid]).cpuSeconds;
+  // The total includes the threads that have ended.
+  sums['storage']! += total - Object.values(sums).reduce((a, b) => a + b);
+  return { ...sums, total };
+}
+
+/** Undefined if the thread has just ended. */
+function threadStat(pid: number, id: string): string | undefined {
+  try {
+    return read(pid, `task/${id}/stat`);
+  } catch {
+    return undefined;
+  }
 }
 
 function ticksOf(stat: string): number {

@@ -42,6 +42,7 @@ export default defineConfig(
   [
     'src/main.ts',
     'src/threads/edge/edge-worker.ts',
+    'src/threads/checkpoint-worker.ts',
     'src/threads/kafka-worker.ts',
     'src/threads/log-worker.ts',
     'src/threads/peer-worker.ts',

@@ -75,6 +75,7 @@ async function buildModules(): Promise<OutputChunk[]> {
       ...IN_PROCESS_ENTRIES,
       main: 'packages/server/src/main.ts',
       'edge-worker': 'packages/server/src/threads/edge/edge-worker.ts',
+      'checkpoint-worker': 'packages/server/src/threads/checkpoint-worker.ts',
       'store-worker': 'packages/server/src/threads/store-worker.ts',
       'kafka-worker': 'packages/server/src/threads/kafka-worker.ts',
       'log-worker': 'packages/server/src/threads/log-worker.ts',

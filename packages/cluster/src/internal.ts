@@ -2,6 +2,7 @@
 
 export type { PopPayloads } from './broker/broker.ts';
 export { Cancellation } from './broker/cancellation.ts';
+export type { BatchEncoder } from './checkpoint/encoding.ts';
 export type { FromTransport, ToTransport } from './transport/thread/messages.ts';
 export { TransportHost } from './transport/thread/transport-host.ts';
 export { TransportProxy } from './transport/thread/transport-proxy.ts';

@@ -79,3 +79,5 @@ export { withOriginals } from './inspect/messages/link-originals.ts';
 export { readLinkSources } from './inspect/messages/link-sources.ts';
 export { listenToPartitions, needsLeader, readWatched } from './inspect/messages/watch.ts';
 export type { PartitionListener, WatchedPage, WatchedPlace } from './inspect/messages/watch.ts';
+export { writeRowBatch } from './tables/row-batch.ts';
+export type { RowBatch } from './tables/row-batch.ts';

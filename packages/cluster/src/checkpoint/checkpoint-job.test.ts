@@ -28,7 +28,7 @@ class Fixture {
   plannedIndex = 10;
   committedIndex = 5;
 
-  constructor({ hasMembers = true } = {}) {
+  constructor({ hasMembers = true, openEncoder = undefined } = {}) {
     const membership = hasMembers ? MEMBERSHIP : undefined;
     this.driver.checksRows = false;
     for (let i = 0; i < 300; i += 1)
@@ -47,6 +47,7 @@ class Fixture {
           checkpointLogBytesMin: LOG_BYTES_MIN,
           checkpointStopBytesMin: 1000,
         },
+        openEncoder,
         isDiskFull: () => this.isDiskFull,
         source: () => ({ engine: this.driver.engine, index: this.plannedIndex }),
         onFailure: (error) => this.failures.push(error),
@@ -91,6 +92,20 @@ describe('a checkpoint', () => {
     fixture.plannedIndex = 15;
     await fixture.turn();
     expect(fixture.store.indexes).toEqual([10, 15]);
+    expect(fixture.failures).toEqual([]);
+  });
+
+  it('does without its encoder once after that has failed', async () => {
+    const encoder = { encode: vi.fn(() => Promise.reject(new Error('no thread'))), close: vi.fn() };
+    const fixture = new Fixture({ openEncoder: () => encoder });
+    fixture.commit(10, 2000);
+    await fixture.turn();
+    expect(fixture.job.status).toMatchObject({ failedTotal: 1, finishedTotal: 0 });
+    await fixture.time.pass(fixture.pausesUs[0]!);
+    await fixture.turn();
+    expect(fixture.store.indexes).toEqual([10]);
+    expect(encoder.encode).toHaveBeenCalledOnce();
+    expect(encoder.close).toHaveBeenCalledOnce();
     expect(fixture.failures).toEqual([]);
   });
 

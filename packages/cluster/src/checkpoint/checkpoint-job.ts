@@ -11,6 +11,8 @@ import { isOutOfFiles } from '@queen-ts/raft/internal';
 import type { BrokerLimits } from '../limits.ts';
 import type { Scheduler } from '../node/scheduler.ts';
 import { CheckpointRetries } from './checkpoint-retries.ts';
+import { Encoding } from './encoding.ts';
+import type { OpenEncoder } from './encoding.ts';
 import { clusterIdOf } from './load-state.ts';
 
 /** The fixed overhead that each entry adds to the log's growth. */
@@ -39,6 +41,7 @@ export interface CheckpointJobParts {
   readonly scheduler: Scheduler;
   readonly pacer: Pacer;
   readonly limits: BrokerLimits;
+  readonly openEncoder?: OpenEncoder | undefined;
   readonly isDiskFull: () => boolean;
   /** Returns the current state, between planning cycles; undefined while there is none. */
   readonly source: () => CheckpointSource | undefined;
@@ -368,32 +371,26 @@ export class CheckpointJob {
     for (const source of writer.attach ? run.frozen.takeAttachments() : []) {
       if (!run.isDropped) await writer.attach!(source);
     }
-    const pieces = run.frozen.pieces();
-    this.#encodeUs = 0;
-    for (let isDone = false; !isDone && !run.isDropped;) {
-      await this.#rest(task);
-      const slice: Uint8Array[] = [];
-      try {
-        isDone = this.#encodeSlice(pieces, slice);
-      } catch (error) {
-        run.failure = { error };
-        return drop(run);
+    const { clock, limits, openEncoder } = this.#parts;
+    // The thread may be the cause of a failure, so the next attempt does without it.
+    const encoding = new Encoding(
+      run.frozen,
+      clock,
+      this.#retries.isFailing ? undefined : openEncoder,
+    );
+    try {
+      while (!encoding.isDone && !run.isDropped) {
+        await this.#rest(task);
+        const slice = await encoding.slice(limits.checkpointSliceUs).catch((error: unknown) => {
+          run.failure = { error };
+          drop(run);
+          return [];
+        });
+        for (const piece of slice) await writer.write(piece);
       }
-      for (const piece of slice) await writer.write(piece);
-    }
-  }
-
-  /** Encodes for about `checkpointSliceUs`; returns whether the encoding is complete. */
-  #encodeSlice(pieces: Generator<Uint8Array>, slice: Uint8Array[]): boolean {
-    const { clock, limits } = this.#parts;
-    const startUs = clock.monotonicUs();
-    for (;;) {
-      const step = pieces.next();
-      if (step.done !== true && step.value.length > 0) slice.push(step.value);
-      const spentUs = clock.monotonicUs() - startUs;
-      if (step.done !== true && spentUs < limits.checkpointSliceUs) continue;
-      this.#encodeUs += spentUs;
-      return step.done === true;
+    } finally {
+      this.#encodeUs = encoding.spentUs;
+      encoding.close();
     }
   }
 

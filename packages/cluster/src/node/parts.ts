@@ -52,6 +52,7 @@ export interface NodeParts extends RaftDriverParts {
   readonly onInternalError?: ReportInternalError | undefined;
   /** Called when a checkpoint failed and the disk is intact. */
   readonly onCheckpointFailed?: CheckpointJobParts['onCheckpointFailed'];
+  readonly openEncoder?: CheckpointJobParts['openEncoder'];
   readonly onStall?: ((stall: Stall) => void) | undefined;
   readonly onElection?: ((notice: ElectionNotice) => void) | undefined;
   /** Called after the role, the leader or the membership has changed. */

@@ -99,6 +99,8 @@ export interface BrokerOptions {
   readonly onInternalError?: ReportInternalError | undefined;
   /** Called when a checkpoint failed and the disk is intact. The node keeps running and retries. */
   readonly onCheckpointFailed?: (error: unknown, retryInUs: number) => void;
+  /** Without it, the core thread encodes all of a checkpoint. */
+  readonly openEncoder?: NodeParts['openEncoder'];
   /** Called when the core thread or an append was slow. */
   readonly onStall?: (stall: Stall) => void;
   /** Called when this node gives up its leader or its leadership. */
@@ -210,10 +212,11 @@ function listenersOf(
   options: BrokerOptions,
 ): Pick<
   NodeParts,
-  'onFailure' | 'onInternalError' | 'onCheckpointFailed' | 'onStall' | 'onElection'
+  'onFailure' | 'onInternalError' | 'onCheckpointFailed' | 'onStall' | 'onElection' | 'openEncoder'
 > {
-  const { onFailure, onInternalError, onCheckpointFailed, onStall, onElection } = options;
-  return { onFailure, onInternalError, onCheckpointFailed, onStall, onElection };
+  const { onFailure, onInternalError, onCheckpointFailed, onStall, onElection, openEncoder } =
+    options;
+  return { onFailure, onInternalError, onCheckpointFailed, onStall, onElection, openEncoder };
 }
 
 function engineOptionsOf(

@@ -7,9 +7,9 @@ import type { AttachmentSource } from '@queen-ts/base/internal';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { EphemeralDeclarations } from '../features/ephemeral/state.ts';
 import { writeDeadLetter } from '../messaging/dead-letters/checkpoint.ts';
-import { CursorBatchWriter } from '../messaging/groups/checkpoint-cursor-batches.ts';
+import { CursorBatches } from '../messaging/groups/checkpoint-cursor-batches.ts';
 import { CursorLinks, writeCursor } from '../messaging/groups/checkpoint-cursors.ts';
-import { writePartitionBatches } from '../messaging/partitions/checkpoint-batches.ts';
+import { PartitionBatches } from '../messaging/partitions/checkpoint-batches.ts';
 import { writePartition } from '../legacy/checkpoint-1/index.ts';
 import { hasHandouts, writeHandouts, writeKeys } from '../messaging/pop-mode/checkpoint.ts';
 import {
@@ -31,6 +31,8 @@ import {
 import type { RowCounts } from '../state/checkpoint-format.ts';
 import type { FrozenEffects } from '../state/feature-types.ts';
 import type { State } from '../state/state.ts';
+import { writeRowBatch } from '../tables/row-batch.ts';
+import type { RowBatch } from '../tables/row-batch.ts';
 import { writeFeatureRecord } from './feature-records.ts';
 import { partsOf } from './piece-parts.ts';
 import { writeState } from './state-record.ts';
@@ -38,8 +40,8 @@ import { writeState } from './state-record.ts';
 /** Yielded by a step that has nothing to write. */
 const NOTHING = new Uint8Array(0);
 
-/** Partition and cursor rows that one step looks at. */
-const STEP_ROWS = 2048;
+/** The most partitions whose cursors one step looks at. */
+const STEP_ROWS = 1024;
 
 /** A consistent snapshot of a state. Only one may exist at a time, until {@link release}. */
 export class FrozenState {
@@ -105,23 +107,42 @@ export class FrozenState {
    * @param options.isAlone the state founds a cluster of one, so no older release has to read it.
    */
   *pieces({ isAlone = false } = {}): Generator<Uint8Array> {
-    const hasParts = isAlone || this.#clusterVersion >= SINCE_VERSION.largeRecords;
-    const bytesMax = hasParts ? this.#pieceBytesMax : STORED_PIECE_BYTES_MAX;
-    for (const piece of this.#wholePieces()) {
-      if (piece.length <= bytesMax) yield piece;
-      else if (hasParts) yield* partsOf(piece, bytesMax);
-      else {
-        throw new Error(
-          `the state holds a record of about ${piece.length} bytes, which needs cluster version ` +
-            `${SINCE_VERSION.largeRecords}, but the cluster is at version ${this.#clusterVersion}: ` +
-            'run every member on this release with QUEEN_RAFT_MAX_CLUSTER_VERSION unset',
-        );
-      }
+    const writer = new ByteWriter({ capacity: PIECE_BYTES * 2 });
+    for (const step of this.#steps(writer)) {
+      if ('rows' in step) writeRowBatch(writer, step);
+      yield* this.#stored('rows' in step ? pieceIfFull(writer) : step, isAlone);
     }
   }
 
-  *#wholePieces(): Generator<Uint8Array> {
+  /** Like {@link pieces}, but the caller encodes the batches of rows, before the release. Each becomes one piece. */
+  *piecesAndBatches(): Generator<Uint8Array | RowBatch> {
     const writer = new ByteWriter({ capacity: PIECE_BYTES * 2 });
+    for (const step of this.#steps(writer)) {
+      yield* this.#stored('rows' in step ? takePiece(writer) : step, false);
+      if ('rows' in step) yield step;
+    }
+  }
+
+  /** The partitions and cursors. */
+  get rowCount(): number {
+    return this.#partitions.numbers.size + this.#cursors.count;
+  }
+
+  /** Cuts a piece into parts if a store would not take it. */
+  #stored(piece: Uint8Array, isAlone: boolean): Iterable<Uint8Array> {
+    const hasParts = isAlone || this.#clusterVersion >= SINCE_VERSION.largeRecords;
+    const bytesMax = hasParts ? this.#pieceBytesMax : STORED_PIECE_BYTES_MAX;
+    if (piece.length <= bytesMax) return [piece];
+    if (hasParts) return partsOf(piece, bytesMax);
+    throw new Error(
+      `the state holds a record of about ${piece.length} bytes, which needs cluster version ` +
+        `${SINCE_VERSION.largeRecords}, but the cluster is at version ${this.#clusterVersion}: ` +
+        'run every member on this release with QUEEN_RAFT_MAX_CLUSTER_VERSION unset',
+    );
+  }
+
+  /** Yields full pieces, and batches that belong after the bytes in `writer`. */
+  *#steps(writer: ByteWriter): Generator<Uint8Array | RowBatch> {
     writer.raw(this.#start);
     yield* this.#queuePieces(writer);
     const links = new CursorLinks(this.#cursors, this.#partitions.number.rowCount);
@@ -173,26 +194,29 @@ export class FrozenState {
   }
 
   /** All partitions, then all cursors. */
-  *#batchPieces(writer: ByteWriter, links: CursorLinks): Generator<Uint8Array> {
-    const frozen = { partitions: this.#partitions, blocks: this.#blocks };
-    for (const _ of writePartitionBatches(writer, frozen)) yield pieceIfFull(writer);
-    const batch = new CursorBatchWriter(this.#cursors);
-    const { numbers } = this.#partitions;
-    let rowCount = 0;
-    for (let partition = numbers.next(0); partition !== 0; partition = numbers.next(partition)) {
-      const cursorRows = links.of(numbers.get(partition));
-      for (const cursorRow of cursorRows) {
-        if (this.#isIdle(cursorRow)) batch.add(writer, cursorRow, partition);
-        else yield* this.#cursorPieces(writer, cursorRow, partition);
-        if (writer.length >= PIECE_BYTES) yield takePiece(writer);
+  *#batchPieces(writer: ByteWriter, links: CursorLinks): Generator<Uint8Array | RowBatch> {
+    const partitions = new PartitionBatches({ partitions: this.#partitions, blocks: this.#blocks });
+    for (let batch = partitions.next(); batch !== undefined; batch = partitions.next()) yield batch;
+    const cursors = new CursorBatches(this.#cursors);
+    const [numbers, rows] = [new Float64Array(STEP_ROWS), new Uint32Array(STEP_ROWS)];
+    for (let count = STEP_ROWS; count === STEP_ROWS;) {
+      count = this.#partitions.numbers.list(numbers[STEP_ROWS - 1]!, numbers, rows);
+      for (let i = 0; i < count; i += 1) {
+        // The usual case needs no list.
+        const only = links.onlyOf(rows[i]!);
+        if (only !== 0 && this.#isIdle(only)) {
+          if (cursors.add(only, numbers[i]!)) yield cursors.take()!;
+          continue;
+        }
+        for (const cursorRow of links.of(rows[i]!)) {
+          if (!this.#isIdle(cursorRow)) yield* this.#cursorPieces(writer, cursorRow, numbers[i]!);
+          else if (cursors.add(cursorRow, numbers[i]!)) yield cursors.take()!;
+          if (writer.length >= PIECE_BYTES) yield takePiece(writer);
+        }
       }
-      rowCount += 1 + cursorRows.length;
-      if (rowCount < STEP_ROWS) continue;
-      rowCount = 0;
       yield NOTHING;
     }
-    batch.flush(writer);
-    yield pieceIfFull(writer);
+    yield cursors.take() ?? pieceIfFull(writer);
   }
 
   #isIdle(cursorRow: number): boolean {

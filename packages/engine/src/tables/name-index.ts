@@ -60,11 +60,13 @@ export class FrozenNames {
     return this.#arena.lengthOf(this.#refs.get(row)) - HEAD_SIZE;
   }
 
-  /** Copies a named row's name to `target` from `at` on. */
-  copyName(row: number, target: Uint8Array, at: number): void {
+  /** Copies a named row's name to `target` from `at` on, and returns its length. */
+  copyName(row: number, target: Uint8Array, at: number): number {
     const ref = this.#refs.get(row);
     const start = this.#arena.startOf(ref) + HEAD_SIZE;
-    copyBytes(target, at, this.#arena.chunkOf(ref), start, this.nameLength(row));
+    const length = this.#arena.lengthOf(ref) - HEAD_SIZE;
+    copyBytes(target, at, this.#arena.chunkOf(ref), start, length);
+    return length;
   }
 }
 

@@ -83,6 +83,20 @@ describe('the index of numbers', () => {
     expect(() => index.delete(300)).toThrow(InvariantError);
   });
 
+  test.each([1, 7, 512, 5000])('lists dense and sparse numbers in steps of %i', (size) => {
+    const index = new NumberIndex();
+    const all = Array.from({ length: 30_000 }, (_, i) => 2 ** 32 - 15_000 + i);
+    const isKept = (i) => (i < 20_000 ? i % 100 < 2 : i % 1500 !== 0);
+    all.forEach((number, i) => index.set(number, i + 1));
+    all.forEach((number, i) => isKept(i) || index.delete(number));
+    const [numbers, rows, listed] = [new Float64Array(size), new Uint32Array(size), []];
+    for (let count = size; count === size;) {
+      count = index.list(numbers[size - 1], numbers, rows);
+      for (let i = 0; i < count; i += 1) listed.push(`${numbers[i]} ${rows[i]}`);
+    }
+    expect(listed).toEqual(all.flatMap((number, i) => (isKept(i) ? `${number} ${i + 1}` : [])));
+  });
+
   test('finds the next number and the one before, over pages that are gone', () => {
     const index = new NumberIndex();
     const numbers = [1, 2, 255, 256, 257, 1023, 5000];

@@ -27,7 +27,7 @@ interface Page {
 const NO_PAGE: Page = { start: -1, rows: new Uint32Array(PAGE_SIZE), live: 0, freezes: 0 };
 
 /** The rows of an index at the moment it was frozen. */
-export type FrozenNumbers = Pick<NumberIndex, 'size' | 'get' | 'next' | 'rows'>;
+export type FrozenNumbers = Pick<NumberIndex, 'size' | 'get' | 'next' | 'rows' | 'list'>;
 
 /** Map from number (1 to 2^48 - 1) to row (>= 1); row 0 means absent. */
 export class NumberIndex {
@@ -112,6 +112,28 @@ export class NumberIndex {
         if (rows[i] !== 0) return Math.min(start + i, sparse);
     }
     return sparse === Infinity ? 0 : sparse;
+  }
+
+  /** Writes the smallest numbers above `after` to `numbers` and their rows to `rows`, until those are full. Returns how many. */
+  list(after: number, numbers: Float64Array, rows: Uint32Array): number {
+    let count = 0;
+    for (let number = after; count < rows.length;) {
+      number = this.next(number);
+      if (number === 0) break;
+      numbers[count] = number;
+      rows[count++] = this.get(number);
+      // Most numbers follow each other in a page.
+      const page = this.#pageOf(number).rows;
+      for (
+        let i = (number & PAGE_MASK) + 1;
+        i < PAGE_SIZE && page[i] !== 0 && count < rows.length;
+        i += 1
+      ) {
+        numbers[count] = ++number;
+        rows[count++] = page[i]!;
+      }
+    }
+    return count;
   }
 
   /** The largest number present below `number`, or 0. */

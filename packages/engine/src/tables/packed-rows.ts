@@ -3,6 +3,7 @@
 // Growth and freezing work as in `chunked-columns.ts`, but for all columns of the rows at once.
 
 import { assert, InvariantError } from '@queen-ts/base';
+import { unclearedBytes } from '@queen-ts/base/internal';
 import { U48_MAX } from './chunked-columns.ts';
 
 const CHUNK_SHIFT = 12;
@@ -94,6 +95,30 @@ export class PackedRows {
     this.prefetched = bits;
   }
 
+  /** The bytes of some rows of a snapshot, at least one. If they are neighbours, the result is a view. */
+  bytesOf(rows: Uint32Array): Uint8Array {
+    const { chunks, stride } = this;
+    const first = rows[0]!;
+    let run = 1;
+    while (run < rows.length && rows[run] === first + run) run += 1;
+    if (run === rows.length && (first & CHUNK_MASK) + run <= CHUNK_ROWS)
+      return new Uint8Array(
+        chunks[first >>> CHUNK_SHIFT]!.buffer,
+        this.startOf(first),
+        run * stride,
+      );
+    const bytes = unclearedBytes(rows.length * stride);
+    const copy = new DataView(bytes.buffer);
+    for (let i = 0, to = 0, last = stride - 4; i < rows.length; i += 1, to += stride) {
+      const chunk = chunks[rows[i]! >>> CHUNK_SHIFT]!;
+      const from = this.startOf(rows[i]!);
+      for (let at = 0; at < last; at += 4)
+        copy.setInt32(to + at, chunk.getInt32(from + at, true), true);
+      copy.setInt32(to + last, chunk.getInt32(from + last, true), true);
+    }
+    return bytes;
+  }
+
   /** Replaces the shared chunk of a row by a copy that may be written. */
   #ownChunk(row: number): DataView {
     const position = row >>> CHUNK_SHIFT;
@@ -160,9 +185,9 @@ export class PackedU32 {
     chunk.setUint32(start + this.at, value, true);
   }
 
-  /** Copies the values of some rows to `values`. */
-  gather(rows: Uint32Array, values: Float64Array): void {
-    for (let i = 0; i < rows.length; i += 1) values[i] = this.get(rows[i]!);
+  /** Its position in a row, and its size. */
+  get place(): readonly [at: number, size: number] {
+    return [this.at, 4];
   }
 
   /** Sets `count` rows from `firstRow` on. */
@@ -217,9 +242,9 @@ export class PackedU48 {
     chunk.setUint32(start + this.at, value, true);
   }
 
-  /** Copies the values of some rows to `values`. */
-  gather(rows: Uint32Array, values: Float64Array): void {
-    for (let i = 0; i < rows.length; i += 1) values[i] = this.get(rows[i]!);
+  /** Its position in a row, and its size. */
+  get place(): readonly [at: number, size: number] {
+    return [this.at, 6];
   }
 
   /** Sets `count` rows from `firstRow` on. */
@@ -269,9 +294,9 @@ export class PackedF64 {
     chunk.setFloat64(start + this.at, value, true);
   }
 
-  /** Copies the values of some rows to `values`. */
-  gather(rows: Uint32Array, values: Float64Array): void {
-    for (let i = 0; i < rows.length; i += 1) values[i] = this.get(rows[i]!);
+  /** Its position in a row, and its size. */
+  get place(): readonly [at: number, size: number] {
+    return [this.at, 8];
   }
 
   /** Sets `count` rows from `firstRow` on. */

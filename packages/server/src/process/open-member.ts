@@ -40,6 +40,7 @@ import type { NodeTls } from '../security/tls/node-tls.ts';
 import type { TransportSettings } from '../threads/peer-messages.ts';
 import { keepCodeOfNewThreads } from '../system/tune-runtime.ts';
 import { addBallast } from '../threads/ballast.ts';
+import { CheckpointThread } from '../threads/checkpoint-thread.ts';
 import { PeerThread } from '../threads/peer-thread.ts';
 import type { Rings } from '../threads/rings.ts';
 import { startThread } from '../threads/start-thread.ts';
@@ -54,6 +55,9 @@ import { routeCiphers } from '../security/encryption/route-cipher.ts';
 
 /** The store's thread collects its garbage whenever its buffers have grown by this much. */
 const STORE_GARBAGE_BYTES = 64 * 1024 * 1024;
+
+/** With fewer partitions and cursors, starting a thread costs about as much as encoding them. */
+const THREADED_CHECKPOINT_ROWS_MIN = 500_000;
 
 const DAY_US = 86_400_000_000;
 
@@ -178,6 +182,7 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
     clusterVersionMax: config.clusterVersionMax,
     snapshots: directory.snapshots,
     diskGate: disk.gate,
+    openEncoder: parts.isEmbedded ? undefined : openEncoder,
     entryRing: parts.rings?.entries,
     dedupMemory: {
       memoryBytesMax: config.dedupMemoryBytes,
@@ -209,6 +214,11 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
         limits: TRANSPORT_LIMITS_DEFAULT,
       }),
   });
+}
+
+function openEncoder(rowCount: number): CheckpointThread | undefined {
+  if (rowCount < THREADED_CHECKPOINT_ROWS_MIN) return undefined;
+  return new CheckpointThread(startThread('checkpoint', undefined));
 }
 
 function openTransport(parts: MemberParts, settings: TransportSettings): Transport {

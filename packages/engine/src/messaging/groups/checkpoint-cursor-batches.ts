@@ -2,9 +2,9 @@
 // docs/internals/format/checkpoint.md). A cursor is idle when it has no delivery, retry record or
 // hand-outs, as most have at any moment.
 
-import { CodecError } from '@queen-ts/base';
-import type { ByteReader, ByteWriter } from '@queen-ts/base';
-import { RECORD } from '../../state/checkpoint-format.ts';
+import { ByteWriter, CodecError } from '@queen-ts/base';
+import type { ByteReader } from '@queen-ts/base';
+import { RECORD, takePiece } from '../../state/checkpoint-format.ts';
 import type { Cursors, FrozenCursors } from '../../state/cursors.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
@@ -15,39 +15,48 @@ import {
   writeColumn,
 } from '../../tables/column-codec.ts';
 import type { PackedColumn } from '../../tables/packed-rows.ts';
+import type { RowBatch } from '../../tables/row-batch.ts';
 
-/** Collects idle cursors, by partition number and then by group number, and writes them. */
-export class CursorBatchWriter {
+/** Collects idle cursors, by partition number and then by group number. */
+export class CursorBatches {
   readonly #cursors: FrozenCursors;
+  readonly #columns: RowBatch['columns'];
+  readonly #writer = new ByteWriter();
   readonly #rows = new Uint32Array(BATCH_ROWS_MAX);
   readonly #partitions = new Float64Array(BATCH_ROWS_MAX);
-  readonly #values = new Float64Array(BATCH_ROWS_MAX);
   #count = 0;
 
   constructor(cursors: FrozenCursors) {
     this.#cursors = cursors;
+    this.#columns = [cursors.keys.groups, ...columnsOf(cursors)].map((it) => it.place);
   }
 
-  /** Adds a cursor row of the partition with this number; a batch that is full is written. */
-  add(writer: ByteWriter, row: number, partition: number): void {
+  /** Adds a cursor row of the partition with this number, and returns whether the batch is full. */
+  add(row: number, partition: number): boolean {
     this.#rows[this.#count] = row;
     this.#partitions[this.#count] = partition;
     this.#count += 1;
-    if (this.#count === BATCH_ROWS_MAX) this.flush(writer);
+    return this.#count === BATCH_ROWS_MAX;
   }
 
-  /** Writes what was added. */
-  flush(writer: ByteWriter): void {
+  /** Returns the cursors that were added since the last call; undefined if there are none. */
+  take(): RowBatch | undefined {
     const count = this.#count;
-    if (count === 0) return;
+    if (count === 0) return undefined;
     this.#count = 0;
+    const writer = this.#writer;
     writer.u8(RECORD.CURSOR_BATCH);
     writer.varint(count);
     writeColumn(writer, this.#partitions, count);
-    for (const column of [this.#cursors.keys.groups, ...columnsOf(this.#cursors)]) {
-      column.gather(this.#rows.subarray(0, count), this.#values);
-      writeColumn(writer, this.#values, count);
-    }
+    const table = this.#cursors.next.rows;
+    const rows = table.bytesOf(this.#rows.subarray(0, count));
+    return {
+      head: takePiece(writer),
+      rows,
+      stride: table.stride,
+      columns: this.#columns,
+      tail: new Uint8Array(0),
+    };
   }
 }
 

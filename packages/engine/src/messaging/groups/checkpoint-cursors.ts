@@ -30,14 +30,16 @@ export class CursorLinks {
 
   /** Links everything, in steps of bounded work. */
   *build(): Generator<void> {
-    const { partitions, groups } = this.#cursors.keys;
-    for (let row = 1; row < partitions.rowCount; row += 1) {
-      if (row % LINK_ROWS === 0) yield;
-      const partitionRow = groups.get(row) === 0 ? 0 : partitions.get(row);
-      if (partitionRow === 0) continue;
-      this.#next[row] = this.#first[partitionRow]!;
-      this.#first[partitionRow] = row;
+    for (let from = 0; from < this.#next.length; from += LINK_ROWS) {
+      if (from > 0) yield;
+      this.#link(from, Math.min(this.#next.length, from + LINK_ROWS));
     }
+  }
+
+  /** The cursor row of a partition that has exactly one, or else 0. */
+  onlyOf(partitionRow: number): number {
+    const row = this.#first[partitionRow]!;
+    return row !== 0 && this.#next[row] === 0 ? row : 0;
   }
 
   /** Cursor rows of a partition by group number. */
@@ -47,6 +49,16 @@ export class CursorLinks {
     if (rows.length < 2) return rows;
     const { groups } = this.#cursors.keys;
     return rows.sort((a, b) => groups.get(a) - groups.get(b));
+  }
+
+  #link(from: number, toExclusive: number): void {
+    const { partitions, groups } = this.#cursors.keys;
+    for (let row = from; row < toExclusive; row += 1) {
+      const partitionRow = groups.get(row) === 0 ? 0 : partitions.get(row);
+      if (partitionRow === 0) continue;
+      this.#next[row] = this.#first[partitionRow]!;
+      this.#first[partitionRow] = row;
+    }
   }
 }
 

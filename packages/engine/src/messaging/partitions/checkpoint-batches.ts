@@ -1,10 +1,10 @@
 // Checkpoint records that hold partitions in batches, column by column (cluster version 2;
 // docs/internals/format/checkpoint.md).
 
-import { CodecError } from '@queen-ts/base';
-import type { ByteReader, ByteWriter } from '@queen-ts/base';
+import { ByteWriter, CodecError } from '@queen-ts/base';
+import type { ByteReader } from '@queen-ts/base';
 import type { BlockRecord } from '@queen-ts/protocol';
-import { RECORD } from '../../state/checkpoint-format.ts';
+import { RECORD, takePiece } from '../../state/checkpoint-format.ts';
 import type { FrozenPartitions, Partitions } from '../../state/partitions.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
@@ -16,7 +16,9 @@ import {
   readColumn,
   writeColumn,
 } from '../../tables/column-codec.ts';
+import { NAME_INDEX_BYTES_MAX } from '../../tables/name-index.ts';
 import type { PackedColumn } from '../../tables/packed-rows.ts';
+import type { RowBatch } from '../../tables/row-batch.ts';
 
 /** The frozen tables that partition records are written from. */
 export interface FrozenRows {
@@ -26,6 +28,9 @@ export interface FrozenRows {
 
 /** A batch ends once its names total this many bytes. */
 const NAMES_BYTES = 32_768;
+
+/** Scratch memory for the names of one batch. */
+const NAMES = new Uint8Array(NAMES_BYTES + NAME_INDEX_BYTES_MAX);
 
 /** The columns in the order of the format; the length of the name comes last. */
 const ROW_COLUMNS = [
@@ -59,60 +64,52 @@ const PAGE_FIELDS = [
 
 type ColumnName = (typeof ROW_COLUMNS)[number] | (typeof TAIL_COLUMNS)[number];
 
-/** Writes all partitions in the order of their numbers, and yields after each batch. */
-export function* writePartitionBatches(writer: ByteWriter, frozen: FrozenRows): Generator<void> {
-  const batch = new BatchWriter(frozen);
-  while (batch.collect()) {
-    batch.write(writer);
-    yield;
-  }
-}
-
-class BatchWriter {
+/** Cuts all partitions into batches, in the order of their numbers. */
+export class PartitionBatches {
   readonly #frozen: FrozenRows;
-  readonly #columns: readonly (readonly [ColumnName, PackedColumn])[];
+  readonly #columns: RowBatch['columns'];
+  readonly #writer = new ByteWriter();
+  readonly #numbers = new Float64Array(BATCH_ROWS_MAX);
   readonly #rows = new Uint32Array(BATCH_ROWS_MAX);
   readonly #nameLengths = new Float64Array(BATCH_ROWS_MAX);
-  readonly #values = new Float64Array(BATCH_ROWS_MAX);
-  #count = 0;
   #lastNumber = 0;
 
   constructor(frozen: FrozenRows) {
     this.#frozen = frozen;
-    this.#columns = columnsOf(frozen.partitions, frozen.blocks.columns);
+    this.#columns = columnsOf(frozen.partitions, frozen.blocks.columns).map(([, it]) => it.place);
   }
 
-  /** Finds the rows of the next batch; false when none is left. */
-  collect(): boolean {
-    const { numbers, names } = this.#frozen.partitions;
-    this.#count = 0;
-    for (let bytes = 0; this.#count < BATCH_ROWS_MAX && bytes < NAMES_BYTES; this.#count += 1) {
-      const number = numbers.next(this.#lastNumber);
-      if (number === 0) break;
-      this.#lastNumber = number;
-      const row = numbers.get(number);
-      this.#rows[this.#count] = row;
-      bytes += this.#nameLengths[this.#count] = names.nameLength(row);
-    }
-    return this.#count > 0;
-  }
-
-  write(writer: ByteWriter): void {
-    const count = this.#count;
-    const rows = this.#rows.subarray(0, count);
+  /** Returns undefined after the last batch. */
+  next(): RowBatch | undefined {
+    const { numbers, names, number } = this.#frozen.partitions;
+    const writer = this.#writer;
+    const listed = numbers.list(this.#lastNumber, this.#numbers, this.#rows);
+    if (listed === 0) return undefined;
+    let count = 0;
+    let size = 0;
+    for (; count < listed && size < NAMES_BYTES; count += 1)
+      size += this.#nameLengths[count] = names.copyName(this.#rows[count]!, NAMES, size);
+    this.#lastNumber = this.#numbers[count - 1]!;
     writer.u8(RECORD.PARTITION_BATCH);
     writer.varint(count);
-    for (const [, column] of this.#columns) {
-      column.gather(rows, this.#values);
-      writeColumn(writer, this.#values, count);
-    }
+    const head = takePiece(writer);
     writeColumn(writer, this.#nameLengths, count);
+    writer.raw(NAMES.subarray(0, size));
+    this.#writePages(count);
+    const rows = number.rows.bytesOf(this.#rows.subarray(0, count));
+    return {
+      head,
+      rows,
+      stride: number.rows.stride,
+      columns: this.#columns,
+      tail: takePiece(writer),
+    };
+  }
+
+  #writePages(count: number): void {
+    const writer = this.#writer;
     for (let i = 0; i < count; i += 1) {
-      const at = writer.reserve(this.#nameLengths[i]!);
-      this.#frozen.partitions.names.copyName(rows[i]!, writer.bytes, at);
-    }
-    for (let i = 0; i < count; i += 1) {
-      const page = this.#frozen.blocks.page(rows[i]!);
+      const page = this.#frozen.blocks.page(this.#rows[i]!);
       if (page === undefined) continue;
       writer.varint(i + 1);
       for (const field of PAGE_FIELDS) writer.varint(page[field]);

@@ -1,0 +1,45 @@
+// The core thread's handle on the checkpoint thread (checkpoint-worker.ts), which lives for one checkpoint.
+
+import { setBytes } from '@queen-ts/base/internal';
+import type { BatchEncoder } from '@queen-ts/cluster/internal';
+import type { RowBatch } from '@queen-ts/engine/internal';
+import type { Worker } from 'node:worker_threads';
+import { useNativeCopy } from './rings.ts';
+
+/** Encodes batches on a thread. If that dies, every call rejects. */
+export class CheckpointThread implements BatchEncoder {
+  readonly #worker: Worker;
+  /** Rows cross in here. A new buffer for each call would cost more in page faults than the copy does. */
+  #shared = new Uint8Array(new SharedArrayBuffer(0));
+  #call: PromiseWithResolvers<Uint8Array[]> | undefined;
+  #end: Error | undefined;
+
+  constructor(worker: Worker) {
+    useNativeCopy();
+    this.#worker = worker;
+    const ended = (cause: unknown): void => {
+      this.#end ??= new Error('the checkpoint thread has ended', { cause });
+      this.#call?.reject(this.#end);
+    };
+    worker.on('message', (pieces: Uint8Array[]) => this.#call!.resolve(pieces));
+    worker.on('error', ended).once('exit', ended);
+  }
+
+  encode(batches: readonly RowBatch[]): Promise<Uint8Array[]> {
+    if (this.#end !== undefined) return Promise.reject(this.#end);
+    const size = batches.reduce((sum, { rows }) => sum + rows.length, 0);
+    if (size > this.#shared.length) this.#shared = new Uint8Array(new SharedArrayBuffer(2 * size));
+    let at = 0;
+    const shared = batches.map((batch) => {
+      setBytes(this.#shared, batch.rows, at);
+      return { ...batch, rows: this.#shared.subarray(at, (at += batch.rows.length)) };
+    });
+    this.#worker.postMessage(shared);
+    this.#call = Promise.withResolvers();
+    return this.#call.promise;
+  }
+
+  close(): void {
+    void this.#worker.terminate();
+  }
+}

@@ -1,0 +1,17 @@
+// The entry point of the checkpoint thread, which encodes the partitions and cursors of a large state (ADR 0007).
+
+import { ByteWriter } from '@queen-ts/base';
+import { writeRowBatch } from '@queen-ts/engine/internal';
+import type { RowBatch } from '@queen-ts/engine/internal';
+import { parentPort } from 'node:worker_threads';
+
+const writer = new ByteWriter();
+
+parentPort!.on('message', (batches: readonly RowBatch[]) => {
+  const pieces = batches.map((batch) => {
+    writer.clear();
+    writeRowBatch(writer, batch);
+    return writer.written().slice();
+  });
+  parentPort!.postMessage(pieces);
+});
