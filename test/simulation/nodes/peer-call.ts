@@ -1,8 +1,12 @@
 // Calls between processes, for snapshots and repairs: there and back over the network, which may lose either way.
-// The caller learns that only by the end of its time, or when it gives up itself.
+// The caller learns that when the real transport would give the connection up, or at its deadline.
 
+import { TRANSPORT_LIMITS_DEFAULT as LIMITS } from '@queen-ts/cluster';
 import type { Cluster } from './cluster.ts';
 import type { Process, PeerCall } from './process.ts';
+
+/** TCP loses nothing on a connection that lives, and the transport closes one that is silent for this long. */
+const SILENCE_US = LIMITS.pingUs * (LIMITS.controlSilentPingsMax + 1);
 
 /** Carries one call. Resolves with the answer; rejects when none comes in time, or an error does. */
 export function callPeer<T>(
@@ -21,15 +25,19 @@ export function callPeer<T>(
     cancel();
     reject(new Error('given up'));
   });
+  const carry = (...trip: Parameters<Cluster['network']['carry']>): void => {
+    if (!cluster.network.carry(...trip) && waitUs > SILENCE_US)
+      caller.after(SILENCE_US, () => reject(new Error('the connection broke')));
+  };
   const respond = (run: () => void): void => {
-    cluster.network.carry({ from: to, to: from }, () => {
+    carry({ from: to, to: from }, () => {
       caller.run(() => {
         cancel();
         run();
       });
     });
   };
-  cluster.network.carry({ from, to }, () => {
+  carry({ from, to }, () => {
     const callee = cluster.nodes[to - 1]?.process;
     callee?.run(() => {
       if (callee.broker === undefined) return;

@@ -145,4 +145,10 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'liveness',
     what: 'a repair did not ask the member with the only good copy, whose removal could not commit without that repair',
   },
+  {
+    seed: 20_272,
+    profile: 'routes',
+    property: 'liveness',
+    what: 'a member that the quorum needed put a snapshot off until its turn to convert',
+  },
 ];

@@ -221,6 +221,21 @@ describe('a member that was away while the log was cut', () => {
     expectAgreement(cluster);
   });
 
+  it('gets no more pieces from a leader that was deposed before its first commit', async () => {
+    const cluster = await TestCluster.start(EAGER, { ...SHORT, sendBytesPerSecond: 200 });
+    const away = await leaveBehind(cluster);
+    await cluster.time.pass(4_000_000);
+    cluster.crash(cluster.leader().id);
+    cluster.isolated.delete(away);
+    await cluster.time.pass(8_000_000);
+    const { broker } = cluster.leader();
+    expect(broker.status().log.snapshotsSending).toBe(1);
+    cluster.isolated.add(away);
+    await cluster.time.pass(5_000_000);
+    expect(broker.isLeader).toBe(false);
+    expect(broker.status().log.snapshotsSending).toBe(0);
+  });
+
   it('comes back from a crash with the snapshot that it had installed', async () => {
     const cluster = await TestCluster.start(EAGER, SHORT);
     const away = await leaveBehind(cluster);

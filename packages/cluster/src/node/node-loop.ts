@@ -210,6 +210,8 @@ export class NodeLoop implements Loop, RaftDriverEvents {
     this.#reportElection(state);
     const wasLost = this.parts.leadership.changed(state);
     if (wasLost) this.#leadershipLost();
+    // A leader sends snapshots before it may plan. One of an earlier term would hold up those of the next.
+    else if (state.role !== 'leader') this.maintenance.log.leadershipLost();
     this.parts.onChange?.();
   }
 

@@ -127,6 +127,16 @@ describe('background work', () => {
     },
   );
 
+  it('converts out of turn for a catch-up', async () => {
+    const node = await nodeOf(1);
+    node.host.index = 100;
+    node.host.mayConvert = () => false;
+    node.log.startIndex = () => 60;
+    void node.store.catchUp(100);
+    for (let i = 0; i < 3; i += 1) await node.host.tick();
+    expect(node.store.blocks.movedIndex).toBe(100);
+  });
+
   it('hides the directories from a restarted state until it has passed every judgement', async () => {
     const node = await nodeOf(1);
     node.host.index = 100;

@@ -104,7 +104,9 @@ export class Mover {
         this.#requestCheckpoints(await parts.log.storedBytes(this.#freedIndex, movedIndex));
       return false;
     }
-    if (movedIndex < convertIndex && !host.mayConvert()) return false;
+    // A catch-up cannot wait for this member's turn: the cluster may need it for a quorum.
+    const isWanted = movedIndex < this.wantedIndex;
+    if (movedIndex < convertIndex && !isWanted && !host.mayConvert()) return false;
     if (!this.#background.mayBegin('move')) return false;
     return this.#background.run('move', (pace) => this.#moveTo(dueIndex, pace));
   }
