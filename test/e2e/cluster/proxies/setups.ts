@@ -41,7 +41,7 @@ export const SETUPS: Readonly<Record<string, Setup>> = {
     prefix: '/queen',
   },
   'traefik-defaults': traefik(TRAEFIK_DEFAULTS),
-  traefik: { ...traefik(TRAEFIK_ROUTES), prefix: '/queen' },
+  traefik: { ...traefik(TRAEFIK_ROUTES), scheme: 'https', prefix: '/queen' },
 };
 
 /** Puts the proxy's port on loopback and the members' URLs in place of the manual's addresses. */

@@ -144,7 +144,7 @@ export function keysOf({ accessControl }: Edge): KeyCopy {
 /** Throws `bad_request` unless `sub` can be the subject of a client token. */
 export function subjectOf(sub: string): string {
   if (SUBJECT.test(sub)) return sub;
-  throw invalid('sub must be 1 to 128 of the characters A-Z, a-z, 0-9, ".", "_", "@", "+" and "-"');
+  throw invalid('sub must be 1 to 255 visible ASCII characters other than "*", "$", "{" and "}"');
 }
 
 /** A date in microseconds as text. */

@@ -13,7 +13,7 @@ const Hash = z
   .describe('SHA-256 of the secret, in hex. The secret must start with `qk_`.');
 const Sub = z
   .string()
-  .describe('1 to 128 of the characters A-Z, a-z, 0-9, `.`, `_`, `@`, `+` and `-`.');
+  .describe('1 to 255 visible ASCII characters other than `*`, `$`, `{` and `}`.');
 const Ok = z.literal(true);
 
 const Limits = z

@@ -12,7 +12,7 @@ import { json } from '../../http/response/responses.ts';
 import { AccessError } from '../../security/auth/access-error.ts';
 import { signToken } from '../../security/keys/clients.ts';
 import type { KeyCopy } from '../../security/keys/key-copy.ts';
-import { checkGrants } from '../../security/keys/policy.ts';
+import { checkGrants, separatorIn } from '../../security/keys/policy.ts';
 import type { Policy } from '../../security/keys/policy.ts';
 import type { Handler } from '../route.ts';
 import { formatDate, keysOf, subjectOf } from './keys.ts';
@@ -36,6 +36,12 @@ async function mint(edge: Edge, exchange: Exchange, body: Uint8Array): Promise<R
   const key = await keyOf(keys, principalOf(exchange).session?.keyId, named);
   const { grants, token_ttl_max_s: ttlMax } = JSON.parse(key.policy) as Policy;
   if (grants.length === 0) throw invalid('the key must have grants: set its policy');
+  const separator = separatorIn(sub, grants) ?? separatorIn(sub, allow ?? []);
+  if (separator !== undefined) {
+    throw invalid(
+      `sub contains "${separator}", which the grants use to keep subjects apart: give them another separator`,
+    );
+  }
   const expiresIn = ttlSeconds ?? Math.min(TTL_SECONDS_DEFAULT, ttlMax);
   if (expiresIn > ttlMax)
     throw invalid(`ttlSeconds must be at most ${ttlMax}, the limit of the key`);

@@ -8,7 +8,7 @@ import type { Handler, RouteRecord } from '../route.ts';
 import type { HotEdge } from '../../edge.ts';
 import type { EdgeCounters } from '../../monitoring/edge-counters.ts';
 import { takeBody } from '../control.ts';
-import { errorResponse } from '../../http/response/error-response.ts';
+import { createErrorHandler } from '../../http/response/error-response.ts';
 import { requestHeader } from '../../http/exchange.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { decodeLeniently, queryPairs } from '../../http/request/query.ts';
@@ -61,7 +61,7 @@ async function withoutSocket(
     response = await handler(exchange);
   } catch (error) {
     if (!(error instanceof Error)) throw error;
-    response = errorResponse(edge, error, { path: exchange.req.path });
+    response = createErrorHandler(edge)(error, exchange);
   }
   const header = warningHeader(exchange);
   if (header !== undefined) response.headers.set(WARNING_HEADER, header);

@@ -1,8 +1,9 @@
 // The route that streams a partition to its client.
 
 import { BAD_QUERY, flagParameter, KEY_ERRORS, READ_ERRORS } from '../../http/operation.ts';
+import { EVENT_STREAM } from '../../http/watch/event-source.ts';
 import type { HotFeature, HotRouteRecord } from '../route.ts';
-import { EVENT_STREAM, watch } from './watch.ts';
+import { watch } from './watch.ts';
 
 const WATCH: HotRouteRecord = {
   method: 'GET',
@@ -23,6 +24,16 @@ const WATCH: HotRouteRecord = {
       description:
         'The first offset, `start` for the oldest retained message, or `end` for the next new one.',
       schema: { type: 'string', default: 'start' },
+    },
+    {
+      name: 'after',
+      description: 'Resumes after the event with this id. `Last-Event-ID` wins over it.',
+      schema: { type: 'string' },
+    },
+    {
+      name: 'access_token',
+      description: 'A client token, for an `EventSource`, which cannot send `Authorization`.',
+      schema: { type: 'string' },
     },
     flagParameter('wait', 'With `false`, the response ends after the newest message.', true),
   ],

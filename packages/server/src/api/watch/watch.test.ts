@@ -54,6 +54,12 @@ test('a leader that is cut off sends nothing uncommitted, and a member that lags
   const refused = watch(leader);
   await until(() => refused.isOver);
   expect([refused.status, cluster.failures]).toEqual([503, []]);
+  const source = watch(leader, { accept: 'text/event-stream' });
+  await until(() => source.isOver);
+  expect(source).toMatchObject({
+    status: 200,
+    text: expect.stringMatching(/^retry: 1000\n: \w+\n$/),
+  });
 });
 
 test('a member that lags does not repeat removed messages to a watcher that has had its reset', async () => {

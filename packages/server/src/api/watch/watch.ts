@@ -15,17 +15,12 @@ import { requestHeader, socketSides } from '../../http/exchange.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { principalOf } from '../../http/request/principal.ts';
 import { pathSegment } from '../../http/request/target.ts';
-import { NO_STORE } from '../../http/response/responses.ts';
+import { isEventSource, STREAM_HEADERS } from '../../http/watch/event-source.ts';
 import { watchKey } from '../../http/watch/source.ts';
 import type { Position } from '../../http/watch/source.ts';
 import { webStreamOf } from '../../system/web-stream.ts';
 import { queryOf, refuseLongNames } from '../control.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
-
-export const EVENT_STREAM = 'text/event-stream';
-
-/** The last one keeps nginx from collecting events in its buffer. */
-const HEADERS = { 'Content-Type': EVENT_STREAM, ...NO_STORE, 'X-Accel-Buffering': 'no' };
 
 const SEGMENT = { QUEUE: 4, PARTITION: 6 } as const;
 
@@ -39,13 +34,15 @@ export async function watch(edge: HotEdge, exchange: Exchange): Promise<Response
     throw new BrokerError('forbidden', notGranted(queue).message);
   const query = queryOf(exchange);
   const waits = query.boolean('wait') ?? true;
-  const position = positionOf(query.text('offset'), requestHeader(exchange, 'last-event-id'));
-  if (exchange.req.method === 'HEAD') return new Response(null, { headers: HEADERS });
+  const after = requestHeader(exchange, 'last-event-id') || query.text('after');
+  const position = positionOf(query.text('offset'), after);
+  if (exchange.req.method === 'HEAD') return new Response(null, { headers: STREAM_HEADERS });
   const key = watchKey(edge.access?.tenant ?? DEFAULT_TENANT, queue, partition);
   const { session } = principalOf(exchange);
   const common = {
     key,
     waits,
+    isEventSource: isEventSource(exchange),
     session,
     untilUs: session ? Infinity : await expiryUsOf(edge, exchange),
   };
@@ -57,10 +54,11 @@ export async function watch(edge: HotEdge, exchange: Exchange): Promise<Response
     if (signal.aborted) sink.destroy();
     signal.addEventListener('abort', () => sink.destroy(), { once: true });
     edge.watchers.add({ ...common, sink }, first);
-    return new Response(webStreamOf(sink), { headers: HEADERS });
+    return new Response(webStreamOf(sink), { headers: STREAM_HEADERS });
   }
   const streams = waits ? exchange.env.waits?.streams : undefined;
-  const sink = streams?.begin(sides, HEADERS) ?? sides.outgoing.writeHead(200, HEADERS);
+  const sink =
+    streams?.begin(sides, STREAM_HEADERS) ?? sides.outgoing.writeHead(200, STREAM_HEADERS);
   edge.watchers.add({ ...common, sink }, first);
   return RESPONSE_ALREADY_SENT;
 }
@@ -81,7 +79,7 @@ function positionOf(offset = '', lastEventId = ''): Position {
   const [, log, next] = /^(\w{1,8}-\d{1,16}|):(\d{1,15})$/.exec(lastEventId) ?? [];
   if (log !== undefined) return { log, offset: Number(next) };
   const message =
-    'Last-Event-ID must be the id of an event: to begin at an offset, send ?offset= instead';
+    '?after= and Last-Event-ID must be the id of an event: to begin at an offset, send ?offset= instead';
   throw new BrokerError('bad_request', message);
 }
 

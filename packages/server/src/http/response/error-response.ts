@@ -14,6 +14,7 @@ import { socketSides } from '../exchange.ts';
 import type { Exchange } from '../exchange.ts';
 import { addExtraHeaders } from './extra-headers.ts';
 import { hasLargeUnreadBody, refuseUnread } from '../body/unread-body.ts';
+import { isEventSource, reconnectLater } from '../watch/event-source.ts';
 
 /** Statuses that tell the client to come back, and after how many seconds. */
 const RETRY_AFTER_SECONDS: ReadonlyMap<number, string> = new Map([
@@ -45,7 +46,12 @@ export function createErrorHandler(
 ): (error: Error, exchange: Exchange) => Response {
   return (error, exchange) => {
     const site = { path: exchange.req.path, sides: socketSides(exchange) };
-    return addExtraHeaders(exchange, errorResponse(options, error, site));
+    const response = errorResponse(options, error, site);
+    const mayPass = response.status === 429 || response.status > 500;
+    if (!mayPass || !isEventSource(exchange)) return addExtraHeaders(exchange, response);
+    const code = error instanceof BrokerError ? error.code : 'retry';
+    const seconds = Number(response.headers.get('retry-after'));
+    return addExtraHeaders(exchange, reconnectLater(code, seconds));
   };
 }
 

@@ -26,6 +26,7 @@ export interface Watch {
   readonly sink: Writable;
   /** False ends the response after the messages that are there. */
   readonly waits: boolean;
+  readonly isEventSource?: boolean;
   /** When its token expires, on the wall clock. */
   readonly untilUs: number;
   readonly session: ClientSession | undefined;
@@ -72,10 +73,12 @@ export class Watchers {
   }
 
   /** Sends the first page, and from then on every new one, until the sink closes. */
-  add({ key, sink, waits, untilUs, session }: Watch, first: Page): void {
+  add({ key, sink, waits, isEventSource, untilUs, session }: Watch, first: Page): void {
     if (sink.destroyed) return;
-    // The id lets a client resume that has not got an event yet.
-    const id = first.events.length === 0 ? `id: ${first.log}:${first.offset}\n` : '';
+    // The id lets a client resume that has not got an event yet. Some libraries keep only the id of an event
+    // with data, but released SDKs would yield such an event.
+    const event = isEventSource === true ? 'event: position\ndata: {}\n' : '';
+    const id = first.events.length === 0 ? `id: ${first.log}:${first.offset}\n${event}` : '';
     sink.write(`retry: 1000\n${id}\n`);
     if (!waits && !first.hasMore && first.events.length < LARGE_BODY_BYTES) {
       sink.end(first.events);

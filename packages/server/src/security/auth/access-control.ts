@@ -29,6 +29,7 @@ import { setPrincipal } from '../../http/request/principal.ts';
 import type { Principal } from '../../http/request/principal.ts';
 import { roleOfPath, SATISFIED_BY } from './roles.ts';
 import { isSkipped } from './skip-paths.ts';
+import { tokenInUrl } from '../../http/watch/event-source.ts';
 
 /** What a route asks of its caller. */
 type Rule = Pick<RouteFacts, 'role' | 'scope'>;
@@ -76,7 +77,7 @@ export class AccessControl {
 
   /** The identity in the request's token, or a rejection with its refusal. Authentication must be on. */
   identify(exchange: Exchange): Identity | Promise<Identity> {
-    const identity = this.authenticator!.identify(requestHeader(exchange, 'authorization'));
+    const identity = this.authenticator!.identify(credentialOf(exchange));
     if (!(identity instanceof Promise)) return identity;
     return identity.catch((error: unknown) => {
       throw error instanceof AccessError ? this.#count(error) : error;
@@ -132,7 +133,7 @@ export class AccessControl {
     };
     const withBearer: Handler = (exchange) => {
       // A token on a skipped path is still verified: ignoring it would use the wrong tenant.
-      const hasToken = requestHeader(exchange, 'authorization') !== undefined;
+      const hasToken = credentialOf(exchange) !== undefined;
       if (!hasToken && isSkipped(skipPaths, exchange.req.path)) return run(exchange, handler);
       const identity = this.identify(exchange);
       if (!(identity instanceof Promise)) return serve(exchange, identity);
@@ -157,6 +158,13 @@ export class AccessControl {
     this.countRefusals(error.reason, 1);
     return error;
   }
+}
+
+function credentialOf(exchange: Exchange): string | undefined {
+  const header = requestHeader(exchange, 'authorization');
+  if (header !== undefined) return header;
+  const token = tokenInUrl(exchange);
+  return token && `Bearer ${token}`;
 }
 
 function roleRefusal({ roles }: Identity, level: TokenRole, what: string): AccessError | undefined {

@@ -6,8 +6,11 @@ import type { Grant, Layers } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
 import type { Principal } from '../../http/request/principal.ts';
 
-/** The form of a client token's `sub`. */
-export const SUBJECT = /^[\w.@+-]{1,128}$/;
+/** The form of a client token's `sub`. The length is that of OpenID Connect. `replace()` would expand a `$`. */
+export const SUBJECT = /^(?!.*[*${}])[!-~]{1,255}$/;
+
+/** The characters that can separate a subject from the rest of a name. */
+const SEPARATORS = /[^\w.@+-]/g;
 
 const PATTERN_BYTES_MAX = 256;
 const SUB = '{sub}';
@@ -55,10 +58,30 @@ export function checkGrants(grants: readonly WrittenGrant[], list: string): void
   }
 }
 
-/** The layer of `grants` for a subject. Without one, a grant that contains `{sub}` allows nothing. */
+/**
+ * A character of `sub` that `grants` use to keep subjects apart, if it has one. For example, `a` would reach the names
+ * of `a:b` under `{sub}:*`, and `x:a` would reach a name of `a` under `{sub}` and `x:{sub}`.
+ */
+export function separatorIn(sub: string, grants: readonly WrittenGrant[]): string | undefined {
+  const candidates = sub.match(SEPARATORS);
+  if (candidates === null) return undefined;
+  const patterns = grants.flatMap(({ ops: _, ...fields }) =>
+    Object.entries(fields)
+      .filter(([, pattern]) => pattern?.includes(SUB))
+      .map(([field, pattern]) => `${field} ${pattern}`.split(SUB) as [string, string]),
+  );
+  const texts = patterns.map(([before, after]) => {
+    const shared = patterns.filter(([other]) => before.startsWith(other));
+    return before.slice(Math.min(...shared.map(([other]) => other.length))) + after;
+  });
+  return candidates.find((character) => texts.some((text) => text.includes(character)));
+}
+
+/** The layer of `grants` for a subject. Without one, or if it has a separator, a grant that contains `{sub}` allows nothing. */
 export function layerOf(grants: readonly WrittenGrant[], sub: string | null): Grant[] {
+  const isUsable = sub !== null && separatorIn(sub, grants) === undefined;
   return grants.flatMap((grant) => {
-    if (sub === null && JSON.stringify(grant).includes(SUB)) return [];
+    if (!isUsable && JSON.stringify(grant).includes(SUB)) return [];
     const kind = KINDS.find((it) => grant[it] !== undefined)!;
     const fill = (pattern = '*'): string => pattern.replace(SUB, sub ?? '');
     const { partition, group, key, ops } = grant;

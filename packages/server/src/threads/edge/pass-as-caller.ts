@@ -35,7 +35,7 @@ export function passAsCaller(
       if (caller !== undefined) request.connections.assign(request, caller);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
-      return errorResponse(edge, error, { path: incoming.url!, sides: request });
+      return errorResponse(edge, error, { path: incoming.url!.split('?', 1)[0]!, sides: request });
     }
     return pass(request);
   };
