@@ -54,7 +54,7 @@ const problems = dependencyProblems({
 });
 if (problems.length > 0) throw new Error(problems.join('\n'));
 
-/** The SDK's files are readable as they are, and their source maps would take over a megabyte. */
+/** The SDK's files are readable as they are, and their source maps would take over a megabyte. The indentation is halved. */
 function copyClient(to: string): void {
   cpSync(join(ROOT, 'packages/client/dist'), to, {
     recursive: true,
@@ -63,7 +63,10 @@ function copyClient(to: string): void {
   copyClientDeclarations(to);
   for (const file of globSync('**/*.js', { cwd: to })) {
     const path = join(to, file);
-    writeFileSync(path, readFileSync(path, 'utf8').replace(/^\/\/# sourceMappingURL=.*/m, ''));
+    const code = readFileSync(path, 'utf8').replace(/^\/\/# sourceMappingURL=.*/m, '');
+    // Nothing imports a module that had only types.
+    if (/^(\/\/.*\n)*export \{\};\s*$/.test(code)) rmSync(path);
+    else writeFileSync(path, code.replaceAll(/^( +)\1/gm, '$1'));
   }
 }
 

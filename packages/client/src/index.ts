@@ -88,7 +88,8 @@ export type { Operation } from './queue/operation.ts';
 export type { QueenOptions } from './core/options.ts';
 export type { EntityHistory, HistoryOptions } from './admin/history.ts';
 export type { Grant, KeyPolicy } from './features/keys.ts';
-export type { WatchEvent, WatchOptions } from './features/watch.ts';
+export { watch } from './features/watch.ts';
+export type { WatchEvent, WatchOptions, WatchTarget } from './features/watch.ts';
 export type { ChangedPartitions, FetchedPartition, FetchOptions } from './admin/partition-reads.ts';
 export type { PartitionPage, PartitionQuery } from './admin/partition-status.ts';
 export type {

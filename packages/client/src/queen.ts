@@ -43,7 +43,7 @@ import { api, queryString } from './http/paths.ts';
 import { bound, knownKeys, listOf, nonEmpty, timestamp } from './input/arguments.ts';
 import { refuseExtra, refusePartOfGroup } from './input/narrowing.ts';
 import type { StandardSchema } from './input/schema.ts';
-import { CLOSE_TIMEOUT_MS, WEB_PLATFORM } from './platform/platform.ts';
+import { WEB_PLATFORM } from './platform/platform.ts';
 import type { Platform } from './platform/platform.ts';
 import { SYSTEM_TIMERS } from './platform/time.ts';
 import type { BufferStats } from './produce/buffers.ts';
@@ -291,6 +291,7 @@ export class Queen implements AsyncDisposable {
   enableGracefulShutdown(): this {
     if (this.#closed === undefined) {
       this.#removeSignalHandlers ??= this.#parts.connection.platform.onShutdown({
+        closeTimeoutMs: this.#parts.connection.settings.closeTimeoutMillis,
         stopWorkers: () => this.#stopWorkers(),
         close: (timeoutMillis) => this.close({ timeoutMillis }),
       });
@@ -307,11 +308,16 @@ export class Queen implements AsyncDisposable {
 
   /**
    * Stops the workers, lets their handlers and `lock.run()` finish, sends what is pending, releases locks and disconnects.
-   * After `timeoutMillis` (default: 30 s) it aborts what is left and rejects with `close_timeout`.
+   * After `timeoutMillis` (default: `closeTimeoutMillis`) it aborts what is left, gives its messages back, and rejects with `close_timeout`.
    */
   close(options: { readonly timeoutMillis?: number | undefined } = {}): Promise<void> {
-    this.#parts.connection.ignored.options('close()', options, ['timeoutMillis']);
-    const timeoutMs = bound('timeoutMillis', options.timeoutMillis ?? CLOSE_TIMEOUT_MS, 0);
+    const { ignored, settings } = this.#parts.connection;
+    ignored.options('close()', options, ['timeoutMillis']);
+    const timeoutMs = bound(
+      'timeoutMillis',
+      options.timeoutMillis ?? settings.closeTimeoutMillis,
+      0,
+    );
     return (this.#closed ??= this.#close(timeoutMs));
   }
 
@@ -322,14 +328,13 @@ export class Queen implements AsyncDisposable {
   async #close(timeoutMs: number): Promise<void> {
     const { connection, producer, consumers } = this.#parts;
     let cancelTimer: (() => void) | undefined;
-    let isLate = false;
+    let givenBack: Promise<void> | undefined;
     const deadline = new Promise<never>((_, reject) => {
       cancelTimer = SYSTEM_TIMERS.schedule(timeoutMs, () => {
         const message = `handlers or requests were still running ${timeoutMs} ms after close()`;
         const error = new QueenError('close_timeout', message, { outcomeKnown: false });
-        isLate = true;
         reject(error);
-        consumers.abandonAll(error);
+        givenBack = consumers.abandonAll(error);
       });
     });
     try {
@@ -339,7 +344,7 @@ export class Queen implements AsyncDisposable {
       connection.http.close();
       this.#holders.loseAll();
       // What is still buffered fails now, and is reported before close() returns.
-      if (isLate) await producer.abandon();
+      if (givenBack !== undefined) await Promise.all([producer.abandon(), givenBack]);
       this.disableGracefulShutdown();
     }
   }

@@ -1,6 +1,7 @@
 // How a worker ends a message that fails: timeouts, the error classes, batches, what is kept, and its events.
 
 import { NonRetryableError, Queen, RetryLaterError } from '@queen-ts/client';
+import { once } from 'node:events';
 import { describe, expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { ManualTimers } from './fixture.ts';
@@ -48,13 +49,13 @@ test('an error shows with its causes and stack in the log, in explain and in its
   await worker.close();
 });
 
-test('timeout() aborts a handler that never returns; until then explain shows who has had it for how long', async () => {
+test('timeout() aborts a handler that waits for its signal; until then explain shows who has had it for how long', async () => {
   const { queue, clock, explain, letters } = await scene(2, { retryLimit: 0, leaseTime: 10 });
   const signals: AbortSignal[] = [];
   const worker = queue()
     .each()
     .timeout('5m')
-    .consume(({ data }, { signal }) => signals.push(signal) && data === 0 && new Promise(() => {}));
+    .consume(({ data }, { signal }) => signals.push(signal) && data === 0 && once(signal, 'abort'));
   await clock.advance(299_000);
   const worked = { worker: expect.stringContaining(`:${process.pid}:`), ageSeconds: 299 };
   expect(await explain()).toMatchObject({ holder: worked });

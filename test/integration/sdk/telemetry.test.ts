@@ -142,3 +142,33 @@ test('the span of a respond() handler records what it throws', async () => {
     { status: { code: SpanStatusCode.ERROR }, attributes: { 'error.type': 'RangeError' } },
   ]);
 });
+
+test('a job continues the span of its submit(), and its cancellation is no error', async () => {
+  const { queen, clock } = await traced();
+  const job = await queen.queue('q').submit(1);
+  void queen
+    .queue('q')
+    .each()
+    .consume(
+      (_, { signal }) =>
+        new Promise((_resolve, reject) => signal.addEventListener('abort', reject)),
+    );
+  await clock.advance(100);
+  await job.cancel();
+  await clock.advance(2000);
+  const [[send], [process]] = ['send q', 'process q'].map(spansOf);
+  expect(process.parentSpanContext?.spanId).toBe(idOf(send));
+  expect(process.status.code).toBe(SpanStatusCode.UNSET);
+});
+
+test('untracedQueues get no spans', async () => {
+  const queen = (await traced()).connect({ openTelemetry, untracedQueues: ['a', 'live.*'] });
+  for (const name of ['a', 'ab', 'live.1']) {
+    await queen.queue(name).send(1);
+    await queen
+      .queue(name)
+      .limit(1)
+      .consume(() => {});
+  }
+  expect(exporter.getFinishedSpans().map(({ name }) => name)).toEqual(['send ab', 'process ab']);
+});

@@ -68,7 +68,7 @@ async function watch(
       out.note(`Offsets ${event.from} to ${event.to} were ${event.lost ? 'lost' : 'removed'}.`);
     else if (event.type === 'reset')
       out.note('The partition was removed or restored: its offsets start again.');
-    else {
+    else if (event.type === 'message') {
       const { type: _, ts: createdAt, payload: data, ...rest } = event;
       stream.write([{ partition, ...rest, createdAt, data }]);
       count += 1;

@@ -11,6 +11,7 @@ import { sendPersistently } from '../http/send-persistently.ts';
 import { mintId } from '../platform/ids.ts';
 import { DELAY_MS_MAX, errorText } from './failure.ts';
 import type { AckResult, AckStatus, AckTarget } from './message.ts';
+import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 
 const ACK_PATH = api`/ack/batch`;
 const STATUSES: readonly unknown[] = ['completed', 'failed', 'retry', 'dlq'];
@@ -66,7 +67,9 @@ export class Acks {
     const text = JSON.stringify(items).slice(1, -1);
     const isCompletion = items.every((item) => item.status === 'completed');
     const entry = { text, size: text.length, count: items.length, isCompletion, ...callbacks };
-    (this.#batchers.get(group) ?? this.#createBatcher(group)).add(entry);
+    // Order matters only among the acks of one lease, and those come from one request of workerd.
+    const key = ISOLATES_REQUESTS ? `${items[0]?.leaseId ?? mintId()} ${group}` : group;
+    (this.#batchers.get(key) ?? this.#createBatcher(key, group)).add(entry);
   }
 
   /** Acks `items` together and resolves with their results. */
@@ -82,10 +85,10 @@ export class Acks {
 
   /** Resolves when every ack so far has its result. */
   async drain(): Promise<void> {
-    for (const batcher of this.#batchers.values()) await batcher.running;
+    for (const batcher of this.#batchers.values()) await batcher.drain();
   }
 
-  #createBatcher(group: string | undefined): Batcher<AckResult, AckEntry> {
+  #createBatcher(key: string | undefined, group: string | undefined): Batcher<AckResult, AckEntry> {
     const { http, platform, log } = this.#connection;
     const head = group === undefined ? '' : `"consumerGroup":${JSON.stringify(group)},`;
     const batcher = new Batcher<AckResult, AckEntry>(
@@ -112,9 +115,9 @@ export class Acks {
           return results;
         });
       },
-      { onIdle: () => this.#batchers.delete(group) },
+      { onIdle: () => this.#batchers.delete(key) },
     );
-    this.#batchers.set(group, batcher);
+    this.#batchers.set(key, batcher);
     return batcher;
   }
 }

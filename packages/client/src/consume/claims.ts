@@ -51,6 +51,8 @@ export class Claim {
   sentCount = 0;
   confirmedCount = 0;
   loss: QueenError | undefined;
+  /** Set while a handler that has outlasted its timeout still runs. */
+  overrun: QueenError | undefined;
   /** Messages whose loss was reported. */
   lostMessages: Set<Message> | undefined;
   /** Acks and transactions of the application that are in flight. Never rejects. */
@@ -115,6 +117,12 @@ export class Claims {
     if (lease.tokens.at(-1) === token) return;
     lease.tokens.push(token);
     this.#byToken.set(token, lease);
+  }
+
+  /** The claims that the broker should still have. */
+  held(): Claim[] {
+    const leases = [...new Set(this.#byToken.values())];
+    return leases.flatMap(({ claims }) => claims.filter((claim) => claim.isHeld));
   }
 
   /** Forgets a claim and stops its renewal. */

@@ -1,20 +1,25 @@
 // The consume side of a client: starts and tracks workers, and sends the application's own acks
 // and renewals.
 
+import { createConnection } from '../core/connection.ts';
 import type { Connection } from '../core/connection.ts';
-import { invalidArgument } from '../errors.ts';
+import { invalidArgument, messageOf } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
 import { JobRecords } from '../features/jobs/records.ts';
 import { clientClosed } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
 import { bound, knownKeys, wholeNumber, durationMs } from '../input/arguments.ts';
-import { inMicrotask } from '../platform/time.ts';
+import { inMicrotask, SYSTEM_TIMERS } from '../platform/time.ts';
 import { ACK_OPTIONS, ackItem, Acks, groupName } from './acks.ts';
 import { Claims } from './claims.ts';
+import type { Claim } from './claims.ts';
 import type { Listeners } from './events.ts';
 import type { ConsumeOptions, Consumer, Handler, WorkerSettings } from './handler.ts';
 import type { AckOptions, AckResult, AckStatus, AckTarget, RenewResult } from './message.ts';
 import { Worker } from './worker.ts';
+
+/** How long a client that has given up on its handlers tries to give their messages back. */
+const GIVE_BACK_MS = 3000;
 
 /** Setters that exist both on a builder and on a consumer. Each returns the settings that it changes. */
 export const WORKER_SETTERS = {
@@ -169,8 +174,27 @@ export class Consumers {
     await Promise.all([...this.#workers].map((worker) => worker.ended));
   }
 
-  /** Ends every worker without waiting for its handlers. */
-  abandonAll(reason: QueenError): void {
+  /** Ends every worker without waiting for its handlers, and gives their messages back. Never rejects. */
+  async abandonAll(reason: QueenError): Promise<void> {
+    const held = this.claims.held();
     for (const worker of this.#workers) worker.abandon(reason);
+    if (held.length > 0) await this.#giveBack(held);
+  }
+
+  /** Uses a new connection. The client's own one closes now, so that an aborted handler can settle nothing. */
+  async #giveBack(claims: readonly Claim[]): Promise<void> {
+    const connection = createConnection(this.connection.settings, this.connection.platform);
+    const acks = new Acks(connection);
+    const cancel = SYSTEM_TIMERS.schedule(GIVE_BACK_MS, () => connection.http.close());
+    const sent = claims.map(async ({ messages, completedCount, overrun: error }) => {
+      const message = messages[completedCount]!;
+      const item = ackItem(message, error === undefined ? 'retry' : 'failed', { error });
+      await acks.send(groupName(message.consumerGroup), [item]);
+    });
+    const failure = (await Promise.allSettled(sent)).find((it) => it.status === 'rejected');
+    cancel();
+    connection.http.close();
+    if (failure !== undefined)
+      connection.log('warn', `messages were not given back: ${messageOf(failure.reason)}`, {});
   }
 }

@@ -56,6 +56,8 @@ export abstract class JobOwner implements JobHost {
   protected readonly persistence: Persistence;
   /** False in pop mode, and before the first delivery. */
   protected isOrdered = false;
+  /** Jobs whose handlers run on after their timeout. They take no slot. */
+  protected overrunCount = 0;
   readonly #trace: ConsumedMessage['trace'];
   #renewals: Renewals | undefined;
   #hasWarned = false;
@@ -86,6 +88,17 @@ export abstract class JobOwner implements JobHost {
   abstract onAcksDue(): void;
 
   abstract onConfirmed(job: Job): void;
+
+  /** Whether it has a job that can be expected to end. */
+  get isWorking(): boolean {
+    return this.jobs.size > this.overrunCount;
+  }
+
+  countOverrun(change: 1 | -1): void {
+    this.overrunCount += change;
+    // It makes the worker look for free slots.
+    this.onAcksDue();
+  }
 
   lengthenLease(leaseMs: number): void {
     const { settings } = this;

@@ -35,6 +35,8 @@ export interface JobHost extends LeaseAckHost, AttemptHost {
   readonly pauses: GroupPauses;
   /** `onSuccess` or `onError` has turned automatic acks off, and a message was left without an ack. */
   onUnsettled(): void;
+  /** Adds or removes a handler that runs on after its timeout. */
+  countOverrun(change: 1 | -1): void;
   /** The job has ended and every ack of it has its result. */
   onConfirmed(job: Job): void;
 }
@@ -277,11 +279,28 @@ export class Job implements ClaimHolder {
       own ?? (timeoutMs === undefined ? this.#context : (this.#context = new Context()));
     const plain = (): unknown => handler(input as never, context);
     const { timers } = connection.settings;
+    const onOverrun = (error: QueenError): (() => void) => this.#overrun([input].flat(), error);
     const call =
-      timeoutMs === undefined ? plain : () => withTimeout(plain, { context, timers, timeoutMs });
+      timeoutMs === undefined
+        ? plain
+        : () => withTimeout(plain, { context, timers, timeoutMs, onOverrun });
     return telemetry === undefined
       ? call()
-      : telemetry.process({ queue, messages: [input].flat() }, call);
+      : telemetry.process({ queue, messages: [input].flat(), handling: context }, call);
+  }
+
+  /** A handler that ignores its timeout keeps its lease, but not its slot. Returns a function that undoes this. */
+  #overrun(messages: readonly Message[], error: QueenError): () => void {
+    const { connection, settings } = this.#host;
+    const { partition, transactionId } = messages[0]!;
+    const text = `${error.message}, and ignores its signal: its message stays leased until it ends`;
+    connection.log('error', text, { queue: settings.queue, partition, transactionId });
+    for (const claim of this.claims) claim.overrun = error;
+    this.#host.countOverrun(1);
+    return () => {
+      for (const claim of this.claims) claim.overrun = undefined;
+      this.#host.countOverrun(-1);
+    };
   }
 
   /** Whether the messages of a batch that failed are now tried one by one. */

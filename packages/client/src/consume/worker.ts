@@ -42,7 +42,7 @@ export class Worker extends JobOwner implements SlotsHost {
   readonly #prefetch = new Prefetch();
   readonly #pace = new Pace();
   readonly #suspects = new Suspects(this.connection, {
-    isIdle: () => this.jobs.size === 0,
+    isIdle: () => !this.isWorking,
     pop: (changes) => this.#poll(1, changes),
     pumpSoon: () => this.#pumpSoon(),
   });
@@ -121,7 +121,7 @@ export class Worker extends JobOwner implements SlotsHost {
   }
 
   get capacity(): number {
-    return this.settings.concurrency ?? this.settings.partitions ?? 1;
+    return (this.settings.concurrency ?? this.settings.partitions ?? 1) + this.overrunCount;
   }
 
   /** Partitions to lease beyond the capacity. Sizes that the application has chosen are kept. */

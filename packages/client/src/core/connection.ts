@@ -27,7 +27,9 @@ export interface Connection {
 export function createConnection(settings: Settings, platform: Platform): Connection {
   const log = createLog(settings.logger, settings.structuredLogs);
   const telemetry =
-    settings.openTelemetry === null ? undefined : new Telemetry(settings.openTelemetry);
+    settings.openTelemetry === null
+      ? undefined
+      : new Telemetry(settings.openTelemetry, settings.untracedQueues);
   const transport =
     settings.fetch === undefined
       ? platform.createTransport(settings)

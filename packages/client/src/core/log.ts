@@ -1,5 +1,7 @@
 // Logging. Only messages and plain fields are logged, never options, tokens or payloads.
 
+import { isPermitted } from '../platform/permissions.ts';
+
 /** What a terminal or a log viewer would act on. */
 const CONTROLS = /[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]/gu;
 
@@ -46,7 +48,8 @@ function escaped(text: string, characters: RegExp): string {
   return text.replace(characters, (it) => `\\u${it.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
-/** An environment variable; undefined in a browser. */
+/** An environment variable; undefined in a browser, and where it may not be read. */
 export function environment(name: string): string | undefined {
+  if (!isPermitted({ name: 'env', variable: name })) return undefined;
   return (globalThis as { process?: { env?: Record<string, string> } }).process?.env?.[name];
 }

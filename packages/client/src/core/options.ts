@@ -45,6 +45,8 @@ interface Options {
   ca: string | Uint8Array | readonly (string | Uint8Array)[] | null;
   /** On Node: stop the workers on SIGINT and SIGTERM, and exit unless the application listens too. */
   handleSignals: boolean;
+  /** How long `close()`, or a signal, lets running handlers go on. Then their messages are given back. */
+  closeTimeoutMillis: number;
   /** Without one, only failures that no caller can see go to the console. */
   logger: Logger | null;
   /** True calls the logger with the fields first, as pino expects. */
@@ -59,6 +61,8 @@ interface Options {
   onBufferError: ((items: PushedItem[], error: QueenError) => unknown) | null;
   /** The module `@opentelemetry/api`. With it, pushes and handlers get spans, joined through message headers. */
   openTelemetry: OpenTelemetryApi | null;
+  /** Queues that get no spans: names, or `prefix*`. */
+  untracedQueues: readonly string[];
   /** Push requests in flight at once. With 1, all pushes are stored in the order of the calls, not only those of a partition. */
   maxPushesInFlight: number;
   /** Whether pushes have the binary form, which costs less. `auto`: to busy queues, while the broker accepts it. */
@@ -104,6 +108,7 @@ export const CLIENT_DEFAULTS = Object.freeze({
   hostHeader: null,
   ca: null,
   handleSignals: true,
+  closeTimeoutMillis: 30_000,
   logger: null,
   structuredLogs: false,
   strictItems: false,
@@ -111,6 +116,7 @@ export const CLIENT_DEFAULTS = Object.freeze({
   maxPendingBytes: 256 * 1024 * 1024,
   onBufferError: null,
   openTelemetry: null,
+  untracedQueues: Object.freeze<string[]>([]),
   maxPushesInFlight: 4,
   binaryPush: 'auto',
   pushCompression: false,
@@ -180,6 +186,7 @@ function check(settings: Settings): void {
     throw invalidArgument('a URL is in both urls and standbyUrls: list each site once');
   bound('timeoutMillis', settings.timeoutMillis, 1);
   bound('connectTimeoutMillis', settings.connectTimeoutMillis, 1);
+  bound('closeTimeoutMillis', settings.closeTimeoutMillis, 0);
   bound('retryAttempts', settings.retryAttempts, 0);
   wholeNumber('retryDelayMillis', settings.retryDelayMillis, 0);
   bound('retry429.maxAttempts', settings.retry429.maxAttempts, 0);
@@ -189,6 +196,9 @@ function check(settings: Settings): void {
   bound('bufferMaxMessages', settings.bufferMaxMessages, 1);
   bound('maxPendingBytes', settings.maxPendingBytes, 1);
   wholeNumber('maxPushesInFlight', settings.maxPushesInFlight, 1);
+  const { untracedQueues } = settings;
+  if (!Array.isArray(untracedQueues) || untracedQueues.some((it) => typeof it !== 'string'))
+    throw invalidArgument('untracedQueues must be a list of names');
   if (!STRATEGIES.includes(settings.loadBalancingStrategy)) {
     throw invalidArgument(`loadBalancingStrategy must be one of ${STRATEGIES.join(', ')}`);
   }

@@ -17,6 +17,9 @@ const LINKS_MAX = 128;
 /** A longer field, such as large baggage, is left out: it could make the broker refuse the push. */
 const FIELD_LENGTH_MAX = 2048;
 
+/** After its signal has aborted with one of these codes, a handler is expected to throw. */
+const CALLED_OFF = ['job_cancelled', 'close_timeout'];
+
 type Attributes = Record<string, string | number>;
 
 interface Span {
@@ -38,7 +41,7 @@ export interface OpenTelemetryApi {
     extract(context: object, carrier: object): object;
   };
   readonly trace: {
-    getTracer(name: string): { startSpan(name: string, options: object, context: object): Span };
+    getTracer(name: string): { startSpan(name: string, options?: object, context?: object): Span };
     setSpan(context: object, span: object): object;
     getSpanContext(context: object): { traceId: string; spanId: string } | undefined;
   };
@@ -51,20 +54,28 @@ export interface SendSpan {
   end(error?: unknown): void;
 }
 
+interface HandlerCall {
+  readonly queue: string | undefined;
+  readonly messages: Message[];
+  readonly handling: { readonly signal: AbortSignal };
+}
+
 /** Creates the spans of one client. */
 export class Telemetry {
   readonly #api: OpenTelemetryApi;
+  readonly #untraced: readonly string[];
   /** The span of each handler call, by its first message. */
   readonly #spans = new WeakMap<Message, Span>();
 
   /** Throws `invalid_argument` when `api` is something else. */
-  constructor(api: OpenTelemetryApi) {
+  constructor(api: OpenTelemetryApi, untraced: readonly string[]) {
     if ([api.context, api.propagation, api.trace, api.ROOT_CONTEXT].includes(undefined as never)) {
       throw invalidArgument(
         "openTelemetry must be the module: import * as api from '@opentelemetry/api'",
       );
     }
     this.#api = api;
+    this.#untraced = untraced;
   }
 
   /** What carries the caller's current context; undefined when there is nothing to carry. */
@@ -73,7 +84,8 @@ export class Telemetry {
   }
 
   /** Starts the span of a push, as a child of the caller's current span. */
-  startSend(queue: string, count: number): SendSpan {
+  startSend(queue: string, count: number): SendSpan | undefined {
+    if (!this.#isTraced(queue)) return undefined;
     const { context, trace } = this.#api;
     const parent = context.active();
     const options = { kind: PRODUCER, attributes: attributesOf('send', queue, count) };
@@ -86,9 +98,10 @@ export class Telemetry {
    * context; otherwise it starts a trace and links to theirs.
    */
   async process(
-    { queue, messages }: { readonly queue: string | undefined; readonly messages: Message[] },
+    { queue, messages, handling }: HandlerCall,
     handle: () => unknown,
   ): Promise<unknown> {
+    if (queue !== undefined && !this.#isTraced(queue)) return handle();
     const { context, propagation, trace, ROOT_CONTEXT } = this.#api;
     const senders = new Map<string, object>();
     for (const { headers = {} } of messages) {
@@ -119,7 +132,10 @@ export class Telemetry {
     } catch (error) {
       // A message that is given back unhandled has not failed.
       const isGivenBack = error instanceof QueenError && error.code === 'aborted';
-      end(span, isGivenBack ? undefined : (error ?? 'the handler threw nothing'));
+      const { code = '' } = (handling.signal.reason ?? {}) as Partial<QueenError>;
+      const isCalledOff = CALLED_OFF.includes(code);
+      if (isCalledOff) span.setAttribute('messaging.queen.aborted', code);
+      end(span, isGivenBack || isCalledOff ? undefined : (error ?? 'the handler threw nothing'));
       throw error;
     }
   }
@@ -128,6 +144,12 @@ export class Telemetry {
   fail(message: Message, error: unknown): void {
     const span = this.#spans.get(message);
     if (span !== undefined) fail(span, error ?? 'the handler threw nothing');
+  }
+
+  #isTraced(queue: string): boolean {
+    return !this.#untraced.some((it) =>
+      it.endsWith('*') ? queue.startsWith(it.slice(0, -1)) : queue === it,
+    );
   }
 
   /** The tracer is looked up each time: a provider may be registered after the client was created. */

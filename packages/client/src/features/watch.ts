@@ -1,15 +1,24 @@
 // Follows one partition by server-sent events. It uses the client's transport, because a browser's `EventSource` can
-// neither send a token nor go to another member.
+// neither renew a token nor go to another member.
 
 import type { Connection } from '../core/connection.ts';
+import { createLog } from '../core/log.ts';
+import { readSettings } from '../core/options.ts';
+import type { QueenOptions } from '../core/options.ts';
 import type { QueenError } from '../errors.ts';
+import { fetchTransport } from '../http/fetch-transport.ts';
+import { HttpClient } from '../http/http-client.ts';
 import { api, queryString } from '../http/paths.ts';
 import { knownKeys } from '../input/arguments.ts';
+import { invalidPayload } from '../input/schema.ts';
+import type { StandardSchema } from '../input/schema.ts';
 import { backoffMs } from '../platform/time.ts';
 
 /** The broker sends a comment at least this often. */
 const HEARTBEAT_MS = 30_000;
 const RECONNECT = { baseMs: 250, capMs: 10_000 };
+
+type WatchConnection = Pick<Connection, 'http' | 'log' | 'settings'>;
 
 /** Options of `watch()`. */
 export interface WatchOptions {
@@ -21,35 +30,85 @@ export interface WatchOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** What a watch follows. */
+export interface WatchTarget<T = unknown, Output = T> {
+  readonly queue: string;
+  readonly partition: string;
+  readonly schema?: StandardSchema<T, Output> | undefined;
+}
+
 /**
  * A message, or a gap. `removed`: the offsets `from` to `to` were removed before they could be sent, or `lost` with a damaged file.
- * `reset`: the partition was erased or restored, so its offsets start again.
+ * `reset`: the partition was erased or restored, so its offsets start again. `invalid`: the schema rejected a payload.
  */
-export type WatchEvent<T = unknown> = { readonly position: string } & (
+export type WatchEvent<T = unknown, Output = T> = { readonly position: string } & (
   | {
       readonly type: 'message';
       readonly offset: number;
       readonly transactionId: string;
       readonly ts: string;
+      /** As it is stored. */
       readonly payload: T;
+      /** The output of the schema, if there is one. */
+      readonly data?: Output;
       readonly headers?: Readonly<Record<string, string>>;
     }
   | { readonly type: 'removed'; readonly from: number; readonly to: number; readonly lost?: true }
   | { readonly type: 'reset' }
+  | { readonly type: 'invalid'; readonly offset: number; readonly error: QueenError }
 );
 
-/** Yields each event once and in order. It reconnects until the broker refuses it for good, and then throws. */
-export async function* watchPartition<T>(
-  { http, log, settings }: Connection,
-  { queue, partition }: { readonly queue: string; readonly partition: string },
+/**
+ * Watches a partition without a `Queen`, so that a bundler can leave the rest of the SDK out. It always uses `fetch`.
+ *
+ * @example
+ * for await (const event of watch({ url, bearerToken }, { queue: 'orders', partition: 'o-7' })) show(event);
+ */
+export async function* watch<T = unknown, Output = T>(
+  broker: string | readonly string[] | QueenOptions,
+  { queue, partition, schema, ...options }: WatchTarget<T, Output> & WatchOptions,
+): AsyncGenerator<WatchEvent<T, Output>, void> {
+  const settings = readSettings(broker);
+  const log = createLog(settings.logger, settings.structuredLogs);
+  const http = new HttpClient(settings, fetchTransport(settings.fetch ?? fetch, settings), log);
+  try {
+    yield* watchPartition({ http, log, settings }, { queue, partition, schema }, options);
+  } finally {
+    http.close();
+  }
+}
+
+/** Yields each event once and in order. Throws when the broker refuses it for good, or the validator throws. */
+export async function* watchPartition<T, Output>(
+  connection: WatchConnection,
+  target: WatchTarget,
   options: WatchOptions,
-): AsyncGenerator<WatchEvent<T>, void> {
+): AsyncGenerator<WatchEvent<T, Output>, void> {
+  for await (const event of follow<T>(connection, target, options)) {
+    if (target.schema === undefined || event.type !== 'message') {
+      yield event;
+      continue;
+    }
+    const { position, offset, payload } = event;
+    const result = await target.schema['~standard'].validate(payload);
+    yield result.issues
+      ? { type: 'invalid', position, offset, error: invalidPayload(result.issues) }
+      : { ...event, data: result.value as Output };
+  }
+}
+
+/** The broker's events, across reconnects. */
+async function* follow<T>(
+  { http, log, settings }: WatchConnection,
+  { queue, partition }: WatchTarget,
+  options: WatchOptions,
+): AsyncGenerator<WatchEvent<T, never>, void> {
   knownKeys('watch()', options, ['offset', 'after', 'signal']);
   const { offset, signal } = options;
   const path = api`/watch/queue/${queue}/partition/${partition}` + queryString({ offset });
   let position = options.after;
   let failureCount = 0;
-  const connectOnce = async function* (): AsyncGenerator<WatchEvent<T>, void> {
+  const connectOnce = async function* (): AsyncGenerator<WatchEvent<T, never>, void> {
     if (failureCount > 0) await http.pause(backoffMs(failureCount, RECONNECT), signal);
     const chunks = http.download({ path, signal, lastEventId: position }, HEARTBEAT_MS);
     for await (const { id, event = 'message', data } of eventsOf(chunks)) {
@@ -57,8 +116,11 @@ export async function* watchPartition<T>(
       if (id === undefined) continue;
       position = id;
       failureCount = 0;
-      if (data !== undefined)
-        yield { ...(settings.parseJson(data) as object), type: event, position } as WatchEvent<T>;
+      if (data !== undefined && event !== 'position')
+        yield { ...(settings.parseJson(data) as object), type: event, position } as WatchEvent<
+          T,
+          never
+        >;
     }
   };
   for (; ; failureCount += 1) {

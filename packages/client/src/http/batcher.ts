@@ -50,9 +50,9 @@ export class Batcher<Result, Entry extends BatchEntry<Result>> {
     this.#itemsMax = itemsMax;
   }
 
-  /** Resolves when no entry is left; undefined if there is none now. */
-  get running(): Promise<void> | undefined {
-    return this.#running;
+  /** Resolves when no entry is left. */
+  drain(): Promise<void> {
+    return this.#running ?? Promise.resolve();
   }
 
   add(entry: Entry): void {

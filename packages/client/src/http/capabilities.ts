@@ -2,6 +2,7 @@
 // Only a call that depends on a capability reads it.
 
 import type { QueenError } from '../errors.ts';
+import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 
 /** How long a list is trusted. A cluster loses no capability, but another one can take its address. */
 const TRUSTED_MS = 60_000;
@@ -36,6 +37,7 @@ export class Capabilities {
 
   /** Whether the broker is known to have it. Never rejects: it is for callers that can go on without the list. */
   async isListed(name: string): Promise<boolean> {
+    if (ISOLATES_REQUESTS) this.#quickRead = undefined;
     try {
       if (this.#mustRead(name) && this.#now() >= this.#pausedUntilMs)
         await (this.#quickRead ??= this.#read(true).finally(() => (this.#quickRead = undefined)));

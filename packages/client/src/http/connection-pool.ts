@@ -15,6 +15,8 @@ const IDLE_TIMEOUT_MS = 4000;
 /** A probe's connection stays open for the next probe of an idle client, if the server announces a longer limit. */
 const PROBE_IDLE_TIMEOUT_MS = 8000;
 
+const IS_DENO = 'Deno' in globalThis;
+
 /** Opens requests to one URL. */
 export class ConnectionPool {
   readonly #module: typeof http | typeof https;
@@ -54,6 +56,8 @@ export class ConnectionPool {
     const { agent, hostname, port } = this.#target;
     const options = { agent, hostname, port, path: this.#prefix + path, method, headers };
     const request = this.#module.request(options);
+    // Deno sends a request again when a reused connection closes, even if the request was cancelled.
+    if (IS_DENO) request.once('socket', () => (request.reusedSocket = false));
     if (path === '/health') request.once('response', (response) => this.#noteProbe(response));
     return request;
   }

@@ -27,6 +27,7 @@ import { Retries } from './retries.ts';
 import { SilenceWatch } from './silence.ts';
 import { LOOK_MS, Sites } from './sites.ts';
 import type { BodyStream, Transport, TransportRequest, TransportResponse } from './transport.ts';
+import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 
 /** One call to the broker. */
 export interface Request {
@@ -101,7 +102,7 @@ export class HttpClient {
   readonly #sites: Sites | undefined;
   readonly #keptToken: KeptToken;
   /** Empty when a request has no other node to go to. */
-  readonly #watches = new Map<string, SilenceWatch>();
+  readonly #watches = new Map<string, () => SilenceWatch>();
   readonly #headers: Record<string, string> = { 'queen-strict': 'true' };
   /** Ends each attempt and pause in progress. */
   readonly #interrupts = new BusySet<(error: QueenError) => void>();
@@ -125,7 +126,10 @@ export class HttpClient {
     // A request also leaves a silent site, so that it notices the promotion of the other.
     const urls = [...settings.urls, ...standbyUrls];
     for (const url of enableFailover && new Set(urls).size > 1 ? urls : []) {
-      this.#watches.set(url, new SilenceWatch(url, urls, this.#probes, connectTimeoutMillis));
+      const create = (): SilenceWatch =>
+        new SilenceWatch(url, urls, this.#probes, connectTimeoutMillis);
+      const shared = create();
+      this.#watches.set(url, ISOLATES_REQUESTS ? create : () => shared);
     }
     for (const [name, value] of Object.entries(settings.headers)) {
       this.#headers[name.toLowerCase()] = value;
@@ -346,7 +350,7 @@ export class HttpClient {
       request.timeoutMs ?? Math.min(this.#settings.timeoutMillis + waitMs, timeoutMsMax);
     return this.#interruptible(request.signal, false, (resolve, reject) => {
       const exchange = this.#transport.send(outgoing);
-      const watch = this.#watches.get(outgoing.baseUrl);
+      const watch = this.#watches.get(outgoing.baseUrl)?.();
       let isOver = false;
       exchange.response.then(
         (response) => {

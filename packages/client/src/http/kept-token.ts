@@ -2,6 +2,7 @@
 // each new one costs a request to the application's server. Any other token is asked for before every attempt.
 
 import type { Timers } from '../platform/time.ts';
+import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 
 const RENEW_BEFORE_MS = 30_000;
 
@@ -21,6 +22,7 @@ export class KeptToken {
   get(ask: () => Promise<string>): string | Promise<string> {
     if (this.#token === undefined) return this.#renew(ask);
     if (this.#timers.now() < this.#untilMs) return this.#token;
+    if (ISOLATES_REQUESTS) return this.#renew(ask);
     return (this.#renewal ??= this.#renew(ask).finally(() => (this.#renewal = undefined)));
   }
 

@@ -4,6 +4,7 @@
 import type { Settings } from '../core/options.ts';
 import { HEALTH } from './probes.ts';
 import type { Probes } from './probes.ts';
+import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 
 interface Failure {
   /** When it last failed a request or a probe. */
@@ -67,7 +68,9 @@ export class Nodes {
 
   async #probe(url: string, failure: Failure): Promise<void> {
     if (failure.isProbed) return;
-    failure.isProbed = true;
+    // In workerd a probe never settles if its request ends first.
+    if (ISOLATES_REQUESTS) failure.atMs = this.#settings.timers.now();
+    else failure.isProbed = true;
     const health = await this.#probes.send(url);
     failure.isProbed = false;
     failure.atMs = this.#settings.timers.now();

@@ -4,6 +4,7 @@
 import type { Settings } from '../core/options.ts';
 import { Nodes } from './nodes.ts';
 import type { Probes } from './probes.ts';
+import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 
 /** The least time between two looks at the sites while requests fail. */
 export const LOOK_MS = 250;
@@ -37,12 +38,13 @@ export class Sites {
   /** Call it before a request. The first requests wait for a look, and later ones start one now and then. */
   beforeRequest(): Promise<void> | undefined {
     const look = this.look(this.#settings.healthRetryAfterMillis);
-    return this.#hasLooked ? undefined : look;
+    return this.#hasLooked && !ISOLATES_REQUESTS ? undefined : look;
   }
 
   /** Asks both sites for their role, unless that was done in the last `ageMs`. Never rejects. */
   look(ageMs: number): Promise<void> | undefined {
     const { timers } = this.#settings;
+    if (ISOLATES_REQUESTS) this.#look = undefined;
     if (this.#look !== undefined || timers.now() - this.#lookedAtMs < ageMs) return this.#look;
     // One response speaks for its site, so a silent node holds nothing up. Its late response still counts.
     const asked = this.#sites.map((site) =>

@@ -6,6 +6,7 @@ import { setImmediate } from 'node:timers';
 import zlib from 'node:zlib';
 import { nodeTransport } from '../http/node-transport.ts';
 import { onShutdown } from './node-signals.ts';
+import { isPermitted } from './permissions.ts';
 import type { Platform } from './platform.ts';
 import { inMicrotask } from './time.ts';
 
@@ -19,8 +20,13 @@ export const NODE_PLATFORM: Platform = {
   afterContinuations: (callback) => inMicrotask(() => process.nextTick(callback)),
   compress: 'zstdCompressSync' in zlib ? compress : undefined,
   onShutdown,
-  processName: () => `${hostname().slice(0, HOST_LENGTH_MAX)}:${process.pid}`,
+  processName: () => `${host()}:${process.pid}`,
 };
+
+function host(): string {
+  const mayRead = isPermitted({ name: 'sys', kind: 'hostname' });
+  return mayRead ? hostname().slice(0, HOST_LENGTH_MAX) : 'deno';
+}
 
 function compress(bytes: Uint8Array): Uint8Array {
   const params = { [zlib.constants.ZSTD_c_compressionLevel]: 1 };

@@ -2,8 +2,8 @@
 // not listen itself; otherwise it stops the workers and leaves the end to the application.
 
 import { messageOf } from '../errors.ts';
-import { CLOSE_TIMEOUT_MS } from './platform.ts';
 import type { Shutdown } from './platform.ts';
+import { DELAY_MS_MAX } from './time.ts';
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
@@ -34,9 +34,10 @@ function onSignal(signal: NodeJS.Signals): void {
     return;
   }
   firstSignalAtMs = nowMs;
-  if (!hasOtherListener(signal)) return void closeAndExit(CLOSE_TIMEOUT_MS);
+  if (!hasOtherListener(signal)) return void closeAndExit();
   for (const client of clients) void client.stopWorkers();
-  setTimeout(() => void closeAndExit(LAST_CLOSE_MS), CLOSE_TIMEOUT_MS).unref();
+  const waitMs = Math.max(...[...clients].map((client) => client.closeTimeoutMs));
+  setTimeout(() => void closeAndExit(LAST_CLOSE_MS), Math.min(waitMs, DELAY_MS_MAX)).unref();
 }
 
 /** The package `signal-exit`, which many libraries load, also acts only when nobody else listens. */
@@ -49,8 +50,10 @@ function hasOtherListener(signal: NodeJS.Signals): boolean {
   return process.listeners(signal).filter((it) => it !== onSignal).length > passiveCount;
 }
 
-async function closeAndExit(timeoutMs: number): Promise<void> {
-  const results = await Promise.allSettled([...clients].map((client) => client.close(timeoutMs)));
+async function closeAndExit(timeoutMs?: number): Promise<void> {
+  const results = await Promise.allSettled(
+    [...clients].map((client) => client.close(timeoutMs ?? client.closeTimeoutMs)),
+  );
   const failures = results.filter((result) => result.status === 'rejected');
   for (const { reason } of failures) process.stderr.write(`queen: ${messageOf(reason)}\n`);
   process.exit(failures.length === 0 ? 0 : 1);

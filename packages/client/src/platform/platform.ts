@@ -7,11 +7,9 @@ import type { Transport } from '../http/transport.ts';
 /** Returns one zstd frame that states its content size. */
 export type Compress = (bytes: Uint8Array) => Uint8Array;
 
-/** How long `close()` waits by default. */
-export const CLOSE_TIMEOUT_MS = 30_000;
-
 /** What a signal does to a client. */
 export interface Shutdown {
+  readonly closeTimeoutMs: number;
   /** Stops the workers and sends what is buffered. Every other call goes on working. Never rejects. */
   stopWorkers(): Promise<void>;
   close(timeoutMillis: number): Promise<void>;

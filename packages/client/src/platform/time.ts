@@ -2,7 +2,7 @@
 // with the local clock.
 
 /** The longest delay that `setTimeout` accepts. */
-const DELAY_MS_MAX = 2 ** 31 - 1;
+export const DELAY_MS_MAX = 2 ** 31 - 1;
 
 /** Share of a backoff delay that is added or taken away at random. */
 const JITTER = 0.2;

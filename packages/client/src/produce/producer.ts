@@ -17,6 +17,8 @@ import { PushCall, pushedItems, refusalOf } from './push-call.ts';
 import type { PushEntry } from './push-call.ts';
 import { sendPush } from './push-request.ts';
 import type { PushedItem, PushResult } from './push-types.ts';
+import { callScope, scopedSender } from '../platform/isolation.ts';
+import type { Sender } from '../platform/isolation.ts';
 
 /** How one call is pushed. */
 export interface PushSettings {
@@ -34,9 +36,9 @@ export class Producer {
   readonly buffers: Buffers;
   readonly keys: KeyPolicy;
   readonly #connection: Connection;
-  readonly #pipeline: PushPipeline;
+  readonly #pipeline: Sender<PushEntry>;
   /** For calls with only delayed items, so that a broker that cannot delay fails no other call. */
-  readonly #delayedPipeline: PushPipeline;
+  readonly #delayedPipeline: Sender<PushEntry>;
   /** By queue: the last call that waits for an asynchronous validator, or behind one. */
   readonly #validating = new Map<string, Promise<void>>();
   #pendingBytes = 0;
@@ -47,12 +49,11 @@ export class Producer {
     this.buffers = new Buffers(connection.settings);
     this.keys = new KeyPolicy(connection.http, connection.settings.timers);
     const send = (entries: readonly PushEntry[]): Promise<unknown> => this.#send(entries);
-    this.#pipeline = new PushPipeline(
-      connection.platform,
-      send,
-      connection.settings.maxPushesInFlight,
+    const { platform, settings } = connection;
+    this.#pipeline = scopedSender(
+      () => new PushPipeline(platform, send, settings.maxPushesInFlight),
     );
-    this.#delayedPipeline = new PushPipeline(connection.platform, send, 1);
+    this.#delayedPipeline = scopedSender(() => new PushPipeline(platform, send, 1));
   }
 
   /** Starts a push. Every failure goes to the promise of the call. */
@@ -80,7 +81,8 @@ export class Producer {
           settings.schema,
           call.encoded.map(({ payload }) => payload),
         );
-      const earlier = this.#validating.size > 0 ? this.#validating.get(settings.queue) : undefined;
+      const earlier =
+        this.#validating.size > 0 ? this.#validating.get(settings.queue + callScope()) : undefined;
       if (validation === undefined && earlier === undefined) this.#enqueue(call, settings);
       else this.#enqueueAfter([earlier, validation], call, settings);
     } catch (error) {
@@ -149,8 +151,9 @@ export class Producer {
     call: PushCall,
     settings: PushSettings,
   ): void {
+    const key = settings.queue + callScope();
     const last = Promise.allSettled(waits.filter((wait) => wait !== undefined)).then((results) => {
-      if (this.#validating.get(settings.queue) === last) this.#validating.delete(settings.queue);
+      if (this.#validating.get(key) === last) this.#validating.delete(key);
       try {
         for (const result of results) if (result.status === 'rejected') throw result.reason;
         this.#enqueue(call, settings);
@@ -158,7 +161,7 @@ export class Producer {
         call.reject(toQueenError(error, 'invalid_payload'));
       }
     });
-    this.#validating.set(settings.queue, last);
+    this.#validating.set(key, last);
   }
 
   #enqueue(call: PushCall, { queue, buffer }: PushSettings): void {
@@ -194,7 +197,7 @@ export class Producer {
         void dropped.push(this.reportDropped(pushedItems(items), error));
       batcher.add({ size, count, encoded, isConditional: false, resolve, reject });
     }
-    await batcher.running;
+    await batcher.drain();
     for (const { call } of calls) this.release(call.size);
     return dropped;
   }

@@ -400,12 +400,16 @@ export class QueueBuilder<
    * @example
    * for await (const event of queen.queue('orders').partition('o-7').watch()) show(event);
    */
-  watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Input>, void> {
-    const { partition } = this.settings;
+  watch(options: WatchOptions = {}): AsyncGenerator<WatchEvent<Input, Output>, void> {
+    const { partition, schema } = this.settings;
     if (partition === undefined)
       throw invalidArgument('watch() follows one entity: name it with partition(name)');
     this.#refuseFilter('watch()');
-    return watchPartition(this.#parts.connection, { queue: this.#queue, partition }, options);
+    return watchPartition(
+      this.#parts.connection,
+      { queue: this.#queue, partition, schema },
+      options,
+    );
   }
 
   /** The partitions that were written to since `time`; with null, all. */

@@ -12,6 +12,8 @@ import { sendPersistently } from '../../http/send-persistently.ts';
 import type { KvGetResult, KvListOptions, KvManyResult, KvPage, KvRow } from '../kv/types.ts';
 import { isJobRow, JOBS, parseRecords } from './convention.ts';
 import type { JobRow } from './convention.ts';
+import { scopedSender } from '../../platform/isolation.ts';
+import type { Sender } from '../../platform/isolation.ts';
 
 /** The broker's limits for the keys of one read, and the KV operations of one transaction. */
 const READS_MAX = 1024;
@@ -41,7 +43,7 @@ export type Outcome = 'stored' | 'conflict' | 'rejected_ack';
 
 type ReadEntry = BatchEntry<KvRow | undefined> & { readonly key: string };
 type WriteEntry = BatchEntry<Outcome | QueenError> & { readonly write: Write };
-type Writes = Batcher<Outcome | QueenError, WriteEntry>;
+type Writes = Sender<WriteEntry>;
 
 interface Committed {
   readonly success: boolean;
@@ -52,7 +54,7 @@ interface Committed {
 /** The records as one client reaches them. */
 export class JobRecords {
   readonly #connection: Connection;
-  readonly #reads = new Map<string, Batcher<KvRow | undefined, ReadEntry>>();
+  readonly #reads = new Map<string, Sender<ReadEntry>>();
   /** Submits have requests of their own, so that a burst of them does not hold up workers. */
   readonly #submits: Writes;
   readonly #changes: Writes;
@@ -62,8 +64,12 @@ export class JobRecords {
     this.#connection = connection;
     const send = (entries: readonly WriteEntry[]): Promise<unknown> =>
       this.#commitApart(entries.map(({ write }) => write));
-    this.#submits = new Batcher(connection.platform, send, { itemsMax: WRITES_MAX });
-    this.#changes = new Batcher(connection.platform, send, { itemsMax: WRITES_MAX });
+    const create = (): Writes =>
+      new Batcher<Outcome | QueenError, WriteEntry>(connection.platform, send, {
+        itemsMax: WRITES_MAX,
+      });
+    this.#submits = scopedSender(create);
+    this.#changes = scopedSender(create);
   }
 
   /** The record of a job; undefined if there is none. Linearizable. */
@@ -77,10 +83,13 @@ export class JobRecords {
     const lane = isPoll ? `poll:${ns}` : ns;
     const batcher =
       this.#reads.get(lane) ??
-      new Batcher<KvRow | undefined, ReadEntry>(
-        this.#connection.platform,
-        (entries) => this.#readAll(ns, entries),
-        { itemsMax: READS_MAX },
+      scopedSender(
+        () =>
+          new Batcher<KvRow | undefined, ReadEntry>(
+            this.#connection.platform,
+            (entries) => this.#readAll(ns, entries),
+            { itemsMax: READS_MAX },
+          ),
       );
     this.#reads.set(lane, batcher);
     return new Promise((resolve, reject) => {
@@ -116,8 +125,8 @@ export class JobRecords {
 
   /** Resolves when every write so far has its outcome. */
   async drain(): Promise<void> {
-    await this.#submits.running;
-    await this.#changes.running;
+    await this.#submits.drain();
+    await this.#changes.drain();
   }
 
   async #readAll(ns: string, entries: readonly ReadEntry[]): Promise<(KvRow | undefined)[]> {

@@ -49,11 +49,18 @@ export async function submitJob(
     keepSeconds: secondsOf('keep', keep),
   };
   const payload = encodePayload(data);
-  const push = encodeItem(withTraceContext(item, connection.telemetry?.activeHeaders()), payload);
-  const validation = schema && validatePayloads(schema, [payload]);
-  if (validation !== undefined) await validation;
-  // The id is new, so a conflict means that an earlier attempt of the request has stored the job.
-  await consumers.jobRecords.write({ put: putOf(id, 0, record), push });
+  const span = connection.telemetry?.startSend(queue, 1);
+  try {
+    const push = encodeItem(withTraceContext(item, span?.headers), payload);
+    const validation = schema && validatePayloads(schema, [payload]);
+    if (validation !== undefined) await validation;
+    // The id is new, so a conflict means that an earlier attempt of the request has stored the job.
+    await consumers.jobRecords.write({ put: putOf(id, 0, record), push });
+  } catch (error) {
+    span?.end(error);
+    throw error;
+  }
+  span?.end();
   return id;
 }
 

@@ -4,6 +4,7 @@
 import type { Connection } from '../../core/connection.ts';
 import { messageOf } from '../../errors.ts';
 import type { HttpClient } from '../../http/http-client.ts';
+import { ISOLATES_REQUESTS } from '../../platform/isolation.ts';
 
 /** How often the worker of a running job writes its progress and looks for a cancellation. */
 const TICK_MS = 500;
@@ -19,6 +20,7 @@ export function nextTick(http: HttpClient, stepMs: number): Promise<void> {
   const ticks = ticksOf.get(http) ?? new Map<number, Promise<void>>();
   const nowMs = http.now();
   const atMs = (Math.floor((nowMs + EARLY_MS) / stepMs) + 1) * stepMs;
+  if (ISOLATES_REQUESTS) return http.pause(Math.ceil(atMs - nowMs));
   const tick =
     ticks.get(atMs) ?? http.pause(Math.ceil(atMs - nowMs)).finally(() => ticks.delete(atMs));
   ticksOf.set(http, ticks.set(atMs, tick));

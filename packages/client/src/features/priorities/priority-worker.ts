@@ -46,7 +46,7 @@ export class PriorityWorker implements SourceHost {
     this.listeners = new Listeners(services.connection.log);
     this.polling = new Polling(services.connection.platform);
     this.suspects = new Suspects(services.connection, {
-      isIdle: () => this.#sources.every((it) => !it.hasJobs),
+      isIdle: () => this.#sources.every((it) => !it.isWorking),
       pop: (changes) => {
         const source = this.#sources.find((it) => it.settings.queue === changes.queue)!;
         source.reservedCount += 1;

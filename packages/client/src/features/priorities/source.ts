@@ -61,7 +61,7 @@ export class Source extends JobOwner {
   }
 
   get usedSlots(): number {
-    return this.#started.size + this.reservedCount;
+    return this.#started.size - this.overrunCount + this.reservedCount;
   }
 
   get hasJobs(): boolean {

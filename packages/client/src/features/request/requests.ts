@@ -12,6 +12,7 @@ import type { SendOptions } from '../../produce/push-types.ts';
 import type { Ephemeral } from '../ephemeral.ts';
 import { REPLY_TIMEOUT, REPLY_TO, replyQueueOf } from './convention.ts';
 import type { Reply } from './convention.ts';
+import { callScope } from '../../platform/isolation.ts';
 
 const TIMEOUT_MS = { usual: 30_000, max: 86_400_000 } as const;
 const REPLIES_PER_POP = 1000;
@@ -31,6 +32,7 @@ type Settle = (outcome: Reply | QueenError) => void;
 
 /** The requests to one queue that wait, by their ids. */
 interface Inbox {
+  readonly replyTo: string;
   readonly waiting: Map<string, Settle>;
   readonly polling: AbortController;
 }
@@ -64,7 +66,7 @@ export class Requests {
     const id = mintId();
     const { timers } = this.#connection.settings;
     const endMs = timers.now() + timeoutMs;
-    const replyTo = (this.#partition ??= mintId());
+    const replyTo = (this.#partition ??= mintId()) + callScope();
     const attempt = (): Promise<unknown> => {
       const leftMs = Math.max(1, Math.ceil(endMs - timers.now()));
       const headers = { ...own, [REPLY_TO]: replyTo, [REPLY_TIMEOUT]: String(leftMs) };
@@ -78,13 +80,13 @@ export class Requests {
         cancel();
         settled.abort();
         signal?.removeEventListener('abort', onAbort);
-        this.#forget(queue, id);
+        this.#forget(inboxKey(queue, replyTo), id);
         if (outcome instanceof QueenError) reject(outcome);
         else if (outcome.error) reject(handlerFailed(outcome));
         else resolve(outcome.result);
       };
       signal?.addEventListener('abort', onAbort);
-      this.#expect(queue, id, settle);
+      this.#expect(queue, replyTo, id, settle);
       this.#store(attempt, settled.signal).catch((error: unknown) =>
         settle(toQueenError(error, 'internal')),
       );
@@ -106,26 +108,27 @@ export class Requests {
     }
   }
 
-  #expect(queue: string, id: string, settle: Settle): void {
-    const known = this.#inboxes.get(queue);
+  #expect(queue: string, replyTo: string, id: string, settle: Settle): void {
+    const key = inboxKey(queue, replyTo);
+    const known = this.#inboxes.get(key);
     if (known !== undefined) return void known.waiting.set(id, settle);
-    const inbox = { waiting: new Map([[id, settle]]), polling: new AbortController() };
-    this.#inboxes.set(queue, inbox);
+    const inbox = { replyTo, waiting: new Map([[id, settle]]), polling: new AbortController() };
+    this.#inboxes.set(key, inbox);
     void this.#poll(replyQueueOf(queue), inbox);
   }
 
-  #forget(queue: string, id: string): void {
-    const inbox = this.#inboxes.get(queue);
+  #forget(key: string, id: string): void {
+    const inbox = this.#inboxes.get(key);
     if (inbox?.waiting.delete(id) !== true || inbox.waiting.size > 0) return;
-    this.#inboxes.delete(queue);
+    this.#inboxes.delete(key);
     inbox.polling.abort();
   }
 
   /** Replies are leased and acked, so one whose response was lost comes again. Those that nobody expects are dropped. */
-  async #poll(replyQueue: string, { waiting, polling: { signal } }: Inbox): Promise<void> {
+  async #poll(replyQueue: string, { replyTo, waiting, polling: { signal } }: Inbox): Promise<void> {
     const { http } = this.#connection;
     const persistence = new Persistence(http);
-    const options = { partition: this.#partition, batch: REPLIES_PER_POP, wait: true, signal };
+    const options = { partition: replyTo, batch: REPLIES_PER_POP, wait: true, signal };
     let pauseMs: number | undefined = 0;
     while (!signal.aborted) {
       try {
@@ -144,6 +147,10 @@ export class Requests {
       }
     }
   }
+}
+
+function inboxKey(queue: string, replyTo: string): string {
+  return `${replyTo} ${queue}`;
 }
 
 function readTimeout(timeout: number | string = TIMEOUT_MS.usual): number {
