@@ -65,10 +65,10 @@ export function checkGrants(grants: readonly WrittenGrant[], list: string): void
 export function separatorIn(sub: string, grants: readonly WrittenGrant[]): string | undefined {
   const candidates = sub.match(SEPARATORS);
   if (candidates === null) return undefined;
-  const patterns = grants.flatMap(({ ops: _, ...fields }) =>
-    Object.entries(fields)
-      .filter(([, pattern]) => pattern?.includes(SUB))
-      .map(([field, pattern]) => `${field} ${pattern}`.split(SUB) as [string, string]),
+  const patterns = grants.flatMap((grant) =>
+    Object.entries(grant)
+      .filter(([, pattern]) => typeof pattern === 'string' && pattern.includes(SUB))
+      .map(([field, pattern]) => `${field} ${String(pattern)}`.split(SUB) as [string, string]),
   );
   const texts = patterns.map(([before, after]) => {
     const shared = patterns.filter(([other]) => before.startsWith(other));
