@@ -350,7 +350,7 @@ const optionValues = {
   windowBufferMaxSeconds: pick(0, 1, 3, null),
   dlqRetentionSeconds: pick(0, 1, 60, null),
   kafkaPartitions: pick(1, 2, 3),
-  preset: pick('jobs', 'events', null),
+  preset: pick('jobs', 'events', 'live', null),
   pauseOnFailure: pick(true, false, null),
   maxExpiries: pick(0, 1, 2, 3, null),
   backoffJitterPercent: pick(0, 50, null),

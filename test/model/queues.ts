@@ -19,7 +19,9 @@ function defaultsOf(preset: QueueOptions['preset']): QueueOptions {
   const own =
     preset === 'jobs'
       ? { retentionEnabled: true, completedRetentionSeconds: 604_800 }
-      : { pauseOnFailure: true };
+      : preset === 'live'
+        ? { maxWaitTimeSeconds: 86_400 }
+        : { pauseOnFailure: true };
   return { ...CONFIGURED_QUEUE_DEFAULTS, ...retries, ...own };
 }
 
@@ -40,7 +42,7 @@ export function modelConfigure(
     kafkaPartitions: known?.options.kafkaPartitions,
   };
   for (const name of QUEUE_OPTION_NAMES) {
-    // Options that are at their default follow the preset, but it never starts or ends removal by age.
+    // Options that are at their default follow the preset, but it never turns `retentionSeconds` on or off.
     const isKept = name === 'retentionEnabled' && base.retentionSeconds > 0;
     if (!isKept && String(options[name]) === String(old[name])) options[name] = defaults[name];
     const value = command.options[name];

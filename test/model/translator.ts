@@ -116,6 +116,8 @@ export class Translator {
           ] as const)
             delete options[name];
         }
+        if (this.#clusterVersion < SINCE_VERSION.livePreset && options.preset === 'live')
+          delete options.preset;
         if (queue === QUEUES[2]) delete options.kafkaPartitions;
         // A lower number of lanes would be refused.
         const lanes = this.#queues.get(queue)?.options.kafkaPartitions ?? 0;

@@ -20,14 +20,14 @@ test('export writes the word and what differs from it, and apply follows the fil
   expect(await exported()).toBe('retryLimit: 160');
   expect(await run('queue configure q preset=job')).toMatchObject({
     code: 1,
-    error: expect.stringContaining('jobs, events or null'),
+    error: expect.stringContaining('jobs, events, live or null'),
   });
   await expect(
     queen
       .queue('q')
       .config({ preset: 'job' as never })
       .create(),
-  ).rejects.toThrow('preset must be "jobs", "events" or null, not "job"');
+  ).rejects.toThrow('preset must be "jobs", "events", "live" or null, not "job"');
 });
 
 test('QUEEN_DEFAULT_PRESET applies to new queues', async () => {

@@ -52,7 +52,7 @@ const QUEUE = {
   kafkaCleanup: FLAGS,
   deadLetterNoticeQueue: TEXTS,
   backoffJitterPercent: [0, 1, 100],
-  preset: ['jobs', 'events'],
+  preset: ['jobs', 'events', 'live'],
   pauseOnFailure: FLAGS,
   maxExpiries: COUNTS,
   namespace: TEXTS,

@@ -35,7 +35,7 @@ const VALUES = {
   deadLetterNoticeQueue: ['', ...QUEUES],
   backoffJitterPercent: [0, 50],
   kafkaCleanup: [true, false, false],
-  preset: ['jobs', 'events', null],
+  preset: ['jobs', 'events', 'live', null],
   pauseOnFailure: [true, false],
   maxExpiries: [0, 1, 3],
 } as const;

@@ -61,7 +61,8 @@ export function ownOptions(options: QueueConfig): QueueConfig {
 /** The options that `after` turns on or changes, each with the capability that this needs. */
 export function neededCapabilities(before: QueueConfig, after: QueueConfig): [Name, string][] {
   return differingNames(before, after).flatMap((name) => {
-    const { capability } = ROWS[name];
+    const isLive = name === 'preset' && after.preset === 'live';
+    const capability = isLive ? 'livePreset' : ROWS[name].capability;
     const isOn = storedText(after, name) !== storedText({}, name);
     return capability !== undefined && isOn ? [[name, capability]] : [];
   });

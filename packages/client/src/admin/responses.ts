@@ -940,9 +940,10 @@ export interface QueueOptions {
   kafkaCleanup?: boolean;
   /**
    * Other defaults: retries with growing waits for about a day. Then `jobs` makes a dead letter, and
-   * `events` pauses the partition. Options that you set win. Only when set.
+   * `events` pauses the partition. `live` (cluster version 6) keeps messages for a day and expects no
+   * consumer. Options that you set win. Only when set.
    */
-  preset?: 'jobs' | 'events';
+  preset?: 'jobs' | 'events' | 'live';
   /** Pauses the partition for the group instead of giving a message up. Only when set. */
   pauseOnFailure?: boolean;
   /**

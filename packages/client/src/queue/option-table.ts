@@ -25,11 +25,11 @@ export interface QueueOptionRow {
 export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionRow>> = {
   preset: {
     default: null,
-    values: ['jobs', 'events'],
+    values: ['jobs', 'events', 'live'],
     capability: 'presets',
     mayRemove: true,
     section: 'presets',
-    text: 'Other defaults: retries with growing waits for about a day. Then jobs makes a dead letter, and events pauses the partition. Options that you set win.',
+    text: 'Other defaults: retries with growing waits for about a day. Then jobs makes a dead letter, and events pauses the partition. live (cluster version 6) keeps messages for a day and expects no consumer. Options that you set win.',
   },
   leaseTime: {
     default: 300,

@@ -40,6 +40,13 @@ export const PRESET_DEFAULTS = {
     maxExpiries: 20,
     pauseOnFailure: true,
   },
+  live: {
+    retryLimit: 160,
+    backoffMs: [1000, 2000, 4000, 8000, 15000, 30000, 60000, 120000, 300000, 600000],
+    backoffJitterPercent: 20,
+    maxExpiries: 20,
+    maxWaitTimeSeconds: 86400,
+  },
 } as const;
 
 /** Options that the broker stores and echoes, but does not act on. Strict mode refuses them. */

@@ -4,11 +4,10 @@ import { assert } from '@queen-ts/base';
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
 import type { Engine } from '../engine.ts';
-import { isKafkaOnly } from '../features/kafka-groups/commits.ts';
 import { countPartition } from '../inspect/listings/counts.ts';
 import { readGroups } from '../inspect/listings/groups.ts';
 import { readQueueDepth } from '../inspect/listings/queue-depth.ts';
-import { UNREAD_VISITS_MAX } from '../inspect/totals/backlog.ts';
+import { UNREAD_VISITS_MAX, expectsNoWorker } from '../inspect/totals/backlog.ts';
 import { findMostStuck } from '../inspect/totals/lag.ts';
 import { readTotals } from '../inspect/totals/queries.ts';
 import type { QueueTotals } from '../inspect/totals/queries.ts';
@@ -53,8 +52,8 @@ function checkQueue(view: EngineView, totals: QueueTotals, queue: QueueState): v
   // A filtered group has a queue of its own. The largest backlog counts, and the oldest message of any.
   const isRead = (it: QueueState): boolean =>
     !queue.routing?.readers.length || groups.some((group) => group.queue === it);
-  const backlogs = (isKafkaOnly(view.state, queue) ? [] : queue.withHidden.filter(isRead)).map(
-    (it) => rowsOf(view, it).map((row) => countedOf(view, row, countPartition(view, it, row))),
+  const backlogs = (expectsNoWorker(view, queue) ? [] : queue.withHidden.filter(isRead)).map((it) =>
+    rowsOf(view, it).map((row) => countedOf(view, row, countPartition(view, it, row))),
   );
   const pendingOf = (backlog: readonly Counted[]): number => sum(backlog, (it) => it.pending);
   const counted = backlogs.reduce((a, b) => (pendingOf(b) >= pendingOf(a) ? b : a), []);

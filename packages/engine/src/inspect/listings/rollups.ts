@@ -1,10 +1,9 @@
 // Counts over many queues: by label, and over all (wire contract §7).
 
-import { isKafkaOnly } from '../../features/kafka-groups/commits.ts';
 import { TopList } from '../../state/top-list.ts';
 import { eachPartition, lagSeconds, visibleQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { countQueue, knownCounts } from '../totals/backlog.ts';
+import { countQueue, knownCounts, expectsNoWorker } from '../totals/backlog.ts';
 import { knownLagSeconds } from '../totals/lag.ts';
 import { readQueueLag } from '../totals/queries.ts';
 import { CountsSum, countPartition } from './counts.ts';
@@ -82,7 +81,7 @@ export function* readOverview(view: EngineView): Read<Overview> {
     deadLetters += queue.deadLetters;
     namespaces.add(queue.options.namespace);
     tasks.add(queue.options.task);
-    const counts = isKafkaOnly(view.state, queue)
+    const counts = expectsNoWorker(view, queue)
       ? { pending: 0, processing: 0 }
       : (knownCounts(view, queue) ?? (yield* countQueue(view, queue)));
     sum.add({ total: queue.retainedMessages, ...counts });

@@ -3,6 +3,7 @@
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import { countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
+import { isKafkaOnly } from '../../features/kafka-groups/commits.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { bitOf, BUCKET_SIZE, firstOrdinal } from '../../state/totals/bucket-table.ts';
 import { isTimed } from '../../state/totals/partition-tally.ts';
@@ -46,6 +47,14 @@ export function* countQueue(view: EngineView, queue: QueueState): Read<BacklogIn
 export function countedQueues(queue: QueueState): QueueState[] {
   if (!queue.routing?.readers.length) return [queue];
   return queue.withHidden.filter(({ groups }) =>
+    groups.some((it) => it.isRegistered || it.cursors > 0),
+  );
+}
+
+/** Whether the totals leave a queue's backlog out: only Kafka clients or watches are meant to read it. */
+export function expectsNoWorker({ state }: EngineView, queue: QueueState): boolean {
+  if (queue.options.preset !== 'live') return isKafkaOnly(state, queue);
+  return !queue.withHidden.some(({ groups }) =>
     groups.some((it) => it.isRegistered || it.cursors > 0),
   );
 }

@@ -1,11 +1,10 @@
 // The totals of every queue and of every group in it, for metrics and listings. No partition is visited
 // unless it has messages in flight.
 
-import { isKafkaOnly } from '../../features/kafka-groups/commits.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { visibleQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { countedQueues, countGroup, countQueue, knownCounts } from './backlog.ts';
+import { countedQueues, countGroup, countQueue, knownCounts, expectsNoWorker } from './backlog.ts';
 import { flushTotals } from './flush.ts';
 import {
   ageSeconds,
@@ -109,7 +108,7 @@ export function* readTotals(
       oldestUs,
       lagSeconds,
       groups: [...groups.values()],
-      ...(isKafkaOnly(view.state, queue) && NO_BACKLOG),
+      ...(expectsNoWorker(view, queue) && NO_BACKLOG),
     });
     if (view.spend(16)) yield;
   }

@@ -75,7 +75,8 @@ export function withDefaultPreset(
   options: QueueOptions,
 ): QueueOptions {
   const preset = limits.defaultPreset;
-  if (preset === undefined || state.clusterVersion < SINCE_VERSION.presets) return options;
+  const since = preset === 'live' ? SINCE_VERSION.livePreset : SINCE_VERSION.presets;
+  if (preset === undefined || state.clusterVersion < since) return options;
   return patchQueueOptions(options, { preset });
 }
 

@@ -41,6 +41,14 @@ test.each([
   expect(driver.configure('q', {}).options.preset).toBe(preset);
 });
 
+test.each([
+  [5, undefined],
+  [6, 'live'],
+])('at cluster version %i, the default preset live gives %s', (version, preset) => {
+  const driver = new EngineDriver({ defaultPreset: 'live' }, version);
+  expect(driver.configure('q', {}).options.preset).toBe(preset);
+});
+
 describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
   function start(options, count = 2, limits = {}) {
     const driver = new EngineDriver(limits);

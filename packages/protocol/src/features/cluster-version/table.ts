@@ -71,6 +71,7 @@ export const SINCE_VERSION = {
   requiredLeases: 6,
   popArrivals: 6,
   keptOffsets: 6,
+  livePreset: 6,
   longSteps: 6,
 } as const;
 

@@ -258,7 +258,7 @@ export const QUEUE_OPTIONS = {
     since: 'presets',
     mayRemove: true,
     section: 'presets',
-    text: 'Other defaults: retries with growing waits for about a day. Then `jobs` makes a dead letter, and `events` pauses the partition. Options that you set win.',
+    text: 'Other defaults: retries with growing waits for about a day. Then `jobs` makes a dead letter, and `events` pauses the partition. `live` (cluster version 6) keeps messages for a day and expects no consumer. Options that you set win.',
   },
   pauseOnFailure: {
     type: 'boolean',

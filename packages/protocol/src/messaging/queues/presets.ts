@@ -2,7 +2,7 @@
 // release can change a preset without changing a queue.
 
 /** The names of the presets. */
-export const PRESET_NAMES = ['jobs', 'events'] as const;
+export const PRESET_NAMES = ['jobs', 'events', 'live'] as const;
 
 export type PresetName = (typeof PRESET_NAMES)[number];
 
@@ -18,4 +18,5 @@ const RETRIES = {
 export const PRESETS = {
   jobs: { ...RETRIES, retentionEnabled: true, completedRetentionSeconds: 604_800 },
   events: { ...RETRIES, pauseOnFailure: true },
+  live: { ...RETRIES, maxWaitTimeSeconds: 86_400 },
 } as const satisfies Record<PresetName, object>;

@@ -58,6 +58,7 @@ export function newestOptionsOf(options: QueueOptionsPatch): QueueOptionDescript
 
 /** The cluster version that the options, or a change of them, need. */
 export function clusterVersionOfOptions(options: QueueOptionsPatch): number {
+  if (options.preset === 'live') return SINCE_VERSION.livePreset;
   const since = newestOptionsOf(options);
   return since === undefined ? 1 : SINCE_VERSION[since];
 }
@@ -92,7 +93,7 @@ function withDefaults(base: QueueOptions, defaults: QueueOptions): QueueOptions 
   for (const name of QUEUE_OPTION_NAMES) {
     values[name] = String(base[name]) === String(old[name]) ? defaults[name] : base[name];
   }
-  // A preset must not switch a rule that removes unconsumed messages on or off.
+  // A preset must not switch the queue's own `retentionSeconds` on or off.
   if (base.retentionSeconds > 0) values.retentionEnabled = base.retentionEnabled;
   return values as QueueOptions;
 }
