@@ -19,7 +19,6 @@ export const FIRST_FILES: readonly string[] = [
   'test/integration/guides.long.test.ts',
   'bench/tools.long.test.ts',
   'test/checklist/exceptions.long.test.ts',
-  'test/conformance/conformance.test.ts',
   'test/upgrade/frozen.test.ts',
   'test/simulation/seed-range.test.ts',
   'test/model/model.test.ts',
@@ -37,6 +36,8 @@ export const FIRST_FILES: readonly string[] = [
   'test/e2e/cluster/tls.long.test.ts',
   'test/e2e/cluster/disk-gate.long.test.ts',
   // The longest of the rest.
+  'test/e2e/console/console.long.test.ts',
+  'test/e2e/cluster/backup/continuous.long.test.ts',
   'test/e2e/cluster/snapshot.long.test.ts',
 ];
 

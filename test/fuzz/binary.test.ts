@@ -7,7 +7,7 @@ import { fuzzBinary } from './binary/run.ts';
 
 const BODIES = 1500;
 
-it(`reads ${BODIES} binary bodies as their JSON twins, and pops them alike in both forms`, () => {
+it(`reads ${BODIES} binary bodies as their JSON twins, and pops them alike in both forms @slow`, () => {
   const { accepted, refused, difference } = fuzzBinary(testSeed(), 0, BODIES);
   expect(difference).toBeUndefined();
   expect(accepted).toBeGreaterThan(BODIES / 4);

@@ -79,7 +79,7 @@ test('every route that is not listed is closed to a key, a token and a scope hea
 });
 
 describe('one subject', () => {
-  test("neither sees nor changes another's timers and delayed messages", async () => {
+  test("neither sees nor changes another's timers and delayed messages @slow", async () => {
     const grants = [GRANTS[0], { timers: 'inbox', partition: '{sub}', ops: ['read', 'write'] }];
     const { call, mint } = await start({ grants });
     const [ana, bob] = [await mint('ana'), await mint('bob')];
@@ -104,7 +104,7 @@ describe('one subject', () => {
     expect((await call(ana, 'DELETE timers/inbox/a')).status).toBe(200);
   });
 
-  test("passes a bounded number of another's timers in one request, and learns none of their keys", async () => {
+  test("passes a bounded number of another's timers in one request, and learns none of their keys @slow", async () => {
     const grants = [GRANTS[0], { timers: 'inbox', partition: '{sub}', ops: ['read', 'write'] }];
     const { call, mint } = await start({ grants });
     const [ana, bob] = [await mint('ana'), await mint('bob')];
@@ -497,7 +497,7 @@ test('bad grants and requests are refused with their cause', async () => {
   expect((await create(wide)).text).toContain('revoked');
 });
 
-test('the commands manage a key, and export and apply carry it without undoing a rotation', async () => {
+test('the commands manage a key, and export and apply carry it without undoing a rotation @slow', async () => {
   const [first, second] = [await startCli(JWT_ENV), await startCli(JWT_ENV)];
   const host = { env: { QUEEN_TOKEN: await sign({ role: 'admin' }) } };
   const run = (line: string) => first.run(line, host);
@@ -529,7 +529,7 @@ describe('apply checks keys before its first change', () => {
   const fileOf = (...keys: object[]) =>
     JSON.stringify([{ name: 'q' }, ...keys.map((it) => ({ kind: 'Key', ...key, ...it }))]);
 
-  test('against the rules and the other keys', async () => {
+  test('against the rules and the other keys @slow', async () => {
     const { run } = await startCli(JWT_ENV);
     const env = { QUEEN_TOKEN: await sign({ role: 'admin' }) };
     const old = { name: 'old', key_hash: 'b'.repeat(64) };

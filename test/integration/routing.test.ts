@@ -309,7 +309,7 @@ describe('a route stalls visibly, and goes on without a gap', () => {
     expect(await stallOf(queen)).toBeNull();
   });
 
-  it('without the encryption key', async () => {
+  it('without the encryption key @slow', async () => {
     const dir = mkdtempSync(join(tmpdir(), 'queen-ts-routing-'));
     onTestFinished(() => rmSync(dir, { recursive: true }));
     const run = async (env, use) => {

@@ -1,4 +1,4 @@
-// The data directory of a single node of the first and the last release opens with everything in it.
+// The data directory of a single node of the last release opens with everything in it.
 // `frozen.long.test.ts` does the same for every release, goes on to change that data, and opens the clusters and backups.
 
 import { it, onTestFinished } from 'vitest';
@@ -6,7 +6,7 @@ import { clockAt, Deployment } from './frozen/deployment.ts';
 import { expectResponses, readRecording } from './frozen/recording.ts';
 import { RELEASES } from './releases.ts';
 
-it.each([RELEASES[0]!, RELEASES.at(-1)!])(
+it.each(RELEASES.slice(-1))(
   'a single node of %s gives the responses that it gave',
   async (release) => {
     const { path, frozenAtMs, reads } = readRecording(release, 'single-node');

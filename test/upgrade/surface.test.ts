@@ -10,7 +10,7 @@ import { httpSurface } from './surface/http-surface.ts';
 import { packageSurface, readSurface, removedFrom } from './surface/surface.ts';
 import type { Surface } from './surface/surface.ts';
 
-describe('the current build', () => {
+describe('the current build @slow', () => {
   let current: Surface;
 
   beforeAll(async () => {

@@ -166,7 +166,7 @@ test('an interrupted purge reports what it has done', async () => {
   expect(await json('dlq list')).toHaveLength(2);
 });
 
-test('destructive commands change nothing unless the user agrees', async () => {
+test('destructive commands change nothing unless the user agrees @slow', async () => {
   const { run, json } = await withDeadLetters();
   const state = async () => [await json('queue list'), await json('group list')];
   const before = await state();
@@ -267,7 +267,7 @@ test.each([
   expect(await run(line)).toMatchObject({ code: 1, error });
 });
 
-test("a gateway's 404 is not taken for a missing queue", async () => {
+test("a gateway's 404 is not taken for a missing queue @slow", async () => {
   const { run } = await startCli();
   const fetch = async () => Response.json({ message: 'no Route matched' }, { status: 404 });
   const { code, error } = await run('queue delete q -y', { fetch });

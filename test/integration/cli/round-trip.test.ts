@@ -269,7 +269,7 @@ const TOPIC = `name: t
 options: { kafkaPartitions: 2, kafkaCleanup: true, retentionEnabled: true, retentionSeconds: 1 }
 kafkaConfigs: { cleanup.policy: compact, retention.ms: 1000 }`;
 
-test('a file that does not mention a topic keeps it, and reports only the rest', async () => {
+test('a file that does not mention a topic keeps it, and reports only the rest @slow', async () => {
   const cli = await startCli();
   await applied(cli, TOPIC);
   expect(await applied(cli, 'name: t')).toEqual([

@@ -145,19 +145,22 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
     ],
   } as const;
 
-  test.each(Object.entries(ENDS))('the wait for a job that is %s ends', async (_, [code, act]) => {
-    const parts = await start();
-    const job = await parts.queue().submit(1);
-    const end = endOf(job);
-    await parts.clock.advance(1500);
-    expect((await job.status()).state).toBe('waiting');
-    await act(parts);
-    await parts.clock.advance(10_000);
-    expect(await end).toBe(code);
-    expect((await parts.queen.kv.get('queen-jobs', job.id)).value).toMatchObject({
-      state: code.slice(4),
-    });
-  });
+  test.each(Object.entries(ENDS))(
+    'the wait for a job that is %s ends @slow',
+    async (_, [code, act]) => {
+      const parts = await start();
+      const job = await parts.queue().submit(1);
+      const end = endOf(job);
+      await parts.clock.advance(1500);
+      expect((await job.status()).state).toBe('waiting');
+      await act(parts);
+      await parts.clock.advance(10_000);
+      expect(await end).toBe(code);
+      expect((await parts.queen.kv.get('queen-jobs', job.id)).value).toMatchObject({
+        state: code.slice(4),
+      });
+    },
+  );
 
   test('a lost response to a submit or a completion repeats nothing', async () => {
     const parts = await start();
@@ -213,7 +216,7 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
   });
 });
 
-test('concurrent jobs share their requests, and plain messages cause none', async () => {
+test('concurrent jobs share their requests, and plain messages cause none @slow', async () => {
   const parts = await scene(5);
   const { client, count } = counted(parts);
   const queue = () => client.queue<number>('q').group('g');
@@ -422,7 +425,7 @@ test('an empty fan-out is a completed job', async () => {
   expect(await (await queue().submitFanOut([])).result()).toMatchObject({ total: 0 });
 });
 
-test('many waits poll less often than one', async () => {
+test('many waits poll less often than one @slow', async () => {
   const parts = await scene();
   const { client, count } = counted(parts);
   const jobs = await Promise.all(times(600, (n) => client.queue('q').submit(n)));

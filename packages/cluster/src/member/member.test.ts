@@ -112,7 +112,7 @@ describe('a member that does not lead', () => {
     expect(expectKind(await cluster.finish(popped, 5_000_000), 'pop').claims).toEqual([]);
   });
 
-  test('holds a request until its deadline when nobody leads', async () => {
+  test('holds a request until its deadline when nobody leads @slow', async () => {
     const cluster = await TestMembers.start();
     const [follower] = cluster.followers as [Member];
     cluster.isolate(follower);

@@ -32,7 +32,7 @@ describe.each([
   });
 });
 
-test('a member that is far behind does not take what it has missed for new', async () => {
+test('a member that is far behind does not take what it has missed for new @slow', async () => {
   const cluster = await TestMembers.start();
   const [member] = cluster.followers;
   cluster.isolate(member);

@@ -219,7 +219,7 @@ describe('three brokers', () => {
     expect(popped.messageCount).toBe(1);
   });
 
-  it('tell that a long command was cut short by the loss of its leader; again it completes', async () => {
+  it('tell that a long command was cut short by the loss of its leader; again it completes @slow', async () => {
     const cluster = await TestCluster.start();
     const client = clientOf(cluster);
     const old = cluster.leader();

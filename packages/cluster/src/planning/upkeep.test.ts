@@ -63,7 +63,7 @@ describe('upkeep', () => {
     expect(await popCount(node)).toBe(0);
   });
 
-  it('does not wait for the next tick while retention has many appends to look at', async () => {
+  it('does not wait for the next tick while retention has many appends to look at @slow', async () => {
     const node = await nodeWithManyAppends();
     const before = node.log.appends.length;
     while (node.log.appends.length === before) await node.time.pass(10_000);
@@ -72,7 +72,7 @@ describe('upkeep', () => {
     expect(await popCount(node)).toBe(1);
   });
 
-  it('puts those steps into the entries of requests while there are any', async () => {
+  it('puts those steps into the entries of requests while there are any @slow', async () => {
     const node = await nodeWithManyAppends();
     const before = node.log.appends.length;
     while (node.log.appends.length === before) await node.time.pass(1000);

@@ -49,7 +49,7 @@ describe.each(WEAK_HASHES)('with $name', ({ hash }) => {
   });
 });
 
-test('any text is found again byte for byte', () => {
+test('any text is found again byte for byte @slow', () => {
   fc.assert(
     fc.property(
       fc.uniqueArray(fc.tuple(fc.nat(2), fc.string({ unit: 'binary', maxLength: 30 })), {

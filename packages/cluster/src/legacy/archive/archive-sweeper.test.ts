@@ -236,7 +236,7 @@ describe('the archive', () => {
     expect(cluster.failures).toEqual([]);
   });
 
-  it('gives space back later when it cannot at once, though nothing more dies', async () => {
+  it('gives space back later when it cannot at once, though nothing more dies @slow', async () => {
     const cluster = await TestCluster.start(EAGER, SHORT, ARCHIVE_VERSION);
     const { broker, id } = cluster.leader();
     const { archive } = cluster.disks.get(id)!.log;

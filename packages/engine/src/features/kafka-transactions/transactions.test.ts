@@ -178,7 +178,7 @@ test('a delayed request of an earlier transaction leaves the open one alone', ()
   expect([keys(), ask('commit'), keys()]).toEqual(['', 'NONE', 'a']);
 });
 
-test('a large commit continues in steps without its producer, also after a full disk and past its timeout', () => {
+test('a large commit continues in steps without its producer, also after a full disk and past its timeout @slow', () => {
   const { driver, begin, init, keys, committed, awaits, after } = start();
   const { ask, send, offset } = begin();
   const batches = 'abcdefghij'.split('').map((key) => key.repeat(10_000));
@@ -229,7 +229,7 @@ test('a topic that was created again gets nothing of the old one, and an unused 
   expect([rows(), ask('begin')]).toEqual([0, 'INVALID_PRODUCER_ID_MAPPING']);
 });
 
-test('staged batches count against the quota, which cannot refuse their commit, and go with their tenant', () => {
+test('staged batches count against the quota, which cannot refuse their commit, and go with their tenant @slow', () => {
   const tenant = 'acme';
   const { driver, begin, rows } = start({}, { tenant });
   const stored = () => storedBytesOf(driver.replica.state, tenant);

@@ -125,7 +125,7 @@ describe('a discovery pop over many queues', () => {
     expect([...visited].sort((a, b) => a.localeCompare(b))).toEqual(['n.q7', 'n.q8']);
   });
 
-  test('names a lease or a delay in any of them as the reason of an empty pop', () => {
+  test('names a lease or a delay in any of them as the reason of an empty pop @slow', () => {
     const driver = drainedQueues();
     driver.push({ queue: 'n.q7' });
     driver.pop({ queue: 'n.q7', group: 'g', leaseSeconds: 5 });

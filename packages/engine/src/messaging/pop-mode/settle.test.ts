@@ -33,7 +33,7 @@ describe('settling by receipts', () => {
     expect([next(driver), driver.engine.counters().handouts]).toEqual([3, 0]);
   });
 
-  test('every second one of a thousand: only the others come back', () => {
+  test('every second one of a thousand: only the others come back @slow', () => {
     const driver = withShared(1000);
     driver.checksRows = false;
     const { messages } = take(driver, 1000);
@@ -105,7 +105,7 @@ describe('settling by receipts', () => {
     expect(driver.engine.counters().handouts).toBe(1);
   });
 
-  test('many groups and many required receipts are matched in linear time', () => {
+  test('many groups and many required receipts are matched in linear time @slow', () => {
     const driver = withShared(4000, { maxInFlight: 4000 });
     const { messages } = take(driver, 4000);
     const { hashKey } = driver;

@@ -117,7 +117,7 @@ describe('reads', () => {
     expect([first.rows.length, second.rows.length, second.truncated]).toEqual([64, 6, false]);
   });
 
-  it('pass over a bounded number of expired rows', async () => {
+  it('pass over a bounded number of expired rows @slow', async () => {
     const { kv, driver } = start();
     for (let i = 0; i < 17; i += 1)
       await kv(...many(256, (key) => put(`${key}/${i}`, 1, { ttlSeconds: 1 })));

@@ -232,7 +232,7 @@ describe('a client that leaves', () => {
     expect(edge.counters.popUndelivered).toBe(1);
   });
 
-  test('in the middle of its answer has its batch given back', async () => {
+  test('in the middle of its answer has its batch given back @slow', async () => {
     const { app, broker } = testEdge();
     const { connect, close } = await serveApp(app);
     closers.push(close);
@@ -369,7 +369,7 @@ describe('a pop that sleeps while it waits', () => {
     expect(node.edge.counters.popUndelivered).toBe(0);
   });
 
-  test('has its batch given back when its client leaves in the middle of it', async () => {
+  test('has its batch given back when its client leaves in the middle of it @slow', async () => {
     const large = JSON.stringify('x'.repeat(16 * 1024 * 1024));
     const { node, client, respond } = await sleeper('', large);
     respond('message');

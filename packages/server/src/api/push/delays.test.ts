@@ -240,7 +240,7 @@ describe('in a cluster', () => {
     { items: [{ queue: 'q', payload: 1, transactionId: 't', delayMs: 20_000 }] },
   ];
 
-  test('a pending message deduplicates and fires once after its leader has restarted', async () => {
+  test('a pending message deduplicates and fires once after its leader has restarted @slow', async () => {
     const cluster = await TestMembers.start();
     const ask = async (...call) =>
       JSON.parse((await memberSender(cluster, cluster.followers[0])({}, call)).text);

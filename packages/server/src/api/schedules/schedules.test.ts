@@ -190,7 +190,7 @@ describe('after an outage', () => {
   });
 });
 
-test('schedules follow corrections of the clock', async () => {
+test('schedules follow corrections of the clock @slow', async () => {
   const { put, driver, pass, fired, ask, expectRestorable } = start();
   driver.checksRows = false;
   const setClock = (date) =>

@@ -83,7 +83,7 @@ test('a follower refuses a queue without a grant as the leader does', async () =
   }
 });
 
-test('queues and declarations keep their tenant when every member restarts', async () => {
+test('queues and declarations keep their tenant when every member restarts @slow', async () => {
   const cluster = await TestMembers.start();
   const callers = [{}, A, B];
   let send = memberSender(cluster, cluster.followers[0]);

@@ -69,7 +69,7 @@ describe.each([
       expect(stored[0]).toBe(stored[1]);
     }));
 
-  it('travels in a snapshot', () =>
+  it('travels in a snapshot @slow', () =>
     withTemporaryDirectory(async (root) => {
       await purged(join(root, 'source'));
       const [source, target] = [
