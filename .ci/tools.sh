@@ -59,7 +59,7 @@ fi
 export QUEEN_TEST_SEAWEEDFS
 
 # The console's tests drive it in this browser.
-if ! type chromium >/dev/null 2>&1; then
+if ! type chromium-headless-shell >/dev/null 2>&1; then
   apt-get update -qq
-  apt-get install -y -qq --no-install-recommends chromium fonts-dejavu-core
+  apt-get install -y -qq --no-install-recommends chromium-headless-shell fonts-dejavu-core
 fi

@@ -33,7 +33,8 @@ describe('the tools of package.json', () => {
           ({ stdout, stderr }) => ({ code: 0, stdout, stderr }),
           (error: { code: number; stdout: string; stderr: string }) => error,
         );
-      const [help, wrong] = await Promise.all([call('--help'), call('--no-such-option')]);
+      // In turn, so that the second process finds its modules in the compile cache.
+      const [help, wrong] = [await call('--help'), await call('--no-such-option')];
       expect(help).toMatchObject({ code: 0, stderr: '' });
       expect(help.stdout).toContain(
         args[2] ? `npm run bench:run -- ${args[2]} ` : `npm run ${name} -- `,

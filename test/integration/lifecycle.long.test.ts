@@ -1,6 +1,6 @@
 // Ending and starting again: in order and by a crash, with everything that clients were told intact.
 
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { BrokerProcess } from '../support/broker-process.ts';
 import { eventually } from '../support/eventually.ts';
 import type { HttpClient } from '../support/http-client.ts';
@@ -102,7 +102,14 @@ describe('SIGTERM', () => {
 describe.each(['SIGTERM', 'SIGKILL'] as const)(
   'after %s and a new start, a broker still has',
   (how) => {
-    async function restart(broker: BrokerProcess): Promise<HttpClient> {
+    let broker: BrokerProcess;
+    beforeAll(async () => {
+      broker = await BrokerProcess.launch();
+      return () => broker.dispose();
+    });
+    afterEach(() => broker.client.deleteQueue('q'));
+
+    async function restart(): Promise<HttpClient> {
       if (how === 'SIGTERM') await broker.terminate();
       else await broker.kill();
       await broker.start();
@@ -110,11 +117,10 @@ describe.each(['SIGTERM', 'SIGKILL'] as const)(
     }
 
     it('its messages, byte for byte, and goes on numbering after them', async () => {
-      const broker = await launch();
       const payload = '{ "n":9007199254740993,"x":1.0 }';
       const body = `{"items":[{"queue":"q","payload":${payload},"transactionId":"t"}]}`;
       await broker.client.request('POST', '/api/v1/push', { body });
-      const client = await restart(broker);
+      const client = await restart();
       const [verdict] = await client.push([{ queue: 'q', payload: 'later' }]);
       expect(verdict?.offset).toBe(1);
       const response = await client.popRaw('queue/q', {});
@@ -122,12 +128,11 @@ describe.each(['SIGTERM', 'SIGKILL'] as const)(
     });
 
     it('its cursors, groups and subscriptions', async () => {
-      const broker = await launch();
       await push(broker.client, 'q', 5);
       await broker.client.pop('q', { consumerGroup: 'done', autoAck: true, batch: 3 });
       const fresh = { consumerGroup: 'fresh', subscriptionMode: 'new' };
       expect(await broker.client.pop('q', fresh)).toBeUndefined();
-      const client = await restart(broker);
+      const client = await restart();
       const done = await client.pop('q', { consumerGroup: 'done' });
       expect(done?.messages.map(({ offset }) => offset)).toEqual([3, 4]);
       expect(await client.pop('q', { consumerGroup: 'fresh' })).toBeUndefined();
@@ -137,10 +142,9 @@ describe.each(['SIGTERM', 'SIGKILL'] as const)(
     });
 
     it('its leases: they exclude others, and their holder may acknowledge', async () => {
-      const broker = await launch();
       await push(broker.client, 'q', 2);
       const held = await broker.client.pop('q', { consumerGroup: 'g', leaseSeconds: 300 });
-      const client = await restart(broker);
+      const client = await restart();
       expect(await client.pop('q', { consumerGroup: 'g' })).toBeUndefined();
       const { partitionId = '', leaseId = '' } = held ?? {};
       expect(await client.ack([{ transactionId: 't-1', partitionId, leaseId }], 'g')).toMatchObject(
@@ -150,24 +154,21 @@ describe.each(['SIGTERM', 'SIGKILL'] as const)(
     });
 
     it('its expiring leases: they end, and the attempt is counted on', async () => {
-      const broker = await launch();
       await push(broker.client, 'q', 1);
       await broker.client.pop('q', { leaseSeconds: 1 });
-      const client = await restart(broker);
+      const client = await restart();
       const again = await client.pop('q', { wait: true, timeout: 10_000 });
       expect(again?.messages[0]).toMatchObject({ data: 0, deliveryAttempt: 2 });
     });
 
     it('its memory of transaction ids', async () => {
-      const broker = await launch();
       const item = { queue: 'q', payload: 1, transactionId: 't' };
       const [original] = await broker.client.push([item]);
-      const client = await restart(broker);
+      const client = await restart();
       expect(await client.push([item])).toEqual([{ ...original, status: 'duplicate' }]);
     });
 
     it('its dead letters and retry counts', async () => {
-      const broker = await launch();
       await broker.client.configure('q', { retryLimit: 1 });
       await push(broker.client, 'q', 2);
       const fail = async (client: HttpClient): Promise<boolean | undefined> => {
@@ -178,18 +179,17 @@ describe.each(['SIGTERM', 'SIGKILL'] as const)(
         return (await client.ack([named]))[0]?.dlq;
       };
       expect(await fail(broker.client)).toBe(false);
-      const client = await restart(broker);
+      const client = await restart();
       expect(await fail(client)).toBe(true);
-      const again = await restart(broker);
+      const again = await restart();
       expect((await again.queueRow('q'))?.messages).toMatchObject({ deadLetter: 1, total: 2 });
     });
 
     it('its queue options, and forgets deleted queues', async () => {
-      const broker = await launch();
       const configured = await broker.client.configure('kept', { leaseTime: 7, namespace: 'n' });
       await push(broker.client, 'gone', 1);
       await broker.client.deleteQueue('gone');
-      const client = await restart(broker);
+      const client = await restart();
       expect(await client.queues()).toMatchObject([
         { id: configured.queueId, name: 'kept', namespace: 'n', options: configured.options },
       ]);

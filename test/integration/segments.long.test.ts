@@ -11,6 +11,7 @@ import { eventually } from '../support/eventually.ts';
 import { filesWith } from '../support/files-with.ts';
 import { numbered } from '../support/numbered-messages.ts';
 import { fetchBackup, restoredBroker } from '../support/restored-broker.ts';
+import { metric } from '../upgrade/metric.ts';
 
 const ENV = { QUEEN_RAFT_DURABLE_EVERY_BYTES: '65536', QUEEN_ERASE_WITHIN_S: '10' };
 
@@ -20,22 +21,10 @@ async function launch(env = {}) {
   return broker;
 }
 
-async function metric({ url }, name) {
-  const lines = (await (await fetch(`${url}/metrics/prometheus`)).text()).split('\n');
-  return Number(
-    lines
-      .find((line) => line.startsWith(`${name} `))
-      .split(' ')
-      .at(-1),
-  );
-}
-
 /** Waits until the log holds nothing of what is committed now. */
 async function erased(broker) {
   const index = await metric(broker, 'queen_raft_index{kind="committed"}');
-  const isErased = async () =>
-    (await metric(broker, 'queen_store_erased_index')) >= index ||
-    new Promise((resolve) => setTimeout(resolve, 200));
+  const isErased = async () => (await metric(broker, 'queen_store_erased_index')) >= index;
   await eventually('an erasure', isErased, 60_000).catch((cause) => {
     throw new Error(broker.log, { cause });
   });

@@ -200,7 +200,7 @@ async function clearDisks(client: HttpClient): Promise<void> {
   const begun = await eventually('the cluster version', () => send(client, { path, body: {} }));
   const body = { index: (begun as { index: number }).index };
   await expect
-    .poll(() => send(client, { path, body }), { interval: 200, timeout: 120_000 })
+    .poll(() => send(client, { path, body }), { interval: 500, timeout: 120_000 })
     .toMatchObject({ done: true });
 }
 

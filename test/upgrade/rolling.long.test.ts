@@ -2,6 +2,7 @@
 // under load. Old and new members lead in turn, and send each other snapshots.
 
 import { randomUUID } from 'node:crypto';
+import { setTimeout as pause } from 'node:timers/promises';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { logStatus, untilPurged } from '../e2e/cluster/harness/log-start.ts';
@@ -41,7 +42,7 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
 
   /** Shuts a member down gracefully, and starts it from the given build. */
   async function restart(id: number, checkout: string, whileAway?: () => Promise<void>) {
-    expect(await cluster.terminate(id)).toBe(0);
+    expect(await traffic.atFullRate(() => cluster.terminate(id))).toBe(0);
     await whileAway?.();
     cluster.member(id).checkout = checkout;
     await cluster.start(id);
@@ -58,6 +59,7 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
         await untilPurged(cluster.member(other), lastLogIndex, async () => {
           await client.push([{ queue: 'scratch', payload: 'x'.repeat(100_000) }]);
           await client.deleteQueue('scratch');
+          await pause(100);
         });
       }
     });
@@ -67,7 +69,7 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
 
   /** Starts a member of the current build again with the cluster version held at `version`. */
   async function restartHeld(id: number, version: number) {
-    expect(await cluster.terminate(id)).toBe(0);
+    expect(await traffic.atFullRate(() => cluster.terminate(id))).toBe(0);
     cluster.member(id).checkout = CURRENT;
     await cluster.member(id).start({ QUEEN_RAFT_MAX_CLUSTER_VERSION: String(version) });
     await cluster.healthy();
@@ -104,7 +106,7 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
   const versionAt = (id: number) => metric(cluster.member(id), 'queen_cluster_version');
 
   async function lead(id: number) {
-    await cluster.lead(id);
+    await traffic.atFullRate(() => cluster.lead(id));
     await traffic.throughEveryMember();
   }
 

@@ -1,5 +1,6 @@
 // One client of the current SDK, with default forms, works against a cluster of each release, through its
 // upgrade, and uses the cheapest forms afterwards. Its requests go to every member in turn.
+// The checks of capabilities share that upgrade, with clients of their own.
 
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { Queen } from '@queen-ts/client';
@@ -8,6 +9,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { MemberCluster } from '../e2e/cluster/harness/member-cluster.ts';
 import { eventually } from '../support/eventually.ts';
 import { buildRelease } from './build-release.ts';
+import { checkCapabilities } from './capabilities.ts';
 import { metric } from './metric.ts';
 import { clusterVersionOf, CURRENT, RELEASES } from './releases.ts';
 
@@ -37,7 +39,7 @@ function recordResponses() {
 }
 
 it.each(RELEASES)(
-  'loses, repeats and reorders nothing from %s on',
+  'loses, repeats and reorders nothing, and no delay or condition is ignored, from %s on',
   async (commit) => {
     const checkout = await buildRelease(commit);
     const cluster = await MemberCluster.found({ size: 3, checkout });
@@ -77,7 +79,9 @@ it.each(RELEASES)(
     await round();
     expect(saw(/^404 \/api\/v1\/ack\/leases/)).toBe(clusterVersionOf(commit) < 3);
     expect(saw(/^400 \/api\/v1\/push application\/x-queen-push/)).toBe(commit === RELEASES[0]);
+    const capabilities = await checkCapabilities(cluster, clusterVersionOf(commit));
     for (const id of cluster.members) {
+      await capabilities.beforeEachUpgrade();
       expect(await cluster.terminate(id)).toBe(0);
       cluster.member(id).checkout = CURRENT;
       await cluster.member(id).start({ QUEEN_HTTP_WORKERS: '1' });
@@ -89,6 +93,8 @@ it.each(RELEASES)(
         .poll(() => metric(cluster.member(id), 'queen_cluster_version'))
         .toBe(CLUSTER_VERSION_MAX);
     }
+    await capabilities.afterUpgrade();
+    const sawSince = recordResponses();
     skipTime(FORM_REST_MS_MAX);
     const cheapest = [
       /^200 \/api\/v1\/ack\/leases .*x-queen-pop/,
@@ -96,7 +102,7 @@ it.each(RELEASES)(
     ];
     await eventually(
       'the cheapest forms',
-      () => round().then(() => cheapest.every(saw)),
+      () => round().then(() => cheapest.every(sawSince)),
       DEADLINE_MS / 2,
     );
   },

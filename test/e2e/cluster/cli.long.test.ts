@@ -9,7 +9,7 @@ import { TestAuthority } from '@queen-ts/base/testing';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { CURRENT } from '../../upgrade/releases.ts';
-import { cli, ended, startCli } from './backup/operator.ts';
+import { executable, ended, startCli } from './backup/operator.ts';
 import { JOIN, MembershipRoutes } from './harness/membership.ts';
 import { findPlaces, memberAt } from './harness/places.ts';
 import { storedAt } from './harness/push-checks.ts';
@@ -28,7 +28,7 @@ test('one command replaces a lost member, and others move the leadership and shr
   const [first, , lost] = members;
   const url = `--url=${first.url}`;
   const run = async (...args) => {
-    const { code, stdout, stderr } = await cli(...args, url, '-o', 'json');
+    const { code, stdout, stderr } = await executable(...args, url, '-o', 'json');
     expect(code, stderr).toBe(0);
     return JSON.parse(stdout);
   };
@@ -51,7 +51,7 @@ test('one command replaces a lost member, and others move the leadership and shr
   expect(await replaced).toMatchObject({ code: 0, stdout: 'Replaced node 3. Voters: 1, 2, 3.\n' });
   await lost.healthy();
   expect(await storedAt(lost, 'q')).toEqual(['t']);
-  expect((await cli('cluster', 'replace', '3', '--yes', url)).code).toBe(4);
+  expect((await executable('cluster', 'replace', '3', '--yes', url)).code).toBe(4);
 
   expect(await run('cluster', 'remove', '3', '--yes')).toMatchObject({ voters: [1, 2] });
   await lost.kill();
@@ -76,9 +76,10 @@ test('over TLS: a pipe feeds push, Ctrl-C ends tail, and bash completes a queue'
   const node = member(places[0], places, tls);
   await node.spawn();
   const target = [`--url=https://${places[0].http}`, `--ca=${file('ca', authority.cert)}`];
-  const isUp = async () => (await cli('queue', 'configure', 'my:orders', ...target)).code === 0;
+  const isUp = async () =>
+    (await executable('queue', 'configure', 'my:orders', ...target)).code === 0;
   await eventually('the node to serve', isUp, 120_000);
-  expect(await cli('queue', 'list', target[0])).toMatchObject({
+  expect(await executable('queue', 'list', target[0])).toMatchObject({
     code: 2,
     stderr: expect.stringContaining('--ca'),
   });

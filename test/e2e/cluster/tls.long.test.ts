@@ -64,7 +64,7 @@ it(
     await workload.start(client);
     for (const [mode, keys] of ROUNDS) {
       for (const id of cluster.members) {
-        expect(await cluster.terminate(id)).toBe(0);
+        expect(await traffic.atFullRate(() => cluster.terminate(id))).toBe(0);
         cluster.member(id).checkout = CURRENT;
         await cluster.member(id).start({ ...filesOf(id), ...keys, QUEEN_RAFT_TLS_MODE: mode });
         await cluster.healthy();

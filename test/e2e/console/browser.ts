@@ -10,7 +10,8 @@ import { expect, onTestFinished } from 'vitest';
 /** Far beyond what any step takes on a quiet machine. */
 export const WAIT_MS = 60_000;
 
-const NAMES = ['chromium', 'chromium-browser', 'google-chrome'];
+/** The headless shell builds no browser window around each page, which saves CPU time. */
+const NAMES = ['chromium-headless-shell', 'chromium', 'chromium-browser', 'google-chrome'];
 
 /** How to open a page. */
 export interface Visit extends BrowserContextOptions {
@@ -72,7 +73,7 @@ export async function expectText(locator: Locator, expected: string | RegExp): P
     throw new Error(`the page has: ${shown.slice(0, 2000)}`);
   };
   await expect
-    .poll(matches, { timeout: WAIT_MS, interval: 50, message: String(expected) })
+    .poll(matches, { timeout: WAIT_MS, interval: 100, message: String(expected) })
     .toBe(true);
 }
 

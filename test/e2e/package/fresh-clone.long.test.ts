@@ -39,6 +39,8 @@ async function commitWorkingTree(): Promise<void> {
   }
   const git = (...args: string[]) => project.run(['git', ...args], { cwd: clone });
   await git('init');
+  await git('config', 'core.compression', '0');
+  await git('config', 'pack.window', '0');
   await git('add', '--all');
   const settings = ['user.name=test', 'user.email=test@example.invalid', 'commit.gpgsign=false'];
   await git(...settings.flatMap((setting) => ['-c', setting]), 'commit', '--message=Working tree');

@@ -26,8 +26,20 @@ export async function expectResponses(client: HttpClient, reads: readonly Read[]
   await eventually('the node to catch up', () => send(client, barrier), 60_000);
   for (const read of reads) {
     const request = `${read.path} ${JSON.stringify(read.body ?? '')}`;
-    expect.soft(await send(client, read), request).toMatchObject(read.response as object);
+    const response = await send(client, read);
+    if (!includes(response, read.response))
+      expect.soft(response, request).toMatchObject(read.response as object);
   }
+}
+
+/** What `toMatchObject` decides for JSON. That takes far longer, so it only describes a difference. */
+function includes(actual: unknown, expected: unknown): boolean {
+  if (!(actual instanceof Object && expected instanceof Object)) return Object.is(actual, expected);
+  const lengthOf = (value: object): unknown => Array.isArray(value) && value.length;
+  return (
+    lengthOf(actual) === lengthOf(expected) &&
+    Object.entries(expected).every(([key, value]) => includes(Reflect.get(actual, key), value))
+  );
 }
 
 /** The Kafka records and offsets are there, and each producer's last batch is recognised as a repeat. */

@@ -7,7 +7,8 @@ import type { MemberCluster } from '../../e2e/cluster/harness/member-cluster.ts'
 import { eventually } from '../../support/eventually.ts';
 import type { ReceivedResponse } from '../../support/http-client.ts';
 
-const PAUSE_MS = 20;
+/** The pause between a loop's steps. */
+const PAUSE_MS = { FULL_RATE: 20, USUAL: 200 } as const;
 const DEADLINE_MS = 60_000;
 
 /** A request, which is a POST if it has a body. */
@@ -27,6 +28,7 @@ export class Traffic {
   readonly #loops: Promise<void>[] = [];
   #failure: { readonly error: unknown } | undefined;
   #isStopped = false;
+  #pauseMs: number = PAUSE_MS.USUAL;
 
   constructor(cluster: MemberCluster) {
     this.#cluster = cluster;
@@ -37,7 +39,7 @@ export class Traffic {
     const repeat = async (): Promise<void> => {
       while (!this.#isStopped) {
         await step();
-        await pause(PAUSE_MS);
+        await pause(this.#pauseMs);
       }
     };
     this.#loops.push(
@@ -45,6 +47,13 @@ export class Traffic {
         this.#failure ??= { error };
       }),
     );
+  }
+
+  /** Runs `work`, such as a shutdown or a change of leader, while many requests are in flight. */
+  async atFullRate<T>(work: () => Promise<T>): Promise<T> {
+    this.#pauseMs = PAUSE_MS.FULL_RATE;
+    await pause(PAUSE_MS.USUAL);
+    return work().finally(() => (this.#pauseMs = PAUSE_MS.USUAL));
   }
 
   /**
@@ -76,7 +85,7 @@ export class Traffic {
       const response = await this.attempt<T>(request);
       if (response !== undefined) return response;
       assert.ok(!this.#isStopped && performance.now() < giveUpAt, `${request.kind} kept failing`);
-      await pause(PAUSE_MS);
+      await pause(this.#pauseMs);
     }
   }
 
@@ -92,11 +101,12 @@ export class Traffic {
 
   /** Resolves once `outstanding` lists nothing; after the deadline, throws what it lists. */
   async until(outstanding: () => readonly string[]): Promise<void> {
-    const isOver = (): boolean => {
-      if (this.#failure === undefined) assert.deepEqual(outstanding(), []);
-      return true;
-    };
-    await eventually('the clients to make progress', isOver, DEADLINE_MS);
+    const isOver = (): boolean => this.#failure !== undefined || outstanding().length === 0;
+    await eventually('the clients to make progress', isOver, DEADLINE_MS).catch(
+      (cause: unknown) => {
+        throw new Error(`outstanding: ${outstanding().join(', ')}`, { cause });
+      },
+    );
     if (this.#failure !== undefined) throw this.#failure.error;
   }
 

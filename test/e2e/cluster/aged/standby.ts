@@ -4,7 +4,7 @@ import { reservePort } from '@queen-ts/base/testing';
 import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../../../support/eventually.ts';
 import { expectJson } from '../../../support/http-client.ts';
-import { cli } from '../backup/operator.ts';
+import { executable } from '../backup/operator.ts';
 import type { WorkloadKind } from '../chaos/workloads.ts';
 import { MemberProcess } from '../harness/member-process.ts';
 import type { NamedVerdict } from '../workloads/workload.ts';
@@ -37,7 +37,7 @@ export async function planStandby(
   };
   const switchOver = async (): Promise<boolean> => {
     await pause(1000);
-    const { code, stderr } = await cli(
+    const { code, stderr } = await executable(
       'standby',
       'switch',
       '--yes',

@@ -15,7 +15,7 @@ import { JOIN, MembershipRoutes } from '../harness/membership.ts';
 import { findPlaces, memberAt } from '../harness/places.ts';
 import { storedAt, untilStored } from '../harness/push-checks.ts';
 import { SteadyPushes } from '../harness/steady-pushes.ts';
-import { cli, dieAtStep, ended, pushSome, refusalOf, startCli, stored } from './operator.ts';
+import { executable, dieAtStep, ended, pushSome, refusalOf, startCli, stored } from './operator.ts';
 
 const TEST_MS = 180_000;
 const SLOW = ['--rate', '0.1'];
@@ -76,7 +76,7 @@ it(
     );
     await untilStored(pushes, 20);
     acknowledged = [...pushes.stored];
-    const created = await cli('backup', 'create', file, '--url', follower.url, '-o', 'json');
+    const created = await executable('backup', 'create', file, '--url', follower.url, '-o', 'json');
     await pushes.stop();
     expect(JSON.parse(created.stdout)).toMatchObject({ sizeBytes: (await stat(file)).size });
     expect((await stat(file)).mode & 0o077).toBe(0);
@@ -101,7 +101,7 @@ it(
   'keeps the previous file when the node is killed during a backup',
   async () => {
     const good = await readFile(file);
-    const run = cli('backup', 'create', file, '--url', follower.url, ...SLOW);
+    const run = executable('backup', 'create', file, '--url', follower.url, ...SLOW);
     await untilStreaming('queen.backup');
     await Promise.all(cluster.members.map((id) => cluster.kill(id)));
     expect(await run).toMatchObject({ code: 2, stderr: expect.stringContaining('cut off') });
@@ -118,12 +118,12 @@ it(
   async () => {
     const dir = join(folder, 'refused');
     await writeFile(`${file}.cut`, (await readFile(file)).subarray(0, -1));
-    const cut = await cli('backup', 'restore', `${file}.cut`, '--dir', dir);
+    const cut = await executable('backup', 'restore', `${file}.cut`, '--dir', dir);
     expect(cut).toMatchObject({ code: 1, stderr: expect.stringContaining('truncated') });
     expect(existsSync(dir)).toBe(false);
     await mkdir(dir);
     await writeFile(join(dir, 'notes'), '');
-    const occupied = await cli('backup', 'restore', file, '--dir', dir);
+    const occupied = await executable('backup', 'restore', file, '--dir', dir);
     expect(occupied).toMatchObject({ code: 1, stderr: expect.stringContaining('not empty') });
     expect(await readdir(dir)).toEqual(['notes']);
   },
@@ -143,7 +143,7 @@ it(
       expect(existsSync(join(dir, 'identity.json'))).toBe(false);
     }
     expect(await refusalOf(first)).toContain('`queen-ts backup restore` was interrupted');
-    const restored = await cli('backup', 'restore', file, '--dir', dir, '-o', 'json');
+    const restored = await executable('backup', 'restore', file, '--dir', dir, '-o', 'json');
     const { newClusterId, contents } = JSON.parse(restored.stdout);
     expect(newClusterId).not.toBe(contents.clusterId);
 

@@ -269,7 +269,7 @@ test('an outage of the target holds the log only for a while, and a new chain fo
   const awayMs = Date.now();
   const pushed = await pushSome(broker.client, { name: 'a', count: 40, sizeBytes: 20_000 });
   await backup.said('starting a new chain');
-  expect(await metricOf(broker, 'queen_raft_log_first_index')).toBeGreaterThan(10);
+  await expect.poll(() => metricOf(broker, 'queen_raft_log_first_index')).toBeGreaterThan(10);
   expect((await metricOf(broker, RESTORABLE)) * 1000).toBeLessThan(awayMs);
   renameSync(`${target}-away`, target);
   await backup.caughtUp();

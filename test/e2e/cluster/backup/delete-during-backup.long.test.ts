@@ -14,8 +14,8 @@ import { metric } from '../../../upgrade/metric.ts';
 import { MemberCluster } from '../harness/member-cluster.ts';
 import { cli } from './operator.ts';
 
-const [PUSHES, KEPT, DROPPED] = [100, 40, 24];
-const POLLING = { interval: 250, timeout: 150_000 };
+const [PUSHES, KEPT, DROPPED] = [60, 40, 24];
+const POLLING = { interval: 1000, timeout: 150_000 };
 
 function payloadOf(n: number): string {
   return createHash('shake256', { outputLength: 15_000 }).update(`${n}`).digest('base64');
@@ -72,8 +72,8 @@ it.each([3, 4])(
     await client.deleteQueue('drop');
     const startMs = performance.now();
     const haveOthersReclaimed = async () => {
-      // At 400 KB a second, the backup outlasts the deadline.
-      await readUpTo(400 * (performance.now() - startMs));
+      // At 240 KB a second, the backup outlasts the deadline.
+      await readUpTo(240 * (performance.now() - startMs));
       return (await hasReclaimed(2)) && hasReclaimed(3);
     };
     await expect.poll(haveOthersReclaimed, POLLING).toBe(true);

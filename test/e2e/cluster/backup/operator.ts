@@ -1,12 +1,15 @@
-// What an operator does in the tests of backup and recovery: runs the `queen-ts` executable, and
+// What an operator does in the tests of backup and recovery: runs `queen-ts` commands, and
 // pushes and reads messages.
 
 import { spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
 import { entryOf, INHERITED_ENVIRONMENT, launchBroker } from '@queen-ts/bench/launcher';
+import { runCli } from '@queen-ts/cli';
 import { within } from '../../../support/eventually.ts';
 import type { HttpClient } from '../../../support/http-client.ts';
 import { outputOf } from '../../../support/output-of.ts';
@@ -16,6 +19,7 @@ import { CURRENT } from '../../../upgrade/releases.ts';
 import type { MemberProcess } from '../harness/member-process.ts';
 
 const DEADLINE_MS = 120_000;
+const VERSION: string = JSON.parse(readFileSync(join(CURRENT, 'package.json'), 'utf8')).version;
 const DIE_AT_STEP = new URL('die-at-step.ts', import.meta.url).href;
 
 /** Starts the executable. */
@@ -36,8 +40,37 @@ export async function ended(child: ChildProcess): Promise<ToolRun> {
 }
 
 /** Runs the executable. */
-export function cli(...args: string[]): Promise<ToolRun> {
+export function executable(...args: string[]): Promise<ToolRun> {
   return ended(startCli(args));
+}
+
+/** Runs a command in this process, which saves the start of the executable. Offline operations still get a process. */
+export async function cli(...args: string[]): Promise<ToolRun> {
+  const output = { stdout: '', stderr: '' };
+  const writeOut = (text: string): void => void (output.stdout += text);
+  const running = runCli(args, {
+    version: VERSION,
+    env: {},
+    writeOut,
+    writeBytes: (bytes) => writeOut(Buffer.from(bytes).toString()),
+    writeError: (text) => void (output.stderr += text),
+    async runBroker({ env, args: brokerArgs = [], input = [], onOutput = writeOut }) {
+      const environment = env as Record<string, string>;
+      const child = launchBroker({
+        entry: entryOf(),
+        args: brokerArgs,
+        environment,
+        stdio: 'pipe',
+      });
+      // A child that ends before its input does has said why.
+      pipeline(input, child.stdin!, () => {});
+      const { code, stdout, stderr } = await ended(child);
+      output.stderr += stderr;
+      onOutput(stdout);
+      return code ?? 128;
+    },
+  });
+  return { code: await within('the end of a command', running, DEADLINE_MS), ...output };
 }
 
 /** Runs an offline operation as the executable does, and kills it at a step. Resolves with whether it got there. */

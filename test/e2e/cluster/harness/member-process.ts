@@ -1,12 +1,14 @@
 // One member of a test cluster: a broker process with a node id, a client, and ways to inject faults.
 
 import { readFile } from 'node:fs/promises';
+import { setTimeout as pause } from 'node:timers/promises';
 import { BrokerProcess } from '@queen-ts/bench/broker-process';
 import type { BrokerSetup, Environment, Exit } from '@queen-ts/bench/broker-process';
 import { entryOf } from '@queen-ts/bench/launcher';
 import { HttpClient } from '../../../support/http-client.ts';
 import type { Meddled, Meddling } from '../faults/meddle.ts';
 
+const HEALTH = { POLL_MS: 100, DEADLINE_MS: 60_000 } as const;
 const MEDDLE = new URL('../faults/meddle.ts', import.meta.url).href;
 
 /** Where a member is and what it is started with. */
@@ -41,11 +43,25 @@ export class MemberProcess extends BrokerProcess {
     return super.spawn({ ...this.settings, ...overrides });
   }
 
+  /** Polls less often than a benchmark does, because the wait includes an election. */
+  override async healthy(): Promise<void> {
+    const giveUpMs = performance.now() + HEALTH.DEADLINE_MS;
+    while (!(await this.#responds('/health', HEALTH.DEADLINE_MS))) {
+      if (performance.now() > giveUpMs)
+        throw new Error(`member ${this.id} is not healthy:\n${this.log.slice(-4000)}`);
+      await pause(HEALTH.POLL_MS);
+    }
+  }
+
   /** Whether the process responds within so many milliseconds. */
-  async isLive(withinMs: number): Promise<boolean> {
+  isLive(withinMs: number): Promise<boolean> {
+    return this.#responds('/health/live', withinMs);
+  }
+
+  async #responds(route: string, withinMs: number): Promise<boolean> {
     try {
       const signal = AbortSignal.timeout(withinMs);
-      return (await this.client.request('GET', '/health/live', { signal })).status === 200;
+      return (await this.client.request('GET', route, { signal })).status === 200;
     } catch {
       return false;
     }

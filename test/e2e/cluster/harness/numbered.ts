@@ -1,6 +1,7 @@
 // Numbered messages that do not compress, and the check that a member returns them all from its own files.
 
 import { createHash } from 'node:crypto';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect } from 'vitest';
 import { eventually } from '../../../support/eventually.ts';
 import type { MemberProcess } from './member-process.ts';
@@ -46,7 +47,10 @@ export async function expectNumbered(
   for (const endMs = Date.now() + 90_000; numbers.length < count && Date.now() < endMs;) {
     const { status, text } = await client.request('GET', path);
     expect([200, 204, 503], text).toContain(status);
-    if (status !== 200) continue;
+    if (status !== 200) {
+      await pause(50);
+      continue;
+    }
     const { messages } = JSON.parse(text) as {
       messages: {
         data: { number: number; data: string };
@@ -70,8 +74,4 @@ export async function expectNumbered(
   expect(numbers.toSorted((a, b) => a - b)).toEqual([...Array(count).keys()]);
 }
 
-/** Reads a metric that has no labels. */
-export async function metricOf({ client }: MemberProcess, name: string): Promise<number> {
-  const { text } = await client.request('GET', '/metrics/prometheus');
-  return Number(new RegExp(`^${name} (\\S+)$`, 'm').exec(text)?.[1]);
-}
+export { metric as metricOf } from '../../../upgrade/metric.ts';

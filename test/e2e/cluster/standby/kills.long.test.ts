@@ -19,22 +19,25 @@ const TIMEOUT = { timeout: 900_000 };
 const PROMOTION_STEPS = [1, 2, 3, 4, 5, 6, 7, 8];
 const SEED_STEPS = 24;
 
-/** Pauses after a failure, since half of the nodes refuse at once. */
+/** The source is fenced by then, and the command only waits for nodes that were killed. */
+const FULL_LOAD_MS_MAX = 3000;
+
+/** Pauses after every request, which leaves the CPU to nodes that start. */
 class PatientClient extends MemberClient {
-  /** Pauses after every request, which leaves the CPU to nodes that start. */
-  static isSlow = false;
+  /** Until then it pauses only after a failure, since half of the nodes refuse at once. */
+  static hurriesUntilMs = 0;
 
   override async ask(...request: Parameters<MemberClient['ask']>) {
     const asked = await super.ask(...request);
-    if (PatientClient.isSlow) await pause(200);
+    if (performance.now() > PatientClient.hurriesUntilMs) await pause(400);
     else if (asked.outcome.kind !== 'ok') await pause(50);
     return asked;
   }
 }
 
-async function underLightLoad(work: () => Promise<unknown>) {
-  PatientClient.isSlow = true;
-  await work().finally(() => (PatientClient.isSlow = false));
+async function underFullLoad(work: () => Promise<unknown>) {
+  PatientClient.hurriesUntilMs = performance.now() + FULL_LOAD_MS_MAX;
+  await work().finally(() => (PatientClient.hurriesUntilMs = 0));
 }
 
 async function startLoad(urls: string[]) {
@@ -49,7 +52,7 @@ async function startLoad(urls: string[]) {
   const confirmed = () => workload.pushes.filter(({ outcome }) => outcome.kind === 'ok').length;
   const progress = async () => {
     const before = confirmed();
-    await eventually('confirmed pushes', () => confirmed() > before + 20, WAIT_MS);
+    await underFullLoad(() => expect.poll(confirmed).toBeGreaterThan(before + 20));
   };
   const contentsOf = async (site: Site) => {
     const client = new MemberClient(site.urls, rng());
@@ -80,11 +83,9 @@ test('a node that is killed at a step of its seeding ends with a whole copy', TI
   const [node] = standby.follow(source).nodes;
   for (let step = 1; step <= SEED_STEPS; step += 1) {
     await standby.wipe();
-    await underLightLoad(async () => {
-      await node.spawn({ DIE_AT_STEP: String(step) });
-      expect((await node.exited(WAIT_MS)).signal, node.log).toBe('SIGKILL');
-      await standby.start();
-    });
+    await node.spawn({ DIE_AT_STEP: String(step) });
+    expect((await node.exited(WAIT_MS)).signal, node.log).toBe('SIGKILL');
+    await standby.start();
     await standby.caughtUp(source);
   }
   await load.stop();
@@ -137,11 +138,11 @@ test('switches there and back lose nothing, whichever step is interrupted', TIME
   for (const [round, fault] of SWITCH_FAULTS.entries()) {
     if (round > 0) {
       await standby.wipe();
-      await underLightLoad(() => standby.follow(source).start());
+      await standby.follow(source).start();
     }
     await load.progress();
     const run = () => source.command('switch', '--to', standby.urls.join(','));
-    await fault(source, standby, run);
+    await underFullLoad(() => fault(source, standby, run));
     await Promise.all([source.start(), standby.revive()]);
 
     expect(await repeated(run)).toContain('nothing was lost');
@@ -152,6 +153,7 @@ test('switches there and back lose nothing, whichever step is interrupted', TIME
   }
   await load.stop();
   urls.splice(0, urls.length, ...source.urls);
+  PatientClient.hurriesUntilMs = Infinity;
   await load.workload.settle();
 
   for (const verdict of load.workload.judge(await load.contentsOf(source)))
@@ -169,8 +171,7 @@ test.for(DISASTERS)(
     await standby.follow(source).start();
     const load = await startLoad(source.urls);
     await load.progress();
-    await standby.caughtUp(source);
-    await source.kill();
+    await underFullLoad(() => standby.caughtUp(source).then(() => source.kill()));
     await load.stop();
     const promoteEverywhere = () =>
       Promise.allSettled(

@@ -1,5 +1,6 @@
 // One site of a test: a node or three, which are started as a source or as the standby of another site.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import type { BrokerSetup, Environment } from '@queen-ts/bench/broker-process';
 import type { LinkStatus } from '@queen-ts/client';
 import { onTestFinished } from 'vitest';
@@ -11,6 +12,7 @@ import { logStatus } from '../harness/log-start.ts';
 import { MemberProcess } from '../harness/member-process.ts';
 import { findPlaces, memberSettings } from '../harness/places.ts';
 
+const REPEAT_MS = 500;
 const TOKEN = 'a-link-token-of-a-test';
 const DIE_AT_STEP = new URL('die-at-step.ts', import.meta.url).href;
 
@@ -132,8 +134,9 @@ export class Site {
 export function repeated(run: () => Promise<ToolRun>): Promise<string> {
   const attempt = async (): Promise<string> => {
     const { code, stdout, stderr } = await run();
-    if (code !== 0) throw new Error(stderr);
-    return stdout;
+    if (code === 0) return stdout;
+    await pause(REPEAT_MS);
+    throw new Error(stderr);
   };
   return eventually('a command to succeed', attempt, WAIT_MS);
 }

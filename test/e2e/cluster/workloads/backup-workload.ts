@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream/promises';
 import { setTimeout as pause } from 'node:timers/promises';
 import { BrokerProcess, makeDataDir } from '../../../support/broker-process.ts';
-import { cli } from '../backup/operator.ts';
+import { executable } from '../backup/operator.ts';
 import { checkBackup } from '../checkers/backups.ts';
 import type { NodeContents } from '../history/records.ts';
 import { Findings } from '../history/verdict.ts';
@@ -81,7 +81,7 @@ export class BackupWorkload implements Workload {
     const node = await BrokerProcess.launch({
       fillDataDir: async (dir) => {
         const file = join(this.#folder, name);
-        const { code, stderr } = await cli('backup', 'restore', file, '--dir', dir);
+        const { code, stderr } = await executable('backup', 'restore', file, '--dir', dir);
         if (code !== 0) throw new Error(`a complete backup was not restored: ${stderr}`);
       },
     });

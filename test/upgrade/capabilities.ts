@@ -1,0 +1,59 @@
+// The current SDK against a cluster of each release, which has no list of capabilities, and through its upgrade.
+// A delay or a condition is honoured or refused, and never ignored.
+
+import { Queen } from '@queen-ts/client';
+import { expect, onTestFinished } from 'vitest';
+import type { MemberCluster } from '../e2e/cluster/harness/member-cluster.ts';
+
+const REFUSED = expect.stringMatching(/^(not_supported|cluster_version)$/);
+
+const QUEUE = 'guarded';
+
+/** Checks a cluster of the release with this cluster version, and returns the checks of its upgrade. */
+export async function checkCapabilities(cluster: MemberCluster, version: number) {
+  const connect = () => {
+    const options = { loadBalancingStrategy: 'round-robin', handleSignals: false } as const;
+    const queen = new Queen({ urls: cluster.urls, retryDelayMillis: 20, ...options });
+    onTestFinished(() => queen.close());
+    return queen;
+  };
+  /** Each call would store a message at once if its field were ignored. */
+  const outcomesOf = (queen: Queen) => {
+    const ahead = { expectedOffset: 7 };
+    const calls = [
+      queen.queue(QUEUE).send(1, { delay: '1h' }),
+      queen.queue(QUEUE).send(1, ahead),
+      queen.transaction().queue(QUEUE).send(1, ahead).commit(),
+    ];
+    return Promise.all(
+      calls.map((it) => it.then(({ status }) => status).catch(({ code }) => code)),
+    );
+  };
+  const expectedAt = (version: number) => [
+    version >= 3 ? 'scheduled' : REFUSED,
+    ...Array(2).fill(version >= 5 ? 'conflict' : REFUSED),
+  ];
+  const queen = connect();
+  await queen.queue(QUEUE).create();
+  expect(await queen.admin.hasCapability('kv')).toBeUndefined();
+  const history = await Array.fromAsync(queen.queue(QUEUE).partition('p').history()).catch(
+    ({ code }) => code,
+  );
+  // The first release ignores the field of a consistent fetch.
+  expect(history).toEqual(version === 1 || version >= 5 ? [] : 'not_supported');
+
+  return {
+    async beforeEachUpgrade(): Promise<void> {
+      // A new client may ask an old or a new member for the list.
+      const clients = [queen, connect(), connect(), connect()];
+      for (const outcomes of await Promise.all(clients.map(outcomesOf)))
+        expect(outcomes).toEqual(expectedAt(version));
+    },
+    async afterUpgrade(): Promise<void> {
+      const fresh = connect();
+      await expect.poll(() => fresh.admin.hasCapability('conditionalAppends')).toBe(true);
+      for (const client of [queen, fresh]) expect(await outcomesOf(client)).toEqual(expectedAt(5));
+      expect(await queen.queue(QUEUE).wait(false).pop()).toEqual([]);
+    },
+  };
+}
