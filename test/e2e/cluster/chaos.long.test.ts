@@ -41,6 +41,7 @@ it(
       workloads: WORKLOADS.filter(({ isCostly }) => !isCostly),
       faults: FAULTS,
       durationMs: 0,
+      roundMsMin: 250,
       limitMs: LIMIT_MS,
       rng,
       fork: () => new SeededRng(rng.u32()),

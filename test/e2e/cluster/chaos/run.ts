@@ -6,7 +6,7 @@ import type { Rng } from '@queen-ts/base';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readContents } from '../workloads/contents.ts';
 import { MemberClient } from '../workloads/member-client.ts';
-import type { NamedVerdict, Workload } from '../workloads/workload.ts';
+import type { NamedVerdict, Workload, WorkloadContext } from '../workloads/workload.ts';
 import { checkAvailability } from '../checkers/availability.ts';
 import type { Availability } from '../checkers/availability.ts';
 import { checkRunTime } from '../checkers/run-time.ts';
@@ -35,7 +35,7 @@ export interface ChaosReport {
 }
 
 /** What a run is made of. */
-export interface ChaosPlan extends ChaosCluster {
+export interface ChaosPlan extends ChaosCluster, Pick<WorkloadContext, 'roundMsMin'> {
   readonly workloads: readonly WorkloadKind[];
   /** Injected in this order, over and over. */
   readonly faults: readonly Fault[];
@@ -51,10 +51,10 @@ export interface ChaosPlan extends ChaosCluster {
 
 /** Runs and judges. Every fault is injected at least once, however long that takes. */
 export async function runChaos(plan: ChaosPlan): Promise<ChaosReport> {
-  const { cluster, kafkaAddresses, fork, limitMs } = plan;
+  const { cluster, kafkaAddresses, fork, limitMs, roundMsMin } = plan;
   const startMs = performance.now();
   const stalls = new StallMeter();
-  const context = { client: () => new MemberClient(cluster.urls, fork()), rng: fork };
+  const context = { client: () => new MemberClient(cluster.urls, fork()), rng: fork, roundMsMin };
   const workloads: Workload[] = [];
   const surroundings = { urls: cluster.urls, kafkaAddresses, earlier: workloads };
   for (const kind of plan.workloads) workloads.push(kind.make(context, surroundings));

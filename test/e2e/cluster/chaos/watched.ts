@@ -6,6 +6,7 @@ import type { MemberCluster } from '../harness/member-cluster.ts';
 import { SteadyPushes } from '../harness/steady-pushes.ts';
 import type { Happening } from './happening.ts';
 
+const PAUSE_MS = 20;
 const STORED_MIN = 5;
 const STORED_DEADLINE_MS = 60_000;
 
@@ -18,7 +19,7 @@ export async function watched(
 ): Promise<Happening> {
   const clients = cluster.urls.map((url) => new HttpClient(url));
   watchCount += 1;
-  const pushes = new SteadyPushes(clients, `chaos-steady-${watchCount}`);
+  const pushes = new SteadyPushes(clients, `chaos-steady-${watchCount}`, PAUSE_MS);
   const untilMore = async (): Promise<void> => {
     const count = pushes.stored.length + STORED_MIN;
     const isMore = (): boolean => pushes.stored.length >= count;

@@ -1,5 +1,6 @@
 // What the workloads have in common: a queue of their own, single messages, and a drained queue.
 
+import { setTimeout as pause } from 'node:timers/promises';
 import { eventually } from '../../../support/eventually.ts';
 import type { ReceivedResponse } from '../../../support/http-client.ts';
 import type { Batch, Message } from '../../../support/wire.ts';
@@ -70,7 +71,8 @@ export async function whileRunning(
   step: (client: MemberClient, round: number) => Promise<unknown>,
 ): Promise<void> {
   const client = context.client();
-  for (let round = 0; !signal.aborted; round += 1) await step(client, round);
+  for (let round = 0; !signal.aborted; round += 1)
+    await Promise.all([step(client, round), context.roundMsMin && pause(context.roundMsMin)]);
   client.close();
 }
 

@@ -11,6 +11,8 @@ export interface WorkloadContext {
   readonly client: () => MemberClient;
   /** A stream of random numbers of its own for each concurrent user. */
   readonly rng: () => Rng;
+  /** The shortest time that a round of a user's loop takes. Absent: loops run as fast as the cluster responds. */
+  readonly roundMsMin?: number | undefined;
   /** Whether writes may be refused because a disk is full. */
   readonly mayFillDisk?: boolean;
 }
