@@ -244,6 +244,65 @@ describe('an erasure leaves what did not come from its queue', () => {
     },
   );
 
+  it.each(['timer', 'push'])(
+    'the copy of a %s into a reader that was deleted since',
+    async (kind) => {
+      const { queen, push, send, take } = await setUp();
+      await queen.queue('hub').config({ from: 'orders' }).create();
+      await queen.queue('chained').config({ from: 'hub' }).create();
+      await push(1);
+      await take(queen.queue('chained').group('first'));
+      if (kind === 'push') await queen.queue('hub').config({ from: null }).create();
+      for (const partition of ['c1', 'own']) {
+        const timer = {
+          op: 'schedule',
+          queue: 'hub',
+          partition,
+          timerKey: 'k',
+          payload: 'Mw==',
+          delayMs: 0,
+        };
+        await (kind === 'push'
+          ? queen.queue('hub').send(3, { partition })
+          : send('POST', '/timers', [timer]));
+      }
+      await take(queen.queue('chained').group('second'));
+      await queen.admin.erasePartition('hub', 'own');
+      expect((await queen.admin.findEntity('own')).queues).toEqual([]);
+      expect((await send('DELETE', '/resources/queues/hub?force=true')).status).toBe(200);
+      expect((await send('DELETE', '/resources/queues/orders/partitions/c1')).json.code).toBe(
+        'has_copies',
+      );
+      expect((await queen.admin.findEntity('c1')).queues).toMatchObject([
+        { queue: 'chained', messages: 2 },
+        { queue: 'orders' },
+      ]);
+    },
+  );
+
+  it('a pending timer in a reader of two sources, without a refusal', async () => {
+    const { queen, send } = await setUp();
+    await queen.queue('other').create();
+    await queen
+      .queue('hub')
+      .config({ from: ['orders', 'other'] })
+      .create();
+    await send('POST', '/timers', [
+      {
+        op: 'schedule',
+        queue: 'hub',
+        partition: 'c1',
+        timerKey: 'k',
+        payload: 'Mw==',
+        delayMs: 1e6,
+      },
+    ]);
+    await queen.admin.erasePartition('orders', 'c1');
+    expect((await queen.admin.findEntity('c1')).queues).toMatchObject([
+      { queue: 'hub', timers: 1 },
+    ]);
+  });
+
   it.each([
     ['a pending timer', undefined, [{ queue: 'hub', messages: 0, timers: 1 }]],
     ['a fired timer', 'has_copies', [{ messages: 2 }, { messages: 2 }, { messages: 1 }]],

@@ -63,8 +63,8 @@ function failMessages(driver: EngineDriver): boolean {
 
 /** Links the oldest messages of each queue, and all that have come of links, to random queues. Returns how many it stored. */
 function linkMessages(dice: Dice, driver: EngineDriver): number {
-  // A queue without a deduplication window stores every link.
-  const targets = QUEUES.filter((it) => driver.engine.view(0).queueNamed(it)!.dedupUs > 0);
+  // A reading queue refuses links.
+  const targets = QUEUES.filter((it) => !driver.engine.view(0).queueNamed(it)!.isReader);
   const take = (queue: string) =>
     driver.pop({ queue, group: 'links', batch: 1000, partitions: 0, autoAck: true }).messages;
   let messages = QUEUES.flatMap((queue) => take(queue).slice(0, 2));

@@ -34,3 +34,16 @@ it(`links that share transaction ids are told apart, also once they are removed:
     if (dice.chance(0.1)) driver.cycle(() => driver.engine.planRetention(100));
   }
 });
+
+it('a pushed message does not return, also behind a link of the same id that a longer window has brought back', () => {
+  const driver = new EngineDriver();
+  const take = (queue) => driver.pop({ queue, batch: 9, autoAck: true }).messages.at(-1);
+  driver.configure('home', { dedupWindowSeconds: 1 });
+  driver.push({ queue: 'in', id: 't' });
+  link(driver, take('in'), { queue: 'home' });
+  driver.wait(2);
+  driver.push({ queue: 'home', id: 't' });
+  driver.configure('home', { dedupWindowSeconds: 3600 });
+  expect(link(driver, take('home'), { queue: 'away' })).toBe(true);
+  expect(link(driver, take('away'), { queue: 'home' })).toBe(false);
+});

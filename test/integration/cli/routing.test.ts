@@ -141,6 +141,16 @@ test.each([
   expect((await run('export')).out === before.out).toBe(problem !== undefined);
 });
 
+test('a file that repeats an inherited option is unchanged the second time', async () => {
+  const { run } = await startCli();
+  const source = { name: 'a', options: { retentionEnabled: true, retentionSeconds: 99 } };
+  const input = JSON.stringify([source, readerOf('r', 'a', { retentionSeconds: 99 })]);
+  await run('apply -f -', { input });
+  const { code, out, error } = await run('apply -f -', { input });
+  expect(code).toBe(0);
+  expect(out + error).not.toContain('retentionSeconds');
+});
+
 test('doctor names a backlog from before a route that no group reads', async () => {
   const { run, queen } = await startCli();
   await queen.queue('a').config({ preset: 'jobs' }).create();

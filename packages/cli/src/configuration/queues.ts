@@ -27,8 +27,8 @@ export async function planQueue(
   const before = await findQueue(queen, name);
   const { options: stored = {}, kafkaConfigs: oldConfigs = {} } = before ?? {};
   const { reads } = manifest;
-  // The file does not state what a reading queue inherits.
-  const old: QueueConfig = reads ? withoutInherited(stored) : stored;
+  // The file need not state what a reading queue inherits.
+  const old: QueueConfig = reads ? withoutInherited(stored, manifest.options) : stored;
   const ofRoute = await routeChanges(queen, before?.route, reads);
   const route = ofRoute.length > 0 ? routeOptions(reads) : {};
   const options = { ...keptOptions(manifest, old), ...manifest.options };
@@ -69,7 +69,10 @@ export async function planQueue(
       ...(setsConfigs && { kafkaConfigs: { configs } }),
     });
   };
-  const remarks = ineffectiveSettings(manifest, options).map((it) => `Queue ${name}: ${it}`);
+  const remarks = ineffectiveSettings(
+    manifest,
+    reads ? { retentionEnabled: true, ...options } : options,
+  ).map((it) => `Queue ${name}: ${it}`);
   const changes = [...ofOptions, ...ofConfigs];
   const needs = new Map<string, string>(neededCapabilities(old, options));
   if (reads) needs.set('reads', 'routing');

@@ -40,8 +40,10 @@ export const reads: Field<Reads> = mapping(
   'from',
 );
 
-export function withoutInherited(options: QueueConfig): QueueConfig {
-  return Object.fromEntries(Object.entries(options).filter(([name]) => !INHERITED.has(name)));
+export function withoutInherited(options: QueueConfig, kept: QueueConfig = {}): QueueConfig {
+  return Object.fromEntries(
+    Object.entries(options).filter(([name]) => name in kept || !INHERITED.has(name)),
+  );
 }
 
 /** The field `reads` for a queue's route; undefined if it reads nothing. */

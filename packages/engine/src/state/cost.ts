@@ -100,10 +100,9 @@ export function pushCost(context: PlanContext, command: PushCommand): Cost {
   const { state, scope, limits } = context;
   const { groupColumns, queues, text, producerSub } = command;
   const headBytes = BLOCK_HEADER_SIZE + (producerSub === null ? 0 : utf8Size(producerSub));
-  let bytes =
-    command.expectedOffsets || command.madeBy === 'engine'
-      ? (groupColumns.length / PUSH_GROUP.WIDTH + 2 * queues.length) * MARK_BYTES
-      : 0;
+  let bytes = command.expectedOffsets
+    ? (groupColumns.length / PUSH_GROUP.WIDTH + 2 * queues.length) * MARK_BYTES
+    : 0;
   let work = command.itemCount * WORK.MESSAGE;
   const known: (QueueState | undefined)[] = [];
   for (const name of queues) {
@@ -123,6 +122,7 @@ export function pushCost(context: PlanContext, command: PushCommand): Cost {
     // Cap the size: a larger block is refused.
     bytes += Math.min(headBytes + messageBytes(command, group), limits.entryBytesMax);
     bytes += PARTITION_EFFECTS_BYTES + nameLength;
+    if (queue?.routing?.route !== undefined) bytes += MARK_BYTES;
     if (queue === undefined) work += WORK.PARTITION + newNameWork(nameLength);
     else if (isWide) {
       const row = state.partitions.names.find(queue.number, text, nameStart, nameLength);

@@ -76,6 +76,8 @@ export interface PushLink {
   readonly isMismatch?: boolean | undefined;
   /** Where the link's target has the message already, under a generated transaction id. Needs cluster version 6. */
   readonly original?: { readonly source: number; readonly offset: number } | undefined;
+  /** The source is itself a link or a copy, so the target may have got the message by a push. */
+  readonly isPassedOn?: boolean;
 }
 
 /**

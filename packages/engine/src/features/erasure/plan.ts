@@ -31,7 +31,7 @@ const TRACES_MAX = 128;
 /** Plans one step. Timers and traces can exist without their queue. */
 export function planErase(context: PlanContext, command: Command): OutcomeFor<'erase'> {
   const { counts, from = START } = command;
-  if (command.onlyCopies === true && from.removed === undefined && isShared(context, command))
+  if (command.copiesOf !== undefined && from.removed === undefined && isShared(context, command))
     return { kind: 'erase', counts: undefined, next: undefined };
   return { kind: 'erase', counts, next: counts && step(context, command, from) };
 }
@@ -40,7 +40,7 @@ function isShared({ state, scope }: PlanContext, command: Command): boolean {
   const queue = scope.queueNamed(command.queue);
   const name = encodeUtf8(command.partition);
   const row = queue ? state.partitions.names.find(queue.number, name, 0, name.length) : 0;
-  return row !== 0 && hasDirectMessages(state, row);
+  return row !== 0 && hasDirectMessages(state, row, scope.queueNamed(command.copiesOf!));
 }
 
 function step(context: PlanContext, command: Command, from: Progress): Progress | undefined {

@@ -40,11 +40,18 @@ export function* withOriginals(
 ): Read<PushCommand> {
   if (view.state.clusterVersion < SINCE_VERSION.returningLinks) return push;
   const candidates = new Map<number, Candidate>();
+  const passedOn = new Set<number>();
   for (const [i, { position, offset }] of push.links!.entries()) {
     if (view.spend(8)) yield;
     const it = found[i];
-    if (it === undefined || it.message.transactionId !== it.message.id) continue;
+    if (it === undefined) continue;
     const { headers, id, createdUs } = it.message;
+    if (it.message.transactionId !== id) {
+      const source = view.state.queueOf(view.state.partitions.numbers.get(it.number));
+      if (source?.routing?.route !== undefined || firstLinkOf(headers) !== undefined)
+        passedOn.add(position);
+      continue;
+    }
     const first: Origin = JSON.parse(firstLinkOf(headers) ?? 'null') ?? { ...it, offset };
     candidates.set(position, { position, first, id: parseUuid(id)!, createdUs });
   }
@@ -66,10 +73,14 @@ export function* withOriginals(
       [...items].flatMap((it) => candidates.get(it) ?? []),
     );
   }
-  if (originals.size === 0) return push;
+  if (originals.size + passedOn.size === 0) return push;
   return {
     ...push,
-    links: push.links!.map((it) => ({ ...it, original: originals.get(it.position) })),
+    links: push.links!.map((it) => ({
+      ...it,
+      original: originals.get(it.position),
+      isPassedOn: passedOn.has(it.position),
+    })),
   };
 }
 

@@ -34,7 +34,7 @@ export function* readSharedHolders(
   const names = new Set(holders);
   const isForeign = (it: QueueState | undefined): boolean =>
     it !== source &&
-    (it === undefined || !names.has(it.name) || wasPushedTo(view, it, at.partition));
+    (it === undefined || !names.has(it.name) || wasPushedTo(view, it, at.partition, source));
   const shared = [];
   for (const name of holders) {
     if ([...withOrigins(view, view.scope.queueNamed(name), source)].some(isForeign))
@@ -65,13 +65,18 @@ export function* inErasureOrder<T extends { readonly queue: string }>(
 }
 
 /** Whether a partition has direct messages, or was appended to after its queue had stopped reading. */
-function wasPushedTo(view: EngineView, queue: QueueState, partition: string): boolean {
+function wasPushedTo(
+  view: EngineView,
+  queue: QueueState,
+  partition: string,
+  source?: QueueState,
+): boolean {
   const { state } = view;
   const row = partitionRow(view, queue, encodeUtf8(partition));
   if (row === 0) return false;
   const readEntry = queue.routing?.route?.position.entry ?? 0;
   return (
-    hasDirectMessages(state, row) ||
+    hasDirectMessages(state, row, source) ||
     (!queue.isReader && state.blocks.tails.entryIndex(row) > readEntry)
   );
 }

@@ -36,7 +36,12 @@ export function rememberLink({ dedup }: State, block: BlockReader, ordinal: numb
 export function findLinked(
   state: State,
   queue: QueueState,
-  { partitionRow: row, words, at }: IdQuery,
+  {
+    partitionRow: row,
+    words,
+    at,
+    isPassedOn,
+  }: IdQuery & { readonly isPassedOn?: boolean | undefined },
   messageId: Uint32Array,
 ): number {
   const { partitions, blocks, dedup } = state;
@@ -60,8 +65,8 @@ export function findLinked(
     if (!block.keyEquals(ordinal, words, at)) continue;
     const storedId = block.messageId(ordinal);
     if (storedId.every((word, i) => word === messageId[i])) return offset;
-    // After a link with a key of its own, later links have one too, and a push of this id was a duplicate.
-    if (offsetsOf(linkKey(words, at, storedId)).includes(offset)) break;
+    // After a link with a key of its own, later links have one too.
+    if (isPassedOn !== true && offsetsOf(linkKey(words, at, storedId)).includes(offset)) break;
   }
   return -1;
 }

@@ -15,8 +15,14 @@ export class PartitionMarks {
     return this.table.count > 0 && this.table.get(keyOf(partition)) !== undefined;
   }
 
-  add(partition: number): void {
-    this.table.set(keyOf(partition), NO_VALUE);
+  /** The number that a mark was added with, or 0. */
+  get(partition: number): number {
+    const value = this.table.count > 0 ? this.table.get(keyOf(partition))?.value : undefined;
+    return value?.length ? serialAt(value, 0) : 0;
+  }
+
+  add(partition: number, value?: number): void {
+    this.table.set(keyOf(partition), value === undefined ? NO_VALUE : keyOf(value));
   }
 }
 
@@ -28,8 +34,8 @@ export function marksFeature(
   return {
     commands: {},
     *dump(state) {
-      for (const { key } of marksOf(state).table.rows())
-        yield `partition ${serialAt(key, 0)} ${meaning}`;
+      for (const { key, value } of marksOf(state).table.rows())
+        yield `partition ${serialAt(key, 0)} ${meaning}${value.length > 0 ? ` ${serialAt(value, 0)}` : ''}`;
     },
     digest: (state) => marksOf(state).table.count,
     data: {

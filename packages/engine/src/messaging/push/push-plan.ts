@@ -225,7 +225,8 @@ export class PushPlan {
       return;
     }
     const queue = this.queues[this.queuePosition];
-    const isDeduplicating = queue !== undefined && this.row !== 0 && queue.dedupUs > 0;
+    const isDeduplicating =
+      queue !== undefined && this.row !== 0 && queue.dedupUs > 0 && this.command.madeBy !== 'route';
     this.count = 0;
     for (let i = from; i < toExclusive; i += 1) {
       const position = order[i]!;
@@ -298,7 +299,12 @@ export class PushPlan {
         : findLinked(
             state,
             queue,
-            { partitionRow: this.row, words, at },
+            {
+              partitionRow: this.row,
+              words,
+              at,
+              isPassedOn: this.#links!.get(position)!.isPassedOn,
+            },
             linkIds.subarray(at, at + ID_WORDS),
           );
     if (offset < 0) return false;

@@ -71,7 +71,6 @@ function storeGroups(
 ): PushOutcome {
   const plan = new PushPlan(context, command, !isCharged, isStoredWhole(context, command));
   const appender = new Appender(context, plan);
-  const isDirect = command.madeBy === 'engine' && command.isReturn !== true;
   while (plan.nextGroup()) {
     const refusal =
       refusalOf(context, plan, 0) ??
@@ -81,7 +80,8 @@ function storeGroups(
       const row = plan.row === 0 ? createPartition(context, plan) : plan.row;
       plan.accept(appender.append(row));
       if (plan.storesCondition) keepOffset(context, row);
-      if (isDirect && context.state.queueOf(row)?.isReader === true) markDirect(context, row);
+      const queue = plan.queues[plan.queuePosition];
+      if (queue?.routing?.route !== undefined) markDirect(context, command, queue, row);
     }
   }
   appender.finish();

@@ -17,6 +17,7 @@ import { refuseNewQueue, withDefaultPreset } from './create.ts';
 import { refuseLaneCount } from './lane-count.ts';
 import { QueueGraph } from '../routing/cycles.ts';
 import { areEqualOptions, inheritedOptions, updateReaders } from '../routing/inheritance.ts';
+import { namedSources } from '../../state/routing/routes.ts';
 import { decideSources } from '../routing/reading-queues.ts';
 import { putRoute } from '../routing/rules.ts';
 import type { Reading } from '../routing/rules.ts';
@@ -54,9 +55,14 @@ export function planConfigure(
   const ended = laneCount > 0 && kafkaPartitions === 0 ? known : undefined;
   // It also keeps `kafkaCleanup`, which the Kafka port has set and not the caller.
   const { kafkaCleanup = !ended && known?.options.kafkaCleanup === true } = command.options;
+  const stopsReading =
+    reading.wanted.length + reading.awaited.length === 0 &&
+    namedSources(known?.routing?.route).length > 0;
   const options = clamp(
     patchQueueOptions(base, {
       ...fanOutOption(known),
+      // A reader has no window, so a queue that stops reading gets the default back.
+      ...(stopsReading && { dedupWindowSeconds: null }),
       ...command.options,
       ...inherited,
       kafkaPartitions,

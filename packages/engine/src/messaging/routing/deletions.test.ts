@@ -113,24 +113,29 @@ describe('a reading queue whose source is deleted', () => {
   });
 
   it.each([
-    [2, { expired: 2 }],
-    [300, { expired: 302, expiredIsUpperBound: true }],
-  ])('counts beyond the journal in %i partitions, or gives an upper bound', (length, expected) => {
-    const { driver, copies } = setUp();
-    const items = Array.from({ length }, (_, i) => ({ queue: 'b', partition: `${i}`, data: 0 }));
-    driver.push(items);
-    copies();
-    const { engine, hashKey } = driver;
-    const { journal } = engine.view(0).queueNamed('b')!.routing!;
-    driver.cycle(() => {
-      engine.plan(pushCommand(items.slice(0, 2), { idBase: driver.mintId(), hashKey }));
-      journal!.forgetBefore(journal!.end);
-      engine.plan({ kind: 'deleteQueue', queue: 'b', isForced: true });
-    });
-    copies();
-    const { expired, expiredIsUpperBound } = completed(readRoute(engine.view(0), 'hub'))!;
-    expect({ expired, expiredIsUpperBound }).toEqual(expected);
-  });
+    [2, '[]', { expired: 2 }],
+    [2, above(0), { expired: 2, expiredIsUpperBound: true }],
+    [300, '[]', { expired: 302, expiredIsUpperBound: true }],
+  ])(
+    'counts beyond the journal in %i partitions with the filter %s, or gives an upper bound',
+    (length, where, expected) => {
+      const { driver, read, copies } = setUp();
+      read('hub', { where });
+      const items = Array.from({ length }, (_, i) => ({ queue: 'b', partition: `${i}`, data: 0 }));
+      driver.push(items);
+      copies();
+      const { engine, hashKey } = driver;
+      const { journal } = engine.view(0).queueNamed('b')!.routing!;
+      driver.cycle(() => {
+        engine.plan(pushCommand(items.slice(0, 2), { idBase: driver.mintId(), hashKey }));
+        journal!.forgetBefore(journal!.end);
+        engine.plan({ kind: 'deleteQueue', queue: 'b', isForced: true });
+      });
+      copies();
+      const { expired, expiredIsUpperBound } = completed(readRoute(engine.view(0), 'hub'))!;
+      expect({ expired, expiredIsUpperBound }).toEqual(expected);
+    },
+  );
 
   it('forgets it at cluster version 5', () => {
     const { driver, copies } = setUp(5);

@@ -11,6 +11,7 @@ import { Removals } from '../../state/routing/removals.ts';
 import { isBehind } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
+import { NO_FILTER } from './apply.ts';
 
 /** The most partitions that one deletion searches, for all routes together. Each search may read the disk. */
 const SEARCHED_MAX = 64;
@@ -104,7 +105,10 @@ export function noteExpired(
 
 function addExpired(context: PlanContext, route: Route, count: number, isUpperBound = false): void {
   if (count <= 0) return;
-  const isMarked = isUpperBound && context.state.clusterVersion >= SINCE_VERSION.lastingRoutes;
+  // The removed messages are counted without being read.
+  const hasFilter = route.rules.some(({ stored }) => stored.where !== NO_FILTER);
+  const isMarked =
+    (isUpperBound || hasFilter) && context.state.clusterVersion >= SINCE_VERSION.lastingRoutes;
   const { stall, unrouted, expired } = route;
   context.emit({
     kind: 'routeHealth',

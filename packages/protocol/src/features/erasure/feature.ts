@@ -27,8 +27,8 @@ export interface EraseCommand {
   /** The numbers that partitions of this name have had, which lanes or traces still refer to. */
   readonly inLanes: readonly number[];
   readonly inTraces: readonly number[];
-  /** Set for a reader of the erased queue. Its partition stays if it has got a direct message since the search. */
-  readonly onlyCopies?: boolean;
+  /** The erased queue, if `queue` is one of its readers. The partition stays if it has got a direct message since the search. */
+  readonly copiesOf?: string;
   readonly from?: RecordOf<typeof ERASE_OUTCOME>['next'];
 }
 

@@ -117,8 +117,8 @@ const DELETED_QUEUE_PUT = storedRecord('deletedQueuePut', {
 
 const DELETED_QUEUE_ROWS = storedRecord('deletedQueueRows', { rows: field.bytes });
 
-/** A partition of a reading queue has got a message that is not a copy. Cluster version 6. */
-const DIRECTLY_SENT = storedRecord('directlySent', { partition: field.uint });
+/** A partition of a reading queue has got a message that was sent directly to `queue`, or its copy. Cluster version 6. */
+const DIRECTLY_SENT = storedRecord('directlySent', { partition: field.uint, queue: field.uint });
 
 const DIRECTLY_SENT_ROWS = storedRecord('directlySentRows', { rows: field.bytes });
 

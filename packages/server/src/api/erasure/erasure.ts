@@ -61,9 +61,9 @@ export async function erase(edge: Edge, exchange: Exchange): Promise<Response> {
   const shared = holders.same.length === 0 ? [] : await readShared();
   if (!keepsCopies) await refuseShared(edge, exchange, at.partition, shared);
   // The source goes first, so that no route makes another copy.
-  const counts = await eraseIn(edge, exchange, at, '');
+  const counts = await eraseIn(edge, exchange, at);
   for (const queue of holders.same.filter((it) => isOwn(it) && !shared.includes(it)))
-    await eraseIn(edge, exchange, { ...at, queue }, queue);
+    await eraseIn(edge, exchange, { ...at, queue }, at.queue);
   // A route may have made a copy, or a timer may have fired, between the first check and the erasure.
   if (!keepsCopies && holders.same.length > 0)
     await refuseShared(edge, exchange, at.partition, await readShared());
@@ -78,7 +78,8 @@ async function refuseShared(
   shared: readonly string[],
 ): Promise<void> {
   for (const queue of shared) {
-    if ((await search(edge, exchange, partition, { queue, limit: 1 })).length === 0) continue;
+    const [part] = await search(edge, exchange, partition, { queue, limit: 1 });
+    if (part === undefined || hasOnlyTimers(part)) continue;
     throw new BrokerError(
       'has_copies',
       `the copies in ${JSON.stringify(queue)} may share their partition with messages from other sources: erase it there first, or send keepCopies=true`,
@@ -86,23 +87,31 @@ async function refuseShared(
   }
 }
 
-/** @param step tells the commands of one request apart. It is empty for the source, and a reader's name otherwise. */
+function hasOnlyTimers({ counts: { timers, ...others }, inLanes }: EntityPart): boolean {
+  return timers > 0 && [...inLanes].length === 0 && Object.values(others).every((it) => it === 0);
+}
+
+/** @param copiesOf the erased queue, if `at` names one of its readers. */
 async function eraseIn(
   edge: Edge,
   exchange: Exchange,
   at: { readonly queue: string; readonly partition: string },
-  step: string,
+  copiesOf?: string,
 ): Promise<EntityPart['counts'] | undefined> {
   const [part] = await search(edge, exchange, at.partition, { queue: at.queue, limit: 1 });
-  const onlyCopies = step !== '';
+  const onlyCopies = copiesOf !== undefined;
   const found = {
     // A pending timer is never a copy.
     counts: part && onlyCopies ? { ...part.counts, timers: 0 } : part?.counts,
-    ...(onlyCopies && { onlyCopies }),
+    ...(onlyCopies && { copiesOf }),
     inLanes: [...(part?.inLanes ?? [])],
     inTraces: part?.inTraces ?? [],
   };
-  const write = { exchange, part: step, ...(found.counts?.timers && { timeoutMs: TIMEOUT_MS }) };
+  const write = {
+    exchange,
+    part: onlyCopies ? at.queue : '',
+    ...(found.counts?.timers && { timeoutMs: TIMEOUT_MS }),
+  };
   const { counts } = await submitCommand(edge, write, { kind: 'erase', ...at, ...found });
   return counts;
 }
