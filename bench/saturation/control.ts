@@ -43,9 +43,10 @@ export function openChannel(): BroadcastChannel {
 /** Responds to some calls on this thread. */
 export function serveCalls(calls: Partial<Calls>): void {
   const channel = openChannel();
-  channel.onmessage = async ({ data }) => {
+  channel.onmessage = ({ data }) => {
     const { name, argument } = data as { readonly name?: keyof Calls; readonly argument: number };
     const call = name && calls[name];
-    if (call !== undefined) channel.postMessage({ result: await call(argument) });
+    if (call !== undefined)
+      void Promise.resolve(call(argument)).then((result) => channel.postMessage({ result }));
   };
 }

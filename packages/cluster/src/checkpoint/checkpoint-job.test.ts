@@ -28,7 +28,7 @@ class Fixture {
   plannedIndex = 10;
   committedIndex = 5;
 
-  constructor({ hasMembers = true, openEncoder = undefined } = {}) {
+  constructor({ hasMembers = true, ...parts } = {}) {
     const membership = hasMembers ? MEMBERSHIP : undefined;
     this.driver.checksRows = false;
     for (let i = 0; i < 300; i += 1)
@@ -47,7 +47,7 @@ class Fixture {
           checkpointLogBytesMin: LOG_BYTES_MIN,
           checkpointStopBytesMin: 1000,
         },
-        openEncoder,
+        ...parts,
         isDiskFull: () => this.isDiskFull,
         source: () => ({ engine: this.driver.engine, index: this.plannedIndex }),
         onFailure: (error) => this.failures.push(error),

@@ -202,21 +202,29 @@ export class FrozenState {
     for (let count = STEP_ROWS; count === STEP_ROWS;) {
       count = this.#partitions.numbers.list(numbers[STEP_ROWS - 1]!, numbers, rows);
       for (let i = 0; i < count; i += 1) {
+        if (!links.has(rows[i]!)) continue;
         // The usual case needs no list.
         const only = links.onlyOf(rows[i]!);
-        if (only !== 0 && this.#isIdle(only)) {
-          if (cursors.add(only, numbers[i]!)) yield cursors.take()!;
-          continue;
-        }
-        for (const cursorRow of links.of(rows[i]!)) {
-          if (!this.#isIdle(cursorRow)) yield* this.#cursorPieces(writer, cursorRow, numbers[i]!);
-          else if (cursors.add(cursorRow, numbers[i]!)) yield cursors.take()!;
-          if (writer.length >= PIECE_BYTES) yield takePiece(writer);
-        }
+        if (only === 0 || !this.#isIdle(only))
+          yield* this.#cursorSteps(writer, cursors, links.of(rows[i]!), numbers[i]!);
+        else if (cursors.add(only, numbers[i]!)) yield cursors.take()!;
       }
       yield NOTHING;
     }
     yield cursors.take() ?? pieceIfFull(writer);
+  }
+
+  *#cursorSteps(
+    writer: ByteWriter,
+    idle: CursorBatches,
+    cursorRows: readonly number[],
+    partition: number,
+  ): Generator<Uint8Array | RowBatch> {
+    for (const cursorRow of cursorRows) {
+      if (!this.#isIdle(cursorRow)) yield* this.#cursorPieces(writer, cursorRow, partition);
+      else if (idle.add(cursorRow, partition)) yield idle.take()!;
+      if (writer.length >= PIECE_BYTES) yield takePiece(writer);
+    }
   }
 
   #isIdle(cursorRow: number): boolean {

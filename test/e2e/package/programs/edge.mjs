@@ -1,5 +1,6 @@
 // A Cloudflare Worker whose requests share one client. The path names a call and its partition.
 
+// @boundaries-ignore it runs in a project that has installed the package
 import { Queen } from 'queen-ts';
 
 const validate = (value) => new Promise((resolve) => setTimeout(resolve, 5, { value }));

@@ -2,6 +2,7 @@
 
 import assert from 'node:assert/strict';
 import process from 'node:process';
+// @boundaries-ignore it runs in a project that has installed the package
 import { Queen, watch } from 'queen-ts';
 
 const [url, name] = process.argv.slice(2);

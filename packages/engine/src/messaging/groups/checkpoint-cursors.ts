@@ -36,6 +36,11 @@ export class CursorLinks {
     }
   }
 
+  /** Whether a partition has a cursor. */
+  has(partitionRow: number): boolean {
+    return this.#first[partitionRow] !== 0;
+  }
+
   /** The cursor row of a partition that has exactly one, or else 0. */
   onlyOf(partitionRow: number): number {
     const row = this.#first[partitionRow]!;

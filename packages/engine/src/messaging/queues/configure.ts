@@ -43,10 +43,8 @@ export function planConfigure(
     command.mode === 'merge'
       ? (known?.options ?? withDefaultPreset(context, CONFIGURED_QUEUE_DEFAULTS))
       : CONFIGURED_QUEUE_DEFAULTS;
-  const endsEncryption = turnsEncryptionOff(known?.options, {
-    ...command,
-    options: { ...command.options, ...inherited },
-  });
+  const changes = { ...restoredWindow(known, reading), ...command.options, ...inherited };
+  const endsEncryption = turnsEncryptionOff(known?.options, { ...command, options: changes });
   if (endsEncryption && context.limits.forbidsEncryptionOff)
     return encryptionMustStay(command.queue);
   const laneCount = known?.laneCount ?? 0;
@@ -55,16 +53,10 @@ export function planConfigure(
   const ended = laneCount > 0 && kafkaPartitions === 0 ? known : undefined;
   // It also keeps `kafkaCleanup`, which the Kafka port has set and not the caller.
   const { kafkaCleanup = !ended && known?.options.kafkaCleanup === true } = command.options;
-  const stopsReading =
-    reading.wanted.length + reading.awaited.length === 0 &&
-    namedSources(known?.routing?.route).length > 0;
   const options = clamp(
     patchQueueOptions(base, {
       ...fanOutOption(known),
-      // A reader has no window, so a queue that stops reading gets the default back.
-      ...(stopsReading && { dedupWindowSeconds: null }),
-      ...command.options,
-      ...inherited,
+      ...changes,
       kafkaPartitions,
       kafkaCleanup,
     }),
@@ -99,6 +91,16 @@ export function planConfigure(
     options,
     ...(endsEncryption && { endsEncryption }),
   };
+}
+
+/** A reader does not deduplicate, so a queue that stops reading gets the default window back. */
+function restoredWindow(
+  known: QueueState | undefined,
+  { wanted, awaited }: Required<Reading>,
+): ConfigureCommand['options'] {
+  const stops =
+    wanted.length + awaited.length === 0 && namedSources(known?.routing?.route).length > 0;
+  return stops ? { dedupWindowSeconds: null } : {};
 }
 
 function refuseCycle(
