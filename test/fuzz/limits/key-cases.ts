@@ -8,7 +8,7 @@ import type { Scene } from './scene.ts';
 
 const PATTERN = { max: 256, status: 400 } as const;
 const POLICY = { count: { max: 64, status: 400 }, pattern: PATTERN } as const;
-const SUB = { max: 128, status: 400 } as const;
+const SUB = { max: 255, status: 400 } as const;
 
 const ids = new WeakMap<Scene, string>();
 let secretCount = 0;
