@@ -20,7 +20,7 @@ it.each(Array.from({ length: caseCount(20) }, (_, i) => testSeed() + i))(
     const queue = (at) => broker.client.queue(`q${at}`);
     const held = async (partition) => {
       await broker.clock.advance(1000);
-      return Array.fromAsync(queue(LAST).partition(partition).history(), ({ data }) => data);
+      return Array.fromAsync(queue(LAST).partition(partition).history(), ({ payload }) => payload);
     };
     for (let at = 0; at <= LAST; at += 1)
       await queue(at)
@@ -31,10 +31,10 @@ it.each(Array.from({ length: caseCount(20) }, (_, i) => testSeed() + i))(
     for (let step = 0; step < 40; step += 1) {
       const [at, partition] = [dice.pick([...live]), dice.pick(['a', 'b', 'c'])];
       const before = await held(partition);
-      if (at > 0 && at < LAST && dice.chance(0.1)) {
+      if (at > 0 && at < LAST && step > 10 && dice.chance(0.5)) {
         await send('DELETE', `/resources/queues/q${at}?force=true`);
         live.delete(at);
-      } else if (dice.chance(0.6)) {
+      } else if (dice.chance(at > 0 && at < LAST ? 0.8 : 0.2)) {
         const timer = {
           op: 'schedule',
           queue: `q${at}`,

@@ -96,10 +96,10 @@ test('over TLS: a pipe feeds push, Ctrl-C ends tail, and bash completes a queue'
   expect(await tailed).toMatchObject({ code: 0, stdout: expect.stringContaining('{"n":1}') });
 
   const script = join(CURRENT, 'scripts/queen-ts.mjs');
-  const executable = file('queen-ts', `#!/bin/sh\nexec '${process.execPath}' '${script}' "$@"\n`);
+  const wrapper = file('queen-ts', `#!/bin/sh\nexec '${process.execPath}' '${script}' "$@"\n`);
   const complete = `source <("$0" completion bash); COMP_POINT=\${#COMP_LINE}; _queen_ts "$0" or; echo "\${COMPREPLY[@]}"`;
   const env = { PATH: process.env.PATH, COMP_LINE: `queen-ts tail ${target.join(' ')} my:or` };
-  expect(execFileSync('bash', ['-c', complete, executable], { env, encoding: 'utf8' })).toBe(
+  expect(execFileSync('bash', ['-c', complete, wrapper], { env, encoding: 'utf8' })).toBe(
     'orders\n',
   );
 });
