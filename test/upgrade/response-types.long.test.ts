@@ -25,9 +25,12 @@ const DERIVED = [
 /** Types with a `WaitReason`. It has gained two values, which only a group with limits reports. */
 const WITH_REASON = ['Explanation', 'GroupPartition', 'GroupPartitionPage', 'WaitReason'];
 
-const WITHOUT_LIMITS = `type WithoutLimits<T> = T extends object
-  ? { [K in keyof T]: WithoutLimits<T[K]> }
-  : Exclude<T, 'rate_limit' | 'inflight_limit'>;`;
+/** Types with a preset. Only a queue that was given the new one, `live`, reports it. */
+const WITH_PRESET = ['ConfiguredQueue', 'QueueOptions'];
+
+const WITHOUT = `type Without<T, Values> = T extends object
+  ? { [K in keyof T]: Without<T[K], Values> }
+  : Exclude<T, Values>;`;
 
 // The first release had no SDK.
 it.each(RELEASES.slice(1))(
@@ -40,15 +43,18 @@ it.each(RELEASES.slice(1))(
     expect(names).toContain('MemberFacts');
     const entry = (root: string, file: string) =>
       JSON.stringify(join(root, 'packages/client', file));
-    const readType = (name: string) =>
-      clusterVersionOf(commit) < 3 && WITH_REASON.includes(name)
-        ? `WithoutLimits<New.${name}>`
+    const readType = (name: string) => {
+      if (clusterVersionOf(commit) < 3 && WITH_REASON.includes(name))
+        return `Without<New.${name}, 'rate_limit' | 'inflight_limit'>`;
+      return clusterVersionOf(commit) === 5 && WITH_PRESET.includes(name)
+        ? `Without<New.${name}, 'live'>`
         : `New.${name}`;
+    };
     const program = [
       `import type * as Old from ${entry(await buildRelease(commit), 'dist/index.js')};`,
       `import type * as New from ${entry(CURRENT, 'src/index.ts')};`,
       'type Assignable<From extends To, To> = From;',
-      WITHOUT_LIMITS,
+      WITHOUT,
       ...names.flatMap((name) => [
         `type Read${name} = Assignable<${readType(name)}, Old.${name}>;`,
         `type Construct${name} = Assignable<Old.${name}, New.${name}>;`,

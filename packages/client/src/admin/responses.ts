@@ -311,7 +311,7 @@ export type QueueRoute = {
   unrouted: number;
   /** Messages that were removed before it had read them. */
   expired: number;
-  /** Set if `expired` may be too high, after the deletion of a source. */
+  /** Set if `expired` may be too high, as it can be with a filter or a deleted source. */
   expiredIsUpperBound?: true;
   readers: {
     queue: string;
@@ -326,7 +326,7 @@ export type QueueRoute = {
     unrouted: number;
     /** Messages that were removed before it had read them. */
     expired: number;
-    /** Set if `expired` may be too high, after the deletion of a source. */
+    /** Set if `expired` may be too high, as it can be with a filter or a deleted source. */
     expiredIsUpperBound?: true;
   }[];
   /** Always empty: a link is a copy. */

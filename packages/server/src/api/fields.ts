@@ -79,7 +79,7 @@ const routeHealth = {
   expiredIsUpperBound: z
     .literal(true)
     .optional()
-    .describe('Set if `expired` may be too high, after the deletion of a source.'),
+    .describe('Set if `expired` may be too high, as it can be with a filter or a deleted source.'),
 };
 
 const Conditions = z.array(

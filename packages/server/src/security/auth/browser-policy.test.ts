@@ -54,7 +54,11 @@ test('every route refuses another origin, and no response may be cached @slow', 
     const refused = await broker.fetch(target, { method, headers: FROM_APP });
     expect(await refused.text(), path).toContain('QUEEN_CORS_ORIGINS');
     const served = await broker.fetch(target, { method });
-    for (const it of [refused, served]) expect(it.headers.get('cache-control')).toBe('no-store');
+    expect(refused.headers.get('cache-control')).toBe('no-store');
+    const isStream = served.headers.get('content-type') === 'text/event-stream';
+    expect(served.headers.get('cache-control')).toBe(
+      isStream ? 'no-store, no-transform' : 'no-store',
+    );
   }
 });
 
