@@ -53,7 +53,9 @@ const NO_ID = '00000000-0000-7000-8000-000000000001';
 /** The values of each text. The first is the usual one. A new text parameter fails the test until it is listed. */
 function textsOf(eve = {}, bob = {}): Record<string, string[]> {
   const both = (name: string): string[] => [eve[name] ?? NO_ID, bob[name] ?? NO_ID, NO_ID];
-  const shared = 'Idempotency-Key attemptId workerId txn error namespace task'.split(' ');
+  const shared = 'Idempotency-Key attemptId access_token workerId txn error namespace task'.split(
+    ' ',
+  );
   return {
     ...Object.fromEntries(shared.map((name) => [name, ['same']])),
     ...Object.fromEntries(
