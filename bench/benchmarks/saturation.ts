@@ -11,7 +11,7 @@ import type { Values } from '../runner/figure.ts';
 import { loadOn } from '../runner/loads.ts';
 import { STOP_MS_MAX } from '../runner/stage.ts';
 import type { Stage } from '../runner/stage.ts';
-import { saturationName } from '../runner/thread-costs.ts';
+import { saturationName, SERIAL_THREADS } from '../runner/thread-costs.ts';
 import { until } from '../runner/timing.ts';
 import { call, fill, measure, startNodes } from '../saturation/nodes.ts';
 import type { Use } from '../saturation/nodes.ts';
@@ -125,11 +125,10 @@ async function realCluster({
   const { costs, rate: reached } = await costsOf(
     loadOn(nodes, `${flags} --url=${nodes[0]!.url}`, warmupSeconds + 1),
   );
-  const threads = ['leader core', 'follower core', 'log', 'store', 'leader peer', 'follower peer'];
   const costOf = (thread: string): number =>
     costs[thread.startsWith('leader') ? 0 : 1]![kindOf(thread)]!;
   return {
-    ...Object.fromEntries(threads.map((it) => [`${it}, real cluster (µs)`, costOf(it)])),
+    ...Object.fromEntries(SERIAL_THREADS.map((it) => [`${it}, real cluster (µs)`, costOf(it)])),
     'real cluster (1/s)': reached,
   };
 }

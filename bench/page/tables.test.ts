@@ -53,18 +53,27 @@ it('a page names every version once, and marks the rows from another machine', (
   expect(page).toContain('† Measured on another machine: B.');
 });
 
-it('projects from the saved thread costs, and only if none is missing', () => {
+it('projects from the saved rates and thread costs, and only if none is missing', () => {
   const name = 'batch bulk, 10,000,000 partitions, prefilled cluster';
   const costs = Object.entries({ core: 0.9, log: 0.5, peer: 0.4, store: 0.3, total: 20 });
+  const rates = {
+    '10,000,000 partitions: leader core (1/s)': 1.3e6,
+    '10,000,000 partitions: follower core (1/s)': 4e6,
+    '100,000 partitions: log (1/s)': 1.2e6,
+    '100,000 partitions: store (1/s)': 3e6,
+    '100,000 partitions: leader peer (µs)': 0.9,
+    '100,000 partitions: follower peer (µs)': 0.5,
+  };
   const pageOf = (table, roles) => {
     const figures = Object.fromEntries(
       roles.flatMap((role) => costs.map(([kind, us]) => [`${name}: ${role} ${kind} (µs)`, us])),
     );
     const run = { version: '1', machine: 'A', method: 'one run', flags: '', figures };
-    return fillPage(`<!-- table: ${table} --><!-- end -->`, { edge: [run] }).replaceAll(/ +/g, ' ');
+    const results = { edge: [run], saturation: [{ ...run, figures: rates }] };
+    return fillPage(`<!-- table: ${table} --><!-- end -->`, results).replaceAll(/ +/g, ' ');
   };
   expect(pageOf('threads', ['leader'])).toContain('| Ten million partitions, leader | 0.9 | 0.5 |');
-  expect(pageOf('projection', ['leader'])).toContain('Not measured.');
+  expect(pageOf('projection', ['leader'])).toContain('| Ten million partitions | 1,100,000 | | |');
   expect(pageOf('projection', ['leader', 'follower'])).toContain(
     '| Ten million partitions | 1,100,000 | 800,000 | 800,000 |',
   );

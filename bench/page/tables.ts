@@ -2,7 +2,13 @@
 
 import { amount } from '../runner/figure.ts';
 import type { Results, SavedRun } from '../runner/results.ts';
-import { edgeName, projection, ROLES } from '../runner/thread-costs.ts';
+import {
+  edgeName,
+  projection,
+  ROLES,
+  saturationName,
+  SERIAL_THREADS,
+} from '../runner/thread-costs.ts';
 import { barChart } from './chart.ts';
 import { originText, tableText, usualMachine } from './rows.ts';
 import type { Row } from './rows.ts';
@@ -39,10 +45,12 @@ const BROKERS = {
 const LOADS = ['Entity load', '1 per push', '100 per push'];
 const RATES = ['entity load', 'batch 1', 'batch 100'].map((load) => `${load}, acked (msg/s)`);
 const RANKS = ['p50', 'p99'].map((rank) => `500 msg/s, push ${rank} (ms)`);
-const BULK_CLUSTERS = Object.entries({
-  '100,000 partitions': edgeName('bulk', 100_000, 'cluster'),
-  'Ten million partitions': edgeName('bulk', 10_000_000, 'prefilled cluster'),
-});
+const BULK_CLUSTERS = [
+  ['100,000 partitions', edgeName('bulk', 100_000, 'cluster'), 100_000],
+  ['Ten million partitions', edgeName('bulk', 10_000_000, 'prefilled cluster'), 10_000_000],
+] as const;
+/** A rate that a whole cluster reaches on two cores. */
+const CHECK_RATE = 20_000;
 const THREADS = ['Core', 'Log', 'Peer', 'Store', 'Workers', 'Storage', 'Runtime', 'Total'];
 const PROJECTED_CORES = 16;
 /** The brokers in the README's table. */
@@ -68,9 +76,23 @@ const TABLES: Record<string, Table> = {
   ],
   throughput: [['Messages per second', ...LOADS], peers(RATES)],
   threads: [['CPU per message (µs)', ...THREADS], threadCosts()],
+  saturation: [['Thread', 'Messages per second', 'CPU per message (µs)', 'Busy (%)'], saturated()],
+  standIns: [
+    ['CPU per message (µs)', 'With stand-ins', 'In a real cluster'],
+    Object.fromEntries(
+      SERIAL_THREADS.map((thread) => [
+        thread,
+        ['', ', real cluster'].map(
+          (it) => `saturation/${saturationName(100_000, CHECK_RATE)}: ${thread}${it} (µs)`,
+        ),
+      ]),
+    ),
+  ],
   projection: [
     ['Messages per second', 'Serial limit', `Limit of ${PROJECTED_CORES} cores`, 'Projection'],
-    Object.fromEntries(BULK_CLUSTERS.map(([label, name]) => [label, projected(name)])),
+    Object.fromEntries(
+      BULK_CLUSTERS.map(([label, name, partitions]) => [label, projected(name, partitions)]),
+    ),
   ],
   latency: [['Milliseconds', 'p50', 'p99'], peers(RANKS)],
   delivery: [
@@ -217,9 +239,32 @@ function threadCosts(): Table[1] {
   return Object.fromEntries(rows);
 }
 
-function projected(name: string): Cell[] {
+function saturated(): Table[1] {
+  const rows = BULK_CLUSTERS.flatMap(([label, , partitions]) =>
+    SERIAL_THREADS.map((thread) => {
+      const cells = [' (1/s)', ' (µs)', ', busy (%)'].map(
+        (it) => `saturation/${saturationName(partitions)}: ${thread}${it}`,
+      );
+      return [`${label}, ${thread}`, cells] as const;
+    }),
+  );
+  return Object.fromEntries(rows);
+}
+
+/** Only the core threads hold partitions. A peer thread shares its core when it is measured, so its CPU time counts. */
+function serialRate(
+  figureOf: (name: string) => number,
+  thread: string,
+  partitions: number,
+): number {
+  const name = `saturation/${saturationName(thread.endsWith('core') ? partitions : 100_000)}: ${thread}`;
+  return thread.endsWith('peer') ? 1e6 / figureOf(`${name} (µs)`) : figureOf(`${name} (1/s)`);
+}
+
+function projected(name: string, partitions: number): Cell[] {
   return (['serial', 'allCores', 'lower'] as const).map((limit) => (figureOf) => {
     const limits = projection(
+      SERIAL_THREADS.map((thread) => serialRate(figureOf, thread, partitions)),
       (thread) => figureOf(`edge/${name}: ${thread} (µs)`),
       PROJECTED_CORES,
     );

@@ -3,6 +3,16 @@
 /** The roles whose costs are measured. */
 export const ROLES = ['leader', 'follower'] as const;
 
+/** The threads that `saturation` measures. */
+export const SERIAL_THREADS = [
+  'leader core',
+  'follower core',
+  'log',
+  'store',
+  'leader peer',
+  'follower peer',
+];
+
 /** Gives µs of CPU time per message by a name such as `leader core`, or NaN if it was not measured. */
 export type CostOf = (thread: string) => number;
 
@@ -24,12 +34,16 @@ export function busiestOtherSerial(costOf: CostOf): number {
   return highest(costOf, ['log', 'peer', 'store']);
 }
 
-/** The limits in messages per second for nodes with `cores` cores each, if the costs stay the same. */
+/**
+ * The limits in messages per second for nodes with `cores` cores each.
+ * @param serialRates the rate of each serial thread at saturation.
+ */
 export function projection(
+  serialRates: readonly number[],
   costOf: CostOf,
   cores: number,
 ): Record<'serial' | 'allCores' | 'lower', number> {
-  const serial = 1e6 / Math.max(highest(costOf, ['core']), busiestOtherSerial(costOf));
+  const serial = Math.min(...serialRates);
   const allCores = (cores * 1e6) / highest(costOf, ['total']);
   return { serial, allCores, lower: Math.min(serial, allCores) };
 }

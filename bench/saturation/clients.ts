@@ -1,22 +1,14 @@
-// Stands in for the HTTP workers and their clients. It sends the bulk load's commands to the core thread with a
-// worker's own code, but parses only one push and renders no response.
+// Stands in for the HTTP workers and their clients. It sends the bulk load's commands to the core thread as a
+// worker does, but parses and builds only one push, and renders no response.
 
 import { setTimeout as delay } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { formatUuid } from '@queen-ts/base';
-import { Cancellation } from '@queen-ts/cluster/internal';
+import type { WriteCommand } from '@queen-ts/cluster';
 import { DEFAULT_TENANT, parsePop, parsePush, PUSH_GROUP } from '@queen-ts/protocol';
-import type { Id128, Outcome, PushCommand } from '@queen-ts/protocol';
-import { parseLeaseAcks } from '@queen-ts/protocol/internal';
-import {
-  addBallast,
-  Channel,
-  EMPTY_REPORT,
-  openRings,
-  RemoteBroker,
-  SYSTEM_CLOCK,
-  SystemRng,
-} from '@queen-ts/server/internal';
+import type { Id128, Outcome, PopCommand, PushCommand } from '@queen-ts/protocol';
+import { parseLeaseAcks, prebuildPush } from '@queen-ts/protocol/internal';
+import { addBallast, Channel, EMPTY_REPORT, openRings, SystemRng } from '@queen-ts/server/internal';
 import type { ToCore, ToWorker, WorkerSettings } from '@queen-ts/server/internal';
 import { nowUs, PayloadMaker, randomBelow } from '../load/message.ts';
 import { inParallel, times } from '../runner/timing.ts';
@@ -29,14 +21,23 @@ const POP_MESSAGES = 1000;
 /** Pops must find their payloads in memory, because the log's stand-in stores none. */
 const BACKLOG_MAX = 50_000;
 const TIMEOUT_US = 60_000_000;
+/** Full collections on this thread would take a core from the measured one. */
+const BALLAST_BYTES = 2 ** 30;
 
-addBallast();
+addBallast(BALLAST_BYTES);
 const { rings: memory } = workerData as WorkerSettings;
 const rings = openRings(memory);
-const core = new Channel<ToCore, ToWorker>(parentPort!, { receive, defer: setImmediate, rings });
+const core = new Channel<ToCore, ToWorker>(parentPort!, {
+  receive,
+  defer: setImmediate,
+  rings,
+  borrows: true,
+});
 const rng = new SystemRng();
 const counts = { partitions: 0, pushed: 0, acked: 0 };
-let broker: RemoteBroker;
+const pending = new Map<number, (outcome: Outcome) => void>();
+let lastId = 0;
+let hashKey: Uint32Array;
 let isStopped = false;
 
 // The core thread would replace a worker that dies, and the benchmark would wait for ever.
@@ -57,13 +58,22 @@ serveCalls({
 });
 
 function receive(message: ToWorker): void {
-  if (message.kind === 'result' || message.kind === 'error') broker.receive(message);
+  if (message.kind === 'error') throw new Error(message.error.message);
   if (message.kind === 'listen') core.send({ kind: 'listening' });
   if (message.kind === 'requestReport')
     core.send({ kind: 'report', report: EMPTY_REPORT, isRequested: true });
-  if (message.kind !== 'facts') return;
-  broker ??= new RemoteBroker(core, message.facts, rings.calls);
-  broker.facts = message.facts;
+  if (message.kind === 'facts') ({ hashKey } = message.facts);
+  if (message.kind !== 'result') return;
+  pending.get(message.id)!(message.value as Outcome);
+  pending.delete(message.id);
+}
+
+function call(command: WriteCommand | PopCommand): Promise<Outcome> {
+  const [id, timeoutUs, requestId] = [++lastId, TIMEOUT_US, undefined];
+  if (command.kind === 'pop')
+    core.send({ kind: 'pop', id, timeoutUs, requestId, command, wait: true }, true);
+  else core.send({ kind: 'submit', id, timeoutUs, requestId, command });
+  return new Promise((resolve) => pending.set(id, resolve));
 }
 
 async function fill(partitions: number): Promise<number> {
@@ -107,7 +117,7 @@ function run(rate: number): number {
 }
 
 async function push(command: PushCommand): Promise<void> {
-  expect('push', await broker.submit(command, deadline()));
+  expect('push', await call(command));
 }
 
 /** Pops and acks, and returns the number of messages. */
@@ -120,7 +130,7 @@ async function consume(batch: number, partitions: number): Promise<number> {
   };
   const context = {
     mintIds,
-    hashKey: broker.hashKey,
+    hashKey,
     tenant: DEFAULT_TENANT,
     defaultTimeoutMs: 0,
     defaultSubscriptionMode: 'all',
@@ -129,20 +139,18 @@ async function consume(batch: number, partitions: number): Promise<number> {
     'request',
     parsePop({ kind: 'queue', queue: QUEUE }, (name) => query[name], context),
   );
-  const options = { ...deadline(), wait: true, signal: new Cancellation() };
-  const { claims, leaseId } = expect('pop', await broker.pop(command, options));
+  const { claims, leaseId } = expect('pop', await call(command));
   if (claims.length === 0) return 0;
   const leases = parseLeaseAcks(Buffer.from(`{"leases":[{"leaseId":"${formatUuid(leaseId)}"}]}`));
-  const outcome: Outcome = await broker.submit(
-    { kind: 'ackLeases', leases, acceptsLate: false },
-    deadline(),
-  );
+  const outcome = await call({ kind: 'ackLeases', leases, acceptsLate: false });
   return expect('ackLeases', outcome).queues[0]!.acked;
 }
 
 function parsed(items: readonly string[]): PushCommand {
-  const context = { hashKey: broker.hashKey, mintIds, producerSub: null, tenant: DEFAULT_TENANT };
-  return expect('push', parsePush(Buffer.from(`{"items":[${items.join()}]}`), context));
+  const context = { hashKey, mintIds, producerSub: null, tenant: DEFAULT_TENANT };
+  return prebuildPush(
+    expect('push', parsePush(Buffer.from(`{"items":[${items.join()}]}`), context)),
+  );
 }
 
 function itemOf(partition: number, payload: string): string {
@@ -155,10 +163,6 @@ function nameOf(partition: number): string {
 
 function mintIds(): Id128 {
   return [rng.u32(), rng.u32(), rng.u32(), 0];
-}
-
-function deadline(): { readonly deadlineUs: number } {
-  return { deadlineUs: SYSTEM_CLOCK.monotonicUs() + TIMEOUT_US };
 }
 
 function expect<T extends { readonly kind: string }, K extends T['kind']>(
