@@ -285,6 +285,14 @@ describe('engine and model agree', () => {
     );
   });
 
+  it('when a suspect uses up its expiries', () => {
+    const crashes = Array.from({ length: 6 }, (): Operation[] => [
+      pop({ batch: 2 }),
+      { op: 'wait', ms: 2000 },
+    ]);
+    expectAgreement(configure({ leaseTime: 1, maxExpiries: 5 }), push({}, {}), ...crashes.flat());
+  });
+
   it('when a failure has paused the only partition with messages', () => {
     expectAgreement(
       configure({ leaseTime: 1, maxDeliveries: 1 }),

@@ -4,7 +4,7 @@
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { EmptyReason, PopCommand, Subscription } from '@queen-ts/protocol';
 import { ensureQueue } from './push.ts';
-import { moveCursor, mustBeAlone } from './retries.ts';
+import { expiriesLeft, moveCursor, mustBeAlone } from './retries.ts';
 import { countsExpiries, SECOND_US, tailOf } from './state.ts';
 import type {
   AttemptMarker,
@@ -27,8 +27,8 @@ export interface ModelClaim {
   /** Delivery attempts that the wire contract allows. */
   readonly attempts: readonly number[];
   readonly messages: readonly ModelMessage[];
-  /** Whether the pop may hold nothing else. */
-  readonly mustBeAlone: boolean;
+  /** Set for a suspect. Its pop may hold nothing else. */
+  readonly expiriesLeft: number | undefined;
 }
 
 /** What a pop must answer. */
@@ -76,7 +76,7 @@ export function modelPop(queues: ModelQueues, pop: PopCommand, choices: PopChoic
     const claim = claimFrom(candidate, pop, { ...choices, budget, isFirst: claims.length === 0 });
     if ('messages' in claim) {
       claims.push(claim);
-      if (claim.mustBeAlone) break;
+      if (claim.expiriesLeft !== undefined) break;
     } else {
       for (const reason of claim) reasons.add(reason);
       if (!claim.includes('empty')) isHeldBack = true;
@@ -287,7 +287,8 @@ function claimFrom(
         partition,
         pop,
       });
-  return { queue: queue.name, partition: partition.name, attempts, messages, mustBeAlone: isAlone };
+  const left = isAlone ? expiriesLeft(queue, holder, from) : undefined;
+  return { queue: queue.name, partition: partition.name, attempts, messages, expiriesLeft: left };
 }
 
 /**

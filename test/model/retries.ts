@@ -84,10 +84,15 @@ function expiriesOf({ batched, solo }: ModelCursor, offset: number): number {
   return inBatches + (solo?.offset === offset ? solo.count : 0);
 }
 
-/** Whether one more expiry takes a message to a limit of its queue. */
-function isAtLimit({ options }: ModelQueue, cursor: ModelCursor, offset: number): boolean {
+/** Whether `more` expiries take a message to a limit of its queue. */
+function isAtLimit(
+  { options }: ModelQueue,
+  cursor: ModelCursor,
+  offset: number,
+  more = 1,
+): boolean {
   const { maxDeliveries = Infinity, maxExpiries = Infinity } = options;
-  const expiries = expiriesOf(cursor, offset) + 1;
+  const expiries = expiriesOf(cursor, offset) + more;
   return expiries >= maxExpiries || expiries + failuresOf(cursor, offset) >= maxDeliveries;
 }
 
@@ -100,6 +105,13 @@ export function mustBeAlone(
   const expiries = cursor === undefined ? 0 : expiriesOf(cursor, offset);
   if (expiries >= 2 && queue.options.maxExpiries !== undefined) return true;
   return expiries > 0 && isAtLimit(queue, cursor!, offset);
+}
+
+/** How many more expiries a suspect survives. */
+export function expiriesLeft(queue: ModelQueue, cursor: ModelCursor, offset: number): number {
+  let left = 0;
+  while (!isAtLimit(queue, cursor, offset, left + 1)) left += 1;
+  return left;
 }
 
 /** Whether the cursor's lease, once expired, ends its message or pauses its partition. */

@@ -435,6 +435,12 @@ export class SequenceRun {
       const read = messages.map(({ offset, payload }) => ({ offset, payload }));
       this.#delivered.push({ claim, expected: read });
     });
+    if (this.#replicas.leader.clusterVersion >= 4)
+      deepStrictEqual(
+        outcome.attempts?.[0]?.expiriesLeft,
+        expected.claims[0]?.expiriesLeft,
+        'suspect',
+      );
     this.#comparePopFrame(pop, outcome, expected);
     this.#noteServed(pop, outcome);
     this.#deliveries.add(pop, expected.claims, this.#model);

@@ -96,7 +96,8 @@ function keyOf(
   return `${place.partition} ${place.group} ${offset}`;
 }
 
-function errorOf(
+/** The error text of a dead letter. */
+export function errorOf(
   { recordStart, blockSize, recordSize }: DeadLetterPutEffect,
   entry: Entry,
 ): string {

@@ -4,6 +4,7 @@ import { EFFECT } from '@queen-ts/protocol';
 import type {
   AppendEffect,
   CursorPutEffect,
+  DeadLetterPutEffect,
   Effect,
   GroupPutEffect,
   LogStartEffect,
@@ -12,6 +13,7 @@ import type {
 import type { Entry } from '@queen-ts/raft';
 import { leaseText, MIXED_PREFIX, messagesOf } from '../facts/ledger.ts';
 import type { MessageFacts, PartitionFacts } from '../facts/ledger.ts';
+import { errorOf } from '../invariants/giving-up.ts';
 import { RouteModel } from './route-model.ts';
 import { GROUP } from './scene.ts';
 import type { Scene } from './scene.ts';
@@ -72,6 +74,8 @@ export class MixedChecks {
         'retention removes only what is old or completed',
         this.#removal(partition, effect, at.nowUs),
       );
+    if (effect.kind === EFFECT.DEAD_LETTER_PUT)
+      report('a suspect with expiries left survives one', this.#suspect(partition, effect, entry));
     if (effect.kind === EFFECT.CURSOR_PUT)
       report('a group passes only what it was given', this.#skip(partition, effect));
   }
@@ -140,6 +144,20 @@ export class MixedChecks {
       return cursor && leaseText(cursor.leaseId) === lease && cursor.leaseExpiresUs > nowUs;
     });
     return isHeld ? undefined : `stores ${transactionId} after lease ${lease} has ended`;
+  }
+
+  #suspect(
+    partition: PartitionFacts,
+    letter: DeadLetterPutEffect,
+    entry: Entry,
+  ): string | undefined {
+    const { host, spared } = this.#scene;
+    const cursor = partition.cursors.get(host.ledger.groupName(letter.group))?.latest;
+    const options = cursor && spared.get(leaseText(cursor.leaseId));
+    const isSpared = options === host.ledger.optionsOf(partition.number);
+    return isSpared && errorOf(letter, entry).includes('expired')
+      ? `gives up offset ${letter.offset} of ${partition.name}`
+      : undefined;
   }
 
   #links(messages: readonly MessageFacts[]): string | undefined {

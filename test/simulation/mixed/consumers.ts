@@ -34,8 +34,11 @@ export function* work(scene: Scene): Script {
     partitions: dice.pick([1, 0]),
   };
   const pop = popCommand({ ...fields, leaseSeconds: 1 }, scene.mint());
+  const options = scene.host.ledger.liveQueues.find((it) => it.name === fields.queue)?.options;
   const outcome = yield* submit(group === GROUP.some ? { ...pop, where: FILTERS[1]! } : pop);
-  if (outcome?.kind !== 'pop' || dice.chance(0.25)) return;
+  if (outcome?.kind !== 'pop') return;
+  if (outcome.attempts?.[0]?.expiriesLeft) scene.spared.set(leaseText(outcome.leaseId), options);
+  if (dice.chance(0.25)) return;
   if (dice.chance(0.05))
     return void (yield* submit({ kind: 'release', leaseId: pop.leaseId }, null));
   const status = dice.weighted([

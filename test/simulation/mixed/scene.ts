@@ -90,6 +90,8 @@ export class Scene {
   readonly removals = new Map<string, number>();
   /** By transaction id, the lease that the push of a message has required. */
   readonly fences = new Map<string, string>();
+  /** The leases of suspects that were said to have expiries left, with their queue's options before the pop. */
+  readonly spared = new Map<string, object | undefined>();
   readonly #ids: UuidMinter;
   /** Other clients count from 1. */
   #value = 1_000_000;

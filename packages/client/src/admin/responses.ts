@@ -142,6 +142,8 @@ export interface Explanation {
   logStart: number;
   /** The message that a repair would act on, if any. */
   headOffset?: number;
+  /** The oldest pending message may have crashed a worker. */
+  isSuspect?: true;
   pause?: Pause;
   /** Ordered groups: the lease, kept after it expired until the next pop or ack. */
   lease: {

@@ -9,6 +9,7 @@ interface Run {
   readonly attempt: number;
   readonly isLastAttempt: boolean;
   readonly isSuspect?: true;
+  readonly expiriesLeft?: number;
 }
 
 /** A pop's response. Its runs are in the order of its messages. */
@@ -28,7 +29,10 @@ export function deliveredMessages({ messages = [], attempts }: Delivery): Messag
       run?.partitionId === partitionId && offset >= run.fromOffset && offset <= run.toOffset;
     message.attempt = isInRun ? run.attempt : 1;
     message.isLastAttempt = isInRun && run.isLastAttempt;
-    if (isInRun && run.isSuspect) message.isSuspect = true;
+    if (isInRun && run.isSuspect) {
+      message.isSuspect = true;
+      message.expiriesLeft = run.expiriesLeft ?? 0;
+    }
     if (isInRun && offset === run.toOffset) next += 1;
   }
   return messages;

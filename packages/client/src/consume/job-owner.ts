@@ -134,6 +134,7 @@ export abstract class JobOwner implements JobHost {
     asked: WorkerSettings,
     prefetchedAtMs?: number,
   ): Job[] {
+    if (messages.length === 0) return [];
     const { settings } = this;
     for (const message of messages) (message as ConsumedMessage).trace = this.#trace;
     this.isOrdered = messages[0]!.receipt === undefined;

@@ -105,6 +105,12 @@ export class Job implements ClaimHolder {
     this.end();
   }
 
+  /** Ends a job of one message without running it. The broker delivers it again after the delay. */
+  postpone(delayMs: number): void {
+    this.#ack({ claim: this.claims[0]!, from: 0, to: 1 }, { status: 'retry', delayMs });
+    this.end();
+  }
+
   onLoss(claim: Claim, error: QueenError): void {
     this.#context.abort(error);
     this.#host.messageAcks.reportLoss(claim, claim.messages.slice(claim.completedCount), error);

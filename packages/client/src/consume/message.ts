@@ -23,8 +23,10 @@ export interface Message<T = unknown> {
   attempt?: number;
   /** Whether a failure now uses up the message's retries. An older broker never says so. */
   isLastAttempt?: boolean;
-  /** The message may have crashed a worker, so a worker runs it with nothing beside it. */
+  /** The message may have crashed a worker, so a worker keeps it apart from other suspects. */
   isSuspect?: true;
+  /** How many more expired leases a suspect survives. At 0, a worker runs it with nothing beside it. */
+  expiriesLeft?: number;
   offset: number;
   /** This and the following fields exist only in pop mode. A renewal replaces the receipt in place. */
   receipt?: string;

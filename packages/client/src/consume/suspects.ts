@@ -1,15 +1,18 @@
 // A suspect is a message that may have crashed a worker. If the process dies while it holds one, the broker blames that
-// message. So a worker gives a suspect back at once, finishes its other work, and then pops it again with nothing beside
-// it. The workers of one client take turns at this.
+// message. While it has expiries left, it runs beside ordinary work, in its client's window. At its last delivery, a worker
+// gives it back, finishes its other work, and pops it again with nothing beside it. A client's workers take turns at this.
 
+import type { Connection } from '../core/connection.ts';
+import type { Job } from './job.ts';
 import type { Message } from './message.ts';
 import type { PopSettings } from './pop.ts';
+import { SuspectWindow } from './suspect-window.ts';
 
 /** A worker that pops by labels cannot name a partition. It looks for its suspect in this many pops. */
 const POPS_BY_LABELS_MAX = 100;
 
-/** For each client, the workers that are idle and want to run a suspect. It is the turn of the first. */
-const LINES = new WeakMap<object, Suspects[]>();
+/** What the workers of a client share. `line` has those that are idle and want to run a suspect alone; the first may. */
+const SHARED = new WeakMap<Connection, { line: Suspects[]; window: SuspectWindow }>();
 
 /** How the pop for a suspect differs from the worker's other pops. */
 export type SuspectPop = Pick<PopSettings, 'queue' | 'partition' | 'batch' | 'wait'>;
@@ -28,24 +31,53 @@ export class Suspects {
   /** While true, the worker starts no pop of its own. */
   isIsolating = false;
   readonly #line: Suspects[];
+  readonly #window: SuspectWindow;
+  readonly #client: Connection;
   readonly #host: SuspectsHost;
   /** The pop for the suspect that was last given back. Undefined once a suspect has run. */
   #wanted: SuspectPop | undefined;
   #popsLeft = 0;
   #isPopping = false;
 
-  constructor(client: object, host: SuspectsHost) {
-    this.#line = LINES.get(client) ?? [];
-    LINES.set(client, this.#line);
+  constructor(client: Connection, host: SuspectsHost) {
+    const shared = SHARED.get(client) ?? { line: [], window: new SuspectWindow() };
+    SHARED.set(client, shared);
+    this.#line = shared.line;
+    this.#window = shared.window;
+    this.#client = client;
     this.#host = host;
   }
 
   /**
-   * Notes the messages of a pop. False means that the worker must give them back.
+   * Makes the jobs of a pop, and returns those that may run. It gives the others back.
    * @param isOwnPop whether {@link advance} has started the pop.
    */
-  admits([first]: readonly Message[], { queue }: PopSettings, isOwnPop: boolean): boolean {
-    if (first?.isSuspect !== true) {
+  admit(
+    [first]: readonly Message[],
+    asked: PopSettings,
+    isOwnPop: boolean,
+    makeJobs: () => Job[],
+  ): Job[] {
+    if (first?.isSuspect === true) {
+      const nowMs = this.#client.settings.timers.now();
+      const isAlone = first.expiriesLeft === 0;
+      if (!this.#window.hasRoom(nowMs, isAlone) || (!isAlone && this.#line.length > 0)) {
+        this.#window.postpone(makeJobs()[0]!, nowMs);
+        return [];
+      }
+      if (!isAlone) {
+        const jobs = makeJobs();
+        this.#window.add(jobs[0]!, nowMs);
+        return jobs;
+      }
+    }
+    if (this.#fitsIsolation(first, asked, isOwnPop)) return makeJobs();
+    for (const job of makeJobs()) job.release();
+    return [];
+  }
+
+  #fitsIsolation(first: Message | undefined, { queue }: PopSettings, isOwnPop: boolean): boolean {
+    if (first?.expiriesLeft !== 0) {
       if (isOwnPop && first === undefined && queue === undefined) this.#popsLeft = 0;
       return isOwnPop || first === undefined || this.#line[0] !== this;
     }

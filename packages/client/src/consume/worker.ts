@@ -8,7 +8,6 @@ import type { Handler, WorkerSettings } from './handler.ts';
 import { EMPTY_PAUSE_MS, JobOwner, newWorkerId } from './job-owner.ts';
 import type { WorkerServices } from './job-owner.ts';
 import type { Job } from './job.ts';
-import type { Message } from './message.ts';
 import { Polling } from './polling.ts';
 import { BROKER_BATCH, pop, POP_DEFAULTS } from './pop.ts';
 import { Prefetch } from './prefetch.ts';
@@ -212,13 +211,15 @@ export class Worker extends JobOwner implements SlotsHost {
         : (await pop(this.connection, settings, signal, { isBusy: this.isBusy, lostId })).messages;
       if (!hasAcks || messages.length > 0) this.persistence.succeeded();
       this.#wasFull = messages.length >= slots;
-      if (!this.#suspects.admits(messages, settings, changes !== undefined)) {
-        for (const job of this.jobsOf(messages, settings)) job.release();
-      } else if (messages.length > 0) {
+      const jobs = this.#suspects.admit(messages, settings, changes !== undefined, () =>
+        this.jobsOf(messages, settings, this.#hasPrefetched ? timers.now() : undefined),
+      );
+      if (jobs.length > 0) {
         if (hasAcks) this.#prefetch.notePop(timers.now() - startedAtMs);
-        this.#accept(messages, settings);
-      } else if (hasAcks || changes !== undefined) {
-        // That pop did not wait, and may have been refused: an ordinary one follows at once.
+        this.#takenCount += messages.length;
+        for (const job of jobs) this.#slots.add(job);
+      } else if (messages.length > 0 || hasAcks || changes !== undefined) {
+        // That pop was given back, or did not wait and may have been refused: an ordinary one follows at once.
       } else if (this.#isIdle()) this.stop();
       else {
         pauseMs = startedAtMs + EMPTY_PAUSE_MS - timers.now();
@@ -280,11 +281,5 @@ export class Worker extends JobOwner implements SlotsHost {
     const { idleMillis = Infinity } = this.settings;
     const isWorking = this.#slots.runningCount > 0 || this.#slots.waitingCount > 0;
     return !isWorking && this.#sinceActiveMs() >= idleMillis;
-  }
-
-  #accept(messages: readonly Message[], asked: WorkerSettings): void {
-    const prefetchedAtMs = this.#hasPrefetched ? this.connection.settings.timers.now() : undefined;
-    this.#takenCount += messages.length;
-    for (const job of this.jobsOf(messages, asked, prefetchedAtMs)) this.#slots.add(job);
   }
 }

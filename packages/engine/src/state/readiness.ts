@@ -222,7 +222,9 @@ export function readyUs({ handouts, handoutEnds }: State, row: number, group: Gr
   if (!handouts.isLeased(row)) return handoutEnds.has(row) ? handoutEnds.atUs(row) : atUs;
   const { expiryBackoffMs } = group.popOptions;
   if (expiryBackoffMs.length === 0) return atUs;
-  return atUs + waitOf(expiryBackoffMs, handouts.attempt.get(row)) * US_PER_MS;
+  // A suspect is given back often while it waits for its turn, which must not lengthen this wait.
+  const count = group.queue.options.maxExpiries === undefined ? handouts.attempt : handouts.charged;
+  return atUs + waitOf(expiryBackoffMs, Math.max(1, count.get(row))) * US_PER_MS;
 }
 
 /**

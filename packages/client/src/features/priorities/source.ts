@@ -6,7 +6,6 @@ import type { Handler, WorkerSettings } from '../../consume/handler.ts';
 import { EMPTY_PAUSE_MS, JobOwner } from '../../consume/job-owner.ts';
 import type { WorkerServices } from '../../consume/job-owner.ts';
 import type { Job } from '../../consume/job.ts';
-import type { Message } from '../../consume/message.ts';
 import type { Polling } from '../../consume/polling.ts';
 import { pop } from '../../consume/pop.ts';
 import type { SuspectPop, Suspects } from '../../consume/suspects.ts';
@@ -161,9 +160,9 @@ export class Source extends JobOwner {
       const { messages } = await pop(connection, asked, this.#host.polling.signal);
       this.persistence.succeeded();
       this.#isFailing = false;
-      if (!this.#host.suspects.admits(messages, asked, changes !== undefined)) {
-        for (const job of this.jobsOf(messages, asked)) job.release();
-      } else if (messages.length > 0) this.#accept(messages, asked);
+      for (const message of messages) Object.assign(message, { queue: asked.queue });
+      const makeJobs = (): Job[] => this.jobsOf(messages, asked);
+      this.#accept(this.#host.suspects.admit(messages, asked, changes !== undefined, makeJobs));
       return messages.length > 0;
     } catch (error) {
       if (!this.isStopping) this.#onPollFailure(toQueenError(error, 'internal'));
@@ -181,10 +180,9 @@ export class Source extends JobOwner {
   }
 
   /** A job that gets no slot soon is given back, so that another worker can have it. */
-  #accept(messages: readonly Message[], asked: WorkerSettings): void {
+  #accept(jobs: readonly Job[]): void {
     const { timers } = this.connection.settings;
-    for (const message of messages) Object.assign(message, { queue: asked.queue });
-    for (const job of this.jobsOf(messages, asked)) {
+    for (const job of jobs) {
       this.#waiting.set(
         job,
         timers.schedule(PREFETCH_WAIT_MS_MAX, () => this.#release(job)),

@@ -7,6 +7,8 @@ import { headOffsetOf } from '../../features/repair/head.ts';
 import { failuresAt } from '../../messaging/ack/failures.ts';
 import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 import { readCursor } from '../../messaging/groups/cursor-row.ts';
+import * as shared from '../../messaging/pop-mode/delivery-limit.ts';
+import { mustBeAlone } from '../../messaging/pop/expiries.ts';
 import { retentionHoldOf } from '../../messaging/pop-mode/retention-hold.ts';
 import type { RetentionHold } from '../../messaging/pop-mode/retention-hold.ts';
 import { pauseAt } from '../../state/partition-pauses.ts';
@@ -60,6 +62,8 @@ export interface Explanation extends GroupPartition {
   readonly lease: LeaseView | undefined;
   readonly holder: Holder | undefined;
   readonly failures: Failures;
+  /** Whether the oldest pending message may have crashed a worker. */
+  readonly isSuspect?: boolean;
   readonly retentionHold: RetentionHold | undefined;
   /** Dead letters of the group in the partition. */
   readonly deadLetters: number;
@@ -113,6 +117,7 @@ export function* readExplanation(
     holder: isTried ? holderOf(view, reader, cursorRow) : undefined,
     retentionHold: isTried ? retentionHoldOf(view, cursorRow) : undefined,
     failures: isTried ? failuresOf(view, cursorRow, queue.tenant) : NO_FAILURES,
+    isSuspect: isTried && hasSuspect(view, group!, cursorRow),
     deadLetters,
     deadLetterOffsets: offsets.length > 0 ? offsets : undefined,
     skippedOffsets: skipped?.length ? skipped : undefined,
@@ -177,6 +182,23 @@ function holderOf(
     : cursors.deliveries.leaseExpiresUs.get(cursorRow);
   const heldUs = Math.max(0, Math.min(nowUs, endUs) - sinceUs);
   return { worker, sinceUs, ageSeconds: Math.round(heldUs / US_PER_SECOND) };
+}
+
+function hasSuspect({ state, nowUs }: EngineView, group: GroupState, cursorRow: number): boolean {
+  const { cursors, handouts, partitions } = state;
+  if (group.isPopMode) {
+    const first = handouts.first(cursorRow);
+    if (first === 0) return false;
+    const isHeld = handouts.isClaimed(first) && handouts.visibleUs.get(first) > nowUs;
+    return (isHeld ? shared.isSuspect : shared.mustBeAlone)(state, group, first);
+  }
+  const cursor = readCursor(state, cursorRow);
+  const row = cursors.index.partitionOf(cursorRow);
+  const offset = group.conflation
+    ? partitions.tail.get(row) - 1
+    : Math.max(cursor.next, partitions.logStart.get(row));
+  const hasExpired = offset < cursor.leaseToExclusive && !cursors.isLeased(cursorRow, nowUs);
+  return mustBeAlone(group, cursor, offset, Number(hasExpired));
 }
 
 function orderedFailures(

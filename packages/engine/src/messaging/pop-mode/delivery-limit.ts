@@ -23,9 +23,9 @@ export function chargeSoloDelivery(context: PlanContext, row: number): void {
 /** Whether a message must be the only one in its next delivery. */
 export function mustBeAlone({ handouts }: State, group: GroupState, row: number): boolean {
   const charged = handouts.charged.get(row);
-  if (!handouts.isClaimed(row)) return false;
   const failures = handouts.failures.get(row);
   if (keepsExpiring(group, charged - failures)) return true;
+  if (!handouts.isClaimed(row)) return false;
   return charged >= batchChargeMax(group, failures) && handouts.attempt.get(row) > charged;
 }
 
@@ -35,6 +35,11 @@ export function isSuspect({ handouts }: State, group: GroupState, row: number): 
   const failures = handouts.failures.get(row);
   if (keepsExpiring(group, charged - failures - 1)) return true;
   return charged >= group.deliveryLimit(failures) && handouts.attempt.get(row) > failures + 1;
+}
+
+/** How many more expiries a delivered message survives. */
+export function handoutExpiriesLeft({ handouts }: State, group: GroupState, row: number): number {
+  return Math.max(0, group.deliveryLimit(handouts.failures.get(row)) - handouts.charged.get(row));
 }
 
 function keepsExpiring({ queue }: GroupState, expiries: number): boolean {

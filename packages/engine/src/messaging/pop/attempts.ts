@@ -7,8 +7,8 @@ import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { Failures } from '../ack/failures.ts';
 import { readCursor } from '../groups/cursor-row.ts';
-import { isSuspect } from '../pop-mode/delivery-limit.ts';
-import { mustBeAlone } from './expiries.ts';
+import { handoutExpiriesLeft, isSuspect } from '../pop-mode/delivery-limit.ts';
+import { expiriesLeft, mustBeAlone } from './expiries.ts';
 
 type Run = NonNullable<PopOutcome['attempts']>[number];
 type Attempt = Pick<Run, 'attempt' | 'isLastAttempt'>;
@@ -45,12 +45,17 @@ function suspectOf(state: State, group: GroupState, claim: Claim): Run | undefin
   if (span?.count !== 1 || other !== undefined) return undefined;
   const offset = span.baseOffset + span.first;
   const cursorRow = cursorOf(state, group, claim);
+  const cursor = readCursor(state, cursorRow);
+  const row = claim.handouts ? state.handouts.find(cursorRow, offset) : 0;
   const isFound = claim.handouts
-    ? isSuspect(state, group, state.handouts.find(cursorRow, offset))
-    : mustBeAlone(group, readCursor(state, cursorRow), offset);
+    ? isSuspect(state, group, row)
+    : mustBeAlone(group, cursor, offset);
   if (!isFound) return undefined;
+  const left = claim.handouts
+    ? handoutExpiriesLeft(state, group, row)
+    : expiriesLeft(group, cursor, offset);
   const place = { partition: claim.partitionNumber, fromOffset: offset, toOffset: offset };
-  return { ...place, attempt: 1, isLastAttempt: false, isSuspect: true };
+  return { ...place, attempt: 1, isLastAttempt: false, isSuspect: true, expiriesLeft: left };
 }
 
 function cursorOf({ cursors, partitions }: State, group: GroupState, claim: Claim): number {

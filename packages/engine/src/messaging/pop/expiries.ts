@@ -23,13 +23,28 @@ const US_PER_MS = 1000;
 /** With `maxExpiries`, messages are delivered one at a time after this many expiries. A single one is often a restart. */
 export const EXPIRIES_BEFORE_SOLO = 2;
 
-/** Whether the message at `offset` must be delivered alone next. */
-export function mustBeAlone(group: GroupState, cursor: CursorPutEffect, offset: number): boolean {
-  if (cursor.retries === undefined) return false;
-  const expiries = expiriesAt(cursor, offset);
+/**
+ * Whether the message at `offset` must be delivered alone next.
+ * @param uncounted 1 if its lease has expired, and no pop has counted that yet.
+ */
+export function mustBeAlone(
+  group: GroupState,
+  cursor: CursorPutEffect,
+  offset: number,
+  uncounted = 0,
+): boolean {
+  const expiries = expiriesAt(cursor, offset) + uncounted;
+  if (expiries === 0) return false;
   if (expiries >= EXPIRIES_BEFORE_SOLO && group.queue.options.maxExpiries !== undefined)
     return true;
-  return expiries > 0 && limitReached(group, cursor, offset) !== undefined;
+  return expiriesLeft(group, cursor, offset) <= uncounted;
+}
+
+/** How many more expired leases the message survives. */
+export function expiriesLeft(group: GroupState, cursor: CursorPutEffect, offset: number): number {
+  const { maxDeliveries = Infinity, maxExpiries = Infinity } = group.queue.options;
+  const limit = Math.min(maxExpiries, maxDeliveries - failuresAt(cursor, offset));
+  return Math.max(0, limit - expiriesAt(cursor, offset) - 1);
 }
 
 /** The option whose limit the message reaches if its lease expires once more. */

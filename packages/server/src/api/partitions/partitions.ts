@@ -124,6 +124,7 @@ function explanationBody(found: Explanation, calendar: Calendar): object {
     until: instant(found.untilUs, calendar),
     logStart: found.logStart,
     headOffset: found.headOffset,
+    isSuspect: found.isSuspect === true || undefined,
     pause: pauseBody(found.pause, calendar) ?? undefined,
     lease:
       lease === undefined

@@ -57,6 +57,10 @@ export const Explanation = z
     until: Microseconds.nullable().describe('When the reason ends by itself, if it does.'),
     logStart: Offset.describe('First retained offset.'),
     headOffset: Offset.optional().describe('The message that a repair would act on, if any.'),
+    isSuspect: z
+      .literal(true)
+      .optional()
+      .describe('The oldest pending message may have crashed a worker.'),
     pause: Pause.optional(),
     lease: z
       .object({

@@ -42,13 +42,17 @@ const SENTENCES: Readonly<
   ready: ({ ready }) => `${messages(ready)} can be delivered to the next pop of the group.`,
 };
 
+const SUSPECT =
+  'The oldest message is a suspect: it may have crashed a worker, so it takes turns with other suspects.';
+
 /** The sentence for an explanation. Its only text from users is who paused. */
 export function sentenceOf(explanation: Explanation, calendar: Calendar): string {
-  return SENTENCES[explanation.reason](
+  const sentence = SENTENCES[explanation.reason](
     explanation,
     calendar.formatMs(explanation.untilUs),
     calendar,
   );
+  return explanation.isSuspect ? `${sentence} ${SUSPECT}` : sentence;
 }
 
 function messages(count: number): string {

@@ -71,7 +71,10 @@ export const PopAnswer = z.object({
         isSuspect: z
           .literal(true)
           .optional()
-          .describe('The message may have crashed a worker: run it with nothing beside it.'),
+          .describe('The message may have crashed a worker: keep it apart from other suspects.'),
+        expiriesLeft: Count.optional().describe(
+          'How many more expired leases a suspect survives. At 0, run it with nothing beside it.',
+        ),
       }),
     )
     .optional()
