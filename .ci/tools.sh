@@ -58,6 +58,16 @@ if [[ -z $QUEEN_TEST_SEAWEEDFS ]]; then
 fi
 export QUEEN_TEST_SEAWEEDFS
 
+# The outbox is tested against PostgreSQL, which each test file starts for itself. Debian's package would start a service.
+export QUEEN_TEST_REQUIRE_POSTGRES=1
+if ! type initdb >/dev/null 2>&1 && ! compgen -G '/usr/lib/postgresql/*/bin/initdb' >/dev/null; then
+  postgres=$(mktemp -d)
+  # PostgreSQL refuses to run as root, so another user must be able to read it.
+  chmod 755 "$postgres"
+  micromamba create -y -q -p "$postgres/env" -c conda-forge postgresql
+  export QUEEN_TEST_INITDB="$postgres/env/bin/initdb"
+fi
+
 # The console's tests drive it in this browser.
 if ! type chromium-headless-shell >/dev/null 2>&1; then
   apt-get update -qq

@@ -22,6 +22,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   hot: () => import('./benchmarks/hot.ts'),
   kafka: () => import('./benchmarks/kafka.ts'),
   latency: () => import('./benchmarks/latency.ts'),
+  outbox: () => import('./benchmarks/outbox.ts'),
   parked: () => import('./benchmarks/parked.ts'),
   watchers: () => import('./benchmarks/watchers.ts'),
   partitions: () => import('./benchmarks/partitions.ts'),

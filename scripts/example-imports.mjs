@@ -6,6 +6,7 @@ import { registerHooks } from 'node:module';
 const WORKSPACE_ENTRIES = new Map([
   ['queen-ts', '@queen-ts/client'],
   ['queen-ts/embed', '@queen-ts/server/embed'],
+  ['queen-ts/outbox', '@queen-ts/client/outbox'],
   ['queen-ts/testing', '@queen-ts/server/test-broker'],
 ]);
 

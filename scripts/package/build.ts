@@ -1,6 +1,6 @@
 // Builds `dist/` at the root, the content of the published package: the SDK's modules,
 // the console, bundles of the broker, the embedded broker, the test broker and the commands, and a
-// CommonJS copy of the three entries (ADR 0026). The workspaces must be built already. Prints nothing on
+// CommonJS copy of the four entries (ADR 0026). The workspaces must be built already. Prints nothing on
 // standard output, which belongs to `npm pack`.
 
 import { cpSync, globSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
@@ -20,6 +20,7 @@ const ROOT = dirname(dirname(import.meta.dirname));
 const DIST = join(ROOT, 'dist');
 const CONSOLE = join(ROOT, 'packages/console/dist');
 const CLIENT = '@queen-ts/client';
+const OUTBOX = '@queen-ts/client/outbox';
 const MINIFIED_LIBRARIES = /node_modules[\\/](@aws-sdk|yaml|csv-parse)[\\/]/;
 const IN_PROCESS_ENTRIES = {
   embed: 'packages/server/src/embed.ts',
@@ -44,7 +45,7 @@ const modules = chunks.flatMap((chunk) => chunk.moduleIds);
 const licenses = [thirdPartyLicenses(modules), readFileSync(join(CONSOLE, 'licenses.md'), 'utf8')];
 writeFileSync(join(DIST, 'THIRD-PARTY-LICENSES.txt'), licenses.join('\n'));
 
-const ownFiles = new Set([CLIENT, ...chunks.map((chunk) => chunk.fileName)]);
+const ownFiles = new Set([CLIENT, OUTBOX, ...chunks.map((chunk) => chunk.fileName)]);
 const problems = dependencyProblems({
   imports: chunks
     .flatMap((chunk) => [...chunk.imports, ...chunk.dynamicImports])
@@ -89,11 +90,11 @@ async function buildModules(): Promise<OutputChunk[]> {
     // It would name the source file of each module in a comment, and the package has no sources.
     experimental: { attachDebugInfo: 'none' },
     // One copy of the SDK serves every entry point, so that `instanceof` works across them.
-    external: [...BUNDLE_OPTIONS.external, CLIENT],
+    external: [...BUNDLE_OPTIONS.external, CLIENT, OUTBOX],
     output: {
       ...BUNDLE_OPTIONS.output,
       dir: DIST,
-      paths: { [CLIENT]: './client/dist/node.js' },
+      paths: { [CLIENT]: './client/dist/node.js', [OUTBOX]: './client/dist/outbox/index.js' },
       // They would take a tenth of the installation, and lead to sources that it does not have.
       sourcemap: false,
     },
@@ -108,7 +109,12 @@ async function buildCommonJs(): Promise<void> {
   await build({
     ...BUNDLE_OPTIONS,
     cwd: ROOT,
-    input: { ...IN_PROCESS_ENTRIES, index: 'packages/client/src/node.ts' },
+    input: {
+      ...IN_PROCESS_ENTRIES,
+      index: 'packages/client/src/node.ts',
+      outbox: 'packages/client/src/outbox/index.ts',
+    },
+    external: [...BUNDLE_OPTIONS.external, 'pg'],
     output: {
       ...BUNDLE_OPTIONS.output,
       dir: DIST,
@@ -135,7 +141,7 @@ async function buildCommonJs(): Promise<void> {
 
 function copyClientDeclarations(to: string): void {
   const from = join(ROOT, 'packages/client/dist');
-  copyDeclarations({ from, entries: ['index.d.ts'], to, packages: new Map() });
+  copyDeclarations({ from, entries: ['index.d.ts', 'outbox/index.d.ts'], to, packages: new Map() });
 }
 
 function copyServerDeclarations(to: string, client: string): void {

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startBroker } from '@queen-ts/server/embed';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { usePostgres, USES_POSTGRES } from '../support/postgres.ts';
 import {
   examplesOf,
   KAFKA_ADDRESS,
@@ -18,8 +19,11 @@ const PAGES = globSync(['README.md', 'docs/guides/**/*.md', 'docs/reference/queu
   cwd: ROOT,
 }).toSorted();
 
+const postgres = usePostgres();
+const needsDatabase = (markdown: string) => markdown.includes('DATABASE_URL');
+
 /** The shell examples and the program each start on an empty broker, as strict as `queen-ts dev`. */
-async function emptyPlace(hasKafka = false) {
+async function emptyPlace(markdown: string, hasKafka = false) {
   const folder = mkdtempSync(join(tmpdir(), 'queen-ts-guide-'));
   const kafka = hasKafka && { QUEEN_KAFKA_EMBEDDED: true, QUEEN_KAFKA_GROUP_JOIN_DELAY_MS: 0 };
   const env = { QUEEN_STRICT: 'true', ...kafka };
@@ -28,25 +32,31 @@ async function emptyPlace(hasKafka = false) {
     await broker.close();
     rmSync(folder, { recursive: true });
   });
-  return { url: broker.url, kafkaAddress: broker.kafkaAddress, folder };
+  const database = needsDatabase(markdown) ? await (await postgres()).database() : undefined;
+  return { url: broker.url, kafkaAddress: broker.kafkaAddress, folder, database };
 }
 
 async function expectShownOutput(markdown, interrupt = false) {
   const { shell, program, python } = examplesOf(markdown);
   expect(shell.length + program.length, 'the page has an example').toBeGreaterThan(0);
-  for await (const { commands, printed, expected } of runShellExamples(shell, await emptyPlace())) {
+  for await (const { commands, printed, expected } of runShellExamples(
+    shell,
+    await emptyPlace(markdown),
+  )) {
     expect(printed, commands).toMatch(expected);
   }
   if (program === '') return;
-  const place = await emptyPlace(program.includes(KAFKA_ADDRESS));
+  const place = await emptyPlace(markdown, program.includes(KAFKA_ADDRESS));
   if (python !== '') savePython(python, place);
   const { printed, expected } = await runProgram(program, place, interrupt);
   expect(printed).toEqual(expected);
 }
 
-it.each(PAGES)('%s: the examples print what the page shows', (page) =>
-  expectShownOutput(readFileSync(join(ROOT, page), 'utf8'), page === 'README.md'),
-);
+it.for(PAGES)('%s: the examples print what the page shows', (page, { skip }) => {
+  const markdown = readFileSync(join(ROOT, page), 'utf8');
+  skip(needsDatabase(markdown) && !USES_POSTGRES);
+  return expectShownOutput(markdown, page === 'README.md');
+});
 
 describe('a page', () => {
   const block = (language, code) => `\`\`\`${language}\n${code}\n\`\`\`\n\n`;

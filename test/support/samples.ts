@@ -27,8 +27,10 @@ const sourceUrl = (path: string): string =>
 
 const ENTRIES = {
   kafkajs: import.meta.resolve('kafkajs'),
+  pg: import.meta.resolve('pg'),
   'queen-ts': sourceUrl('client/src/node.ts'),
   'queen-ts/embed': sourceUrl('server/src/embed.ts'),
+  'queen-ts/outbox': sourceUrl('client/src/outbox/index.ts'),
   'queen-ts/testing': sourceUrl('server/src/test-broker.ts'),
 };
 
@@ -66,6 +68,7 @@ export interface Place {
   readonly url: string;
   readonly kafkaAddress?: string | undefined;
   readonly folder: string;
+  readonly database?: string | undefined;
 }
 
 /** Returns the examples of a page. Throws for a block that is neither checked nor marked. */
@@ -107,13 +110,17 @@ export function savePython(python: string, { url, folder }: Place): void {
 }
 
 /** Runs the shell examples in order, and yields what each printed and the pattern that it must match. */
-export async function* runShellExamples(examples: readonly ShellExample[], { url, folder }: Place) {
+export async function* runShellExamples(
+  examples: readonly ShellExample[],
+  { url, folder, database }: Place,
+) {
   const values = new Map([[ADDRESS, new URL(url).host]]);
   const env = {
     ...CACHE,
     ...INHERITED_ENVIRONMENT,
     HOME: folder,
     QUEEN_URL: url,
+    DATABASE_URL: database,
     NODE: process.execPath,
     CLI,
   };
@@ -149,7 +156,7 @@ export async function runProgram(source: string, place: Place, interrupt: boolea
   for (const [name, entry] of Object.entries(ENTRIES)) {
     program = program.replaceAll(`from '${name}'`, `from '${entry}'`);
   }
-  const env = { ...INHERITED_ENVIRONMENT, NO_COLOR: '1' };
+  const env = { ...INHERITED_ENVIRONMENT, NO_COLOR: '1', DATABASE_URL: place.database };
   const running = promisify(execFile)(
     process.execPath,
     ['--conditions=source', '--input-type=module-typescript', '--eval', program],

@@ -14,7 +14,8 @@ import type {
   BatchAckResult,
   RenewResult,
 } from './consume/message.ts';
-import type { ClientParts } from './core/client-parts.ts';
+import { ATTACHMENTS } from './core/client-parts.ts';
+import type { Attachment, ClientParts } from './core/client-parts.ts';
 import { createConnection } from './core/connection.ts';
 import { environment } from './core/log.ts';
 import { readSettings } from './core/options.ts';
@@ -87,6 +88,7 @@ export class Queen implements AsyncDisposable {
   readonly autopilotOff: boolean = environment('QUEEN_SDK_POP_AUTOPILOT') === 'off';
   readonly #parts: ClientParts;
   readonly #holders = new Holders();
+  readonly #dependents: Attachment['dependents'] = new Set();
   readonly #lockParts: LockParts;
   #removeSignalHandlers: (() => void) | undefined;
   #closed: Promise<void> | undefined;
@@ -108,6 +110,7 @@ export class Queen implements AsyncDisposable {
     this.schedules = new Schedules(connection.http, connection.log);
     this.streams = new StreamAdmin(connection.http);
     this.#lockParts = { connection, locks: this.locks, holders: this.#holders };
+    ATTACHMENTS.set(this, { connection, dependents: this.#dependents });
     if (connection.settings.handleSignals) this.enableGracefulShutdown();
   }
 
@@ -341,10 +344,13 @@ export class Queen implements AsyncDisposable {
       await Promise.race([deadline, this.#drain()]);
     } finally {
       cancelTimer?.();
+      ATTACHMENTS.delete(this);
+      const closing = Array.from(this.#dependents, (it) => it.close());
       connection.http.close();
       this.#holders.loseAll();
       // What is still buffered fails now, and is reported before close() returns.
       if (givenBack !== undefined) await Promise.all([producer.abandon(), givenBack]);
+      await Promise.all(closing);
       this.disableGracefulShutdown();
     }
   }

@@ -29,14 +29,21 @@ export type Intercept = (
 /** A client on the clock of a scene, whose requests pass through `intercept`. */
 export function intercepted({ broker, clock, logger }, intercept: Intercept, options = {}): Queen {
   const url = 'http://127.0.0.1';
+  let isFinished = false;
   const fetch = async (target, init) =>
-    intercept(target.slice(url.length), () => broker.fetch(target, init));
+    isFinished
+      ? broker.fetch(target, init)
+      : intercept(target.slice(url.length), () => broker.fetch(target, init));
   const schedule = (delayMs, callback) => {
     void clock.sleep(Math.max(0, delayMs)).then(() => callback?.());
     return () => (callback = undefined);
   };
   const timers = { now: () => clock.now(), schedule };
   const queen = new Queen({ url, fetch, timers, logger, handleSignals: false, ...options });
-  onTestFinished(() => queen.close({ timeoutMillis: 0 }).catch(() => {}));
+  onTestFinished(() => {
+    // A client that is cut off would wait for seconds to give its messages back.
+    isFinished = true;
+    return queen.close({ timeoutMillis: 0 }).catch(() => {});
+  });
   return queen;
 }

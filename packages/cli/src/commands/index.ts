@@ -20,6 +20,7 @@ import { addJob } from './job.ts';
 import { addKafka } from './kafka.ts';
 import { addKey } from './key.ts';
 import { addKv, addLock } from './kv.ts';
+import { addOutbox } from './outbox.ts';
 import { addPop } from './pop.ts';
 import { addPush } from './push.ts';
 import { addQueue } from './queue.ts';
@@ -49,6 +50,7 @@ export const COMMANDS: Readonly<Record<string, readonly AddCommand[]>> = {
     addTail,
     addWatch,
     addFeed,
+    addOutbox,
     addFind,
     addDlq,
     addWhy,

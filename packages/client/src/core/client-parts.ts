@@ -12,3 +12,13 @@ export interface ClientParts {
   readonly consumers: Consumers;
   readonly requests: Requests;
 }
+
+/** What another entry of the package gets of a client. */
+export interface Attachment {
+  readonly connection: Connection;
+  /** The client closes these when it closes. */
+  readonly dependents: Set<{ close(): Promise<void> }>;
+}
+
+/** The attachment of each client that is not closed. */
+export const ATTACHMENTS = new WeakMap<object, Attachment>();

@@ -6,6 +6,8 @@ const { Queen } = require('queen-ts');
 // @boundaries-ignore installed by the test
 const { startBroker } = require('queen-ts/embed');
 // @boundaries-ignore installed by the test
+const { Outbox } = require('queen-ts/outbox');
+// @boundaries-ignore installed by the test
 const { createTestBroker } = require('queen-ts/testing');
 
 // Large enough to be compressed, where Node has Zstandard.
@@ -23,6 +25,11 @@ async function main() {
     await broker.clock?.advance(1);
     const [message] = await broker.client.queue('jobs').pop();
     assert.deepEqual(message.data, data);
+    const relay = new Outbox().relay({
+      queen: broker.client,
+      database: 'postgres://127.0.0.1:1/none',
+    });
+    await assert.rejects(relay, /npm install pg/);
     await broker.close();
   }
   process.stdout.write('done\n');

@@ -1,0 +1,90 @@
+// A PostgreSQL server in a temporary folder, for the outbox's benchmark and tests.
+
+import { execFile, spawn } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
+import { chownSync, globSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { promisify } from 'node:util';
+import { reservePort } from '@queen-ts/base/testing';
+import { Client } from 'pg';
+import { until } from '../runner/timing.ts';
+import { findProgram } from './programs.ts';
+
+/** PostgreSQL refuses to run as root, so root runs it as `nobody`. */
+const USER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
+
+/** The folder of PostgreSQL's programs. Throws `NotInstalled`. */
+export function findPostgres(): string {
+  const debian = globSync('/usr/lib/postgresql/*/bin');
+  return dirname(realpathSync(findProgram('initdb', 'QUEEN_TEST_INITDB', ...debian)));
+}
+
+/** It listens on the loopback address, and trusts every user. */
+export class Postgres {
+  readonly #programs = findPostgres();
+  /** Not under TMPDIR, which `nobody` may be unable to enter. */
+  readonly #folder = mkdtempSync('/tmp/queen-postgres-');
+  readonly #place = { ...USER, cwd: this.#folder, env: {} };
+  #port = 0;
+  #server: ChildProcess | undefined;
+  #databaseCount = 0;
+
+  static async create(): Promise<Postgres> {
+    const it = new Postgres();
+    process.once('exit', it.#remove);
+    it.#port = await reservePort();
+    if (USER !== undefined) chownSync(it.#folder, USER.uid, USER.gid);
+    const args = '-D data -U postgres -A trust -E UTF8 --no-locale --no-sync'.split(' ');
+    await promisify(execFile)(join(it.#programs, 'initdb'), args, it.#place);
+    await it.start();
+    return it;
+  }
+
+  async start(): Promise<void> {
+    const args = ['-D', 'data', '-h', '127.0.0.1', '-k', '', '-p', String(this.#port)];
+    this.#server = spawn(join(this.#programs, 'postgres'), args, {
+      ...this.#place,
+      stdio: 'ignore',
+    });
+    await until('PostgreSQL to start', () =>
+      this.#run('SELECT').then(
+        () => true,
+        () => false,
+      ),
+    );
+  }
+
+  /** Stops without a checkpoint, so the next start recovers from the log. */
+  async crash(): Promise<void> {
+    if (this.#server?.kill('SIGQUIT') === true) await once(this.#server, 'exit');
+  }
+
+  /** Returns the URL of a new database. */
+  async database(): Promise<string> {
+    const name = `d${(this.#databaseCount += 1)}`;
+    await this.#run(`CREATE DATABASE ${name}`);
+    return this.#urlOf(name);
+  }
+
+  async close(): Promise<void> {
+    await this.crash();
+    this.#remove();
+  }
+
+  readonly #remove = (): void => {
+    process.removeListener('exit', this.#remove);
+    this.#server?.kill('SIGQUIT');
+    rmSync(this.#folder, { recursive: true, force: true, maxRetries: 20 });
+  };
+
+  #urlOf(database: string): string {
+    return `postgres://postgres@127.0.0.1:${this.#port}/${database}`;
+  }
+
+  async #run(sql: string): Promise<void> {
+    const client = new Client(this.#urlOf('postgres'));
+    await client.connect();
+    await client.query(sql).finally(() => client.end());
+  }
+}

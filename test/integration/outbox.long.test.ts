@@ -1,0 +1,344 @@
+// The outbox against a real PostgreSQL. The queue `q` has no deduplication, so every repeat would show.
+
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import * as openTelemetry from '@opentelemetry/api';
+import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
+import { reservePort } from '@queen-ts/base/testing';
+import { JsonText, Queen } from '@queen-ts/client';
+import { Outbox } from '@queen-ts/client/outbox';
+import { startBroker } from '@queen-ts/server/embed';
+import { Pool } from 'pg';
+import { expect, onTestFinished, test as anyTest } from 'vitest';
+import { eventually } from '../support/eventually.ts';
+import { usePostgres, USES_POSTGRES } from '../support/postgres.ts';
+import { startCli } from './cli/fixture.ts';
+
+const test = anyTest.runIf(USES_POSTGRES);
+const postgres = usePostgres();
+const outbox = new Outbox();
+const range = (count: number) => Array.from({ length: count }, (_, i) => i);
+
+/** Decides what becomes of a request that carries messages. */
+type Intercept = (forward: () => Promise<Response>) => Promise<Response>;
+
+/** The payloads in a partition of `q`. */
+async function storedIn(queen: Queen, partition: string) {
+  const reader = queen.queue('q').partition(partition).group(crypto.randomUUID());
+  return (await reader.batch(10_000).wait(false).pop()).map(({ data }) => data);
+}
+
+async function start(env = {}) {
+  const database = await (await postgres()).database();
+  const pool = new Pool({ connectionString: database }).on('error', () => {});
+  onTestFinished(() => pool.end());
+  const cli = await startCli(env);
+  await cli.queen.queue('q').config({ dedupWindowSeconds: 0 }).create();
+  await outbox.install(pool);
+  const errors: string[] = [];
+  const logger = { info() {}, warn() {}, error: (text: string) => errors.push(text) };
+  const relay = (intercept: Intercept = (forward) => forward(), options = {}) => {
+    const fetch = (url, init) => {
+      const forward = async () => cli.broker.fetch(url, { ...init, signal: undefined });
+      return init.body?.includes('"payload"') ? intercept(forward) : forward();
+    };
+    const queen = new Queen({
+      url: 'http://127.0.0.1',
+      fetch,
+      logger,
+      retryDelayMillis: 1,
+      handleSignals: false,
+    });
+    onTestFinished(() => queen.close());
+    return outbox.relay({ queen, database: pool.options, ...options });
+  };
+  const connect = async () => {
+    const client = await pool.connect();
+    onTestFinished(() => client.release());
+    return client;
+  };
+  const add = (partition: string, ...payloads: unknown[]) =>
+    pool.query(
+      `INSERT INTO queen_outbox (queue, partition, payload) SELECT 'q', $1, json_array_elements($2)`,
+      [partition, JSON.stringify(payloads)],
+    );
+  const left = (count = 0) =>
+    eventually(`${count} rows`, async () => (await outbox.status(pool)).pending === count, 30_000);
+  const stored = (partition = 'a') => storedIn(cli.queen, partition);
+  return { ...cli, database, pool, errors, relay, connect, add, left, stored };
+}
+
+test('a transaction that commits late is sent late and holds up nothing; one that rolls back is never sent', async () => {
+  const { relay, connect, add, left, stored } = await start();
+  await relay();
+  const [late, undone] = [await connect(), await connect()];
+  for (const [name, client] of Object.entries({ late, undone })) {
+    await client.query('BEGIN');
+    await outbox.send(client, 'q', name, { partition: 'a' });
+  }
+  await add('a', ...range(2500));
+  await left();
+  await Promise.all([late.query('COMMIT'), undone.query('ROLLBACK')]);
+  await left();
+  expect(await stored()).toEqual([...range(2500), 'late']);
+});
+
+test('a notification wakes the relay', async () => {
+  const { relay, add, left } = await start();
+  await relay();
+  const startMs = performance.now();
+  for (const i of range(20)) await add('a', i).then(() => left());
+  // Polling alone takes 20 s.
+  expect(performance.now() - startMs).toBeLessThan(15_000);
+});
+
+test('JSON, names, headers and the trace context arrive unchanged', async () => {
+  const { relay, connect, left, broker } = await start();
+  new NodeTracerProvider().register();
+  const { trace, context, propagation } = openTelemetry;
+  onTestFinished(() => [trace, context, propagation].forEach((it) => it.disable()));
+  const text = String.raw`{"z":12345678901234567890,"a":1.0e400,"s":"\u0000é"}`;
+  const options = { partition: `'\\"😀`, transactionId: 't', headers: { a: 'b' } };
+  const traceId = await trace.getTracer('test').startActiveSpan('request', async (span) => {
+    await new Outbox({ openTelemetry }).send(await connect(), 'q', new JsonText(text), options);
+    return span.spanContext().traceId;
+  });
+  await relay();
+  await left();
+  const body = await (await broker.fetch('/api/v1/pop/queue/q')).text();
+  expect(body).toContain(text);
+  const headers = { a: 'b', traceparent: expect.stringContaining(traceId) };
+  expect(JSON.parse(body).messages).toMatchObject([{ ...options, headers }]);
+});
+
+test('lost responses repeat nothing', async () => {
+  const { relay, add, left, stored } = await start();
+  await add('a', ...range(1500));
+  const lossy = await relay((forward) => forward().then(() => Promise.reject(new Error('lost'))));
+  await left();
+  expect(await stored()).toEqual(range(1500));
+  expect(lossy.metrics()).toContain('sent_total 1500\n');
+});
+
+test.each(['before', 'after'])(
+  'a relay that ends %s its batch is stored is fenced, also a week later',
+  async (when) => {
+    const { relay, add, left, stored, broker } = await start();
+    await add('a', 0, 1);
+    const stuck = Promise.withResolvers<() => Promise<Response>>();
+    const first = await relay(async (forward) => {
+      if (when === 'after') await forward();
+      stuck.resolve(forward);
+      return new Promise(() => {});
+    });
+    const arriveLate = await stuck.promise;
+    await first.close();
+    await broker.clock.advance(7 * 86_400_000);
+    await add('a', 2);
+    await relay();
+    await left();
+    expect(await (await arriveLate()).json()).toMatchObject({ reason: 'kv_precondition' });
+    expect(await stored()).toEqual([0, 1, 2]);
+  },
+);
+
+test('a row that reuses the id of a sent one, as after a restore, is not lost', async () => {
+  const { relay, add, left, stored, pool } = await start();
+  for (const i of range(2)) {
+    await pool.query('TRUNCATE queen_outbox RESTART IDENTITY');
+    await add('a', i);
+    await using _ = await relay();
+    await left();
+  }
+  expect(await stored()).toEqual([0, 1]);
+});
+
+test('a repeated transaction id is dropped, and takes no other row with it', async () => {
+  const { relay, connect, left, queen } = await start();
+  await queen.queue('d').send('direct', { transactionId: 'x' });
+  const client = await connect();
+  for (const id of 'axbbc') await outbox.send(client, 'd', id, { transactionId: id });
+  await relay();
+  await left();
+  expect((await queen.queue('d').batch(9).pop()).map(({ data }) => data)).toEqual([
+    'direct',
+    'a',
+    'b',
+    'c',
+  ]);
+});
+
+test('refused rows hold up only their partitions, are shown, and can be mended or deleted', async () => {
+  const { relay, add, left, stored, pool, run, database, errors, queen } = await start({
+    QUEEN_MAX_BODY_BYTES: 200_000,
+  });
+  await queen.queue('secret').config({ encryptionEnabled: true }).create();
+  await add('a', 'first', 'x'.repeat(300_000), ...range(1200));
+  await pool.query(`INSERT INTO queen_outbox (queue, partition, payload, headers)
+    VALUES ('q', 'b', '0', '{"it''s":1}'), ('secret', 'b', '0', null)`);
+  await add('b', 1);
+  const large = range(5).map((i) => String(i).repeat(150_000));
+  await add('c', ...large);
+  const running = await relay();
+  await left(1204);
+  await add('a', 'last');
+  await eventually('the gauge', () => running.metrics().includes('refused_rows 3\n'));
+  expect([await stored(), await stored('b'), await stored('c')]).toEqual([['first'], [], large]);
+  expect((await run(`outbox status --database ${database}`)).out).toMatch(
+    /Refused: +3\n[^]*too_large[^]*it's[^]*encrypt/,
+  );
+  expect(errors).toEqual(Array(3).fill(expect.stringContaining('refused')));
+  await pool.query(
+    'DELETE FROM queen_outbox WHERE id = 2; UPDATE queen_outbox SET headers = null WHERE error IS NOT NULL',
+  );
+  await left(1);
+  expect([await stored(), await stored('b')]).toEqual([
+    ['first', ...range(1200), 'last'],
+    [0, 1],
+  ]);
+});
+
+test('a long line behind a refused row does not slow other partitions down', async () => {
+  const { relay, add, left, pool } = await start();
+  await pool.query(`INSERT INTO queen_outbox (queue, payload, is_held) SELECT 'q', '0', true FROM generate_series(1, 50000);
+    UPDATE queen_outbox SET error = 'refused', retry_at = 'infinity' WHERE id = 1; ANALYZE queen_outbox`);
+  await add('a', ...range(20_000));
+  await relay();
+  expect(await left(50_000)).toBe(true);
+});
+
+test('a batch of large rows is bounded', async () => {
+  const { relay, add, left } = await start();
+  await add('a', ...Array(3).fill('x'.repeat(5 << 20)));
+  let requests = 0;
+  await relay((forward) => ((requests += 1), forward()));
+  await left();
+  expect(requests).toBe(3);
+});
+
+test('maintenance blames no row', async () => {
+  const { relay, add, left, stored, broker, errors, pool } = await start();
+  const maintain = (enabled) =>
+    broker.fetch('/api/v1/system/maintenance', {
+      method: 'POST',
+      body: JSON.stringify({ enabled }),
+    });
+  await maintain(true);
+  await add('a', 0);
+  await relay(async (forward) =>
+    forward().then((it) => new Response(it.body, { status: it.status })),
+  );
+  await eventually('the error', () => errors.some((it) => it.includes('cannot use the broker')));
+  expect(await outbox.status(pool)).toMatchObject({ pending: 1, refused: 0 });
+  await maintain(false);
+  await left();
+  expect(await stored()).toEqual([0]);
+});
+
+test('bad input is refused, and leaves the transaction usable', async () => {
+  const { pool, connect, relay } = await start();
+  const client = await connect();
+  await client.query('BEGIN');
+  await expect(outbox.send(pool, 'q', 0)).rejects.toThrow('not a pool');
+  await expect(outbox.send(client, 'q', undefined)).rejects.toThrow('JSON');
+  await expect(outbox.send(client, 'q', 0, { partition: '\ud800' })).rejects.toThrow('surrogate');
+  await expect(outbox.send(client, 'q', 0, { delay: '1s' } as never)).rejects.toThrow('no option');
+  await expect(relay(undefined, { database: pool })).rejects.toThrow('pool.options');
+  expect(() => new Outbox({ table: 'a"b' })).toThrow('table must be');
+  expect(await outbox.status(client)).toMatchObject({ pending: 0, relay: null, lagSeconds: 0 });
+});
+
+test('the commands install a table in a schema, also at once, and relay it with metrics', async () => {
+  const { run, database, pool, connect, stored } = await start();
+  await pool.query('CREATE SCHEMA app');
+  const stop = new AbortController();
+  const command = (line) =>
+    run(`outbox ${line} --table app.order`, {
+      env: { DATABASE_URL: database },
+      interrupts: () => stop.signal,
+    });
+  expect(await run('outbox status')).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('--database'),
+  });
+  expect(await command('relay')).toMatchObject({
+    code: 1,
+    error: expect.stringContaining('outbox install'),
+  });
+  for (const it of await Promise.all(range(4).map(() => command('install'))))
+    expect(it).toMatchObject({ code: 0, error: '' });
+  const port = await reservePort();
+  const running = command(`relay --no-listen --metrics-port ${port}`);
+  await new Outbox({ table: 'app.order' }).send(await connect(), 'q', 7, { partition: 'a' });
+  await eventually('the counter', async () =>
+    (await (await fetch(`http://127.0.0.1:${port}/metrics`)).text()).includes('sent_total 1\n'),
+  );
+  stop.abort();
+  expect([(await running).code, await stored()]).toEqual([0, [7]]);
+  expect((await command('status')).out).toMatch(/Relay: +none/);
+});
+
+const RELAY = `
+  import { Queen } from '@queen-ts/client';
+  import { Outbox } from '@queen-ts/client/outbox';
+  const [url, database] = process.argv.slice(1);
+  await new Outbox().relay({ queen: new Queen({ url, retryDelayMillis: 50 }), database });
+  console.log('running');`;
+
+test('every entity keeps its order through a frozen and a killed relay, and restarts of both servers', async () => {
+  const { pool, database, home, left } = await start();
+  const settings = { dir: join(home, 'broker'), port: await reservePort() };
+  let broker = await startBroker(settings);
+  onTestFinished(() => broker.close());
+  await broker.client.queue('q').config({ dedupWindowSeconds: 0 }).create();
+  await pool.query('CREATE TABLE entities AS SELECT generate_series(0, 2) AS id, 0 AS count');
+  const spawnRelay = async () => {
+    const args = ['--conditions=source', '--input-type=module', '-e', RELAY, broker.url, database];
+    const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] });
+    onTestFinished(() => void child.kill('SIGKILL'));
+    await once(child.stdout, 'data');
+    return child;
+  };
+  const [first, second] = [await spawnRelay(), await spawnRelay()];
+  const stop = new AbortController();
+  onTestFinished(() => stop.abort());
+  // Two writers share each entity. Their pauses make them commit out of order.
+  const writers = range(6).map(async (writer) => {
+    for (let i = 0; !stop.signal.aborted; i += 1) {
+      await pool
+        .query(
+          `BEGIN;
+        WITH changed AS (UPDATE entities SET count = count + 1 WHERE id = ${writer % 3} RETURNING *)
+        INSERT INTO queen_outbox (queue, partition, payload) SELECT 'q', id, to_json(count - 1) FROM changed;
+        SELECT pg_sleep(${(1 + ((i + writer) % 7)) / 100}); ${i % 5 === 0 ? 'ROLLBACK' : 'COMMIT'}`,
+        )
+        .catch(() => eventually('the database', () => pool.query('SELECT')));
+    }
+  });
+  const depth = async () => (await broker.client.admin.getQueueDepth('q')).pending;
+  const faults = [
+    () => {},
+    () => first.kill('SIGSTOP'),
+    () => first.kill('SIGCONT'),
+    () => second.kill('SIGKILL'),
+    () => postgres().then((it) => it.crash().then(() => it.start())),
+    () => broker.close().then(async () => (broker = await startBroker(settings))),
+  ];
+  for (const fault of faults) {
+    await fault();
+    const before = await depth();
+    await eventually(
+      `progress after ${fault.toString()}`,
+      async () => (await depth()) > before + 30,
+    );
+  }
+  stop.abort();
+  await Promise.all(writers);
+  await left();
+  for (const { id, count } of (await pool.query('SELECT * FROM entities')).rows)
+    expect(await storedIn(broker.client, String(id))).toEqual(range(count));
+  first.kill('SIGTERM');
+  await once(first, 'exit');
+  expect((await outbox.status(pool)).relay).toBeNull();
+});
