@@ -104,6 +104,14 @@ function viewOf(queue: ModelQueue, nowUs: number): ModelQueueView {
   };
 }
 
+function isOnlyWatched({ options, groups, partitions }: ModelQueue): boolean {
+  return (
+    options.preset === 'live' &&
+    [...groups.values()].every((it) => it.registration === undefined) &&
+    [...partitions.values()].every((it) => it.cursors.size === 0)
+  );
+}
+
 function retainedAppends({ appends, logStart }: ModelPartition): number {
   return appends.filter(({ baseOffset, count }) => baseOffset + count > logStart).length;
 }
@@ -126,7 +134,9 @@ function countsOf(
       ? Math.min(...named.map(([, { next }]) => next))
       : (cursors.get(QUEUE_MODE_GROUP)?.next ?? 0);
   const starts = startsWithoutCursor(queue, partition);
-  const unacked = tailOf(partition) - Math.max(Math.min(baseline, ...starts), logStart);
+  const unacked = isOnlyWatched(queue)
+    ? 0
+    : tailOf(partition) - Math.max(Math.min(baseline, ...starts), logStart);
   const leased = [...cursors.values()]
     .filter((cursor) => isLive(cursor, nowUs))
     .reduce((sum, { lease, next }) => {

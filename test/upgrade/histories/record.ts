@@ -40,6 +40,8 @@ holdLog();
 deleteSources();
 driver.push({ queue: 'unread' });
 driver.deleteQueue('unread');
+driver.configure('watched', { preset: 'live' });
+driver.push({ queue: 'watched' });
 route();
 changeKeys();
 appendConditionally();

@@ -4,9 +4,9 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { TopList } from '../../state/top-list.ts';
 import { visibleQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { countQueue, knownCounts } from '../totals/backlog.ts';
+import { countQueue, isOnlyWatched, knownCounts, NOTHING_PENDING } from '../totals/backlog.ts';
 import { knownLagSeconds } from '../totals/lag.ts';
-import { readQueueLag } from '../totals/queries.ts';
+import { lagOf, readQueueLag } from '../totals/queries.ts';
 import { CountsSum } from './counts.ts';
 import type { QueueFilter, QueueLane, QueueList, QueueSort, QueueView } from './queue-view.ts';
 import { routeViewOf } from '../routing/route-view.ts';
@@ -27,8 +27,13 @@ export function* readQueuePage(view: EngineView, filter: QueueFilter): Read<Queu
   const { rows: queues, total } = yield* select(view, filter);
   const rows: QueueView[] = [];
   for (const queue of queues) {
-    const lag = filter.withLag === true ? yield* readQueueLag(view, queue) : undefined;
-    const { partitions, ...counts } = knownCounts(view, queue) ?? (yield* countQueue(view, queue));
+    const isWatched = isOnlyWatched(queue);
+    const lag =
+      filter.withLag === true &&
+      (isWatched ? lagOf(view, Infinity) : yield* readQueueLag(view, queue));
+    const { partitions, ...counts } = isWatched
+      ? NOTHING_PENDING
+      : (knownCounts(view, queue) ?? (yield* countQueue(view, queue)));
     if (queue.isDeleted) continue;
     const sum = new CountsSum();
     sum.add({ total: queue.retainedMessages, ...counts });
@@ -110,6 +115,7 @@ function knownKey(view: EngineView, queue: QueueState, sort: QueueSort): Keyed['
   if (sort === 'retained') return queue.retainedMessages;
   if (sort === 'deadLetters') return queue.allDeadLetters;
   if (sort === 'bytes') return queue.retainedBytes;
+  if (isOnlyWatched(queue)) return 0;
   if (sort === 'lag') return queue.routing === undefined ? knownLagSeconds(view, queue) : undefined;
   return knownCounts(view, queue)?.[sort === 'processing' ? 'processing' : 'pending'];
 }

@@ -3,7 +3,13 @@
 import { TopList } from '../../state/top-list.ts';
 import { eachPartition, lagSeconds, visibleQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { countQueue, knownCounts, expectsNoWorker } from '../totals/backlog.ts';
+import {
+  countQueue,
+  knownCounts,
+  expectsNoWorker,
+  isOnlyWatched,
+  NOTHING_PENDING,
+} from '../totals/backlog.ts';
 import { knownLagSeconds } from '../totals/lag.ts';
 import { readQueueLag } from '../totals/queries.ts';
 import { CountsSum, countPartition } from './counts.ts';
@@ -33,7 +39,9 @@ export function* readLabels(
     rollups.set(name, rollup);
     rollup.queues += 1;
     rollup.partitions += queue.partitions.count;
-    const counts = knownCounts(view, queue) ?? (yield* countQueue(view, queue));
+    const counts = isOnlyWatched(queue)
+      ? NOTHING_PENDING
+      : (knownCounts(view, queue) ?? (yield* countQueue(view, queue)));
     rollup.sum.add({ total: queue.retainedMessages, ...counts });
     if (view.spend(8)) yield;
   }
@@ -82,7 +90,7 @@ export function* readOverview(view: EngineView): Read<Overview> {
     namespaces.add(queue.options.namespace);
     tasks.add(queue.options.task);
     const counts = expectsNoWorker(view, queue)
-      ? { pending: 0, processing: 0 }
+      ? NOTHING_PENDING
       : (knownCounts(view, queue) ?? (yield* countQueue(view, queue)));
     sum.add({ total: queue.retainedMessages, ...counts });
     if (counts.pending > 0) {

@@ -53,7 +53,15 @@ export function countedQueues(queue: QueueState): QueueState[] {
 
 /** Whether the totals leave a queue's backlog out: only Kafka clients or watches are meant to read it. */
 export function expectsNoWorker({ state }: EngineView, queue: QueueState): boolean {
-  if (queue.options.preset !== 'live') return isKafkaOnly(state, queue);
+  return queue.options.preset === 'live' ? isOnlyWatched(queue) : isKafkaOnly(state, queue);
+}
+
+/** What lists of queues count for one that is only watched. */
+export const NOTHING_PENDING: BacklogInFlight = { pending: 0, partitions: 0, processing: 0 };
+
+/** Whether a queue has the preset `live`, and no group reads it. */
+export function isOnlyWatched(queue: QueueState): boolean {
+  if (queue.options.preset !== 'live') return false;
   return !queue.withHidden.some(({ groups }) =>
     groups.some((it) => it.isRegistered || it.cursors > 0),
   );
