@@ -85,6 +85,10 @@ export class Postgres {
   async #run(sql: string): Promise<void> {
     const client = new Client(this.#urlOf('postgres'));
     await client.connect();
-    await client.query(sql).finally(() => client.end());
+    try {
+      await client.query(sql);
+    } finally {
+      await client.end();
+    }
   }
 }

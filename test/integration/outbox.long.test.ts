@@ -208,6 +208,18 @@ test('a long line behind a refused row does not slow other partitions down', asy
   expect(await left(50_000)).toBe(true);
 });
 
+test('a queue that refuses thousands of partitions does not hold up another', async () => {
+  const { relay, add, left, pool, queen } = await start();
+  await queen.queue('secret').config({ encryptionEnabled: true }).create();
+  await pool.query(
+    `INSERT INTO queen_outbox (queue, partition, payload) SELECT 'secret', generate_series(1, 5000), '0'`,
+  );
+  await add('a', ...range(1500));
+  await relay();
+  await left(5000);
+  expect((await outbox.status(pool)).refused).toBeLessThan(2500);
+});
+
 test('a batch of large rows is bounded', async () => {
   const { relay, add, left } = await start();
   await add('a', ...Array(3).fill('x'.repeat(5 << 20)));
@@ -317,7 +329,7 @@ test('every entity keeps its order through a frozen and a killed relay, and rest
     }
   });
   const depth = async () => (await broker.client.admin.getQueueDepth('q')).pending;
-  const faults = [
+  const faults: (() => unknown)[] = [
     () => {},
     () => first.kill('SIGSTOP'),
     () => first.kill('SIGCONT'),

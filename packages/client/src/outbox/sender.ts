@@ -18,6 +18,8 @@ const BATCH_ROWS_MAX = 1000;
 /** Refused rows that one review releases. Each that fails again costs requests, for which other rows wait. */
 const RETRIES = { min: 8, max: 1000, growth: 4 };
 
+const EXCEPTED_QUEUES_MAX = 100;
+
 /** These refuse any message, whatever it is. */
 const OUTAGES = new Set(['maintenance', 'storage_full']);
 
@@ -28,6 +30,13 @@ interface SenderHost {
   readonly counts: RelayCounts;
   /** Runs a request to the broker, and keeps the lease meanwhile. */
   call<T>(request: (signal: AbortSignal) => Promise<T>): Promise<T>;
+}
+
+/** Which rows the next batch has. */
+interface Selection {
+  /** It halves after a failure and doubles after a success, which finds the row that the broker refuses. */
+  batchRows: number;
+  readonly exceptQueues: Set<string>;
 }
 
 interface Response {
@@ -46,8 +55,9 @@ export class Sender {
   readonly #host: SenderHost;
   readonly #receipt: { readonly ns: string; readonly key: string };
   #version: number | undefined;
-  /** It halves after a failure and doubles after a success, which finds the row that the broker refuses. */
-  #batchRows = BATCH_ROWS_MAX;
+  readonly #all: Selection = { batchRows: BATCH_ROWS_MAX, exceptQueues: new Set() };
+  /** Refused rows are found one by one. Meanwhile the other queues get every second batch. */
+  readonly #others: Selection = { batchRows: BATCH_ROWS_MAX, exceptQueues: new Set() };
   #retryRows = RETRIES.min;
 
   constructor(host: SenderHost, key: string) {
@@ -55,11 +65,17 @@ export class Sender {
     this.#receipt = { ns: NAMESPACE, key };
   }
 
-  /** Handles one batch. False if there was none. */
+  /** Handles the next rows. False if there were none. */
   async step(): Promise<boolean> {
-    const { store, counts } = this.#host;
     if (this.#version === undefined) await this.#fence();
-    const rows = await store.read(this.#batchRows);
+    if (this.#all.batchRows === BATCH_ROWS_MAX) this.#others.exceptQueues.clear();
+    if (this.#others.exceptQueues.size > 0) await this.#sendBatch(this.#others);
+    return this.#sendBatch(this.#all);
+  }
+
+  async #sendBatch(selection: Selection): Promise<boolean> {
+    const { store, counts } = this.#host;
+    const rows = await store.read(selection.batchRows, selection.exceptQueues);
     const blocked = rows.filter(({ payload }) => payload === null);
     if (blocked.length > 0) await store.hold(setOf(blocked));
     const batch = oneKindPerPartition(rows.filter(({ payload }) => payload !== null));
@@ -68,12 +84,13 @@ export class Sender {
       try {
         await this.#commit(batch, sent);
       } catch (error) {
+        selection.batchRows = Math.ceil(batch.length / 2);
         await this.#onFailure(batch, toQueenError(error, 'internal'));
         return true;
       }
       counts.sent += await store.delete(sent);
     }
-    this.#batchRows = Math.min(2 * this.#batchRows, BATCH_ROWS_MAX);
+    selection.batchRows = Math.min(2 * selection.batchRows, BATCH_ROWS_MAX);
     return rows.length > 0;
   }
 
@@ -103,7 +120,6 @@ export class Sender {
     if (error.code === 'kv_precondition' || OUTAGES.has(error.code)) throw error;
     // If the broker takes this empty batch, the cause was in the rows.
     if (error.code !== 'duplicate') await this.#fence();
-    this.#batchRows = Math.ceil(batch.length / 2);
     if (batch.length > 1) return;
     if (error.status === 429) throw error;
     if (error.code === 'duplicate') {
@@ -113,6 +129,8 @@ export class Sender {
     this.#retryRows = RETRIES.min;
     const attempts = await store.refuse(setOf(batch), `${error.code}: ${error.message}`);
     const { id, queue, partition } = batch[0]!;
+    const { exceptQueues } = this.#others;
+    if (exceptQueues.size < EXCEPTED_QUEUES_MAX) exceptQueues.add(queue);
     if (attempts === 1)
       connection.log(
         'error',

@@ -68,13 +68,14 @@ export class Store {
   }
 
   /** The oldest rows that are not held. It keeps no position, because a lower id may commit later. */
-  read(count: number): Promise<Row[]> {
+  read(count: number, exceptQueues: Iterable<string>): Promise<Row[]> {
+    const except = `ARRAY[${Array.from(exceptQueues, literal).join()}]::text[]`;
     const { rows } = this.#table;
     return this.#run(`
       SELECT id::text, nonce::text, queue, partition, transaction_id AS "transactionId", headers::text, job::text,
         CASE WHEN ${this.#followsNone('is_held')} THEN payload::text END AS payload
       FROM (SELECT *, sum(bytes) OVER (ORDER BY id ROWS UNBOUNDED PRECEDING) - bytes AS bytes_before
-        FROM ${rows} WHERE NOT is_held ORDER BY id LIMIT ${count}) r
+        FROM ${rows} WHERE NOT is_held AND queue <> ALL (${except}) ORDER BY id LIMIT ${count}) r
       WHERE bytes_before < ${BATCH_BYTES} ORDER BY r.id`);
   }
 
