@@ -4,6 +4,7 @@ import { execFile, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { chownSync, globSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { reservePort } from '@queen-ts/base/testing';
@@ -23,8 +24,7 @@ export function findPostgres(): string {
 /** It listens on the loopback address, and trusts every user. */
 export class Postgres {
   readonly #programs = findPostgres();
-  /** Not under TMPDIR, which `nobody` may be unable to enter. */
-  readonly #folder = mkdtempSync('/tmp/queen-postgres-');
+  readonly #folder = mkdtempSync(join(tmpdir(), 'queen-postgres-'));
   readonly #place = { ...USER, cwd: this.#folder, env: {} };
   #port = 0;
   #server: ChildProcess | undefined;
