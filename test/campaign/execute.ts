@@ -3,6 +3,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
+  chmodSync,
   closeSync,
   globSync,
   mkdtempSync,
@@ -35,6 +36,8 @@ export async function execute(
   const log = openSync(logFile, 'w');
   // The killed processes of a run cannot remove their data directories.
   const temporary = mkdtempSync(join(tmpdir(), 'queen-run-'));
+  // Under root, PostgreSQL runs as another user.
+  chmodSync(temporary, 0o711);
   const child = spawn('npm', ['run', script, '--', ...args], {
     cwd: checkout,
     env: { ...process.env, ...environment, NO_COLOR: '1', TMPDIR: temporary },
