@@ -13,6 +13,7 @@ import { defineBenchmark } from '../runner/benchmark.ts';
 import { atMost } from '../runner/figure.ts';
 import type { Values } from '../runner/figure.ts';
 import { loadOn, requireVerified } from '../runner/loads.ts';
+import { otherClientDuring } from '../runner/other-client.ts';
 import type { Run } from '../runner/run.ts';
 import { STOP_MS_MAX } from '../runner/stage.ts';
 import type { Server, Stage } from '../runner/stage.ts';
@@ -34,6 +35,7 @@ type Part = (stage: Stage, sizes: Sizes, run: Run) => Promise<Values | undefined
 const PARTS: Record<string, Part> = {
   process: steady('process'),
   container: steady('container'),
+  beside,
   deletion,
   queues: smallQueues,
 };
@@ -49,7 +51,10 @@ export const benchmark = defineBenchmark({
   quick: '--rate=1000 --seconds=1 --queues=10 --only=process,deletion,queues',
   measure: async (run, { only, ...sizes }) => {
     for (const name of only) {
-      await run.fresh({ [name]: (stage) => PARTS[name]!(stage, sizes, run) }, 1);
+      await run.fresh(
+        { [name]: (stage) => PARTS[name]!(stage, sizes, run) },
+        name === 'beside' ? run.settings.rounds : 1,
+      );
       run.ratio(CPU, [`${name}, during`, `${name}, before`], atMost(1.15));
       run.ratio(P99, [`${name}, during`, `${name}, before`], atMost(1.5));
     }
@@ -81,6 +86,24 @@ function steady(place: 'process' | 'container'): Part {
     if (!run.settings.quick) requireVerified(verification);
     return { 'retained at the end ÷ one period': totals.total / (rate * seconds) };
   };
+}
+
+/** Another client's latency during three retention periods. */
+async function beside(stage: Stage, { rate, seconds }: Sizes, run: Run): Promise<Values> {
+  const nodes = [await stage.node()];
+  const options = { retentionEnabled: true, retentionSeconds: seconds };
+  const { finish } = await startCheckedTraffic(
+    loadOn(nodes, `--shape=entity --rate=${rate}`),
+    options,
+  );
+  const other = await otherClientDuring(nodes, async (reset) => {
+    await delay(run.settings.warmupSeconds * 1000);
+    await reset();
+    await delay(3 * seconds * 1000);
+  });
+  const verification = await finish();
+  if (!run.settings.quick) requireVerified(verification);
+  return { [`another client's ${P99}`]: other.latencies().push.p99 };
 }
 
 async function watch(node: Server, traffic: Traffic, seconds: number): Promise<Values> {

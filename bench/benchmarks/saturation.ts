@@ -49,8 +49,7 @@ export const benchmark = defineBenchmark({
       [saturationName(options.partitions, options.rate)]: async (stage) => {
         const setup = { ...options, stage };
         return {
-          ...(options.only.some((it) => it !== 'peer') && (await recordAndReplay(setup))),
-          ...(options.only.includes('peer') && (await peerThreads(setup))),
+          ...(await recordAndReplay(setup)),
           ...(options.rate > 0 && (await realCluster(setup))),
         };
       },
@@ -66,13 +65,13 @@ async function recordAndReplay(setup: Setup): Promise<Values> {
     clients: true,
     peers: { role: 'followers', file },
   });
-  const values = valuesOf(setup, 'leader core', await underLoad(setup, [leader!]));
+  const values = valuesOf(setup, 'leader core', await underLoad(setup, leader!));
   const total = await call(leader!, 'stop');
   await leader!.dispose();
   const replays = [
     ['follower', 'follower core', NO_PAYLOADS],
     ['log', 'log', { store: 'empty' }],
-    ['store', 'store', { store: 'held' }],
+    ['store', 'store', rate > 0 ? {} : { store: 'held' as const }],
   ] as const;
   for (const [name, thread, standIns] of replays.filter(([it]) => only.includes(it))) {
     const node = (
@@ -81,13 +80,13 @@ async function recordAndReplay(setup: Setup): Promise<Values> {
     await until('the first entry', async () => Boolean((await raftStatusOf(node))?.appliedIndex));
     await call(node, 'run', rate);
     const window =
-      name === 'store'
+      name === 'store' && rate === 0
         ? await releaseStore(node, total)
         : { total, count: () => call(node, 'count') };
     Object.assign(values, valuesOf(setup, thread, await measure([node], { ...setup, ...window })));
     await node.dispose();
   }
-  return values;
+  return only.includes('peer') ? { ...values, ...(await peerThreads(setup, file, total)) } : values;
 }
 
 /** Lets the store begin when the log has all entries. */
@@ -102,12 +101,11 @@ async function releaseStore(
   return { total: total - UNMOVED_MESSAGES, count };
 }
 
-/** Three brokers with their real core and peer threads. */
-async function peerThreads(setup: Setup): Promise<Values> {
-  const nodes = await leaderFirst(
-    await startNodes(setup.stage, [1, 2, 3], { ...NO_PAYLOADS, clients: true }),
-  );
-  const use = await underLoad(setup, nodes);
+/** Three real peer threads, with sockets between them. */
+async function peerThreads(setup: Setup, file: string, total: number): Promise<Values> {
+  const nodes = await startNodes(setup.stage, [1, 2, 3], { core: file });
+  await call(nodes[0]!, 'run', setup.rate);
+  const use = await measure(nodes, { ...setup, total, count: () => call(nodes[0]!, 'count') });
   await Promise.all(nodes.map((node) => node.dispose()));
   return { ...valuesOf(setup, 'leader peer', use), ...valuesOf(setup, 'follower peer', use, 1) };
 }
@@ -138,21 +136,25 @@ async function leaderFirst(nodes: readonly BrokerProcess[]): Promise<BrokerProce
   return [leader, ...nodes.filter((it) => it !== leader)];
 }
 
-/** @param nodes the leader comes first. */
-async function underLoad(setup: Setup, nodes: readonly BrokerProcess[]): Promise<Use> {
-  const leader = nodes[0]!;
+async function underLoad(setup: Setup, leader: BrokerProcess): Promise<Use> {
   await fill(setup.stage, leader, setup.partitions);
   await call(leader, 'run', setup.rate);
-  return measure(nodes, { ...setup, count: () => call(leader, 'count') });
+  return measure([leader], { ...setup, count: () => call(leader, 'count') });
 }
 
-function valuesOf(setup: Setup, thread: string, { rate, costs }: Use, node = 0): Values {
+function valuesOf(
+  setup: Setup,
+  thread: string,
+  { rate, costs, checkpoints }: Use,
+  node = 0,
+): Values {
   const costUs = costs[node]![kindOf(thread)]!;
   return {
     [`${thread} (1/s)`]: [rate, setup.rate === 0 ? atLeast(RATE_MIN) : undefined],
     [`${thread} (µs)`]: costUs,
     [`${thread}, busy (%)`]: (rate * costUs) / 1e4,
     [`${thread}, whole process (µs)`]: costs[node]!['total']!,
+    ...(thread.endsWith('core') && { [`${thread}, checkpoints`]: checkpoints }),
   };
 }
 

@@ -251,14 +251,14 @@ function saturated(): Table[1] {
   return Object.fromEntries(rows);
 }
 
-/** Only the core threads hold partitions. A peer thread shares its core when it is measured, so its CPU time counts. */
+/** Only the core threads hold partitions. */
 function serialRate(
   figureOf: (name: string) => number,
   thread: string,
   partitions: number,
 ): number {
   const name = `saturation/${saturationName(thread.endsWith('core') ? partitions : 100_000)}: ${thread}`;
-  return thread.endsWith('peer') ? 1e6 / figureOf(`${name} (µs)`) : figureOf(`${name} (1/s)`);
+  return figureOf(`${name} (1/s)`);
 }
 
 function projected(name: string, partitions: number): Cell[] {

@@ -12,6 +12,8 @@ export interface StandIns {
   readonly store?: 'empty' | 'held';
   /** The peer thread plays the other two members. Followers record the entries in a file, and a leader replays them. */
   readonly peers?: { readonly role: 'followers' | 'leader'; readonly file: string };
+  /** The core thread only replays or confirms the entries of this file. */
+  readonly core?: string;
   /** The incarnation of each member that the peer thread plays. */
   readonly incarnation: number;
 }
@@ -34,6 +36,9 @@ export interface Calls {
 /** The queue of the load. */
 export const QUEUE = 'bulk';
 export const PUSH_MESSAGES = 100;
+
+/** The metric that counts a node's checkpoints. */
+export const CHECKPOINTS = 'queen_checkpoints_total{outcome="finished"}';
 
 /** Opens this thread's end of the channel. */
 export function openChannel(): BroadcastChannel {

@@ -6,11 +6,12 @@ import { SeededRng } from '@queen-ts/base';
 import type { NodeId } from '@queen-ts/raft';
 import { openDataDirectory } from '@queen-ts/storage';
 import type { BrokerProcess } from '../broker-process.ts';
+import { metricOf } from '../probes/node-use.ts';
 import { threadUse } from '../probes/process-use.ts';
 import { membersOf, STOP_MS_MAX } from '../runner/stage.ts';
 import type { Stage } from '../runner/stage.ts';
 import { timeIsUp, until } from '../runner/timing.ts';
-import { QUEUE } from './control.ts';
+import { CHECKPOINTS, QUEUE } from './control.ts';
 import type { Calls, StandIns } from './control.ts';
 
 const FILL_STEP = 100_000;
@@ -87,6 +88,8 @@ export interface Use {
   readonly rate: number;
   /** For each node: microseconds of CPU time per message, by kind of thread. */
   readonly costs: readonly Record<string, number>[];
+  /** How many the first node has finished meanwhile. */
+  readonly checkpoints: number;
 }
 
 /** Measures nodes whose load is running. */
@@ -108,6 +111,7 @@ export async function measure(
   };
   await until('the first messages', async () => (await count()) > 0, STOP_MS_MAX);
   const [first, startMs, before] = await sample(warmupSeconds, 0, total / 3);
+  const earlier = await checkpointsOf(nodes[0]!);
   const [last, endMs, after] = await sample(seconds, first, total * 0.9);
   if (last === first) throw new Error('no messages were left to measure: raise --seconds');
   const costs = after.map((used, i) =>
@@ -118,5 +122,10 @@ export async function measure(
       ]),
     ),
   );
-  return { rate: ((last - first) * 1000) / (endMs - startMs), costs };
+  const checkpoints = (await checkpointsOf(nodes[0]!)) - earlier;
+  return { rate: ((last - first) * 1000) / (endMs - startMs), costs, checkpoints };
+}
+
+function checkpointsOf(node: BrokerProcess): Promise<number> {
+  return metricOf(node, CHECKPOINTS);
 }

@@ -4,7 +4,7 @@ import { isMainThread, threadName, workerData } from 'node:worker_threads';
 import { openChannel, serveCalls } from './control.ts';
 import type { StandIns } from './control.ts';
 
-const { clients, log, store, peers, incarnation } = JSON.parse(
+const { clients, core, log, store, peers, incarnation } = JSON.parse(
   process.env['STAND_INS']!,
 ) as StandIns;
 
@@ -15,6 +15,10 @@ if (isMainThread) {
   const channel = openChannel();
   channel.onmessage = ({ data }) => process.send!(data);
   process.on('message', (call) => channel.postMessage(call));
+  if (core) {
+    await (await import('./core.ts')).playCore(core, incarnation);
+    await NEVER;
+  }
 } else if (threadName === 'edge' && clients && (workerData as { thread: number }).thread === 2) {
   await import('./clients.ts');
   await NEVER;

@@ -1,9 +1,10 @@
 // What the benchmarks need to stand in for a node's threads. Any release may change it.
 
-export { SystemRng } from './system/system.ts';
+export { SYSTEM_CLOCK, SystemRng } from './system/system.ts';
 export { addBallast } from './threads/ballast.ts';
 export { Channel } from './threads/channel.ts';
 export type { ToCore, ToWorker, WorkerSettings } from './threads/edge/messages.ts';
 export { EMPTY_REPORT } from './threads/edge/thread-counters.ts';
 export type { FromPeerThread, PeerThreadSettings, ToPeerThread } from './threads/peer-messages.ts';
-export { openRings } from './threads/rings.ts';
+export { PeerThread } from './threads/peer-thread.ts';
+export { createRings, openRings } from './threads/rings.ts';
