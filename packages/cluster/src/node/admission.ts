@@ -16,7 +16,6 @@ import {
 import { PopRequest, Request } from '../broker/request.ts';
 import type { PlanLoop } from '../planning/plan-loop.ts';
 import { PopRetries } from '../planning/pop-retries.ts';
-import type { RaftDriver } from '../replication/raft-driver.ts';
 import type { ReplicaView } from '../replication/replica.ts';
 import type { DiskGate } from './disk-gate.ts';
 import type { Lifecycle } from './lifecycle.ts';
@@ -26,7 +25,6 @@ export interface AdmissionParts {
   readonly raft: Pick<RaftNode, 'isMirror'>;
   readonly lifecycle: Lifecycle;
   readonly plans: PlanLoop;
-  readonly driver: RaftDriver;
   readonly replica: ReplicaView;
   readonly diskGate?: DiskGate | undefined;
 }
@@ -80,14 +78,14 @@ export class Admission {
   }
 
   #enqueue(request: Request): void {
-    const { lifecycle, plans, driver } = this.#parts;
+    const { lifecycle, plans } = this.#parts;
     if (lifecycle.failure !== undefined) request.fail(nodeFailed(lifecycle.failure));
     else if (lifecycle.isStopping) request.fail(nodeStopping());
     else if (this.#parts.raft.isMirror) request.fail(onStandby());
     else if (this.#isRefusedGrowth(request)) request.fail(storageFull());
     else if (!plans.offer(request)) request.fail(queueFull());
-    // Nothing is planned during a disk write. The loop runs when the write ends.
-    else if (!driver.isPersisting) lifecycle.deferPump();
+    // Otherwise the loop runs when the disk write ends.
+    else if (!plans.waitsForDisk) lifecycle.deferPump();
   }
 
   /** A retry of a write from before the disk filled up adds no data, and must get its response. */

@@ -128,6 +128,28 @@ describe('three brokers', () => {
     expect(cluster.failures).toEqual([]);
   });
 
+  it.each([
+    { what: 'no partial entry', cycleBytesMax: 100_000, entries: 1 },
+    { what: 'at most three full entries', cycleBytesMax: 1, entries: 4 },
+  ])('plan $what while the leader writes', async ({ cycleBytesMax, entries }) => {
+    const cluster = await TestCluster.start({ pipelinedBytesMin: 1, cycleBytesMax });
+    const client = clientOf(cluster);
+    const { broker, id } = cluster.leader();
+    const { log } = cluster.disks.get(id);
+    const [append, disk] = [log.append.bind(log), Promise.withResolvers()];
+    vi.spyOn(log, 'append').mockImplementation((it) => append(it).then(() => disk.promise));
+    const before = broker.status().entriesTotal;
+    const offsets = [];
+    for (let i = 0; i < 6; i += 1) {
+      void client.push(broker).then((it) => offsets.push(expectKind(it, 'push').offsets[0]));
+      await cluster.time.pass(10_000);
+    }
+    expect([broker.status().entriesTotal - before, offsets]).toEqual([entries, []]);
+    disk.resolve();
+    await cluster.time.pass(1_000_000);
+    expect([offsets, cluster.failures]).toEqual([[0, 1, 2, 3, 4, 5], []]);
+  });
+
   it('never answer from a leader that was cut off, neither a push nor an empty pop', async () => {
     const cluster = await TestCluster.start();
     const client = clientOf(cluster);

@@ -93,7 +93,7 @@ export class NodeLoop implements Loop, RaftDriverEvents {
       rebuild: () => this.#cycleFailed(),
       release: (leaseId) => this.admission.release(leaseId),
     });
-    this.admission = new Admission({ ...parts, plans: this.plans, driver: this.driver });
+    this.admission = new Admission({ ...parts, plans: this.plans });
     this.reads = new StateReads({ ...parts, diskWatch: this.diskWatch });
     const view = (): EngineView | undefined =>
       this.reads.isReadable ? leadership.view() : undefined;

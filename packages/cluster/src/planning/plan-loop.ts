@@ -147,6 +147,18 @@ export class PlanLoop {
     return isPlanning || this.#parts.inFlight.size > 0 || !this.#barrier.isIdle;
   }
 
+  /**
+   * Whether planning waits for the running disk write, so that more requests share the next entry. A full entry gains
+   * nothing by waiting. Large commands do not count, because small ones could no longer pass them.
+   */
+  get waitsForDisk(): boolean {
+    const { driver, raft, limits } = this.#parts;
+    if (!driver.isPersisting) return false;
+    if (this.#queue.sizeBytesOf('store') < limits.cycleBytesMax) return true;
+    const { lastIndex, persistedIndex } = raft.status;
+    return lastIndex - persistedIndex >= (limits.entriesUnwrittenMax ?? 0);
+  }
+
   /** Queues a request; false when the queue of its priority is full. */
   offer(request: Request): boolean {
     request.sinceUs = this.#parts.clock.monotonicUs();
@@ -319,8 +331,8 @@ export class PlanLoop {
    * these runs the loop again.
    */
   get #isHeldUp(): boolean {
-    const { leadership, driver, inFlight, limits } = this.#parts;
-    if (driver.isPersisting || leadership.isTransferring) return true;
+    const { leadership, inFlight, limits } = this.#parts;
+    if (this.waitsForDisk || leadership.isTransferring) return true;
     if (inFlight.size === 0) return false;
     const isFull = inFlight.size >= limits.entriesInFlightMax;
     return isFull || this.#queue.sizeBytes < limits.pipelinedBytesMin;
