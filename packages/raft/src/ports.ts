@@ -66,8 +66,8 @@ export interface ColdReader {
 export interface LogStore extends LogReader {
   /**
    * Appends consecutive entries and resolves when they are durable (fsynced). If the first index is
-   * at most `lastIndex`, the conflicting suffix is truncated in the same atomic step. Calls must not
-   * overlap: the caller waits for one before it starts the next. `entries` is not empty.
+   * at most `lastIndex`, the conflicting suffix is truncated in one atomic step with the first entry. A crash
+   * can leave a prefix of the entries. Calls must not overlap. `entries` is not empty.
    */
   append(entries: readonly Entry[]): Promise<void>;
   /**

@@ -13,7 +13,7 @@ import { SimNode } from './sim-node.ts';
 import type { AppliedState } from './sim-node.ts';
 
 const NETWORK_SIZE_MAX = 400;
-const TORN = ['nothing', 'hardState', 'everything'] as const;
+const TORN = ['nothing', 'hardState', 'firstEntry', 'everything'] as const;
 
 /** The totals of a run, which show that the cluster made progress despite the faults. */
 export interface RandomRunResult {

@@ -34,7 +34,7 @@ export interface SimOptions {
 }
 
 /** How much of the persist in flight a crash leaves on disk. */
-export type TornPersist = 'nothing' | 'hardState' | 'everything';
+export type TornPersist = 'nothing' | 'hardState' | 'firstEntry' | 'everything';
 
 const NOTHING_APPLIED: AppliedState = { index: 0, entries: [], membership: undefined };
 
@@ -112,7 +112,9 @@ export class SimNode {
   crash(torn: TornPersist = 'nothing'): void {
     const ready = this.persisting;
     if (ready !== undefined && torn !== 'nothing') this.hardState.sync();
-    if (ready !== undefined && torn === 'everything') {
+    if (ready !== undefined && (torn === 'firstEntry' || torn === 'everything')) {
+      if (torn === 'firstEntry' && ready.entries.length > 1)
+        this.log.begin(ready.entries.slice(0, 1));
       this.log.sync();
       if (ready.snapshot !== undefined) this.checkpoint = this.#stateOf(ready.snapshot);
     }

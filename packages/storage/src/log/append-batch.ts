@@ -1,5 +1,5 @@
-// Writes one append to the log database: it checksums and packs the entries, and syncs them in one
-// batch with the deletes of a truncated suffix. This runs on the log thread if there is one.
+// Writes one append to the log database: it checksums and packs the entries, and syncs them with the deletes
+// of a truncated suffix. This runs on the log thread if there is one.
 
 import type { Entry } from '@queen-ts/raft';
 
@@ -22,7 +22,10 @@ export interface AppendBatch {
   readonly hasSegments: boolean;
 }
 
-/** Resolves with the checksum of the last record once the batch is durable. Calls must not overlap. */
+/**
+ * Resolves with the checksum of the last record once all entries are durable. Calls must not overlap. While the pool
+ * compresses an entry, the earlier ones are written, so a crash can leave a prefix of the entries.
+ */
 export async function writeAppendBatch(
   { db, packer }: { readonly db: Pick<LogDatabase, 'batch'>; readonly packer: Packer },
   { truncated, entries, previousChecksum, isPacked, hasSegments }: AppendBatch,
@@ -32,11 +35,22 @@ export async function writeAppendBatch(
     operations.push({ type: 'del', key: logKey(index, chunk) });
   }
   let checksum = previousChecksum;
+  // Stays set after a failure, so that no later entry is written.
+  let writing: Promise<void> | undefined;
   for (const entry of entries) {
+    const isPooled = isPacked && packer.isForPool(entry);
+    if (isPooled && entry !== entries[0] && writing === undefined) {
+      // Each part is synced, because LevelDB does not sync a write-ahead file when it begins the next.
+      writing = db.batch(operations.splice(0), { sync: true });
+      writing.then(
+        () => (writing = undefined),
+        () => undefined,
+      );
+    }
     const { header, chunk0 } = encodeRecord(entry, checksum);
     checksum = header.checksum;
     if (isPacked) {
-      if (packer.isForPool(entry)) await packer.pushPooled(operations, header, entry, hasSegments);
+      if (isPooled) await packer.pushPooled(operations, header, entry, hasSegments);
       else packer.pushEntry(operations, header, entry, hasSegments);
       continue;
     }
@@ -46,6 +60,7 @@ export async function writeAppendBatch(
       operations.push({ type: 'put', key: logKey(entry.index, chunk), value });
     }
   }
+  if (writing !== undefined) await writing;
   await db.batch(operations, { sync: true });
   return checksum;
 }

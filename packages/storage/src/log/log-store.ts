@@ -1,4 +1,4 @@
-// The Raft log on LevelDB. Each append is one synced batch, which also deletes any truncated
+// The Raft log on LevelDB. Each append is synced, and also deletes any truncated
 // suffix. The newest entries are served from memory. Recovery (recover.ts) verifies the replayed
 // records before a store exists, and every later read from disk is verified too. Records below the
 // log's start stay until the message store has moved them. If the log has a thread, that writes the batches.

@@ -22,7 +22,7 @@ afterEach(() => vi.restoreAllMocks());
 /** Appends payloads from shared memory, which is then overwritten. Returns a digest of each put. */
 async function stored(
   hasPool,
-  { bytes = TEXT, hasSegments = true, isSealed = false, headBytes = 100 },
+  { bytes = TEXT, hasSegments = true, isSealed = false, headBytes = 100, write = async () => {} },
 ) {
   const policy = { isEnabled: () => true, isSealed: () => isSealed, blocksOf: () => BLOCKS };
   const shared = new Uint8Array(new SharedArrayBuffer(bytes.length));
@@ -34,15 +34,15 @@ async function stored(
     head: shared.subarray(0, headBytes),
     payload: shared.subarray(7 * i, 7 * i + size),
   }));
-  const batch = vi.fn();
+  const batch = vi.fn(write);
   await writeAppendBatch(
     { db: { batch }, packer: new Packer(policy, { hasPool }) },
     { truncated: [], entries, previousChecksum: 0, isPacked: true, hasSegments },
   );
   shared.fill(0);
-  return batch.mock.calls[0][0].map(({ key, value }) =>
-    createHash('sha1').update(key).update(value).digest('hex'),
-  );
+  return batch.mock.calls
+    .flatMap(([operations]) => operations)
+    .map(({ key, value }) => createHash('sha1').update(key).update(value).digest('hex'));
 }
 
 it.each([
@@ -57,6 +57,24 @@ it.each([
   expect(compress).not.toHaveBeenCalled();
   expect(await stored(true, options)).toEqual(expected);
   expect(compress.mock.calls.length > 0).toBe(isPooled);
+});
+
+it('writes and syncs the first entries while it compresses the next, one write at a time', async () => {
+  const compressAll = vi.spyOn(Compressor.prototype, 'compressAll');
+  const first = Promise.withResolvers();
+  const write = vi.fn(() => first.promise);
+  const done = stored(true, { write });
+  await vi.waitFor(() => expect(compressAll).toHaveResolvedTimes(3), 10_000);
+  expect(write).toHaveBeenCalledTimes(1);
+  first.resolve();
+  expect(await done).toEqual(await stored(false, {}));
+  expect(write.mock.calls.map(([, options]) => options)).toEqual([{ sync: true }, { sync: true }]);
+});
+
+it('writes no entry after a failed write', async () => {
+  const write = vi.fn(() => Promise.reject(new Error('no space')));
+  await expect(stored(true, { write })).rejects.toThrow('no space');
+  expect(write).toHaveBeenCalledTimes(1);
 });
 
 it('writes every frame to the start of one buffer in this version of Node', async () => {
