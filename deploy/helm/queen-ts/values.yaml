@@ -56,6 +56,8 @@ standby:
   existingSecret: ''
   # At the standby: the client URLs of the source. Empty volumes are seeded from there.
   source: []
+  # At the standby, if a private authority signed the source's certificate: Secret with the key `ca.crt`.
+  caSecret: ''
 
 # The Kafka port, 9092. Clients start at the service, and are then sent to each member.
 kafka:

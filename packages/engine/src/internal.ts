@@ -39,9 +39,11 @@ export { readSchedule, readSchedules, readScheduleTotals } from './features/sche
 export type { ScheduleView } from './features/schedules/queries.ts';
 export type { NextCronMs } from './features/schedules/state.ts';
 export { fenceTransactions } from './features/kafka-transactions/ending.ts';
-export { LogHolds } from './features/log-holds/state.ts';
+export { LINK_HOLD_PREFIX, LogHolds } from './features/log-holds/state.ts';
 export type { LogHold } from './features/log-holds/state.ts';
 export type { PromotionStart } from './features/site/feature.ts';
+export { ancestorsAfter, EPOCH, epochOf, isHandedOver } from './features/site/generations.ts';
+export { epochEnd } from './inspect/messages/epochs.ts';
 export { SiteState } from './features/site/state.ts';
 export type { Site } from './features/site/state.ts';
 export { admitSequenceGaps } from './features/producers/lifetime.ts';

@@ -18,7 +18,13 @@ export {
   SYNC_GROUP,
 } from './wire/apis/membership.ts';
 export { OFFSET_COMMIT, OFFSET_DELETE, OFFSET_FETCH } from './wire/apis/offsets.ts';
-export { FETCH, INIT_PRODUCER_ID, LIST_OFFSETS, PRODUCE } from './wire/apis/records.ts';
+export {
+  FETCH,
+  INIT_PRODUCER_ID,
+  LIST_OFFSETS,
+  OFFSET_FOR_LEADER_EPOCH,
+  PRODUCE,
+} from './wire/apis/records.ts';
 export {
   CREATE_PARTITIONS,
   CREATE_TOPICS,

@@ -60,6 +60,7 @@ export const ERRORS = {
   method_not_allowed: { status: 405, retryable: false, outcome: 'notApplied' },
   /** A promotion or a change of the fence does not fit the state of the two sites. */
   link_conflict: { status: 409, retryable: false, outcome: 'notApplied' },
+  feed_reset: { status: 409, retryable: false, outcome: 'notApplied' },
   has_readers: { status: 409, retryable: false, outcome: 'notApplied' },
   has_copies: { status: 409, retryable: false, outcome: 'notApplied' },
   key_ambiguous: { status: 409, retryable: false, outcome: 'notApplied' },

@@ -1,5 +1,6 @@
 // What only the other workspace packages need from @queen-ts/protocol. Any release may change it.
 
+export { handedOver } from './features/site/feature.ts';
 export { commandKinds, priorityOf } from './commands/command-traits.ts';
 export type { Priority } from './features/feature.ts';
 export { SINCE_VERSION } from './features/cluster-version/table.ts';

@@ -1,9 +1,18 @@
-// An idempotent producer keeps running while its cluster is restored from a backup.
+// Producers and consumers keep running while their cluster is restored from a backup.
 
-import { batchOf } from '@queen-ts/kafka/testing';
+import {
+  batchOf,
+  CREATE_TOPICS,
+  ERROR,
+  METADATA,
+  OFFSET_FOR_LEADER_EPOCH,
+} from '@queen-ts/kafka/testing';
 import { rmSync } from 'node:fs';
+import { setTimeout as pause } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { cli } from '../../e2e/cluster/backup/operator.ts';
+import { eventually } from '../../support/eventually.ts';
+import { fetchFrom, fetchLanes, listOffset } from './lane-client.ts';
 import { KafkaNodes } from './nodes.ts';
 import { makeTopic, newProducer, produce } from './producing.ts';
 
@@ -32,3 +41,62 @@ test('a producer skips its lost batches once, and its repeats are still recogniz
   expect(await send(0, [0, 5, 8, 10, 9])).toEqual([-1, 5, 6, -1, 7]);
   expect(await send(1, [1, 3, 2])).toEqual([0, -1, 1]);
 });
+
+test.each(['delete', 'compact'])(
+  'a consumer learns where the histories part, with the policy %s',
+  async (policy) => {
+    await using cluster = await KafkaNodes.start(1, { RETENTION_INTERVAL: 100 });
+    const { url, dir } = cluster.first;
+    let node = cluster.first;
+    let client = await node.connect();
+    const configs = [
+      { name: 'cleanup.policy', value: policy },
+      { name: 'segment.ms', value: '1' },
+    ];
+    await client.request(CREATE_TOPICS, {
+      topics: [{ name: 't', numPartitions: 1, replicationFactor: 1, configs }],
+    });
+    const send = async (keys) => {
+      for (const key of keys) await produce(client, 't', batchOf([{ key, value: '1' }]), 0);
+      return (await client.request(METADATA, { topics: [{ name: 't' }] })).topics[0].partitions[0]
+        .leaderEpoch;
+    };
+    const restore = async () => {
+      await Promise.all([node.close(), pause(1000)]);
+      rmSync(dir, { recursive: true });
+      expect(await cli('backup', 'restore', `${dir}.backup`, '--dir', dir)).toMatchObject({
+        code: 0,
+      });
+      client = await (node = await cluster.startNode(1)).connect();
+    };
+    const endOf = async (leaderEpoch) => {
+      const topics = [{ topic: 't', partitions: [{ leaderEpoch }] }];
+      return (await client.request(OFFSET_FOR_LEADER_EPOCH, { topics })).topics[0].partitions[0]
+        .endOffset;
+    };
+    const errorOf = async (currentLeaderEpoch) =>
+      (await fetchLanes(client, 't', [{ currentLeaderEpoch }]))[0].errorCode;
+    await send('abcde');
+    expect(await cli('backup', 'create', `${dir}.backup`, '--url', url)).toMatchObject({ code: 0 });
+    const first = await send('fghij');
+    await restore();
+    expect(await endOf(first)).toBe(5);
+    const abandoned = await send('kl');
+    await restore();
+    const last = await send('mnopqrrs');
+    if (policy === 'compact')
+      await eventually(
+        'the compaction',
+        async () => (await fetchFrom(client, 't')).records.length < 13,
+      );
+
+    expect(await Promise.all([first, abandoned, last, 0].map(endOf))).toEqual([5, 0, 13, 13]);
+    expect(await Promise.all([first, last + 1, last, -1].map(errorOf))).toEqual([
+      ERROR.FENCED_LEADER_EPOCH,
+      ERROR.UNKNOWN_LEADER_EPOCH,
+      0,
+      0,
+    ]);
+    expect(await listOffset(client, 't', -1)).toMatchObject({ offset: 13, leaderEpoch: last });
+  },
+);

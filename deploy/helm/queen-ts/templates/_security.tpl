@@ -15,6 +15,9 @@ tls: {{ quote . }}
 {{- with (.Values.peerTls).existingSecret }}
 peer-tls: {{ quote . }}
 {{- end }}
+{{- with (.Values.standby).caSecret }}
+source-ca: {{ quote . }}
+{{- end }}
 {{- end }}
 
 {{- define "queen-ts.securityEnv" -}}
@@ -35,6 +38,10 @@ peer-tls: {{ quote . }}
   value: /etc/queen-ts/peer-tls/tls.key
 - name: QUEEN_RAFT_TLS_CA
   value: /etc/queen-ts/peer-tls/ca.crt
+{{- end }}
+{{- if (.Values.standby).caSecret }}
+- name: QUEEN_LINK_SOURCE_CA
+  value: /etc/queen-ts/source-ca/ca.crt
 {{- end }}
 {{- $hasJwtKey := or (.Values.jwt).existingSecret (.Values.jwt).jwksUrl }}
 {{- if (.Values.jwt).enabled }}

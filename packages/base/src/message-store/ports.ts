@@ -144,8 +144,8 @@ export interface StoreHost {
   coveredIndex(): number;
   /** Asks for checkpoints that cover `index`, if freeing so many bytes is worth them. Infinity asks at once. */
   cover(index: number, freedBytes: number): void;
-  /** Lets the log start pass `index`, even if an absent member then needs a snapshot. A hold may delay that by `waitUs`. */
-  releaseLog(index: number, waitUs: number): void;
+  /** Lets the log start pass `index`, even if an absent member then needs a snapshot. A hold may delay that by `waitUs`, or a standby's by `waitUsMax`. */
+  releaseLog(index: number, waitUs: number, waitUsMax: number): void;
   isDiskFull(): boolean;
   /** Whether it is this member's turn to convert the archive of an older release. */
   mayConvert(): boolean;

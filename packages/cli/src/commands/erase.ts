@@ -137,12 +137,19 @@ async function awaitDisks(context: CliContext, { queen, out }: Session): Promise
       );
     status = await queen.admin.clearDisks(status.index);
   }
+  for (const name of status.standbysBehind ?? [])
+    out.note(
+      `Standby ${name} did not confirm the erasure, and may still have the data: seed it anew.`,
+    );
 }
 
-function progressOf({ nodesPending, nodesMissing }: ClearDisksStatus): string {
+function progressOf({ nodesPending, nodesMissing, standbysBehind = [] }: ClearDisksStatus): string {
   const nodes = [
     ...nodesPending.map((id) => `node ${id}`),
     ...nodesMissing.map((id) => `node ${id} (not responding: start it or remove it)`),
+    ...standbysBehind.map(
+      (name) => `standby ${name} (has not confirmed the erasure: start it if it is down)`,
+    ),
   ];
   return `Waiting for ${nodes.join(', ')}.`;
 }

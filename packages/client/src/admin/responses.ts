@@ -276,7 +276,7 @@ export type FeedPage = {
   caughtUp: boolean;
   /** Every message still to come is newer. */
   resolvedTs: string;
-  /** Positions belong to it. It changes with a restore or recovery. */
+  /** Positions belong to it. It changes with a restore, recovery or promotion. */
   clusterId: string;
   /** The queues that have lost a message at or after `from`, each with the newest such position. */
   removedThrough: Record<string, number>;
@@ -807,6 +807,11 @@ export type ClearDisksStatus = {
   nodesPending: number[];
   /** Members that did not respond. */
   nodesMissing: number[];
+  /**
+   * Nodes of standbys that have not confirmed `index`. The members wait for them up to
+   * `QUEEN_RAFT_PURGE_HOLD_S`.
+   */
+  standbysBehind?: string[];
 };
 
 /** The age of a queue’s oldest unprocessed message in one bucket. */

@@ -8,6 +8,7 @@ import { knownKeys, timestamp } from '../input/arguments.ts';
 import type { Where } from '../queue/where.ts';
 
 const WAIT_MS = 25_000;
+const MOVE_POLL_MS = 500;
 const RESPONSE_MARGIN_MS = 5000;
 
 const OPTION_NAMES =
@@ -28,7 +29,7 @@ export interface FeedOptions {
   readonly shard?: { readonly count: number; readonly index: number } | undefined;
   readonly maxRecords?: number | undefined;
   readonly maxBytes?: number | undefined;
-  /** The `clusterId` that was saved with `from`. Reading rejects with `feed_reset` if the cluster is another. */
+  /** The `clusterId` that was saved with `from`. Reading rejects with `feed_reset` if the cluster's history lacks that position. */
   readonly clusterId?: string | undefined;
   /** True goes on where messages were removed before they were read. By default, reading rejects with `feed_gap`. */
   readonly skipRemoved?: boolean | undefined;
@@ -74,26 +75,44 @@ export class Feed<T = unknown> implements AsyncIterable<FeedMessage<T>> {
     for (let isWaiting = false; ; isWaiting = follow) {
       // The first request does not wait, so that a retry of it cannot move `now` far.
       const maxWaitMs = isWaiting ? http.longPolls.waitMs(WAIT_MS) : 0;
+      const isJudged = clusterId !== undefined && (await http.capabilities.isListed('generations'));
       const page = await http
         .send<FeedPage>({
           method: 'POST',
           path: api`/feed`,
-          body: JSON.stringify({ ...selection, since, from, maxWaitMs }),
+          body: JSON.stringify({
+            ...selection,
+            since,
+            from,
+            maxWaitMs,
+            ...(isJudged && { clusterId }),
+          }),
           repeat: 'safe',
+          isRead: true,
           affinityKey: 'feed',
           signal,
           parseJson: settings.parseJson,
           ...(isWaiting && { longPollMs: maxWaitMs, timeoutMs: maxWaitMs + RESPONSE_MARGIN_MS }),
         })
+        .catch(async (error: QueenError) => {
+          if (error.code !== 'standby' || !follow) throw error;
+          // The address has yet to move to the new site.
+          await http.pause(MOVE_POLL_MS, signal);
+          return 'again' as const;
+        })
         .catch((error: unknown) => {
           if (signal?.aborted !== true) throw error;
         });
       if (page === undefined) return;
-      if (page.clusterId !== (clusterId ??= page.clusterId))
+      if (page === 'again') continue;
+      if (!isJudged && page.clusterId !== (clusterId ?? page.clusterId)) {
+        if (await http.capabilities.has('generations')) continue;
         throw new QueenError(
           'feed_reset',
           'the cluster was restored or replaced, so the position is not valid: start again',
         );
+      }
+      clusterId = page.clusterId;
       const removed = Object.entries(page.removedThrough);
       // A reader that asks for the oldest retained message has not missed what was gone by then.
       const known = (removedBefore ??= new Map(from === 'earliest' || from === 0 ? removed : []));

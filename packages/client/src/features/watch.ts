@@ -39,7 +39,7 @@ export interface WatchTarget<T = unknown, Output = T> {
 
 /**
  * A message, or a gap. `removed`: the offsets `from` to `to` were removed before they could be sent, or `lost` with a damaged file.
- * `reset`: the partition was erased or restored, so its offsets start again. `invalid`: the schema rejected a payload.
+ * `reset`: the partition was erased or has lost messages that were sent, so the watch starts again. `invalid`: the schema rejected a payload.
  */
 export type WatchEvent<T = unknown, Output = T> = { readonly position: string } & (
   | {
@@ -130,6 +130,8 @@ async function* follow<T>(
       const { code, retryable } = caught as QueenError;
       if (code === 'aborted' || code === 'closed') return;
       if (!retryable) throw caught;
+      // The address may move to the new site at any moment.
+      if (code === 'standby') failureCount = 0;
       log('warn', 'reconnecting a watch', { queue, partition, code });
     }
   }

@@ -48,6 +48,8 @@ export interface Request {
    * an `Idempotency-Key`. `unsafe`: fail.
    */
   readonly repeat: 'safe' | 'keyed' | 'unsafe';
+  /** A POST without effects, for which a closing client does not wait. */
+  readonly isRead?: boolean;
   /** The key of a `keyed` request that the caller may send again itself. Minted when absent. */
   readonly key?: string;
   /** How long the broker may hold the request, on top of the client's timeout. */
@@ -151,7 +153,7 @@ export class HttpClient {
     const response =
       request.choosePath?.().then((path) => this.#sendWithRetries<T>({ ...request, path })) ??
       this.#sendWithRetries<T>(request);
-    if (request.method !== 'GET') {
+    if (request.method !== 'GET' && request.isRead !== true) {
       const forget = (): void => void this.#writes.delete(write);
       const write = response.then(forget, forget);
       this.#writes.add(write);

@@ -5,9 +5,16 @@ import type { Settings } from '../core/options.ts';
 import { Nodes } from './nodes.ts';
 import type { Probes } from './probes.ts';
 import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
+import { SYSTEM_TIMERS } from '../platform/time.ts';
 
 /** The least time between two looks at the sites while requests fail. */
 export const LOOK_MS = 250;
+
+/** A busy client notices a disaster by its failures. After so long without a request, one may have passed unnoticed. */
+const IDLE_MS = 1000;
+
+/** How long an idle client's request waits for a site that is silent. */
+const IDLE_LOOK_MS = 300;
 
 type OnMove = (nodes: Nodes, urls: readonly string[]) => void;
 
@@ -23,6 +30,8 @@ export class Sites {
   #lookedAtMs = -Infinity;
   #look: Promise<void> | undefined;
   #hasLooked = false;
+  #usedAtMs = -Infinity;
+  #idleLook: Promise<void> | undefined;
 
   constructor(settings: Settings, probes: Probes, onMove: OnMove) {
     this.#settings = settings;
@@ -35,10 +44,20 @@ export class Sites {
     this.nodes = this.#sites[0]!.nodes;
   }
 
-  /** Call it before a request. The first requests wait for a look, and later ones start one now and then. */
+  /** Call it before a request. The first requests wait for a look, as do those after a pause. Others start one now and then. */
   beforeRequest(): Promise<void> | undefined {
-    const look = this.look(this.#settings.healthRetryAfterMillis);
-    return this.#hasLooked && !ISOLATES_REQUESTS ? undefined : look;
+    const { timers, healthRetryAfterMillis } = this.#settings;
+    const wasIdle = timers.now() - this.#usedAtMs >= IDLE_MS;
+    this.#usedAtMs = timers.now();
+    const look = this.look(wasIdle ? 0 : healthRetryAfterMillis);
+    if (!this.#hasLooked || ISOLATES_REQUESTS) return look;
+    if (wasIdle) {
+      this.#idleLook = new Promise<void>((resolve) => {
+        const cancel = SYSTEM_TIMERS.schedule(IDLE_LOOK_MS, resolve);
+        void look!.then(cancel).then(resolve);
+      }).then(() => (this.#idleLook = undefined));
+    }
+    return this.#idleLook;
   }
 
   /** Asks both sites for their role, unless that was done in the last `ageMs`. Never rejects. */

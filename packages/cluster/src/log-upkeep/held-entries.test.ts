@@ -9,7 +9,7 @@ import { LOG_LIMITS_DEFAULT } from './limits.ts';
 const MIB = 1024 * 1024;
 const HELD = 1;
 
-function start() {
+function start(name = 'a') {
   const [driver, clock] = [new EngineDriver(), new ManualTime()];
   const replica = { isCurrent: true, engine: driver.engine };
   const [log, disk] = [{ firstIndex: 1 }, { isFull: false }];
@@ -17,7 +17,7 @@ function start() {
   const held = new HeldEntries(parts, 0);
   let index = 0;
   const renew = () => {
-    driver.plan({ kind: 'setLogHold', name: 'a', afterIndex: HELD });
+    driver.plan({ kind: 'setLogHold', name, afterIndex: HELD });
     clock.wallOffsetUs = driver.nowUs - clock.monotonicUs();
   };
   const run = (seconds, bytesEach, idleSeconds = 0) => {
@@ -69,6 +69,16 @@ it('delays an erasure only as long as that allows', () => {
   run(10, 100);
   held.release(10, 60_000_000);
   expect([run(50, 100), run(10, 100), run(10, 100)]).toEqual([HELD, 10, 10]);
+});
+
+it.each([
+  [Infinity, 615],
+  [200_000_000, 200],
+])('delays an erasure that allows %d µs by %d s for an absent standby', (waitUsMax, seconds) => {
+  const { run, held } = start('link-standby-1');
+  run(10, 100);
+  held.release(10, 60_000_000, waitUsMax);
+  expect([run(seconds - 20, 100), run(20, 100)]).toEqual([HELD, 10]);
 });
 
 it('keeps everything while the state is rebuilt', () => {

@@ -32,7 +32,7 @@ export class HeldEntries {
   readonly #parts: HeldEntriesParts;
   readonly #history: CommitHistory;
   #local = { afterIndex: 0, askedUs: -Infinity };
-  #erasure = { index: 0, waitUs: 0, sinceUs: 0 };
+  #erasure = { index: 0, waitUs: 0, waitUsMax: 0, sinceUs: 0 };
 
   /** @param committedIndex the commit index at startup. */
   constructor(parts: HeldEntriesParts, committedIndex: number) {
@@ -53,11 +53,11 @@ export class HeldEntries {
     this.#local = { afterIndex, askedUs: this.#parts.clock.monotonicUs() };
   }
 
-  /** Gives up the entries up to `index` when they are `waitUs` old. */
-  release(index: number, waitUs: number): void {
+  /** Gives up the entries up to `index` when they are `waitUs` old. A standby that lacks them may get up to `waitUsMax`. */
+  release(index: number, waitUs: number, waitUsMax = waitUs): void {
     const isNew = index !== this.#erasure.index;
     const sinceUs = isNew ? this.#parts.clock.monotonicUs() : this.#erasure.sinceUs;
-    this.#erasure = { index, waitUs, sinceUs };
+    this.#erasure = { index, waitUs, waitUsMax, sinceUs };
   }
 
   /** The replicated holds. */
@@ -82,25 +82,32 @@ export class HeldEntries {
     let index = Infinity;
     if (clock.monotonicUs() - this.#local.askedUs < periodUs)
       index = Math.max(this.#local.afterIndex, this.#releasedIndex(periodUs));
-    for (const { afterIndex, renewedAtUs, isLost } of this.list()) {
+    const { waitUs, waitUsMax } = this.#erasure;
+    // A standby that loses its entries halts, and would go on serving what was erased.
+    const awaited = replica.engine.state.feature(LogHolds).mirrorsBehind(this.#erasure.index);
+    const longWaitUs = Math.max(waitUs, Math.min(periodUs, waitUsMax));
+    for (const { name, afterIndex, renewedAtUs, isLost } of this.list()) {
       const isRenewed = Math.abs(clock.wallUs() - renewedAtUs) < periodUs;
       // A reader is a little ahead of its hold, so it may continue although the hold has lost entries.
       if (isLost && !isRenewed) continue;
-      const releasedIndex = this.#releasedIndex(isRenewed ? Infinity : periodUs);
+      const releasedIndex = this.#releasedIndex(
+        isRenewed ? Infinity : periodUs,
+        awaited.includes(name) ? longWaitUs : waitUs,
+      );
       index = Math.min(index, Math.max(afterIndex, releasedIndex));
     }
     return index;
   }
 
   /** The index up to which a hold must give its entries up, if it may keep them for `ageUs`. */
-  #releasedIndex(ageUs: number): number {
+  #releasedIndex(ageUs: number, waitUs = this.#erasure.waitUs): number {
     const { clock, limits, isDiskFull } = this.#parts;
     const history = this.#history;
     const expired = Math.max(history.olderThan(ageUs), history.behindBy(limits.holdBytesMax));
     const surplus = isDiskFull()
       ? Infinity
       : Math.min(expired, history.behindBy(limits.trailBytesMin));
-    const { index, waitUs, sinceUs } = this.#erasure;
+    const { index, sinceUs } = this.#erasure;
     const isOverdue = clock.monotonicUs() - sinceUs >= waitUs;
     const erased = isOverdue ? index : Math.min(index, history.olderThan(Math.min(waitUs, ageUs)));
     // A reader that keeps up must get every entry, however little room there is.

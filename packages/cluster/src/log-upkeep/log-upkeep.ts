@@ -238,9 +238,9 @@ export class LogUpkeep {
         else this.#coverage.addDeadBytes(bytes, at);
       },
       ask: this.#parts.snapshots?.askStore ?? (() => Promise.reject(new Error('no transport'))),
-      releaseLog: (at, waitUs) => {
+      releaseLog: (at, waitUs, waitUsMax) => {
         this.#start.release(at);
-        this.holds.release(at, waitUs);
+        this.holds.release(at, waitUs, waitUsMax);
       },
     });
   }

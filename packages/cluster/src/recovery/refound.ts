@@ -7,6 +7,7 @@ import type { Id128 } from '@queen-ts/base';
 import type { Engine } from '@queen-ts/engine';
 import {
   admitSequenceGaps,
+  ancestorsAfter,
   fenceTransactions,
   LogHolds,
   revokeReceipts,
@@ -68,12 +69,18 @@ export async function refound(
   const head = encodeMembership(membershipOf([{ id, role: 'voter', incarnation, address: '' }]));
   await hardState.save({ term, votedFor: id, commitIndex: index - 1 });
   await log.append([{ term, index, type: 'membership', head, payload: new Uint8Array(0) }]);
+  const ancestors = ancestorsAfter(engine.state, index - 1, true);
   engine.replaceClusterId(clusterId);
   revokeReceipts(engine, rng);
   admitSequenceGaps(engine);
   fenceTransactions(engine);
   engine.state.feature(LogHolds).byName.clear();
-  engine.state.feature(SiteState).site = { ...engine.site, fence: undefined, promotion: undefined };
+  engine.state.feature(SiteState).site = {
+    ...engine.site,
+    fence: undefined,
+    promotion: undefined,
+    ancestors,
+  };
   const writer = await checkpoints.begin();
   const frozen = engine.freeze();
   for (const piece of frozen.pieces({ isAlone: true })) {

@@ -7,6 +7,7 @@ import { LANE_RUN } from '@queen-ts/protocol/internal';
 import type { FETCH } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded } from '../wire/schema.ts';
+import { epochError, leaderEpochOf } from './leader-epochs.ts';
 import { LOOKUP_UNITS, lookUpTopic } from './topic-lookup.ts';
 
 /** The most records of one response. It bounds the memory of the plan, which has a run for each at worst. */
@@ -38,6 +39,7 @@ export interface PlannedTopic {
 /** What the state has for a Fetch. */
 export interface FetchPlan {
   readonly topics: PlannedTopic[];
+  readonly leaderEpoch: number;
   /** The stored bytes that count towards `minBytes`. */
   readyBytes: number;
   /** Whether the response could hold no more. */
@@ -67,6 +69,7 @@ export function* planFetch(
 ): Read<FetchPlan> {
   const plan: FetchPlan = {
     topics: [],
+    leaderEpoch: leaderEpochOf(view),
     readyBytes: 0,
     isFull: false,
     errorCodes: new Set(),
@@ -85,16 +88,18 @@ export function* planFetch(
       const { fetchOffset: offset, partitionMaxBytes } = askedLane;
       const limit = Math.max(0, Math.min(partitionMaxBytes, bytesLeft));
       const countMax = limit > 0 || recordsLeft === RECORDS_MAX ? recordsLeft : 0;
-      const read = isFound
-        ? yield* (closesGaps ? readLane : readPastGaps)(view, topic, {
-            lane,
-            offset,
-            bytesMax: Math.min(limit, cacheableBytes(view, topic, { lane, offset }, laneCount)),
-            countMax,
-          })
-        : undefined;
+      const refusal = isFound ? epochError(view, askedLane.currentLeaderEpoch) : topic;
+      const read =
+        isFound && refusal === undefined
+          ? yield* (closesGaps ? readLane : readPastGaps)(view, topic, {
+              lane,
+              offset,
+              bytesMax: Math.min(limit, cacheableBytes(view, topic, { lane, offset }, laneCount)),
+              countMax,
+            })
+          : undefined;
       if (read === undefined || read.isOutOfRange) {
-        const errorCode = isFound ? errorCodeOf(read) : topic;
+        const errorCode = refusal ?? errorCodeOf(read);
         plan.errorCodes.add(errorCode);
         lanes.push({ asked: askedLane, errorCode, read: undefined });
       } else {

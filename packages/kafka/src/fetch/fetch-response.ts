@@ -2,6 +2,7 @@
 
 import type { RequestContext } from '../port/route.ts';
 import type { FETCH } from '../wire/apis/records.ts';
+import { AT } from '../wire/batch-layout.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded, Encodable } from '../wire/schema.ts';
 import type { FetchPlan, PlannedLane } from './fetch-plan.ts';
@@ -41,6 +42,9 @@ export function* topicResponses(
     const partitions: LaneResponse[] = [];
     for (const lane of topic.lanes) {
       const batches = lane.read?.slices.length ? rendered.lanes[next++]! : { chunks: [] };
+      // The checksum of a batch does not cover this field.
+      for (const { buffer, byteOffset } of batches.chunks)
+        new DataView(buffer).setInt32(byteOffset + AT.LEADER_EPOCH, plan.leaderEpoch);
       partitions.push(laneResponse(topic.name, lane, batches, rules));
       yield;
     }

@@ -13,6 +13,7 @@ import { route } from '../port/route.ts';
 import { LIST_OFFSETS } from '../wire/apis/records.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded, Encodable } from '../wire/schema.ts';
+import { epochError, leaderEpochOf } from './leader-epochs.ts';
 import { LOOKUP_UNITS, lookUpTopic } from './topic-lookup.ts';
 
 /** The timestamps that have a meaning of their own. */
@@ -64,9 +65,11 @@ function* readOffsets(
     const topic = lookUpTopic(view, name);
     const lanes = topics.get(name) ?? new Map<number, Found>();
     topics.set(name, lanes);
-    for (const { partitionIndex: lane, timestamp } of partitions) {
+    for (const { partitionIndex: lane, timestamp, currentLeaderEpoch } of partitions) {
+      const errorCode = epochError(view, currentLeaderEpoch);
       if (typeof topic === 'number') lanes.set(lane, { errorCode: topic });
       else if (lanes.has(lane)) lanes.set(lane, { errorCode: ERROR.INVALID_REQUEST });
+      else if (errorCode !== undefined) lanes.set(lane, { errorCode });
       else lanes.set(lane, yield* findOffset(view, topic, { lane, timestamp, ...rules }));
       if (view.spend(LOOKUP_UNITS)) yield;
     }
@@ -74,7 +77,11 @@ function* readOffsets(
   }
   return [...topics].map(([name, lanes]) => ({
     name,
-    partitions: [...lanes].map(([partitionIndex, found]) => ({ partitionIndex, ...found })),
+    partitions: [...lanes].map(([partitionIndex, found]) => ({
+      partitionIndex,
+      ...found,
+      leaderEpoch: found.offset === undefined ? -1 : leaderEpochOf(view),
+    })),
   }));
 }
 

@@ -4,11 +4,12 @@
 import type { Topic } from '../admin/topic-commands.ts';
 import { ERROR } from '../wire/error-codes.ts';
 
-/** One partition in a Metadata response. Its leader epoch stays -1, since committed records are never truncated. */
+/** One partition in a Metadata response. */
 interface PartitionResponse {
   readonly errorCode: number;
   readonly partitionIndex: number;
   readonly leaderId: number;
+  readonly leaderEpoch: number;
   readonly replicaNodes: readonly number[];
   readonly isrNodes: readonly number[];
 }
@@ -17,6 +18,7 @@ interface PartitionResponse {
 export function partitionsOf(
   { id, partitions }: Topic,
   nodeIds: readonly number[],
+  leaderEpoch: number,
 ): PartitionResponse[] {
   // Kafka's tools take the first replica for the preferred leader.
   const replicasOf = nodeIds.map((leader) => [leader, ...nodeIds.filter((it) => it !== leader)]);
@@ -26,7 +28,14 @@ export function partitionsOf(
     const scores = seeds.map((seed) => mix(seed + Math.imul(partitionIndex, 0x9e3779b9)));
     const replicaNodes = replicasOf[scores.indexOf(Math.max(...scores))] ?? [];
     const leaderId = replicaNodes[0] ?? -1;
-    return { errorCode, partitionIndex, leaderId, replicaNodes, isrNodes: replicaNodes };
+    return {
+      errorCode,
+      partitionIndex,
+      leaderId,
+      leaderEpoch,
+      replicaNodes,
+      isrNodes: replicaNodes,
+    };
   });
 }
 

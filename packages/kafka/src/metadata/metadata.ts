@@ -8,6 +8,7 @@ import { BrokerError, ERRORS } from '@queen-ts/protocol';
 import { createTopic, idBytes, INTERNAL_TOPICS, nameProblem } from '../admin/topic-commands.ts';
 import type { Topic } from '../admin/topic-commands.ts';
 import { caughtFailure } from '../port/errors.ts';
+import { leaderEpochOf } from '../fetch/leader-epochs.ts';
 import { route } from '../port/route.ts';
 import type { RequestContext, Route } from '../port/route.ts';
 import { METADATA } from '../wire/apis/cluster.ts';
@@ -46,7 +47,7 @@ export const METADATA_ROUTE: Route = route({
       const described = describeCluster(port);
       return { ...described, brokers: await listedBrokers(described.brokers, context) };
     }
-    const { known, isConfirmed } = await readKnown(asked, context);
+    const { known, epoch, isConfirmed } = await readKnown(asked, context);
     const found = asked ? await port.paced(match(asked, known, isConfirmed, context)) : known;
     const mayCreate = allowAutoTopicCreation && port.settings.autoCreate;
     const all = mayCreate && context.hasRole('write-only') ? await create(found, context) : found;
@@ -62,7 +63,7 @@ export const METADATA_ROUTE: Route = route({
       brokers: isConfirmed
         ? await listedBrokers(cluster.brokers, context)
         : port.members.lastKnown(),
-      topics: await port.paced(render(all, nodeIds, context)),
+      topics: await port.paced(render(all, nodeIds, epoch, context)),
     };
   },
   refuse({ topics }, { errorCode, errorMessage }, context) {
@@ -92,28 +93,39 @@ function askedIn(
   return topics === null || (version === 0 && topics.length === 0) ? undefined : topics;
 }
 
+interface Known {
+  readonly known: readonly TopicView[];
+  readonly epoch: number;
+  readonly isConfirmed: boolean;
+}
+
 /** The read is linearizable, so that a topic exists on every member once its creation has been confirmed. */
 async function readKnown(
   asked: readonly Asked[] | undefined,
   context: RequestContext,
-): Promise<{ known: readonly TopicView[]; isConfirmed: boolean }> {
+): Promise<Known> {
   const { broker, caller, port, connection } = context;
   const hasIds = asked?.some(isById) ?? true;
   const names = hasIds ? undefined : asked!.map(({ name }) => name!);
-  const read = (from: 'leader' | 'node', deadlineUs: number): Promise<readonly TopicView[]> =>
-    broker.read((view) => readTopics(view, names), { from, deadlineUs, caller });
+  const read = (from: 'leader' | 'node', deadlineUs: number): Promise<Known> =>
+    broker.read(
+      function* (view) {
+        const known = yield* readTopics(view, names);
+        return { known, epoch: leaderEpochOf(view), isConfirmed: from === 'leader' };
+      },
+      { from, deadlineUs, caller },
+    );
   const { deadlineUs } = context.options(LEADER_WAIT_MS);
   do {
     try {
-      return { known: await read('leader', deadlineUs), isConfirmed: true };
+      return await read('leader', deadlineUs);
     } catch (error) {
       const isPassing = error instanceof BrokerError && ERRORS[error.code].status === 503;
       if (!isPassing) throw error;
     }
     await new Promise<void>((resolve) => port.scheduler.after(RETRY_US, resolve));
   } while (port.clock.monotonicUs() < deadlineUs && !connection.signal.aborted);
-  const known = await read('node', context.options(LEADER_WAIT_MS).deadlineUs);
-  return { known, isConfirmed: false };
+  return read('node', context.options(LEADER_WAIT_MS).deadlineUs);
 }
 
 /** Some clients send an empty name, not null, with an id. */
@@ -170,6 +182,7 @@ async function create(found: readonly Found[], context: RequestContext): Promise
 function* render(
   found: readonly Found[],
   nodeIds: readonly number[],
+  epoch: number,
   { port }: RequestContext,
 ): Generator<undefined, TopicResponse[]> {
   const topics: TopicResponse[] = [];
@@ -186,7 +199,7 @@ function* render(
     };
     if (topic.partitions <= room) {
       room -= topic.partitions;
-      topics.push({ ...named, partitions: partitionsOf(topic, nodeIds) });
+      topics.push({ ...named, partitions: partitionsOf(topic, nodeIds, epoch) });
     } else {
       topics.push({ ...named, errorCode: ERROR.POLICY_VIOLATION });
       const message =

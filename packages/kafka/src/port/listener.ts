@@ -5,6 +5,7 @@ import { Shares } from '@queen-ts/base/internal';
 import { TlsTerminator } from '@queen-ts/cluster';
 import type { HostPort } from '@queen-ts/cluster';
 import { Cancellation } from '@queen-ts/cluster/internal';
+import { isHandedOver } from '@queen-ts/engine/internal';
 import { once } from 'node:events';
 import { createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
@@ -39,6 +40,8 @@ export class KafkaListener {
     (socket) => this.#accept(socket),
   );
   #parts: ConnectionParts | undefined;
+  /** Clients look up a name again only when they have lost their connection. */
+  #isHandedOver = false;
   #cancelSweep: (() => void) | undefined;
 
   constructor(host: Host) {
@@ -113,7 +116,7 @@ export class KafkaListener {
   #accept(raw: Socket): void {
     this.#host.onAccept?.();
     const parts = this.#parts;
-    if (parts === undefined) return void raw.destroy();
+    if (parts === undefined || this.#isHandedOver) return void raw.destroy();
     if (this.#sockets.size >= this.#host.settings.connectionsMax) {
       const detail = `the node has ${this.#sockets.size} Kafka connections: raise QUEEN_KAFKA_MAX_CONNECTIONS and the open-file limit`;
       return this.#refuse(raw, { reason: 'too_many', detail });
@@ -134,10 +137,12 @@ export class KafkaListener {
   }
 
   #sweep(): void {
-    const { clock, scheduler, settings } = this.#host;
+    const { broker, clock, scheduler, settings } = this.#host;
     const nowUs = clock.monotonicUs();
+    this.#isHandedOver = isHandedOver(broker.status().site);
     for (const [socket, connection] of this.#sockets) {
-      if (typeof connection !== 'number') connection.checkDeadlines(nowUs);
+      if (this.#isHandedOver) socket.destroy();
+      else if (typeof connection !== 'number') connection.checkDeadlines(nowUs);
       else if (nowUs - connection > settings.frameReadTimeoutMs * 1000) {
         this.#refuse(socket, { reason: 'slow', detail: 'the TLS handshake did not end in time' });
       }

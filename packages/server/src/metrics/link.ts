@@ -2,17 +2,16 @@
 
 import type { Registry } from 'prom-client';
 import { gauge, labelledGauge } from '../monitoring/families.ts';
-import { linkStatusOf } from '../monitoring/link-status.ts';
-import type { LinkParts } from '../monitoring/link-status.ts';
+import type { LinkStatus } from '../monitoring/link-status.ts';
 
 const ROLES = ['primary', 'fenced', 'standby', 'promoted'] as const;
 
-export function addLink(registry: Registry, parts: LinkParts): void {
+export function addLink(registry: Registry, status: () => LinkStatus): void {
   labelledGauge(registry, 'queen_link_role', {
     help: '1 for the part that this node plays in a pair of sites.',
     label: 'role',
     values() {
-      const { role } = linkStatusOf(parts);
+      const { role } = status();
       return ROLES.map((it) => [it, Number(it === role)]);
     },
   });
@@ -20,15 +19,15 @@ export function addLink(registry: Registry, parts: LinkParts): void {
     registry,
     'queen_link_lag_seconds',
     'How far a standby is behind its source; 0 on other nodes.',
-    () => (linkStatusOf(parts).follower?.lagMs ?? 0) / 1000,
+    () => (status().follower?.lagMs ?? 0) / 1000,
   );
   gauge(registry, 'queen_link_failing', '1 while a standby reports an error.', () =>
-    Number(typeof linkStatusOf(parts).follower?.error === 'string'),
+    Number(typeof status().follower?.error === 'string'),
   );
   gauge(
     registry,
     'queen_link_source_writable',
     '1 if this node was promoted, and its former source responds without a fence.',
-    () => Number(linkStatusOf(parts).sourceWritable === true),
+    () => Number(status().sourceWritable === true),
   );
 }

@@ -3,9 +3,7 @@
 import { formatTimestampMs, formatUuid } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
 import type { Broker } from '@queen-ts/cluster';
-
-/** The holds of mirrors have this before their names. */
-export const LINK_HOLD_PREFIX = 'link-';
+import { LINK_HOLD_PREFIX } from '@queen-ts/engine/internal';
 
 /** How a mirror follows its source. `waiting` heals by itself, and `halted` needs an operator. */
 export interface FollowerStatus {
@@ -48,6 +46,8 @@ export interface LinkStatus {
 /** What the nodes of a standby ask each other during a promotion. Without a step it changes nothing. */
 export interface LinkQuery {
   readonly step?: 'stop' | 'found';
+  /** For `stop`: whether no node of the source has responded. */
+  readonly isSourceGone?: boolean;
   /** For `found`: the node id and the incarnation of each mirror that takes part. */
   readonly voters?: readonly (readonly [nodeId: number, incarnation: number])[];
 }

@@ -1,17 +1,13 @@
 // Checks the settings of a standby against the data directory. The directory decides whether a node is a mirror: one without
 // QUEEN_LINK_SOURCE must not lead its source's history, and no setting may turn existing data into a mirror.
 
-import type { Rng } from '@queen-ts/base';
 import { readIdentity, readMirrorFile } from '@queen-ts/storage/internal';
-import type { Logger } from 'pino';
 import type { Config } from '../config/config.ts';
 import { StartRefusal } from '../system/refusal.ts';
+import type { SeedParts } from './seed.ts';
 
 /** Seeds an empty directory if the settings ask for it. Rejects with StartRefusal if they contradict the directory. */
-export async function prepareMirror(
-  config: Config,
-  parts: { readonly log: Logger; readonly rng: Rng; readonly signal: AbortSignal },
-): Promise<void> {
+export async function prepareMirror(config: Config, parts: SeedParts): Promise<void> {
   const { source, dataDirectory: path } = config;
   // A node that joins a promoted cluster often has the settings of the standby that it was.
   if (source === undefined || config.cluster?.isJoining === true) return;

@@ -16,12 +16,15 @@ import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { Config } from '../config/config.ts';
 import type { SourceSettings } from '../config/link-settings.ts';
+import type { LinkStatus } from '../monitoring/link-status.ts';
 import { SourceClient, SourceError } from '../node/standby/source-client.ts';
 import { runAfter } from '../system/system.ts';
 
 const RETRY_MS = 1000;
 
-interface SeedParts {
+/** What seeding needs of a starting node. */
+export interface SeedParts {
+  readonly onSeeding: (status: () => LinkStatus) => void;
   readonly log: Logger;
   readonly rng: Rng;
   readonly signal: AbortSignal;
@@ -36,13 +39,19 @@ export async function seed(
   const { log, signal } = parts;
   const client = new SourceClient(source, signal);
   const told = new Map<string, string>();
+  let error: string | null = null;
+  parts.onSeeding(() => statusOf(source, error));
   log.info({ source: source.urls }, 'standby: seeding');
   try {
     for (let turn = config.nodeId - 1; ; turn += 1) {
       const url = source.urls[turn % source.urls.length]!;
-      const problem = await seedFrom(client, url, config, parts).then(() => undefined, problemOf);
+      const problem = await seedFrom(client, url, config, {
+        ...parts,
+        onBegun: () => (error = null),
+      }).then(() => undefined, problemOf);
       signal.throwIfAborted();
       if (problem === undefined) return;
+      error = problem;
       if (problem !== told.get(url)) log.warn(`standby: cannot seed yet: ${problem}`);
       told.set(url, problem);
       await pause(RETRY_MS / source.urls.length);
@@ -50,6 +59,20 @@ export async function seed(
   } finally {
     client.close();
   }
+}
+
+function statusOf({ name, urls }: SourceSettings, error: string | null): LinkStatus {
+  const unknown = { source: null, sourceApplied: null, lagEntries: null, lastAnswerMs: null };
+  return {
+    role: 'standby',
+    leader: false,
+    generation: 0,
+    readers: [],
+    holding: false,
+    name,
+    configuredSource: urls,
+    follower: { state: 'waiting', ...unknown, scanned: 0, lagMs: 0, entries: 0, error },
+  };
 }
 
 /** Describes a failure that another attempt may not have, and throws any other. */
@@ -63,7 +86,7 @@ async function seedFrom(
   client: SourceClient,
   url: string,
   config: Config,
-  { log, rng }: SeedParts,
+  { log, rng, onBegun }: SeedParts & { readonly onBegun: () => void },
 ): Promise<void> {
   const target = await RestoreTarget.acquire(config.dataDirectory);
   let stream: AsyncGenerator<Uint8Array> | undefined;
@@ -78,6 +101,7 @@ async function seedFrom(
     const manifest = await reader.manifest();
     if (reader.clusterId !== sourceId)
       throw new SourceError(`${url} leads to more than one cluster: correct QUEEN_LINK_SOURCE`);
+    onBegun();
     const path = target.stagingPath;
     const directory = await openDataDirectory({
       path,

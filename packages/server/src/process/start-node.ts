@@ -27,6 +27,8 @@ import { EdgeCounters } from '../monitoring/edge-counters.ts';
 import { addForwarding } from '../metrics/forwarding.ts';
 import { addInternalErrors } from '../metrics/internal-errors.ts';
 import { addLink } from '../metrics/link.ts';
+import type { LinkStatus } from '../monitoring/link-status.ts';
+import { linkStatusOf } from '../monitoring/link-status.ts';
 import { addMessageStore } from '../metrics/message-store.ts';
 import type { MonitoredNode } from '../monitoring/monitor.ts';
 import { createRegistry } from '../metrics/registry.ts';
@@ -121,10 +123,8 @@ export async function startNode(
   const limits = fitToFileLimit(HTTP_LIMITS_DEFAULT, fileLimit - threadFiles - kafkaConnectionsMax);
   const internalErrors = new InternalErrors({ ...config, log, crash });
   const onInternalError = internalErrors.report;
-  const { fetch } = createLoadingApp(
-    { log, crash, onInternalError, counters: new EdgeCounters() },
-    accessControl,
-  );
+  const errors = { log, crash, onInternalError, counters: new EdgeCounters() };
+  const { fetch } = createLoadingApp(errors, accessControl);
   const rings = workerCount === 0 ? undefined : createRings(entryCacheBytesOf(config));
   const rateSlots = accessControl.authenticator?.clients.rates.slots;
   const threads = { config, workerCount, limits, rateSlots, log, crash, onInternalError };
@@ -146,6 +146,8 @@ export async function startNode(
       accessControl,
       kafkaConnectionsMax,
       internalErrors,
+      onSeeding: (status: () => LinkStatus) =>
+        server.serve(createLoadingApp(errors, accessControl, status).fetch),
     };
     return await openNode(config, { ...options, ...parts });
   } catch (error) {
@@ -176,6 +178,7 @@ interface OpenOptions extends NodeOptions {
   readonly address: AddressInfo;
   readonly kafkaConnectionsMax: number;
   readonly internalErrors: InternalErrors;
+  readonly onSeeding: (status: () => LinkStatus) => void;
 }
 
 interface NodeParts extends OpenOptions {
@@ -200,7 +203,7 @@ async function openNode(config: Config, options: OpenOptions): Promise<RunningNo
   const disk = createDiskWatch(config, log);
   await disk.makeRoom();
   signal.throwIfAborted();
-  await prepareMirror(config, { log, rng, signal });
+  await prepareMirror(config, { ...options, rng });
   const directory = await openDataDirectory({
     path: config.dataDirectory,
     nodeId: nodeIdOf(config),
@@ -328,7 +331,7 @@ function registryOf(edge: Edge, member: Member, parts: NodeParts, config: Config
   addRings(registry, parts.rings);
   addMessageStore(registry, member.broker);
   addBackup(registry, member.increments!, member.broker);
-  addLink(registry, edge);
+  addLink(registry, () => linkStatusOf(edge));
   parts.tls.addMetrics(registry);
   addClusterVersion(registry, member.admin);
   addForwarding(registry, member.forwards);

@@ -4,28 +4,44 @@
 
 import { BrokerError } from '@queen-ts/protocol';
 import { Hono } from 'hono';
-import type { Registry } from 'prom-client';
+import { Registry } from 'prom-client';
 import { withConsole } from '../api/console/serve-console.ts';
 import { ROUTES } from '../api/index.ts';
 import { bindRoutes, mountRoutes, routeOf } from '../api/mounting/mount.ts';
+import { prometheus } from '../api/node/metrics.ts';
 import { buildDocument } from '../api/openapi/document.ts';
-import type { Route } from '../api/route.ts';
+import type { Handler, Route } from '../api/route.ts';
 import type { Edge } from '../edge.ts';
 import { createErrorHandler } from '../http/response/error-response.ts';
 import type { ErrorAnswering } from '../http/response/error-response.ts';
 import type { EdgeEnv } from '../http/exchange.ts';
 import { pathReader } from '../http/request/target.ts';
+import { json } from '../http/response/responses.ts';
+import { addLink } from '../metrics/link.ts';
+import type { LinkStatus } from '../monitoring/link-status.ts';
 import type { AccessControl } from '../security/auth/access-control.ts';
 
-/** The app of a node that loads its state. */
+/** The app of a node that loads its state. While it is seeded, it also shows the `link`. */
 export function createLoadingApp(
   errors: ErrorAnswering,
   accessControl: AccessControl,
+  link?: () => LinkStatus,
 ): Hono<EdgeEnv> {
-  const routes = ROUTES.flatMap((record) =>
-    record.handlerWhileLoading === undefined ? [] : [routeOf(record, record.handlerWhileLoading)],
-  );
+  const byPath = link && linkHandlers(link);
+  const routes = ROUTES.flatMap((record) => {
+    const handler = record.handlerWhileLoading ?? byPath?.[record.path];
+    return handler === undefined ? [] : [routeOf(record, handler)];
+  });
   return startingApp(routes, errors, accessControl, refuseStarting);
+}
+
+function linkHandlers(link: () => LinkStatus): Record<string, Handler> {
+  const registry = new Registry();
+  addLink(registry, link);
+  return {
+    '/metrics/prometheus': () => prometheus(registry),
+    '/api/v1/system/link': () => json(link()),
+  };
 }
 
 /** The app of a member that waits for its cluster: the routes that need neither leader nor state. */

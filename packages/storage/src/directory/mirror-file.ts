@@ -20,6 +20,8 @@ export interface MirrorFile {
   readonly ownTerm?: number | undefined;
   /** Why the mirror must neither copy nor join a cluster any more. */
   readonly halted?: string | undefined;
+  /** Set from cluster version 6 on, if the source did not respond at the promotion. */
+  readonly fencesSource?: true | undefined;
 }
 
 /** Replaces the file durably. Calls must not overlap. */
@@ -32,8 +34,9 @@ export async function readMirrorFile(directory: string): Promise<MirrorFile | un
   const path = join(directory, MIRROR_FILE);
   try {
     const text = await readFile(path, 'utf8');
-    const { sourceId, seededAtUs, ownTerm, halted } = (JSON.parse(text) ?? {}) as MirrorFile;
-    const file = { sourceId, seededAtUs, ownTerm, halted };
+    const { sourceId, seededAtUs, ownTerm, halted, fencesSource } = (JSON.parse(text) ??
+      {}) as MirrorFile;
+    const file = { sourceId, seededAtUs, ownTerm, halted, fencesSource };
     if (render(file) === text) return file;
   } catch (error) {
     if (hasSystemCode(error, 'ENOENT') || hasSystemCode(error, 'ENOTDIR')) return undefined;
@@ -42,7 +45,7 @@ export async function readMirrorFile(directory: string): Promise<MirrorFile | un
   throw corruption(path, 'checksum mismatch');
 }
 
-function render({ sourceId, seededAtUs, ownTerm, halted }: MirrorFile): string {
-  const fields = { sourceId, seededAtUs, ownTerm, halted };
+function render({ sourceId, seededAtUs, ownTerm, halted, fencesSource }: MirrorFile): string {
+  const fields = { sourceId, seededAtUs, ownTerm, halted, fencesSource };
   return `${JSON.stringify({ ...fields, checksum: crc32(JSON.stringify(fields)) }, undefined, 2)}\n`;
 }

@@ -12,6 +12,7 @@ import { EXACTLY_ONCE } from './exactly-once.ts';
 import { failover } from './failover.ts';
 import { kafkaGoGaps } from './gaps.ts';
 import { LIBRARIES, tryLibrary } from './libraries.ts';
+import { changeOfSite } from './sites.ts';
 import { streamsSoak } from './streams-soak.ts';
 import { startApacheKafka, startQueen } from './targets.ts';
 import type { StartTarget } from './targets.ts';
@@ -27,6 +28,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   connect,
   comparison: compare,
   failover,
+  sites: changeOfSite,
   ...EXACTLY_ONCE,
   soak: streamsSoak,
 };
@@ -47,7 +49,8 @@ const { names, start } = readToolOptions(
       only,
       isApache
         ? NAMES.filter(
-            (it) => !['failover', 'soak', 'kafka-go'].includes(it) && !(it in EXACTLY_ONCE),
+            (it) =>
+              !['failover', 'sites', 'soak', 'kafka-go'].includes(it) && !(it in EXACTLY_ONCE),
           )
         : NAMES,
       '--only',

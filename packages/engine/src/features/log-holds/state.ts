@@ -4,6 +4,9 @@ import type { EffectOf } from '@queen-ts/protocol';
 
 const HOLDS_MAX = 16;
 
+/** The holds of a standby's nodes have names that begin with this. */
+export const LINK_HOLD_PREFIX = 'link-';
+
 export type LogHold = EffectOf<'logHoldPut'>;
 
 export class LogHolds {
@@ -11,6 +14,13 @@ export class LogHolds {
 
   hasRoomFor(name: string): boolean {
     return this.byName.size < HOLDS_MAX || this.byName.has(name);
+  }
+
+  /** The names of the holds of mirrors that may lack entries up to `index`. */
+  mirrorsBehind(index: number): string[] {
+    return [...this.byName.values()]
+      .filter((it) => it.name.startsWith(LINK_HOLD_PREFIX) && this.isBehind(it, index))
+      .map(({ name }) => name);
   }
 
   /**

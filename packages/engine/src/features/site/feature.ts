@@ -10,6 +10,7 @@ import type { State } from '../../state/state.ts';
 import { fenceTransactions } from '../kafka-transactions/ending.ts';
 import { LogHolds } from '../log-holds/state.ts';
 import { admitSequenceGaps } from '../producers/lifetime.ts';
+import { ancestorsAfter, isHandedOver } from './generations.ts';
 import { SiteState } from './state.ts';
 import type { Site } from './state.ts';
 
@@ -52,12 +53,16 @@ export const SITE: EngineFeature = {
   },
   checkpoint: sitesOf,
   dump: (state) =>
-    sitesOf(state).map(({ generation, fence, promotion: it }) =>
+    sitesOf(state).map(({ generation, fence, promotion: it, ancestors = [] }) =>
       [
         `site of generation ${generation}`,
         fence && `fenced at ${fence.index} for [${fence.successors.join()}]`,
         it &&
           `forked from ${formatUuid(it.sourceId)} after ${it.forkTerm}/${it.forkIndex} by ${it.entryIndex} at ${it.dateUs}, complete until ${it.copiedUntilUs}, ${it.wasFenced ? 'fenced' : 'not fenced'}`,
+        ...ancestors.map(
+          ({ clusterId, epoch, lastIndex, isCut }) =>
+            `continues ${formatUuid(clusterId)} of epoch ${epoch} after ${lastIndex}${isCut ? ' with a cut' : ''}`,
+        ),
       ]
         .filter((part) => part !== undefined)
         .join(', '),
@@ -71,11 +76,18 @@ export function planPromotion(
   { clusterId, rng, ...facts }: PromotionStart,
 ): void {
   const { state } = context;
-  const { generation, fence } = state.feature(SiteState).site;
-  const wasFenced = fence !== undefined && fence.successors.length > 0;
+  const { site } = state.feature(SiteState);
+  const wasFenced = isHandedOver(site);
+  const ancestors = ancestorsAfter(state, facts.forkIndex, !wasFenced);
   const { identity, entryIndex, receiptKeys } = state;
   const promotion = { ...facts, sourceId: identity!.clusterId, entryIndex, wasFenced };
-  context.emit({ kind: 'siteSet', generation: generation + 1, fence: undefined, promotion });
+  context.emit({
+    kind: 'siteSet',
+    generation: site.generation + 1,
+    fence: undefined,
+    promotion,
+    ancestors,
+  });
   context.emit({ kind: 'clusterRefounded', clusterId, isHistoryLost: !wasFenced });
   const [newest] = receiptKeys;
   if (wasFenced || newest === undefined) return;
@@ -97,5 +109,5 @@ function applyRefounding(
 
 function sitesOf(state: State): Site[] {
   const { site } = state.feature(SiteState);
-  return site.generation > 0 || site.fence !== undefined ? [site] : [];
+  return site.generation > 0 || (site.fence ?? site.ancestors) !== undefined ? [site] : [];
 }

@@ -1,6 +1,8 @@
 // What clients that watch a partition need: a notice of its changes, and its messages after a position.
 
-import type { BlockSpan } from '@queen-ts/protocol';
+import type { BlockSpan, Id128 } from '@queen-ts/protocol';
+import { ancestorsOf, isHandedOver } from '../../features/site/generations.ts';
+import { SiteState } from '../../features/site/state.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { readRecords } from './offset-reads.ts';
@@ -27,7 +29,7 @@ export interface WatchedPlace {
 export interface WatchedPage extends Pick<WatchedPlace, 'queue' | 'partition' | 'log'> {
   /** The partition's number, which segments are sorted by. */
   readonly number: number;
-  /** The partition was removed or restored since, so its offsets start again. */
+  /** The partition was removed since, or has lost messages that the watcher saw, so the watcher starts again. */
   readonly isReset: boolean;
   /** The first offset that the watcher has missed. It equals `from` if there is none. */
   readonly removedFrom: number;
@@ -37,6 +39,7 @@ export interface WatchedPage extends Pick<WatchedPlace, 'queue' | 'partition' | 
   readonly spans: readonly BlockSpan[];
   readonly sizeBytes: number;
   readonly hasMore: boolean;
+  readonly isHandedOver: boolean;
 }
 
 const listeners = new WeakMap<State, PartitionListener | undefined>();
@@ -80,10 +83,17 @@ export function* readWatched(
   };
   for (;;) {
     const { number, logStartOffset, highWatermark } = yield* read(0, 0);
-    // A restored cluster has another id, and may give the same offsets to other messages.
-    const log = number === 0 ? '' : `${view.state.identity!.clusterId[3].toString(36)}-${number}`;
-    const isReset = place.log !== '' && place.log !== log;
+    const log = logOf(view.state.identity!.clusterId, number);
     const named = offset === 'start' ? logStartOffset : offset === 'end' ? highWatermark : offset;
+    let isReset = place.log !== '' && place.log !== log;
+    const ancestor = isReset
+      ? ancestorsOf(view.state).find((it) => logOf(it.clusterId, number) === place.log)
+      : undefined;
+    if (ancestor?.isCut === true && named > 0) {
+      // The watcher's last message must precede the cut. If that one is removed, a later one can prove it.
+      const [last] = (yield* read(Math.max(named - 1, logStartOffset), 1)).spans;
+      isReset = last === undefined || last.entryIndex > ancestor.lastIndex;
+    } else if (ancestor !== undefined) isReset = false;
     const removedFrom = isReset ? 0 : named;
     const from = Math.max(removedFrom, logStartOffset);
     // A watcher that begins at the end must learn its position before any message.
@@ -93,7 +103,18 @@ export function* readWatched(
     const { spans, sizeBytes } = fetched;
     const to = spans.reduce((sum, { count }) => sum + count, from);
     const hasMore = to < fetched.highWatermark;
-    const origin = { queue, partition, number, log };
+    const origin = {
+      queue,
+      partition,
+      number,
+      log,
+      isHandedOver: isHandedOver(view.state.feature(SiteState).site),
+    };
     return { ...origin, isReset, removedFrom, from, to, spans, sizeBytes, hasMore };
   }
+}
+
+/** Another generation may give the same offsets to other messages. */
+function logOf(clusterId: Id128, number: number): string {
+  return number === 0 ? '' : `${clusterId[3].toString(36)}-${number}`;
 }

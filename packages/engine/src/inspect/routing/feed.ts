@@ -5,6 +5,8 @@ import { isGranted, payloadOf } from '@queen-ts/protocol';
 import type { Id128, PayloadOpener, PayloadReader } from '@queen-ts/protocol';
 import { Candidate, FeedWriter, isPlaceholder } from '@queen-ts/protocol/internal';
 import type { Filter } from '@queen-ts/protocol/internal';
+import { continuedIndex, isHandedOver } from '../../features/site/generations.ts';
+import { SiteState } from '../../features/site/state.ts';
 import { AppendJournal, STAMP_SLACK_US, startOf } from '../../state/routing/append-list.ts';
 import type { Append } from '../../state/routing/append-list.ts';
 import { DeletedQueues } from '../../state/routing/deleted-queues.ts';
@@ -35,6 +37,8 @@ const BYTES_PER_UNIT = 64;
 export interface FeedQuery extends SelectedNames {
   /** The first log index; undefined for the next one. */
   readonly from: number | undefined;
+  /** The cluster that `from` is a position of. Default: this one. */
+  readonly clusterId?: string | undefined;
   /** Log time of the oldest message to return. */
   readonly sinceUs: number;
   /** Equal for queries with the same `hasQueue` and `partitions`. */
@@ -61,6 +65,7 @@ export interface FeedPage {
   /** No message from `next` on is this old. */
   readonly resolvedUs: number;
   readonly clusterId: Id128;
+  readonly isHandedOver: boolean;
   /** The selected queues that have lost a message at or after `from`, each with the newest such entry. `*` is any queue. */
   readonly removedThrough: readonly (readonly [string, number])[];
 }
@@ -68,9 +73,14 @@ export interface FeedPage {
 /** The blocks of one entry, each with the reader of its bytes. */
 type Entry = (readonly [Append, PayloadReader])[];
 
-/** Throws `overloaded` if too many readers wait for history, and what the opener throws. */
+/** Throws `overloaded` if too many readers wait for history, `feed_reset`, and what the opener throws. */
 export function* readFeed(view: EngineView, query: FeedQuery): Read<FeedPage> {
-  return yield* new FeedRead(view, query).run();
+  const { clusterId, from } = query;
+  const own =
+    clusterId === undefined || from === undefined
+      ? from
+      : continuedIndex(view.state, clusterId, from);
+  return yield* new FeedRead(view, { ...query, from: own }).run();
 }
 
 class FeedRead {
@@ -124,6 +134,7 @@ class FeedRead {
       applied,
       resolvedUs,
       clusterId: identity!.clusterId,
+      isHandedOver: isHandedOver(this.#view.state.feature(SiteState).site),
       // Last, so that it covers what was removed during the read.
       removedThrough: yield* this.#removedFrom(from),
     };

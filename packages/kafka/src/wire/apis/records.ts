@@ -159,6 +159,45 @@ export const LIST_OFFSETS = api({
   }),
 });
 
+export const OFFSET_FOR_LEADER_EPOCH = api({
+  key: 23,
+  name: 'OffsetForLeaderEpoch',
+  versionMin: 2,
+  versionMax: 4,
+  flexibleFrom: 4,
+  request: struct({
+    replicaId: field(INT32, { from: 3, default: -2 }),
+    topics: array(
+      struct({
+        topic: STRING,
+        partitions: array(
+          struct({
+            partition: INT32,
+            currentLeaderEpoch: field(INT32, { default: -1 }),
+            leaderEpoch: INT32,
+          }),
+        ),
+      }),
+    ),
+  }),
+  response: struct({
+    throttleTimeMs: INT32,
+    topics: array(
+      struct({
+        topic: STRING,
+        partitions: array(
+          struct({
+            errorCode: INT16,
+            partition: INT32,
+            leaderEpoch: field(INT32, { default: -1 }),
+            endOffset: field(INT64, { default: -1 }),
+          }),
+        ),
+      }),
+    ),
+  }),
+});
+
 export const INIT_PRODUCER_ID = api({
   key: 22,
   name: 'InitProducerId',

@@ -72,6 +72,7 @@ export const SINCE_VERSION = {
   popArrivals: 6,
   keptOffsets: 6,
   livePreset: 6,
+  generations: 6,
   longSteps: 6,
 } as const;
 

@@ -1,5 +1,6 @@
 // The part that a cluster plays beside its standby: the fence that stops it, and the promotion that founded it (ADR 0097).
 
+import { BrokerError } from '../../errors.ts';
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
@@ -13,6 +14,11 @@ export interface SetFenceCommand {
   /** The ids of the mirrors to hand the cluster over to. After that, only a forced command lifts the fence. */
   readonly successors: readonly string[];
   readonly isForced: boolean;
+}
+
+/** The refusal of a reader that would wait for ever. */
+export function handedOver(): BrokerError {
+  return new BrokerError('standby', 'this cluster has handed over to its standby: read from there');
 }
 
 const SET_FENCE_OUTCOME = storedRecord('setFence', {});
@@ -43,15 +49,29 @@ const PROMOTION = field.struct({
   wasFenced: field.boolean,
 });
 
+const ANCESTOR = field.struct({
+  clusterId: field.id,
+  /** Its Kafka leader epoch. */
+  epoch: field.uint,
+  /** The last entry that the next generation has from it. */
+  lastIndex: field.uint,
+  /** Whether it may have stored messages after that entry. */
+  isCut: field.boolean,
+});
+
 export const SITE = {
   commands: [SET_FENCE],
   effects: [
-    storedRecord('siteSet', {
-      /** The number of promotions in the cluster's history. */
-      generation: field.uint,
-      fence: field.optional(FENCE),
-      promotion: field.optional(PROMOTION),
-    }),
+    storedRecord(
+      'siteSet',
+      {
+        /** The number of promotions in the cluster's history. */
+        generation: field.uint,
+        fence: field.optional(FENCE),
+        promotion: field.optional(PROMOTION),
+      },
+      { ancestors: field.list(ANCESTOR) },
+    ),
     storedRecord('clusterRefounded', { clusterId: field.id, isHistoryLost: field.boolean }),
   ],
 } as const satisfies ProtocolFeature;

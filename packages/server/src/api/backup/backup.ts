@@ -2,11 +2,13 @@
 
 import { onStandby } from '@queen-ts/cluster/internal';
 import { BrokerError, DEFAULT_TENANT, QueryError } from '@queen-ts/protocol';
+import type { ServerResponse } from 'node:http';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { NO_STORE } from '../../http/response/responses.ts';
 import { queryOf } from '../control.ts';
 import { socketSides } from '../../http/exchange.ts';
+import type { Exchange } from '../../http/exchange.ts';
 import { VERSION } from '../../system/version.ts';
 import { principalOf } from '../../http/request/principal.ts';
 import type { Handler } from '../route.ts';
@@ -22,17 +24,33 @@ export const BYTES_PER_SECOND = { min: 65_536, fallback: 67_108_864 } as const;
 
 export function backupHandler(edge: Edge): Handler {
   return async (exchange) => {
-    refuseTenants(exchange);
-    refuseStandby(edge);
-    const { min, fallback } = BYTES_PER_SECOND;
-    const bytesPerSecond = queryOf(exchange).unsigned('bytesPerSecond') ?? fallback;
-    if (bytesPerSecond < min) {
-      throw new QueryError(`query parameter bytesPerSecond must be at least ${min}`);
-    }
-    const { backups, clock, log } = edge;
-    if (backups === undefined) throw inMemory();
+    const open = backupOpener(edge, exchange);
     const typed = { ...NO_STORE, 'Content-Type': BACKUP_TYPE };
     if (exchange.req.method === 'HEAD') return new Response(null, { headers: typed });
+    const { body, startedAt } = await open(socketSides(exchange)?.outgoing);
+    const headers = {
+      ...typed,
+      'Content-Disposition': `attachment; filename="queen-${startedAt.replaceAll(/[-:]|\.\d+/g, '')}.backup"`,
+    };
+    return new Response(body, { headers });
+  };
+}
+
+/** Checks a request, and returns a function that opens its backup. With `outgoing`, the backup ends with that response. */
+export function backupOpener(
+  edge: Edge,
+  exchange: Exchange,
+): (outgoing?: ServerResponse) => Promise<{ body: ReadableStream<Uint8Array>; startedAt: string }> {
+  refuseTenants(exchange);
+  refuseStandby(edge);
+  const { min, fallback } = BYTES_PER_SECOND;
+  const bytesPerSecond = queryOf(exchange).unsigned('bytesPerSecond') ?? fallback;
+  if (bytesPerSecond < min) {
+    throw new QueryError(`query parameter bytesPerSecond must be at least ${min}`);
+  }
+  const { backups, clock, log } = edge;
+  if (backups === undefined) throw inMemory();
+  return async (outgoing) => {
     const startedAt = new Date(clock.wallUs() / 1000).toISOString();
     const backup = await backups.open(
       deadlineIn(edge, edge.config.statementTimeoutMs),
@@ -50,17 +68,12 @@ export function backupHandler(edge: Edge): Handler {
       clusterId: backup.clusterId,
       lastWriteMs: backup.momentMs,
     };
-    const outgoing = socketSides(exchange)?.outgoing;
     const disconnect = outgoing && ((): void => void outgoing.destroy());
     const stream = new BackupStream({ backup, manifest, bytesPerSecond, clock, log, disconnect });
     // The client may have left while the checkpoint was written; nobody would read or cancel the body.
     if (outgoing?.destroyed === true) stream.cancel();
     outgoing?.once('close', () => stream.cancel());
-    const headers = {
-      ...typed,
-      'Content-Disposition': `attachment; filename="queen-${startedAt.replaceAll(/[-:]|\.\d+/g, '')}.backup"`,
-    };
-    return new Response(new ReadableStream(stream, { highWaterMark: 0 }), { headers });
+    return { body: new ReadableStream(stream, { highWaterMark: 0 }), startedAt };
   };
 }
 

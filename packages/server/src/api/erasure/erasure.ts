@@ -5,6 +5,8 @@ import {
   inErasureOrder,
   readCopyHolders,
   readSharedHolders,
+  LINK_HOLD_PREFIX,
+  LogHolds,
 } from '@queen-ts/engine/internal';
 import type { EntityPart } from '@queen-ts/engine/internal';
 import { BrokerError, isGranted, QueryError } from '@queen-ts/protocol';
@@ -119,11 +121,17 @@ async function eraseIn(
 /** Asks every member to clear its files. Each call asks again, so a member that has restarted is not left out. */
 export async function clearDisks(edge: Edge, body: Uint8Array): Promise<Response> {
   const sent = readOptionalBody(ClearDisksBody, body);
-  const { closedIndex, clusterVersion } = await readState(
+  const { closedIndex, clusterVersion, behind } = await readState(
     edge,
     function* (view) {
       if (view.spend(1)) yield;
-      return { closedIndex: view.state.closedIndex, clusterVersion: view.state.clusterVersion };
+      const { state } = view;
+      const holds = state.feature(LogHolds).mirrorsBehind(sent?.index ?? state.closedIndex);
+      return {
+        closedIndex: state.closedIndex,
+        clusterVersion: state.clusterVersion,
+        behind: holds,
+      };
     },
     'leader',
   );
@@ -147,6 +155,9 @@ export async function clearDisks(edge: Edge, body: Uint8Array): Promise<Response
     done: nodesPending.length + nodesMissing.length === 0,
     nodesPending,
     nodesMissing,
+    ...(behind.length > 0 && {
+      standbysBehind: behind.map((it) => it.slice(LINK_HOLD_PREFIX.length)),
+    }),
   });
 }
 

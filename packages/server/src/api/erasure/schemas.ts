@@ -46,6 +46,12 @@ export const ClearDisksStatus = z
       .describe('Whether what was removed up to `index` is in no file of any member.'),
     nodesPending: z.array(Count).describe('Members that are still rewriting files.'),
     nodesMissing: z.array(Count).describe('Members that did not respond.'),
+    standbysBehind: z
+      .array(z.string())
+      .optional()
+      .describe(
+        'Nodes of standbys that have not confirmed `index`. The members wait for them up to `QUEEN_RAFT_PURGE_HOLD_S`.',
+      ),
   })
   .describe('How far the members have come in clearing removed data from their disks.');
 

@@ -12,7 +12,7 @@ import {
   shown,
   TIME_WORDS,
 } from '@queen-ts/protocol';
-import { FEED_WHERE, filterOf, readWhere } from '@queen-ts/protocol/internal';
+import { FEED_WHERE, filterOf, handedOver, readWhere } from '@queen-ts/protocol/internal';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
@@ -63,13 +63,11 @@ async function respond(edge: Edge, exchange: Exchange, room: Reservation): Promi
     const { entries, next, applied, removedThrough } = page;
     const caughtUp = next > applied;
     const wait = { waitUs: endUs - clock.monotonicUs(), signal, caller };
-    if (
-      page.count === 0 &&
-      caughtUp &&
-      removedThrough.length === 0 &&
-      (await broker.waitForAppends([{ nextIndex: next }], wait))
-    ) {
-      query = { ...query, from: next };
+    const isEmpty = page.count === 0 && caughtUp && removedThrough.length === 0;
+    const clusterId = formatUuid(page.clusterId);
+    if (isEmpty && page.isHandedOver && wait.waitUs > 0) throw handedOver();
+    if (isEmpty && (await broker.waitForAppends([{ nextIndex: next }], wait))) {
+      query = { ...query, from: next, clusterId };
       continue;
     }
     const resolvedTs = broker.calendar.formatUs(page.resolvedUs);
@@ -78,7 +76,7 @@ async function respond(edge: Edge, exchange: Exchange, room: Reservation): Promi
       applied,
       caughtUp,
       resolvedTs,
-      clusterId: formatUuid(page.clusterId),
+      clusterId,
       removedThrough: Object.fromEntries(removedThrough),
     });
     const pieces = [Buffer.from('{"entries":['), ...entries, Buffer.from(`],${rest.slice(1)}`)];
@@ -141,6 +139,7 @@ function queryOf({ broker, encryption, access }: Edge, body: z.output<typeof Fee
     throw new BrokerError('bad_request', `since must be ${TIME_WORDS}, not ${shown(since)}`);
   return {
     from: from === 'now' ? undefined : from === 'earliest' ? 1 : Number(from),
+    clusterId: body.clusterId?.toLowerCase(),
     sinceUs: since == null ? 0 : broker.calendar.logUs(sinceUs),
     key: JSON.stringify([queues ?? [], partitions ?? []]),
     hasQueue: queueTest(queues),

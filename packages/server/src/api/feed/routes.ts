@@ -48,7 +48,7 @@ const FEED: RouteRecord = {
       },
     },
   },
-  errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'bad_where'],
+  errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'bad_where', 'feed_reset', 'standby'],
   countsOwnResponse: true,
   handler: (edge) => (exchange) => serveFeed(edge, exchange),
 };

@@ -30,6 +30,12 @@ export const FeedBody = z.strictObject({
     ])
     .nullish()
     .describe('The first position, `now` (default) or `earliest`.'),
+  clusterId: z
+    .guid()
+    .nullish()
+    .describe(
+      'That of the page that gave `from`. A position that this cluster’s history lacks is refused.',
+    ),
   since: z.string().nullish().describe('ISO 8601. Older messages are left out.'),
   queues: QueueNames.describe('Names, or patterns with `*` and `?`. Default: all.'),
   partitions: z.array(z.string()).max(1000).nullish().describe('Default: all.'),
@@ -71,7 +77,9 @@ export const FeedPage = z.object({
   applied: Count.describe('The newest position on this node.'),
   caughtUp: z.boolean(),
   resolvedTs: Microseconds.describe('Every message still to come is newer.'),
-  clusterId: Uuid.describe('Positions belong to it. It changes with a restore or recovery.'),
+  clusterId: Uuid.describe(
+    'Positions belong to it. It changes with a restore, recovery or promotion.',
+  ),
   removedThrough: z
     .record(z.string(), Count)
     .describe(

@@ -8,7 +8,7 @@ import { MILLISECONDS, QUEUE_ID } from '../examples.ts';
 import type { Feature, Handler, RouteRecord } from '../route.ts';
 import { liftFence, promote, raiseFence, showLink } from './link.ts';
 import { LinkSource, LinkStatus, SCHEMAS } from './schemas.ts';
-import { entriesHandler, seedHandler, sourceHandler } from './source.ts';
+import { entriesHandler, fenceHandler, partHandler, seedHandler, sourceHandler } from './source.ts';
 
 const ADMIN = { role: 'admin', scope: 'cluster', section: 'Standby' } as const;
 
@@ -149,6 +149,37 @@ const ROUTES: readonly RouteRecord[] = [
   },
   {
     ...FOR_MIRRORS,
+    method: 'POST',
+    path: '/link/v1/fence',
+    id: 'fenceLinkSource',
+    takesIdempotencyKey: true,
+    summary: 'Fences a source whose standby was promoted without it.',
+    query: [
+      {
+        name: 'clusterId',
+        description: 'The cluster to fence.',
+        schema: { type: 'string' },
+        isRequired: true,
+      },
+      {
+        name: 'successor',
+        description: 'The id of the calling mirror.',
+        schema: { type: 'string' },
+        isRequired: true,
+      },
+    ],
+    responses: {
+      200: {
+        description: 'The cluster.',
+        schema: LinkSource,
+        example: { clusterId: QUEUE_ID, dataVersion: 6, fenced: true },
+      },
+    },
+    errors: [...WRITE_ERRORS, 'internal_only', 'link_conflict', 'cluster_version'],
+    handler: fenceHandler,
+  },
+  {
+    ...FOR_MIRRORS,
     path: '/link/v1/seed',
     id: 'seedMirror',
     summary: 'Streams a backup, and holds the entries after it.',
@@ -178,6 +209,32 @@ const ROUTES: readonly RouteRecord[] = [
     ],
     responses: { 200: { description: 'An increment.', contentType: BACKUP_TYPE }, 400: BAD_QUERY },
     handler: entriesHandler,
+  },
+  {
+    ...FOR_MIRRORS,
+    path: '/link/v1/part',
+    servesWithoutLeader: true,
+    id: 'readLinkPart',
+    summary:
+      'Returns a part of a seed or of entries that were requested with `Queen-Link-Parts: true`.',
+    query: [
+      {
+        name: 'transfer',
+        description: 'The `Queen-Link-Transfer` of that response.',
+        schema: { type: 'string' },
+      },
+      { name: 'offset', description: 'The bytes that the mirror has received.', schema: INDEX },
+      { name: 'length', description: 'The most bytes to return, up to 8 MiB.', schema: INDEX },
+    ],
+    responses: {
+      200: {
+        description: 'The bytes. `Queen-Link-Total` has the size of all parts, once it is known.',
+        contentType: BACKUP_TYPE,
+      },
+      400: BAD_QUERY,
+    },
+    errors: [...FOR_MIRRORS.errors, 'link_conflict'],
+    handler: partHandler,
   },
 ];
 

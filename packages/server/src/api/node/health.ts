@@ -61,6 +61,13 @@ export async function health(edge: Edge, { isServing }: Serving): Promise<Respon
   return json(body, reason === undefined ? 200 : 503);
 }
 
+/** As {@link health}, but a standby and a fenced source get 503. */
+export function writable(edge: Edge, app: Serving): Promise<Response> | Response {
+  const role = linkStatusIfAny(edge)?.role;
+  if (role !== 'standby' && role !== 'fenced') return health(edge, app);
+  return json({ status: 'settling', reason: role, engine: 'raft', version: VERSION }, 503);
+}
+
 /** This route is public, so it leaves out addresses and error texts. */
 function summaryOf({ role, generation, follower }: LinkStatus): object {
   return { role, generation, state: follower?.state, lagMs: follower?.lagMs };

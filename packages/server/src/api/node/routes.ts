@@ -4,9 +4,17 @@ import { json } from '../../http/response/responses.ts';
 import type { Feature, RouteRecord } from '../route.ts';
 import { capabilitiesAt } from './capabilities.ts';
 import { documentHandler, pageHandler } from './docs.ts';
-import { health, healthWhileLoading, live } from './health.ts';
+import { health, healthWhileLoading, live, writable } from './health.ts';
 import { prometheus, summary } from './metrics.ts';
-import { Capabilities, Health, Liveness, MetricsSummary, OpenApi, SCHEMAS } from './schemas.ts';
+import {
+  Capabilities,
+  Health,
+  Liveness,
+  MetricsSummary,
+  OpenApi,
+  SCHEMAS,
+  Unwritable,
+} from './schemas.ts';
 
 const RAFT = {
   role: 'leader',
@@ -42,6 +50,28 @@ const ROUTES: readonly RouteRecord[] = [
     },
     errors: [],
     handler: (edge, app) => () => health(edge, app),
+    handlerWhileLoading: healthWhileLoading,
+  },
+  {
+    method: 'GET',
+    path: '/health/writable',
+    role: 'public',
+    scope: 'cluster',
+    servesWithoutLeader: true,
+    id: 'writable',
+    section: 'Node',
+    summary:
+      'Check for a balancer over two sites: whether this node is ready and its cluster takes writes.',
+    responses: {
+      200: {
+        description: 'The node takes writes.',
+        schema: Health,
+        example: { status: 'healthy', engine: 'raft', version: '0.4.0', raft: RAFT },
+      },
+      503: { description: 'It does not; `reason` says why.', schema: Unwritable },
+    },
+    errors: [],
+    handler: (edge, app) => () => writable(edge, app),
     handlerWhileLoading: healthWhileLoading,
   },
   {

@@ -46,6 +46,10 @@ export const Health = z.object({
   raft: RaftView,
 });
 
+export const Unwritable = Health.partial({ raft: true }).extend({
+  reason: z.enum([...Health.shape.reason.unwrap().options, 'standby', 'fenced']),
+});
+
 export const Liveness = z.object({ status: z.enum(['alive', 'stopped']) });
 
 export const Capabilities = z
@@ -79,5 +83,5 @@ export const OpenApi = z.looseObject({ openapi: z.string().regex(/^3\.1\./) });
 
 export const SCHEMAS: NamedSchemas = {
   requests: {},
-  responses: { Health, Liveness, Capabilities, RaftView, MetricsSummary, OpenApi },
+  responses: { Health, Unwritable, Liveness, Capabilities, RaftView, MetricsSummary, OpenApi },
 };

@@ -46,7 +46,7 @@ const WATCH: HotRouteRecord = {
     },
     400: BAD_QUERY,
   },
-  errors: [...READ_ERRORS, ...KEY_ERRORS, 'name_too_long', 'overloaded'],
+  errors: [...READ_ERRORS, ...KEY_ERRORS, 'name_too_long', 'overloaded', 'standby'],
   handler: (edge) => (exchange) => watch(edge, exchange),
 };
 

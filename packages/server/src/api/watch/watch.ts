@@ -9,6 +9,7 @@ import {
   QueryError,
   shown,
 } from '@queen-ts/protocol';
+import { handedOver } from '@queen-ts/protocol/internal';
 import { PassThrough } from 'node:stream';
 import type { HotEdge } from '../../edge.ts';
 import { requestHeader, socketSides } from '../../http/exchange.ts';
@@ -47,6 +48,7 @@ export async function watch(edge: HotEdge, exchange: Exchange): Promise<Response
     untilUs: session ? Infinity : await expiryUsOf(edge, exchange),
   };
   const first = await edge.watchers.firstPage({ key, ...position });
+  if (waits && first.isHandedOver) throw handedOver();
   const sides = socketSides(exchange);
   if (sides === undefined) {
     const sink = new PassThrough();

@@ -124,5 +124,5 @@ function brokerErrorResponse(error: BrokerError, sides: Sides | undefined): Resp
 function retryHeaders(code: ErrorCode, knownSeconds?: number): Readonly<Record<string, string>> {
   const seconds = knownSeconds?.toString() ?? RETRY_AFTER_SECONDS.get(ERRORS[code].status);
   if (seconds === undefined) return {};
-  return { 'Retry-After': seconds, ...(code === 'no_leader' && RECONNECT) };
+  return { 'Retry-After': seconds, ...((code === 'no_leader' || code === 'standby') && RECONNECT) };
 }

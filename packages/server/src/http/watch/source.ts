@@ -16,6 +16,8 @@ export interface PageRequest extends Position {
 export interface Page extends Position {
   readonly events: Uint8Array;
   readonly hasMore: boolean;
+  /** Whether new messages go to another cluster. */
+  readonly isHandedOver: boolean;
 }
 
 /** Why one partition cannot be read. */

@@ -5,7 +5,12 @@ import type { Clock } from '@queen-ts/base';
 import type { Broker } from '@queen-ts/cluster';
 import type { ReportInternalError } from '@queen-ts/cluster/internal';
 import type { EngineView, Read } from '@queen-ts/engine';
-import { listenToPartitions, needsLeader, readWatched } from '@queen-ts/engine/internal';
+import {
+  isHandedOver,
+  listenToPartitions,
+  needsLeader,
+  readWatched,
+} from '@queen-ts/engine/internal';
 import type { PartitionListener, WatchedPage } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import type { PayloadOpener } from '@queen-ts/protocol';
@@ -105,6 +110,7 @@ export class WatchedPartitions implements PartitionListener {
       clearInterval(this.#checks);
       this.#checks = undefined;
     }
+    if (isHandedOver(this.#parts.broker.status().site)) this.#tellAll();
     // Each watcher then meets the failure in a read of its own.
     this.#read([], false).catch(() => this.#tellAll());
   }
@@ -178,6 +184,7 @@ export class WatchedPartitions implements PartitionListener {
           log: page.log,
           offset: page.to,
           hasMore: page.hasMore,
+          isHandedOver: page.isHandedOver,
           events: Buffer.concat(pieces),
         });
       } catch (error) {

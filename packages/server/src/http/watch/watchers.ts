@@ -137,7 +137,7 @@ export class Watchers {
     watcher.position = { log: page.log, offset: page.offset };
     const isTaken = page.events.length === 0 || sink.write(page.events);
     if (!isTaken) this.#block(watcher, page);
-    else if (!watcher.waits && !page.hasMore) this.#end(watcher);
+    else if ((!watcher.waits || page.isHandedOver) && !page.hasMore) this.#end(watcher);
   }
 
   #block(watcher: Watcher, page: Page): void {

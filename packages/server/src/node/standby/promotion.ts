@@ -34,6 +34,7 @@ export async function beginPromotion(parts: PromotionParts, isForced: boolean): 
   // A node that has entries of the new cluster campaigns by itself, and only needs the others to vote.
   const hasBegun = mirrors.length < replies.length;
   let voters = mirrors;
+  let isSourceGone = false;
   if (!hasBegun) {
     if (mirrors.length < majority) {
       throw conflict(
@@ -42,11 +43,15 @@ export async function beginPromotion(parts: PromotionParts, isForced: boolean): 
     }
     const complete = mirrors.filter((it) => isHandedOver(it, mirrors));
     if (complete.length >= majority) voters = complete;
-    else if (!isForced) await refuseLoss(parts, mirrors);
+    else {
+      const url = parts.client && (await respondingUrl(parts.client));
+      if (!isForced) refuseLoss(parts, mirrors, url);
+      isSourceGone = parts.client !== undefined && url === undefined;
+    }
     if (!isForced && parts.keyProblem !== undefined)
       throw conflict(`${parts.keyProblem}. ${FORCE}`);
   }
-  const stopped = await stopAll(parts, voters);
+  const stopped = await stopAll(parts, voters, isSourceGone);
   if (hasBegun) return;
   if (stopped.length < majority) throw interrupted();
   const indexOf = ({ report }: Reply): number => report.status.position?.index ?? 0;
@@ -79,7 +84,11 @@ function isHandedOver({ report }: Reply, mirrors: readonly Reply[]): boolean {
 }
 
 /** Throws unless the source is gone. */
-async function refuseLoss({ client }: PromotionParts, mirrors: readonly Reply[]): Promise<void> {
+function refuseLoss(
+  { client }: PromotionParts,
+  mirrors: readonly Reply[],
+  url: string | undefined,
+): void {
   const isForOthers = (it: Reply): boolean =>
     (it.report.status.fence?.successors.length ?? 0) > 0 && !isHandedOver(it, mirrors);
   if (mirrors.some(isForOthers))
@@ -88,6 +97,13 @@ async function refuseLoss({ client }: PromotionParts, mirrors: readonly Reply[])
     throw conflict(
       `without QUEEN_LINK_SOURCE, this node cannot tell whether the source still takes writes. ${FORCE}`,
     );
+  if (url === undefined) return;
+  throw conflict(
+    `the source responds at ${url} and has not handed over, so both sites could take writes: run \`queen-ts standby switch\`, or stop the source. ${FORCE}`,
+  );
+}
+
+async function respondingUrl(client: SourceClient): Promise<string | undefined> {
   const responds = async (url: string): Promise<boolean> => {
     try {
       await client.facts(url);
@@ -97,17 +113,19 @@ async function refuseLoss({ client }: PromotionParts, mirrors: readonly Reply[])
       throw error;
     }
   };
-  const url = client.urls[(await Promise.all(client.urls.map(responds))).indexOf(true)];
-  if (url === undefined) return;
-  throw conflict(
-    `the source responds at ${url} and has not handed over, so both sites could take writes: run \`queen-ts standby switch\`, or stop the source. ${FORCE}`,
-  );
+  return client.urls[(await Promise.all(client.urls.map(responds))).indexOf(true)];
 }
 
-async function stopAll({ monitor }: PromotionParts, mirrors: readonly Reply[]): Promise<Reply[]> {
+async function stopAll(
+  { monitor }: PromotionParts,
+  mirrors: readonly Reply[],
+  isSourceGone: boolean,
+): Promise<Reply[]> {
   const replies = mirrors.map(async ({ nodeId }) => {
     try {
-      return [{ nodeId, report: await monitor.ask(nodeId, 'link', { step: 'stop' }) }];
+      return [
+        { nodeId, report: await monitor.ask(nodeId, 'link', { step: 'stop', isSourceGone }) },
+      ];
     } catch (error) {
       if (isUnavailable(error)) return [];
       throw error;

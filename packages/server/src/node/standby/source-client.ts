@@ -1,18 +1,28 @@
 // The requests of a mirror to its source, over HTTP or HTTPS.
 
+import { LINK_HOLD_PREFIX } from '@queen-ts/engine/internal';
 import type { MirrorHeader } from '@queen-ts/cluster/internal';
 import type { Entry } from '@queen-ts/raft';
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import https from 'node:https';
+import { setTimeout as pause } from 'node:timers/promises';
 import type { SourceSettings } from '../../config/link-settings.ts';
-import { LINK_HOLD_PREFIX } from '../../monitoring/link-status.ts';
 import { StartRefusal } from '../../system/refusal.ts';
 import { decodeIncrement, isIntact } from '../increment.ts';
 
 /** How long a node of the source may stay silent. A seed first waits for a checkpoint. */
 const SILENCE_MS = 4000;
 const SEED_SILENCE_MS = 300_000;
+
+/** A part is sized to take about `MS`. Each second of a failed attempt counts as one more failure. */
+const PART = {
+  MS: 1500,
+  BYTES_MIN: 65_536,
+  BYTES_MAX: 8_388_608,
+  FAILURES_MAX: 30,
+  RETRY_MS: 10,
+} as const;
 
 /** An increment ends with the entry that takes it past 8 MiB, and an entry has less than 128 MiB. */
 const INCREMENT_BYTES_MAX = 256 * 1024 * 1024;
@@ -43,6 +53,15 @@ export class SourceError extends Error {
   }
 }
 
+class Conflict extends SourceError {}
+
+interface SendOptions {
+  readonly timeout?: number;
+  readonly method?: 'GET' | 'POST';
+  /** An older source sends the response whole all the same. */
+  readonly inParts?: boolean;
+}
+
 /** Its methods reject with a {@link SourceError}. */
 export class SourceClient {
   readonly urls: readonly string[];
@@ -50,6 +69,8 @@ export class SourceClient {
   readonly #http = new http.Agent({ keepAlive: true });
   readonly #https: https.Agent;
   readonly #signal: AbortSignal;
+  /** Parts cost round trips, so entries come in parts only from a failure until the mirror has caught up. */
+  #needsParts = false;
 
   /** @param signal ends all requests and connections. */
   constructor({ urls, token, name, caPath }: SourceSettings, signal: AbortSignal) {
@@ -63,25 +84,29 @@ export class SourceClient {
   }
 
   async facts(url: string): Promise<SourceFacts> {
-    const response = await this.#get(url, 'source', SILENCE_MS);
-    const facts = parsed(await read(url, response, TEXT_BYTES_MAX));
+    const facts = parsed(await read(url, this.#download(url, 'source'), TEXT_BYTES_MAX));
     if (typeof facts['clusterId'] !== 'string') throw notABroker(url);
     return facts as unknown as SourceFacts;
   }
 
+  /** Makes the cluster `sourceId` hand over to the mirror `successor`, which has been promoted without it. */
+  async fence(url: string, sourceId: string, successor: string): Promise<void> {
+    const route = `fence?clusterId=${sourceId}&successor=${successor}`;
+    await read(url, this.#download(url, route, { method: 'POST' }), TEXT_BYTES_MAX);
+  }
+
   /** The bytes of a backup. */
   async *seed(url: string): AsyncGenerator<Uint8Array> {
-    yield* chunksOf(url, await this.#get(url, 'seed', SEED_SILENCE_MS));
+    yield* this.#download(url, 'seed', { timeout: SEED_SILENCE_MS, inParts: true });
   }
 
   async entries(url: string, afterIndex: number, storedIndex: number): Promise<Copies> {
-    const response = await this.#get(
-      url,
-      `entries?after=${afterIndex}&stored=${storedIndex}`,
-      SILENCE_MS,
-    );
-    const bytes = await read(url, response, INCREMENT_BYTES_MAX);
+    const route = `entries?after=${afterIndex}&stored=${storedIndex}`;
+    const inParts = this.#needsParts;
+    this.#needsParts = true;
+    const bytes = await read(url, this.#download(url, route, { inParts }), INCREMENT_BYTES_MAX);
     if (!(await isIntact(bytes))) throw notABroker(url);
+    this.#needsParts = inParts && bytes.length > PART.BYTES_MIN;
     const copies = decodeIncrement(bytes) as unknown as Copies;
     if (copies.header.afterIndex !== afterIndex) throw notABroker(url);
     return copies;
@@ -92,20 +117,65 @@ export class SourceClient {
     this.#https.destroy();
   }
 
-  async #get(url: string, route: string, timeout: number): Promise<http.IncomingMessage> {
+  async *#download(url: string, route: string, options?: SendOptions): AsyncGenerator<Buffer> {
+    const response = await this.#send(url, route, options);
+    yield* chunksOf(url, response);
+    const id = response.headers['queen-link-transfer'];
+    if (typeof id === 'string') yield* this.#parts(url, id);
+  }
+
+  async *#parts(url: string, id: string): AsyncGenerator<Buffer> {
+    let [offset, total, failures] = [0, Infinity, 0];
+    let length: number = 16 * PART.BYTES_MIN;
+    while (offset < total) {
+      const startMs = performance.now();
+      try {
+        const response = await this.#send(
+          url,
+          `part?transfer=${id}&offset=${offset}&length=${length}`,
+        );
+        total = Number(response.headers['queen-link-total'] ?? Infinity);
+        for await (const chunk of chunksOf(url, response)) {
+          [offset, failures] = [offset + chunk.length, 0];
+          yield chunk;
+        }
+        failures = 0;
+      } catch (error) {
+        // Behind a load balancer, another attempt may reach the node that has the transfer.
+        const mayPass =
+          error instanceof SourceError && (!error.isFromBroker || error instanceof Conflict);
+        failures += 1 + (performance.now() - startMs) / 1000;
+        if (!mayPass || failures > PART.FAILURES_MAX || this.#signal.aborted) throw error;
+        await pause(PART.RETRY_MS * failures);
+      }
+      const factor = performance.now() - startMs < PART.MS ? 2 : 0.5;
+      length = Math.min(PART.BYTES_MAX, Math.max(PART.BYTES_MIN, length * factor));
+    }
+  }
+
+  async #send(
+    url: string,
+    route: string,
+    { timeout = SILENCE_MS, method = 'GET', inParts = false }: SendOptions = {},
+  ): Promise<http.IncomingMessage> {
     if (this.#signal.aborted) throw new SourceError('this node is stopping', false);
     const [{ get }, agent] = url.startsWith('https:') ? [https, this.#https] : [http, this.#http];
     const response = await new Promise<http.IncomingMessage>((resolve, reject) => {
       const request = get(
         `${url}/link/v1/${route}`,
-        { agent, headers: this.#headers, timeout },
+        {
+          method,
+          agent,
+          headers: { ...this.#headers, 'queen-link-parts': String(inParts) },
+          timeout,
+        },
         resolve,
       );
       request.on('timeout', () => request.destroy(new Error(`silent for ${timeout / 1000} s`)));
       request.on('error', (error) => reject(noResponse(url, error)));
     });
     if (response.statusCode === 200) return response;
-    const { code, error } = parsed(await read(url, response, TEXT_BYTES_MAX));
+    const { code, error } = parsed(await read(url, chunksOf(url, response), TEXT_BYTES_MAX));
     if (typeof code !== 'string' || typeof error !== 'string')
       throw new SourceError(
         `${url} responds with HTTP ${response.statusCode}, and not as a broker`,
@@ -114,7 +184,7 @@ export class SourceClient {
     // With authentication, a release without these routes asks for a token instead.
     if (code === 'no_such_route' || code === 'unauthorized')
       throw new SourceError(`${url} runs a release without standbys: upgrade the source`);
-    throw new SourceError(`${url} refuses: ${error}`);
+    throw new (code === 'link_conflict' ? Conflict : SourceError)(`${url} refuses: ${error}`);
   }
 }
 
@@ -128,12 +198,12 @@ async function* chunksOf(url: string, response: http.IncomingMessage): AsyncGene
 
 async function read(
   url: string,
-  response: http.IncomingMessage,
+  body: AsyncIterable<Buffer>,
   bytesMax: number,
 ): Promise<Buffer<ArrayBuffer>> {
   const chunks: Buffer[] = [];
   let size = 0;
-  for await (const chunk of chunksOf(url, response)) {
+  for await (const chunk of body) {
     size += chunk.length;
     if (size > bytesMax) throw notABroker(url);
     chunks.push(chunk);

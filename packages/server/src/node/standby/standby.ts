@@ -1,5 +1,5 @@
 // The life of a node that was seeded from a source: it follows, stops for a promotion or joins one, and afterwards
-// watches whether the source comes back (ADR 0097).
+// fences the source if that comes back (ADR 0097).
 
 import { formatTimestampMs } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
@@ -9,6 +9,7 @@ import type { Message } from '@queen-ts/raft';
 import type { DataDirectory } from '@queen-ts/storage';
 import { writeMirrorFile } from '@queen-ts/storage/internal';
 import type { MirrorFile } from '@queen-ts/storage/internal';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { SourceSettings } from '../../config/link-settings.ts';
@@ -28,7 +29,7 @@ import { SourceClient, SourceError } from './source-client.ts';
 /** How long a request waits for its promotion, and the founder campaigns. */
 const PROMOTION_MS = 10_000;
 const POLL_MS = 20;
-const WATCH_MS = 2000;
+const WATCH_MS = 500;
 
 const STOPPED =
   'a promotion has begun, so this node no longer copies: repeat `queen-ts standby promote`, or seed the standby anew';
@@ -132,8 +133,14 @@ export class Standby implements StandbyNode {
     };
   }
 
-  async respond({ step, voters = [] }: LinkQuery): Promise<Omit<LinkReport, 'status'>> {
+  async respond({
+    step,
+    isSourceGone,
+    voters = [],
+  }: LinkQuery): Promise<Omit<LinkReport, 'status'>> {
     const { local, directory } = this.#parts;
+    const mayRecord = local.replica.settings.clusterVersion >= SINCE_VERSION.generations;
+    if (isSourceGone === true && mayRecord) this.#save({ fencesSource: true });
     if (step !== undefined && local.isMirror === true) await this.#stopCopying();
     if (step === 'found' && local.isMirror === true) {
       const end = this.#mirror.found(new Map(voters.map(([id, disk]) => [id as NodeId, disk])));
@@ -238,13 +245,31 @@ export class Standby implements StandbyNode {
     return halted === undefined ? status : { ...status, state: 'halted', error: halted };
   }
 
+  /** False if the source stays writable. An operator who forced a promotion beside a running source may want both. */
+  async #fence(client: SourceClient, url: string): Promise<boolean> {
+    const { directory, log } = this.#parts;
+    if (this.#file.fencesSource !== true) return false;
+    try {
+      await client.fence(url, this.#file.sourceId, directory.identity.incarnation.toString(16));
+    } catch (error) {
+      // Another node may have been first.
+      if (error instanceof SourceError) return (await client.facts(url)).fenced;
+      throw error;
+    }
+    log.warn(
+      { source: url },
+      'standby: fenced the former source, which may have writes that this cluster lacks',
+    );
+    return true;
+  }
+
   /** A source that was unreachable could not be fenced, and may come back with clients of its own. */
   async #watch(client: SourceClient): Promise<void> {
     const { signal } = this.#running;
     const isWritable = async (url: string): Promise<boolean> => {
       try {
         const { clusterId, fenced } = await client.facts(url);
-        return clusterId === this.#file.sourceId && !fenced;
+        return clusterId === this.#file.sourceId && !fenced && !(await this.#fence(client, url));
       } catch (error) {
         if (error instanceof SourceError) return false;
         throw error;

@@ -71,6 +71,7 @@ export class Eraser {
     const { host, parts } = this.#background;
     const isRequested = requestedIndex > parts.catalog.manifest.erasedIndex;
     const waitUs = isRequested ? REQUESTED_WAIT_US : Infinity;
-    host.releaseLog(index, Math.min(waitUs, parts.limits.eraseWithinUs / 4));
+    const waitUsMax = parts.limits.eraseWithinUs / 4;
+    host.releaseLog(index, Math.min(waitUs, waitUsMax), waitUsMax);
   }
 }

@@ -9,8 +9,7 @@ export interface Accepted {
 
 export const ACCEPTED: readonly Accepted[] = [
   // The cluster and its topics
-  { why: 'there are no leader epochs', where: /\.leaderEpoch$/, ours: /^-1$/ },
-  { why: "a client's leader epoch is not checked", where: /^Fetch: later leader epoch:/ },
+  { why: 'a leader epoch is a time', where: /\.leaderEpoch$/, ours: /^\d{7,}$/ },
   { why: 'a topic is ready in the response that creates it', where: /^Metadata: topic to create:/ },
   { why: 'roles take the place of ACLs', where: /: operations: .*uthorizedOperations$/ },
   {

@@ -165,7 +165,7 @@ export async function reads(s: Session): Promise<void> {
   await s.ask('read committed', FETCH, { ...fetch('read', 4), isolationLevel: 1 });
   await s.ask('new session', FETCH, { ...fetch('read', 6), sessionEpoch: 0 });
   await s.ask('unknown session', FETCH, { ...fetch('read', 6), sessionId: 5, sessionEpoch: 1 });
-  await s.ask('later leader epoch', FETCH, fetch('read', 6, { currentLeaderEpoch: 9 }));
+  await s.ask('later leader epoch', FETCH, fetch('read', 6, { currentLeaderEpoch: 2 ** 31 - 1 }));
   await s.askInEveryVersion('end', LIST_OFFSETS, () => listOffsets('read', -1));
   const times = { start: -2, highest: -3, 'local start': -4, zero: 0, unordered: NOW + 15 };
   for (const [label, time] of Object.entries({ ...times, exact: NOW + 40, late: NOW + 41 })) {

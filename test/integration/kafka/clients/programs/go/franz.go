@@ -76,3 +76,10 @@ func (f franz) transact(name string) {
 	defer producer.Close()
 	check(producer.BeginTransaction())
 }
+
+func (f franz) follow(topic string) {
+	consumer := f.open(kgo.ConsumeTopics(topic))
+	for {
+		consumer.PollFetches(ctx).EachRecord(func(it *kgo.Record) { fmt.Println(string(it.Value)) })
+	}
+}

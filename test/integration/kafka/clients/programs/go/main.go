@@ -74,6 +74,8 @@ func respond(c client, words []string) {
 		c.produce(words[1], words[2], records)
 	case "consume":
 		result = c.consume(words[1], must(strconv.Atoi(words[2])))
+	case "follow":
+		franz{}.follow(words[1])
 	case "transact":
 		c.transact(words[1])
 	}

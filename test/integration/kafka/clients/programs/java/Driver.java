@@ -42,6 +42,9 @@ public class Driver {
         return commits.values().stream().map(OffsetAndMetadata::offset).toList();
       case "consume":
         return consume(name, Integer.parseInt(words[2]));
+      case "follow":
+        follow(name);
+        break;
       case "create":
         var topic = new NewTopic(name, Optional.of(Integer.valueOf(words[2])), Optional.empty());
         admin.createTopics(List.of(topic)).all().get();
@@ -85,6 +88,13 @@ public class Driver {
       consumer.commitSync();
     }
     return records;
+  }
+
+  static void follow(String topic) {
+    var own = with(Map.of("auto.offset.reset", "earliest"));
+    var consumer = new KafkaConsumer<>(own, new StringDeserializer(), new StringDeserializer());
+    consumer.assign(List.of(new org.apache.kafka.common.TopicPartition(topic, 0)));
+    while (true) for (var it : consumer.poll(Duration.ofSeconds(1))) System.out.println(it.value());
   }
 
   static Producer<String, String> producer(String setting, String value) {

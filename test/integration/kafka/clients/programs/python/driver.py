@@ -82,6 +82,13 @@ class Librdkafka:
         consumer.close()
         return records
 
+    def follow(self, topic):
+        consumer = confluent_kafka.Consumer(self.settings | {"group.id": topic, "enable.auto.commit": False})
+        consumer.assign([confluent_kafka.TopicPartition(topic, 0, 0)])
+        while True:
+            if (message := consumer.poll(1)) and not message.error():
+                print(message.value().decode(), flush=True)
+
     def transact(self, name):
         confluent_kafka.Producer(self.settings | {"transactional.id": name}).init_transactions(30)
 

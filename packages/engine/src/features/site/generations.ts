@@ -1,0 +1,65 @@
+// The clusters that this one descends from. Every reader's position is judged by this list (ADR 0101).
+
+import { formatUuid, uuidTimeMs } from '@queen-ts/base';
+import type { Id128 } from '@queen-ts/base';
+import { BrokerError } from '@queen-ts/protocol';
+import { handedOver, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import type { State } from '../../state/state.ts';
+import { SiteState } from './state.ts';
+import type { Site } from './state.ts';
+
+/** Older generations are forgotten, and their positions are reset. */
+const ANCESTORS_MAX = 64;
+
+/** An epoch counts the seconds from 2020 to the founding. The bounds apply if the clock was wrong. */
+export const EPOCH = { ZERO_MS: 1_577_836_800_000, MIN: 1_000_000, MAX: 2_100_000_000 } as const;
+
+/** An earlier generation. */
+export type Ancestor = NonNullable<Site['ancestors']>[number];
+
+/** Oldest first. */
+export function ancestorsOf(state: State): readonly Ancestor[] {
+  return state.feature(SiteState).site.ancestors ?? [];
+}
+
+/** The list of a cluster that branches off from this state after `lastIndex`. Call it before the id changes. */
+export function ancestorsAfter(state: State, lastIndex: number, isCut: boolean): Site['ancestors'] {
+  if (state.clusterVersion < SINCE_VERSION.generations) return undefined;
+  const parent = { clusterId: state.identity!.clusterId, epoch: epochOf(state), lastIndex, isCut };
+  return [...ancestorsOf(state), parent].slice(-ANCESTORS_MAX);
+}
+
+/** This generation as a Kafka leader epoch. A counter would give two restores of one backup the same epoch. */
+export function epochOf(state: State): number {
+  const foundedMs = uuidTimeMs(state.identity?.clusterId ?? [0, 0, 0, 0], 0) ?? 0;
+  const seconds = Math.min(Math.floor((foundedMs - EPOCH.ZERO_MS) / 1000), EPOCH.MAX);
+  return Math.max(seconds, (ancestorsOf(state).at(-1)?.epoch ?? EPOCH.MIN) + 1);
+}
+
+/** Whether another cluster continues this history, so that no reader should wait here. */
+export function isHandedOver(site: Site | undefined): boolean {
+  return (site?.fence?.successors.length ?? 0) > 0;
+}
+
+/** Translates the next log index of a reader of cluster `id` to this history. Throws `feed_reset` if it has read beyond the branch. */
+export function continuedIndex(state: State, id: string, next: number): number {
+  const isIt = ({ clusterId }: { readonly clusterId: Id128 }): boolean =>
+    formatUuid(clusterId) === id;
+  if (isIt(state.identity!)) return next;
+  const ancestor = ancestorsOf(state).find(isIt);
+  if (ancestor === undefined) {
+    // The position may be one of the successor.
+    if (isHandedOver(state.feature(SiteState).site)) throw handedOver();
+    throw new BrokerError(
+      'feed_reset',
+      `this cluster does not continue cluster ${id}, so the position is not valid: start again`,
+    );
+  }
+  const branch = ancestor.lastIndex + 1;
+  // A fenced log goes on, but without messages.
+  if (next <= branch || !ancestor.isCut) return Math.min(next, branch);
+  throw new BrokerError(
+    'feed_reset',
+    `the cluster was restored or promoted, and has lost what was written from position ${branch} on: read again from there`,
+  );
+}

@@ -1,0 +1,149 @@
+// What watchers, feed readers and idle clients see of a switch and of a disaster, and how a standby copes with its link.
+
+import { connect, createServer } from 'node:net';
+import { setTimeout as pause } from 'node:timers/promises';
+import { reservePort } from '@queen-ts/base/testing';
+import { Queen } from '@queen-ts/client';
+import { expect, onTestFinished, test } from 'vitest';
+import { eventually } from '../../../support/eventually.ts';
+import { pushSome, stored } from '../backup/operator.ts';
+import { repeated, Site, WAIT_MS } from './site.ts';
+
+function clientOf(options) {
+  const queen = new Queen({ ...options, logger: false });
+  onTestFinished(() => queen.close());
+  return queen;
+}
+
+/** Forwards new connections to `target()`, and cuts each after `bytesMax` of responses. */
+async function forwarder(target, bytesMax = Infinity) {
+  const port = await reservePort();
+  const server = createServer((near) => {
+    const far = connect(Number(new URL(target()).port), '127.0.0.1');
+    near.pipe(far).pipe(near);
+    far.on('data', () => far.bytesRead > bytesMax && far.destroy());
+    far.on('error', () => {}).on('close', () => near.end());
+    near.on('error', () => {}).on('close', () => far.destroy());
+  }).listen(port, '127.0.0.1');
+  onTestFinished(() => void server.close());
+  return `http://127.0.0.1:${port}`;
+}
+
+const push = (site, ...payloads) =>
+  site.nodes[0].client.push(payloads.map((payload) => ({ queue: 'q', partition: 'p', payload })));
+const get = (site, path) => site.nodes[0].client.request('GET', path);
+const writable = (...sites) =>
+  Promise.all(sites.map(async (it) => (await get(it, '/health/writable')).status));
+
+test.each(['both sites', 'one address'])('readers with %s notice no switch', async (kind) => {
+  const [source, standby] = await Site.pair(1, {
+    QUEEN_HTTP_WORKERS: kind === 'both sites' ? '0' : '1',
+  });
+  let current = source;
+  const queen = clientOf(
+    kind === 'both sites'
+      ? { urls: source.urls, standbyUrls: standby.urls }
+      : { url: await forwarder(() => current.urls[0]) },
+  );
+  await push(source, 1, 2);
+  const seen = [queen.queue('q').partition('p').watch(), queen.feed({ from: 'earliest' })].map(
+    (reader) => {
+      const events = [];
+      void Array.fromAsync(reader, (it) => events.push(it.payload ?? it.type)).catch((it) =>
+        events.push(it),
+      );
+      return events;
+    },
+  );
+  const allHave = (events) =>
+    expect.poll(() => seen, { timeout: 20_000 }).toEqual([events, events]);
+  await allHave([1, 2]);
+  expect(await writable(source, standby)).toEqual([200, 503]);
+
+  await repeated(() => source.command('switch', '--to', standby.urls[0]!));
+  await push(standby, 3, 4);
+  current = standby;
+
+  await allHave([1, 2, 3, 4]);
+  expect(await writable(source, standby)).toEqual([503, 200]);
+  expect(await Promise.race([queen.close(), pause(15_000, 'waits for the feed')])).toBeUndefined();
+});
+
+test('a disaster resets only positions beyond the cut, and the source is fenced when it returns', async () => {
+  const [source, standby] = await Site.pair(1);
+  const idle = clientOf({ urls: source.urls, standbyUrls: standby.urls });
+  const watch = async (site, after = '') =>
+    (await get(site, `/api/v1/watch/queue/q/partition/p?wait=false&after=${after}`)).text;
+  const feed = async (site, body) =>
+    JSON.parse((await site.nodes[0].client.post('/api/v1/feed', body)).text);
+  const positions = async () => {
+    const { next, clusterId } = await feed(source, {});
+    return {
+      feed: { from: next, clusterId },
+      watch: (await watch(source)).match(/(?<=^id: ).*/gm).at(-1),
+    };
+  };
+  await idle.queue('q').partition('p').send('kept');
+  const before = await positions();
+  await standby.caughtUp(source);
+  await standby.kill();
+  await push(source, 'lost');
+  const beyond = await positions();
+  await source.kill();
+  await standby.start();
+  await repeated(() => standby.command('promote'));
+  await Promise.all([source.revive(), pause(1000)]);
+  await idle.queue('q').partition('p').send('new');
+  await source.nodes[0].until('the fence', (it) => it.role === 'fenced');
+  await standby.kill();
+  await standby.start();
+
+  const words = async (site, after) => (await watch(site, after)).match(/reset|kept|lost|new/g);
+  expect(await words(standby, before.watch)).toEqual(['new']);
+  expect(await words(standby, beyond.watch)).toEqual(['reset', 'kept', 'new']);
+  expect(await words(source, '')).toEqual(['kept', 'lost']);
+  expect(await feed(standby, before.feed)).toMatchObject({ entries: [{ payload: 'new' }] });
+  expect(await feed(standby, beyond.feed)).toMatchObject({ code: 'feed_reset' });
+  expect(await feed(standby, { from: 1, clusterId: crypto.randomUUID() })).toMatchObject({
+    code: 'feed_reset',
+  });
+});
+
+test('a node shows why it cannot seed, and resumes a seed and an entry that a proxy cuts', async () => {
+  const [source, standby] = [await Site.plan(1), await Site.plan(1)];
+  await source.start();
+  const [[origin], [mirror]] = [source.nodes, standby.nodes];
+  await pushSome(origin.client, { name: 'seeded', count: 4, sizeBytes: 1_000_000 });
+  standby.follow(source, { QUEEN_LINK_SOURCE: await forwarder(() => origin.url, 300_000) });
+  await mirror.spawn({
+    QUEEN_LINK_SOURCE_TOKEN: 'another-token-of-a-test',
+    QUEEN_HTTP_WORKERS: '1',
+  });
+  await mirror.until('the cause', (it) => it.follower?.error?.includes('the link token is wrong'));
+  const { text } = await get(standby, '/metrics/prometheus');
+  expect(text).toMatch(/^queen_link_role\{role="standby"\} 1$[^]*^queen_link_failing 1$/m);
+
+  await mirror.restart();
+  await mirror.healthy();
+  await pushSome(origin.client, { name: 'copied', count: 1, sizeBytes: 3_000_000 });
+  await standby.caughtUp(source);
+
+  expect(origin.log).not.toContain('backup aborted');
+  await mirror.kill();
+  await push(source, 'unconfirmed');
+  const cleared = await origin.client.post('/api/v1/system/clear-disks', {});
+  expect(JSON.parse(cleared.text)).toMatchObject({
+    done: false,
+    standbysBehind: [expect.any(String)],
+  });
+  await mirror.start();
+  await repeated(() => source.command('switch', '--to', mirror.url));
+  expect(await eventually('the copy', () => stored(mirror.client), WAIT_MS)).toHaveLength(5);
+});
+
+test('a promotion that is forced beside a running source leaves that source writable', async () => {
+  const [source, standby] = await Site.pair(1);
+  await repeated(() => standby.command('promote', '--force'));
+  await standby.nodes[0].until('a warning', (it) => it.sourceWritable);
+  expect(await writable(source, standby)).toEqual([200, 200]);
+});

@@ -1,0 +1,83 @@
+// Consumers keep running through a planned switch, and then through a promotion that loses records which they have read.
+
+import assert from 'node:assert/strict';
+import { connect, createServer } from 'node:net';
+import { pipeline } from 'node:stream';
+import { reservePort } from '@queen-ts/base/testing';
+import type { Stage } from '@queen-ts/bench/stage';
+import { cli } from '../../../e2e/cluster/backup/operator.ts';
+import { eventually } from '../../../support/eventually.ts';
+import { LIBRARIES } from './libraries.ts';
+import { Program } from './program.ts';
+
+const NAMES = ['java', 'confluent-kafka', 'franz-go'];
+const TOKEN = 'a-link-token-of-a-test';
+
+export async function changeOfSite(stage: Stage): Promise<string> {
+  const port = await reservePort();
+  const address = `127.0.0.1:${port}`;
+  const commands = NAMES.map((it) => LIBRARIES[it]!.command(it, stage, { address }));
+  let site = await startSite(stage, address);
+  // Like a DNS name, it moves new connections only.
+  const name = createServer((it) =>
+    pipeline(it, connect(site.kafkaPort, '127.0.0.1'), it, () => {}),
+  );
+  name.listen(port, '127.0.0.1').unref();
+  const post = (path, body) => stage.connect(site.node).request('POST', `/api/v1/${path}`, body);
+  await post('configure', { queue: 't', options: { kafkaPartitions: 1 } });
+  const readers = commands.map((it) => new Program(stage, it, { KAFKA_ADDRESS: address }));
+  for (const reader of readers) reader.write('follow t\n');
+  const sent: string[] = [];
+  const push = async (to, count) => {
+    const items = Array.from({ length: count }, () => ({
+      queue: 't',
+      payload: sent.push(String(sent.length + 1)),
+    }));
+    await stage.connect(to.node).request('POST', '/api/v1/push', { items });
+    site = to;
+    const startMs = performance.now();
+    const waits = readers.map(async (reader, i) => {
+      await reader.until(
+        `${NAMES[i]} at ${sent.length}`,
+        () => reader.lines.at(-1) === sent.at(-1),
+      );
+      assert.deepEqual(reader.lines, sent, NAMES[i]);
+      return `${NAMES[i]} ${((performance.now() - startMs) / 1000).toFixed(1)} s`;
+    });
+    return Promise.all(waits);
+  };
+  await push(site, 2);
+
+  const second = await startSite(stage, address, site.node.url);
+  await standby('switch', '--url', site.node.url, '--to', second.node.url);
+  const pauses = await push(second, 3);
+
+  const third = await startSite(stage, address, second.node.url);
+  await third.node.kill();
+  await push(second, 5);
+  await second.node.kill();
+  await third.node.start();
+  await standby('promote', '--url', third.node.url);
+  await push(third, 8);
+  return `nothing skipped or repeated; pauses in a switch: ${pauses.join(', ')}`;
+}
+
+async function startSite(stage: Stage, address: string, source?: string) {
+  const kafkaPort = await reservePort();
+  const environment = {
+    QUEEN_KAFKA_EMBEDDED: 'true',
+    QUEEN_KAFKA_ADDR: `127.0.0.1:${kafkaPort}`,
+    QUEEN_KAFKA_ADVERTISED_ADDR: address,
+    QUEEN_LINK_TOKEN: TOKEN,
+    ...(source && {
+      QUEEN_LINK_STANDBY: 'true',
+      QUEEN_LINK_SOURCE: source,
+      QUEEN_LINK_SOURCE_TOKEN: TOKEN,
+    }),
+  };
+  return { kafkaPort, node: await stage.node({ environment }) };
+}
+
+function standby(...args: string[]) {
+  return eventually(args[0]!, async () => (await cli('standby', ...args, '--yes')).code === 0);
+}
