@@ -56,6 +56,7 @@ const CASES = {
   ],
   Fetch: [READERS, { topics: [{ topic: name, partitions: [{ partitionMaxBytes: 1000 }] }] }, true],
   ListOffsets: [READERS, { topics: lane({ timestamp: -1 }) }, true],
+  OffsetForLeaderEpoch: [READERS, { topics: [{ topic: name, partitions: [{}] }] }, true],
   DescribeConfigs: [READERS, { resources: resources() }, true],
   ListGroups: [READERS, {}, false],
   DescribeGroups: [READERS, { groups: [groupId] }, true],

@@ -2,6 +2,7 @@
 
 import { QueenError } from '@queen-ts/client';
 import type { Membership, Queen } from '@queen-ts/client';
+import { setTimeout as delay } from 'node:timers/promises';
 import type { Session } from '../conventions/connection.ts';
 import { CliError, EXIT } from '../conventions/exit.ts';
 import { pause } from '../conventions/pause.ts';
@@ -36,6 +37,18 @@ export async function leaderView(queen: Queen): Promise<Membership> {
   const fix =
     'name a healthy member with --url. Without a majority the members cannot change: `queen-ts doctor` says what to do';
   throw new CliError(`this node reaches no leader: ${fix}`, EXIT.BROKER);
+}
+
+/** A member counts as live for a few seconds after its end. This waits until it has responded again, or those have passed. */
+export async function viewWithNewsOf(queen: Queen, id: number): Promise<Membership> {
+  for (const startMs = performance.now(); ; await delay(RETRY_MS)) {
+    const waitedMs = performance.now() - startMs;
+    const view = await leaderView(queen);
+    const member = view.members.find(({ nodeId }) => nodeId === id);
+    if (member?.live !== true || member.identityRefused) return view;
+    // The leader counts that time in ticks.
+    if (member.lastAckMs! + RETRY_MS / 2 < waitedMs) return view;
+  }
 }
 
 /** Takes the steps that are left. If it gives up, it names the command that goes on from there. */

@@ -12,7 +12,7 @@ import { CliError, EXIT } from '../conventions/exit.ts';
 import { withExamples } from '../conventions/help.ts';
 import { parseDuration, wholeNumber } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
-import { join, leaderView } from './cluster-join.ts';
+import { join, leaderView, viewWithNewsOf } from './cluster-join.ts';
 import { addStatus } from './cluster-status.ts';
 
 const WAIT_MS = 600_000;
@@ -100,7 +100,7 @@ async function replace(
   oldId: number,
   options: JoinOptions,
 ): Promise<void> {
-  const { members } = await leaderView(session.queen);
+  const { members } = await viewWithNewsOf(session.queen, oldId);
   const { newId: id = oldId, wait: waitMs = WAIT_MS } = options;
   const old = members.find(({ nodeId }) => nodeId === oldId);
   const { raft = old?.raft, http = old?.http } = options;

@@ -63,6 +63,14 @@ export function notPlanned(isLeaderKnown: boolean): BrokerError {
   return new BrokerError('no_leader', 'no leader was elected before the request deadline');
 }
 
+/** This node is no longer a member. */
+export function nodeRemoved(): BrokerError {
+  return new BrokerError(
+    'no_leader',
+    'this node was removed from its cluster: use another member; nothing was stored',
+  );
+}
+
 /** The entry was proposed but is not known to be durable. A retry is safe only with the same id. */
 export function inDoubt(request: { readonly command: Command }): BrokerError {
   return inDoubtOf(request.command.kind);

@@ -43,6 +43,7 @@ import {
   diskStalled,
   inDoubtOf,
   nodeFailed,
+  nodeRemoved,
   nodeStopping,
   notPlanned,
   payloadsMissing,
@@ -133,6 +134,8 @@ export class MemberBroker implements Broker {
   /** Every write that this node has acknowledged for another leader is at or before this index. */
   #acknowledgedIndex = 0;
   #isStopping = false;
+  /** See `Member.noteRemoval`. */
+  isRemoved = false;
 
   constructor(parts: MemberBrokerParts) {
     this.#parts = parts;
@@ -458,10 +461,11 @@ export class MemberBroker implements Broker {
       if (local.failure !== undefined) throw failed();
       if (signal?.aborted === true) throw clientLeft();
       if (kind === 'read' && local.isDiskStalled) throw diskStalled();
-      const isOver = this.#isStopping || clock.monotonicUs() >= deadlineUs;
+      const isOver = this.#isStopping || this.isRemoved || clock.monotonicUs() >= deadlineUs;
       // A read that failed changed nothing.
       if (isOver && isInDoubt && kind !== 'read') throw inDoubtOf(kind);
       if (this.#isStopping) throw nodeStopping();
+      if (this.isRemoved) throw nodeRemoved();
       if (isOver) throw notPlanned(local.leaderId !== 0);
       await watch.next(seen, deadlineUs);
       if (mayHaveActed) await attempts.again?.();

@@ -227,6 +227,17 @@ export class Member {
     this.#disks?.report(used);
   }
 
+  /** Whether {@link noteRemoval} was called since this node last had a leader. */
+  get isRemoved(): boolean {
+    return this.#members?.isRemoved === true;
+  }
+
+  /** Refuses requests at once, because no leader will come unless this node is added again. */
+  noteRemoval(): void {
+    if (this.#members !== undefined) this.#members.isRemoved = true;
+    this.#watch.changed();
+  }
+
   /** Transfers leadership if this node leads and has a successor. Never rejects. */
   async handOver(): Promise<void> {
     if (!this.local.isLeader || this.admin.successor() === 0) return;
@@ -272,6 +283,7 @@ export class Member {
   /** Handles a change of the role, the leader or the membership. */
   #changed(): void {
     if (this.local.leaderId === 0) this.#history?.forget();
+    else if (this.#members !== undefined) this.#members.isRemoved = false;
     this.#dial();
     if (!this.#isIdentityRefused && this.local.raftStatus.isIdentityRefused) {
       this.#isIdentityRefused = true;

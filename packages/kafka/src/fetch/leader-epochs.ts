@@ -20,7 +20,7 @@ export function leaderEpochOf({ state }: EngineView): number {
 }
 
 /** The error code for a client that expects another epoch, if it does. */
-export function epochError({ state }: EngineView, expected: number): number | undefined {
+export function epochError({ state }: EngineView, expected = -1): number | undefined {
   if (expected < EPOCH.MIN || expected === epochOf(state)) return undefined;
   return expected < epochOf(state) ? ERROR.FENCED_LEADER_EPOCH : ERROR.UNKNOWN_LEADER_EPOCH;
 }

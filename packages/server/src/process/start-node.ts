@@ -34,6 +34,7 @@ import type { MonitoredNode } from '../monitoring/monitor.ts';
 import { createRegistry } from '../metrics/registry.ts';
 import { addRings } from '../threads/ring-metrics.ts';
 import { addRuntime } from '../metrics/runtime.ts';
+import { RemovalWatch } from '../node/membership/removal-watch.ts';
 import { ClockWatch } from '../node/clock/clock-watch.ts';
 import { ConversionWatch } from '../node/disk/legacy/index.ts';
 import type { Standby } from '../node/standby/standby.ts';
@@ -278,7 +279,12 @@ async function serve(
   const workers = server instanceof EdgeThreads ? server : undefined;
   const edge = edgeOf(config, member, parts);
   const conversion = new ConversionWatch(edge);
-  const watchers = [edge.monitor.recorder, new ClockWatch(edge), conversion];
+  const watchers = [
+    edge.monitor.recorder,
+    new ClockWatch(edge),
+    conversion,
+    new RemovalWatch(member, edge),
+  ];
   const stopWatchers = (): void => watchers.forEach((it) => it.stop());
   let kafka: KafkaListener | undefined;
   const stop = (): Promise<void> =>

@@ -6,7 +6,7 @@ import { loneNodeView } from '../testing/fake-admin.ts';
 import { tellWaiting } from './waiting-notice.ts';
 
 /** A founder of three that waits; `look` lets the time until its next look pass. */
-function scene(change: Partial<NodeView> = {}) {
+function scene(change: Partial<NodeView> = {}, inbound = ['control']) {
   const states = new Map([1, 3, 4].map((id) => [id, 'waiting']));
   const [member] = loneNodeView().members;
   const members = [1, 2, 3, 4].map((id) => ({ ...member!, nodeId: id }));
@@ -17,7 +17,7 @@ function scene(change: Partial<NodeView> = {}) {
     {
       admin: { view: () => view },
       transport: {
-        peers: () => [...states].map(([id, state]) => ({ id, control: { state } })),
+        peers: () => [...states].map(([id, state]) => ({ id, control: { state }, inbound })),
       },
     },
     { info: (line: unknown) => void lines.push(String(line)) },
@@ -61,6 +61,13 @@ test.each<[string, Partial<NodeView>, readonly unknown[]]>([
   const { lines, look } = scene(change);
   look();
   expect(lines).toEqual(expected);
+});
+
+test('it names peers that cannot reach this node', () => {
+  const { states, lines, look } = scene({}, []);
+  for (const id of states.keys()) states.set(id, 'open');
+  look();
+  expect(lines).toEqual([expect.stringContaining('nodes 1, 3 and 4 have not connected back')]);
 });
 
 test('it says nothing more once it serves', () => {

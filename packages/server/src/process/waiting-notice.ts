@@ -13,7 +13,13 @@ export interface WaitingMember {
   };
   /** Undefined for a node that is alone. */
   readonly transport:
-    | { peers(): readonly { readonly id: number; readonly control: { readonly state: string } }[] }
+    | {
+        peers(): readonly {
+          readonly id: number;
+          readonly control: { readonly state: string };
+          readonly inbound?: readonly string[];
+        }[];
+      }
     | undefined;
 }
 
@@ -46,6 +52,9 @@ function waitingText({ admin, transport }: WaitingMember): string {
   if (peers.length === 0) return 'waiting to lead';
   const silent = peers.filter(({ control }) => control.state !== 'open').map(({ id }) => id);
   if (silent.length > 0) return `waiting for a leader; ${nodes(silent)} not responded yet`;
+  const oneWay = peers.filter(({ inbound }) => inbound?.length === 0).map(({ id }) => id);
+  if (oneWay.length > 0)
+    return `waiting for a leader; ${nodes(oneWay)} not connected back: this node's address must lead here, which a DNS cache can delay`;
   return 'waiting for a leader; all peers respond: check their logs for one whose data belongs to another cluster';
 }
 

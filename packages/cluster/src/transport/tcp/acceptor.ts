@@ -43,6 +43,7 @@ export interface AcceptorParts {
     socket: FramedSocket,
     hello: Hello,
     version: number,
+    remoteAddress: string,
   ) => (end: SocketEnd) => void;
   readonly refused: (peer: RefusedPeer) => void;
 }
@@ -156,7 +157,7 @@ export class Acceptor {
       }
       finishHandshake();
       if (result.frame !== undefined) socket.write(result.frame);
-      onEnd = this.#parts.established(socket, handshake.hello!, result.version);
+      onEnd = this.#parts.established(socket, handshake.hello!, result.version, remoteAddress);
     };
     const socket: FramedSocket = new FramedSocket(stream, {
       sink: new HandshakeSink(step),

@@ -4,6 +4,7 @@
 
 import { lookup as systemLookup } from 'node:dns';
 import type { LookupAddress, LookupAllOptions, LookupOptions } from 'node:dns';
+import { isIP } from 'node:net';
 import type { LookupFunction } from 'node:net';
 import type { Scheduler } from '../../node/scheduler.ts';
 import type { TransportLimits } from '../transport-limits.ts';
@@ -118,4 +119,15 @@ export class NameResolver {
       for (const waiter of Array.from(name.waiters)) waiter.settle(failure);
     });
   }
+}
+
+/** Adds an IP address after those of the name. Node tries the next address when one is refused or stays silent for a moment. */
+export function withFallback(lookup: LookupFunction, ip: string): LookupFunction {
+  const address = ip.replace(/^::ffff:(?=\d+\.)/, '');
+  return (host, options, callback) => {
+    if (options.all !== true || isIP(address) === 0) return lookup(host, options, callback);
+    lookup(host, options, (_error, found) =>
+      callback(null, [...(found as LookupAddress[]), { address, family: isIP(address) }]),
+    );
+  };
 }

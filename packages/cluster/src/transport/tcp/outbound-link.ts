@@ -3,6 +3,8 @@
 
 import type { Clock, Rng } from '@queen-ts/base';
 import type { NodeId } from '@queen-ts/raft';
+import { isIP } from 'node:net';
+import type { Socket } from 'node:net';
 import type { Scheduler } from '../../node/scheduler.ts';
 import { parseAddress } from '../addresses.ts';
 import { Backoff } from './backoff.ts';
@@ -14,6 +16,7 @@ import { HandshakeSink } from '../handshake/handshake-sink.ts';
 import { DialerHandshake } from '../handshake/handshake.ts';
 import type { HandshakeParts, HandshakeStep } from '../handshake/handshake.ts';
 import { IncomingStream } from '../codecs/incoming-stream.ts';
+import { withFallback } from './name-resolver.ts';
 import type { NameResolver } from './name-resolver.ts';
 import { dialPeer } from '../tls/peer-tls.ts';
 import type { PeerTls } from '../tls/peer-tls.ts';
@@ -100,6 +103,10 @@ export class OutboundLink {
   #roundTripUs: number | undefined;
   #version = 0;
   #isPumpDeferred = false;
+  /** An IP address for the next attempt to fall back on. */
+  #seenAt: string | undefined;
+  /** The socket of the last attempt, if that relies on a name alone. */
+  #byName: Socket | undefined;
 
   constructor(target: OutboundLinkTarget, parts: OutboundLinkParts, events: OutboundLinkEvents) {
     this.#target = target;
@@ -150,6 +157,13 @@ export class OutboundLink {
     if (this.#state !== 'waiting') return;
     this.#cancelTimer();
     this.#connect();
+  }
+
+  /** The peer has connected from this IP address. Caches may still have its old one, where a dial gets no response. */
+  seenAt(ip: string): void {
+    this.#seenAt = ip;
+    if (this.#byName?.connecting === true) this.reconnect('the peer may have a new address');
+    this.dialNow();
   }
 
   /** Drops the connection, if there is one, and dials again at once. */
@@ -245,7 +259,11 @@ export class OutboundLink {
       ...this.#target,
       isDialBack: this.#target.isDialBack(),
     });
-    const dialed = dialPeer({ ...target, lookup: resolver.lookup }, this.#parts.tls);
+    const ip = this.#seenAt;
+    const lookup = ip === undefined ? resolver.lookup : withFallback(resolver.lookup, ip);
+    const dialed = dialPeer({ ...target, lookup }, this.#parts.tls);
+    this.#byName = ip === undefined && isIP(target.host) === 0 ? dialed.socket : undefined;
+    this.#seenAt = undefined;
     const socket: FramedSocket = new FramedSocket(dialed.socket, {
       explain: dialed.explain,
       sink: new HandshakeSink((kind, body) => this.#stepHandshake(socket, dialer, kind, body)),

@@ -98,14 +98,14 @@ export class Peer {
     return [...this.#inbound.values()].some(({ peer }) => !idsEqual(peer.session, session));
   }
 
-  /** The peer connected to this node; an older connection of the class is replaced. */
-  addInbound(connectionClass: ConnectionClass, connection: InboundConnection): void {
+  /** The peer connected to this node from an IP address; an older connection of the class is replaced. */
+  addInbound(connectionClass: ConnectionClass, connection: InboundConnection, from: string): void {
     const replaced = this.#inbound.get(connectionClass);
     this.#inbound.set(connectionClass, connection);
     replaced?.end('replaced by a newer connection');
     // The peer is evidently up, so dial it now.
-    this.control.dialNow();
-    this.bulk.dialNow();
+    this.control.seenAt(from);
+    this.bulk.seenAt(from);
   }
 
   /** Forgets an inbound connection that has closed. */

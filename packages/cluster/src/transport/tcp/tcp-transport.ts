@@ -125,7 +125,7 @@ export class TcpTransport implements Transport {
       limits,
       tls: options.tls,
       admit: (hello) => this.#admit(hello),
-      established: (socket, hello, version) => this.#established(socket, hello, version),
+      established: (...connection) => this.#established(...connection),
       refused: (peer) => this.#refused(peer),
     });
   }
@@ -353,7 +353,12 @@ export class TcpTransport implements Transport {
     return peer.isOtherProcess(from.session) ? 'duplicate' : undefined;
   }
 
-  #established(socket: FramedSocket, hello: Hello, version: number): (end: SocketEnd) => void {
+  #established(
+    socket: FramedSocket,
+    hello: Hello,
+    version: number,
+    from: string,
+  ): (end: SocketEnd) => void {
     const { connectionClass } = hello;
     const id = hello.from.nodeId;
     const handler = this.#handler;
@@ -379,7 +384,7 @@ export class TcpTransport implements Transport {
         ),
     });
     if (!peer.isConfigured) this.#dial(peer, hello.address);
-    peer.addInbound(connectionClass, connection);
+    peer.addInbound(connectionClass, connection, from);
     return ({ isDamaged, reason }) => {
       connection.ended();
       peer.removeInbound(connectionClass, connection);
