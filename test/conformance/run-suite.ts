@@ -26,6 +26,7 @@ const OTHER_READS = [
   '/docs',
   '/health',
   '/health/live',
+  '/health/writable',
   '/metrics',
   '/metrics/prometheus',
 ];

@@ -34,6 +34,8 @@ const WITHOUT_SIZES: ReadonlySet<string> = new Set([
   'removeMember',
   'transferLeadership',
   'raiseFence',
+  'fenceLinkSource',
+  'readLinkPart',
 ]);
 
 /** Within the 16 KiB of a request's head, and beyond the limit of every name. */

@@ -42,6 +42,8 @@ export interface ClusterMember {
   readonly receivesSnapshot: boolean;
   /** The progress of the snapshot that the leader is sending to the member. */
   readonly catchUp?: { readonly sentBytes: number; readonly expectedBytes: number };
+  /** Milliseconds since the leader last heard from it; null if that is unknown. */
+  readonly lastAckMs?: number | null;
 }
 
 /** The cluster as one member sees it. */

@@ -5,7 +5,7 @@ it.each([
   ['an old address', null, [{ address: '127.0.0.2', family: 4 }]],
   ['no address', Object.assign(new Error('unknown'), { code: 'ENOTFOUND' }), []],
 ])('dials a peer where it came from while its name has %s', async (_, error, addresses) => {
-  const lookup = (_host, _options, done) => setImmediate(done, error, addresses);
+  const lookup = (_host, _options, done) => setImmediate(() => done(error, addresses));
   const moved = await TcpNode.start({ id: 2 });
   const peers = [{ id: moved.id, address: `pod.test:${moved.transport.port}` }];
   const other = await TcpNode.start({ id: 1, peers, lookup });
