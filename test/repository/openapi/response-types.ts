@@ -28,7 +28,8 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   ClusterMember: {
     ...READONLY_INTERFACE,
     schema: 'Membership/properties/members/items',
-    omit: ['matched', 'lastAckMs', 'supportedVersion'],
+    omit: ['matched', 'supportedVersion'],
+    optional: ['lastAckMs'],
   },
   ClusterMembers: { schema: 'MemberFactsList' },
   ConfiguredQueue: {

@@ -36,14 +36,14 @@ export interface ClusterMember {
   readonly http: string;
   /** Log entries by which the member lags behind. */
   readonly lag: number | null;
+  /** Milliseconds since the leader last heard from the member. Older brokers omit it. */
+  readonly lastAckMs?: number | null;
   readonly live: boolean;
   /** The member’s data directory is not the one that joined the cluster. */
   readonly identityRefused: boolean;
   readonly receivesSnapshot: boolean;
   /** The progress of the snapshot that the leader is sending to the member. */
   readonly catchUp?: { readonly sentBytes: number; readonly expectedBytes: number };
-  /** Milliseconds since the leader last heard from it; null if that is unknown. */
-  readonly lastAckMs?: number | null;
 }
 
 /** The cluster as one member sees it. */
