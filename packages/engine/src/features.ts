@@ -4,6 +4,7 @@ import { CLOCK } from './features/clock/feature.ts';
 import { CLUSTER_VERSION } from './features/cluster-version/feature.ts';
 import { EPHEMERAL } from './features/ephemeral/feature.ts';
 import { ERASURE } from './features/erasure/feature.ts';
+import { JOBS } from './features/jobs/feature.ts';
 import { KAFKA_GROUPS } from './features/kafka-groups/feature.ts';
 import { KAFKA_TRANSACTIONS } from './features/kafka-transactions/feature.ts';
 import { KEYS } from './features/keys/feature.ts';
@@ -68,4 +69,5 @@ export const FEATURES: readonly EngineFeature[] = [
   KEYS,
   KEPT_OFFSETS,
   DIRECT_MESSAGES,
+  JOBS,
 ];

@@ -83,3 +83,15 @@ export { listenToPartitions, needsLeader, readWatched } from './inspect/messages
 export type { PartitionListener, WatchedPage, WatchedPlace } from './inspect/messages/watch.ts';
 export { writeRowBatch } from './tables/row-batch.ts';
 export type { RowBatch } from './tables/row-batch.ts';
+export { Jobs } from './features/jobs/state.ts';
+export type { FoundJobs, JobMessage, JobView } from './features/jobs/queries.ts';
+export { openSecret, openJobError } from './features/jobs/secrets.ts';
+export {
+  readDependencies,
+  readDependencyBytes,
+  readJob,
+  readJobCounts,
+  readJobsById,
+  readJobTotals,
+} from './features/jobs/queries.ts';
+export { readJobPage } from './features/jobs/list.ts';

@@ -4,6 +4,7 @@ import { CLOCK } from './features/clock/feature.ts';
 import { CLUSTER_VERSION } from './features/cluster-version/feature.ts';
 import { ERASURE } from './features/erasure/feature.ts';
 import type { ProtocolFeature } from './features/feature.ts';
+import { JOBS } from './features/jobs/feature.ts';
 import { KAFKA_GROUPS } from './features/kafka-groups/feature.ts';
 import { KAFKA_TRANSACTIONS } from './features/kafka-transactions/feature.ts';
 import { KEYS } from './features/keys/feature.ts';
@@ -56,4 +57,5 @@ export const FEATURES = [
   ROUTING,
   KEYS,
   KEPT_OFFSETS,
+  JOBS,
 ] as const satisfies readonly ProtocolFeature[];

@@ -59,6 +59,7 @@ export {
   storedHeaders,
   withOriginalId,
   LINK_HEADER,
+  headersOf,
 } from './block/message-headers.ts';
 export type { CursorsCompleteEffect, CursorsLeaseEffect } from './entry/effects.ts';
 export { HEADERS_PREFIX_SIZE, isHeaderName, putHeadersPrefix } from './block/message-headers.ts';
@@ -170,5 +171,22 @@ export { parseTransactionInSteps } from './messaging/transaction/request.ts';
 export { renderTransactionInSteps } from './messaging/transaction/response.ts';
 export { joinPushOutcomesInSteps } from './messaging/push/push-parts.ts';
 export { queueOfItems } from './messaging/push/response.ts';
-export { openPayload, StoredMessages } from './block/stored-message.ts';
+export { openPayload, StoredMessages, storedMessageAt } from './block/stored-message.ts';
 export { refuseTooManyValues } from './json/document.ts';
+export type { JobItem, JobsCommand, JobsOutcome } from './features/jobs/feature.ts';
+export {
+  mintedJobId,
+  JOBS_NAMESPACE,
+  isJobId,
+  jobIdIn,
+  jobTransactionId,
+  JOB_STATES,
+  JOB_LIMITS,
+} from './features/jobs/convention.ts';
+export type { JobValue } from './features/jobs/kv-value.ts';
+export { parseJobValue } from './features/jobs/kv-value.ts';
+export type { JobState, JobReport } from './features/jobs/convention.ts';
+export type { SealedPayload } from './block/stored-message.ts';
+export { JOBS_RIDER } from './features/jobs/rider.ts';
+export { parseJobs } from './features/jobs/request.ts';
+export { parseReport } from './features/jobs/report.ts';

@@ -83,8 +83,9 @@ export interface AppendMark {
   readonly highWatermark: number;
 }
 
-/** What a waiting read has seen of a partition, of a lane of a topic, or of the whole log. */
-export type WaitMark = AppendMark | LaneMark | { readonly nextIndex: number };
+/** What a waiting read has seen of a partition, of a lane of a topic, or of the whole log; or the serials of open jobs, as its only mark. */
+export type WaitMark =
+  AppendMark | LaneMark | { readonly nextIndex: number } | { readonly jobs: readonly number[] };
 
 /** How long to wait. */
 export interface WaitOptions {

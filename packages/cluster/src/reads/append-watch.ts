@@ -10,6 +10,10 @@ import { tooManyWaits } from '../broker/refusals.ts';
 import type { BrokerLimits } from '../limits.ts';
 import type { ReportInternalError } from '../node/internal-errors.ts';
 import type { Scheduler } from '../node/scheduler.ts';
+import { JobWatch } from './job-watch.ts';
+
+/** So many awaited jobs count as one watched partition. */
+const JOBS_PER_PARTITION = 4;
 
 interface Wait {
   readonly marks: readonly WaitMark[];
@@ -32,6 +36,9 @@ export class AppendWatch {
   readonly #parts: AppendWatchParts;
   readonly #waits = new Set<Wait>();
   readonly #watched: Shares;
+  /** These are woken by events, and never polled. */
+  readonly #jobWaits = new Set<Wait>();
+  readonly #jobs = new JobWatch();
   #isScheduled = false;
 
   constructor(parts: AppendWatchParts) {
@@ -41,7 +48,7 @@ export class AppendWatch {
 
   /** The number of waiting reads. */
   get size(): number {
-    return this.#waits.size;
+    return this.#waits.size + this.#jobWaits.size;
   }
 
   /**
@@ -51,7 +58,10 @@ export class AppendWatch {
   async wait(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
     const { scheduler, view } = this.#parts;
     if (options.signal.aborted || options.waitUs <= 0) return false;
-    if (!this.#watched.fits(options.caller, marks.length)) throw tooManyWaits();
+    const jobs = marks.find((mark) => 'jobs' in mark)?.jobs;
+    const waits = jobs === undefined ? this.#waits : this.#jobWaits;
+    const weight = jobs === undefined ? marks.length : Math.ceil(jobs.length / JOBS_PER_PARTITION);
+    if (!this.#watched.fits(options.caller, weight)) throw tooManyWaits();
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const hasUnknown = marks.some((mark) => 'partition' in mark && mark.partition === 0);
     const now = view();
@@ -59,24 +69,28 @@ export class AppendWatch {
       marks,
       created: hasUnknown && now !== undefined ? partitionsCreated(now) : undefined,
       end: (isChanged) => {
-        if (!this.#waits.delete(wait)) return;
-        this.#watched.giveBack(options.caller, marks.length);
+        if (!waits.delete(wait)) return;
+        if (jobs !== undefined) this.#jobs.remove(jobs, wake);
+        this.#watched.giveBack(options.caller, weight);
         cancel();
         options.signal.removeEventListener('abort', giveUp);
         resolve(isChanged);
       },
     };
+    const wake = (): void => wait.end(true);
     const giveUp = (): void => wait.end(false);
     const cancel = scheduler.after(options.waitUs, giveUp);
     options.signal.addEventListener('abort', giveUp, { once: true });
-    this.#waits.add(wait);
-    this.#watched.take(options.caller, marks.length);
-    this.changed();
+    waits.add(wait);
+    this.#watched.take(options.caller, weight);
+    if (jobs === undefined) this.changed();
+    else this.#jobs.add(now, jobs, wake);
     return promise;
   }
 
   /** Schedules a check, because the state may have changed. */
   changed(): void {
+    if (!this.#jobs.isEmpty) this.#jobs.follow(this.#parts.view());
     if (this.#isScheduled || this.#waits.size === 0) return;
     this.#isScheduled = true;
     this.#parts.scheduler.after(this.#parts.limits.watchUs, () => {
@@ -87,7 +101,7 @@ export class AppendWatch {
 
   /** Ends all waits, so that their fetches respond with what they have. */
   endAll(): void {
-    for (const wait of this.#waits) wait.end(false);
+    for (const wait of [...this.#waits, ...this.#jobWaits]) wait.end(false);
   }
 
   #check(): void {
@@ -109,6 +123,10 @@ function isOver(view: EngineView, { marks, created }: Wait): boolean {
   return marks.some((mark) => {
     if ('nextIndex' in mark) return view.state.closedIndex >= mark.nextIndex;
     if ('lane' in mark) return isPastMark(view, mark);
-    return mark.partition !== 0 && highWatermark(view, mark.partition) !== mark.highWatermark;
+    return (
+      'partition' in mark &&
+      mark.partition !== 0 &&
+      highWatermark(view, mark.partition) !== mark.highWatermark
+    );
   });
 }

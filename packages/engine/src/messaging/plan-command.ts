@@ -1,6 +1,6 @@
 // Dispatches each command to its planner, which decides and applies its effects.
 
-import type { Command, Outcome } from '@queen-ts/protocol';
+import type { Command, Outcome, AckCommand, SettleCommand } from '@queen-ts/protocol';
 import type { PlanContext } from '../state/plan-context.ts';
 import { refuseOutsideScope } from '../state/tenancy/refuse-outside.ts';
 import { planAck } from './ack/ack.ts';
@@ -39,6 +39,15 @@ function refuseCaller({ state }: PlanContext, command: Command): Outcome | undef
   );
 }
 
+function refuseReports(
+  { jobs }: PlanContext,
+  command: AckCommand | SettleCommand,
+): Outcome | undefined {
+  return command.reports === undefined || command.from !== undefined
+    ? undefined
+    : jobs.refuseReports([command]);
+}
+
 function dispatch(context: PlanContext, command: Command): Outcome {
   switch (command.kind) {
     case 'push':
@@ -46,7 +55,7 @@ function dispatch(context: PlanContext, command: Command): Outcome {
     case 'pop':
       return planPop(context, command);
     case 'ack':
-      return planAck(context, command);
+      return refuseReports(context, command) ?? planAck(context, command);
     case 'transaction':
       return planTransaction(context, command);
     case 'extend':
@@ -58,7 +67,7 @@ function dispatch(context: PlanContext, command: Command): Outcome {
     case 'deleteQueue':
       return planDeleteQueue(context, command);
     case 'settle':
-      return planSettle(context, command);
+      return refuseReports(context, command) ?? planSettle(context, command);
     case 'renew':
       return planRenew(context, command);
     case 'setMode':

@@ -3,7 +3,7 @@
 import { LOCKS_NAMESPACE, RECEIPT } from '@queen-ts/protocol';
 import type { Command, KvOp, Refused } from '@queen-ts/protocol';
 import { allows, deniedNeed, needsOfPush } from '@queen-ts/protocol/internal';
-import type { Layers, Need } from '@queen-ts/protocol/internal';
+import type { Layers, Need, JobItem } from '@queen-ts/protocol/internal';
 import { hasLostFilter } from '../state/routing/deleted-filters.ts';
 import type { State } from '../state/state.ts';
 import { chargeWork, WORK } from '../state/work.ts';
@@ -60,6 +60,9 @@ class Check {
       });
       return deniedNeed(layers, needs);
     }
+    if (command.kind === 'jobs') return deniedNeed(layers, command.items.flatMap(needsOfJob));
+    // Its planner checks the grant, because only the record names the partition.
+    if (command.kind === 'changeJob') return undefined;
     if (command.kind !== 'transaction') return this.#problemOfSettling(command);
     const { acks, settles = [], push, riders = [], requiredReceipts } = command;
     for (const part of [...acks, ...settles, push, ...(riders as readonly Command[])]) {
@@ -131,6 +134,12 @@ class Check {
       group,
     });
   }
+}
+
+/** A delay needs the same grant as that of a push. */
+function needsOfJob({ queue: name, partition, delayUs }: JobItem): Need[] {
+  const produce = { kind: 'queue', op: 'produce', name, partition } as const;
+  return delayUs === 0 ? [produce] : [produce, { kind: 'timers', op: 'write', name, partition }];
 }
 
 function needsOfKv(op: KvOp): Need[] {

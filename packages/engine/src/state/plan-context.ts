@@ -21,6 +21,7 @@ import { ColdSweep, LoadWait } from './cold-sweep.ts';
 import { Discoveries } from './discoveries.ts';
 import type { Demand, Removal, RemovalStep, RiderDecision } from './feature-types.ts';
 import { IdMatcher } from './id-matcher.ts';
+import type { JobEvents } from './job-events.ts';
 import { LetterBudget } from './letter-budget.ts';
 import type { EngineLimits } from './limits.ts';
 import { budgetedPartitions, SpentCounters } from './numbers.ts';
@@ -110,6 +111,7 @@ export interface PlanDependencies {
   readonly features: FeaturePlanner;
   readonly quotas: QuotaChecks;
   readonly delays: Delays;
+  readonly jobsOf: (context: PlanContext) => JobEvents;
 }
 
 /** The cleaner's search for tombstones in a lane whose next keys have no room. */
@@ -129,6 +131,7 @@ export class PlanContext {
   readonly features: FeaturePlanner;
   readonly quotas: QuotaChecks;
   readonly delays: Delays;
+  readonly jobs: JobEvents;
   readonly letters: LetterBudget;
   /** The numbers of the dead letters whose notices the current command or sweep has yet to append. */
   readonly noticesDue: number[] = [];
@@ -192,6 +195,7 @@ export class PlanContext {
     this.#applyEffect = dependencies.applyEffect;
     this.matcher = new IdMatcher(state.tableSeed);
     this.#defaultScope = new Scope(state, undefined);
+    this.jobs = dependencies.jobsOf(this);
   }
 
   /** Whether a dead letter that can be put off may be filed now: it needs disk space and a number. */
@@ -240,7 +244,9 @@ export class PlanContext {
     this.writesBegun += 1;
     this.head.effect(effect);
     this.activity?.noteEffect(this.state, effect);
+    const updateJobs = this.state.jobCount === 0 ? undefined : this.jobs.observe(effect);
     this.#applyEffect(this.state, effect);
+    updateJobs?.();
   }
 
   /** `Quarantine.admits` for a partition row. The item is the partition's number, which a rebuild keeps. */

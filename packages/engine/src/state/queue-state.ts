@@ -58,6 +58,8 @@ export class QueueState {
   oldestDeadLetter = 0;
   /** Size of the records of its dead letters. Derived. */
   deadLetterBytes = 0;
+  /** The number of its messages whose delivery concerns a job. Derived. */
+  jobCount = 0;
   /**
    * Memory used by the queue and its groups, partitions, cursors and unsettled messages. Derived.
    */

@@ -144,6 +144,8 @@ export class State {
   releasedBytes = 0;
   /** The partitions that open Kafka transactions may create; not replicated. */
   reservedPartitions = 0;
+  /** The sum of the queues' `jobCount`. Derived. */
+  jobCount = 0;
 
   /** Numbers to give out next. */
   nextQueue = 1;

@@ -66,6 +66,23 @@ export class OrderedTable {
     return position < 0 ? undefined : page?.row(position);
   }
 
+  /** The first row whose key is not below `key`. */
+  ceiling(key: Uint8Array): Row | undefined {
+    const index = this.#pageOf(key);
+    const page = this.#pages[index];
+    if (page === undefined) return undefined;
+    const found = page.search(key);
+    const position = found < 0 ? ~found : found;
+    return position < page.count ? page.row(position) : this.#pages[index + 1]?.row(0);
+  }
+
+  /** The last row whose key is not above `key`. */
+  floor(key: Uint8Array): Row | undefined {
+    const page = this.#pages[this.#pageOf(key)];
+    const found = page?.search(key) ?? -1;
+    return found === -1 ? undefined : page!.row(found < 0 ? ~found - 1 : found);
+  }
+
   /** The row with the earliest deadline, if that is at or before `nowUs`; of several, the first by key. */
   firstDue(nowUs: number): Row | undefined {
     const page = this.#deadlines.first;

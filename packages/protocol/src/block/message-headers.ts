@@ -84,6 +84,11 @@ export function withOriginalId(headers: Uint8Array, transactionId: string): Uint
   return storedForm(`${id},"headers":${decodeUtf8(headers, HEADERS_PREFIX_SIZE, headers.length)!}`);
 }
 
+/** Adds a reserved header to the stored headers of a new message. */
+export function withHeader(stored: Uint8Array, name: string, value: string): Uint8Array {
+  return storedForm(JSON.stringify({ ...headersOf(stored), [name]: value }));
+}
+
 /** The reserved header in which a linked message names its origin. */
 export const LINK_HEADER = 'queen-link';
 
@@ -126,7 +131,8 @@ export function linkHeaders(
   return originalId === undefined ? headers : withOriginalId(headers, originalId);
 }
 
-function headersOf(stored: Uint8Array): object | undefined {
+/** Parses stored headers. */
+export function headersOf(stored: Uint8Array): object | undefined {
   if (stored.length === 0) return undefined;
   const text = decodeUtf8(stored, HEADERS_PREFIX_SIZE, stored.length)!;
   const members = hasOriginalId(stored) ? `"id":${text}` : `"headers":${text}`;

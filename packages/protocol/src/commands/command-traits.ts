@@ -154,7 +154,13 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
   },
   maintenance: { ...SETTLE, outcome: { kind: 'maintenance' } },
   declareEphemeral: { ...STORE, ...ONE_QUEUE, outcome: { kind: 'declareEphemeral' } },
-  settle: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'settle' }, nextStep: resume },
+  settle: {
+    ...SETTLE,
+    ...IN_SCOPE,
+    outcome: { kind: 'settle' },
+    clusterVersion: ({ reports }) => (reports ? SINCE_VERSION.jobs : 1),
+    nextStep: resume,
+  },
   renew: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'renew' }, nextStep: resume },
   setMode: {
     ...STORE,
@@ -232,8 +238,9 @@ export function nextStep(command: Command, outcome: Outcome): Command | undefine
   return traits.nextStep(command, outcome);
 }
 
-function ackVersion({ acceptsLate, delaysMs }: CommandOf<'ack'>): number {
+function ackVersion({ acceptsLate, delaysMs, reports }: CommandOf<'ack'>): number {
   return Math.max(
+    reports ? SINCE_VERSION.jobs : 1,
     acceptsLate ? SINCE_VERSION.lateAcks : 1,
     delaysMs ? SINCE_VERSION.retryDelays : 1,
   );

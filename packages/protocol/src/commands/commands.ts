@@ -3,6 +3,7 @@
 // and items are columns, not objects, so that a command is cheap to plan and to frame for a peer.
 
 import type { Kinded } from '../features/feature.ts';
+import type { JobReport } from '../features/jobs/convention.ts';
 import type { SettleCommand } from '../messaging/pop-mode/receipt-commands.ts';
 import type { QueueOptionsPatch } from '../messaging/queues/queue-options.ts';
 import type { Scoped } from './access.ts';
@@ -256,6 +257,8 @@ export interface AckCommand {
   readonly statuses: Uint8Array;
   /** Error texts for dead letters, or null where an item has none; undefined when none has any. */
   readonly errors: readonly (string | null)[] | undefined;
+  /** What the items say about their jobs; absent when none does. Needs cluster version 6. */
+  readonly reports?: readonly (JobReport | null)[];
   /** Milliseconds until redelivery after `failed` or `retry`, -1 where an item names none. Needs cluster version 3. */
   readonly delaysMs?: Float64Array | undefined;
   /** Whether a lease that has ended still counts while its cursor carries it. Needs cluster version 3. */

@@ -14,6 +14,7 @@ import { FEED_API } from './feed/routes.ts';
 import { FIND_API } from './find/routes.ts';
 import { FLOW_CONTROL_API } from './flow-control/routes.ts';
 import { IDENTITY_API } from './identity/routes.ts';
+import { JOBS_API } from './jobs/routes.ts';
 import { KAFKA_GROUPS_API } from './kafka-groups/routes.ts';
 import { KEYS_API } from './keys/routes.ts';
 import { KV_API } from './kv/routes.ts';
@@ -66,6 +67,7 @@ export const FEATURES: readonly Feature[] = [
   OFFSET_READS_API,
   FEED_API,
   WATCH_API,
+  JOBS_API,
   TIMERS_API,
   SCHEDULES_API,
   STREAMS_API,

@@ -8,6 +8,7 @@ import { addAccess } from './access.ts';
 import { addEphemeral } from './ephemeral.ts';
 import { counter, gauge, labelledCounter, labelledGauge } from '../monitoring/families.ts';
 import { addFlowControl } from './flow-control.ts';
+import { addJobs } from './jobs.ts';
 import { addKafkaGroups } from './kafka-groups.ts';
 import { addKafkaTransactions } from './kafka-transactions.ts';
 import { addKv } from './kv.ts';
@@ -58,6 +59,7 @@ export function createRegistry(edge: Edge, workers: WorkerGauges = NO_WORKERS): 
   addKv(registry, edge);
   addNumbers(registry, edge);
   addTimers(registry, edge);
+  addJobs(registry, edge);
   addSchedules(registry, edge);
   addRoutes(registry, edge);
   addKafkaGroups(registry, edge);

@@ -10,6 +10,7 @@ import { trimPartition } from '../../messaging/retention/retention.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
 import { chargeWork, partitionWork, WORK } from '../../state/work.ts';
+import { eraseJobs } from '../jobs/removal.ts';
 import { sweepStreams } from '../streams/registry.ts';
 import { Streams } from '../streams/state.ts';
 import { delayedKey } from '../timers/key.ts';
@@ -47,7 +48,10 @@ function step(context: PlanContext, command: Command, from: Progress): Progress 
   let { removed } = from;
   if (removed === undefined) {
     const { after, isDone } = removeTimers(context, command, from.after);
-    removed = isDone ? removePartition(context, command) : undefined;
+    const isClear =
+      isDone &&
+      (command.copiesOf !== undefined || eraseJobs(context, command.queue, command.partition));
+    removed = isClear ? removePartition(context, command) : undefined;
     if (removed === undefined) return { ...from, after };
   }
   // Number 0 holds the events that name no partition.
@@ -103,7 +107,7 @@ function removeFrom(context: PlanContext, queue: QueueState, command: Command): 
   if (row !== 0) {
     chargeWork(state, 2 * partitionWork(queue));
     // Without messages, the partition gets no new hand-outs or dead letters between the steps.
-    trimPartition(context, queue, row, { anyUs: Infinity, completedUs: 0 });
+    trimPartition(context, queue, row, { anyUs: Infinity, completedUs: 0, cause: 'erased' });
     const isClear =
       clearDeadLetters(context, { queue, row }) &&
       clearPartition(context, { queue, row }, { left: limits.stepRowsMax });

@@ -20,6 +20,7 @@ import {
 import type { EngineView, Read } from '../../state/view.ts';
 import { equalBytes } from '../../tables/bytes.ts';
 import { tableKey } from '../../tables/table-keys.ts';
+import { entityRuns } from '../jobs/list.ts';
 import { joined, partitionPrefix, Streams } from '../streams/state.ts';
 import { delayedKey } from '../timers/key.ts';
 import { readHead } from '../timers/record.ts';
@@ -54,6 +55,7 @@ export function* findEntity(
   }
   yield* search.inTimers();
   yield* search.inTraces();
+  yield* search.inJobs();
   yield* search.inResults();
   return [...search.parts.values()].slice(0, filter.limit);
 }
@@ -119,6 +121,12 @@ class Search {
       if (row !== undefined && readHead(state, row).partition === this.#name)
         this.#partOf(queue).counts.timers += 1;
     }
+  }
+
+  /** The record of a job can precede and outlive its partition. */
+  *inJobs(): Read<void> {
+    for (const queue of (yield* entityRuns(this.#view, this.#name, this.#queue)).keys())
+      if (this.#isWanted(queue)) this.#partOf(queue);
   }
 
   /** A result can be all that is left, for example of a cancelled timer. */

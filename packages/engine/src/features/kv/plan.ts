@@ -11,12 +11,15 @@ import type {
   KvRow,
   Refused,
 } from '@queen-ts/protocol';
+import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import { commitAlone } from '../../messaging/transaction/riders.ts';
 import type { RiderDecision } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { WORK } from '../../state/work.ts';
 import type { Cost } from '../../state/work.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
+import { decideJobPut, refuseJobOp } from '../jobs/kv-view.ts';
+import { JOB_BYTES } from '../jobs/write.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
 import { admitKvCall, refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { refuseDisabled, refuseUngranted } from './admission.ts';
@@ -72,7 +75,7 @@ export function prepareKv(
   const rows = new KvRows(context);
   const steps: Step[] = [];
   for (const [opIndex, op] of ops.entries()) {
-    const step = 'required' in op ? decideWrite(rows, op) : readStep(context, rows, op);
+    const step = 'required' in op ? decideWrite(context, rows, op) : readStep(context, rows, op);
     if (step.lost !== undefined && 'required' in op && op.required) {
       const precondition = { opIndex, lost: step.lost, row: step.run().rows[0] };
       const message = `the required ${op.op} of ${op.ns}/${op.key} failed: ${LOST_TEXT[step.lost]}`;
@@ -115,6 +118,7 @@ function refuseCall(context: PlanContext, ops: readonly KvOp[]): Refused | undef
   for (const op of ops) {
     const refusal =
       refuseUngranted(context, op) ??
+      refuseJobOp(context, op) ??
       (op.op === 'list' ? undefined : refuseDisabled(context)) ??
       (storesValue(op) ? refuseSuspended(context) : undefined);
     if (refusal !== undefined) return refusal;
@@ -132,7 +136,7 @@ function admitCall(context: PlanContext, ops: readonly KvOp[]): Refused | undefi
   return ops.every((op) => 'required' in op) ? undefined : admitKvCall(context, 'read');
 }
 
-function decideWrite(rows: KvRows, op: KvConditionalOp): Step {
+function decideWrite(context: PlanContext, rows: KvRows, op: KvConditionalOp): Step {
   const key = rows.keyOf(op.ns, op.key);
   const old = rows.get(key);
   const lose = (lost: Lost): Step => ({ growthBytes: 0, lost, run: () => resultOf(old, lost) });
@@ -142,6 +146,14 @@ function decideWrite(rows: KvRows, op: KvConditionalOp): Step {
   const growthRows = Number(old === undefined);
   if ('value' in op) {
     const put = rows.pendingPut(key, op.value, rows.expiryIn(op.ttlSeconds));
+    const putJob =
+      op.ns === JOBS_NAMESPACE ? decideJobPut(context, op.key, op.value, put.expiresUs) : undefined;
+    if (putJob === 'lost') return lose('version');
+    if (putJob !== undefined) {
+      const growthBytes =
+        put.value.length + (old === undefined ? JOB_BYTES : -utf8Size(old.value ?? ''));
+      return { growthBytes, growthRows, run: () => resultOf(putJob()) };
+    }
     return { growthBytes: rows.growthOf(put), growthRows, run: () => resultOf(rows.put(put)) };
   }
   if (op.op === 'incr') {

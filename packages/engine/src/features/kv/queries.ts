@@ -1,11 +1,14 @@
 // Reads of KV that need no plan: the namespaces of a tenant, the switches, and sizes for metrics.
 
 import { isGranted, LOCKS_NAMESPACE } from '@queen-ts/protocol';
+import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import { StateBudget } from '../../state/state-budget.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
+import { Jobs } from '../jobs/state.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import { KvState } from './state.ts';
+import { kvUsageOf } from './usage.ts';
 
 const NAMESPACES_MAX = 10_000;
 
@@ -24,6 +27,23 @@ export interface KvNamespaces {
 
 /** Lists the first 10,000 namespaces that the caller's grants cover. */
 export function* readKvNamespaces(view: EngineView): Read<KvNamespaces> {
+  const { tenant, grants } = view.scope;
+  const plain = yield* readPlainNamespaces(view);
+  const jobs = view.state.feature(Jobs).tenants.get(tenant)?.total ?? 0;
+  if (jobs === 0 || !isGranted(grants, JOBS_NAMESPACE)) return plain;
+  const { namespaces } = plain;
+  const keys = jobs + (namespaces.find((it) => it.namespace === JOBS_NAMESPACE)?.keys ?? 0);
+  return {
+    ...plain,
+    namespaces: [
+      ...namespaces.filter((it) => it.namespace < JOBS_NAMESPACE),
+      { namespace: JOBS_NAMESPACE, keys },
+      ...namespaces.filter((it) => it.namespace > JOBS_NAMESPACE),
+    ],
+  };
+}
+
+function* readPlainNamespaces(view: EngineView): Read<KvNamespaces> {
   const { tenant, grants } = view.scope;
   const { table } = view.state.feature(KvState);
   const namespaces: KvNamespaces['namespaces'][number][] = [];
@@ -50,8 +70,7 @@ export function* readKvUsage(view: EngineView): Read<{ count: number; bytes: num
     const { namespaces } = yield* readKvNamespaces(view);
     return { count: namespaces.reduce((sum, { keys }) => sum + keys, 0), bytes: 0 };
   }
-  const { table, bytesByTenant } = view.state.feature(KvState);
-  return { count: table.countOf(tableKey(tenant, '')), bytes: bytesByTenant.get(tenant) ?? 0 };
+  return kvUsageOf(view.state, tenant);
 }
 
 /** The switches, and the size of the state over all tenants. */

@@ -7,9 +7,14 @@
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { KvResult, KvRow, KvScan } from '@queen-ts/protocol';
+import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { KV_HEADER_BYTES, kvRowOf, KvState } from './state.ts';
+import { kvRowOfJob, withJobRows } from '../jobs/kv-view.ts';
+import type { Job } from '../jobs/record.ts';
+import { Jobs } from '../jobs/state.ts';
+import { storeJob } from '../jobs/write.ts';
+import { KV_HEADER_BYTES, kvRowOf, KvState, jobIdStart } from './state.ts';
 
 const US_PER_SECOND = 1_000_000;
 
@@ -48,6 +53,21 @@ export abstract class KvReader {
   /** Called for a row that was hidden because its time has passed. */
   protected abstract expire(key: Uint8Array): void;
 
+  /** The job that appears as the row under a key. */
+  protected jobOf(key: Uint8Array): Job | undefined {
+    const start = jobIdStart(key);
+    if (start === 0) return undefined;
+    const { state, scope } = this.#caller;
+    return state.feature(Jobs).find(scope.tenant, decodeUtf8(key, start, key.length)!);
+  }
+
+  #counted(row: KvRow): KvRow {
+    const size = row.value?.length ?? 0;
+    this.readBytes += size;
+    this.charge(ROW_COST_BYTES + size);
+    return row;
+  }
+
   /** The key in the table. */
   keyOf(ns: string, key: string): Uint8Array {
     return tableKey(this.#caller.scope.tenant, ns, key);
@@ -57,6 +77,8 @@ export abstract class KvReader {
    * Reads the row under a {@link keyOf} key, unless it has expired. The result's `key` is empty.
    */
   get(key: Uint8Array): KvRow | undefined {
+    const job = this.jobOf(key);
+    if (job !== undefined) return this.#counted(kvRowOfJob(this.#caller.state, job, ''));
     const row = this.#kv.table.get(key);
     this.charge(ROW_COST_BYTES + (row?.value.length ?? 0));
     if (row === undefined) return undefined;
@@ -103,7 +125,12 @@ export abstract class KvReader {
     // Removing the newest expired row commits this entry's time, which keeps the older ones expired
     // too.
     if (newestExpired !== undefined) this.expire(newestExpired.key.slice());
-    return { lost: undefined, rows, truncatedAfter };
+    const page = { lost: undefined, rows, truncatedAfter };
+    if (ns !== JOBS_NAMESPACE) return page;
+    const merged = withJobRows(this.#caller, scan, page, readBytesMax - readBefore);
+    this.readBytes = readBefore;
+    for (const row of merged.rows) this.#counted(row);
+    return merged;
   }
 }
 
@@ -148,19 +175,21 @@ export class KvRows extends KvReader {
    * @param kept the row whose version and time stay, when only the expiry changes.
    */
   put({ key, value, expiresUs }: PendingPut, kept?: KvRow): KvRow {
-    const version = kept?.version ?? Math.max(this.#kv.lastVersion, this.#kv.versionFloor) + 1;
+    const version = kept?.version ?? this.#kv.nextVersion;
     const updatedUs = kept?.updatedUs ?? this.#context.state.nowUs;
     this.#context.emit({ kind: 'kvPut', key, value, version, updatedUs, expiresUs });
     return { key: '', value: undefined, version, updatedUs, expiresUs };
   }
 
   delete(key: Uint8Array): void {
-    this.#context.emit({ kind: 'kvDelete', key });
+    const job = this.jobOf(key);
+    if (job === undefined) this.#context.emit({ kind: 'kvDelete', key });
+    else storeJob(this.#context, job, undefined);
   }
 
   /** Removes a row whose time has passed. */
   expire(key: Uint8Array): void {
-    this.delete(key);
+    this.#context.emit({ kind: 'kvDelete', key });
     this.#kv.expiredCount += 1;
   }
 }

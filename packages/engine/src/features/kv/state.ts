@@ -3,11 +3,13 @@
 //
 //   u56 version | u56 time of the last write in microseconds | JSON text
 
-import { assert, decodeUtf8 } from '@queen-ts/base';
+import { assert, decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { EffectOf, KvRow } from '@queen-ts/protocol';
+import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
+import { equalBytes } from '../../tables/bytes.ts';
 import { OrderedTable } from '../../tables/ordered-table.ts';
 import { readU56, ROW_OVERHEAD_BYTES, writeU56 } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
@@ -15,6 +17,8 @@ import { addTo } from '../../tables/sums.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
 
 const UPDATED_AT = 7;
+
+const JOBS_PART = encodeUtf8(`\0${JOBS_NAMESPACE}\0`);
 
 /** Bytes before the JSON text in a row's value. */
 export const KV_HEADER_BYTES = 14;
@@ -35,10 +39,17 @@ export class KvState {
   versionFloor = 0;
   /** Rows that this engine removed for their TTL while it led. */
   expiredCount = 0;
+  /** The tenants whose rows may be records of jobs, each with the last key that this node has checked. Not replicated. */
+  readonly unadopted = new Map<string, Uint8Array | undefined>();
   #scratch = new Uint8Array(0);
 
   constructor(state: State) {
     this.table = new OrderedTable(state.feature(StateBudget));
+  }
+
+  /** The version of the next write. */
+  get nextVersion(): number {
+    return Math.max(this.lastVersion, this.versionFloor) + 1;
   }
 
   put({ key, value, version, updatedUs, expiresUs }: EffectOf<'kvPut'>): void {
@@ -72,7 +83,14 @@ export class KvState {
     const tenant = key[0] === 0 ? DEFAULT_TENANT : splitTableKey(key, 1)[0];
     addTo(this.bytesByTenant, tenant, bytes);
     addTo(this.rowsByTenant, tenant, rows);
+    if (rows > 0 && jobIdStart(key) > 0) this.unadopted.set(tenant, this.unadopted.get(tenant));
   }
+}
+
+/** Where the id begins in a key of the namespace of jobs; 0 in any other key. */
+export function jobIdStart(key: Uint8Array): number {
+  const at = key[0] === 0 ? 0 : key.indexOf(0);
+  return equalBytes(key, at, JOBS_PART, 0, JOBS_PART.length) ? at + JOBS_PART.length : 0;
 }
 
 /** Copies a row of the table into a result. */

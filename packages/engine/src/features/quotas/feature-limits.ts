@@ -4,7 +4,7 @@
 import type { CommandOf, FeatureQuota, QuotaFeature, Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { KvState } from '../kv/state.ts';
+import { kvUsageOf } from '../kv/usage.ts';
 import { Schedules } from '../schedules/state.ts';
 import { Timers } from '../timers/state.ts';
 import { refuse } from './enforce.ts';
@@ -41,13 +41,12 @@ export function refuseKvGrowth(
   const quota = quotaOf(context, 'kv');
   if (quota === undefined) return undefined;
   const { maxRows = Infinity, maxBytes = Infinity } = quota;
-  const { rowsByTenant, bytesByTenant } = context.state.feature(KvState);
-  const { tenant } = context.scope;
-  if (growth.rows > 0 && (rowsByTenant.get(tenant) ?? 0) + growth.rows > maxRows) {
+  const { count, bytes } = kvUsageOf(context.state, context.scope.tenant);
+  if (growth.rows > 0 && count + growth.rows > maxRows) {
     const message = `the tenant may have ${maxRows} KV rows and permits: delete keys, or ask an operator to raise maxRows`;
     return refuse(context, { limit: 'rows', message });
   }
-  if (growth.bytes > 0 && (bytesByTenant.get(tenant) ?? 0) + growth.bytes > maxBytes) {
+  if (growth.bytes > 0 && bytes + growth.bytes > maxBytes) {
     const message = `the tenant may have ${maxBytes} bytes of KV rows: delete keys, or ask an operator to raise maxBytes of its kv quota`;
     return refuse(context, { limit: 'bytes', message });
   }

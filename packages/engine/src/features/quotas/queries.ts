@@ -6,6 +6,7 @@ import { TopList } from '../../state/top-list.ts';
 import type { EngineView, PageFilter, Read } from '../../state/view.ts';
 import { EphemeralDeclarations } from '../ephemeral/state.ts';
 import { KvState } from '../kv/state.ts';
+import { kvUsageOf } from '../kv/usage.ts';
 import { Streams } from '../streams/state.ts';
 import { Timers } from '../timers/state.ts';
 import { Traces } from '../traces/state.ts';
@@ -68,10 +69,10 @@ export function* readQuotaRefusals(view: EngineView): Read<Record<QuotaLimit, nu
 function featureQuotasOf(state: State, tenant: string): Pick<TenantView, 'kv' | 'streams'> {
   const { ofFeature } = state.feature(Quotas);
   const [kv, streams] = [ofFeature.kv.get(tenant), ofFeature.streams.get(tenant)];
-  const { rowsByTenant, bytesByTenant } = state.feature(KvState);
+  const used = kvUsageOf(state, tenant);
   const usage = {
-    rows: rowsByTenant.get(tenant) ?? 0,
-    bytes: bytesByTenant.get(tenant) ?? 0,
+    rows: used.count,
+    bytes: used.bytes,
     timers: state.feature(Timers).usage.get(tenant)?.count ?? 0,
   };
   return {

@@ -103,7 +103,7 @@ function trimPartitions(
 ): number {
   const { state, limits } = context;
   const end = Math.min(queue.partitions.end, from.ordinal + limits.stepRowsMax);
-  const cutoffs = { anyUs: from.beforeUs, completedUs: 0 };
+  const cutoffs = { anyUs: from.beforeUs, completedUs: 0, cause: 'purged' } as const;
   let { ordinal } = from;
   for (; ordinal < end && state.openBlocks.costBytes < costEnd; ordinal += 1) {
     const row = queue.partitions.row(ordinal);

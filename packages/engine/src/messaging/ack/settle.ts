@@ -43,7 +43,7 @@ export interface Settling {
   readonly queue: QueueState;
   readonly cursorRow: number;
   readonly marks: Marks;
-  readonly command: Pick<AckCommand, 'statuses' | 'errors' | 'delaysMs'>;
+  readonly command: Pick<AckCommand, 'statuses' | 'errors' | 'delaysMs' | 'reports'>;
 }
 
 /** The status that counts at an offset. The precedence is dlq, failed, retry, completed. */
@@ -55,7 +55,10 @@ interface Mark {
 /** Settles a target and applies the effects. */
 export function settle(context: PlanContext, settling: Settling): SettleResult {
   const unstarted = countUnstarted(context.state, settling.cursorRow, settling.marks.offsets);
-  const result = moveCursor(context, settling);
+  const result =
+    settling.queue.jobCount === 0
+      ? moveCursor(context, settling)
+      : context.jobs.settling(settling, () => moveCursor(context, settling));
   if (result.isReleased) {
     const { cursors, groups } = context.state;
     const { queue, cursorRow } = settling;
@@ -158,7 +161,8 @@ function passHead(
       const retryCount = isFailed ? failures.before(offset) : failuresAt(cursor, offset);
       const letter = { partition, group, offset, retryCount, error: textOf(item) ?? DEFAULT_ERROR };
       fileDeadLetter(context, letter);
-    }
+    } else if (isFailed)
+      context.jobs.gaveUp({ partition, group, offset }, textOf(item) ?? DEFAULT_ERROR, 0);
     offset = marked + 1;
   }
   const moved = settled(movedTo(cursor, offset));

@@ -57,6 +57,7 @@ export function fileDeadLetter(context: PlanContext, letter: DeadLetter): void {
   const costBytes = Math.max(recordSize, COST_BYTES_MIN) + noticeBytes;
   context.letters.spend(costBytes);
   state.openBlocks.charge(costBytes);
+  context.jobs.gaveUp(letter, letter.error, state.nextDeadLetter);
   context.emit({
     kind: EFFECT.DEAD_LETTER_PUT,
     deadLetter: state.nextDeadLetter,

@@ -13,7 +13,7 @@ import {
   splitTenantKey,
 } from '@queen-ts/protocol';
 import type { Refused, ReplayDeadLetterCommand, ReplayDeadLetterOutcome } from '@queen-ts/protocol';
-import { NO_LANE, withOriginalId, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { NO_LANE, withOriginalId, SINCE_VERSION, originalIdOf } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { planPush } from '../push/push.ts';
@@ -75,6 +75,8 @@ export function planReplayDeadLetter(
   if (push.kind === 'refused') return push;
   const isMoved = push.statuses[0] === PUSH_STATUS.QUEUED;
   if (isMoved) context.emit({ kind: EFFECT.DEAD_LETTER_DELETE, deadLetter: number });
+  const target = isReserved ? source : context.scope.queueNamed(queue)!;
+  if (isMoved) context.jobs.replayed(originalIdOf(headers) ?? '', number, target, partition);
   if (isMoved && isReserved) {
     const name = encodeUtf8(partition);
     const copyRow = state.partitions.names.find(source.number, name, 0, name.length);

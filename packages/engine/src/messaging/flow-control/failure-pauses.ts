@@ -1,10 +1,12 @@
 // `pauseOnFailure`: pauses a partition for a group instead of giving up its message. The message keeps its
 // counts, so after a resume it gets one more try.
 
+import type { GroupAt } from '../../state/job-events.ts';
 import { BY_FAILURE, PartitionPauses } from '../../state/partition-pauses.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
+import type { State } from '../../state/state.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 
 const CAUSES = {
@@ -33,7 +35,7 @@ export function pauseAfterFailure(
   const owner = state.groups.get(group)!;
   const current = pauses.get(owner, state.partitions.numbers.get(partition), state.nowUs);
   if (current !== undefined && current.untilUs === undefined) return true;
-  const reason = `the message at offset ${offset} ${CAUSES[cause]}`;
+  const reason = subjectAt(offset) + CAUSES[cause];
   const pause = { sinceUs: state.nowUs, untilUs: undefined, by: BY_FAILURE, reason };
   const change = { partition, group, pause };
   // A sweep has no caller, so the tenant is that of the queue.
@@ -55,4 +57,18 @@ export function endFailurePause(context: PlanContext, group: GroupState, row: nu
   const partition = state.partitions.number.get(row);
   context.emit({ kind: 'partitionPauseSet', partition, group: group.number, pause: undefined });
   return true;
+}
+
+/** Whether the pause of a partition names the message at `offset` as its cause. */
+export function isPausedFor(state: State, { group, row }: GroupAt, offset: number): boolean {
+  return (
+    state
+      .feature(PartitionPauses)
+      .get(group, row, state.nowUs)
+      ?.reason?.startsWith(subjectAt(offset)) === true
+  );
+}
+
+function subjectAt(offset: number): string {
+  return `the message at offset ${offset} `;
 }

@@ -18,6 +18,7 @@ export function allowsBatches(state: State, group: GroupState): boolean {
     state.clusterVersion >= SINCE_VERSION.batchEntries &&
     !group.isPopMode &&
     !group.conflation &&
+    group.queue.jobCount === 0 &&
     group.handouts === 0
   );
 }

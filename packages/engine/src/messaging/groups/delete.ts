@@ -31,8 +31,11 @@ export function planDeleteGroup(
   if (group === undefined) return outcome(countedBefore, false, undefined);
   if (group.queue.isHidden && withRegistration) {
     const { cursors, deadLetters } = group;
+    const { base } = group.queue;
     if (deadLetters === 0) {
       context.emit({ kind: EFFECT.QUEUE_DELETE, queue: group.queue.number });
+      context.jobs.abandoned(group.queue, 'groupDeleted');
+      context.jobs.abandoned(base, 'groupDeleted', name);
       return outcome(cursors, true, undefined);
     }
     // The hidden queue stays for the dead letters, without its route and its copies.
@@ -73,7 +76,12 @@ function deleteRows(
     if (!isCleared) return outcome(deleted, false, ordinal);
     budget.left -= 1;
     if (row === 0) continue;
-    if (isRetired) trimPartition(context, group.queue, row, { anyUs: Infinity, completedUs: 0 });
+    if (isRetired)
+      trimPartition(context, group.queue, row, {
+        anyUs: Infinity,
+        completedUs: 0,
+        cause: 'groupDeleted',
+      });
     const partition = state.partitions.number.get(row);
     if (command.withRegistration && pauses.get(group, row, 0) !== undefined) {
       context.emit({ kind: 'partitionPauseSet', partition, group: group.number, pause: undefined });
@@ -101,6 +109,7 @@ function deleteRegistration(context: PlanContext, group: GroupState): boolean {
     revokeReceipts(context, group, true);
     if (wasRegistered) unregister(context, group);
   }
+  context.jobs.abandoned(group.queue.base, 'groupDeleted', group.name);
   return wasRegistered;
 }
 

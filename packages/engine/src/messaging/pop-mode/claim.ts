@@ -49,13 +49,14 @@ interface Taken {
 }
 
 /**
- * Claims from one partition. Returns undefined on success, or the reason why it claimed nothing.
+ * Claims from one partition. Returns undefined on success, or the reason why it claimed nothing. A number says that it
+ * has passed so many cancelled jobs instead, and must be called again.
  */
 export function claimShared(
   context: PlanContext,
   claiming: Claiming,
   target: ClaimTarget,
-): EmptyReason | undefined {
+): EmptyReason | number | undefined {
   const { state } = context;
   const { group, row } = target;
   if (claiming.messageCount >= HANDED_OUT_MAX) {
@@ -65,6 +66,9 @@ export function claimShared(
   }
   const cursorRow = ensureCursor(context, target);
   passReserved(context, target);
+  const freshFrom = state.handouts.fresh(cursorRow, state.cursors.next.get(cursorRow));
+  const passed = target.queue.jobCount && context.jobs.passCancelled(target, freshFrom);
+  if (passed > 0) return passed;
   const room = roomFor(context, claiming, target, cursorRow);
   if (room.messages <= 0) return blocked(target, room.reason);
   claiming.messagesLeft = Math.min(claiming.messagesLeft, HANDED_OUT_MAX - claiming.messageCount);
@@ -79,8 +83,9 @@ export function claimShared(
     claiming.scansLeft = 0;
     arm(state, group, row);
   }
+  const dropped = target.queue.jobCount && dropCancelled(context, target, ready);
+  if (dropped > 0) return dropped;
   if (!claiming.command.autoAck && !isolate(state, claiming, target, ready)) return 'empty';
-  const freshFrom = state.handouts.fresh(cursorRow, state.cursors.next.get(cursorRow));
   const freshCount = Math.min(room.fresh, Math.min(budget, claiming.messagesLeft) - ready.length);
   if (ready.length + freshCount === 0) return blocked(target, room.reason);
   const offsets = ready.map((it) => state.handouts.offset.get(it));
@@ -94,7 +99,51 @@ export function claimShared(
     claiming.partitionsLeft = 0;
     return 'empty';
   }
+  claimTaken(context, claiming, { target, cursorRow }, taken);
+  // Mark the partition as ready again if this claim may have left messages for another worker.
+  const freshTo = freshFrom + freshCount;
+  const isAtGap = freshCount > 0 && freshEnd(context, target, freshFrom, freshTo + 1) === freshTo;
+  if (claiming.messagesLeft === 0 || taken.isCut || isAtGap) arm(state, group, row);
+  return undefined;
+}
+
+/** Where the fresh messages of a range meet one that is reserved for another group, or is a cancelled job. */
+function freshEnd(
+  { state, jobs }: PlanContext,
+  target: ClaimTarget,
+  from: number,
+  toExclusive: number,
+): number {
+  const end = Math.min(toExclusive, unreservedEnd(state, target, from));
+  return target.queue.jobCount === 0 ? end : jobs.uncancelledEnd(target, from, end);
+}
+
+/** Settles the cancelled jobs among `ready`, and returns their number. If there are any, it gives the others back. */
+function dropCancelled(
+  { state, jobs }: PlanContext,
+  target: ClaimTarget,
+  ready: readonly number[],
+): number {
+  const kept = ready.filter(
+    (it) => jobs.passCancelled(target, state.handouts.offset.get(it)) === 0,
+  );
+  if (kept.length < ready.length) for (const it of kept) state.handouts.noteReady(it);
+  return ready.length - kept.length;
+}
+
+function claimTaken(
+  context: PlanContext,
+  claiming: Claiming,
+  { target, cursorRow }: { readonly target: ClaimTarget; readonly cursorRow: number },
+  taken: Taken,
+): void {
+  const { state } = context;
+  const { row } = target;
   const handouts = handOut(context, claiming, { target, cursorRow, offsets: taken.offsets });
+  if (target.queue.jobCount > 0) {
+    for (const { from, count } of runsOf(taken.offsets, () => true))
+      context.jobs.delivered(target, from, from + count, claiming.command.autoAck);
+  }
   const { partitions } = state;
   claiming.claims.push({
     queue: target.queue.name,
@@ -109,11 +158,6 @@ export function claimShared(
   if (taken.isCut) claiming.bytesLeft = 0;
   claiming.partitionsLeft -= 1;
   passReserved(context, target);
-  // Mark the partition as ready again if this claim may have left messages for another worker.
-  const freshTo = freshFrom + freshCount;
-  const isAtReserved = freshCount > 0 && unreservedEnd(state, target, freshFrom) === freshTo;
-  if (claiming.messagesLeft === 0 || taken.isCut || isAtReserved) arm(state, group, row);
-  return undefined;
 }
 
 /**
@@ -201,7 +245,7 @@ function roomFor(
   if (fresh >= state.partitions.tail.get(row)) return none(idle);
   if (visibleTo < 0) return none('window');
   if (visibleTo <= fresh) return none('delayed');
-  const end = Math.min(visibleTo, unreservedEnd(state, target, fresh));
+  const end = freshEnd(context, target, fresh, visibleTo);
   if (group.consumption.drain !== undefined) return none('draining');
   if (command.autoAck) return { messages, fresh: end - fresh, reason: idle };
   if (open >= maxUnsettled) return none('unsettled_cap');

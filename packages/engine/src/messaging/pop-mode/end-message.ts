@@ -55,6 +55,7 @@ export function endMessage(
     group.count('dead_letter_put_off');
     return undefined;
   }
+  const error = end.error || handout.error || REASON_TEXTS[reason]!;
   if (isFiled) {
     const { attempt, failures, firstUs, deliveredUs, worker } = handout;
     const details = new ByteWriter({ capacity: 32 });
@@ -64,10 +65,10 @@ export function endMessage(
       group: group.number,
       offset,
       retryCount: failures,
-      error: end.error || handout.error || REASON_TEXTS[reason]!,
+      error,
       details: details.written(),
     });
-  }
+  } else context.jobs.gaveUp(handout, error, 0);
   const exit = isFiled ? EXIT.DEAD_LETTERED : EXIT.DROPPED;
   group.attempts.add(handout.attempt);
   group.count(`${isFiled ? 'dead_lettered' : 'dropped'}:${endReasonName(reason)}`);

@@ -91,7 +91,7 @@ function settleItem(context: PlanContext, it: Item): void {
     return;
   }
   outcome.late[item] = isLate ? 1 : 0;
-  switch (status) {
+  switch (group.queue.jobCount === 0 ? status : context.jobs.settlingHandout(row, command, item)) {
     case ACK_STATUS.FAILED:
       return fail(context, it, { group, row });
     case ACK_STATUS.RETRY:

@@ -3,14 +3,14 @@
 
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, EmptyReason, PopCommand } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { SINCE_VERSION, JOB_LIMITS } from '@queen-ts/protocol/internal';
 import { newCursor } from '../../state/cursors.ts';
 import { unsettledRun } from '../../state/handouts.ts';
 import { incremented } from '../../state/numbers.ts';
 import { PartitionPauses } from '../../state/partition-pauses.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
-import { keepLeaseTimer, noteBackoff } from '../../state/readiness.ts';
+import { keepLeaseTimer, noteBackoff, arm } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { passReserved, unreservedEnd } from '../dead-letters/pass-reserved.ts';
 import { Reservations } from '../dead-letters/reservations.ts';
@@ -34,6 +34,8 @@ import { noteLimited, reserveSolo } from './solo.ts';
 
 /** Writing this many bytes of dead letters counts as one scan. */
 const COST_BYTES_PER_SCAN = 256;
+
+const SCANS_PER_CANCELLED = 8;
 
 /** Claims from a partition. Returns undefined if it claimed something, and otherwise the reason. */
 export function claimPartition(
@@ -60,9 +62,32 @@ function claimVisible(
   claiming: Claiming,
   target: ClaimTarget,
 ): EmptyReason | undefined {
-  const { state } = context;
+  const claim = target.group.isPopMode ? claimShared : claimOrdered;
+  if (target.queue.jobCount > 0) {
+    claiming.messagesLeft = Math.min(
+      claiming.messagesLeft,
+      Math.max(1, JOB_LIMITS.perPop - claiming.messageCount),
+    );
+  }
+  do {
+    const result = claim(context, claiming, target);
+    if (typeof result !== 'number') return result;
+    claiming.scansLeft -= result * SCANS_PER_CANCELLED;
+  } while (claiming.scansLeft > 0);
+  claiming.isCut = true;
+  arm(context.state, target.group, target.row);
+  return 'empty';
+}
+
+/** A number says that it has passed so many cancelled jobs instead, and must be called again. */
+function claimOrdered(
+  context: PlanContext,
+  claiming: Claiming,
+  target: ClaimTarget,
+): EmptyReason | number | undefined {
+  const { state, jobs } = context;
   const { group, row } = target;
-  if (group.isPopMode) return claimShared(context, claiming, target);
+  const hasJobs = target.queue.jobCount > 0;
   const { partitions, cursors } = state;
   let cursorRow = cursors.find(row, group.number);
   const blocked = blockedBy(state, group, cursorRow);
@@ -86,7 +111,9 @@ function claimVisible(
   const visibleTo = visibleEnd(state, target.queue, { row, from: start });
   if (visibleTo < 0) return 'window';
   if (start >= visibleTo) return 'delayed';
-  const end = ownEnd(state, target, start, visibleTo);
+  const uncancelledTo = hasJobs ? jobs.uncancelledEnd(target, start, visibleTo) : visibleTo;
+  if (uncancelledTo === start) return jobs.passCancelled(target, start);
+  const end = ownEnd(state, target, start, uncancelledTo);
   if (start >= end) return 'empty';
   const cursor =
     cursorRow === 0
@@ -101,10 +128,12 @@ function claimVisible(
   if (holdsForeignKey(state, claiming.command, row, taken.spans)) {
     return leaveForeign(state, claiming, target);
   }
+  if (hasJobs && claiming.command.autoAck) jobs.delivered(target, from, toExclusive, true);
   const attempt = claiming.command.autoAck
     ? commit(context, cursor, toExclusive)
     : lease(context, claiming, target, { cursor, from: start, toExclusive });
   if (claiming.command.autoAck) passReserved(context, target);
+  else if (hasJobs) jobs.delivered(target, from, toExclusive, false);
   recordClaim(state, claiming, { queue: target.queue, row, from, end: visible, attempt }, taken);
   return undefined;
 }

@@ -118,7 +118,7 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
       retryCount,
       error,
     });
-  }
+  } else context.jobs.gaveUp({ ...cursor, offset }, 'Delivered too often without an ack', 0);
   context.emit({ ...movedTo(cursor, leaseToExclusive), ...NO_ATTEMPT });
 }
 

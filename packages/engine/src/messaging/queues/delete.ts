@@ -33,7 +33,8 @@ export function planDeleteQueue(
   // Lanes are removed at once.
   chargeWork(context.state, queue.laneCount);
   noteDeleted(context, queue);
-  for (const { number } of queue.withHidden.reverse())
-    context.emit({ kind: EFFECT.QUEUE_DELETE, queue: number });
+  const deleted = queue.withHidden.reverse();
+  for (const { number } of deleted) context.emit({ kind: EFFECT.QUEUE_DELETE, queue: number });
+  for (const it of deleted) context.jobs.abandoned(it, 'queueDeleted');
   return outcome;
 }

@@ -4,6 +4,7 @@
 
 import type { PrefetchEnd } from '@queen-ts/base/internal';
 import { EFFECT } from '@queen-ts/protocol';
+import type { TrimCause } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { isOldestRouted } from '../../state/routing/routes.ts';
@@ -106,7 +107,7 @@ export function trimPartition(
   context: PlanContext,
   queue: QueueState,
   row: number,
-  cutoffs: Cutoffs,
+  cutoffs: Cutoffs & { readonly cause?: TrimCause },
 ): boolean {
   const { state } = context;
   const { left, leftBytes, through, isAll } = removalOf(state, queue, row, cutoffs);
@@ -115,6 +116,7 @@ export function trimPartition(
   if (queue.routing !== undefined && cutoffs.anyUs < Infinity)
     noteExpired(context, queue, row, left.offset);
   noteRemoved(context, queue, through);
+  const from = state.partitions.logStart.get(row);
   context.emit({
     kind: EFFECT.LOG_START,
     partition: state.partitions.number.get(row),
@@ -123,6 +125,7 @@ export function trimPartition(
     retainedBytes: leftBytes,
     oldestUs: left.oldestUs,
   });
+  if (queue.jobCount > 0) context.jobs.trimmed(row, from, cutoffs.cause ?? 'expired');
   return isAll;
 }
 

@@ -11,6 +11,12 @@ const ID = new Uint32Array(ID_WORDS);
 /** Copies that have one producer, and are all sealed or all plain. */
 export class Copies {
   count = 0;
+  /** The copies that belong to jobs. */
+  readonly jobs: {
+    readonly serial: number;
+    readonly partition: string;
+    readonly position: number;
+  }[] = [];
   readonly #body = new ByteWriter({ capacity: 1024 });
   readonly #text = new ByteWriter({ capacity: 256 });
   readonly #items: number[] = [];

@@ -98,6 +98,13 @@ function createGroup(context: PlanContext, source: QueueState, pop: NewGroup): R
     );
     // The route decides where the group starts, so the group takes every copy.
     ensureRegistered(context, hidden, { ...pop, subscription: { mode: 'all' } });
+    if (subscription.mode !== 'all')
+      context.jobs.abandoned(
+        source,
+        'subscription',
+        group,
+        subscription.mode === 'new' ? undefined : sinceUs,
+      );
     // The first pop gets the first matches. A large entry leaves them to the next cycle.
     if (context.payload.length === 0) planRouting(context);
     return undefined;

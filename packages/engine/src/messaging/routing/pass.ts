@@ -43,6 +43,9 @@ const TEST_BYTES = 16;
 /** The cost of sealing a copy. */
 const SEAL_BYTES = 2048;
 
+/** The cost of finding and changing a message's job. */
+const JOB_COST_BYTES = 2048;
+
 /** What may still be read and written in this step, in bytes. */
 export interface Budget {
   left: number;
@@ -216,13 +219,28 @@ export class Pass {
     const message = this.#message;
     const rule = ruleFor(reader.route, source, append, message.ordinal);
     try {
-      if (rule?.matches(message) === true) this.#copy(reader, rule);
+      const partition = rule?.matches(message) === true ? this.#copy(reader, rule) : undefined;
+      if (source.jobCount > 0) this.#noteJob(reader, append, partition);
     } catch (error) {
       if (!(error instanceof BrokerError)) throw error;
       // The copies before this message are good.
       if (!this.#storeFor(reader)) return;
       this.#leave(reader, error.message, progressAt(append, message.ordinal));
     }
+  }
+
+  /** @param partition that of the copy which the reader has just got, if any. */
+  #noteJob({ route, copies }: Reader, append: Append, partition: string | undefined): void {
+    const { block, ordinal } = this.#message;
+    const serial = this.#context.jobs.routed(
+      route.queue,
+      append.partition,
+      block.baseOffset + ordinal,
+      partition !== undefined,
+    );
+    this.#budget.left -= JOB_COST_BYTES;
+    if (serial !== 0)
+      copies!.jobs.push({ serial, partition: partition!, position: copies!.count - 1 });
   }
 
   /** The value of `partitionBy`, with a number as text. */
@@ -234,14 +252,15 @@ export class Pass {
     return this.#message.numberText(stored.partitionBy);
   }
 
-  #copy(reader: Reader, rule: Rule<QueueState>): void {
+  /** Returns the partition of the copy, if it has one. */
+  #copy(reader: Reader, rule: Rule<QueueState>): string | undefined {
     const message = this.#message;
     const { queue } = reader.route;
     const partition =
       rule.partitionOf === undefined ? message.partition : nameOf(this.#keyOf(rule), queue);
     if (partition === undefined) {
       reader.unrouted += 1;
-      return;
+      return undefined;
     }
     const wasSealed = isSealed(message.block);
     // A hidden queue has the name of its source, so the stored seal is valid there too.
@@ -259,6 +278,7 @@ export class Pass {
     const bytes = MESSAGE_BYTES + message.block.frameSize(message.ordinal);
     this.#batchBytes += bytes;
     this.#budget.left -= bytes + (mustSeal ? SEAL_BYTES : 0);
+    return partition;
   }
 
   #store(progress: Progress): void {
@@ -350,6 +370,9 @@ function appendCopies(context: PlanContext, { queue }: Route, copies: Copies): s
   const push = copies.toPush(queue.key, context.state.identity!.hashKey);
   const mayNotFit = context.spent.partition || context.partitionRoom < copies.count;
   const problem = mayNotFit ? checkPush(context, push) : undefined;
-  if (problem === undefined) planUnchargedPush(context, push);
-  return problem?.message;
+  if (problem !== undefined) return problem.message;
+  const { offsets } = planUnchargedPush(context, push);
+  for (const { serial, partition, position } of copies.jobs)
+    context.jobs.copied(serial, queue, partition, offsets[position]!);
+  return undefined;
 }

@@ -2,7 +2,7 @@
 // §5). Effects cannot be undone, so every check runs first, in that order, and nothing can fail
 // afterwards.
 
-import { assert } from '@queen-ts/base';
+import { assert, utf8Size } from '@queen-ts/base';
 import {
   ACK_ERROR,
   ACK_LEASE,
@@ -97,7 +97,7 @@ export function planTransaction(
   if (fenced !== undefined) return fenced;
   const problem = push === undefined ? undefined : checkPush(context, push);
   if (problem !== undefined) return { kind: 'rolledBack', transactionId, ...problem };
-  const overQuota = push && context.quotas.refusePush(context, push, demandOf);
+  const overQuota = refuseStoring(context, command);
   if (overQuota !== undefined) return overQuota;
   const riders = command.riders === undefined ? [] : prepareRiders(context, command.riders);
   if ('kind' in riders) {
@@ -154,6 +154,16 @@ function examineAck(
   return { command, verdicts, targets, paired };
 }
 
+function refuseStoring(
+  context: PlanContext,
+  { push, acks, settles = [] }: TransactionCommand,
+): Refused | undefined {
+  const ofPush = push && context.quotas.refusePush(context, push, demandOf);
+  return context.state.jobCount === 0
+    ? ofPush
+    : (ofPush ?? context.jobs.refuseReports([...acks, ...settles]));
+}
+
 /** Checks the receipts and leases in `requiredLeases` that the acks have not checked. */
 function checkFences(
   context: PlanContext,
@@ -187,8 +197,10 @@ function acksCost(
   for (const { command, targets } of acks) {
     bytes += targets.length * SETTLED_BYTES + command.itemCount * ACK_ITEM_BYTES;
     work += command.itemCount * WORK.MESSAGE;
+    bytes += reportBytes(command);
     for (const { settling } of targets) work += partitionWork(settling.queue);
   }
+  for (const settle of settles) bytes += reportBytes(settle);
   const partitions = new Set<number>();
   for (const { receipts, itemCount } of settles) {
     bytes += itemCount * SETTLED_BYTES;
@@ -201,6 +213,10 @@ function acksCost(
     work += partitionWork(state.queueOf(state.partitions.numbers.get(partition))!);
   }
   return { bytes, work };
+}
+
+function reportBytes({ reports = [] }: AckCommand | SettleCommand): number {
+  return reports.reduce((sum, it) => sum + SETTLED_BYTES + utf8Size(it?.result ?? ''), 0);
 }
 
 function without({ partition, items }: AckTarget, pairs: PairedItems): AckTarget {

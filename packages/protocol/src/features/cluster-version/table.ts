@@ -74,6 +74,7 @@ export const SINCE_VERSION = {
   livePreset: 6,
   generations: 6,
   longSteps: 6,
+  jobs: 6,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

@@ -114,7 +114,10 @@ const OUTCOME = {
 };
 
 /** A row in a result. */
-export type KvRow = ReturnType<typeof ROW.load>;
+export type KvRow = ReturnType<typeof ROW.load> & {
+  /** Set for the record of a job. Its value is never remembered, because it may be encrypted or erased. */
+  readonly isPrivate?: true;
+};
 /** The result of one operation. */
 export type KvResult = ReturnType<typeof RESULT.load>;
 /** The required operation that lost. */
@@ -133,6 +136,7 @@ const KV_OUTCOME: StoredRecord<KvOutcome> = {
   store(outcome) {
     let lengthLeft = REMEMBERED_VALUE.lengthSum;
     const trimmed = (row: KvRow): KvRow => {
+      if (row.isPrivate) return { ...row, value: undefined };
       const length = row.value?.length ?? 0;
       if (length <= REMEMBERED_VALUE.length) return row;
       lengthLeft -= length;

@@ -8,6 +8,9 @@ import type { AckCommand, AckStatus } from '../../commands/commands.ts';
 import type { PartitionColumn } from '../../commands/ids.ts';
 import type { Refused } from '../../commands/outcomes.ts';
 import { isWidePartition, readPartitionId } from '../../commands/partition-id.ts';
+import type { JobReport } from '../../features/jobs/convention.ts';
+import { jobIdIn } from '../../features/jobs/convention.ts';
+import { REPORT_FIELD_NAMES, readReport } from '../../features/jobs/report.ts';
 import { refuse } from '../../input/refusal.ts';
 import { readInteger } from '../../input/values.ts';
 import { OPEN_OBJECT } from '../../json/characters.ts';
@@ -31,10 +34,11 @@ const FIELD = {
   RECEIPT: 5,
   DELAY: 6,
   QUEUE: 7,
+  /** The first of `REPORT_FIELD_NAMES`. */
+  REPORT: 8,
 } as const;
 
-/** Member names of an item; a single ack has them at the top level. */
-export const ACK_FIELD_NAMES = [
+const PLAIN_FIELD_NAMES = [
   'transactionId',
   'partitionId',
   'leaseId',
@@ -44,9 +48,14 @@ export const ACK_FIELD_NAMES = [
   'delayMs',
   'queue',
 ];
+
+/** Member names of an item; a single ack has them at the top level. */
+export const ACK_FIELD_NAMES = [...PLAIN_FIELD_NAMES, ...REPORT_FIELD_NAMES];
 const ITEM_NAMES = new NameSet(ACK_FIELD_NAMES);
 /** With those that stand beside an item in a single ack and in a transaction. */
-const NAMES_AROUND_ITEM = new NameSet([...ACK_FIELD_NAMES, 'consumerGroup', 'type', 'answer']);
+const AROUND = ['consumerGroup', 'type', 'answer'];
+const NAMES_AROUND_ITEM = new NameSet([...PLAIN_FIELD_NAMES, ...AROUND]);
+const NAMES_AROUND_JOB = new NameSet([...ACK_FIELD_NAMES, ...AROUND]);
 
 /** Spellings of a status, and what each means. */
 const STATUS_NAMES = new NameSet(['completed', 'failed', 'retry', 'dlq', 'success', 'acked', 'ok']);
@@ -89,6 +98,7 @@ export type AckColumns = Pick<
   | 'statuses'
   | 'errors'
   | 'delaysMs'
+  | 'reports'
 >;
 
 /** The error text for a request with too many acks. */
@@ -111,6 +121,8 @@ export class AckItems {
   hasErrorWithoutStatus = false;
   /** Whether an item without a receipt has a `delayMs` that is not a number. */
   hasInvalidDelay = false;
+  /** Whether an item has a report, and a transaction id that no job has. */
+  hasStrayReport = false;
 
   readonly #slab = new Slab();
   readonly #spans = new MemberSpans(ITEM_NAMES, FIELD.TRANSACTION_ID);
@@ -124,6 +136,7 @@ export class AckItems {
   #txnUuids = new Uint32Array(ITEMS_INITIAL * ID_WORDS);
   #statuses = new Uint8Array(ITEMS_INITIAL);
   #errors = new Map<number, string>();
+  #reports: Map<number, JobReport> | undefined = undefined;
   #receipts: Map<number, SentReceipt> | undefined = undefined;
   /** Of items without a receipt. */
   #delaysMs: Map<number, number> | undefined = undefined;
@@ -140,6 +153,8 @@ export class AckItems {
     this.problem = undefined;
     this.hasErrorWithoutStatus = false;
     this.hasInvalidDelay = false;
+    this.hasStrayReport = false;
+    this.#reports = undefined;
     this.#delaysMs = undefined;
     this.#spans.clear();
     this.#pattern.clear();
@@ -190,6 +205,9 @@ export class AckItems {
       this.#setReceipt(position, spans);
     }
     if (!spans.isNone(this.scanner.bytes, FIELD.DELAY)) this.#setDelay(position, spans);
+    const { starts } = spans;
+    if (Math.max(starts[FIELD.REPORT]!, starts[FIELD.REPORT + 1]!, starts[FIELD.REPORT + 2]!) >= 0)
+      this.#setReport(position, spans);
     this.#statuses[position] = spans.isNone(this.scanner.bytes, FIELD.STATUS)
       ? this.#statusWithoutField(spans, start)
       : this.status(spans);
@@ -222,6 +240,9 @@ export class AckItems {
         errors.size === 0
           ? undefined
           : Array.from({ length: count }, (_, position) => errors.get(position) ?? null),
+      ...(this.#reports && {
+        reports: Array.from({ length: count }, (_, at) => this.#reports!.get(at) ?? null),
+      }),
       ...(delaysMs && {
         delaysMs: Float64Array.from({ length: count }, (_, at) => delaysMs.get(at) ?? -1),
       }),
@@ -266,8 +287,9 @@ export class AckItems {
     return this.count++;
   }
 
-  /** Whether no item so far has an error text, a receipt or a delay. */
+  /** Whether no item so far has an error text, a receipt, a delay or a report. */
   #isPlain(): boolean {
+    if (this.#reports !== undefined || this.hasStrayReport) return false;
     return this.#errors.size === 0 && this.#receipts === undefined && this.#delaysMs === undefined;
   }
 
@@ -403,9 +425,26 @@ export class AckItems {
     else (this.#delaysMs ??= new Map()).set(position, delayMs);
   }
 
+  /** A replayed dead letter may be a job, and so may a message that only its receipt names. */
+  #setReport(position: number, spans: MemberSpans): void {
+    const { bytes } = this.scanner;
+    const transactionId = spans.name(bytes, FIELD.TRANSACTION_ID);
+    const id = jobIdIn(transactionId ?? '');
+    if (id === undefined) this.scanner.needsReview = true;
+    if (id === undefined && transactionId?.startsWith('dlq:') === false) {
+      this.hasStrayReport = true;
+      return;
+    }
+    const report = readReport(bytes, spans, FIELD.REPORT, id);
+    if ('kind' in report) this.problem ??= report;
+    else (this.#reports ??= new Map()).set(position, report);
+  }
+
   #statusWithoutField(spans: MemberSpans, start: number): AckStatus {
+    const names =
+      this.#reports?.get(this.count - 1)?.id === undefined ? NAMES_AROUND_ITEM : NAMES_AROUND_JOB;
     const { scanner } = this;
-    if (scanner.needsReview && hintsAtFailure(scanner, start, NAMES_AROUND_ITEM)) {
+    if (scanner.needsReview && hintsAtFailure(scanner, start, names)) {
       return ACK_STATUS.UNKNOWN;
     }
     const { bytes } = scanner;

@@ -8,6 +8,7 @@ import { ACK_STATUS } from '../../commands/commands.ts';
 import type { AckCommand } from '../../commands/commands.ts';
 import type { PartitionColumn } from '../../commands/ids.ts';
 import type { Refused } from '../../commands/outcomes.ts';
+import { REPORT_WITHOUT_JOB } from '../../features/jobs/report.ts';
 import { nameBudgetError } from '../../input/names.ts';
 import { nameWarning } from '../../input/odd-names.ts';
 import { refuse, refuseMalformed } from '../../input/refusal.ts';
@@ -91,6 +92,7 @@ export function parseAck(
     const result = read(items, context, findings);
     if (findings !== undefined) findings.needsReview = items.scanner.needsReview;
     if (items.hasErrorWithoutStatus) findings?.warn(ERROR_WITHOUT_STATUS);
+    if (items.hasStrayReport) findings?.warn(REPORT_WITHOUT_JOB);
     if (items.hasInvalidDelay) findings?.warn(INVALID_DELAY);
     return result;
   } catch (error) {

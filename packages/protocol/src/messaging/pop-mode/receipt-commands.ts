@@ -2,6 +2,7 @@
 // rest. A command without effects never enters the log.
 
 import type { PartitionColumn } from '../../commands/ids.ts';
+import type { JobReport } from '../../features/jobs/convention.ts';
 import type { ConsumptionMode, PopOptions } from './pop-mode.ts';
 import type { ReclaimProgress, RenewProgress, SettleProgress } from './receipt-outcomes.ts';
 
@@ -26,6 +27,8 @@ export interface SettleCommand {
   readonly delaysMs: Float64Array;
   /** Error texts, or null where an item has none; undefined when none has any. */
   readonly errors: readonly (string | null)[] | undefined;
+  /** What the items say about their jobs; absent when none does. Needs cluster version 6. */
+  readonly reports?: readonly (JobReport | null)[];
   /** `next` of the step before; absent at the first one, and never sent. */
   readonly from?: SettleProgress;
 }

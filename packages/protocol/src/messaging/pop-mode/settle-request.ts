@@ -34,6 +34,9 @@ export function ackOfItems(command: AckCommand, positions: readonly number[]): A
     statuses: Uint8Array.from(positions, (position) => command.statuses[position]!),
     errors: errors && positions.map((position) => errors[position] ?? null),
     ...(delaysMs && { delaysMs: Float64Array.from(positions, (position) => delaysMs[position]!) }),
+    ...(command.reports && {
+      reports: positions.map((position) => command.reports![position] ?? null),
+    }),
     ...(acceptsLate && { acceptsLate }),
   };
 }
@@ -53,6 +56,10 @@ export function settleOfItems(
     group: namedGroup,
     itemCount: items.length,
     receipts: fields,
+    ...(command.reports && {
+      reports: positions.map((position) => command.reports![position] ?? null),
+    }),
+
     partitions: partitionColumn(positions.map((position) => command.partitions[position]!)),
     ...(queues.some((queue) => queue !== null) && { queues }),
     txnHashes: pickWords(command.txnHashes, positions),

@@ -12,6 +12,7 @@ import type { Id128 } from '../../commands/ids.ts';
 import type { Refused, RolledBack } from '../../commands/outcomes.ts';
 import { BrokerError, ERRORS } from '../../errors.ts';
 import type { Kinded } from '../../features/feature.ts';
+import { REPORT_WITHOUT_JOB } from '../../features/jobs/report.ts';
 import { InputError } from '../../input/input-error.ts';
 import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import { nameBudgetError } from '../../input/names.ts';
@@ -39,7 +40,7 @@ import { inferLeases, infersLease, leaseIdOf, unnamedLeases } from './transactio
 import type { SentReceipts } from './transaction-receipts.ts';
 
 const FIELD = { OPERATIONS: 0, REQUIRED_LEASES: 1 } as const;
-const FIELD_NAMES = ['operations', 'requiredLeases', 'kv', 'timers', 'positions'];
+const FIELD_NAMES = ['operations', 'requiredLeases', 'kv', 'timers', 'positions', 'jobs'];
 const FIELD_SET = new NameSet(FIELD_NAMES);
 
 const OPERATION = { TYPE: 0, ITEMS: 1, GROUP: 2, HEADERS: 3, EXPECTED_OFFSET: 4, FROM: 5 } as const;
@@ -406,6 +407,7 @@ class TransactionParser {
       // Items with a receipt are ignored when the lease of the other items is inferred.
       for (const item of items.receipts?.keys() ?? []) columns.leaseKinds[item] = ACK_LEASE.NONE;
       if (items.hasErrorWithoutStatus) this.#findings?.warn(ERROR_WITHOUT_STATUS);
+      if (items.hasStrayReport) this.#findings?.warn(REPORT_WITHOUT_JOB);
       if (items.hasInvalidDelay) this.#findings?.warn(INVALID_DELAY);
       receipts.push(items.receipts);
       acks.push({ kind: 'ack', group, ...columns });

@@ -60,7 +60,14 @@ const ack = {
       ],
     },
   },
-  errors: WRITE_ERRORS,
+  errors: [
+    ...WRITE_ERRORS,
+    'payload_too_large',
+    'encryption_key_missing',
+    'feature_gated',
+    'storage_quota_exceeded',
+    'state_full',
+  ],
 } as const satisfies Partial<HotRouteRecord>;
 
 const ROUTES: readonly HotRouteRecord[] = [

@@ -4,6 +4,7 @@
 import { ACK_ITEMS_MAX } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
 import { Count, Milliseconds, Uuid } from '../fields.ts';
+import { jobReport } from '../jobs/schemas.ts';
 import type { NamedSchemas } from '../route.ts';
 
 /** One acknowledgement. */
@@ -30,6 +31,11 @@ export const AckItem = z.object({
     .describe(
       'Shown by `explain` while the message is retried, and stored with its dead letter. What follows a line `--- stack ---` is shown apart, as the stack.',
     ),
+  ...jobReport,
+  resultFollows: z
+    .boolean()
+    .nullish()
+    .describe('The job stays `running` for up to a minute, until its worker completes it.'),
   receipt: z
     .string()
     .nullish()

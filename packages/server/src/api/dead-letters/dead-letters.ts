@@ -151,7 +151,7 @@ async function replay(
  * Submits a replay; its payload is sealed for the destination once the leader has asked for that.
  * Undefined when the dead letter is gone.
  */
-async function submitReplay(
+export async function submitReplay(
   edge: Edge,
   write: Write,
   command: ReplayDeadLetterCommand,

@@ -116,6 +116,7 @@ const PATH_PARAMETERS: Readonly<Record<string, string>> = {
   leaseId: 'Lease id returned by a pop.',
   id: 'Id of the dead letter.',
   partitionId: 'Id of the partition, as UUID or as decimal number.',
+  jobId: 'Id of the job.',
   timerKey: 'Key of the timer. It may contain slashes.',
   name: 'Name of the schedule.',
   keyId: 'Id of the key.',

@@ -46,15 +46,22 @@ export class ScopedHotBroker implements HotBroker {
   pop(command: PopCommand, options: PopOptions): Promise<Outcome> {
     const scoped = { ...command, access: this.#access };
     if (this.#session === undefined || !options.wait) return this.#broker.pop(scoped, options);
-    return this.#popWhileValid(this.#session, scoped, options);
+    // A claim that crossed the refusal is delivered: with `autoAck` it could not be given back.
+    return this.whileValid(
+      options,
+      (own) => this.#broker.pop(scoped, own),
+      (outcome) => outcome.kind === 'pop' && outcome.claims.length > 0,
+    );
   }
 
   /** A long poll that ends with the refusal of its credential as soon as that is no longer good. */
-  async #popWhileValid(
-    session: ClientSession,
-    command: PopCommand,
-    options: PopOptions,
-  ): Promise<Outcome> {
+  protected async whileValid<O extends Pick<WaitOptions, 'signal'>, T>(
+    options: O,
+    wait: (options: O) => Promise<T>,
+    isKept: (outcome: T) => boolean,
+  ): Promise<T> {
+    const session = this.#session;
+    if (session === undefined) return wait(options);
     const signal = new ClientPresence();
     const leave = (): void => signal.leave();
     let refusal: Error | undefined;
@@ -65,10 +72,8 @@ export class ScopedHotBroker implements HotBroker {
     if (options.signal.aborted) leave();
     else options.signal.addEventListener('abort', leave, { once: true });
     try {
-      const outcome = await this.#broker.pop(command, { ...options, signal });
-      // A claim that crossed the refusal is delivered: with `autoAck` it could not be given back.
-      if (refusal === undefined || (outcome.kind === 'pop' && outcome.claims.length > 0))
-        return outcome;
+      const outcome = await wait({ ...options, signal });
+      if (refusal === undefined || isKept(outcome)) return outcome;
     } catch (error) {
       if (refusal === undefined) throw error;
     } finally {
@@ -127,7 +132,10 @@ export class ScopedBroker extends ScopedHotBroker implements Broker {
   // The arguments of the remaining members come from scoped reads, never from a request.
 
   waitForAppends(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
-    return this.#broker.waitForAppends(marks, options);
+    const wait = (own: WaitOptions): Promise<boolean> => this.#broker.waitForAppends(marks, own);
+    return marks.some((mark) => 'jobs' in mark)
+      ? this.whileValid(options, wait, () => false)
+      : wait(options);
   }
 
   diskBytesOf(queue: number, retainedBytes: number): number | undefined {

@@ -94,6 +94,8 @@ const TRANSACTION: HotRouteRecord = {
   errors: [
     ...STORE_ERRORS,
     'maintenance',
+    'job_not_found',
+    'reading_queue',
     'cluster_version',
     'encryption_key_mismatch',
     'kv_disabled',

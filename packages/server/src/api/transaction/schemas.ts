@@ -5,6 +5,7 @@ import { ACK_ITEMS_MAX } from '@queen-ts/protocol/internal';
 import { z } from 'zod';
 import { AckItem } from '../ack/schemas.ts';
 import { Count, Offset, SentHeaders, Uuid } from '../fields.ts';
+import { JobSubmission, SubmittedJob } from '../jobs/schemas.ts';
 import { KV_PRECONDITION, KvOperation, KvResult } from '../kv/schemas.ts';
 import { PushItem } from '../push/schemas.ts';
 import type { NamedSchemas } from '../route.ts';
@@ -82,6 +83,7 @@ export const TransactionBody = z.object({
   kv: z.array(KvOperation).optional().describe('At most 64 operations, and no `getPrefix`.'),
   timers: z.array(TimerOperation).optional(),
   positions: z.array(Position).optional(),
+  jobs: z.array(JobSubmission).optional(),
 });
 
 /** What became of one part. */
@@ -109,6 +111,7 @@ const TransactionResult = z.union([
   KvResult.extend({ ...RIDER_RESULT, type: z.literal('kv') }),
   TimerResult.extend({ ...RIDER_RESULT, type: z.literal('timer') }),
   z.object({ ...RIDER_RESULT, type: z.literal('position'), success: z.literal(true) }),
+  SubmittedJob.extend({ ...RIDER_RESULT, type: z.literal('job') }),
 ]);
 
 /** Everything was done. */
@@ -118,7 +121,7 @@ const Committed = z.object({
   results: z
     .array(TransactionResult)
     .describe(
-      'One result per ack and per pushed item, then those of `kv`, `timers` and `positions`.',
+      'One result per ack and per pushed item, then those of `kv`, `timers`, `positions` and `jobs`.',
     ),
   pushed: Count.optional().describe(
     'Only if a binary body asks for counts, like `duplicate` and `acked`. They replace the results of pushes and acks.',

@@ -15,7 +15,7 @@ import type {
   TimersCommand,
   TransactionCommand,
 } from '@queen-ts/protocol';
-import type { ProduceCommand, PutScheduleCommand } from '@queen-ts/protocol/internal';
+import type { ProduceCommand, PutScheduleCommand, JobsCommand } from '@queen-ts/protocol/internal';
 import { encodeUtf8, formatUuid } from '@queen-ts/base';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { EncryptionSettings } from '../../config/encryption-settings.ts';
@@ -23,6 +23,7 @@ import { paced } from '../../system/paced.ts';
 import { KeyRing } from './key-ring.ts';
 import { SEAL_SIZE } from './payload-cipher.ts';
 import type { PayloadCipher } from './payload-cipher.ts';
+import { sealJobs } from './seal-jobs.ts';
 import { sealPush } from './seal-push.ts';
 import { sealSchedule } from './seal-schedule.ts';
 import { scheduledQueues, sealTimers } from './seal-timers.ts';
@@ -46,6 +47,7 @@ const NO_KEY_ID = new Uint8Array(0);
 
 /** A command that may bring messages. */
 type Pushing =
+  | JobsCommand
   | ProduceCommand
   | PushCommand
   | PutScheduleCommand
@@ -176,12 +178,14 @@ export class Encryption {
     if (command.kind === 'schedule')
       return sealSchedule(command, sealer, this.#settings.encryptionKey);
     if (command.kind === 'timers') return paced(this.#clock, sealTimers(command, sealer));
+    if (command.kind === 'jobs') return paced(this.#clock, sealJobs(command, sealer));
     const push = command.push && (await this.#sealPush(command.push, encrypts));
     if (command.kind === 'streamCycle') return { ...command, push };
-    const timers = timersOf(command);
-    if (timers === undefined) return { ...command, push };
-    const sealed = await paced(this.#clock, sealTimers(timers, sealer));
-    return { ...command, push, riders: command.riders!.map((it) => (it === timers ? sealed : it)) };
+    if (command.riders === undefined) return { ...command, push };
+    const riders = [];
+    for (const it of command.riders)
+      riders.push(bringsMessages(it) ? await this.#seal(it, encrypts) : it);
+    return { ...command, push, riders };
   }
 
   async #sealPush(push: PushCommand, encrypts: (queue: string) => boolean): Promise<PushCommand> {
@@ -200,13 +204,16 @@ function queuesOf(command: Pushing): readonly string[] {
   if (command.kind === 'produce') return command.batches.flatMap(({ push }) => push.queues);
   if (command.kind === 'schedule') return [command.definition.queue];
   if (command.kind === 'timers') return scheduledQueues(command);
+  if (command.kind === 'jobs') return command.items.map(({ queue }) => queue);
   const pushed = command.push?.queues ?? [];
-  const timers = command.kind === 'transaction' ? timersOf(command) : undefined;
-  return timers === undefined ? pushed : [...pushed, ...scheduledQueues(timers)];
+  const riders = command.kind === 'transaction' ? command.riders : undefined;
+  return riders === undefined
+    ? pushed
+    : [...pushed, ...riders.filter(bringsMessages).flatMap(queuesOf)];
 }
 
-function timersOf({ riders }: TransactionCommand): TimersCommand | undefined {
-  return riders?.find((rider): rider is TimersCommand => rider.kind === 'timers');
+function bringsMessages(rider: { readonly kind: string }): rider is TimersCommand | JobsCommand {
+  return rider.kind === 'timers' || rider.kind === 'jobs';
 }
 
 /** Whether the leader wants the payloads sealed. */

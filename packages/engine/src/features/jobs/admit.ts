@@ -1,0 +1,194 @@
+// Decides which jobs of a submit can be stored, before the first effect.
+
+import { utf8Size } from '@queen-ts/base';
+import type { Refused } from '@queen-ts/protocol';
+import { SEALING, shown } from '@queen-ts/protocol';
+import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
+import { mintedJobId } from '@queen-ts/protocol/internal';
+import { refusePaused } from '../../messaging/push/paused.ts';
+import type { ItemError } from '../../messaging/push/push-plan.ts';
+import { encryptionRequired, missingKey } from '../../messaging/push/sealing.ts';
+import { refuseOverQueueLimit } from '../../messaging/queues/create.ts';
+import { commitAlone } from '../../messaging/transaction/riders.ts';
+import { APPEND_BYTES, LANE_APPEND_BYTES, newQueueCost } from '../../state/cost.ts';
+import type { PartitionAddress, PreparedRider } from '../../state/feature-types.ts';
+import { PARTITIONS_FULL, noNumberLeft } from '../../state/numbers.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { QueueState } from '../../state/queue-state.ts';
+import { OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
+import { WORK, partitionWork } from '../../state/work.ts';
+import { refuseDemandOverQuota } from '../quotas/enforce.ts';
+import { refuseBeyondHorizon, refuseKvGrowth } from '../quotas/feature-limits.ts';
+import { jobNotFound, plannedJob } from './access.ts';
+import { plainJobRow } from './adopt.ts';
+import { rowNamed } from './places.ts';
+import { Jobs } from './state.ts';
+import { Submission, jobOfAlias } from './submit.ts';
+import { JOB_BYTES } from './write.ts';
+
+/** What a side row takes beside its tenant and value. */
+const SIDE_BYTES = 48;
+
+/** Plans `POST /jobs`, whose items fail each by itself. */
+export function planJobs(context: PlanContext, command: JobsCommand): JobsOutcome | Refused {
+  const decision = prepareJobs(context, command, false);
+  return decision.kind === 'refused' ? decision : commitAlone(context, decision);
+}
+
+/** Decides a submit. If it `isAtomic`, the refusal of one item is that of all. */
+export function prepareJobs(
+  context: PlanContext,
+  command: JobsCommand,
+  isAtomic = true,
+): PreparedRider<JobsOutcome> | Refused {
+  const admission = new Admission(context, command);
+  const ids = command.items.map((item, i) => item.id ?? mintedJobId(command.idBase, i));
+  const refused: JobsOutcome['refused'][number][] = [];
+  for (const [position, item] of command.items.entries()) {
+    const refusal = admission.add(item, ids[position]!);
+    if (refusal === undefined) continue;
+    const { code, message } = refusal;
+    if (isAtomic || code === 'encryption_required')
+      return { kind: 'refused', code, message: `jobs[${position}]: ${message}` };
+    refused.push({ position, code, error: message });
+  }
+  const { growthBytes, bytes, work, partitions } = admission;
+  return (
+    refusePaused(context) ??
+    admission.refusal() ?? {
+      kind: 'prepared',
+      growthBytes,
+      cost: { bytes: bytes + growthBytes, work },
+      partitions: [...partitions.values()],
+      commit() {
+        const submission = new Submission(context, command);
+        const skipped = new Set(refused.map(({ position }) => position));
+        for (const [position, id] of ids.entries())
+          if (!skipped.has(position)) submission.add(position, id);
+        submission.flush();
+        return { kind: 'jobs', idBase: command.idBase, found: submission.found, refused };
+      },
+    }
+  );
+}
+
+/** Sums up what the items need. */
+class Admission {
+  growthBytes = 0;
+  bytes = 0;
+  work = 0;
+  /** The partitions that do not exist yet. */
+  readonly partitions = new Map<string, PartitionAddress>();
+  readonly #newQueues = new Set<string>();
+  readonly #ids = new Set<string>();
+  readonly #context: PlanContext;
+  readonly #subBytes: number;
+  #rows = 0;
+
+  constructor(context: PlanContext, { producerSub }: JobsCommand) {
+    this.#context = context;
+    this.#subBytes = utf8Size(producerSub ?? '');
+  }
+
+  add(item: JobItem, id: string): ItemError | undefined {
+    const { state, scope } = this.#context;
+    const isTaken =
+      state.feature(Jobs).serialOf(scope.tenant, id) !== 0 ||
+      plainJobRow(state, scope.tenant, id) !== undefined;
+    if (isTaken && plannedJob(this.#context, id) === undefined)
+      return { code: 'bad_request', message: `the id ${shown(id)} is taken: choose another` };
+    if (!isTaken && jobOfAlias(scope, item) === undefined) {
+      const queue = scope.queueNamed(item.queue);
+      const refusal =
+        this.#refuseWait(item) ?? this.#refuseQueue(item, queue) ?? this.#reserve(item, queue);
+      if (refusal !== undefined) return refusal;
+      this.#count(item, id, queue);
+    }
+    this.#ids.add(id);
+    return undefined;
+  }
+
+  /** A submit that only repeats earlier ones always passes. */
+  refusal(): Refused | undefined {
+    if (this.#rows === 0) return undefined;
+    const context = this.#context;
+    const { entryBytesMax } = context.limits;
+    if (this.bytes > entryBytesMax) {
+      const message = `the jobs of one request may total at most ${entryBytesMax} bytes: split it`;
+      return { kind: 'refused', code: 'too_large', message };
+    }
+    const bytes = this.bytes + this.growthBytes + this.partitions.size * OBJECT_BYTES.PARTITION;
+    return (
+      refuseDemandOverQuota(context, { queues: this.#newQueues, bytes }) ??
+      refuseKvGrowth(context, { rows: this.#rows, bytes: this.growthBytes })
+    );
+  }
+
+  #refuseWait({ dependsOn, delayUs }: JobItem): ItemError | undefined {
+    const unknown = dependsOn.find(
+      (id) => !this.#ids.has(id) && plannedJob(this.#context, id) === undefined,
+    );
+    if (unknown === undefined)
+      return delayUs === 0 ? undefined : refuseBeyondHorizon(this.#context, delayUs);
+    const { code, message } = jobNotFound(unknown);
+    return { code, message: `dependsOn: ${message}` };
+  }
+
+  #refuseQueue(
+    { queue: name, sealing }: JobItem,
+    queue: QueueState | undefined,
+  ): ItemError | undefined {
+    if (queue === undefined)
+      return this.#newQueues.has(name)
+        ? undefined
+        : refuseOverQueueLimit(this.#context, name, this.#newQueues.size);
+    if (queue.isReader || queue.isHidden)
+      return {
+        code: 'reading_queue',
+        message: `queue "${name}" reads other queues: submit to one of its sources`,
+      };
+    return queue.options.encryptionEnabled && sealing === SEALING.NONE
+      ? encryptionRequired(name)
+      : missingKey(queue, sealing);
+  }
+
+  #reserve(item: JobItem, queue: QueueState | undefined): ItemError | undefined {
+    const context = this.#context;
+    if (rowNamed(context.state, queue, item.partition) !== 0) return undefined;
+    const address = JSON.stringify([item.queue, item.partition]);
+    if (context.spent.partition) return noNumberLeft('partition');
+    if (!this.partitions.has(address) && this.partitions.size >= context.partitionRoom)
+      return PARTITIONS_FULL;
+    this.partitions.set(address, item);
+    if (queue === undefined) this.#newQueues.add(item.queue);
+    return undefined;
+  }
+
+  #count(item: JobItem, id: string, queue: QueueState | undefined): void {
+    const { dependsOn, group = '', key = '' } = item;
+    const { tenant } = this.#context.scope;
+    const names =
+      2 * (id.length + tenant.length) +
+      utf8Size(item.queue) +
+      utf8Size(item.partition) +
+      utf8Size(group) +
+      utf8Size(key);
+    const message = names + this.#subBytes + item.headers.length + item.payload.length;
+    const sideBytes = SIDE_BYTES + tenant.length;
+    this.#rows += 1;
+    this.bytes +=
+      message +
+      APPEND_BYTES +
+      (queue === undefined ? newQueueCost(item.queue).bytes : 0) +
+      (queue?.laneCount ? LANE_APPEND_BYTES : 0);
+    this.work +=
+      (queue === undefined ? WORK.NEW_QUEUE : partitionWork(queue)) + dependsOn.length * WORK.ROW;
+    this.growthBytes +=
+      JOB_BYTES +
+      names +
+      (key === '' ? 0 : SIDE_BYTES) +
+      (item.transactionId === undefined ? 0 : sideBytes);
+    if (item.delayUs + dependsOn.length > 0) this.growthBytes += 3 * sideBytes + message;
+    for (const dependency of dependsOn) this.growthBytes += sideBytes + dependency.length;
+  }
+}

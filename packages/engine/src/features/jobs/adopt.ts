@@ -1,0 +1,220 @@
+// Makes jobs of the records that release 0.4.0 writes as KV rows: at once for a new row, and in the background for
+// those from before the upgrade. Such a record does not say where its message is, so that is searched by its time.
+
+import { encodeUtf8, hash128 } from '@queen-ts/base';
+import { ID_WORDS, KV_LIMITS, readInstant } from '@queen-ts/protocol';
+import type { KvRow } from '@queen-ts/protocol';
+import {
+  JOBS_NAMESPACE,
+  SINCE_VERSION,
+  isJobId,
+  jobIdIn,
+  jobTransactionId,
+  parseJobValue,
+} from '@queen-ts/protocol/internal';
+import type { JobValue } from '@queen-ts/protocol/internal';
+import { readDeadLetter } from '../../messaging/dead-letters/record.ts';
+import { openBlock } from '../../messaging/stored-blocks.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { QueueState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
+import type { Scope } from '../../state/tenancy/scope.ts';
+import { WORK, chargeWork } from '../../state/work.ts';
+import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
+import { KvState, kvRowOf } from '../kv/state.ts';
+import { numbersKey } from './keys.ts';
+import { isAwaited, placeAt, rowNamed } from './places.ts';
+import { JOB_FLAG, isJobFor, isOpenState, newJob } from './record.ts';
+import type { Job, JobPlace } from './record.ts';
+import { plainError, sealSecret } from './secrets.ts';
+import { Jobs } from './state.ts';
+import { changedJob, storeJob } from './write.ts';
+
+/** A record and its message were written in one entry, whose appends are stamped a microsecond apart. */
+const STAMP_SLACK_US = 1_000_000;
+
+const SEARCHED_MAX = { blocks: 1024, queues: 64, deadLetters: 4096 };
+
+/** The KV row that has the key of a job, and has not become one. */
+export function plainJobRow(state: State, tenant: string, id: string): KvRow | undefined {
+  const { table } = state.feature(KvState);
+  const row =
+    table.count > 0 && isJobId(id) ? table.get(tableKey(tenant, JOBS_NAMESPACE, id)) : undefined;
+  return row && row.deadlineUs > state.nowUs ? kvRowOf(row, id, true) : undefined;
+}
+
+/** Such a row as a job with the serial 0, if it is a record. */
+export function unadoptedJob(
+  { state, tenant }: Pick<Scope, 'state' | 'tenant'>,
+  id: string,
+): Job | undefined {
+  const row = plainJobRow(state, tenant, id);
+  const value = row && parseJobValue(row.value!);
+  return value && jobOfValue(state, tenant, row!, value);
+}
+
+/** The job that a KV row describes, with the serial 0 and no place. */
+export function jobOfValue(
+  state: State,
+  tenant: string,
+  { key: id, version, updatedUs }: KvRow,
+  value: JobValue,
+): Job {
+  const dateUs = value.submittedAt === undefined ? undefined : readInstant(value.submittedAt);
+  const submittedUs =
+    dateUs === undefined
+      ? updatedUs
+      : Math.max(1, Math.min(updatedUs, state.calendar.logUs(dateUs)));
+  const job = newJob({ serial: 0, tenant, id, submittedUs }, { ...value, key: undefined });
+  const hasRun = ['running', 'completed', 'failed'].includes(value.state);
+  return changedJob(state, job, {
+    ...secretsOfValue(state, job, value),
+    state: value.state,
+    version,
+    updatedUs,
+    enteredUs: submittedUs,
+    attempts: Number(hasRun),
+    startedUs: value.state === 'running' ? updatedUs : 0,
+    flags: value.state === 'running' ? JOB_FLAG.KV_WORKER : 0,
+  });
+}
+
+/** The data of a KV value in its stored form. */
+export function secretsOfValue(state: State, job: Job, value: JobValue): Partial<Job> {
+  const names = ['progress', 'result', 'error', 'extra'] as const;
+  return Object.fromEntries(
+    names.map((name) => [name, value[name] && sealSecret(state, job, name, value[name])]),
+  );
+}
+
+export function hasUnadopted(state: State): boolean {
+  return state.feature(KvState).unadopted.size > 0 && state.clusterVersion >= SINCE_VERSION.jobs;
+}
+
+/** Looks at the next row. Returns false when none is left. */
+export function adoptNext(context: PlanContext): boolean {
+  if (!hasUnadopted(context.state)) return false;
+  const { unadopted, table } = context.state.feature(KvState);
+  const [tenant, after] = unadopted.entries().next().value!;
+  const [row] = table.rows({ prefix: tableKey(tenant, JOBS_NAMESPACE, ''), after });
+  if (row === undefined) return unadopted.delete(tenant);
+  unadopted.set(tenant, row.key.slice());
+  context.state.openBlocks.charge(row.value.length);
+  adoptRow(context, tenant, splitTableKey(row.key, 2)[2]!);
+  return true;
+}
+
+/** Moves a KV row to the jobs, if it is a record. */
+export function adoptRow(context: PlanContext, tenant: string, id: string): Job | undefined {
+  const job = unadoptedJob({ state: context.state, tenant }, id);
+  return job && adoptJob(context, job, plainJobRow(context.state, tenant, id)!.expiresUs);
+}
+
+/** Stores the result of {@link jobOfValue} in place of its row, with what has become of its message. */
+export function adoptJob(context: PlanContext, described: Job, expiresUs = Infinity): Job {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  const key = tableKey(described.tenant, JOBS_NAMESPACE, described.id);
+  if (state.feature(KvState).table.get(key) !== undefined) context.emit({ kind: 'kvDelete', key });
+  let serial = described.submittedUs;
+  for (
+    let left = KV_LIMITS.transaction.ops;
+    left > 0 && jobs.table.get(numbersKey(serial));
+    left -= 1
+  )
+    serial += 1;
+  // A serial is never used twice, and only one from before the upgrade is known to be unused.
+  if (described.updatedUs === state.nowUs || jobs.table.get(numbersKey(serial)))
+    serial = Math.max(serial, jobs.lastSerial + 1);
+  let job = { ...described, serial };
+  if (job.state !== 'completed') job.places = findPlaces(state, job);
+  if (isOpenState(job.state) || job.state === 'failed') job = withEnd(state, job);
+  storeJob(context, undefined, job, expiresUs);
+  return job;
+}
+
+function withEnd(state: State, job: Job): Job {
+  if (job.state !== 'failed' && isAwaited(state, job, Math.min(1, job.places.length - 1)))
+    return job;
+  const letter = findLetter(state, job);
+  if (job.state === 'failed') return { ...job, letter };
+  if (letter !== 0 || (job.error !== undefined && job.places.length > 0))
+    return changedJob(state, job, {
+      state: 'failed',
+      letter,
+      error: job.error ?? plainError('its message became a dead letter'),
+    });
+  // A copy that the search has missed may still run.
+  if (queuesOfJob(state, job).length > Math.max(1, job.places.length)) return job;
+  return changedJob(state, job, {
+    state: 'removed',
+    error: plainError('its message was gone or settled before the broker kept its record'),
+  });
+}
+
+/** The job's queue, and those that may have a copy for its group. */
+function queuesOfJob(state: State, job: Job): QueueState[] {
+  const home = state.tenants.queuesOf(job.tenant).get(job.queue);
+  const queues = new Set(home && [home]);
+  for (const source of queues) {
+    for (const { queue, group } of source.routing?.readers ?? [])
+      if (queues.size < SEARCHED_MAX.queues && (group === undefined || isJobFor(job, group)))
+        queues.add(queue);
+  }
+  return [...queues];
+}
+
+function findPlaces(state: State, job: Job): JobPlace[] {
+  const id = encodeUtf8(jobTransactionId(job.id, job.group));
+  const hash = new Uint32Array(ID_WORDS);
+  hash128(state.identity!.hashKey, id, 0, id.length, hash, 0);
+  return queuesOfJob(state, job).flatMap((queue) => {
+    const row = rowNamed(state, queue, job.partition);
+    const offset = row === 0 ? -1 : findOffset(state, row, hash, job.submittedUs);
+    return offset < 0 ? [] : placeAt(state, row, offset);
+  });
+}
+
+function findOffset(state: State, row: number, hash: Uint32Array, sinceUs: number): number {
+  const { blocks, partitions, dedup } = state;
+  const count = dedup.findInTable(partitions.number.get(row), hash, 0, 0);
+  const hinted = count === 0 ? -1 : dedup.candidate(count - 1);
+  const from =
+    hinted >= partitions.logStart.get(row) ? hinted : blocks.firstSince(row, sinceUs)?.baseOffset;
+  let record = from === undefined ? undefined : blocks.firstAtOrAfter(row, from);
+  for (let left = SEARCHED_MAX.blocks; left > 0 && record !== undefined; left -= 1) {
+    const { baseOffset, createdUs } = record;
+    const block = openBlock(state, record);
+    for (let i = 0; i < block.count; i += 1) if (block.keyEquals(i, hash, 0)) return baseOffset + i;
+    const end = baseOffset + block.count;
+    if (createdUs > sinceUs + STAMP_SLACK_US || end >= partitions.tail.get(row)) break;
+    record = blocks.firstAtOrAfter(row, end);
+  }
+  return -1;
+}
+
+/** The number of a job's dead letter, or 0. A dead letter outlasts its message. */
+function findLetter(state: State, job: Job): number {
+  const { deadLetters, groups } = state;
+  let left = SEARCHED_MAX.deadLetters;
+  for (const queue of queuesOfJob(state, job)) {
+    const row = rowNamed(state, queue, job.partition);
+    const place = job.places.find((it) => it.queue === queue.number);
+    for (
+      let it = row && deadLetters.newestOf(row);
+      it !== 0 && left > 0;
+      it = deadLetters.olderOf(it)
+    ) {
+      const work = place === undefined ? WORK.LOG_READ : 1;
+      left -= work;
+      chargeWork(state, work);
+      if (!isJobFor(job, groups.get(deadLetters.group.get(it))?.name ?? '')) continue;
+      const isOwn =
+        place === undefined
+          ? jobIdIn(readDeadLetter(state, it).transactionId) === job.id
+          : deadLetters.offset.get(it) === place.offset;
+      if (isOwn) return deadLetters.number.get(it);
+    }
+  }
+  return 0;
+}

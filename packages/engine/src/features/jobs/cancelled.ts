@@ -1,0 +1,106 @@
+// Keeps cancelled jobs from their groups. A claim ends before one, and the group passes it when it is next.
+
+import { EFFECT, EXIT } from '@queen-ts/protocol';
+import { endFailurePause, isPausedFor } from '../../messaging/flow-control/failure-pauses.ts';
+import {
+  NO_ATTEMPT,
+  movedTo,
+  readCursor,
+  released,
+  withRetries,
+} from '../../messaging/groups/cursor-row.ts';
+import { isLeased } from '../../messaging/pop-mode/handout-row.ts';
+import { newCursor } from '../../state/cursors.ts';
+import type { GroupAt } from '../../state/job-events.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { State } from '../../state/state.ts';
+import { WORK, chargeWork } from '../../state/work.ts';
+import { jobPlaceKey, jobPlaceOf } from './keys.ts';
+import { groupsAt, placeAt } from './places.ts';
+import type { Job } from './record.ts';
+import { isJobFor } from './record.ts';
+import { Jobs } from './state.ts';
+
+/** Most cancelled jobs that one call looks at. */
+const LOOKED_AT_MAX = 256;
+
+export function isCancelledAt(state: State, { group, row }: GroupAt, offset: number): boolean {
+  const jobs = state.feature(Jobs);
+  if (jobs.cancelled.count === 0) return false;
+  const place = placeAt(state, row, offset);
+  return (
+    jobs.cancelled.get(jobPlaceKey(place)) !== undefined && isJobFor(jobs.at(place)!, group.name)
+  );
+}
+
+/** See `JobEvents.uncancelledEnd`. */
+export function uncancelledEnd(
+  state: State,
+  at: GroupAt,
+  from: number,
+  toExclusive: number,
+): number {
+  const { cancelled } = state.feature(Jobs);
+  if (cancelled.count === 0) return toExclusive;
+  let offset = from;
+  for (let left = LOOKED_AT_MAX; left > 0; left -= 1) {
+    const start = placeAt(state, at.row, offset);
+    const row = cancelled.ceiling(jobPlaceKey(start));
+    const place = row && jobPlaceOf(row.key);
+    if (place?.partition !== start.partition || place.offset >= toExclusive) return toExclusive;
+    if (isCancelledAt(state, at, place.offset)) return place.offset;
+    offset = place.offset + 1;
+  }
+  return offset;
+}
+
+/** See `JobEvents.passCancelled`. */
+export function passCancelled(context: PlanContext, at: GroupAt, offset: number): number {
+  const { state } = context;
+  if (!isCancelledAt(state, at, offset)) return 0;
+  const [partition, group] = [state.partitions.number.get(at.row), at.group.number];
+  const cursorRow = state.cursors.find(at.row, group);
+  const isHandedOut = cursorRow !== 0 && state.handouts.find(cursorRow, offset) !== 0;
+  const countMax = isHandedOut ? 1 : LOOKED_AT_MAX;
+  let count = 1;
+  while (count < countMax && isCancelledAt(state, at, offset + count)) count += 1;
+  chargeWork(state, count * WORK.ROW);
+  if (cursorRow === 0) context.emit(newCursor(partition, group, offset + count));
+  else if (at.group.isPopMode)
+    context.emit({
+      kind: EFFECT.HANDOUT_SETTLE,
+      partition,
+      group,
+      offset,
+      count,
+      exit: EXIT.ACKED,
+    });
+  else {
+    const moved = released(movedTo(readCursor(state, cursorRow), offset + count));
+    context.emit({ ...withRetries(moved, { backoffUntilUs: 0 }), ...NO_ATTEMPT });
+  }
+  return count;
+}
+
+/** Passes a cancelled job that waits for a retry, and so ends the backoff or the pause that it has caused. */
+export function unblockGroup(context: PlanContext, at: GroupAt, offset: number): void {
+  const { state } = context;
+  const { group, row } = at;
+  const cursorRow = state.cursors.find(row, group.number);
+  if (cursorRow === 0 || !isCancelledAt(state, at, offset)) return;
+  const handout = state.handouts.find(cursorRow, offset);
+  const isNext =
+    offset === Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(row));
+  const isFree = group.isPopMode
+    ? handout !== 0 && !isLeased(state, handout)
+    : isNext && !state.cursors.isLeased(cursorRow, state.nowUs);
+  if (!isFree) return;
+  passCancelled(context, at, offset);
+  if (isPausedFor(state, at, offset)) endFailurePause(context, group, row);
+}
+
+/** Call it when a job has become `cancelled`. */
+export function unblockGroups(context: PlanContext, job: Job): void {
+  for (const place of job.places)
+    for (const at of groupsAt(context.state, job, place)) unblockGroup(context, at, place.offset);
+}

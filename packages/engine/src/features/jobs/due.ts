@@ -1,0 +1,88 @@
+// The leader's background work on jobs: sweeps, dependents, delays and expiry, a bounded part of each in a cycle.
+
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { State } from '../../state/state.ts';
+import { adoptNext, hasUnadopted } from './adopt.ts';
+import { tellWaiter } from './dependencies.ts';
+import { SIDE, lastNumber, splitSideKey } from './keys.ts';
+import { releaseJob } from './message.ts';
+import { isAwaited } from './places.ts';
+import { JOB_FLAG, decodeJob, hasFlag, isHeldJob, isOpenState } from './record.ts';
+import type { Job } from './record.ts';
+import { Jobs } from './state.ts';
+import { keepAlias } from './submit.ts';
+import { resumeSweep } from './sweep.ts';
+import { completeJob, setSide, storeJob } from './write.ts';
+
+/** When a job that found no room, or that is set aside, is tried again. */
+const RETRY_US = 1_000_000;
+
+/** When a record that is still needed is checked again, at the earliest. */
+const RECHECK_US = 60_000_000;
+
+const STEP_COST_BYTES = 2 * 1024 * 1024;
+
+export function nextJobDeadlineUs(state: State): number {
+  const { table, side } = state.feature(Jobs);
+  return hasUnadopted(state) ? 0 : Math.min(table.nextDeadlineUs, side.nextDeadlineUs);
+}
+
+export function planDueJobs(context: PlanContext): void {
+  const { state, limits } = context;
+  for (const step of [adoptNext, stepSide, stepRecord]) {
+    const costEnd = state.openBlocks.costBytes + STEP_COST_BYTES;
+    let left = limits.stepRowsMax;
+    while (left > 0 && state.openBlocks.costBytes < costEnd && step(context)) left -= 1;
+  }
+}
+
+function stepSide(context: PlanContext): boolean {
+  const jobs = context.state.feature(Jobs);
+  const due = jobs.side.firstDue(context.state.nowUs);
+  if (due === undefined) return false;
+  const row = { ...due, key: due.key.slice(), value: due.value.slice() };
+  const [tenant, kind] = splitSideKey(row.key);
+  if (kind === SIDE.SWEEP) return resumeSweep(context, row);
+  if (kind === SIDE.ENDED) tellWaiter(context, tenant, row);
+  else {
+    const job = jobs.get(lastNumber(row.value));
+    if (job === undefined) setSide(context, row.key);
+    else keepAlias(context, row.key, job);
+  }
+  return true;
+}
+
+function stepRecord(context: PlanContext): boolean {
+  const { state, quarantine } = context;
+  const due = state.feature(Jobs).table.firstDue(state.nowUs);
+  if (due === undefined) return false;
+  const job = decodeJob(lastNumber(due.key), due.value);
+  if (!quarantine.admits({ tenant: job.tenant, name: job.queue }, () => job.id))
+    storeJob(context, job, job, state.nowUs + RECHECK_US);
+  else if (isHeldJob(job)) {
+    // Jobs that are put off in one period become due together, and so keep the order of their serials.
+    if (!releaseJob(context, job))
+      storeJob(context, job, job, state.nowUs - (state.nowUs % RETRY_US) + RETRY_US);
+  } else if (job.state === 'running' && hasFlag(job, JOB_FLAG.ACKED)) completeJob(context, job);
+  else expire(context, job);
+  return true;
+}
+
+/** A result stays while a dependent may run, and a cancellation while its message may be delivered. */
+function expire(context: PlanContext, job: Job): void {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  const { tenant, serial } = job;
+  const edge =
+    job.state === 'completed'
+      ? (jobs.firstEdge(tenant, SIDE.READER, serial) ?? jobs.firstEdge(tenant, SIDE.WAITER, serial))
+      : undefined;
+  const reader = edge && jobs.get(lastNumber(edge));
+  if (edge !== undefined && !isOpenState(reader?.state) && !reader?.letter)
+    return setSide(context, edge);
+  const isNeeded =
+    edge !== undefined ||
+    (job.state === 'cancelled' && isAwaited(state, job, Math.min(1, job.places.length - 1)));
+  const waitUs = Math.max(RECHECK_US, Math.floor((state.nowUs - job.updatedUs) / 8));
+  storeJob(context, job, isNeeded ? job : undefined, state.nowUs + waitUs);
+}

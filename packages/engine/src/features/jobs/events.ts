@@ -1,0 +1,341 @@
+// Changes the records of jobs with their messages. Deliveries, acks and removals name their cause. Whatever else
+// moves a cursor is seen by its effect, so no command can pass a job and leave it open.
+
+import { assert, utf8Size } from '@queen-ts/base';
+import { ACK_STATUS, EFFECT, EXIT, RECEIPT } from '@queen-ts/protocol';
+import type {
+  AckCommand,
+  CursorPutEffect,
+  Effect,
+  Refused,
+  SettleCommand,
+} from '@queen-ts/protocol';
+import { jobIdIn } from '@queen-ts/protocol/internal';
+import { seedOfGroup } from '../../messaging/groups/create.ts';
+import { isConflated } from '../../messaging/pop/leases.ts';
+import { refuseCost } from '../../state/cost.ts';
+import type {
+  AckReports,
+  AckedBatch,
+  GroupAt,
+  GroupMessage,
+  JobEvents,
+  TrimCause,
+} from '../../state/job-events.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { QueueState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
+import { passCancelled, unblockGroup, uncancelledEnd } from './cancelled.ts';
+import { eachJobIn, isAwaited, placeAt, rowNamed } from './places.ts';
+import { JOB_FLAG, isJobFor, isOpenState } from './record.ts';
+import type { Job } from './record.ts';
+import { LEADER_LACKS_KEY, hasCipher, sealError, sealSecret } from './secrets.ts';
+import { Jobs } from './state.ts';
+import { JOB_ENDS, sweepJobs } from './sweep.ts';
+import { completeJob, endJob, lacksResult, refuseJobGrowth, storeJob, updateJob } from './write.ts';
+
+export class JobTracker implements JobEvents {
+  readonly #context: PlanContext;
+  readonly #state: State;
+  readonly #jobs: Jobs;
+  /** While it is set, the cursor's effect is that of an ack. */
+  #isSettling = false;
+
+  constructor(context: PlanContext) {
+    this.#context = context;
+    this.#state = context.state;
+    this.#jobs = context.state.feature(Jobs);
+  }
+
+  observe(effect: Effect): (() => void) | undefined {
+    if (typeof effect.kind !== 'number' || !('group' in effect) || this.#isSettling)
+      return undefined;
+    if (effect.kind === EFFECT.GROUP_PUT) {
+      const queue = this.#state.queues.get(effect.queue)!;
+      return effect.fromUs === 0
+        ? undefined
+        : () => this.abandoned(queue, 'subscription', effect.name);
+    }
+    const group = this.#state.groups.get(effect.group);
+    if (!group?.queue.jobCount || group.queue.isDeleted || !('partition' in effect))
+      return undefined;
+    const at = { group, row: this.#state.partitions.numbers.get(effect.partition) };
+    if (effect.kind === EFFECT.CURSOR_PUT) return this.#observeCursor(at, effect);
+    // An ack has told its job already.
+    if (effect.kind === EFFECT.HANDOUT_SETTLE && effect.exit === EXIT.DROPPED)
+      return () => this.#sweep(at, 'skipped', effect.offset, effect.offset + effect.count);
+    if (effect.kind === EFFECT.HANDOUT_PUT && effect.claimId.every((word) => word === 0))
+      return () => this.#giveBack(at, [effect.offset, effect.offset + effect.count], true);
+    if (effect.kind !== EFFECT.CURSOR_DELETE && effect.kind !== EFFECT.HANDOUT_RESET)
+      return undefined;
+    const { cursors, handouts } = this.#state;
+    const cursorRow = cursors.find(at.row, group.number);
+    const next = cursors.next.get(cursorRow);
+    const end = Math.max(
+      handouts.fresh(cursorRow, next),
+      cursors.deliveries.leaseToExclusive.get(cursorRow),
+    );
+    return () => this.#sweep(at, 'revoked', next, end);
+  }
+
+  #observeCursor(at: GroupAt, effect: CursorPutEffect): () => void {
+    const state = this.#state;
+    const { cursors } = state;
+    const cursorRow = cursors.find(at.row, effect.group);
+    const from =
+      cursorRow === 0 ? seedOfGroup(state, at.group, at.row) : cursors.next.get(cursorRow);
+    const endsLease =
+      cursorRow !== 0 &&
+      cursors.hasLease(cursorRow) &&
+      cursors.leaseId(cursorRow).some((word, i) => word !== effect.leaseId[i]);
+    const held = endsLease ? this.#heldRange(at, cursorRow) : undefined;
+    const wasLive = endsLease && cursors.isLeased(cursorRow, state.nowUs);
+    return () => {
+      const retained = Math.max(from, state.partitions.logStart.get(at.row));
+      this.#sweep(at, 'skipped', retained, effect.next);
+      if (held !== undefined) this.#giveBack(at, held, wasLive);
+    };
+  }
+
+  /** The messages that a cursor's lease has delivered, and that are not settled. */
+  #heldRange({ group }: GroupAt, cursorRow: number): [number, number] {
+    const { cursors } = this.#state;
+    const end = cursors.deliveries.leaseToExclusive.get(cursorRow);
+    return [
+      end > 0 && isConflated(this.#state, group, cursorRow) ? end - 1 : cursors.heldFrom(cursorRow),
+      end,
+    ];
+  }
+
+  /** A delivery that neither failed nor expired does not count as an attempt. */
+  #giveBack(at: GroupAt, range: readonly [number, number], isRefunded: boolean): void {
+    eachJobIn(this.#state, at, range, (job) => {
+      if (job.state !== 'running' || job.runner !== at.group.number) return;
+      const attempts = Math.max(0, job.attempts - Number(isRefunded));
+      updateJob(this.#context, job, {
+        state: 'waiting',
+        attempts,
+        startedUs: attempts && job.startedUs,
+      });
+    });
+  }
+
+  #sweep(
+    { group, row }: GroupAt,
+    cause: 'acked' | 'skipped' | 'conflated' | 'revoked',
+    from: number,
+    toExclusive: number,
+  ): void {
+    sweepJobs(this.#context, group.queue.tenant, {
+      cause,
+      from: placeAt(this.#state, row, from),
+      toExclusive,
+      group: group.name,
+    });
+  }
+
+  #jobAt({ group, row }: GroupAt, offset: number): Job | undefined {
+    const job = this.#jobs.at(placeAt(this.#state, row, offset));
+    return job !== undefined && isJobFor(job, group.name) ? job : undefined;
+  }
+
+  #ownerOf(cursorRow: number): GroupAt {
+    const { cursors, groups } = this.#state;
+    return {
+      group: groups.get(cursors.index.groupOf(cursorRow))!,
+      row: cursors.index.partitionOf(cursorRow),
+    };
+  }
+
+  delivered(at: GroupAt, from: number, toExclusive: number, autoAck: boolean): void {
+    eachJobIn(this.#state, at, [from, toExclusive], (job) => {
+      assert(job.state !== 'cancelled', 'a cancelled job is delivered');
+      const started = updateJob(this.#context, job, {
+        state: 'running',
+        flags: job.flags & ~JOB_FLAG.KV_WORKER,
+        attempts: job.attempts + 1,
+        runner: at.group.number,
+        startedUs: this.#state.nowUs,
+        error: job.state === 'removed' ? undefined : job.error,
+      });
+      if (autoAck) completeJob(this.#context, started);
+    });
+  }
+
+  settling<T>({ cursorRow, command, marks }: AckedBatch, move: () => T): T {
+    const { cursors, partitions } = this.#state;
+    const at = this.#ownerOf(cursorRow);
+    const from = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(at.row));
+    const [heldFrom, heldTo] = this.#heldRange(at, cursorRow);
+    const isCompleted = (item: number): boolean => command.statuses[item] === ACK_STATUS.COMPLETED;
+    // Failures come first, because a dead letter ends its job.
+    marks.items.forEach((item, i) => {
+      if (!isCompleted(item) && heldTo > 0)
+        this.#noteSignal(this.#jobAt(at, marks.offsets[i]!), command, item);
+    });
+    let result: T;
+    this.#isSettling = true;
+    try {
+      result = move();
+    } finally {
+      this.#isSettling = false;
+    }
+    const next = cursors.next.get(cursorRow);
+    marks.items.forEach((item, i) => {
+      const offset = marks.offsets[i]!;
+      const job =
+        isCompleted(item) && offset >= from && offset < next ? this.#jobAt(at, offset) : undefined;
+      if (isOpenState(job?.state)) completeJob(this.#context, job!, command.reports?.[item]);
+    });
+    this.#sweep(at, 'conflated', from, Math.min(heldFrom, next));
+    this.#sweep(at, 'acked', Math.max(from, heldFrom), next);
+    if (cursors.hasLease(cursorRow)) return result;
+    this.#giveBack(at, [Math.max(next, heldFrom), heldTo], true);
+    if (next < heldTo) unblockGroup(this.#context, at, next);
+    return result;
+  }
+
+  settlingHandout(row: number, command: AckReports, item: number): number {
+    const { handouts } = this.#state;
+    const job = this.#jobAt(this.#ownerOf(handouts.cursorOf(row)), handouts.offset.get(row));
+    const status = command.statuses[item]!;
+    if (job?.state === 'cancelled') return ACK_STATUS.COMPLETED;
+    if (status !== ACK_STATUS.COMPLETED) this.#noteSignal(job, command, item);
+    else if (isOpenState(job?.state)) completeJob(this.#context, job!, command.reports?.[item]);
+    return status;
+  }
+
+  /** Stores the error and progress of an item that does not complete its job. */
+  #noteSignal(job: Job | undefined, { statuses, errors, reports }: AckReports, item: number): void {
+    if (job === undefined || !isOpenState(job.state)) return;
+    const text = errors?.[item];
+    updateJob(this.#context, job, {
+      state: statuses[item] === ACK_STATUS.RETRY ? job.state : 'waiting',
+      error: text ? sealError(this.#context, job, text) : job.error,
+      progress: sealSecret(this.#state, job, 'progress', reports?.[item]?.progress),
+    });
+  }
+
+  ackedLate({ reports = [], partitions, group }: AckCommand, noops: Uint8Array): void {
+    reports.forEach((report, item) => {
+      if (noops[item] !== 1 || report?.id === undefined || report.result === undefined) return;
+      const job = this.#jobs.find(this.#context.scope.tenant, report.id);
+      if (job === undefined || !lacksResult(job) || !isJobFor(job, group)) return;
+      if (job.places.some(({ partition }) => partition === partitions[item]))
+        completeJob(this.#context, job, report);
+    });
+  }
+
+  refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined {
+    const { scope } = this.#context;
+    const { sealedPlaces } = this.#jobs;
+    const mayLackKey = sealedPlaces.size > 0 && !hasCipher(this.#state);
+    let bytes = 0;
+    for (const command of commands) {
+      for (const [item, report] of (command.reports ?? []).entries()) {
+        bytes += utf8Size(report?.result ?? '') + utf8Size(report?.progress ?? '');
+        if (!mayLackKey || report === null) continue;
+        const partition =
+          command.kind === 'ack'
+            ? command.partitions[item]!
+            : command.receipts[item * RECEIPT.WIDTH + RECEIPT.PARTITION]!;
+        if (sealedPlaces.has(scope.queueOf(scope.partitionRow(partition))?.number ?? 0))
+          return LEADER_LACKS_KEY;
+      }
+    }
+    if (bytes === 0) return undefined;
+    return refuseCost(this.#context, { bytes, work: 0 }) ?? refuseJobGrowth(this.#context, bytes);
+  }
+
+  gaveUp({ partition, group, offset }: GroupMessage, error: string, letter: number): void {
+    const { groups, partitions } = this.#state;
+    const at = { group: groups.get(group)!, row: partitions.numbers.get(partition) };
+    const job = at.group.queue.jobCount === 0 ? undefined : this.#jobAt(at, offset);
+    if (job === undefined) return;
+    if (job.state === 'cancelled') storeJob(this.#context, job, { ...job, letter });
+    else
+      updateJob(this.#context, job, {
+        state: 'failed',
+        letter,
+        error: sealError(this.#context, job, error),
+      });
+  }
+
+  replayed(transactionId: string, letter: number, queue: QueueState, partition: string): void {
+    const state = this.#state;
+    const job = this.#jobs.find(queue.tenant, jobIdIn(transactionId) ?? '');
+    if (job === undefined || (job.state !== 'failed' && job.state !== 'cancelled')) return;
+    // Anyone can push such a transaction id. Only a record of release 0.4.0 may not know its dead letter.
+    const isOld = job.letter === 0 && job.runner === 0 && job.enteredUs > 0;
+    if (isOld ? job.queue !== queue.name || job.partition !== partition : job.letter !== letter)
+      return;
+    const row = rowNamed(state, queue, partition);
+    updateJob(this.#context, job, {
+      state: job.state === 'failed' ? 'waiting' : job.state,
+      flags: job.flags | JOB_FLAG.REPLAYED,
+      places: [placeAt(state, row, state.partitions.tail.get(row) - 1)],
+      letter: 0,
+      error: undefined,
+      progress: undefined,
+      extra: undefined,
+    });
+  }
+
+  uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number {
+    return uncancelledEnd(this.#state, at, from, toExclusive);
+  }
+
+  passCancelled(at: GroupAt, offset: number): number {
+    return passCancelled(this.#context, at, offset);
+  }
+
+  trimmed(row: number, from: number, cause: TrimCause): void {
+    const state = this.#state;
+    sweepJobs(this.#context, state.queueOf(row)!.tenant, {
+      cause,
+      from: placeAt(state, row, from),
+      toExclusive: state.partitions.logStart.get(row),
+    });
+  }
+
+  abandoned(
+    queue: QueueState,
+    cause: Parameters<JobEvents['abandoned']>[1],
+    group?: string,
+    beforeUs = this.#state.nowUs + 1,
+  ): void {
+    if (queue.jobCount === 0) return;
+    sweepJobs(this.#context, queue.tenant, {
+      cause,
+      from: { queue: queue.number, partition: 1, offset: 0 },
+      group,
+      beforeUs,
+    });
+  }
+
+  routed(reader: QueueState, partition: number, offset: number, isCopied: boolean): number {
+    const state = this.#state;
+    const row = state.partitions.numbers.get(partition);
+    const job = this.#jobs.at(placeAt(state, row, offset));
+    const { group } = reader.routing!.route!;
+    if (job === undefined || (group !== undefined && !isJobFor(job, group))) return 0;
+    if (isCopied) return job.serial;
+    const name = job.group;
+    if (name === undefined || !isOpenState(job.state) || reader.groupByName(name) === undefined)
+      return 0;
+    const mayGetIt = ({ queue }: { readonly queue: QueueState }): boolean =>
+      queue !== reader &&
+      (queue.groupByName(name) !== undefined || queue.routing!.readers.length > 0);
+    const hasOtherWay = group === undefined && state.queueOf(row)!.routing!.readers.some(mayGetIt);
+    if (!hasOtherWay && !isAwaited(state, job, Infinity))
+      endJob(this.#context, job, ...JOB_ENDS.filtered);
+    return 0;
+  }
+
+  copied(serial: number, reader: QueueState, partition: string, offset: number): void {
+    const state = this.#state;
+    const job = this.#jobs.get(serial)!;
+    const places = [...job.places, placeAt(state, rowNamed(state, reader, partition), offset)];
+    storeJob(this.#context, job, { ...job, places });
+  }
+}

@@ -1,0 +1,89 @@
+// Connects jobs to the engine (ADR 0099).
+
+import { decodeUtf8 } from '@queen-ts/base';
+import type { FrozenEffects } from '../../state/feature-types.ts';
+import type { EngineFeature } from '../../state/feature.ts';
+import { frozenRows } from '../../state/frozen-rows.ts';
+import type { State } from '../../state/state.ts';
+import { planJobs, prepareJobs } from './admit.ts';
+import { planChangeJob } from './change.ts';
+import { nextJobDeadlineUs, planDueJobs } from './due.ts';
+import { lastNumber } from './keys.ts';
+import { decodeJob } from './record.ts';
+import { HELD_JOBS, removeTenantJobs } from './removal.ts';
+import { Jobs } from './state.ts';
+
+/** Messages with a record of their state, progress and result. */
+export const JOBS: EngineFeature = {
+  commands: { jobs: planJobs, changeJob: planChangeJob },
+  riders: { jobs: prepareJobs },
+  effects: {
+    jobSet: { apply: (state, effect) => state.feature(Jobs).set(effect), livePayload: null },
+    jobSideSet: {
+      apply: (state, effect) => state.feature(Jobs).setSide(effect),
+      livePayload: null,
+    },
+    jobSerial: {
+      apply: (state, { serial }) => void (state.feature(Jobs).lastSerial = serial),
+      livePayload: null,
+    },
+    jobRows: { apply: (state, { rows }) => state.feature(Jobs).load(rows), livePayload: null },
+    jobSideRows: {
+      apply: (state, { rows }) => state.feature(Jobs).loadSide(rows),
+      livePayload: null,
+    },
+  },
+  checkpoint,
+  dump,
+  digest(state) {
+    const { table, side } = state.feature(Jobs);
+    return table.usedBytes + side.usedBytes;
+  },
+  deadlines: { job: 'job upkeep', nextUs: nextJobDeadlineUs, planDue: planDueJobs },
+  data: {
+    stateBytes: (state, tenant) => state.feature(Jobs).bytesByTenant.get(tenant),
+    otherBytes: null,
+    removeTenant: removeTenantJobs,
+    messages: HELD_JOBS,
+    queueDeleted: null,
+    partitionRemoved: null,
+  },
+};
+
+function checkpoint(state: State): FrozenEffects {
+  const { table, side, lastSerial: serial } = state.feature(Jobs);
+  const records = frozenRows(
+    table,
+    (rows) => ({ kind: 'jobRows', rows }),
+    serial === 0 ? [] : [{ kind: 'jobSerial', serial }],
+  );
+  const others = frozenRows(side, (rows) => ({ kind: 'jobSideRows', rows }));
+  return {
+    length: records.length + others.length,
+    *[Symbol.iterator]() {
+      yield* records;
+      yield* others;
+    },
+    release() {
+      records.release?.();
+      others.release?.();
+    },
+  };
+}
+
+function* dump(state: State): Generator<string> {
+  const { table, side, lastSerial, bytesByTenant, counts } = state.feature(Jobs);
+  if (lastSerial === 0) return;
+  yield `next job after ${lastSerial}, counts ${counts.join()}`;
+  yield* Array.from(
+    bytesByTenant,
+    ([tenant, bytes]) => `job bytes of ${tenant}: ${bytes}`,
+  ).toSorted();
+  for (const { number, jobCount } of state.queues.values())
+    if (jobCount > 0) yield `job places in queue ${number}: ${jobCount}`;
+  const readable = (_: string, it: unknown): unknown =>
+    it instanceof Uint8Array ? (decodeUtf8(it, 0, it.length) ?? it.join()) : it;
+  for (const { key, value, deadlineUs } of table.rows())
+    yield `job ${JSON.stringify(decodeJob(lastNumber(key), value), readable)} ${deadlineUs}`;
+  for (const row of side.rows()) yield `job side row ${JSON.stringify(row, readable)}`;
+}

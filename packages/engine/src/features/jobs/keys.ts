@@ -1,0 +1,89 @@
+// The keys of the tables of jobs (docs/internals/format/jobs.md).
+
+import { Slab, hash128 } from '@queen-ts/base';
+import type { State } from '../../state/state.ts';
+import { putSerial, serialAt, serialSize, uintAt } from '../../tables/key-numbers.ts';
+import { slabKey, splitTableKey, tableKey } from '../../tables/table-keys.ts';
+import type { JobPlace } from './record.ts';
+
+/** The size of a serial, an offset or a hash in a key. */
+const WIDE = 7;
+
+/** Above every serial, offset and number. */
+export const BEYOND = Number.MAX_SAFE_INTEGER;
+
+/** The kinds of side rows. The letters are stored. */
+export const SIDE = {
+  /** The message of a held job. */
+  MESSAGE: 'm',
+  /** The ids that a job depends on. */
+  DEPENDENCIES: 'd',
+  /** A dependency and a job that waits for it. */
+  WAITER: 'w',
+  /** A completed dependency and a job that may read its result. */
+  READER: 'r',
+  /** A dependency that has ended or is gone, and whose waiters are yet to be told. */
+  ENDED: 'e',
+  /** The hash of a submit's transaction id. */
+  ALIAS: 'a',
+  /** The rest of a range of jobs that was too long for one entry. */
+  SWEEP: 's',
+} as const;
+
+/** Keys are not kept, and a table copies them. */
+const SLAB = new Slab();
+
+function putWide(key: Uint8Array, at: number, value: number): void {
+  const high = Math.floor(value / 2 ** 32);
+  const low = value >>> 0;
+  for (let i = 0; i < 3; i += 1) key[at + i] = high >>> (16 - 8 * i);
+  for (let i = 0; i < 4; i += 1) key[at + 3 + i] = low >>> (24 - 8 * i);
+}
+
+/** A key that sorts by these numbers. */
+export function numbersKey(...numbers: readonly number[]): Uint8Array {
+  const key = SLAB.bytes(numbers.length * WIDE);
+  for (let i = 0; i < numbers.length; i += 1) putWide(key, i * WIDE, numbers[i]!);
+  return key;
+}
+
+/** The last number of a key, or the one `back` numbers before it. */
+export function lastNumber(key: Uint8Array, back = 0): number {
+  return uintAt(key, key.length - WIDE * (back + 1), WIDE);
+}
+
+export function jobIdKey(tenant: string, id: string): Uint8Array {
+  return slabKey(SLAB, tenant, [id]);
+}
+
+export function sideKey(tenant: string, kind: string, ...numbers: readonly number[]): Uint8Array {
+  return tableKey(tenant, kind, numbersKey(...numbers));
+}
+
+/** The tenant and the kind of a side row. */
+export function splitSideKey(key: Uint8Array): [tenant: string, ...kind: string[]] {
+  return splitTableKey(key.subarray(0, key.indexOf(0) + 2), 1);
+}
+
+export function jobPlaceKey({ queue, partition, offset }: JobPlace): Uint8Array {
+  const key = SLAB.bytes(serialSize(queue) + serialSize(partition) + WIDE);
+  putWide(key, putSerial(key, putSerial(key, 0, queue), partition), offset);
+  return key;
+}
+
+export function jobPlaceOf(key: Uint8Array): JobPlace {
+  const queue = serialAt(key, 0);
+  return { queue, partition: serialAt(key, serialSize(queue)), offset: lastNumber(key) };
+}
+
+/** A keyed hash of some names, as two numbers of 52 bits. */
+export function hashOfNames(
+  state: State,
+  tenant: string,
+  ...names: readonly string[]
+): [number, number] {
+  const { words, identity } = state;
+  const text = slabKey(SLAB, tenant, names);
+  hash128(identity!.hashKey, text, 0, text.length, words, 0);
+  return [(words[0]! >>> 12) * 2 ** 32 + words[1]!, (words[2]! >>> 12) * 2 ** 32 + words[3]!];
+}

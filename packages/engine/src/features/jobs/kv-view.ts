@@ -1,0 +1,181 @@
+// Shows jobs as rows of the KV namespace `queen-jobs`, and takes the writes of clients of release 0.4.0.
+
+import { BrokerError, NO_OPENER } from '@queen-ts/protocol';
+import type { KvOp, KvResult, KvRow, KvScan, Refused } from '@queen-ts/protocol';
+import { JOBS_NAMESPACE, SINCE_VERSION, isJobId, parseJobValue } from '@queen-ts/protocol/internal';
+import type { JobState, JobValue } from '@queen-ts/protocol/internal';
+import type { PlanContext } from '../../state/plan-context.ts';
+import { Routes } from '../../state/routing/routes.ts';
+import type { State } from '../../state/state.ts';
+import type { KvCaller } from '../kv/rows.ts';
+import { KvState } from '../kv/state.ts';
+import { adoptJob, jobOfValue, secretsOfValue } from './adopt.ts';
+import { unblockGroups } from './cancelled.ts';
+import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
+import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './record.ts';
+import type { Job } from './record.ts';
+import { hasSealedData, lacksKeyFor, openJobError, openSecret } from './secrets.ts';
+import { Jobs } from './state.ts';
+import { changedJob, lacksResult, storeJob, updateJob } from './write.ts';
+
+/** The ends that such a client guesses from a missing message. The broker knows better. */
+const GUESSES: ReadonlySet<JobState> = new Set(['purged', 'expired', 'erased', 'removed']);
+
+/** The row of a job. Its value is left out if this node cannot decrypt it. */
+export function kvRowOfJob(state: State, job: Job, key: string, hasValue = true): KvRow {
+  const { deadlineUs } = state.feature(Jobs).table.get(numbersKey(job.serial))!;
+  const expiresUs = isHeldJob(job) || deadlineUs === Infinity ? undefined : deadlineUs;
+  const { version, updatedUs } = job;
+  return {
+    key,
+    value: hasValue ? valueOf(state, job) : undefined,
+    version,
+    updatedUs,
+    expiresUs,
+    isPrivate: true,
+  };
+}
+
+function valueOf(state: State, job: Job): string | undefined {
+  const opener = state.feature(Routes).cipherOf?.(job.tenant).opener ?? NO_OPENER;
+  const { queue, partition, group, ttlSeconds, keepSeconds } = job;
+  // A worker that has acked by hand stores its result over `removed`, but not over `completed`.
+  const shown = lacksResult(job) && hasFlag(job, JOB_FLAG.KV_WORKER) ? 'removed' : job.state;
+  const submittedAt = state.calendar.formatUs(job.enteredUs || job.submittedUs);
+  try {
+    const error = openJobError(job, opener)?.error.slice(0, 1024).toWellFormed();
+    let text = JSON.stringify({
+      state: shown,
+      queue,
+      partition,
+      group,
+      ttlSeconds,
+      keepSeconds,
+      submittedAt,
+      error,
+    }).slice(0, -1);
+    for (const name of ['progress', 'result', 'extra'] as const) {
+      const json = openSecret(job, name, opener);
+      if (json !== undefined)
+        text += name === 'extra' ? `,${json.slice(1, -1)}` : `,"${name}":${json}`;
+    }
+    return `${text}}`;
+  } catch (error) {
+    if (error instanceof BrokerError) return undefined;
+    throw error;
+  }
+}
+
+/** Refuses an operation on a record that this node cannot decrypt, or a value that would replace one and is none. */
+export function refuseJobOp({ state, scope }: KvCaller, op: KvOp): Refused | undefined {
+  if (op.ns !== JOBS_NAMESPACE || 'prefix' in op || op.op === 'delete') return undefined;
+  for (const id of 'keys' in op ? op.keys : [op.key]) {
+    const job = state.feature(Jobs).find(scope.tenant, id);
+    if (job === undefined) continue;
+    if (op.op === 'put' && op.expect !== 0 && parseJobValue(op.value) === undefined) {
+      const message = `${JOBS_NAMESPACE}/${id} is the record of a job: keep its state, queue, partition, ttlSeconds and keepSeconds, or delete it first`;
+      return { kind: 'refused', code: 'kv_bad_request', message };
+    }
+    if (lacksKeyFor(state, job) || (hasSealedData(job) && valueOf(state, job) === undefined)) {
+      const message =
+        'the job is encrypted with a key that the leader lacks: give every member the same keys';
+      return { kind: 'refused', code: 'encryption_key_mismatch', message };
+    }
+  }
+  return undefined;
+}
+
+/** Decides a put. Undefined if it writes a plain row, and `lost` if its writer must read the record again. */
+export function decideJobPut(
+  context: PlanContext,
+  id: string,
+  json: string,
+  expiresUs: number | undefined,
+): (() => KvRow) | 'lost' | undefined {
+  const { state, scope } = context;
+  const value =
+    state.clusterVersion >= SINCE_VERSION.jobs && isJobId(id) ? parseJobValue(json) : undefined;
+  if (value === undefined) return undefined;
+  const jobs = state.feature(Jobs);
+  const before = jobs.find(scope.tenant, id);
+  if (before !== undefined && isOverruled(before, value.state)) return 'lost';
+  return () => {
+    // An ack of the same transaction may have changed it.
+    const old = jobs.find(scope.tenant, id);
+    const row = {
+      key: id,
+      value: json,
+      version: state.feature(KvState).nextVersion,
+      updatedUs: state.nowUs,
+      expiresUs,
+    };
+    const job =
+      old === undefined
+        ? adoptJob(context, jobOfValue(state, scope.tenant, row, value), expiresUs)
+        : overwrite(context, old, value, expiresUs);
+    return kvRowOfJob(state, job, '', false);
+  };
+}
+
+function isOverruled(job: Job, wanted: JobState): boolean {
+  if (wanted === job.state) return false;
+  if (wanted === 'cancelled') return !isOpenState(job.state);
+  if (wanted === 'failed')
+    return job.state !== 'running' || hasFlag(job, JOB_FLAG.REPLAYED | JOB_FLAG.ACKED);
+  return GUESSES.has(wanted) && (job.places.length > 0 || !isOpenState(job.state));
+}
+
+function overwrite(context: PlanContext, old: Job, value: JobValue, expiresUs = Infinity): Job {
+  const { state } = context;
+  const isReport = isOpenState(value.state);
+  if (isReport && lacksResult(old))
+    return updateJob(context, old, { flags: old.flags | JOB_FLAG.KV_WORKER });
+  const mayChange = isReport
+    ? isOpenState(old.state) && !isHeldJob(old)
+    : isOpenState(old.state) ||
+      lacksResult(old) ||
+      old.state === 'failed' ||
+      old.state === 'removed' ||
+      old.state === value.state;
+  if (!mayChange || old.state === 'erased') return old;
+  const job = changedJob(state, old, {
+    ...secretsOfValue(state, old, value),
+    state: isReport && hasFlag(old, JOB_FLAG.ACKED) ? old.state : value.state,
+    flags: (old.flags & ~JOB_FLAG.BARE) | (value.state === 'running' ? JOB_FLAG.KV_WORKER : 0),
+    ttlSeconds: value.ttlSeconds,
+    keepSeconds: value.keepSeconds,
+  });
+  storeJob(context, old, job, expiresUs);
+  if (job.state === 'cancelled') unblockGroups(context, job);
+  return job;
+}
+
+/** Merges the jobs into a page of the namespace's plain rows. */
+export function withJobRows(
+  { state, scope }: KvCaller,
+  scan: Omit<KvScan, 'op'>,
+  plain: KvResult,
+  bytesMax: number,
+): KvResult {
+  const jobs = state.feature(Jobs);
+  const after = scan.after === undefined ? undefined : jobIdKey(scope.tenant, scan.after);
+  const ids = jobs.byId.rows({ prefix: jobIdKey(scope.tenant, scan.prefix), after });
+  const nextJob = (): Job | undefined => {
+    const row = ids.next().value;
+    return row ? jobs.get(lastNumber(row.value)) : undefined;
+  };
+  const rows: KvRow[] = [];
+  for (let job = nextJob(), taken = 0, bytes = 0; ;) {
+    const other = plain.rows[taken];
+    const bound = other?.key ?? plain.truncatedAfter;
+    // An id is ASCII, so it compares with any key as their bytes do.
+    const isJobNext = job !== undefined && (bound === undefined || job.id <= bound);
+    if (!isJobNext && other === undefined) return { ...plain, rows };
+    if (rows.length === scan.limit || (rows.length > 0 && bytes >= bytesMax))
+      return { ...plain, rows, truncatedAfter: rows.at(-1)!.key };
+    rows.push(isJobNext ? kvRowOfJob(state, job!, job!.id, !scan.keysOnly) : other!);
+    bytes += rows.at(-1)!.value?.length ?? 0;
+    if (isJobNext) job = nextJob();
+    else taken += 1;
+  }
+}

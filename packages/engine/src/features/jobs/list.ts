@@ -1,0 +1,97 @@
+// Lists jobs, newest first. Each filter is a union of ranges of an index, and two filters leapfrog each other, so
+// a page visits few jobs that are not on it.
+
+import { JOB_STATES } from '@queen-ts/protocol/internal';
+import type { JobState } from '@queen-ts/protocol/internal';
+import type { EngineView, Read } from '../../state/view.ts';
+import type { OrderedTable } from '../../tables/ordered-table.ts';
+import { BEYOND, hashOfNames, lastNumber, numbersKey } from './keys.ts';
+import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobTallies, jobsOfView, viewOfJob } from './queries.ts';
+import type { JobView } from './queries.ts';
+import { Jobs } from './state.ts';
+
+/** Which jobs to list. */
+export interface JobFilter {
+  readonly queue: string | undefined;
+  readonly state: JobState | undefined;
+  readonly partition: string | undefined;
+  readonly limit: number;
+  /** Only jobs with a lower serial. */
+  readonly before: number;
+}
+
+/** The serials under one prefix of an index. `head` is the highest that has not been passed, or 0. */
+interface Run {
+  readonly table: OrderedTable;
+  readonly prefix: readonly number[];
+  head: number;
+}
+
+/** The highest serial of the runs that is at most `max`, or 0. */
+function* newest(view: EngineView, runs: readonly Run[], max: number): Read<number> {
+  let found = 0;
+  for (const run of runs) {
+    const { table, prefix } = run;
+    if (run.head > max) {
+      const key = table.floor(numbersKey(...prefix, max))?.key;
+      const isInside =
+        key !== undefined && prefix.every((it, i) => it === lastNumber(key, prefix.length - i));
+      run.head = isInside ? lastNumber(key) : 0;
+      view.charge(JOB_READ_UNITS);
+    }
+    found = Math.max(found, run.head);
+    if (view.spend(1)) yield;
+  }
+  return found;
+}
+
+/** The runs of the jobs under a partition name, by the name of their queue. It checks no grants. */
+export function* entityRuns(
+  view: EngineView,
+  partition: string,
+  queue: string | undefined,
+): Read<Map<string, Run>> {
+  const { state, scope } = view;
+  const jobs = state.feature(Jobs);
+  const runs = new Map<string, Run>();
+  const queues = jobs.tenants.get(scope.tenant)?.queues;
+  if (queues === undefined) return runs;
+  const [entity] = hashOfNames(state, scope.tenant, partition);
+  for (let list = queue === undefined ? 0 : (queues.get(queue)?.list ?? BEYOND); ; list += 1) {
+    const key = jobs.byEntity.ceiling(numbersKey(entity, list))?.key;
+    const job = key && lastNumber(key, 2) === entity ? jobs.get(lastNumber(key)) : undefined;
+    if (job === undefined || job.queue !== (queue ?? job.queue)) return runs;
+    list = lastNumber(key!, 1);
+    runs.set(job.queue, { table: jobs.byEntity, prefix: [entity, list], head: Infinity });
+    if (view.spend(JOB_READ_UNITS)) yield;
+  }
+}
+
+/** Reads a page. `next` is the `before` of the next one. */
+export function* readJobPage(
+  view: EngineView,
+  filter: JobFilter,
+): Read<{ readonly jobs: JobView[]; readonly next?: number }> {
+  const { queue, state, partition, limit } = filter;
+  const jobs = jobsOfView(view);
+  const positions = state === undefined ? [...JOB_STATES.keys()] : [JOB_STATES.indexOf(state)];
+  const byState = (yield* jobTallies(view, queue)).flatMap(({ list }) =>
+    positions.map((it): Run => ({ table: jobs.byState, prefix: [list + it], head: Infinity })),
+  );
+  const byEntity =
+    partition === undefined ? undefined : [...(yield* entityRuns(view, partition, queue)).values()];
+  const page: JobView[] = [];
+  for (let max = filter.before - 1, bytes = 0; max > 0;) {
+    const serial = yield* newest(view, byState, max);
+    max = byEntity === undefined ? serial : yield* newest(view, byEntity, serial);
+    if (max !== serial) continue;
+    max -= 1;
+    const job = jobs.get(serial);
+    if (job === undefined || job.state !== (state ?? job.state)) continue;
+    if (page.length === limit || bytes >= JOB_PAGE_BYTES)
+      return { jobs: page, next: page.at(-1)!.job.serial };
+    page.push(viewOfJob(view, job));
+    bytes += page.at(-1)!.sizeBytes;
+  }
+  return { jobs: page };
+}

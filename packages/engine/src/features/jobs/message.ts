@@ -1,0 +1,141 @@
+// The message of a job: its push, and its side row while the job is held.
+
+import { ByteReader, ByteWriter, hash128, putUtf8, utf8Size } from '@queen-ts/base';
+import { ID_WORDS, PUSH_ITEM, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
+import type { Id128, PushCommand } from '@queen-ts/protocol';
+import { jobTransactionId } from '@queen-ts/protocol/internal';
+import { planUnchargedPush } from '../../messaging/push/push.ts';
+import { derivedId } from '../../messaging/push/single-push.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { State } from '../../state/state.ts';
+import { chargeWork, partitionWork } from '../../state/work.ts';
+import { SIDE, sideKey } from './keys.ts';
+import { isAhead, placeAt, rowNamed } from './places.ts';
+import { JOB_FLAG, hasFlag } from './record.ts';
+import type { Job } from './record.ts';
+import { plainError } from './secrets.ts';
+import { Jobs } from './state.ts';
+import { JOB_ENDS } from './sweep.ts';
+import { endJob, setSide, updateJob } from './write.ts';
+
+/** The push of some jobs' messages. The jobs of one queue are all sealed or all plain. */
+export function pushOfJobs(
+  { state, slab }: PlanContext,
+  messages: readonly { readonly job: Job; readonly content: Uint8Array }[],
+  idBase: Id128,
+  producerSub: string | null,
+): PushCommand {
+  const itemCount = messages.length;
+  const ids = messages.map(({ job }) => jobTransactionId(job.id, job.group));
+  const body = slab.bytes(messages.reduce((sum, it) => sum + it.content.length, 0));
+  const text = slab.bytes(
+    messages.reduce((sum, { job }, i) => sum + utf8Size(ids[i]!) + utf8Size(job.partition), 0),
+  );
+  const itemColumns = slab.words(itemCount * PUSH_ITEM.WIDTH);
+  const txnHashes = slab.words(itemCount * ID_WORDS);
+  const queues = new Map<string, Map<string, number[]>>();
+  const sealings: number[] = [];
+  let [textAt, bodyAt] = [0, 0];
+  messages.forEach(({ job, content }, i) => {
+    const end = putUtf8(text, textAt, ids[i]!);
+    hash128(state.identity!.hashKey, text, textAt, end, txnHashes, i * ID_WORDS);
+    body.set(content, bodyAt);
+    // The order of `PUSH_ITEM`.
+    itemColumns.set([textAt, end - textAt, bodyAt, content.length, i], i * PUSH_ITEM.WIDTH);
+    textAt = end;
+    bodyAt += content.length;
+    if (!queues.has(job.queue)) {
+      queues.set(job.queue, new Map());
+      sealings.push(hasFlag(job, JOB_FLAG.SEALED) ? SEALING.SEALED : SEALING.WAIVED);
+    }
+    const partitions = queues.get(job.queue)!;
+    if (partitions.get(job.partition)?.push(i) === undefined) partitions.set(job.partition, [i]);
+  });
+  const groups: number[] = [];
+  const order: number[] = [];
+  for (const [queue, partitions] of [...queues.values()].entries()) {
+    for (const [name, positions] of partitions) {
+      const end = putUtf8(text, textAt, name);
+      // The order of `PUSH_GROUP`.
+      groups.push(queue, textAt, end - textAt, order.length, positions.length);
+      order.push(...positions);
+      textAt = end;
+    }
+  }
+  return {
+    kind: 'push',
+    itemCount,
+    queues: [...queues.keys()],
+    body,
+    text,
+    itemColumns,
+    txnHashes,
+    groupColumns: new Uint32Array(groups),
+    order: new Uint32Array(order),
+    idBase,
+    producerSub,
+    sealings: new Uint8Array(sealings),
+    hasHeaders: true,
+    madeBy: 'engine',
+  };
+}
+
+/** The change of a job whose message has just got an offset. */
+export function entryOfJob({ state, scope }: PlanContext, job: Job, offset: number): Partial<Job> {
+  const queue = scope.queueNamed(job.queue)!;
+  const row = rowNamed(state, queue, job.partition);
+  const entry = { places: [placeAt(state, row, offset)], enteredUs: state.nowUs };
+  const group = job.group === undefined ? undefined : queue.groupByName(job.group);
+  if (group === undefined || group.fromUs <= state.nowUs || isAhead(state, { group, row }, offset))
+    return entry;
+  const [end, cause] = JOB_ENDS.subscription;
+  return { ...entry, state: end, error: plainError(cause) };
+}
+
+export function holdMessage(
+  context: PlanContext,
+  job: Job,
+  content: Uint8Array,
+  producerSub: string | null,
+): void {
+  const writer = new ByteWriter({ capacity: content.length + 16 });
+  writer.string(JSON.stringify(producerSub));
+  writer.raw(content);
+  setSide(context, sideKey(job.tenant, SIDE.MESSAGE, job.serial), writer.written());
+}
+
+/** A copy of the message of a held job. */
+export function heldMessage(
+  state: State,
+  job: Job,
+): { readonly producerSub: string | null; readonly content: Uint8Array } {
+  const { value } = state.feature(Jobs).side.get(sideKey(job.tenant, SIDE.MESSAGE, job.serial))!;
+  const reader = new ByteReader(value, 0, value.length);
+  return {
+    producerSub: JSON.parse(reader.string()) as string | null,
+    content: reader.raw(reader.remaining).slice(),
+  };
+}
+
+/** Appends the message of a held job. Returns false if there is no room for it now. */
+export function releaseJob(context: PlanContext, job: Job): boolean {
+  const { state } = context;
+  if (context.isDiskFull || state.maintenance.pushPaused) return false;
+  const { content, producerSub } = heldMessage(state, job);
+  state.openBlocks.charge(content.length);
+  return context.within({ access: { tenant: job.tenant } }, () => {
+    const queue = context.scope.queueNamed(job.queue);
+    if (queue === undefined) {
+      endJob(context, job, ...JOB_ENDS.queueDeleted);
+      return true;
+    }
+    chargeWork(state, partitionWork(queue));
+    const push = pushOfJobs(context, [{ job, content }], derivedId(context, job.id), producerSub);
+    const { statuses, offsets, errors } = planUnchargedPush(context, push);
+    if (errors !== undefined) return false;
+    if (statuses[0] === PUSH_STATUS.QUEUED)
+      updateJob(context, job, entryOfJob(context, job, offsets[0]!));
+    else endJob(context, job, 'removed', 'its partition has had a message with its id');
+    return true;
+  });
+}

@@ -1,0 +1,86 @@
+// Relates the places of jobs to partitions and groups.
+
+import { encodeUtf8 } from '@queen-ts/base';
+import { seedOfGroup } from '../../messaging/groups/create.ts';
+import type { GroupAt } from '../../state/job-events.ts';
+import type { QueueState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
+import { WORK, chargeWork } from '../../state/work.ts';
+import { jobPlaceKey, jobPlaceOf, lastNumber } from './keys.ts';
+import type { Job, JobPlace } from './record.ts';
+import { isJobFor } from './record.ts';
+import { Jobs } from './state.ts';
+
+/** The place of an offset in the partition at `row`. */
+export function placeAt({ partitions }: State, row: number, offset: number): JobPlace {
+  return { queue: partitions.queue.get(row), partition: partitions.number.get(row), offset };
+}
+
+/** The row of a partition by its name, or 0. */
+export function rowNamed(state: State, queue: QueueState | undefined, partition: string): number {
+  if (queue === undefined) return 0;
+  const name = encodeUtf8(partition);
+  return state.partitions.names.find(queue.number, name, 0, name.length);
+}
+
+/** The row of a place's partition, or 0 if the message is gone. */
+export function retainedRow(state: State, { partition, offset }: JobPlace): number {
+  const row = partition === 0 ? 0 : state.partitions.numbers.get(partition);
+  return row !== 0 &&
+    state.queueOf(row) !== undefined &&
+    offset >= state.partitions.logStart.get(row)
+    ? row
+    : 0;
+}
+
+/** The groups that may run a job at a place; none if the message is gone. */
+export function groupsAt(state: State, job: Job, place: JobPlace): GroupAt[] {
+  const row = retainedRow(state, place);
+  const groups = row === 0 ? [] : state.queueOf(row)!.groups;
+  chargeWork(state, groups.length * WORK.CURSOR_VISIT);
+  return groups
+    .filter((group) => isJobFor(job, group.name) && (group.isRegistered || group.cursors > 0))
+    .map((group) => ({ group, row }));
+}
+
+/** Whether a group has yet to settle a retained message. */
+export function isAhead(state: State, { group, row }: GroupAt, offset: number): boolean {
+  const { cursors, handouts } = state;
+  const cursorRow = cursors.find(row, group.number);
+  if (cursorRow === 0) return offset >= seedOfGroup(state, group, row);
+  return (
+    offset >= handouts.fresh(cursorRow, cursors.next.get(cursorRow)) ||
+    handouts.find(cursorRow, offset) !== 0
+  );
+}
+
+/**
+ * Whether a group will still get a job. From position `hopefulFrom` on, a retained place also counts if no
+ * such group has come yet.
+ */
+export function isAwaited(state: State, job: Job, hopefulFrom: number): boolean {
+  return job.places.some((place, i) => {
+    const groups = groupsAt(state, job, place);
+    if (groups.length === 0) return i >= hopefulFrom && retainedRow(state, place) !== 0;
+    return groups.some((at) => isAhead(state, at, place.offset));
+  });
+}
+
+/** Visits the jobs of a group in a range that one pop has delivered. `visit` may change them. */
+export function eachJobIn(
+  state: State,
+  { group, row }: GroupAt,
+  [from, toExclusive]: readonly [number, number],
+  visit: (job: Job) => void,
+): void {
+  const jobs = state.feature(Jobs);
+  for (let offset = from; offset < toExclusive;) {
+    const start = placeAt(state, row, offset);
+    const found = jobs.byPlace.ceiling(jobPlaceKey(start));
+    const place = found && jobPlaceOf(found.key);
+    if (place?.partition !== start.partition || place.offset >= toExclusive) return;
+    const job = jobs.get(lastNumber(found!.value))!;
+    if (isJobFor(job, group.name)) visit(job);
+    offset = place.offset + 1;
+  }
+}

@@ -1,0 +1,220 @@
+// Reads of single jobs and of counts. The results are copies, and still sealed.
+
+import { BlockReader, BrokerError, isGranted, splitContent } from '@queen-ts/protocol';
+import type { Id128 } from '@queen-ts/protocol';
+import {
+  JOB_STATES,
+  SINCE_VERSION,
+  jobTransactionId,
+  storedMessageAt,
+} from '@queen-ts/protocol/internal';
+import type { SealedPayload } from '@queen-ts/protocol/internal';
+import { deadLetterId } from '../../messaging/dead-letters/id.ts';
+import type { EngineView, Read } from '../../state/view.ts';
+import { jobNotFound, visibleJob } from './access.ts';
+import { dependenciesOf } from './dependencies.ts';
+import { numbersKey } from './keys.ts';
+import { heldMessage } from './message.ts';
+import { retainedRow } from './places.ts';
+import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './record.ts';
+import type { Job } from './record.ts';
+import type { JobTally } from './state.ts';
+import { Jobs } from './state.ts';
+import { JOB_BYTES } from './write.ts';
+
+/** The work of finding and decoding a record. */
+export const JOB_READ_UNITS = 48;
+
+/** A response takes no more jobs once their data has this size. */
+export const JOB_PAGE_BYTES = 4 * 1024 * 1024;
+
+/** A job as a response shows it. */
+export interface JobView {
+  readonly job: Job;
+  readonly dependsOn: readonly string[] | undefined;
+  readonly waitingFor: 'delay' | 'dependencies' | undefined;
+  readonly sizeBytes: number;
+}
+
+/** The message of a job, with the names that it is sealed for. */
+export type JobMessage = SealedPayload &
+  Pick<Job, 'queue' | 'partition'> & { readonly headers: Uint8Array };
+
+export function viewOfJob(view: EngineView, job: Job): JobView {
+  const dependsOn = dependenciesOf(view.state, job)?.map(([id]) => id);
+  const sizeBytes =
+    JOB_BYTES +
+    (job.result?.length ?? 0) +
+    (job.error?.length ?? 0) +
+    64 * (dependsOn?.length ?? 0);
+  view.charge(sizeBytes >> 6);
+  const cause = job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
+  return { job, dependsOn, waitingFor: isHeldJob(job) ? cause : undefined, sizeBytes };
+}
+
+/** Throws `cluster_version` until the broker keeps the records. */
+export function jobsOfView({ state }: EngineView): Jobs {
+  if (state.clusterVersion >= SINCE_VERSION.jobs) return state.feature(Jobs);
+  throw new BrokerError(
+    'cluster_version',
+    `jobs need cluster version ${SINCE_VERSION.jobs}: upgrade every member`,
+  );
+}
+
+function requireJob(view: EngineView, id: string): Job {
+  jobsOfView(view);
+  const job = visibleJob(view.scope, id);
+  if (job === undefined) throw new BrokerError('job_not_found', jobNotFound(id).message);
+  return job;
+}
+
+/** What {@link readJobsById} has found. */
+export interface FoundJobs {
+  readonly jobs: JobView[];
+  readonly missing: string[];
+  /** The serials of the open jobs that were left out. A record of release 0.4.0 has 0 until it is adopted. */
+  readonly open: number[];
+}
+
+/** Reads jobs, as many as fit a response. */
+export function* readJobsById(
+  view: EngineView,
+  ids: readonly string[],
+  onlyEnded: boolean,
+): Read<FoundJobs> {
+  const { scope } = view;
+  const jobs = jobsOfView(view);
+  const found: FoundJobs = { jobs: [], missing: [], open: [] };
+  let bytes = 0;
+  for (const id of ids) {
+    if (view.spend(JOB_READ_UNITS)) yield;
+    const serial = scope.grants === undefined ? jobs.serialOf(scope.tenant, id) : 0;
+    if (onlyEnded && serial !== 0 && jobs.isOpen(serial)) {
+      found.open.push(serial);
+      continue;
+    }
+    const job = serial === 0 ? visibleJob(scope, id) : jobs.get(serial);
+    if (job === undefined) found.missing.push(id);
+    else if (onlyEnded && isOpenState(job.state)) found.open.push(job.serial);
+    else bytes += found.jobs[found.jobs.push(viewOfJob(view, job)) - 1]!.sizeBytes;
+    if (bytes >= JOB_PAGE_BYTES) break;
+  }
+  return found;
+}
+
+/** Reads a job, the id of its dead letter, and on request its message. Throws `job_not_found`. */
+export function* readJob(
+  view: EngineView,
+  id: string,
+  withMessage = false,
+): Read<
+  JobView & { readonly deadLetter: Id128 | undefined; readonly message: JobMessage | undefined }
+> {
+  if (view.spend(JOB_READ_UNITS)) yield;
+  const { state } = view;
+  const job = requireJob(view, id);
+  const letterRow = job.letter && state.deadLetters.numbers.get(job.letter);
+  const deadLetter =
+    letterRow === 0 || job.state !== 'failed' ? undefined : deadLetterId(state, letterRow);
+  return {
+    ...viewOfJob(view, job),
+    deadLetter,
+    message: withMessage ? messageOf(view, job) : undefined,
+  };
+}
+
+function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefined {
+  if (isHeldJob(job)) {
+    const { id, queue, partition, group } = job;
+    return {
+      ...splitContent(heldMessage(state, job).content),
+      id,
+      queue,
+      partition,
+      transactionId: jobTransactionId(id, group),
+      isEncrypted: hasFlag(job, JOB_FLAG.SEALED),
+      isMinted: false,
+    };
+  }
+  for (const place of job.places) {
+    const row = retainedRow(state, place);
+    const queue = scope.queueOf(row);
+    if (queue === undefined) continue;
+    const record = state.blocks.firstAtOrAfter(row, place.offset)!;
+    const message = storedMessageAt(
+      new BlockReader(state.payload, record, place.partition),
+      place.offset - record.baseOffset,
+    );
+    return {
+      ...message,
+      payload: new Uint8Array(message.payload),
+      headers: new Uint8Array(message.headers),
+      queue: queue.name,
+      partition: state.partitions.names.nameText(row),
+    };
+  }
+  return undefined;
+}
+
+/**
+ * Reads the dependencies of a job. Its submitter could see them, and
+ * has passed their results on to whoever sees the job. Throws `job_not_found`.
+ */
+export function* readDependencies(view: EngineView, id: string): Read<Job[]> {
+  const found: Job[] = [];
+  for (const [other, serial] of dependenciesOf(view.state, requireJob(view, id)) ?? []) {
+    const job = jobsOfView(view).get(serial);
+    if (job === undefined || job.state === 'erased')
+      throw new BrokerError(
+        'job_not_found',
+        `the result of dependency ${other} was erased, was deleted or has expired`,
+      );
+    found.push(job);
+    if (view.spend(JOB_READ_UNITS + ((job.result?.length ?? 0) >> 6))) yield;
+  }
+  return found;
+}
+
+/** The size of the records that {@link readDependencies} would copy. */
+export function* readDependencyBytes(view: EngineView, id: string): Read<number> {
+  let bytes = 0;
+  for (const [, serial] of dependenciesOf(view.state, requireJob(view, id)) ?? []) {
+    bytes += jobsOfView(view).table.get(numbersKey(serial))?.value.length ?? 0;
+    if (view.spend(JOB_READ_UNITS)) yield;
+  }
+  return bytes;
+}
+
+/** The tallies that cover the caller's jobs, or those of one queue. */
+export function* jobTallies(view: EngineView, queue: string | undefined): Read<JobTally[]> {
+  const { tenant, grants } = view.scope;
+  const all = jobsOfView(view).tenants.get(tenant);
+  if (queue !== undefined) view.queueNamed(queue);
+  if (queue !== undefined || grants === undefined) {
+    const tally = queue === undefined ? all : all?.queues.get(queue);
+    return tally === undefined ? [] : [tally];
+  }
+  const granted: JobTally[] = [];
+  for (const [name, tally] of all?.queues ?? []) {
+    if (isGranted(grants, name)) granted.push(tally);
+    if (view.spend(1 + grants.length)) yield;
+  }
+  return granted;
+}
+
+/** The number of the caller's jobs in each state. */
+export function* readJobCounts(
+  view: EngineView,
+  queue: string | undefined,
+): Read<Record<string, number>> {
+  const tallies = yield* jobTallies(view, queue);
+  return Object.fromEntries(
+    JOB_STATES.map((state, i) => [state, tallies.reduce((sum, { counts }) => sum + counts[i]!, 0)]),
+  );
+}
+
+/** The jobs of all tenants, by position in `JOB_STATES`. */
+export function* readJobTotals({ state }: EngineView): Read<number[]> {
+  yield;
+  return [...state.feature(Jobs).counts];
+}

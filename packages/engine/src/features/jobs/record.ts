@@ -1,0 +1,212 @@
+// The record of a job, and its bytes (docs/internals/format/jobs.md).
+
+import { ByteReader, ByteWriter } from '@queen-ts/base';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { JOB_STATES } from '@queen-ts/protocol/internal';
+import type { JobState } from '@queen-ts/protocol/internal';
+
+/** Where a job's message, or a route's copy of it, lies. A held job has partition 0, and its serial as the offset. */
+export interface JobPlace {
+  readonly queue: number;
+  readonly partition: number;
+  readonly offset: number;
+}
+
+export const JOB_FLAG = {
+  /** Its progress, result and error must be sealed. */
+  SEALED: 1,
+  /** It was completed without a result, which its worker may still add. */
+  BARE: 2,
+  /** Its worker writes the record through KV. */
+  KV_WORKER: 4,
+  /** Its message is acked, and the result follows. */
+  ACKED: 8,
+  DEPENDENT: 16,
+  REPLAYED: 32,
+} as const;
+
+/** Times are microseconds of log time, and 0 where there is none. */
+export interface Job {
+  /** Unique in the cluster, and ascending in the order of submission. */
+  readonly serial: number;
+  readonly state: JobState;
+  readonly flags: number;
+  readonly tenant: string;
+  readonly id: string;
+  readonly queue: string;
+  readonly partition: string;
+  readonly group: string | undefined;
+  readonly key: string | undefined;
+  /** The version of its KV row. */
+  readonly version: number;
+  readonly ttlSeconds: number;
+  readonly keepSeconds: number;
+  readonly attempts: number;
+  /** The number of the group that got it last. */
+  readonly runner: number;
+  /** The number of its dead letter, or 0. */
+  readonly letter: number;
+  /** How many of its dependencies have yet to complete. */
+  readonly blockers: number;
+  readonly submittedUs: number;
+  readonly dueUs: number;
+  /** When its message was appended. */
+  readonly enteredUs: number;
+  readonly startedUs: number;
+  readonly finishedUs: number;
+  readonly updatedUs: number;
+  readonly places: readonly JobPlace[];
+  /** Each is JSON, or its sealed form. `extra` has the other members of a row that was written through KV. */
+  readonly progress: Uint8Array | undefined;
+  readonly result: Uint8Array | undefined;
+  readonly error: Uint8Array | undefined;
+  readonly extra: Uint8Array | undefined;
+}
+
+type NewJob = Pick<Job, 'queue' | 'partition' | 'group' | 'key' | 'ttlSeconds' | 'keepSeconds'>;
+
+/** Planning is synchronous, so all engines of a thread can share this. */
+const WRITER = new ByteWriter({ capacity: 1024 });
+
+/** A waiting job without a message. Its fields are in the order of {@link decodeJob}, so all jobs have one shape. */
+export function newJob(
+  { serial, tenant, id, submittedUs }: Pick<Job, 'serial' | 'tenant' | 'id' | 'submittedUs'>,
+  { queue, partition, group, key, ttlSeconds, keepSeconds }: NewJob,
+): Job {
+  return {
+    serial,
+    state: 'waiting',
+    flags: 0,
+    tenant,
+    id,
+    queue,
+    partition,
+    group,
+    key,
+    version: 0,
+    ttlSeconds,
+    keepSeconds,
+    attempts: 0,
+    runner: 0,
+    letter: 0,
+    blockers: 0,
+    submittedUs,
+    dueUs: 0,
+    enteredUs: 0,
+    startedUs: 0,
+    finishedUs: 0,
+    updatedUs: submittedUs,
+    places: [],
+    progress: undefined,
+    result: undefined,
+    error: undefined,
+    extra: undefined,
+  };
+}
+
+/** Whether a job in this state has yet to end. */
+export function isOpenState(state: JobState | undefined): boolean {
+  return state === 'waiting' || state === 'running';
+}
+
+/** Whether it waits for its delay or its dependencies, outside its partition. */
+export function isHeldJob(job: Job): boolean {
+  return job.state === 'waiting' && job.places[0]?.partition === 0;
+}
+
+export function hasFlag(job: Job, flag: number): boolean {
+  return (job.flags & flag) !== 0;
+}
+
+/** Whether its message is a job for this group. For other groups it is a plain message. */
+export function isJobFor(job: Job, group: string): boolean {
+  return job.group === undefined || job.group === group;
+}
+
+/** The result is valid until the next call. */
+export function encodeJob(job: Job): Uint8Array {
+  const { submittedUs } = job;
+  WRITER.clear();
+  WRITER.u8(JOB_STATES.indexOf(job.state));
+  WRITER.varint(job.serial - submittedUs);
+  WRITER.varint(job.flags);
+  WRITER.string(job.tenant === DEFAULT_TENANT ? '' : job.tenant);
+  for (const text of [job.id, job.queue, job.partition, job.group, job.key])
+    WRITER.string(text ?? '');
+  for (const count of [
+    job.version,
+    job.ttlSeconds,
+    job.keepSeconds,
+    job.attempts,
+    job.runner,
+    job.letter,
+    job.blockers,
+  ])
+    WRITER.varint(count);
+  for (const us of [job.dueUs, job.enteredUs, job.startedUs, job.finishedUs, job.updatedUs])
+    WRITER.varint(us === 0 ? 0 : us - submittedUs + 1);
+  WRITER.varint(job.places.length);
+  for (const { queue, partition, offset } of job.places) {
+    WRITER.varint(queue);
+    WRITER.varint(partition);
+    WRITER.varint(offset);
+  }
+  for (const bytes of [job.progress, job.result, job.error, job.extra]) {
+    WRITER.varint(bytes?.length ?? 0);
+    if (bytes !== undefined) WRITER.raw(bytes);
+  }
+  return WRITER.written();
+}
+
+/** The result keeps nothing of `value`. */
+export function decodeJob(serial: number, value: Uint8Array): Job {
+  const reader = new ByteReader(value, 0, value.length);
+  const state = JOB_STATES[reader.u8()]!;
+  const submittedUs = serial - reader.varint();
+  return {
+    serial,
+    state,
+    flags: reader.varint(),
+    tenant: reader.string() || DEFAULT_TENANT,
+    id: reader.string(),
+    queue: reader.string(),
+    partition: reader.string(),
+    group: reader.string() || undefined,
+    key: reader.string() || undefined,
+    version: reader.varint(),
+    ttlSeconds: reader.varint(),
+    keepSeconds: reader.varint(),
+    attempts: reader.varint(),
+    runner: reader.varint(),
+    letter: reader.varint(),
+    blockers: reader.varint(),
+    submittedUs,
+    dueUs: readTime(reader, submittedUs),
+    enteredUs: readTime(reader, submittedUs),
+    startedUs: readTime(reader, submittedUs),
+    finishedUs: readTime(reader, submittedUs),
+    updatedUs: readTime(reader, submittedUs),
+    places: readPlaces(reader),
+    progress: readData(reader),
+    result: readData(reader),
+    error: readData(reader),
+    extra: readData(reader),
+  };
+}
+
+function readTime(reader: ByteReader, submittedUs: number): number {
+  const stored = reader.varint();
+  return stored === 0 ? 0 : submittedUs + stored - 1;
+}
+
+function readPlaces(reader: ByteReader): JobPlace[] {
+  const places: JobPlace[] = [];
+  for (let left = reader.varint(); left > 0; left -= 1)
+    places.push({ queue: reader.varint(), partition: reader.varint(), offset: reader.varint() });
+  return places;
+}
+
+function readData(reader: ByteReader): Uint8Array | undefined {
+  const size = reader.varint();
+  return size === 0 ? undefined : new Uint8Array(reader.raw(size));
+}

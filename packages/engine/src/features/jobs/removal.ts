@@ -1,0 +1,64 @@
+// Removes the jobs that no range of messages leads to: held ones, those of an entity, and those of a tenant.
+
+import type { QueueMessages } from '../../state/feature.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { QueueState } from '../../state/queue-state.ts';
+import { firstKeys } from '../../state/scans.ts';
+import { serialSize } from '../../tables/key-numbers.ts';
+import { tableKey } from '../../tables/table-keys.ts';
+import { adoptNext, hasUnadopted } from './adopt.ts';
+import { hashOfNames, jobPlaceKey, lastNumber, numbersKey } from './keys.ts';
+import { Jobs } from './state.ts';
+import { JOB_ENDS } from './sweep.ts';
+import { endJob, setSide, storeJob } from './write.ts';
+
+/** The held jobs of a queue, oldest first. */
+function heldPrefix({ number }: QueueState): Uint8Array {
+  return jobPlaceKey({ queue: number, partition: 0, offset: 0 }).subarray(
+    0,
+    serialSize(number) + serialSize(0),
+  );
+}
+
+/** Held jobs count as messages of their queue. */
+export const HELD_JOBS: QueueMessages = {
+  count: (state, queue) => state.feature(Jobs).byPlace.countOf(heldPrefix(queue)),
+  remove(context, queue, { beforeUs }) {
+    const jobs = context.state.feature(Jobs);
+    const { stepRowsMax } = context.limits;
+    const [end, cause] = JOB_ENDS[beforeUs === undefined ? 'queueDeleted' : 'purged'];
+    const taken = firstKeys(jobs.byPlace, heldPrefix(queue), stepRowsMax)
+      .map((key) => jobs.get(lastNumber(key))!)
+      .filter((job) => job.submittedUs < (beforeUs ?? Infinity));
+    for (const job of taken) endJob(context, job, end, cause);
+    return { removed: taken.length, isDone: taken.length < stepRowsMax };
+  },
+};
+
+/** Erases some jobs of a partition, whether or not they have ended. Returns whether none is left. */
+export function eraseJobs(context: PlanContext, queue: string, partition: string): boolean {
+  const { state, scope, limits } = context;
+  for (let left = limits.stepRowsMax; left > 0 && adoptNext(context);) left -= 8;
+  if (hasUnadopted(state)) return false;
+  const jobs = state.feature(Jobs);
+  const tally = jobs.tenants.get(scope.tenant)?.queues.get(queue);
+  if (tally === undefined) return true;
+  const [entity] = hashOfNames(state, scope.tenant, partition);
+  const keys = firstKeys(jobs.byEntity, numbersKey(entity, tally.list), limits.stepRowsMax);
+  for (const key of keys) endJob(context, jobs.get(lastNumber(key))!, ...JOB_ENDS.erased);
+  return keys.length < limits.stepRowsMax;
+}
+
+/** See `FeatureData.removeTenant`. */
+export function removeTenantJobs(context: PlanContext, tenant: string): boolean {
+  const jobs = context.state.feature(Jobs);
+  const { stepRowsMax } = context.limits;
+  const prefix = tableKey(tenant, '');
+  const ids = firstKeys(jobs.byId, prefix, stepRowsMax);
+  for (const key of ids)
+    storeJob(context, jobs.get(lastNumber(jobs.byId.get(key)!.value)), undefined);
+  if (ids.length === stepRowsMax) return false;
+  const keys = firstKeys(jobs.side, prefix, stepRowsMax);
+  for (const key of keys) setSide(context, key);
+  return keys.length < stepRowsMax;
+}

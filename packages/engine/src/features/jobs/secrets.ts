@@ -1,0 +1,99 @@
+// Seals and opens the progress, result and error of a job. The leader seals them, because only it knows the job
+// that an ack concerns.
+
+import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import type { PayloadOpener, Refused } from '@queen-ts/protocol';
+import type { ErrorText } from '../../messaging/ack/error-text.ts';
+import { splitStack } from '../../messaging/ack/error-text.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import { Routes } from '../../state/routing/routes.ts';
+import type { State } from '../../state/state.ts';
+import { refuseOverShare } from '../quotas/state-growth.ts';
+import { JOB_FLAG, hasFlag } from './record.ts';
+import type { Job } from './record.ts';
+
+type Secret = 'progress' | 'result' | 'error' | 'extra';
+
+/** The first byte of sealed data, with which no JSON starts. */
+const SEALED = 1;
+
+/** The first byte of a binding. Those of messages start with 1, 2 or 3. */
+const BINDING = '\u0004';
+
+/** With its stack, in UTF-16 code units. The shorter limit applies while the tenant has no room. */
+const ERROR_LENGTH = { max: 4096, withoutRoom: 64 };
+
+/** The refusal of data that the leader cannot seal. */
+export const LEADER_LACKS_KEY: Refused = {
+  kind: 'refused',
+  code: 'encryption_key_missing',
+  message:
+    'the job is encrypted and the leader has no key: set QUEEN_ENCRYPTION_KEY on every member',
+};
+
+export function hasCipher(state: State): boolean {
+  return state.feature(Routes).cipherOf !== undefined;
+}
+
+/** Whether this node lacks the key to store the data of a job. */
+export function lacksKeyFor(state: State, job: Job): boolean {
+  return hasFlag(job, JOB_FLAG.SEALED) && !hasCipher(state);
+}
+
+export function hasSealedData({ progress, result, error, extra }: Job): boolean {
+  return [progress, result, error, extra].some((it) => it?.[0] === SEALED);
+}
+
+/** The stored form of `json`. Without `json`, it is what the job has. */
+export function sealSecret(
+  state: State,
+  job: Job,
+  name: Secret,
+  json: string | undefined,
+): Uint8Array | undefined {
+  if (json === undefined || lacksKeyFor(state, job)) return job[name];
+  const { cipherOf } = state.feature(Routes);
+  const plain = encodeUtf8(json);
+  if (cipherOf === undefined) return plain;
+  const isSecret =
+    hasFlag(job, JOB_FLAG.SEALED) ||
+    state.tenants.queuesOf(job.tenant).get(job.queue)?.options.encryptionEnabled === true ||
+    job.places.some(({ queue }) => state.queues.get(queue)?.options.encryptionEnabled);
+  return isSecret ? cipherOf(job.tenant).seal(plain, bindingOf(job, name)) : plain;
+}
+
+/** The stored form of a worker's error. No ack fails for its size. */
+export function sealError(context: PlanContext, job: Job, text: string): Uint8Array | undefined {
+  const { state, quotas } = context;
+  const full = text.slice(0, ERROR_LENGTH.max);
+  const isFull = context.within(
+    { access: { tenant: job.tenant } },
+    () =>
+      quotas.isGrowthRefused(context, full.length) ||
+      refuseOverShare(context, full.length) !== undefined,
+  );
+  const kept = isFull ? full.slice(0, ERROR_LENGTH.withoutRoom) : full;
+  return sealSecret(state, job, 'error', JSON.stringify(kept.toWellFormed()));
+}
+
+/** The stored form of an error in the broker's own words. */
+export function plainError(text: string): Uint8Array {
+  return encodeUtf8(JSON.stringify(text));
+}
+
+/** The JSON of a secret. Throws `encryption_key_mismatch`. */
+export function openSecret(job: Job, name: Secret, opener: PayloadOpener): string | undefined {
+  const stored = job[name];
+  const plain = stored?.[0] === SEALED ? opener.open(stored, bindingOf(job, name)) : stored;
+  return plain && decodeUtf8(plain, 0, plain.length);
+}
+
+/** The error of a job in its parts. Throws as {@link openSecret}. */
+export function openJobError(job: Job, opener: PayloadOpener): ErrorText | undefined {
+  const json = openSecret(job, 'error', opener);
+  return json === undefined ? undefined : splitStack(JSON.parse(json) as string);
+}
+
+function bindingOf({ id }: Job, name: Secret): Uint8Array {
+  return encodeUtf8(`${BINDING}${name}:${id}`);
+}

@@ -1,0 +1,263 @@
+// The jobs of all tenants. Two tables are replicated: the records, and their side rows. The indexes and counts
+// follow from the records.
+
+import { assert } from '@queen-ts/base';
+import type { EffectOf } from '@queen-ts/protocol';
+import { JOB_STATES, isJobId } from '@queen-ts/protocol/internal';
+import type { JobState } from '@queen-ts/protocol/internal';
+import { firstKeys } from '../../state/scans.ts';
+import { StateBudget } from '../../state/state-budget.ts';
+import type { State } from '../../state/state.ts';
+import { OrderedTable } from '../../tables/ordered-table.ts';
+import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
+import type { Row } from '../../tables/page.ts';
+import { addTo } from '../../tables/sums.ts';
+import { KvState } from '../kv/state.ts';
+import {
+  SIDE,
+  hashOfNames,
+  jobIdKey,
+  jobPlaceKey,
+  lastNumber,
+  numbersKey,
+  sideKey,
+  splitSideKey,
+} from './keys.ts';
+import { JOB_FLAG, decodeJob, hasFlag, isOpenState } from './record.ts';
+import type { Job, JobPlace } from './record.ts';
+
+const NO_VALUE = new Uint8Array(0);
+const NO_PLACES: readonly JobPlace[] = [];
+
+/** The jobs of a tenant, or of a queue's name. */
+export interface JobTally {
+  /** With a state's position added, it names a list in `byState`. It differs between nodes. */
+  readonly list: number;
+  /** By position in `JOB_STATES`. */
+  readonly counts: number[];
+  total: number;
+}
+
+export class Jobs {
+  /** By serial. A row's deadline is its expiry, or when the leader must act on it. */
+  readonly table: OrderedTable;
+  readonly side: OrderedTable;
+  readonly byId: OrderedTable;
+  /** The places of the jobs whose delivery matters, and those of the cancelled ones among them. */
+  readonly byPlace: OrderedTable;
+  readonly cancelled: OrderedTable;
+  /** (list, serial) */
+  readonly byState: OrderedTable;
+  /** (hash of the partition's name, list of the queue, serial), without erased jobs. */
+  readonly byEntity: OrderedTable;
+  /** (hash of the queue and key, hash of the partition's name, serial) of open jobs. */
+  readonly byKey: OrderedTable;
+  readonly tenants = new Map<string, JobTally & { readonly queues: Map<string, JobTally> }>();
+  readonly bytesByTenant = new Map<string, number>();
+  /** By queue number: its rows in `byPlace` that are of sealed jobs, and its unfinished sweeps. */
+  readonly sealedPlaces = new Map<number, number>();
+  readonly sweeps = new Map<number, number>();
+  /** The jobs of all tenants, by position in `JOB_STATES`. */
+  readonly counts = JOB_STATES.map(() => 0);
+  lastSerial = 0;
+  /** Told of each job that ends or is removed, while clients wait. It must not change the state. */
+  onEnded: ((serial: number) => void) | undefined = undefined;
+  /** The leader's decoded records before and after the effect that it emits next. */
+  planned: readonly [old: Job | undefined, job: Job | undefined] | undefined = undefined;
+  readonly #state: State;
+  readonly #budget: StateBudget;
+  #nextList = 0;
+
+  constructor(state: State) {
+    this.#state = state;
+    this.#budget = state.feature(StateBudget);
+    this.table = new OrderedTable(this.#budget);
+    this.side = new OrderedTable(this.#budget);
+    this.byId = new OrderedTable(this.#budget);
+    this.byPlace = new OrderedTable(this.#budget);
+    this.cancelled = new OrderedTable(this.#budget);
+    this.byState = new OrderedTable(this.#budget);
+    this.byEntity = new OrderedTable(this.#budget);
+    this.byKey = new OrderedTable(this.#budget);
+  }
+
+  get(serial: number): Job | undefined {
+    const row = this.table.get(numbersKey(serial));
+    return row && decodeJob(serial, row.value);
+  }
+
+  /** Cheaper than {@link get}. */
+  isOpen(serial: number): boolean {
+    const row = this.table.get(numbersKey(serial));
+    return row !== undefined && isOpenState(JOB_STATES[row.value[0]!]);
+  }
+
+  /** 0 if the tenant has no such job. */
+  serialOf(tenant: string, id: string): number {
+    const row = isJobId(id) ? this.byId.get(jobIdKey(tenant, id)) : undefined;
+    return row === undefined ? 0 : lastNumber(row.value);
+  }
+
+  find(tenant: string, id: string): Job | undefined {
+    const serial = this.serialOf(tenant, id);
+    return serial === 0 ? undefined : this.get(serial);
+  }
+
+  at(place: JobPlace): Job | undefined {
+    const row = this.byPlace.get(jobPlaceKey(place));
+    return row && this.get(lastNumber(row.value));
+  }
+
+  /** The key of a job's first waiter or reader. */
+  firstEdge(tenant: string, kind: string, serial: number): Uint8Array | undefined {
+    return this.side.count === 0
+      ? undefined
+      : firstKeys(this.side, sideKey(tenant, kind, serial), 1)[0];
+  }
+
+  set({ key, value, dueUs }: EffectOf<'jobSet'>): void {
+    const serial = lastNumber(key);
+    const [old, job] = this.planned ?? [this.get(serial), value && decodeJob(serial, value)];
+    this.planned = undefined;
+    const before = this.#budget.usedBytes;
+    if (value === undefined) assert(this.table.delete(key), 'a job to remove does not exist');
+    else this.table.set(key, value, dueUs);
+    this.#index(old, job, before);
+    if (job === undefined || job.state === 'erased') this.#state.releases += 1;
+    if (!isOpenState(job?.state)) this.onEnded?.(serial);
+    if (job === undefined) return;
+    const kv = this.#state.feature(KvState);
+    kv.lastVersion = Math.max(kv.lastVersion, job.version);
+    this.lastSerial = Math.max(this.lastSerial, serial);
+  }
+
+  setSide({ key, value, dueUs }: EffectOf<'jobSideSet'>): void {
+    const { usedBytes, count } = this.side;
+    if (value === undefined) this.side.delete(key);
+    else this.side.set(key, value, dueUs);
+    this.#countSide(key, this.side.usedBytes - usedBytes, this.side.count - count);
+  }
+
+  /** Loads a page of a checkpoint. */
+  load(rows: Uint8Array): void {
+    this.table.load(rows, (row) => {
+      this.#index(
+        undefined,
+        decodeJob(lastNumber(row.key), row.value),
+        this.#budget.usedBytes - sizeOf(row),
+      );
+    });
+  }
+
+  loadSide(rows: Uint8Array): void {
+    this.side.load(rows, (row) => this.#countSide(row.key, sizeOf(row), 1));
+  }
+
+  #countSide(key: Uint8Array, bytes: number, rows: number): void {
+    const [tenant, kind] = splitSideKey(key);
+    addTo(this.bytesByTenant, tenant, bytes);
+    if (kind === SIDE.SWEEP) addTo(this.sweeps, lastNumber(key, 1), rows);
+    if (kind === SIDE.MESSAGE && rows < 0) this.#state.releases += 1;
+  }
+
+  #index(old: Job | undefined, job: Job | undefined, bytesBefore: number): void {
+    const either = (old ?? job)!;
+    const { tenant, serial } = either;
+    if (old === undefined) this.byId.set(jobIdKey(tenant, either.id), numbersKey(serial));
+    if (job === undefined) this.byId.delete(jobIdKey(tenant, either.id));
+    if (old?.state !== job?.state) this.#list(either, old?.state, job?.state);
+    if (!hasSamePlaces(old, job)) {
+      if (old !== undefined) this.#place(old, -1);
+      if (job !== undefined) this.#place(job, 1);
+    }
+    addTo(this.bytesByTenant, tenant, this.#budget.usedBytes - bytesBefore);
+  }
+
+  #list(job: Job, from: JobState | undefined, to: JobState | undefined): void {
+    const { tenant, queue, partition, key, serial } = job;
+    const all = this.tenants.get(tenant) ?? {
+      ...this.#newTally(),
+      queues: new Map<string, JobTally>(),
+    };
+    const own = all.queues.get(queue) ?? this.#newTally();
+    if (own.total === 0) {
+      this.tenants.set(tenant, all);
+      all.queues.set(queue, own);
+    }
+    if (from !== undefined) this.#count([all, own], from, serial, -1);
+    if (to !== undefined) this.#count([all, own], to, serial, 1);
+    if (own.total === 0) all.queues.delete(queue);
+    if (all.total === 0) this.tenants.delete(tenant);
+    const listed = Number((to ?? 'erased') !== 'erased') - Number((from ?? 'erased') !== 'erased');
+    const opened = key === undefined ? 0 : Number(isOpenState(to)) - Number(isOpenState(from));
+    if (listed === 0 && opened === 0) return;
+    const [entity] = hashOfNames(this.#state, tenant, partition);
+    toggle(this.byEntity, numbersKey(entity, own.list, serial), listed);
+    if (opened !== 0)
+      toggle(
+        this.byKey,
+        numbersKey(...hashOfNames(this.#state, tenant, queue, key!), entity, serial),
+        opened,
+      );
+  }
+
+  #count(tallies: readonly JobTally[], state: JobState, serial: number, change: number): void {
+    const position = JOB_STATES.indexOf(state);
+    this.counts[position]! += change;
+    for (const tally of tallies) {
+      tally.counts[position]! += change;
+      tally.total += change;
+      toggle(this.byState, numbersKey(tally.list + position, serial), change);
+    }
+  }
+
+  #newTally(): JobTally {
+    this.#nextList += JOB_STATES.length;
+    return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0 };
+  }
+
+  #place(job: Job, change: number): void {
+    for (const place of indexedPlaces(job)) {
+      const key = jobPlaceKey(place);
+      toggle(this.byPlace, key, change, numbersKey(job.serial));
+      if (job.state === 'cancelled') toggle(this.cancelled, key, change);
+      if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealedPlaces, place.queue, change);
+      const queue = this.#state.queues.get(place.queue);
+      if (queue !== undefined) queue.jobCount += change;
+      this.#state.jobCount += change;
+    }
+  }
+}
+
+/** A cancelled job must not be delivered, and a skipped one runs again if a seek brings it back. */
+function indexedPlaces(job: Job | undefined): readonly JobPlace[] {
+  if (job === undefined || hasFlag(job, JOB_FLAG.ACKED)) return NO_PLACES;
+  const { state } = job;
+  return isOpenState(state) || state === 'cancelled' || state === 'removed'
+    ? job.places
+    : NO_PLACES;
+}
+
+function hasSamePlaces(old: Job | undefined, job: Job | undefined): boolean {
+  if (old === undefined || job === undefined || old.flags !== job.flags) return false;
+  if ((old.state === 'cancelled') !== (job.state === 'cancelled')) return false;
+  const [before, after] = [indexedPlaces(old), indexedPlaces(job)];
+  return (
+    before.length === after.length &&
+    before.every((it, i) => it.partition === after[i]!.partition && it.offset === after[i]!.offset)
+  );
+}
+
+function toggle(
+  table: OrderedTable,
+  key: Uint8Array,
+  change: number,
+  value: Uint8Array = NO_VALUE,
+): void {
+  if (change > 0) table.set(key, value);
+  else if (change < 0) assert(table.delete(key), 'an index of jobs lacks a row');
+}
+
+function sizeOf({ key, value }: Row): number {
+  return ROW_OVERHEAD_BYTES + key.length + value.length;
+}

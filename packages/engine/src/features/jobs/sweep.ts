@@ -1,0 +1,147 @@
+// Ends the jobs in a range of messages. One effect can remove or skip millions, so what exceeds the budget of
+// the entry is stored with its cause, and goes on in the next cycles. The sweeps of a queue keep their order.
+
+import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import type { JobState } from '@queen-ts/protocol/internal';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { State } from '../../state/state.ts';
+import type { Row } from '../../tables/page.ts';
+import { BEYOND, SIDE, jobPlaceKey, jobPlaceOf, lastNumber, sideKey } from './keys.ts';
+import { isAwaited, retainedRow } from './places.ts';
+import type { Job, JobPlace } from './record.ts';
+import { isJobFor, isOpenState } from './record.ts';
+import { Jobs } from './state.ts';
+import { completeJob, endJob, setSide, updateJob } from './write.ts';
+
+/** The names are stored. */
+export const JOB_ENDS = {
+  expired: ['expired', "its message has outlived the queue's retention"],
+  purged: ['purged', 'its queue was purged'],
+  erased: ['erased', 'its partition was erased'],
+  queueDeleted: ['removed', 'its queue was deleted'],
+  groupDeleted: ['removed', 'its group was deleted'],
+  subscription: ['removed', 'the subscription of its group starts after it'],
+  skipped: ['removed', 'its message was skipped'],
+  conflated: ['removed', 'conflation has skipped it for a newer message'],
+  filtered: ['removed', 'the filter of its group leaves it out'],
+} as const satisfies Record<string, readonly [JobState, string]>;
+
+/** Acks get a larger part of an entry than removals, because their jobs have waiting clients. */
+const ACK_STEPS = 8;
+
+interface Sweep {
+  readonly cause: keyof typeof JOB_ENDS | 'acked' | 'revoked';
+  readonly from: JobPlace;
+  /** The end in the partition of `from`. Without it, the sweep covers the rest of the queue. */
+  readonly toExclusive?: number;
+  /** The group that has passed the messages. Without it, they are gone for all. */
+  readonly group?: string | undefined;
+  /** Spares the jobs that entered their partition at this time or later. */
+  readonly beforeUs?: number;
+}
+
+/** The jobs that sweeps have visited in the cycle at `nowUs`. Not replicated. */
+class Swept {
+  nowUs = 0;
+  count = 0;
+}
+
+/** Ends the jobs of a range, now or in the next cycles. */
+export function sweepJobs(context: PlanContext, tenant: string, sweep: Sweep): void {
+  const { state, limits } = context;
+  if (sweep.from.offset >= (sweep.toExclusive ?? Infinity)) return;
+  const { side, sweeps } = state.feature(Jobs);
+  const { queue } = sweep.from;
+  const isBehind = sweeps.has(queue);
+  const countMax = limits.stepRowsMax * (sweep.cause === 'acked' ? ACK_STEPS : 1);
+  const rest = advance(context, sweep, isBehind ? 0 : countMax);
+  if (rest === undefined) return;
+  const turn = isBehind
+    ? lastNumber(side.floor(sideKey(tenant, SIDE.SWEEP, queue, BEYOND))!.key) + 1
+    : 0;
+  setSide(context, sideKey(tenant, SIDE.SWEEP, queue, turn), rest, state.nowUs);
+}
+
+/** Goes on with a stored sweep. Returns false if the cycle has no room for the rest of it. */
+export function resumeSweep(context: PlanContext, { key, value, deadlineUs }: Row): boolean {
+  const sweep = JSON.parse(decodeUtf8(value, 0, value.length)!) as Sweep;
+  const rest = advance(context, sweep, 2 * context.limits.stepRowsMax);
+  setSide(context, key, rest, deadlineUs);
+  return rest === undefined;
+}
+
+/** Returns the stored form of what is left, if anything is. */
+function advance(context: PlanContext, sweep: Sweep, countMax: number): Uint8Array | undefined {
+  const { state } = context;
+  const [jobs, swept] = [state.feature(Jobs), state.feature(Swept)];
+  if (swept.nowUs !== state.nowUs) Object.assign(swept, { nowUs: state.nowUs, count: 0 });
+  const { toExclusive } = sweep;
+  for (let { from } = sweep; ;) {
+    const row = jobs.byPlace.ceiling(jobPlaceKey(from));
+    const place = row && jobPlaceOf(row.key);
+    if (place?.queue !== from.queue) return undefined;
+    if (
+      toExclusive !== undefined &&
+      (place.partition !== from.partition || place.offset >= toExclusive)
+    )
+      return undefined;
+    if (swept.count >= countMax) return encodeUtf8(JSON.stringify({ ...sweep, from: place }));
+    // Judging a job visits the groups of its queue.
+    swept.count += 1 + ((state.queues.get(place.queue)?.groups.length ?? 0) >> 5);
+    const job = jobs.get(lastNumber(row!.value))!;
+    if (isOpenState(job.state) && job.enteredUs < (sweep.beforeUs ?? Infinity))
+      judge(context, sweep, job, place);
+    from = { ...place, offset: place.offset + 1 };
+  }
+}
+
+function judge(
+  context: PlanContext,
+  { cause, group, toExclusive }: Sweep,
+  job: Job,
+  place: JobPlace,
+): void {
+  const { state } = context;
+  if (group !== undefined && !isJobFor(job, group)) return;
+  if (cause === 'acked') return void completeJob(context, job);
+  // A job that names no group does not end because one group comes or goes.
+  const isForOthers =
+    job.group === undefined && (cause === 'groupDeleted' || cause === 'subscription');
+  const isGone = group === undefined && (toExclusive !== undefined || cause === 'queueDeleted');
+  const position = job.places.findIndex(({ partition }) => partition === place.partition);
+  // The loss of a copy that no group has read leaves the original to a group that is yet to come.
+  const wasUnread =
+    isGone && job.attempts === 0 && state.queues.get(place.queue)?.isHidden !== true;
+  const hopefulFrom = isForOthers || wasUnread ? 0 : isGone ? position : Infinity;
+  if (
+    cause !== 'revoked' &&
+    !(isForOthers && group !== undefined) &&
+    !isAwaited(state, job, hopefulFrom)
+  ) {
+    const [end, text] = JOB_ENDS[cause];
+    endJob(context, job, end, text);
+  } else if (job.state === 'running' && !isWithWorker(state, job))
+    updateJob(context, job, { state: 'waiting' });
+}
+
+/** Whether the group that got a job last still has a lease or a receipt for it, live or expired. */
+export function isWithWorker(state: State, job: Job): boolean {
+  const { cursors, handouts } = state;
+  return job.places.some((place) => {
+    const row = retainedRow(state, place);
+    const cursorRow = row === 0 || job.runner === 0 ? 0 : cursors.find(row, job.runner);
+    if (cursorRow === 0) return false;
+    const handout = handouts.find(cursorRow, place.offset);
+    return (
+      (handout !== 0 && handouts.isClaimed(handout)) || isInLease(state, cursorRow, place.offset)
+    );
+  });
+}
+
+/** Whether the lease of a cursor, live or expired, covers an offset. */
+export function isInLease({ cursors }: State, cursorRow: number, offset: number): boolean {
+  return (
+    offset >= cursors.heldFrom(cursorRow) &&
+    offset < cursors.deliveries.leaseToExclusive.get(cursorRow)
+  );
+}

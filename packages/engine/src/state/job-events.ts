@@ -1,0 +1,64 @@
+// What messaging tells the jobs, which are in a higher layer. A caller first checks the `jobCount` of its queue, so
+// other queues pay nothing more.
+
+import type { AckCommand, Effect, Refused, SettleCommand } from '@queen-ts/protocol';
+import type { GroupState, QueueState } from './queue-state.ts';
+
+/** Why messages leave their partition. */
+export type TrimCause = 'expired' | 'purged' | 'erased' | 'groupDeleted';
+
+/** A group in the partition at `row`. */
+export interface GroupAt {
+  readonly group: GroupState;
+  readonly row: number;
+}
+
+/** The columns of an ack that concern jobs. */
+export type AckReports = Pick<AckCommand, 'statuses' | 'errors' | 'reports'>;
+
+/** The items of an ack that settle an ordered group's cursor, and their offsets. */
+export interface AckedBatch {
+  readonly cursorRow: number;
+  readonly command: AckReports;
+  readonly marks: { readonly offsets: readonly number[]; readonly items: readonly number[] };
+}
+
+/** A message of a group, by numbers. */
+export type GroupMessage = Readonly<Record<'partition' | 'group' | 'offset', number>>;
+
+/** Each method writes the records in the entry that is being planned. */
+export interface JobEvents {
+  /** Sees an effect before it is applied, and returns what to do afterwards. This finds every skip and release. */
+  observe(effect: Effect): (() => void) | undefined;
+  /** Call it after the effect of a lease, and before that of an `autoAck`. */
+  delivered(at: GroupAt, from: number, toExclusive: number, autoAck: boolean): void;
+  /** Runs `move`, which settles the batch. */
+  settling<T>(batch: AckedBatch, move: () => T): T;
+  /** Call it before an item settles a hand-out. Returns the status to settle it with. */
+  settlingHandout(row: number, command: AckReports, item: number): number;
+  /** Stores the results of items whose messages an ack of a later one had completed. */
+  ackedLate(command: AckCommand, noops: Uint8Array): void;
+  /** Refuses acks whose reports cannot be stored. */
+  refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined;
+  /** Call it before the group passes the message. `letter` is the number of its dead letter, or 0. */
+  gaveUp(message: GroupMessage, error: string, letter: number): void;
+  /** A dead letter's copy is now the newest message of a partition. */
+  replayed(transactionId: string, letter: number, queue: QueueState, partition: string): void;
+  /** The first offset of a range that is a cancelled job for the group, or else the end of what was searched. */
+  uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number;
+  /** Moves a group past the cancelled jobs at `offset`, which no worker holds. Returns how many there were. */
+  passCancelled(at: GroupAt, offset: number): number;
+  /** The messages from `from` to the new start of the partition at `row` are gone. */
+  trimmed(row: number, from: number, cause: TrimCause): void;
+  /** The group will not get the queue's messages from before `beforeUs`. Without a group, the queue is deleted. */
+  abandoned(
+    queue: QueueState,
+    cause: 'queueDeleted' | 'groupDeleted' | 'subscription',
+    group?: string,
+    beforeUs?: number,
+  ): void;
+  /** A route has judged a message. Returns the serial of its job if a copy would belong to that, or else 0. */
+  routed(reader: QueueState, partition: number, offset: number, isCopied: boolean): number;
+  /** A route has stored such a copy. */
+  copied(serial: number, reader: QueueState, partition: string, offset: number): void;
+}

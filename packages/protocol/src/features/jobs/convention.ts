@@ -1,0 +1,67 @@
+// The names and limits of jobs, which clients rely on.
+
+import type { Id128 } from '../../commands/ids.ts';
+
+/** The KV namespace in which the records appear. */
+export const JOBS_NAMESPACE = 'queen-jobs';
+
+/** The positions are stored. Only the first two are open. */
+export const JOB_STATES = [
+  'waiting',
+  'running',
+  'completed',
+  'failed',
+  'cancelled',
+  'purged',
+  'expired',
+  'erased',
+  'removed',
+] as const;
+
+export type JobState = (typeof JOB_STATES)[number];
+
+/** Sizes are bytes of UTF-8. */
+export const JOB_LIMITS = {
+  perRequest: 1000,
+  dependencies: 1000,
+  dependenciesPerRequest: 20_000,
+  keyBytes: 512,
+  resultBytes: 56 * 1024,
+  progressBytes: 1024,
+  /** The payload of a delayed or dependent job, which waits in memory. */
+  heldBytes: 1024 * 1024,
+  /** Most messages in one pop of a queue with jobs, because each may change a record. */
+  perPop: 2000,
+} as const;
+
+/** What a worker says about its job. `result` and `progress` are JSON. */
+export interface JobReport {
+  readonly result?: string | undefined;
+  readonly progress?: string | undefined;
+  /** The job stays open after its ack, until the worker completes it. */
+  readonly resultFollows?: boolean | undefined;
+  /** The job that an ack's transaction id names. */
+  readonly id?: string | undefined;
+}
+
+/** Whether a job may have this id. */
+export function isJobId(text: string): boolean {
+  return /^[\w-]{1,64}$/.test(text);
+}
+
+/** The id of the job at `position` of a request, unless its caller chose one. Later ids sort first. */
+export function mintedJobId([high, middle, random, low]: Id128, position: number): string {
+  const time = 2 ** 48 - 1 - (high * 2 ** 16 + (middle >>> 16));
+  const count = (~(low + position) >>> 0).toString(36).padStart(7, '0');
+  return time.toString(16) + (random & 0x3fff_ffff).toString(36) + count;
+}
+
+/** The transaction id of a job's message. */
+export function jobTransactionId(id: string, group: string | undefined): string {
+  return group === undefined ? `queen-job:${id}` : `queen-job:${id}:${group}`;
+}
+
+/** The job that a transaction id names, if any. */
+export function jobIdIn(transactionId: string): string | undefined {
+  return /^queen-job:([\w-]{1,64})(?::|$)/.exec(transactionId)?.[1];
+}

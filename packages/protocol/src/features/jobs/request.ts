@@ -1,0 +1,201 @@
+// Reads the jobs of `POST /api/v1/jobs` and of a transaction. Every function throws BrokerError.
+
+import { utf8Size } from '@queen-ts/base';
+import { HEADER_LIMITS_DEFAULT, parseHeaders, withHeader } from '../../block/message-headers.ts';
+import { SEALING } from '../../block/sealing.ts';
+import { BrokerError } from '../../errors.ts';
+import { nameBudgetError } from '../../input/names.ts';
+import { nameWarning } from '../../input/odd-names.ts';
+import { scanBody } from '../../input/operation-list.ts';
+import {
+  FieldNames,
+  SentObject,
+  elementsOf,
+  isArrayAt,
+  scalarOf,
+} from '../../input/sent-object.ts';
+import type { JsonSource } from '../../input/sent-object.ts';
+import { readInteger, readName, readNumber } from '../../input/values.ts';
+import type { Findings } from '../../input/warning.ts';
+import { DEFAULT_PARTITION } from '../../limits.ts';
+import { refuseSub } from '../../messaging/push/request.ts';
+import { KV_LIMITS } from '../kv/feature.ts';
+import { TIMER_LIMITS_DEFAULT } from '../timers/request.ts';
+import type { TimersContext } from '../timers/request.ts';
+import { JOB_LIMITS, isJobId } from './convention.ts';
+import type { JobItem, JobsCommand } from './feature.ts';
+
+const BODY = new FieldNames(['jobs']);
+const FIELDS = new FieldNames([
+  'queue',
+  'partition',
+  'group',
+  'payload',
+  'id',
+  'headers',
+  'transactionId',
+  'key',
+  'delayMs',
+  'dependsOn',
+  'ttlSeconds',
+  'keepSeconds',
+]);
+
+type Name = (typeof FIELDS.names)[number];
+type Sent = SentObject<Name>;
+
+const DAY_SECONDS = 86_400;
+const NO_HEADERS = new Uint8Array(0);
+const ID_FORM = '1 to 64 letters, digits, "_" and "-"';
+
+const bad = (message: string): BrokerError => new BrokerError('bad_body', message);
+
+/** Reads a body. The payloads point into it. */
+export function parseJobs(
+  body: Uint8Array,
+  context: TimersContext,
+  findings: Findings,
+): JobsCommand {
+  const array = SentObject.at(scanBody(body, bad), BODY)?.source('jobs');
+  if (array === undefined || !isArrayAt(array))
+    throw bad('"jobs" must be an array: send {"jobs":[{"queue":"…","payload":…}]}');
+  const command = readJobs(array, context);
+  findings.needsReview =
+    array.scanner.needsReview ||
+    command.items.some(
+      (it) => nameWarning('queue', it.queue) ?? nameWarning('partition', it.partition),
+    );
+  return command;
+}
+
+/** Reads an array of jobs. */
+export function readJobs(array: JsonSource, context: TimersContext): JobsCommand {
+  const { producerSub } = context;
+  const { perRequest, dependenciesPerRequest } = JOB_LIMITS;
+  const refusal = refuseSub(producerSub);
+  if (refusal !== undefined) throw new BrokerError(refusal.code, refusal.message);
+  const tooMany = (): BrokerError =>
+    new BrokerError(
+      'too_large',
+      `a request may have ${perRequest} jobs with ${dependenciesPerRequest} dependencies in all: split it`,
+    );
+  const elements = elementsOf(array, perRequest);
+  if (elements === undefined) throw tooMany();
+  const items: JobItem[] = [];
+  let sent: Sent | undefined;
+  let dependencies = 0;
+  for (const source of elements) {
+    if (sent?.moveTo(source.start) !== true) sent = SentObject.at(source, FIELDS);
+    if (sent === undefined) throw bad(`jobs[${items.length}] must be an object`);
+    try {
+      items.push(readItem(sent, context));
+    } catch (error) {
+      if (!(error instanceof BrokerError)) throw error;
+      throw new BrokerError(error.code, `jobs[${items.length}].${error.message}`);
+    }
+    dependencies += items.at(-1)!.dependsOn.length;
+    if (dependencies > dependenciesPerRequest) throw tooMany();
+  }
+  return { kind: 'jobs', items, idBase: context.mintIds(Math.max(1, items.length)), producerSub };
+}
+
+function readItem(sent: Sent, context: TimersContext): JobItem {
+  const queue = textIn(sent, 'queue');
+  if (queue === undefined) throw bad('queue is missing: send the name of a queue');
+  const partition = textIn(sent, 'partition') ?? DEFAULT_PARTITION;
+  const group = textIn(sent, 'group');
+  const tooLong = nameBudgetError({
+    tenant: utf8Size(context.tenant),
+    queue: utf8Size(queue),
+    partition: utf8Size(partition),
+    group: utf8Size(group ?? ''),
+  });
+  if (tooLong !== undefined) throw new BrokerError('name_too_long', tooLong);
+  const id = textIn(sent, 'id');
+  if (id !== undefined && !isJobId(id)) throw bad(`id must have ${ID_FORM}`);
+  if (id === 'counts' || id === 'read')
+    throw bad(`id "${id}" is the name of a route: choose another`);
+  const payload = bytesIn(sent, 'payload');
+  if (payload === undefined) throw bad('payload is missing: send any JSON value');
+  const delayUs = delayIn(sent, context);
+  const dependsOn = dependenciesIn(sent);
+  if (delayUs + dependsOn.length > 0 && payload.length > JOB_LIMITS.heldBytes) {
+    const message = `payload may have at most ${JOB_LIMITS.heldBytes} bytes with delayMs or dependsOn: send a reference to the data`;
+    throw new BrokerError('payload_too_large', message);
+  }
+  return {
+    id,
+    queue,
+    partition,
+    group,
+    transactionId: keyIn(sent, 'transactionId'),
+    key: keyIn(sent, 'key'),
+    delayUs,
+    dependsOn,
+    ttlSeconds: secondsIn(sent, 'ttlSeconds') ?? 7 * DAY_SECONDS,
+    keepSeconds: secondsIn(sent, 'keepSeconds') ?? DAY_SECONDS,
+    headers: headersIn(sent, context, dependsOn.length),
+    payload,
+    sealing: SEALING.NONE,
+  };
+}
+
+function bytesIn(sent: Sent, name: Name): Uint8Array | undefined {
+  const source = sent.source(name);
+  return source?.scanner.bytes.subarray(source.start, source.scanner.skipValue(source.start));
+}
+
+/** Undefined when it is absent, null or empty. */
+function textIn(sent: Sent, name: Name): string | undefined {
+  const value = sent.get(name);
+  if (value === undefined || value === '') return undefined;
+  const text = readName(value);
+  if (text?.isWellFormed() === true) return text;
+  throw bad(`${name} must be a string of valid Unicode`);
+}
+
+function keyIn(sent: Sent, name: Name): string | undefined {
+  const text = textIn(sent, name);
+  if (text === undefined || utf8Size(text) <= JOB_LIMITS.keyBytes) return text;
+  throw bad(`${name} may have at most ${JOB_LIMITS.keyBytes} bytes`);
+}
+
+function secondsIn(sent: Sent, name: Name): number | undefined {
+  if (!sent.has(name)) return undefined;
+  const seconds = readInteger(sent.get(name)) ?? 0;
+  if (seconds >= 1 && seconds <= KV_LIMITS.ttlSeconds) return seconds;
+  throw bad(`${name} must be a whole number from 1 to ${KV_LIMITS.ttlSeconds}`);
+}
+
+function delayIn(sent: Sent, { timerLimits = TIMER_LIMITS_DEFAULT }: TimersContext): number {
+  const delayMs = readNumber(sent.get('delayMs') ?? 0);
+  if (delayMs === undefined) throw bad('delayMs must be a number of milliseconds');
+  const delayMsMax = timerLimits.horizonSeconds * 1000;
+  if (delayMs <= delayMsMax) return Math.max(0, Math.ceil(delayMs * 1000));
+  const message = `delayMs may be at most ${delayMsMax}: submit it later, or raise QUEEN_TIMERS_MAX_HORIZON_S`;
+  throw new BrokerError('timer_horizon_exceeded', message);
+}
+
+function dependenciesIn(sent: Sent): string[] {
+  if (!sent.has('dependsOn')) return [];
+  const source = sent.source('dependsOn')!;
+  const elements = isArrayAt(source) ? elementsOf(source, JOB_LIMITS.dependencies) : undefined;
+  const ids = elements?.map((it) => readName(scalarOf(it)) ?? '');
+  if (ids?.every(isJobId) === true) return ids;
+  throw bad(
+    `dependsOn must be an array of at most ${JOB_LIMITS.dependencies} job ids, each of ${ID_FORM}`,
+  );
+}
+
+function headersIn(
+  sent: Sent,
+  { headerLimits = HEADER_LIMITS_DEFAULT }: TimersContext,
+  dependencies: number,
+): Uint8Array {
+  const json = bytesIn(sent, 'headers');
+  const stored = json === undefined ? NO_HEADERS : parseHeaders(json, headerLimits);
+  if (typeof stored === 'string') throw bad(`headers ${stored}`);
+  return dependencies === 0
+    ? stored
+    : withHeader(stored, 'queen-job-dependencies', String(dependencies));
+}

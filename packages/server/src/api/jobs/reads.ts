@@ -1,0 +1,156 @@
+// Reads, awaits, lists and counts jobs. Every read sees the writes that were acknowledged before it.
+
+import type { FoundJobs } from '@queen-ts/engine/internal';
+import {
+  openSecret,
+  readDependencies,
+  readDependencyBytes,
+  readJob,
+  readJobCounts,
+  readJobPage,
+  readJobsById,
+} from '@queen-ts/engine/internal';
+import { BrokerError, QueryError } from '@queen-ts/protocol';
+import { JOB_STATES } from '@queen-ts/protocol/internal';
+import type { Edge } from '../../edge.ts';
+import { readJsonBody } from '../../http/body/json-body.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { queryLimit } from '../../http/request/query-parameters.ts';
+import { pathSegment } from '../../http/request/target.ts';
+import { pacedJson } from '../../http/response/paced-json.ts';
+import { json } from '../../http/response/responses.ts';
+import { clientSignal } from '../../http/sockets/delivery.ts';
+import { queryOf, readState, takeBody } from '../control.ts';
+import { requireGrants } from '../tenancy/require-grants.ts';
+import { jobJson, jobsResponse, jsonText } from './render.ts';
+import { ReadJobsBody } from './schemas.ts';
+
+/** The sizes of a page. */
+export const JOB_PAGE = { limitDefault: 100, limitMax: 1000 };
+
+/** The timeout of a wait. */
+export const JOB_WAIT_MS = { default: 30_000, max: 600_000 };
+
+/** When to look again at a record that the leader has yet to adopt after an upgrade. */
+const UNADOPTED_WAIT_US = 250_000;
+
+/** The id in `/api/v1/jobs/:id`. */
+export function jobIdOf(exchange: Exchange): string {
+  return pathSegment(exchange, 3);
+}
+
+/** `GET /jobs/:id`. */
+export async function showJob(edge: Edge, exchange: Exchange): Promise<Response> {
+  const [id, query] = [jobIdOf(exchange), queryOf(exchange)];
+  const [withPayload, waits, timeout] = [
+    query.boolean('payload'),
+    query.boolean('wait'),
+    query.unsigned('timeout'),
+  ];
+  if (waits) await awaitEnd(edge, exchange, [id], timeout);
+  const found = await readState(
+    edge,
+    (view) => readJob(view, id, withPayload),
+    waits ? 'node' : 'leader',
+  );
+  const { queue: name, partition } = found.message ?? found.job;
+  if (withPayload) requireGrants(edge, [{ kind: 'queue', op: 'read', name, partition }]);
+  return jsonText(jobJson(edge, found));
+}
+
+/** `POST /jobs/read`. */
+export async function showJobs(edge: Edge, exchange: Exchange): Promise<Response> {
+  const sent = await takeBody(edge, exchange, (body) => readJsonBody(ReadJobsBody, body));
+  const ids = [...new Set(sent.ids)];
+  const { jobs, missing } = await (sent.wait === true
+    ? awaitEnd(edge, exchange, ids, sent.timeout ?? undefined)
+    : readState(edge, (view) => readJobsById(view, ids, false), 'leader'));
+  return jobsResponse(edge, jobs, { missing });
+}
+
+/** Resolves with the jobs that have ended or are missing, once there is one or the time is over. */
+async function awaitEnd(
+  edge: Edge,
+  exchange: Exchange,
+  ids: readonly string[],
+  timeoutMs = JOB_WAIT_MS.default,
+): Promise<FoundJobs> {
+  const { broker, clock, caller } = edge;
+  const outgoing = exchange.env?.outgoing;
+  const signal = outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
+  const endUs = clock.monotonicUs() + Math.min(timeoutMs, JOB_WAIT_MS.max) * 1000;
+  for (let from: 'leader' | 'node' = 'leader'; ; from = 'node') {
+    const found = await readState(edge, (view) => readJobsById(view, ids, true), from);
+    const { open } = found;
+    const waitUs = endUs - clock.monotonicUs();
+    if (open.length < Math.max(1, ids.length) || waitUs <= 0 || signal.aborted) return found;
+    if (open.includes(0))
+      await broker.waitForAppends([], {
+        waitUs: Math.min(waitUs, UNADOPTED_WAIT_US),
+        signal,
+        caller,
+      });
+    else if (!(await broker.waitForAppends([{ jobs: open }], { waitUs, signal, caller })))
+      return found;
+  }
+}
+
+/** `GET /jobs`. */
+export async function listJobs(edge: Edge, exchange: Exchange): Promise<Response> {
+  const query = queryOf(exchange);
+  const [queue, partition, sentState, after] = ['queue', 'partition', 'state', 'after'].map(
+    (name) => query.text(name) || undefined,
+  );
+  const state = JOB_STATES.find((it) => it === sentState);
+  if (state !== sentState)
+    throw new QueryError(`query parameter state must be one of ${JOB_STATES.join(', ')}`);
+  const before =
+    after === undefined
+      ? Number.MAX_SAFE_INTEGER
+      : /^\d{1,16}$/.test(after)
+        ? Number(after)
+        : undefined;
+  if (before === undefined)
+    throw new QueryError('query parameter after must be the "next" of the previous page');
+  requireReadGrant(edge, queue, partition);
+  const filter = { queue, partition, state, before, limit: queryLimit(query, JOB_PAGE) };
+  const { jobs, next } = await readState(edge, (view) => readJobPage(view, filter), 'leader');
+  return jobsResponse(edge, jobs, { next: next?.toString() });
+}
+
+/** `GET /jobs/counts`. */
+export async function countJobs(edge: Edge, exchange: Exchange): Promise<Response> {
+  const queue = queryOf(exchange).text('queue') || undefined;
+  requireReadGrant(edge, queue, undefined);
+  return json({ counts: await readState(edge, (view) => readJobCounts(view, queue), 'leader') });
+}
+
+function requireReadGrant(
+  edge: Edge,
+  queue: string | undefined,
+  partition: string | undefined,
+): void {
+  if (queue === undefined && edge.access?.narrowing !== undefined)
+    throw new BrokerError(
+      'scope_denied',
+      'a key or client token must name a queue: set the query parameter queue',
+    );
+  requireGrants(edge, [
+    { kind: 'queue', op: 'read', name: queue ?? '', partition: partition ?? { prefix: '' } },
+  ]);
+}
+
+/** `GET /jobs/:id/results`. They can total 56 MB, so it takes room for them before it copies them. */
+export async function showResults(edge: Edge, exchange: Exchange): Promise<Response> {
+  const id = jobIdOf(exchange);
+  const bytes = await readState(edge, (view) => readDependencyBytes(view, id), 'leader');
+  await edge.responses.reserve(edge.caller, exchange.env?.outgoing, { bytes });
+  const jobs = await readState(edge, (view) => readDependencies(view, id));
+  function* pieces(): Generator<string> {
+    yield '{"results":[';
+    for (const [i, job] of jobs.entries())
+      yield (i === 0 ? '' : ',') + (openSecret(job, 'result', edge.encryption.opener) ?? 'null');
+    yield ']}';
+  }
+  return pacedJson(edge.clock, pieces());
+}

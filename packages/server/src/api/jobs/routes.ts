@@ -1,0 +1,283 @@
+// Routes that submit, read, list and change jobs.
+
+import { JOB_STATES } from '@queen-ts/protocol/internal';
+import {
+  BAD_QUERY,
+  BODY_READ_ERRORS,
+  KEY_ERRORS,
+  READ_ERRORS,
+  STORE_ERRORS,
+  WRITE_ERRORS,
+  flagParameter,
+  textFilter,
+} from '../../http/operation.ts';
+import type { Feature, RouteRecord } from '../route.ts';
+import {
+  JOB_PAGE,
+  JOB_WAIT_MS,
+  countJobs,
+  listJobs,
+  showJob,
+  showJobs,
+  showResults,
+} from './reads.ts';
+import {
+  CancelledJob,
+  ChangedJob,
+  JobCompletionBody,
+  JobDetail,
+  JobList,
+  JobProgressBody,
+  JobResults,
+  JobTotals,
+  JobsBody,
+  JobsById,
+  ReadJobsBody,
+  RetriedJob,
+  SCHEMAS,
+  SubmittedJobs,
+} from './schemas.ts';
+import { cancelJob, reportHandler, retryJob, submitHandler } from './writes.ts';
+
+const PATH = '/api/v1/jobs';
+const ONE = `${PATH}/:jobId`;
+const JOBS = { scope: 'tenant', section: 'Jobs' } as const;
+const READ = { ...JOBS, method: 'GET', role: 'read-only', openTo: 'clients' } as const;
+const WRITE = { ...JOBS, method: 'POST', role: 'read-write', takesIdempotencyKey: true } as const;
+
+const JOB_READ_ERRORS = [...READ_ERRORS, ...KEY_ERRORS, 'cluster_version'] as const;
+const JOB_STORE_ERRORS = [
+  ...STORE_ERRORS,
+  'payload_too_large',
+  'encryption_key_missing',
+  'state_full',
+] as const;
+const REPORT_ERRORS = [...JOB_STORE_ERRORS, 'job_not_found', 'job_not_held'] as const;
+
+const QUEUE = textFilter('queue', 'Only the jobs of this queue.');
+
+const ID = 'fe64892557ff4kq0c71z141z3';
+const TIME = '2026-01-01T00:00:00.000000Z';
+const WAITING = {
+  id: ID,
+  state: 'waiting',
+  queue: 'reports',
+  partition: 'Default',
+  attempts: 0,
+  submittedAt: TIME,
+  updatedAt: TIME,
+};
+const RESULT = { url: '/reports/may.pdf' };
+const COMPLETED = {
+  ...WAITING,
+  state: 'completed',
+  attempts: 1,
+  startedAt: TIME,
+  finishedAt: TIME,
+  result: RESULT,
+};
+
+const ROUTES: readonly RouteRecord[] = [
+  {
+    ...WRITE,
+    path: PATH,
+    role: 'write-only',
+    openTo: 'clients',
+    input: { createsNames: true, unsupported: ['expectedOffset'], reviewsBodyOnDemand: true },
+    id: 'submitJobs',
+    summary: 'Submits jobs in order, each by itself.',
+    description:
+      'A job is a message with a record. A pop starts it, and its ack completes it and may bring a `result`.',
+    body: {
+      schema: JobsBody,
+      isRequired: true,
+      examples: { one: { jobs: [{ queue: 'reports', payload: { pages: 4 } }] } },
+    },
+    responses: {
+      201: {
+        description: 'One result per job.',
+        schema: SubmittedJobs,
+        example: { jobs: [{ id: ID, created: true }] },
+      },
+    },
+    errors: [...JOB_STORE_ERRORS, 'timer_horizon_exceeded', 'maintenance'],
+    handler: submitHandler,
+  },
+  {
+    ...READ,
+    path: PATH,
+    id: 'listJobs',
+    summary: 'Lists jobs, newest first.',
+    query: [
+      QUEUE,
+      textFilter('state', `One of ${JOB_STATES.join(', ')}.`),
+      textFilter('partition', 'Only the jobs under this partition name.'),
+      textFilter('after', 'The `next` of the previous page.'),
+      {
+        name: 'limit',
+        description: `Page size, clamped to the range 1 to ${JOB_PAGE.limitMax}.`,
+        schema: { type: 'integer', default: JOB_PAGE.limitDefault },
+      },
+    ],
+    responses: {
+      200: {
+        description: 'A page. It ends early at 4 MiB.',
+        schema: JobList,
+        example: { jobs: [WAITING] },
+      },
+      400: BAD_QUERY,
+    },
+    errors: JOB_READ_ERRORS,
+    handler: (edge) => (exchange) => listJobs(edge, exchange),
+  },
+  {
+    ...READ,
+    path: `${PATH}/counts`,
+    mountPath: ONE,
+    id: 'countJobs',
+    summary: 'Counts jobs by state.',
+    query: [QUEUE],
+    responses: {
+      200: {
+        description: 'The records that have not expired.',
+        schema: JobTotals,
+        example: { counts: Object.fromEntries(JOB_STATES.map((state) => [state, 0])) },
+      },
+      400: BAD_QUERY,
+    },
+    errors: [...READ_ERRORS, 'cluster_version'],
+    handler: (edge) => (exchange) => countJobs(edge, exchange),
+  },
+  {
+    ...READ,
+    method: 'POST',
+    path: `${PATH}/read`,
+    mountPath: ONE,
+    id: 'readJobs',
+    summary: 'Reads many jobs, or waits until one of them ends.',
+    body: { schema: ReadJobsBody, isRequired: true, examples: { wait: { ids: [ID], wait: true } } },
+    responses: {
+      200: {
+        description: 'Beyond 4 MiB, ids are in neither list: ask for them again.',
+        schema: JobsById,
+        example: { jobs: [COMPLETED], missing: [] },
+      },
+    },
+    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'cluster_version'],
+    handler: (edge) => (exchange) => showJobs(edge, exchange),
+  },
+  {
+    ...READ,
+    path: ONE,
+    id: 'getJob',
+    summary: 'Reads a job, or waits for its end.',
+    query: [
+      flagParameter('wait', 'Waits until the job has ended.'),
+      {
+        name: 'timeout',
+        description: `Of the wait, in milliseconds; at most ${JOB_WAIT_MS.max}.`,
+        schema: { type: 'integer', default: JOB_WAIT_MS.default },
+      },
+      flagParameter('payload', 'Adds the payload and headers of its message.'),
+    ],
+    responses: {
+      200: {
+        description: 'The job. After a timeout it is still open.',
+        schema: JobDetail,
+        example: COMPLETED,
+      },
+      400: BAD_QUERY,
+    },
+    errors: [...JOB_READ_ERRORS, 'job_not_found'],
+    handler: (edge) => (exchange) => showJob(edge, exchange),
+  },
+  {
+    ...READ,
+    path: `${ONE}/results`,
+    id: 'getJobResults',
+    countsOwnResponse: true,
+    summary: 'Reads the results of the jobs that a job depends on.',
+    responses: {
+      200: {
+        description: 'In the order of `dependsOn`, with null where there is none.',
+        schema: JobResults,
+        example: { results: [RESULT] },
+      },
+    },
+    errors: [...JOB_READ_ERRORS, 'job_not_found'],
+    handler: (edge) => (exchange) => showResults(edge, exchange),
+  },
+  {
+    ...WRITE,
+    path: `${ONE}/cancel`,
+    openTo: 'clients',
+    id: 'cancelJob',
+    summary: 'Cancels a job, so that it is not delivered any more.',
+    responses: {
+      200: {
+        description: '`cancelled` is false if it had ended in another way.',
+        schema: CancelledJob,
+        example: { cancelled: true, job: { ...WAITING, state: 'cancelled', finishedAt: TIME } },
+      },
+    },
+    errors: [...WRITE_ERRORS, ...KEY_ERRORS, 'job_not_found'],
+    handler: (edge) => (exchange) => cancelJob(edge, exchange),
+  },
+  {
+    ...WRITE,
+    path: `${ONE}/retry`,
+    id: 'retryJob',
+    summary: 'Replays the dead letter of a failed job to its group.',
+    responses: {
+      200: {
+        description: '`retried` is false if the job has not failed, or has no dead letter.',
+        schema: RetriedJob,
+        example: { retried: true, job: WAITING },
+      },
+    },
+    errors: [...JOB_STORE_ERRORS, ...KEY_ERRORS, 'maintenance', 'job_not_found'],
+    handler: (edge) => (exchange) => retryJob(edge, exchange),
+  },
+  {
+    ...WRITE,
+    path: `${ONE}/progress`,
+    openTo: 'clients',
+    id: 'reportJobProgress',
+    summary: 'Stores the progress of a job that the caller holds.',
+    body: {
+      schema: JobProgressBody,
+      isRequired: true,
+      examples: { half: { progress: 0.5, leaseId: '019b76da-a800-7000-8000-000000000000' } },
+    },
+    responses: {
+      200: {
+        description: 'A job that has ended stays as it is, and its worker should stop.',
+        schema: ChangedJob,
+        example: { state: 'running' },
+      },
+    },
+    errors: REPORT_ERRORS,
+    handler: (edge) => reportHandler(edge, 'progress'),
+  },
+  {
+    ...WRITE,
+    path: `${ONE}/complete`,
+    openTo: 'clients',
+    id: 'completeJob',
+    summary: 'Completes a job that has started, apart from its ack.',
+    body: { schema: JobCompletionBody, isRequired: true, examples: { result: { result: RESULT } } },
+    responses: {
+      200: {
+        description:
+          'A job that has ended stays as it is, except that a completed one gets a missing result.',
+        schema: ChangedJob,
+        example: { state: 'completed' },
+      },
+    },
+    errors: REPORT_ERRORS,
+    handler: (edge) => reportHandler(edge, 'complete'),
+  },
+];
+
+/** The routes and schemas of jobs. */
+export const JOBS_API: Feature = { routes: ROUTES, schemas: SCHEMAS };

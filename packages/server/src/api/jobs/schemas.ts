@@ -1,0 +1,143 @@
+// Bodies of the job routes. The protocol package reads those that have payloads or results.
+
+import { JOB_LIMITS, JOB_STATES } from '@queen-ts/protocol/internal';
+import { z } from 'zod';
+import { Count, Headers, Microseconds, Payload, SentHeaders } from '../fields.ts';
+import type { NamedSchemas } from '../route.ts';
+
+const State = z.enum(JOB_STATES);
+
+/** A job to submit, on its route or in a transaction. */
+export const JobSubmission = z.object({
+  queue: z.string().min(1),
+  payload: Payload,
+  partition: z.string().nullish().describe('Absent, null and "" mean `Default`.'),
+  group: z
+    .string()
+    .nullish()
+    .describe('The group that runs it. Default: the first that finishes it.'),
+  headers: SentHeaders,
+  id: z
+    .string()
+    .nullish()
+    .describe('1 to 64 letters, digits, `_` and `-`. A repeat returns the same job.'),
+  transactionId: z
+    .string()
+    .nullish()
+    .describe('A repeat to the same partition returns the same job, while its record lasts.'),
+  key: z
+    .string()
+    .nullish()
+    .describe('While the queue has an open job with this key, that job is returned.'),
+  delayMs: z.number().nullish(),
+  dependsOn: z
+    .array(z.string())
+    .max(JOB_LIMITS.dependencies)
+    .nullish()
+    .describe('Jobs that must complete first.'),
+  ttlSeconds: z
+    .int()
+    .min(1)
+    .nullish()
+    .describe('How long the record lasts after a change. Default: 7 days.'),
+  keepSeconds: z.int().min(1).nullish().describe('The same once it is completed. Default: 1 day.'),
+});
+
+export const JobsBody = z.object({ jobs: z.array(JobSubmission).max(JOB_LIMITS.perRequest) });
+
+export const SubmittedJob = z.object({ id: z.string(), created: z.boolean() });
+
+export const SubmittedJobs = z.object({
+  jobs: z.array(z.union([SubmittedJob, z.object({ error: z.string(), code: z.string() })])),
+});
+
+/** What a worker says about its job. */
+export const jobReport = {
+  result: z.unknown().optional().describe('The result of a job: any JSON value of at most 56 KiB.'),
+  progress: z
+    .unknown()
+    .optional()
+    .describe('The progress of a job: any JSON value of at most 1 KiB.'),
+};
+
+export const JobDetail = z
+  .object({
+    id: z.string(),
+    state: State,
+    queue: z.string(),
+    partition: z.string(),
+    group: z.string().optional(),
+    key: z.string().optional(),
+    attempts: Count.describe('Its deliveries, without those that were given back.'),
+    submittedAt: Microseconds,
+    updatedAt: Microseconds,
+    startedAt: Microseconds.optional().describe('Its latest delivery.'),
+    finishedAt: Microseconds.optional(),
+    dueAt: Microseconds.optional().describe('The end of its delay.'),
+    dependsOn: z.array(z.string()).optional(),
+    waitingFor: z.enum(['delay', 'dependencies']).optional(),
+    error: z
+      .string()
+      .optional()
+      .describe('Why its latest attempt failed, or the cause of its end.'),
+    errorStack: z.string().optional(),
+    ...jobReport,
+    payload: z.unknown().optional().describe('With `payload=true`, while its message is kept.'),
+    headers: Headers,
+  })
+  .describe('The record of a job.');
+
+export const ReadJobsBody = z.object({
+  ids: z.array(z.string().max(128)).max(JOB_LIMITS.perRequest),
+  wait: z
+    .boolean()
+    .nullish()
+    .describe('Waits until one has ended or is missing, and leaves out the open ones.'),
+  timeout: z.int().min(0).nullish().describe('Of the wait, in milliseconds.'),
+});
+
+export const JobsById = z.object({ jobs: z.array(JobDetail), missing: z.array(z.string()) });
+
+export const JobList = z.object({
+  jobs: z.array(JobDetail),
+  next: z.string().optional().describe('The `after` of the next page; absent on the last.'),
+});
+
+export const JobTotals = z.object({
+  counts: z.object(Object.fromEntries(JOB_STATES.map((state) => [state, Count]))),
+});
+
+export const JobProgressBody = z.object({
+  progress: jobReport.progress,
+  leaseId: z
+    .string()
+    .nullish()
+    .describe('The lease or receipt under which the caller holds the job.'),
+  receipt: z.string().nullish(),
+});
+
+export const JobCompletionBody = z.object(jobReport);
+
+export const ChangedJob = z.object({ state: State });
+
+export const CancelledJob = z.object({ cancelled: z.boolean(), job: JobDetail });
+
+export const RetriedJob = z.object({ retried: z.boolean(), job: JobDetail });
+
+export const JobResults = z.object({ results: z.array(z.unknown()) });
+
+/** The schemas by their names in the OpenAPI document. */
+export const SCHEMAS: NamedSchemas = {
+  requests: { JobSubmission, JobsBody, ReadJobsBody, JobProgressBody, JobCompletionBody },
+  responses: {
+    SubmittedJobs,
+    JobDetail,
+    JobsById,
+    JobList,
+    JobTotals,
+    ChangedJob,
+    CancelledJob,
+    RetriedJob,
+    JobResults,
+  },
+};

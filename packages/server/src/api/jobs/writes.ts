@@ -1,0 +1,125 @@
+// Submits, cancels, retries and completes jobs, and takes their progress.
+
+import { assert, parseUuid } from '@queen-ts/base';
+import { readJob } from '@queen-ts/engine/internal';
+import { BrokerError, DEFAULT_TENANT, Findings, ZERO_ID } from '@queen-ts/protocol';
+import type { CommandOf, TimersContext } from '@queen-ts/protocol';
+import { JOBS_RIDER, parseJobs, parseReport } from '@queen-ts/protocol/internal';
+import type { JobsCommand } from '@queen-ts/protocol/internal';
+import type { Edge } from '../../edge.ts';
+import { deadlineIn } from '../../edge.ts';
+import type { Exchange } from '../../http/exchange.ts';
+import { reportFindings } from '../../http/input/warn.ts';
+import { refusalResponse } from '../../http/response/error-response.ts';
+import { json } from '../../http/response/responses.ts';
+import { withProducer } from '../../security/auth/producer.ts';
+import { bodyHandler, readState, submitCommand } from '../control.ts';
+import { submitReplay } from '../dead-letters/dead-letters.ts';
+import { requestOptions } from '../request-options.ts';
+import type { Handler } from '../route.ts';
+import { timerSettings } from '../timers/request.ts';
+import { jobIdOf } from './reads.ts';
+import { jobJson, jsonText } from './render.ts';
+
+/** Creates the handler of `POST /jobs`. Its body holds messages, so it counts against the push budget. */
+export function submitHandler(edge: Edge): Handler {
+  const context: TimersContext = {
+    mintIds: (count) => edge.ids.mint(count),
+    producerSub: null,
+    tenant: DEFAULT_TENANT,
+    ...timerSettings(edge),
+  };
+  const submit = async (exchange: Exchange, body: Uint8Array): Promise<Response> => {
+    const findings = new Findings();
+    findings.needsReview = true;
+    let command: JobsCommand;
+    try {
+      command = parseJobs(body, withProducer(context, exchange), findings);
+    } finally {
+      reportFindings(exchange, findings, body);
+    }
+    const options = requestOptions(edge, {
+      exchange,
+      body,
+      timeoutMs: edge.config.statementTimeoutMs,
+    });
+    const outcome = await edge.encryption.submit(command, options);
+    if (outcome.kind === 'refused') return refusalResponse(outcome, edge.counters);
+    assert(outcome.kind === 'jobs', () => `a submit came to ${outcome.kind}`);
+    edge.counters.pushMessages += command.items.length;
+    const results = command.items.map((_, i) => `{${JOBS_RIDER.render(command, outcome, i)}}`);
+    return jsonText(`{"jobs":[${results.join()}]}`, 201);
+  };
+  return bodyHandler(edge, submit, edge.pushBudget);
+}
+
+/** `POST /jobs/:id/cancel`. */
+export async function cancelJob(edge: Edge, exchange: Exchange): Promise<Response> {
+  const id = jobIdOf(exchange);
+  const { state } = await submitCommand(
+    edge,
+    { exchange },
+    { kind: 'changeJob', id, action: 'cancel' },
+  );
+  return jsonText(`{"cancelled":${state === 'cancelled'},"job":${await currentJob(edge, id)}}`);
+}
+
+/** `POST /jobs/:id/retry`. Only the group that failed gets the message again. */
+export async function retryJob(edge: Edge, exchange: Exchange): Promise<Response> {
+  const id = jobIdOf(exchange);
+  // Without a dead letter, the leader may still remember the outcome under the request's idempotency key.
+  const { deadLetter = ZERO_ID } = await readState(edge, (view) => readJob(view, id), 'leader');
+  const outcome = await submitReplay(
+    edge,
+    { exchange },
+    {
+      kind: 'replayDeadLetter',
+      id: deadLetter,
+      queue: undefined,
+      partition: undefined,
+      onlyFailedGroup: true,
+      messageId: edge.ids.mint(1),
+    },
+  );
+  const error = outcome?.push?.errors?.get(0);
+  if (error !== undefined) throw new BrokerError(error.code, error.message);
+  return jsonText(`{"retried":${outcome?.result === 'moved'},"job":${await currentJob(edge, id)}}`);
+}
+
+async function currentJob(edge: Edge, id: string): Promise<string> {
+  return jobJson(edge, await readState(edge, (view) => readJob(view, id), 'leader'));
+}
+
+/** Creates the handler of `POST /jobs/:id/progress` or `POST /jobs/:id/complete`. */
+export function reportHandler(edge: Edge, action: 'progress' | 'complete'): Handler {
+  const report = async (exchange: Exchange, body: Uint8Array): Promise<Response> => {
+    const { result, progress, holder } = parseReport(body);
+    if (action === 'progress' && (progress === undefined || holder === undefined))
+      throw new BrokerError(
+        'bad_body',
+        'send "progress", and the "leaseId" or "receipt" of the job\'s message',
+      );
+    const rest = action === 'progress' ? await openHolder(edge, holder!) : { result };
+    const { state } = await submitCommand(
+      edge,
+      { exchange, body },
+      { kind: 'changeJob', id: jobIdOf(exchange), action, progress, ...rest },
+    );
+    return json({ state });
+  };
+  return bodyHandler(edge, report, edge.ackBudget);
+}
+
+/** A text that is neither a lease id nor a genuine receipt holds nothing. */
+async function openHolder(
+  edge: Edge,
+  text: string,
+): Promise<Pick<CommandOf<'changeJob'>, 'leaseId' | 'receipt'>> {
+  const leaseId = parseUuid(text);
+  if (leaseId !== undefined) return { leaseId };
+  const [opened] = await edge.receipts.open(
+    [text],
+    deadlineIn(edge, edge.config.statementTimeoutMs),
+  );
+  return 'fields' in opened! ? { receipt: Float64Array.from(opened.fields) } : {};
+}
