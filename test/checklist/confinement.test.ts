@@ -70,6 +70,9 @@ function textsOf(eve = {}, bob = {}): Record<string, string[]> {
     key: ['eve/1', 'bob/1'],
     keys: ['eve/1', 'bob/1'],
     timerKey: ['eve', 'bob'],
+    ...Object.fromEntries(['id', 'ids', 'jobId', 'dependsOn'].map((it) => [it, ['eve', 'bob']])),
+    group: ['app', 'other'],
+    state: ['waiting'],
     prefix: ['eve/', 'bob', ''],
     after: ['a'],
     offset: ['0', 'end'],
@@ -218,6 +221,9 @@ class Bob {
     const responses = [
       await this.#send('POST', 'push', { items: [item(1), item(2), { ...item(3), delayMs: 1e6 }] }),
       await this.#send('POST', 'timers', [timer]),
+      await this.#send('POST', 'jobs', {
+        jobs: [{ ...at, id: 'bob', key: 'bob/1', payload: SECRET, delayMs: 1e6 }],
+      }),
       await this.#send('PUT', 'kv/drafts/bob/1', { value: SECRET, forever: true }),
     ];
     expect(responses.filter(({ status }) => status >= 300)).toEqual([]);
@@ -238,6 +244,7 @@ class Bob {
       await send('GET', 'timers/inbox?mode=count'),
       await send('GET', 'timers/inbox/bob'),
       await send('GET', 'kv/drafts/bob/1'),
+      await send('GET', 'jobs?queue=inbox&partition=bob'),
       await send('POST', 'ack', ack, { 'idempotency-key': 'same' }),
       await send('GET', `${popOf('bob')}&attemptId=same&workerId=same`),
     ];
@@ -284,6 +291,9 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     const [bob, twin] = [new Bob(await shared('bob')), new Bob(await alone('bob'))];
     const eve = await shared('eve');
     await Promise.all([bob.store(), twin.store()]);
+    await eve('POST', 'jobs', {
+      jobs: [{ queue: 'inbox', partition: 'eve', id: 'eve', payload: 1 }],
+    });
     const accepted = new Set<string>();
     let own;
     // The first pop can decide how a group starts, so Eve pops before Bob has.
@@ -304,7 +314,10 @@ test.each(['ordered', 'pop-mode', 'filtered'])(
     }
     await sendBinary(eve.connect, bob.held);
     expect(await bob.takeTurn(), 'after binary bodies').toEqual(await twin.takeTurn());
-    expect(ROUTES.map(({ id }) => id).filter((id) => !accepted.has(id))).toEqual(['popQueue']);
+    expect(ROUTES.map(({ id }) => id).filter((id) => !accepted.has(id))).toEqual([
+      'popQueue',
+      'countJobs',
+    ]);
   },
   120_000,
 );

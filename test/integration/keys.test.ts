@@ -16,7 +16,8 @@ const GRANTS: Grant[] = [
 /** Written out apart from the route records, so that opening another route is a decision. */
 const OPEN =
   `push pushDelayed pushConditional popQueue popPartition ack ackBatch ackLeases extendLease renewReceipts
-  transaction transactionConditional watch kvCall kvGet kvPut kvDelete writeTimers listTimers peekTimer cancelTimer`.split(
+  transaction transactionConditional watch kvCall kvGet kvPut kvDelete writeTimers listTimers peekTimer cancelTimer
+  submitJobs listJobs countJobs readJobs getJob getJobResults cancelJob reportJobProgress completeJob`.split(
     /\s+/,
   );
 

@@ -15,3 +15,8 @@ export type { LaneRecord } from './testing/lanes.ts';
 export { renew, setMode, setModeCommand, settle, settleCommand } from './testing/pop-mode.ts';
 export { FEATURES } from './features.ts';
 export { History } from './state/routing/history.ts';
+export { JobTracker } from './features/jobs/events.ts';
+export { lastNumber, SIDE, splitSideKey } from './features/jobs/keys.ts';
+export { decodeJob, isHeldJob, isOpenState } from './features/jobs/record.ts';
+export type { Job } from './features/jobs/record.ts';
+export { jobsCommand } from './testing/jobs.ts';

@@ -132,12 +132,12 @@ test.each([
 
 test('a reading queue runs a job on its copy, which outlasts the original', async () => {
   const { submit, pop, ack, post, job } = await start();
-  await post('/configure', { queue: 'r', options: { from: 'q', partitionBy: 'data' } });
-  await submit('a', 'b');
+  await post('/configure', { queue: 'r', options: { from: 'q', partitionBy: 'data.to' } });
+  await submit({ id: 'a', payload: { to: 'x' } }, { id: 'b', payload: { to: 'y' } });
   await post('/jobs/b/cancel');
   await post('/resources/queues/q/purge', {});
   const messages = await pop('batch=9&partitions=0', 'r');
-  expect(dataOf(messages)).toEqual(['a']);
+  expect(dataOf(messages)).toEqual([{ to: 'x' }]);
   await ack(messages[0], { result: 7 });
   expect(await job('a')).toMatchObject({ state: 'completed', result: 7 });
 });

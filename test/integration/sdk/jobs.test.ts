@@ -124,8 +124,8 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
         await queen.admin.purgeQueue('q');
       },
     ],
-    'either purged, or acked and then taken by retention': [
-      'job_removed',
+    'purged in a queue that removes completed messages': [
+      'job_purged',
       async ({ queen, queue }) => {
         await queue().config({ retentionEnabled: true, completedRetentionSeconds: 1 }).create();
         await queen.admin.purgeQueue('q');
@@ -138,7 +138,7 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
         await queen.admin.purgeQueue('q');
       },
     ],
-    'acked by hand': ['job_removed', async ({ queen, queue }) => queen.ack(await queue().pop())],
+    'acked by hand': [undefined, async ({ queen, queue }) => queen.ack(await queue().pop())],
     'dead-lettered by hand': [
       'job_failed',
       async ({ queen, queue }) => queen.ack(await queue().pop(), 'dlq'),
@@ -157,7 +157,7 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
       await parts.clock.advance(10_000);
       expect(await end).toBe(code);
       expect((await parts.queen.kv.get('queen-jobs', job.id)).value).toMatchObject({
-        state: code.slice(4),
+        state: code?.slice(4) ?? 'completed',
       });
     },
   );
@@ -338,7 +338,7 @@ test('a node that is behind does not make a job look removed', async () => {
   expect((await stale.job(id).status()).state).toBe('waiting');
   await parts.queen.admin.purgeQueue('q');
   await parts.queue().send(2);
-  expect((await stale.job(id).status()).state).toBe('waiting');
+  expect((await stale.job(id).status()).state).toBe('purged');
   expect((await parts.queen.listJobs()).rows).toMatchObject([{ id, state: 'purged' }]);
 });
 

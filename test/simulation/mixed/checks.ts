@@ -14,6 +14,7 @@ import type { Entry } from '@queen-ts/raft';
 import { leaseText, MIXED_PREFIX, messagesOf } from '../facts/ledger.ts';
 import type { MessageFacts, PartitionFacts } from '../facts/ledger.ts';
 import { errorOf } from '../invariants/giving-up.ts';
+import { MixedJobs } from './jobs.ts';
 import { RouteModel } from './route-model.ts';
 import { GROUP } from './scene.ts';
 import type { Scene } from './scene.ts';
@@ -23,6 +24,7 @@ const SECOND_US = 1_000_000;
 /** Sees every effect before the ledger takes it in, and reports violations to the host. */
 export class MixedChecks {
   readonly routes: RouteModel;
+  readonly jobs: MixedJobs;
   /** The keys of the timers that have not fired yet. */
   readonly timers = new Set<string>();
   readonly #scene: Scene;
@@ -36,6 +38,7 @@ export class MixedChecks {
 
   constructor(scene: Scene) {
     this.#scene = scene;
+    this.jobs = new MixedJobs(scene);
     this.routes = new RouteModel(scene.host);
   }
 
@@ -45,6 +48,7 @@ export class MixedChecks {
       if (problem !== undefined) host.violate(property, `entry ${at.index} ${problem}`);
     };
     this.#note(effect);
+    this.jobs.effect(effect, at.nowUs);
     const partition =
       'partition' in effect ? host.ledger.partition(effect.partition as number) : undefined;
     if (partition?.isMixed !== true || partition.isDeleted) return;
@@ -82,6 +86,7 @@ export class MixedChecks {
 
   /** Call it when the ledger has taken in an entry. */
   taken(): void {
+    this.jobs.taken();
     const { host } = this.#scene;
     const queues = host.ledger.liveQueues;
     const after = ({ queue, options }: QueuePutEffect): QueuePutEffect[] =>
@@ -214,16 +219,17 @@ export class MixedChecks {
     return offset < (cursor?.next ?? 0) || (offset < (handedOut ?? 0) && !open.has(offset));
   }
 
-  /** A replay may be meant for another group. */
+  /** A replay may be meant for another group, and a job may be cancelled. */
   #skip(partition: PartitionFacts, cursor: CursorPutEffect): string | undefined {
     const group = this.#scene.host.ledger.groupName(cursor.group);
     if (group === GROUP.ops || (group === GROUP.web && partition.name === 'eve')) return undefined;
     const key = `${partition.number} ${cursor.group}`;
     const leased = this.#leased.get(key) ?? 0;
     this.#leased.set(key, Math.max(leased, cursor.leaseToExclusive));
+    const from = Math.max(leased, partition.logStart);
     const skipped = partition.messages
-      .slice(Math.max(leased, partition.logStart), cursor.next)
-      .find((it) => !isReplay(it));
+      .slice(from, cursor.next)
+      .find((it, i) => !isReplay(it) && !this.jobs.isCancelled(partition.number, from + i, group));
     return (
       skipped &&
       `moves group ${group} past message ${skipped.data[0]} of ${partition.queue}/${partition.name}`

@@ -94,11 +94,21 @@ function* settle(
       host.ledger
         .partition(partition)!
         .messages.slice(baseOffset + first, baseOffset + first + count)
-        .map(({ transactionId: id }) => ({ partition, id, status, lease, error })),
+        .map(({ transactionId: id, data }) => ({
+          partition,
+          id,
+          status,
+          lease,
+          error,
+          value: data[0],
+        })),
     ),
   );
-  if (items.length > 0)
-    yield* submit(ackCommand(items, { group, hashKey: host.hashKey() }), access);
+  const reports = items.map(({ id, value }) =>
+    /^(queen-job|dlq):/.test(id) ? { result: String(value) } : null,
+  );
+  const ack = ackCommand(items, { group, hashKey: host.hashKey() });
+  if (items.length > 0) yield* submit(reports.some(Boolean) ? { ...ack, reports } : ack, access);
 }
 
 /** Follows one partition on any member. Each page resumes from the id of the last event. */

@@ -79,6 +79,8 @@ export const MIXED_EVENTS = [
   'routeStalled',
   'completedRemoved',
   'pausedOnFailure',
+  'jobCompleted',
+  'jobReleased',
 ] as const;
 export type MixedEvent = (typeof MIXED_EVENTS)[number];
 

@@ -52,12 +52,18 @@ export class MixedWorkload {
       [administer, 0.5],
     ];
     const favourite = dice.pick([dice.pick(optional)[0], dice.pick(optional)[0], work]);
-    this.#scripts = [[push, 8], [favourite, 8], ...optional.filter(() => dice.chance(0.6))];
+    this.#scripts = [
+      [push, 8],
+      [() => this.checks.jobs.act(), dice.pick([0, 2, 8])],
+      [favourite, 8],
+      ...optional.filter(() => dice.chance(0.6)),
+    ];
   }
 
   /** What keeps the run from ending, if anything does. */
   get unfinished(): string | undefined {
-    const { routes, timers } = this.checks;
+    const { routes, timers, jobs } = this.checks;
+    if (jobs.stuck !== undefined) return `job ${jobs.stuck} is still held`;
     if (routes.missing !== undefined) return `${routes.missing} is not copied`;
     if (timers.size > 0) return `timer ${JSON.stringify([...timers][0])} has not fired`;
     if (this.#watchers.some(({ isBehind }) => isBehind)) return 'a watcher is behind';

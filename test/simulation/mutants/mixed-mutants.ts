@@ -1,7 +1,7 @@
 // Planted bugs of the features that the mixed workload uses.
 
 import { Engine } from '@queen-ts/engine';
-import { History } from '@queen-ts/engine/testing';
+import { History, JobTracker } from '@queen-ts/engine/testing';
 import type { Command } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
@@ -33,6 +33,25 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     install: changing((it) =>
       it.access && (it.kind === 'timers' || it.kind === 'pop')
         ? { ...it, access: { ...it.access, narrowing: undefined } }
+        : it,
+    ),
+  },
+  {
+    name: 'job-result-lost',
+    what: 'an ack completes its job without the result',
+    install: changing((it) => (it.kind === 'ack' ? { ...it, reports: undefined } : it)),
+  },
+  {
+    name: 'job-outlives-message',
+    what: 'a job stays open when its message is removed',
+    install: () => replaceMethod(JobTracker.prototype, 'trimmed', () => () => {}),
+  },
+  {
+    name: 'job-ignores-dependencies',
+    what: 'a job starts without waiting for its dependencies',
+    install: changing((it) =>
+      it.kind === 'jobs'
+        ? { ...it, items: it.items.map((item) => ({ ...item, dependsOn: [] })) }
         : it,
     ),
   },

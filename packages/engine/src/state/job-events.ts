@@ -36,6 +36,8 @@ export interface JobEvents {
   settling<T>(batch: AckedBatch, move: () => T): T;
   /** Call it before an item settles a hand-out. Returns the status to settle it with. */
   settlingHandout(row: number, command: AckReports, item: number): number;
+  /** The error texts of these items for dead letters and notes, which are not encrypted. */
+  publicErrors(batch: AckedBatch): AckReports['errors'];
   /** Stores the results of items whose messages an ack of a later one had completed. */
   ackedLate(command: AckCommand, noops: Uint8Array): void;
   /** Refuses acks whose reports cannot be stored. */

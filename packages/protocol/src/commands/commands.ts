@@ -258,7 +258,7 @@ export interface AckCommand {
   /** Error texts for dead letters, or null where an item has none; undefined when none has any. */
   readonly errors: readonly (string | null)[] | undefined;
   /** What the items say about their jobs; absent when none does. Needs cluster version 6. */
-  readonly reports?: readonly (JobReport | null)[];
+  readonly reports?: readonly (JobReport | null)[] | undefined;
   /** Milliseconds until redelivery after `failed` or `retry`, -1 where an item names none. Needs cluster version 3. */
   readonly delaysMs?: Float64Array | undefined;
   /** Whether a lease that has ended still counts while its cursor carries it. Needs cluster version 3. */

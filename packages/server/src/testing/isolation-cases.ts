@@ -17,6 +17,8 @@ export interface OwnerIds {
   readonly leased: Delivered;
   /** Delivered to group `w`, which consumes `jobs` in pop mode. */
   readonly job: Delivered;
+  /** The message of the job `running`. The job `failed` has a dead letter. */
+  readonly running: Delivered;
   readonly dead: Delivered & { readonly id: string };
   /** Leased from the ephemeral queue `chat`. */
   readonly chatId: string;
@@ -40,6 +42,7 @@ const FIRST_EVENT = { ...NEW_ITEM, payload: SECRET, expectedOffset: 0 };
 const ENTRY = { queue: 'orders', partition: 'waiting' };
 const STREAM = { name: 'totals', source_queue: 'orders', config_hash: 'one' };
 const TIMER = { op: 'schedule', queue: 'orders', timerKey: 'k', delayMs: 1e9, payload: 'MQ==' };
+const JOB = { queue: 'orders', partition: 'work', group: 'g', payload: SECRET };
 const SCHEDULE = { queue: 'orders', everyMs: 1e9, payload: SECRET };
 const ROW = { ns: 'orders', key: 'k' };
 const LOCK = { name: 'jobs', owner: SECRET, ttlSeconds: 3600 };
@@ -71,6 +74,7 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
   const leased = await pop('/pop/queue/orders/partition/leased?consumerGroup=g');
   const job = await pop(NAMED_POP);
   const { messages } = await ask<{ messages: { id: string }[] }>('GET', '/dlq');
+  const running = await createJobs(ask, pop);
   await ask('POST', '/timers', [{ ...TIMER, payload: btoa(`"${SECRET}"`) }]);
   for (const name of ['nightly', 'paused']) await ask('PUT', `/schedules/${name}`, SCHEDULE);
   await ask('POST', '/schedules/paused/pause');
@@ -95,7 +99,17 @@ export async function createOwnedData(ask: <T>(...call: Call) => Promise<T>): Pr
     await ask('POST', '/ephemeral/push', push);
   }
   const chat = await pop<{ id: string }>('/ephemeral/pop?queue=chat');
-  return { leased, job, dead: { ...dead, id: messages[0]!.id }, chatId: chat.id, queryId };
+  return { leased, job, running, dead: { ...dead, id: messages[0]!.id }, chatId: chat.id, queryId };
+}
+
+async function createJobs(
+  ask: (...call: Call) => Promise<unknown>,
+  pop: (path: string) => Promise<Delivered>,
+): Promise<Delivered> {
+  const path = '/pop/queue/orders/partition/work?consumerGroup=g';
+  await ask('POST', '/jobs', { jobs: ['failed', 'running'].map((id) => ({ ...JOB, id })) });
+  await ask('POST', '/ack', ackOf(await pop(path), 'g', 'dlq'));
+  return pop(path);
 }
 
 /** What the owner reads to notice a change. */
@@ -105,6 +119,7 @@ export const OWNER_READS: readonly string[] = [
   '/dlq',
   '/flow-control',
   '/timers/orders/k',
+  '/jobs',
   '/schedules',
   '/kv/orders/k',
   '/kv/queen-locks/jobs%230',
@@ -273,6 +288,21 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   watch: [get('/watch/queue/orders/partition/waiting?wait=false')],
   findOffsets: [post('/fetch/offsets', { entries: [{ ...ENTRY, timestamp: EPOCH }] })],
   listChangedPartitions: [post('/partitions/changed', { entries: [{ queue: 'orders' }] })],
+  submitJobs: [
+    post('/jobs', { jobs: [JOB] }),
+    post('/jobs', { jobs: [{ ...JOB, dependsOn: ['running'] }] }),
+  ],
+  listJobs: [get('/jobs'), get('/jobs?queue=orders'), get('/jobs?partition=work')],
+  countJobs: [get('/jobs/counts'), get('/jobs/counts?queue=orders')],
+  readJobs: [post('/jobs/read', { ids: ['running'] })],
+  getJob: [get('/jobs/running?payload=true')],
+  getJobResults: [get('/jobs/running/results')],
+  cancelJob: [() => ['POST', '/jobs/running/cancel']],
+  retryJob: [() => ['POST', '/jobs/failed/retry']],
+  reportJobProgress: [
+    ({ running: { leaseId } }) => ['POST', '/jobs/running/progress', { leaseId, progress: 1 }],
+  ],
+  completeJob: [post('/jobs/running/complete', { result: 1 })],
   writeTimers: [
     post('/timers', [TIMER]),
     post('/timers', [{ op: 'cancel', queue: 'orders', timerKey: 'k' }]),

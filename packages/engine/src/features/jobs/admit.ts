@@ -22,6 +22,7 @@ import { refuseBeyondHorizon, refuseKvGrowth } from '../quotas/feature-limits.ts
 import { jobNotFound, plannedJob } from './access.ts';
 import { plainJobRow } from './adopt.ts';
 import { rowNamed } from './places.ts';
+import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
 import { Submission, jobOfAlias } from './submit.ts';
 import { JOB_BYTES } from './write.ts';
@@ -45,7 +46,7 @@ export function prepareJobs(
   const ids = command.items.map((item, i) => item.id ?? mintedJobId(command.idBase, i));
   const refused: JobsOutcome['refused'][number][] = [];
   for (const [position, item] of command.items.entries()) {
-    const refusal = admission.add(item, ids[position]!);
+    const refusal = admission.add(position, item, ids[position]!);
     if (refusal === undefined) continue;
     const { code, message } = refusal;
     if (isAtomic || code === 'encryption_required')
@@ -64,7 +65,7 @@ export function prepareJobs(
         const submission = new Submission(context, command);
         const skipped = new Set(refused.map(({ position }) => position));
         for (const [position, id] of ids.entries())
-          if (!skipped.has(position)) submission.add(position, id);
+          if (!skipped.has(position)) submission.add(position, id, admission.repeats.get(position));
         submission.flush();
         return { kind: 'jobs', idBase: command.idBase, found: submission.found, refused };
       },
@@ -79,6 +80,8 @@ class Admission {
   work = 0;
   /** The partitions that do not exist yet. */
   readonly partitions = new Map<string, PartitionAddress>();
+  /** The jobs that items repeat, by position. */
+  readonly repeats = new Map<number, Job>();
   readonly #newQueues = new Set<string>();
   readonly #ids = new Set<string>();
   readonly #context: PlanContext;
@@ -90,14 +93,16 @@ class Admission {
     this.#subBytes = utf8Size(producerSub ?? '');
   }
 
-  add(item: JobItem, id: string): ItemError | undefined {
+  add(position: number, item: JobItem, id: string): ItemError | undefined {
     const { state, scope } = this.#context;
     const isTaken =
       state.feature(Jobs).serialOf(scope.tenant, id) !== 0 ||
       plainJobRow(state, scope.tenant, id) !== undefined;
-    if (isTaken && plannedJob(this.#context, id) === undefined)
+    const repeated = isTaken ? plannedJob(this.#context, id) : jobOfAlias(scope, item);
+    if (repeated !== undefined) this.repeats.set(position, repeated);
+    else if (isTaken)
       return { code: 'bad_request', message: `the id ${shown(id)} is taken: choose another` };
-    if (!isTaken && jobOfAlias(scope, item) === undefined) {
+    else {
       const queue = scope.queueNamed(item.queue);
       const refusal =
         this.#refuseWait(item) ?? this.#refuseQueue(item, queue) ?? this.#reserve(item, queue);

@@ -7,7 +7,7 @@ import { tellWaiter } from './dependencies.ts';
 import { SIDE, lastNumber, splitSideKey } from './keys.ts';
 import { releaseJob } from './message.ts';
 import { isAwaited } from './places.ts';
-import { JOB_FLAG, decodeJob, hasFlag, isHeldJob, isOpenState } from './record.ts';
+import { JOB_FLAG, decodeJob, hasFlag, isHeldJob, isOpenState, isWithheld } from './record.ts';
 import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
 import { keepAlias } from './submit.ts';
@@ -60,6 +60,7 @@ function stepRecord(context: PlanContext): boolean {
   if (!quarantine.admits({ tenant: job.tenant, name: job.queue }, () => job.id))
     storeJob(context, job, job, state.nowUs + RECHECK_US);
   else if (isHeldJob(job)) {
+    if (context.isDiskFull || state.maintenance.pushPaused) return false;
     // Jobs that are put off in one period become due together, and so keep the order of their serials.
     if (!releaseJob(context, job))
       storeJob(context, job, job, state.nowUs - (state.nowUs % RETRY_US) + RETRY_US);
@@ -82,7 +83,7 @@ function expire(context: PlanContext, job: Job): void {
     return setSide(context, edge);
   const isNeeded =
     edge !== undefined ||
-    (job.state === 'cancelled' && isAwaited(state, job, Math.min(1, job.places.length - 1)));
+    (isWithheld(job) && isAwaited(state, job, Math.min(1, job.places.length - 1)));
   const waitUs = Math.max(RECHECK_US, Math.floor((state.nowUs - job.updatedUs) / 8));
   storeJob(context, job, isNeeded ? job : undefined, state.nowUs + waitUs);
 }

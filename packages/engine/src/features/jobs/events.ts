@@ -25,14 +25,18 @@ import type {
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
+import { plannedJob } from './access.ts';
+import { hasUnadopted } from './adopt.ts';
 import { passCancelled, unblockGroup, uncancelledEnd } from './cancelled.ts';
 import { eachJobIn, isAwaited, placeAt, rowNamed } from './places.ts';
-import { JOB_FLAG, isJobFor, isOpenState } from './record.ts';
+import { JOB_FLAG, isJobFor, isOpenState, hasFlag, isWithheld } from './record.ts';
 import type { Job } from './record.ts';
 import { LEADER_LACKS_KEY, hasCipher, sealError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS, sweepJobs } from './sweep.ts';
 import { completeJob, endJob, lacksResult, refuseJobGrowth, storeJob, updateJob } from './write.ts';
+
+const HIDDEN_ERROR = "The error is encrypted: see the job's record";
 
 export class JobTracker implements JobEvents {
   readonly #context: PlanContext;
@@ -149,7 +153,7 @@ export class JobTracker implements JobEvents {
 
   delivered(at: GroupAt, from: number, toExclusive: number, autoAck: boolean): void {
     eachJobIn(this.#state, at, [from, toExclusive], (job) => {
-      assert(job.state !== 'cancelled', 'a cancelled job is delivered');
+      assert(!isWithheld(job), 'a cancelled job is delivered');
       const started = updateJob(this.#context, job, {
         state: 'running',
         flags: job.flags & ~JOB_FLAG.KV_WORKER,
@@ -188,7 +192,7 @@ export class JobTracker implements JobEvents {
       if (isOpenState(job?.state)) completeJob(this.#context, job!, command.reports?.[item]);
     });
     this.#sweep(at, 'conflated', from, Math.min(heldFrom, next));
-    this.#sweep(at, 'acked', Math.max(from, heldFrom), next);
+    this.#sweep(at, 'acked', Math.max(from, heldFrom), Math.min(next, heldTo || next));
     if (cursors.hasLease(cursorRow)) return result;
     this.#giveBack(at, [Math.max(next, heldFrom), heldTo], true);
     if (next < heldTo) unblockGroup(this.#context, at, next);
@@ -199,10 +203,21 @@ export class JobTracker implements JobEvents {
     const { handouts } = this.#state;
     const job = this.#jobAt(this.#ownerOf(handouts.cursorOf(row)), handouts.offset.get(row));
     const status = command.statuses[item]!;
-    if (job?.state === 'cancelled') return ACK_STATUS.COMPLETED;
+    if (isWithheld(job)) return ACK_STATUS.COMPLETED;
     if (status !== ACK_STATUS.COMPLETED) this.#noteSignal(job, command, item);
     else if (isOpenState(job?.state)) completeJob(this.#context, job!, command.reports?.[item]);
     return status;
+  }
+
+  publicErrors({ cursorRow, command: { errors }, marks }: AckedBatch): AckReports['errors'] {
+    if (errors === undefined || this.#jobs.sealedPlaces.size === 0) return errors;
+    const texts: (string | null)[] = [];
+    marks.items.forEach((item, i) => {
+      const job = this.#jobAt(this.#ownerOf(cursorRow), marks.offsets[i]!);
+      texts[item] =
+        errors[item] && job && hasFlag(job, JOB_FLAG.SEALED) ? HIDDEN_ERROR : errors[item]!;
+    });
+    return texts;
   }
 
   /** Stores the error and progress of an item that does not complete its job. */
@@ -233,6 +248,8 @@ export class JobTracker implements JobEvents {
     let bytes = 0;
     for (const command of commands) {
       for (const [item, report] of (command.reports ?? []).entries()) {
+        if (report?.id !== undefined && hasUnadopted(this.#state))
+          plannedJob(this.#context, report.id);
         bytes += utf8Size(report?.result ?? '') + utf8Size(report?.progress ?? '');
         if (!mayLackKey || report === null) continue;
         const partition =
@@ -252,13 +269,14 @@ export class JobTracker implements JobEvents {
     const at = { group: groups.get(group)!, row: partitions.numbers.get(partition) };
     const job = at.group.queue.jobCount === 0 ? undefined : this.#jobAt(at, offset);
     if (job === undefined) return;
-    if (job.state === 'cancelled') storeJob(this.#context, job, { ...job, letter });
-    else
-      updateJob(this.#context, job, {
-        state: 'failed',
-        letter,
-        error: sealError(this.#context, job, error),
-      });
+    if (isWithheld(job)) return storeJob(this.#context, job, { ...job, letter });
+    const stored = error.includes(HIDDEN_ERROR) ? job.error : sealError(this.#context, job, error);
+
+    updateJob(this.#context, job, {
+      state: 'failed',
+      letter,
+      error: stored,
+    });
   }
 
   replayed(transactionId: string, letter: number, queue: QueueState, partition: string): void {

@@ -120,12 +120,12 @@ export function heldMessage(
 /** Appends the message of a held job. Returns false if there is no room for it now. */
 export function releaseJob(context: PlanContext, job: Job): boolean {
   const { state } = context;
-  if (context.isDiskFull || state.maintenance.pushPaused) return false;
+
   const { content, producerSub } = heldMessage(state, job);
   state.openBlocks.charge(content.length);
   return context.within({ access: { tenant: job.tenant } }, () => {
     const queue = context.scope.queueNamed(job.queue);
-    if (queue === undefined) {
+    if (queue?.number !== job.places[0]!.queue) {
       endJob(context, job, ...JOB_ENDS.queueDeleted);
       return true;
     }

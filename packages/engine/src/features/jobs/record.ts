@@ -114,6 +114,11 @@ export function isHeldJob(job: Job): boolean {
   return job.state === 'waiting' && job.places[0]?.partition === 0;
 }
 
+/** Whether its message must not be delivered. An erased job keeps its places only if it was cancelled. */
+export function isWithheld(job: Job | undefined): boolean {
+  return job?.state === 'cancelled' || job?.state === 'erased';
+}
+
 export function hasFlag(job: Job, flag: number): boolean {
   return (job.flags & flag) !== 0;
 }

@@ -23,7 +23,7 @@ import {
   sideKey,
   splitSideKey,
 } from './keys.ts';
-import { JOB_FLAG, decodeJob, hasFlag, isOpenState } from './record.ts';
+import { JOB_FLAG, decodeJob, hasFlag, isOpenState, isWithheld } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
 
 const NO_VALUE = new Uint8Array(0);
@@ -220,7 +220,7 @@ export class Jobs {
     for (const place of indexedPlaces(job)) {
       const key = jobPlaceKey(place);
       toggle(this.byPlace, key, change, numbersKey(job.serial));
-      if (job.state === 'cancelled') toggle(this.cancelled, key, change);
+      if (isWithheld(job)) toggle(this.cancelled, key, change);
       if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealedPlaces, place.queue, change);
       const queue = this.#state.queues.get(place.queue);
       if (queue !== undefined) queue.jobCount += change;
@@ -233,14 +233,12 @@ export class Jobs {
 function indexedPlaces(job: Job | undefined): readonly JobPlace[] {
   if (job === undefined || hasFlag(job, JOB_FLAG.ACKED)) return NO_PLACES;
   const { state } = job;
-  return isOpenState(state) || state === 'cancelled' || state === 'removed'
-    ? job.places
-    : NO_PLACES;
+  return isOpenState(state) || isWithheld(job) || state === 'removed' ? job.places : NO_PLACES;
 }
 
 function hasSamePlaces(old: Job | undefined, job: Job | undefined): boolean {
   if (old === undefined || job === undefined || old.flags !== job.flags) return false;
-  if ((old.state === 'cancelled') !== (job.state === 'cancelled')) return false;
+  if (isWithheld(old) !== isWithheld(job)) return false;
   const [before, after] = [indexedPlaces(old), indexedPlaces(job)];
   return (
     before.length === after.length &&

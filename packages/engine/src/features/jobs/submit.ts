@@ -80,13 +80,14 @@ export class Submission {
     this.#serial = Math.max(this.#jobs.lastSerial + 1, context.state.nowUs);
   }
 
-  add(position: number, id: string): void {
+  /** @param earlier the job that the item repeated at its admission. */
+  add(position: number, id: string, earlier: Job | undefined): void {
     const context = this.#context;
     const { state, scope } = context;
     const item = this.#command.items[position]!;
     const names = [id, item.key, item.transactionId];
     if (item.dependsOn.length > 0 || names.some((it) => this.#names.has(it))) this.flush();
-    const repeated = this.#jobs.find(scope.tenant, id) ?? jobOfAlias(scope, item);
+    const repeated = earlier ?? this.#jobs.find(scope.tenant, id) ?? jobOfAlias(scope, item);
     const known = repeated ?? jobOfKey(scope, item);
     if (known !== undefined) {
       this.found.push({ position, id: known.id });

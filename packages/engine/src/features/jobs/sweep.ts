@@ -89,7 +89,10 @@ function advance(context: PlanContext, sweep: Sweep, countMax: number): Uint8Arr
     // Judging a job visits the groups of its queue.
     swept.count += 1 + ((state.queues.get(place.queue)?.groups.length ?? 0) >> 5);
     const job = jobs.get(lastNumber(row!.value))!;
-    if (isOpenState(job.state) && job.enteredUs < (sweep.beforeUs ?? Infinity))
+    // An earlier sweep may have skipped a job that a seek had brought back.
+    const isConcerned =
+      isOpenState(job.state) || (job.state === 'removed' && sweep.cause === 'acked');
+    if (isConcerned && job.enteredUs < (sweep.beforeUs ?? Infinity))
       judge(context, sweep, job, place);
     from = { ...place, offset: place.offset + 1 };
   }

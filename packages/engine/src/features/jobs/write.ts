@@ -109,7 +109,7 @@ export function endJob(context: PlanContext, job: Job, state: JobState, cause: s
     result: undefined,
     extra: undefined,
     key: undefined,
-    places: [],
+    places: job.state === 'cancelled' ? job.places : [],
     letter: 0,
   };
   updateJob(context, job, { state, error: plainError(cause), ...erased });

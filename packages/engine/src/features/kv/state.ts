@@ -6,7 +6,7 @@
 import { assert, decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { EffectOf, KvRow } from '@queen-ts/protocol';
-import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
+import { JOBS_NAMESPACE, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
 import { equalBytes } from '../../tables/bytes.ts';
@@ -41,9 +41,11 @@ export class KvState {
   expiredCount = 0;
   /** The tenants whose rows may be records of jobs, each with the last key that this node has checked. Not replicated. */
   readonly unadopted = new Map<string, Uint8Array | undefined>();
+  readonly #state: State;
   #scratch = new Uint8Array(0);
 
   constructor(state: State) {
+    this.#state = state;
     this.table = new OrderedTable(state.feature(StateBudget));
   }
 
@@ -61,6 +63,7 @@ export class KvState {
     stored.set(value, KV_HEADER_BYTES);
     const { usedBytes, count } = this.table;
     this.table.set(key, stored, expiresUs);
+    if (this.#state.clusterVersion < SINCE_VERSION.jobs) this.#noteRecord(key);
     this.#charge(key, this.table.usedBytes - usedBytes, this.table.count - count);
     this.lastVersion = Math.max(this.lastVersion, version);
   }
@@ -75,7 +78,12 @@ export class KvState {
   load(rows: Uint8Array): void {
     this.table.load(rows, ({ key, value }) => {
       this.#charge(key, ROW_OVERHEAD_BYTES + key.length + value.length, 1);
+      this.#noteRecord(key);
     });
+  }
+
+  #noteRecord(key: Uint8Array): void {
+    if (jobIdStart(key) > 0) this.unadopted.set(splitTableKey(key, 1)[0], undefined);
   }
 
   #charge(key: Uint8Array, bytes: number, rows: number): void {
@@ -83,7 +91,6 @@ export class KvState {
     const tenant = key[0] === 0 ? DEFAULT_TENANT : splitTableKey(key, 1)[0];
     addTo(this.bytesByTenant, tenant, bytes);
     addTo(this.rowsByTenant, tenant, rows);
-    if (rows > 0 && jobIdStart(key) > 0) this.unadopted.set(tenant, this.unadopted.get(tenant));
   }
 }
 

@@ -41,12 +41,14 @@ export function planDeleteTenant(
     if (queue.number >= queueEnd) break;
     if (rowsLeft <= 0) return unfinished();
     // Its filtered groups go with it, also those that were created after the deletion began.
-    for (const { number, groups, laneCount, partitions } of queue.withHidden.reverse()) {
+    const deleted = queue.withHidden.reverse();
+    for (const { number, groups, laneCount, partitions } of deleted) {
       rowsLeft -= 1 + groups.length + laneCount;
       counts.queuesDeleted += 1;
       counts.partitionsDeleted += partitions.count;
       context.emit({ kind: EFFECT.QUEUE_DELETE, queue: number });
     }
+    for (const it of deleted) context.jobs.abandoned(it, 'queueDeleted');
   }
   if (state.deletedQueues.some((queue) => queue.tenant === tenant && queue.number < queueEnd)) {
     planHousekeeping(context, limits.stepRowsMax);

@@ -56,9 +56,7 @@ interface Mark {
 export function settle(context: PlanContext, settling: Settling): SettleResult {
   const unstarted = countUnstarted(context.state, settling.cursorRow, settling.marks.offsets);
   const result =
-    settling.queue.jobCount === 0
-      ? moveCursor(context, settling)
-      : context.jobs.settling(settling, () => moveCursor(context, settling));
+    settling.queue.jobCount === 0 ? moveCursor(context, settling) : moveWithJobs(context, settling);
   if (result.isReleased) {
     const { cursors, groups } = context.state;
     const { queue, cursorRow } = settling;
@@ -72,6 +70,15 @@ export function settle(context: PlanContext, settling: Settling): SettleResult {
     });
   }
   return result;
+}
+
+function moveWithJobs(context: PlanContext, settling: Settling): SettleResult {
+  const errors = context.jobs.publicErrors(settling);
+  const shown =
+    errors === settling.command.errors
+      ? settling
+      : { ...settling, command: { ...settling.command, errors } };
+  return context.jobs.settling(settling, () => moveCursor(context, shown));
 }
 
 function moveCursor(context: PlanContext, settling: Settling): SettleResult {

@@ -91,7 +91,24 @@ function settleItem(context: PlanContext, it: Item): void {
     return;
   }
   outcome.late[item] = isLate ? 1 : 0;
-  switch (group.queue.jobCount === 0 ? status : context.jobs.settlingHandout(row, command, item)) {
+  if (group.queue.jobCount === 0) return applyStatus(context, it, status, named);
+  const {
+    jobs,
+    state: { handouts },
+  } = context;
+  const marks = { items: [item], offsets: [handouts.offset.get(row)] };
+  const errors = jobs.publicErrors({ cursorRow: handouts.cursorOf(row), command, marks });
+  const shown = errors === command.errors ? it : { ...it, command: { ...command, errors } };
+  applyStatus(context, shown, jobs.settlingHandout(row, command, item), named);
+}
+
+function applyStatus(
+  context: PlanContext,
+  it: Item,
+  status: number,
+  { group, row }: NamedHandout,
+): void {
+  switch (status) {
     case ACK_STATUS.FAILED:
       return fail(context, it, { group, row });
     case ACK_STATUS.RETRY:

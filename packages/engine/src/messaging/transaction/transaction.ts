@@ -159,9 +159,7 @@ function refuseStoring(
   { push, acks, settles = [] }: TransactionCommand,
 ): Refused | undefined {
   const ofPush = push && context.quotas.refusePush(context, push, demandOf);
-  return context.state.jobCount === 0
-    ? ofPush
-    : (ofPush ?? context.jobs.refuseReports([...acks, ...settles]));
+  return ofPush ?? context.jobs.refuseReports([...acks, ...settles]);
 }
 
 /** Checks the receipts and leases in `requiredLeases` that the acks have not checked. */

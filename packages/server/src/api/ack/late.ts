@@ -19,7 +19,12 @@ export function acceptsLate(edge: HotEdge, exchange: Exchange): boolean {
 }
 
 /** A parsed ack as it is submitted: with what its request asks for and the cluster version allows. */
-export function submittedAck(edge: HotEdge, exchange: Exchange, command: AckCommand): AckCommand {
+export function submittedAck(edge: HotEdge, exchange: Exchange, sent: AckCommand): AckCommand {
+  // Older releases ignore a `result`. It is refused only if its item names a job.
+  const isIgnored =
+    sent.reports?.every((it) => it?.id === undefined) &&
+    !edge.hasClusterVersion(SINCE_VERSION.jobs);
+  const command = isIgnored ? { ...sent, reports: undefined } : sent;
   if (acceptsLate(edge, exchange)) return { ...command, acceptsLate: true };
   const isAllowed =
     command.delaysMs === undefined || edge.hasClusterVersion(SINCE_VERSION.retryDelays);

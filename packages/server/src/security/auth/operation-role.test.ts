@@ -10,7 +10,7 @@ import { engineEdge } from '../../testing/engine-edge.ts';
 import { CASES, createOwnedData } from '../../testing/isolation-cases.ts';
 import { bearer, JWT_ENV } from '../../testing/tokens.ts';
 
-const PRODUCING = ['push', 'timers.schedule'];
+const PRODUCING = ['jobs', 'push', 'timers.schedule'];
 const CONSUMING = [
   'pop',
   'ack',
@@ -37,6 +37,7 @@ const CONSUMING = [
   'timers.cancel',
   'schedule',
   'fireTimer',
+  'changeJob',
   'kv',
   'kvRead',
   'locks',

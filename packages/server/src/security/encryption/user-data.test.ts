@@ -28,6 +28,9 @@ const OTHERS = [
   'redrive',
   'repair',
   'fireTimer',
+  'jobs',
+  // The leader seals it, which test/integration/jobs/disk.test.ts checks.
+  'changeJob',
 ];
 
 function hasSecret(value: unknown): boolean {

@@ -1,0 +1,135 @@
+// Jobs in large numbers, and the records of release 0.4.0.
+
+import { expect, test } from 'vitest';
+import { completed } from '../../state/view.ts';
+import { StateBudget } from '../../state/state-budget.ts';
+import { ackCommand } from '../../testing/commands.ts';
+import { restoredFrom } from '../../testing/deliveries.ts';
+import { EngineDriver } from '../../testing/driver.ts';
+import { dump } from '../../testing/dump.ts';
+import { jobsCommand } from '../../testing/jobs.ts';
+import { readJob, readJobCounts } from './queries.ts';
+
+function start(limits = {}, version?: number) {
+  const driver = new EngineDriver(limits, version);
+  const { engine, replica } = driver;
+  driver.checksRows = false;
+  const submit = (count: number, itemOf = (_: number) => ({})) =>
+    driver.plan(
+      jobsCommand(
+        Array.from({ length: count }, (_, i) => itemOf(i)),
+        driver.mintId(count),
+      ),
+    );
+  const step = () => driver.cycle(() => engine.planDue());
+  const finish = () => {
+    while (engine.nextDeadlineUs() <= driver.nowUs) step();
+  };
+  const counts = () => completed(readJobCounts(replica.view(0), undefined));
+  const job = (id: string) => completed(readJob(replica.view(0), id)).job;
+  return { driver, engine, submit, step, finish, counts, job };
+}
+
+const putOf = (key: string, fields = {}) => {
+  const value = JSON.stringify({
+    state: 'waiting',
+    queue: 'q',
+    partition: key,
+    ttlSeconds: 600,
+    keepSeconds: 600,
+    ...fields,
+  });
+  return {
+    kind: 'kv',
+    ops: [{ op: 'put', ns: 'queen-jobs', key, value, ttlSeconds: 600, required: false }],
+  };
+};
+
+test('large removals go on in later cycles and in a checkpoint, each with its own cause', () => {
+  const { driver, engine, submit, finish, counts } = start({ stepRowsMax: 10 });
+  submit(100);
+  driver.plan({ kind: 'seek', queue: 'q', group: 'g', target: { kind: 'end' } });
+  submit(50);
+  driver.plan({ kind: 'purgeQueue', queue: 'q' });
+  submit(1);
+  expect(counts()).toMatchObject({ removed: 10, waiting: 141 });
+  expect(dump(restoredFrom(driver))).toEqual(dump(engine));
+  finish();
+  expect(counts()).toMatchObject({ removed: 100, purged: 50, waiting: 1 });
+});
+
+test.each([
+  ['chain', (i) => i - 1],
+  ['fan-out', () => 0],
+])('a %s fails in bounded steps, and then expires without a trace', (_, parentOf) => {
+  const { driver, engine, submit, step, finish, counts } = start({ stepRowsMax: 10 });
+  submit(100, (i) => ({
+    id: `j${i}`,
+    key: `k${i}`,
+    transactionId: `t${i}`,
+    delayMs: 1e6,
+    dependsOn: i ? [`j${parentOf(i)}`] : [],
+  }));
+  driver.plan({ kind: 'changeJob', id: 'j0', action: 'cancel' });
+  step();
+  expect(counts().failed).toBeLessThanOrEqual(10);
+  finish();
+  expect(counts().failed).toBe(99);
+  for (const days of [8, 1]) {
+    driver.wait(days * 86_400);
+    finish();
+  }
+  expect([engine.state.feature(StateBudget).usedBytes, engine.state.jobCount]).toEqual([0, 0]);
+});
+
+test('a running job takes at most 300 bytes with its indexes', () => {
+  const { driver, engine, submit } = start();
+  submit(500, (i) => ({ queue: 'reports', group: 'render', partition: `user-${i}` }));
+  driver.pop({ queue: 'reports', group: 'render', batch: 500, partitions: 0 });
+  expect(engine.state.feature(StateBudget).usedBytes / 500).toBeLessThanOrEqual(300);
+});
+
+test('records from before the upgrade end rightly', () => {
+  const { driver, engine, finish, job } = start({}, 5);
+  const ids = ['waiting', 'dead', 'acked', 'cancelled', 'leased'];
+  for (const id of ids) {
+    driver.cycle(() => {
+      driver.push({ queue: 'q', partition: id, id: `queen-job:${id}` });
+      driver.plan(putOf(id, id === 'cancelled' ? { state: id } : {}));
+    });
+  }
+  const pop = (partition: string) =>
+    driver
+      .pop({ queue: 'q', partition })
+      .messages.map((it) => ({ ...it, partition: it.partitionNumber }));
+  driver.ack([{ ...pop('dead')[0], status: 'dlq' }, ...pop('acked')]);
+  const ack = ackCommand(pop('leased'), driver);
+  expect(() => job('waiting')).toThrow('jobs need cluster version 6');
+  driver.cycle(() => engine.planClusterVersion(6));
+  expect(job('waiting').state).toBe('waiting');
+  driver.plan({ ...ack, reports: [{ id: 'leased', result: '1' }] });
+  finish();
+  expect(ids.map((id) => job(id).state)).toEqual([
+    'waiting',
+    'failed',
+    'removed',
+    'cancelled',
+    'completed',
+  ]);
+  expect(pop('cancelled')).toEqual([]);
+  driver.plan({
+    kind: 'replayDeadLetter',
+    id: driver.deadLetters()[0].deadLetterId,
+    messageId: driver.mintId(),
+  });
+  driver.ack([...pop('dead'), ...pop('waiting')]);
+  expect([job('dead').state, job('waiting').state]).toEqual(['completed', 'completed']);
+});
+
+test('an old reader cannot end a delayed job by a guess, but can cancel it', () => {
+  const { driver, submit, job } = start();
+  submit(1, () => ({ id: 'a', delayMs: 1000 }));
+  expect(driver.plan(putOf('a', { state: 'erased' })).results[0].lost).toBe('version');
+  driver.plan(putOf('a', { state: 'cancelled' }));
+  expect(job('a').state).toBe('cancelled');
+});

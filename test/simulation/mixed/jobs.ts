@@ -1,0 +1,168 @@
+// Scripts that submit and change jobs, and the properties of their records. The ordinary workers run them.
+
+import {
+  decodeJob,
+  isHeldJob,
+  isOpenState,
+  jobsCommand,
+  lastNumber,
+  SIDE,
+  splitSideKey,
+} from '@queen-ts/engine/testing';
+import type { Job } from '@queen-ts/engine/testing';
+import { EFFECT } from '@queen-ts/protocol';
+import type { CursorPutEffect, Effect } from '@queen-ts/protocol';
+import { GROUP, submit } from './scene.ts';
+import type { Scene, Script } from './scene.ts';
+
+/** The jobs of one run. */
+export class MixedJobs {
+  readonly #scene: Scene;
+  /** By id, what was asked for. */
+  readonly #sent = new Map<string, { readonly dependsOn: string[]; readonly delayMs: number }>();
+  /** The committed records by serial, and the ids of those that were ever completed. */
+  readonly #records = new Map<number, Job>();
+  readonly #completed = new Set<string>();
+  readonly #sweeps = new Set<string>();
+  /** By partition and offset, the groups that must not get a message. Undefined stands for all. */
+  readonly #cancelled = new Map<string, string | undefined>();
+
+  constructor(scene: Scene) {
+    this.#scene = scene;
+  }
+
+  /** A job that is still held, although none of its dependencies is open. */
+  get stuck(): string | undefined {
+    const open = [...this.#records.values()].filter((it) => isOpenState(it.state));
+    return open.find(
+      (job) =>
+        isHeldJob(job) && !open.some(({ id }) => this.#sent.get(job.id)!.dependsOn.includes(id)),
+    )?.id;
+  }
+
+  *act(): Script {
+    const scene = this.#scene;
+    const { dice } = scene;
+    const recent = [...this.#records.values()].slice(-6).map(({ id }) => id);
+    if (recent.length > 0 && dice.chance(0.3))
+      return void (yield* submit({ kind: 'changeJob', id: dice.pick(recent), action: 'cancel' }));
+    const items = Array.from({ length: dice.between(1, 3) }, () => {
+      const { data: payload, ...item } = scene.item(scene.source(), scene.entity());
+      const asked = {
+        dependsOn: recent.filter(() => dice.chance(0.1)),
+        delayMs: dice.pick([0, 0, 0, 300]),
+      };
+      this.#sent.set(item.id, asked);
+      const group = dice.pick([GROUP.work, GROUP.work, GROUP.some, GROUP.ops, undefined]);
+      const [key, transactionId] = ['k', 't'].map((it) => (dice.chance(0.15) ? it : undefined));
+      return {
+        ...item,
+        ...asked,
+        payload,
+        group,
+        key,
+        transactionId,
+        ttlSeconds: dice.pick([2, 600]),
+        keepSeconds: dice.pick([1, 600]),
+      };
+    });
+    const command = jobsCommand(items, scene.mint(items.length));
+    yield* submit(
+      dice.chance(0.7)
+        ? command
+        : {
+            kind: 'transaction',
+            transactionId: scene.mint(),
+            acks: [],
+            push: undefined,
+            riders: [command],
+          },
+    );
+  }
+
+  /** Whether a group must pass a message without getting it. */
+  isCancelled(partition: number, offset: number, group: string): boolean {
+    const key = `${partition} ${offset}`;
+    return this.#cancelled.has(key) && (this.#cancelled.get(key) ?? group) === group;
+  }
+
+  effect(effect: Effect, nowUs: number): void {
+    if (effect.kind === EFFECT.CURSOR_PUT) this.#leased(effect);
+    if (effect.kind === 'jobSideSet' && splitSideKey(effect.key)[1] === SIDE.SWEEP)
+      this.#sweeps[effect.value === undefined ? 'delete' : 'add'](effect.key.join());
+    if (effect.kind !== 'jobSet') return;
+    const serial = lastNumber(effect.key);
+    if (effect.value === undefined) return void this.#records.delete(serial);
+    const job = decodeJob(serial, effect.value);
+    const problem = this.#problemOfChange(this.#records.get(serial), job, nowUs);
+    if (problem !== undefined) this.#violate(job, problem);
+    this.#records.set(serial, job);
+    if (job.state === 'completed') this.#completed.add(job.id);
+    if (job.state !== 'cancelled' && job.state !== 'erased') return;
+    for (const { partition, offset } of job.places)
+      this.#cancelled.set(`${partition} ${offset}`, job.group);
+  }
+
+  /** After an entry, each open job has a message that its group may still get, unless a sweep is on its way. */
+  taken(): void {
+    const { ledger } = this.#scene.host;
+    for (const job of this.#sweeps.size === 0 ? this.#records.values() : []) {
+      if (!isOpenState(job.state) || isHeldJob(job)) continue;
+      const isAlive = job.places.some(({ partition, offset }) => {
+        const { isRemoved, isDeleted, logStart, cursors } = ledger.partition(partition)!;
+        return (
+          !isRemoved &&
+          !isDeleted &&
+          offset >= Math.max(logStart, cursors.get(job.group ?? '')?.latest.next ?? 0)
+        );
+      });
+      if (!isAlive) this.#violate(job, 'is open without a message');
+    }
+  }
+
+  #problemOfChange(old: Job | undefined, job: Job, nowUs: number): string | undefined {
+    const { host } = this.#scene;
+    const { dependsOn, delayMs } = this.#sent.get(job.id)!;
+    const isFinal =
+      old !== undefined && !['waiting', 'running', 'failed', 'removed'].includes(old.state);
+    if (isFinal && job.state !== old.state && job.state !== 'erased') return `was ${old.state}`;
+    const hasKey = (it: Job): boolean =>
+      isOpenState(it.state) && it.queue === job.queue && it.key === job.key;
+    if (old === undefined && job.key && [...this.#records.values()].some(hasKey))
+      return 'has the key of an open job';
+    if (job.enteredUs > 0 && !old?.enteredUs) {
+      if (nowUs < job.submittedUs + delayMs * 1000) return 'starts before its delay is over';
+      if (!dependsOn.every((it) => this.#completed.has(it)))
+        return 'starts before its dependencies';
+      if (dependsOn.length > 0) host.count('jobReleased');
+    }
+    if (job.state === 'erased' && (job.result ?? job.progress)) return 'keeps its data';
+    if (job.state !== 'completed') return undefined;
+    host.count('jobCompleted');
+    return `x${Buffer.from(job.result ?? []).toString()}` === job.id
+      ? undefined
+      : 'lacks the result of its ack';
+  }
+
+  #leased({ partition, group, leaseId, leaseFrom, leaseToExclusive }: CursorPutEffect): void {
+    const { ledger } = this.#scene.host;
+    const name = ledger.groupName(group);
+    if (
+      this.#cancelled.size === 0 ||
+      ledger.partition(partition)?.cursors.get(name)?.latest.leaseId.join() === leaseId.join()
+    )
+      return;
+    const isLeased = (it: Job['places'][number]): boolean =>
+      it.partition === partition && it.offset >= leaseFrom && it.offset < leaseToExclusive;
+    for (const job of this.#records.values())
+      if (job.state === 'cancelled' && (job.group ?? name) === name && job.places.some(isLeased))
+        this.#violate(job, 'is delivered');
+  }
+
+  #violate({ id, state, group, places }: Job, problem: string): void {
+    this.#scene.host.violate(
+      "a job's record follows its message",
+      `the ${state} job ${id} of ${group} at ${JSON.stringify(places)} ${problem}`,
+    );
+  }
+}

@@ -1,0 +1,34 @@
+// Jobs in several states and with their side rows, for a frozen history.
+
+import { jobsCommand } from '@queen-ts/engine/testing';
+import type { EngineDriver } from '@queen-ts/engine/testing';
+import { plan } from './feature-steps.ts';
+
+export function fillJobs(driver: EngineDriver): void {
+  const at = { queue: 'reports', group: 'render' };
+  const items = [
+    { id: 'done', transactionId: 't' },
+    { id: 'done' },
+    { id: 'unwanted' },
+    { key: 'k', ttlSeconds: 60 },
+    { dependsOn: ['done'], delayMs: 1000 },
+    { dependsOn: ['unwanted'] },
+    { dependsOn: ['unknown'] },
+  ];
+  plan(
+    driver,
+    jobsCommand(
+      items.map((it) => ({ ...at, ...it })),
+      driver.mintId(items.length),
+    ),
+  );
+  driver.pop({ ...at, batch: 1 });
+  plan(driver, {
+    kind: 'changeJob',
+    id: 'done',
+    action: 'complete',
+    result: '"😀"',
+    progress: '1',
+  });
+  plan(driver, { kind: 'changeJob', id: 'unwanted', action: 'cancel' });
+}
