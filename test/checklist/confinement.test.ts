@@ -154,7 +154,7 @@ async function start(kind: string) {
     const send = async (method: string, path: string, body?: unknown, headers = {}) => {
       const init = { method, headers: { authorization, ...headers }, body: JSON.stringify(body) };
       const pending = broker.fetch(`/api/v1/${path}`, init);
-      const waits = path.includes('wait=true');
+      const waits = path.includes('wait=true') || init.body?.includes('"wait":true');
       while (waits && !(await Promise.race([pending, broker.clock.advance(1)])));
       const response = await pending;
       const isEndless = waits && path.startsWith('watch');

@@ -17,6 +17,7 @@ import { FETCH } from './fetch.ts';
 import { FIND } from './find.ts';
 import { FLOW_CONTROL } from './flow-control.ts';
 import { FEED } from './feed.ts';
+import { JOBS } from './jobs.ts';
 import { KEYS } from './keys.ts';
 import { KV } from './kv.ts';
 import { LABELS } from './labels.ts';
@@ -68,6 +69,7 @@ export const SECTIONS: readonly Section[] = [
   FEED,
   KEYS,
   TIMERS,
+  JOBS,
   TRACES,
   STREAMS,
   BINARY_FORMS,

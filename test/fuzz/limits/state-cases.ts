@@ -1,5 +1,6 @@
 // The limits of the routes for KV, locks, timers, schedules, traces, streams and ephemeral queues, by route id.
 
+import { JOB_CASES } from './job-cases.ts';
 import { ANY_TEXT, limitCase, names } from './limit-case.ts';
 import type { Limit, LimitCase } from './limit-case.ts';
 import { headersOf, itemsOf, MESSAGE_LIMITS } from './message-cases.ts';
@@ -127,6 +128,7 @@ export const STATE_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
     ...kvCases(64, 256, (kv) => ({ kv })),
     ...timerCases(400, (timers) => ({ timers })),
   ],
+  ...JOB_CASES,
   writeTimers: timerCases(413, (operations) => operations),
   putSchedule: [
     limitCase({

@@ -41,6 +41,8 @@ const WITHOUT_SIZES: ReadonlySet<string> = new Set([
 /** Within the 16 KiB of a request's head, and beyond the limit of every name. */
 const OVERLONG = 'x'.repeat(1100);
 
+const jobIdOf = (scene: Scene): string => scene.text(10).padEnd(64, 'j');
+
 /** The longest valid value of each text parameter. Undefined leaves it out, as it has no size of its own. */
 const PARAMETERS: Readonly<Record<string, (scene: Scene) => string | undefined>> = {
   ...each(['queue', 'search'], ({ queue }) => queue),
@@ -51,9 +53,10 @@ const PARAMETERS: Readonly<Record<string, (scene: Scene) => string | undefined>>
   ...each(['txn', 'error', 'signature'], (scene) => scene.text(1024)),
   ...each(['from', 'to', 'after', 'cursor', 'subscriptionFrom', 'stats'], () => undefined),
   ...each(
-    ['offset', 'subscriptionMode', 'status', 'sort', 'order', 'mode', 'deleteMetadata'],
+    ['offset', 'subscriptionMode', 'status', 'state', 'sort', 'order', 'mode', 'deleteMetadata'],
     () => undefined,
   ),
+  jobId: jobIdOf,
   // A search takes either this or a transaction id.
   text: () => undefined,
   // A filter conflicts with the scene's plain group and with labels. `where.test.ts` has its limits.
@@ -82,6 +85,7 @@ const NAMED = limitCase({
     await scene.ask('POST', 'transaction', {
       operations: [{ type: 'push', queue, partition: group, payload: 1 }],
       kv: [{ op: 'put', ns: 'n'.repeat(64), key, value: scene.json(65_536), forever: true }],
+      jobs: [{ id: jobIdOf(scene), queue, partition: group, key, payload: 1, delayMs: 1e9 }],
       timers: [{ op: 'schedule', queue, timerKey: key, delayMs: 1e9, payload: 'MQ==' }],
     });
     const trace = { partitionId, transactionId: transactionId.slice(0, 100) };

@@ -67,6 +67,15 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
     expect(dataOf(await pop('batch=9&consumerGroup=audit'))).toEqual(['a', 'b', 'c', 'd']);
   });
 
+  test('a cancelled job that its worker fails leaves no dead letter', async () => {
+    const { submit, pop, ack, post, get } = await start({ retryLimit: 0 }, mode);
+    await submit('a');
+    const [message] = await pop();
+    await post('/jobs/a/cancel');
+    await ack(message, { status: 'failed' });
+    expect([(await get('/dlq')).messages, await pop()]).toEqual([[], []]);
+  });
+
   const repair =
     (action) =>
     ({ post }) =>

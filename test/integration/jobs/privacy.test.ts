@@ -65,7 +65,7 @@ test('subjects share neither jobs, nor keys, nor transaction ids', async () => {
   ]);
   expect((await eve.get('/jobs?queue=q&partition=eve')).jobs).toMatchObject([{ id: 'e' }]);
   const wait = eve.job('e?wait=true&timeout=200000');
-  await clock.advance(201_000);
+  await clock.advance(61_000);
   expect((await wait).status).toBe(401);
 });
 

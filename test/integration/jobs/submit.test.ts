@@ -129,3 +129,10 @@ test('lists are newest first under every filter, also through KV', async () => {
     nextAfter: 'd',
   });
 });
+
+test('a tenant with many queues lists each job once', async () => {
+  const { submit, get } = await start();
+  const ids = Array.from({ length: 80 }, (_, i) => `j${i}`);
+  await submit(...ids.map((id, i) => ({ id, queue: `q${i % 40}` })));
+  expect((await get('/jobs')).jobs.map(({ id }) => id)).toEqual(ids.toReversed());
+});

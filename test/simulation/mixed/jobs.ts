@@ -53,7 +53,7 @@ export class MixedJobs {
         delayMs: dice.pick([0, 0, 0, 300]),
       };
       this.#sent.set(item.id, asked);
-      const group = dice.pick([GROUP.work, GROUP.work, GROUP.some, GROUP.ops, undefined]);
+      const group = dice.pick([GROUP.work, GROUP.work, GROUP.some, GROUP.ops, '']);
       const [key, transactionId] = ['k', 't'].map((it) => (dice.chance(0.15) ? it : undefined));
       return {
         ...item,

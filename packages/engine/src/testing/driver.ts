@@ -29,6 +29,7 @@ import { Engine } from '../engine.ts';
 import type { NextCronMs } from '../features/schedules/state.ts';
 import type { QueueFilter, QueueList } from '../inspect/listings/queue-view.ts';
 import type { EntryParts } from '../state/entry-payloads.ts';
+import { Routes } from '../state/routing/routes.ts';
 import { keyedPayloads } from './keyed-payloads.ts';
 import { ENGINE_LIMITS_DEFAULT } from '../state/limits.ts';
 import type { EngineLimits } from '../state/limits.ts';
@@ -205,6 +206,11 @@ export class EngineDriver {
       this.engine.planGenesis({ clusterId, hashKey: this.hashKey });
       if (clusterVersion > 1) this.engine.planClusterVersion(clusterVersion);
     });
+  }
+
+  /** Gives the leader the keys of a node. */
+  useCiphers(cipherOf: Routes['cipherOf']): void {
+    this.engine.state.feature(Routes).cipherOf = cipherOf;
   }
 
   /** Lets time pass. */

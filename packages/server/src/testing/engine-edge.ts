@@ -4,6 +4,7 @@
 import { EngineDriver } from '@queen-ts/engine/testing';
 import { nextCronMs } from '../api/schedules/cron/cron.ts';
 import type { EdgeConfig } from '../edge.ts';
+import { routeCiphers } from '../security/encryption/route-cipher.ts';
 import { testEdge } from './test-edge.ts';
 import type { TestEdge } from './test-edge.ts';
 
@@ -35,6 +36,7 @@ export function engineEdge(
   Object.defineProperty(edge.broker, 'receiptKeys', { get: () => driver.engine.receiptKeys });
   Object.defineProperty(edge.broker, 'calendar', { get: () => driver.engine.calendar });
   edge.broker.payloads = driver.payloads;
+  driver.useCiphers(routeCiphers(edge.edge.config));
   edge.broker.onEncrypts = (queue, tenant) => driver.engine.encrypts(queue, tenant);
   edge.broker.onPop = (command, { requestId }) =>
     driver.cycle(() => driver.engine.plan(command, requestId));

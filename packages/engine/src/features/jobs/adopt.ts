@@ -126,7 +126,7 @@ export function adoptJob(context: PlanContext, described: Job, expiresUs = Infin
   // A serial is never used twice, and only one from before the upgrade is known to be unused.
   if (described.updatedUs === state.nowUs || jobs.table.get(numbersKey(serial)))
     serial = Math.max(serial, jobs.lastSerial + 1);
-  let job = { ...described, serial };
+  let job = { ...jobs.withListing(described), serial };
   if (job.state !== 'completed') job.places = findPlaces(state, job);
   if (isOpenState(job.state) || job.state === 'failed') job = withEnd(state, job);
   storeJob(context, undefined, job, expiresUs);

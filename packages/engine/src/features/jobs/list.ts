@@ -75,8 +75,12 @@ export function* readJobPage(
   const { queue, state, partition, limit } = filter;
   const jobs = jobsOfView(view);
   const positions = state === undefined ? [...JOB_STATES.keys()] : [JOB_STATES.indexOf(state)];
-  const byState = (yield* jobTallies(view, queue)).flatMap(({ list }) =>
-    positions.map((it): Run => ({ table: jobs.byState, prefix: [list + it], head: Infinity })),
+  const all = jobs.tenants.get(view.scope.tenant);
+  const lists = (yield* jobTallies(view, queue)).flatMap((it) =>
+    it === all ? [all.list, ...all.merged.keys()] : it.list,
+  );
+  const byState = lists.flatMap((list) =>
+    positions.map((it): Run => ({ table: jobs.byState[it]!, prefix: [list], head: Infinity })),
   );
   const byEntity =
     partition === undefined ? undefined : [...(yield* entityRuns(view, partition, queue)).values()];

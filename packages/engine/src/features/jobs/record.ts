@@ -23,6 +23,8 @@ export const JOB_FLAG = {
   ACKED: 8,
   DEPENDENT: 16,
   REPLAYED: 32,
+  /** It is in its tenant's lists too, because the tenant has too many queues to merge theirs. */
+  TENANT_LISTED: 64,
 } as const;
 
 /** Times are microseconds of log time, and 0 where there is none. */

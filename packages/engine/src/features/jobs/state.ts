@@ -26,16 +26,25 @@ import {
 import { JOB_FLAG, decodeJob, hasFlag, isOpenState, isWithheld } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
 
+/** While a tenant has fewer queues with jobs, its listings merge those of its queues. That saves an index. */
+const MERGED_QUEUES_MAX = 32;
+
 const NO_VALUE = new Uint8Array(0);
 const NO_PLACES: readonly JobPlace[] = [];
 
 /** The jobs of a tenant, or of a queue's name. */
 export interface JobTally {
-  /** With a state's position added, it names a list in `byState`. It differs between nodes. */
+  /** It names their list in `byState`. It differs between nodes. */
   readonly list: number;
   /** By position in `JOB_STATES`. */
   readonly counts: number[];
   total: number;
+}
+
+interface TenantJobs extends JobTally {
+  readonly queues: Map<string, JobTally>;
+  /** The lists of the few queues that have jobs outside the tenant's list, each with the number of those. */
+  readonly merged: Map<number, number>;
 }
 
 export class Jobs {
@@ -46,13 +55,13 @@ export class Jobs {
   /** The places of the jobs whose delivery matters, and those of the cancelled ones among them. */
   readonly byPlace: OrderedTable;
   readonly cancelled: OrderedTable;
-  /** (list, serial) */
-  readonly byState: OrderedTable;
+  /** (list, serial), by position in `JOB_STATES`. */
+  readonly byState: readonly OrderedTable[];
   /** (hash of the partition's name, list of the queue, serial), without erased jobs. */
   readonly byEntity: OrderedTable;
   /** (hash of the queue and key, hash of the partition's name, serial) of open jobs. */
   readonly byKey: OrderedTable;
-  readonly tenants = new Map<string, JobTally & { readonly queues: Map<string, JobTally> }>();
+  readonly tenants = new Map<string, TenantJobs>();
   readonly bytesByTenant = new Map<string, number>();
   /** By queue number: its rows in `byPlace` that are of sealed jobs, and its unfinished sweeps. */
   readonly sealedPlaces = new Map<number, number>();
@@ -76,7 +85,7 @@ export class Jobs {
     this.byId = new OrderedTable(this.#budget);
     this.byPlace = new OrderedTable(this.#budget);
     this.cancelled = new OrderedTable(this.#budget);
-    this.byState = new OrderedTable(this.#budget);
+    this.byState = JOB_STATES.map(() => new OrderedTable(this.#budget));
     this.byEntity = new OrderedTable(this.#budget);
     this.byKey = new OrderedTable(this.#budget);
   }
@@ -106,6 +115,12 @@ export class Jobs {
   at(place: JobPlace): Job | undefined {
     const row = this.byPlace.get(jobPlaceKey(place));
     return row && this.get(lastNumber(row.value));
+  }
+
+  /** A new job with the flag that decides how it is listed. */
+  withListing(job: Job): Job {
+    const isMerged = (this.tenants.get(job.tenant)?.queues.size ?? 0) < MERGED_QUEUES_MAX;
+    return isMerged ? job : { ...job, flags: job.flags | JOB_FLAG.TENANT_LISTED };
   }
 
   /** The key of a job's first waiter or reader. */
@@ -178,14 +193,15 @@ export class Jobs {
     const all = this.tenants.get(tenant) ?? {
       ...this.#newTally(),
       queues: new Map<string, JobTally>(),
+      merged: new Map<number, number>(),
     };
     const own = all.queues.get(queue) ?? this.#newTally();
     if (own.total === 0) {
       this.tenants.set(tenant, all);
       all.queues.set(queue, own);
     }
-    if (from !== undefined) this.#count([all, own], from, serial, -1);
-    if (to !== undefined) this.#count([all, own], to, serial, 1);
+    if (from !== undefined) this.#count(job, [all, own], from, -1);
+    if (to !== undefined) this.#count(job, [all, own], to, 1);
     if (own.total === 0) all.queues.delete(queue);
     if (all.total === 0) this.tenants.delete(tenant);
     const listed = Number((to ?? 'erased') !== 'erased') - Number((from ?? 'erased') !== 'erased');
@@ -201,18 +217,27 @@ export class Jobs {
       );
   }
 
-  #count(tallies: readonly JobTally[], state: JobState, serial: number, change: number): void {
+  #count(
+    job: Job,
+    tallies: readonly [TenantJobs, JobTally],
+    state: JobState,
+    change: number,
+  ): void {
     const position = JOB_STATES.indexOf(state);
     this.counts[position]! += change;
     for (const tally of tallies) {
       tally.counts[position]! += change;
       tally.total += change;
-      toggle(this.byState, numbersKey(tally.list + position, serial), change);
     }
+    const [all, own] = tallies;
+    toggle(this.byState[position]!, numbersKey(own.list, job.serial), change);
+    if (hasFlag(job, JOB_FLAG.TENANT_LISTED))
+      toggle(this.byState[position]!, numbersKey(all.list, job.serial), change);
+    else addTo(all.merged, own.list, change);
   }
 
   #newTally(): JobTally {
-    this.#nextList += JOB_STATES.length;
+    this.#nextList += 1;
     return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0 };
   }
 

@@ -143,7 +143,11 @@ export class Submission {
   }
 
   #store(item: JobItem, job: Job, change: Partial<Job>): void {
-    storeJob(this.#context, undefined, changedJob(this.#context.state, job, change));
+    storeJob(
+      this.#context,
+      undefined,
+      this.#jobs.withListing(changedJob(this.#context.state, job, change)),
+    );
     this.#alias(item, job);
   }
 

@@ -74,11 +74,35 @@ export function settle(context: PlanContext, settling: Settling): SettleResult {
 
 function moveWithJobs(context: PlanContext, settling: Settling): SettleResult {
   const errors = context.jobs.publicErrors(settling);
+  const marks = withoutCancelledFailures(context, settling);
   const shown =
-    errors === settling.command.errors
+    errors === settling.command.errors && marks === settling.marks
       ? settling
-      : { ...settling, command: { ...settling.command, errors } };
+      : { ...settling, marks, command: { ...settling.command, errors } };
   return context.jobs.settling(settling, () => moveCursor(context, shown));
+}
+
+/** A cancelled job does not fail. It is given back instead, and its group then passes it. */
+function withoutCancelledFailures(
+  { state, jobs }: PlanContext,
+  { marks, cursorRow }: Settling,
+): Marks {
+  if (headOf(marks) === Infinity) return marks;
+  const { index } = state.cursors;
+  const at = {
+    group: state.groups.get(index.groupOf(cursorRow))!,
+    row: index.partitionOf(cursorRow),
+  };
+  let statuses: Uint8Array | undefined;
+  for (const [i, item] of marks.items.entries()) {
+    const offset = marks.offsets[i]!;
+    if (
+      marks.statuses[item] !== ACK_STATUS.COMPLETED &&
+      jobs.uncancelledEnd(at, offset, offset + 1) === offset
+    )
+      (statuses ??= new Uint8Array(marks.statuses))[item] = ACK_STATUS.RETRY;
+  }
+  return statuses === undefined ? marks : { ...marks, statuses };
 }
 
 function moveCursor(context: PlanContext, settling: Settling): SettleResult {

@@ -274,7 +274,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { state: 'completed' },
       },
     },
-    errors: REPORT_ERRORS,
+    errors: REPORT_ERRORS.filter((code) => code !== 'storage_full'),
     handler: (edge) => reportHandler(edge, 'complete'),
   },
 ];

@@ -108,7 +108,7 @@ export const JobTotals = z.object({
 });
 
 export const JobProgressBody = z.object({
-  progress: jobReport.progress,
+  progress: z.unknown().describe('Any JSON value of at most 1 KiB.'),
   leaseId: z
     .string()
     .nullish()

@@ -110,6 +110,8 @@ describe.each(CHOSEN)('the outsider is %s', (_, owner, outsider, start) => {
         await node.send({ tenant }, ['DELETE', `/resources/queues/${queue}`]);
       }
       await node.send({ tenant }, ['DELETE', '/ephemeral/queue/chat']);
+      for (const { id } of JSON.parse((await node.send({ tenant }, ['GET', '/jobs'])).text).jobs)
+        await node.send({ tenant }, ['DELETE', `/kv/queen-jobs/${id}`]);
       const timers = JSON.parse((await node.send({ tenant }, ['GET', '/timers/orders'])).text);
       for (const { timerKey } of timers.rows)
         await node.send({ tenant }, ['DELETE', `/timers/orders/${timerKey}`]);
@@ -141,7 +143,9 @@ describe.each(CHOSEN)('the outsider is %s', (_, owner, outsider, start) => {
     const rowsKept = new Set(await storedRows());
     expect(rows.filter((row) => !rowsKept.has(row))).toEqual([]);
     expect(await ownerView()).toEqual(view);
-    const namesQueue = /\b(orders|jobs|chat|topic)\b/.test(JSON.stringify(call));
+    const namesQueue = /\b(orders|jobs|chat|topic)\b/.test(
+      JSON.stringify(call).replace('"/jobs', ''),
+    );
     expect(outside.status === 403).toBe(namesQueue && outsider.queues === NEAR_MISSES);
 
     const own = await node.send(owner, call);

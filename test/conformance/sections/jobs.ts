@@ -1,0 +1,59 @@
+// §29 of the wire contract: jobs.
+
+import { expect } from 'vitest';
+import { rule } from '../rule.ts';
+import type { Section } from '../rule.ts';
+import type { Scene } from '../scene.ts';
+
+async function submit(scene: Scene, fields: object = {}): Promise<string> {
+  const body = { jobs: [{ queue: scene.queue, payload: 1, ...fields }] };
+  return (await scene.post<{ jobs: [{ id: string }] }>('/jobs', body, 201)).jobs[0].id;
+}
+
+async function take(scene: Scene) {
+  const { transactionId, partitionId, leaseId, consumerGroup } = (await scene.claimLater())
+    .messages[0]!;
+  return { transactionId, partitionId, leaseId, consumerGroup };
+}
+
+/** Jobs. */
+export const JOBS: Section = {
+  title: '29 jobs',
+  rules: [
+    rule('§29 an ack brings the result, ends a wait, and starts a dependent job', async (scene) => {
+      const id = await submit(scene);
+      const next = await submit(scene, { dependsOn: [id] });
+      const wait = scene.get(`/jobs/${id}?wait=true`);
+      const held = await take(scene);
+      await scene.post(`/jobs/${id}/progress`, { leaseId: held.leaseId, progress: 1 });
+      await scene.post('/ack', { ...held, result: [7] });
+      expect(await wait).toMatchObject({
+        state: 'completed',
+        attempts: 1,
+        progress: 1,
+        result: [7],
+      });
+      await take(scene);
+      expect(await scene.get(`/jobs/${next}/results`)).toEqual({ results: [[7]] });
+      expect(await scene.post(`/jobs/${next}/complete`, { result: 8 })).toEqual({
+        state: 'completed',
+      });
+    }),
+    rule('§29 a failed job is listed, retried and cancelled', async (scene) => {
+      const id = await submit(scene);
+      await scene.post('/ack', { ...(await take(scene)), status: 'dlq', error: 'no' });
+      expect(await scene.get(`/jobs?queue=${scene.queue}&state=failed`)).toMatchObject({
+        jobs: [{ id, error: 'no' }],
+      });
+      expect(await scene.post(`/jobs/${id}/retry`, {})).toMatchObject({ retried: true });
+      expect(await scene.post(`/jobs/${id}/cancel`, {})).toMatchObject({ cancelled: true });
+      expect(await scene.get(`/jobs/counts?queue=${scene.queue}`)).toMatchObject({
+        counts: { cancelled: 1, failed: 0 },
+      });
+      expect(await scene.post('/jobs/read', { ids: [id, '?'] })).toMatchObject({
+        jobs: [{ state: 'cancelled' }],
+        missing: ['?'],
+      });
+    }),
+  ],
+};

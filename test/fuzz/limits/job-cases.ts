@@ -1,0 +1,95 @@
+// The limits of the routes for jobs, by route id.
+
+import { limitCase, names } from './limit-case.ts';
+import type { LimitCase } from './limit-case.ts';
+import { headersOf, MESSAGE_LIMITS } from './message-cases.ts';
+import { times } from './scene.ts';
+import type { Popped, Scene } from './scene.ts';
+
+const PROGRESS = { max: 1024, status: 413 };
+
+/** Submits a job and pops it. */
+async function startJob(scene: Scene): Promise<void> {
+  const { queue } = scene;
+  const { jobs } = await scene.ask<{ jobs: [{ id: string }] }>('POST', 'jobs', {
+    jobs: [{ queue, payload: 1 }],
+  });
+  scene.ids['job'] = jobs[0].id;
+  scene.popped = (
+    await scene.ask<{ messages: Popped[] }>(
+      'GET',
+      `pop/queue/${encodeURIComponent(queue)}?wait=false`,
+    )
+  ).messages;
+}
+
+const idOf = (scene: Scene): string => scene.ids['job'] ?? '0'.repeat(25);
+const STARTED = { prepare: startJob, path: (scene: Scene) => ({ jobId: idOf(scene) }) };
+
+/** See {@link LimitCase}. */
+export const JOB_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
+  submitJobs: [
+    limitCase({
+      form: 'delayed jobs',
+      limits: {
+        count: { max: 1000, status: 413 },
+        names: names(413),
+        key: { max: 512, status: 400 },
+        headerCount: MESSAGE_LIMITS.headerCount,
+        headerBytes: MESSAGE_LIMITS.headerBytes,
+        payload: { max: 2 ** 20, status: 413 },
+      },
+      body: (scene, sizes) => ({
+        jobs: times(sizes.count, (i) => ({
+          queue: scene.queue,
+          partition: scene.partition(i),
+          group: scene.group,
+          key: scene.text(sizes.key, i),
+          transactionId: scene.text(sizes.key, i),
+          delayMs: 1,
+          headers: headersOf(scene, sizes),
+          payload: scene.json(sizes.payload),
+        })),
+      }),
+    }),
+    limitCase({
+      form: 'dependent jobs',
+      limits: { count: { max: 1000, status: 413 }, dependencies: { max: 1000, status: 400 } },
+      fits: ({ count, dependencies }) => count * dependencies <= 20_000,
+      prepare: startJob,
+      body: (scene, { count, dependencies }) => ({
+        jobs: times(count, () => ({
+          queue: scene.queue,
+          payload: 1,
+          dependsOn: times(dependencies, () => idOf(scene)),
+        })),
+      }),
+    }),
+  ],
+  readJobs: [
+    limitCase({
+      limits: { count: { max: 1000, status: 400 }, id: { max: 128, status: 400 } },
+      body: (_, { count, id }) => ({ ids: times(count, (i) => String(i).padEnd(id, '-')) }),
+    }),
+  ],
+  reportJobProgress: [
+    limitCase({
+      ...STARTED,
+      limits: { progress: PROGRESS },
+      body: (scene, { progress }) => ({
+        leaseId: scene.message(0).leaseId,
+        progress: scene.json(progress),
+      }),
+    }),
+  ],
+  completeJob: [
+    limitCase({
+      ...STARTED,
+      limits: { progress: PROGRESS, result: { max: 56 * 1024, status: 413 } },
+      body: (scene, { progress, result }) => ({
+        progress: scene.json(progress),
+        result: scene.json(result),
+      }),
+    }),
+  ],
+};
