@@ -289,7 +289,7 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   findOffsets: [post('/fetch/offsets', { entries: [{ ...ENTRY, timestamp: EPOCH }] })],
   listChangedPartitions: [post('/partitions/changed', { entries: [{ queue: 'orders' }] })],
   submitJobs: [
-    post('/jobs', { jobs: [JOB] }),
+    post('/jobs', { jobs: [{ ...JOB, id: 'new' }] }),
     post('/jobs', { jobs: [{ ...JOB, dependsOn: ['running'] }] }),
   ],
   listJobs: [get('/jobs'), get('/jobs?queue=orders'), get('/jobs?partition=work')],

@@ -24,7 +24,7 @@ import { Jobs } from './state.ts';
 /** Most cancelled jobs that one call looks at. */
 const LOOKED_AT_MAX = 256;
 
-export function isCancelledAt(state: State, { group, row }: GroupAt, offset: number): boolean {
+function isCancelledAt(state: State, { group, row }: GroupAt, offset: number): boolean {
   const jobs = state.feature(Jobs);
   if (jobs.cancelled.count === 0) return false;
   const place = placeAt(state, row, offset);

@@ -97,7 +97,8 @@ export class JobTracker implements JobEvents {
     return () => {
       const retained = Math.max(from, state.partitions.logStart.get(at.row));
       this.#sweep(at, 'skipped', retained, effect.next);
-      if (held !== undefined) this.#giveBack(at, held, wasLive);
+      if (held !== undefined)
+        this.#giveBack(at, [Math.max(held[0], effect.next), held[1]], wasLive);
     };
   }
 

@@ -14,7 +14,7 @@ function start(limits = {}, version?: number) {
   const driver = new EngineDriver(limits, version);
   const { engine, replica } = driver;
   driver.checksRows = false;
-  const submit = (count: number, itemOf = (_: number) => ({})) =>
+  const submit = (count: number, itemOf: (i: number) => object = () => ({})) =>
     driver.plan(
       jobsCommand(
         Array.from({ length: count }, (_, i) => itemOf(i)),

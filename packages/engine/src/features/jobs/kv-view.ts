@@ -7,7 +7,6 @@ import type { JobState, JobValue } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
-import type { KvCaller } from '../kv/rows.ts';
 import { KvState } from '../kv/state.ts';
 import { adoptJob, jobOfValue, secretsOfValue } from './adopt.ts';
 import { unblockGroups } from './cancelled.ts';
@@ -67,7 +66,10 @@ function valueOf(state: State, job: Job): string | undefined {
 }
 
 /** Refuses an operation on a record that this node cannot decrypt, or a value that would replace one and is none. */
-export function refuseJobOp({ state, scope }: KvCaller, op: KvOp): Refused | undefined {
+export function refuseJobOp(
+  { state, scope }: Pick<PlanContext, 'state' | 'scope'>,
+  op: KvOp,
+): Refused | undefined {
   if (op.ns !== JOBS_NAMESPACE || 'prefix' in op || op.op === 'delete') return undefined;
   for (const id of 'keys' in op ? op.keys : [op.key]) {
     const job = state.feature(Jobs).find(scope.tenant, id);
@@ -152,7 +154,7 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, expiresUs = 
 
 /** Merges the jobs into a page of the namespace's plain rows. */
 export function withJobRows(
-  { state, scope }: KvCaller,
+  { state, scope }: Pick<PlanContext, 'state' | 'scope'>,
   scan: Omit<KvScan, 'op'>,
   plain: KvResult,
   bytesMax: number,

@@ -128,7 +128,7 @@ function judge(
 }
 
 /** Whether the group that got a job last still has a lease or a receipt for it, live or expired. */
-export function isWithWorker(state: State, job: Job): boolean {
+function isWithWorker(state: State, job: Job): boolean {
   const { cursors, handouts } = state;
   return job.places.some((place) => {
     const row = retainedRow(state, place);

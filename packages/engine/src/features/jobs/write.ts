@@ -20,7 +20,7 @@ const US_PER_SECOND = 1_000_000;
 const RESULT_WAIT_US = 60_000_000;
 
 /** The work of changing a record with its indexes. */
-export const JOB_WORK = 3 * WORK.ROW;
+const JOB_WORK = 3 * WORK.ROW;
 
 /** About what a record and its indexes take beside their texts. */
 export const JOB_BYTES = 256;
@@ -28,7 +28,7 @@ export const JOB_BYTES = 256;
 type Draft = { -readonly [Name in keyof Job]: Job[Name] };
 
 /** When a record expires, unless it changes or is still needed. */
-export function jobExpiryUs(job: Job): number {
+function jobExpiryUs(job: Job): number {
   const seconds = job.state === 'completed' ? job.keepSeconds : job.ttlSeconds;
   return job.updatedUs + seconds * US_PER_SECOND;
 }
