@@ -129,10 +129,14 @@ class Admission {
     );
   }
 
+  /** Whether an earlier item has this id, or the caller may see such a job. */
+  #knows(id: string): boolean {
+    if (!this.#ids.has(id) && plannedJob(this.#context, id) !== undefined) this.#ids.add(id);
+    return this.#ids.has(id);
+  }
+
   #refuseWait({ dependsOn, delayUs }: JobItem): ItemError | undefined {
-    const unknown = dependsOn.find(
-      (id) => !this.#ids.has(id) && plannedJob(this.#context, id) === undefined,
-    );
+    const unknown = dependsOn.find((id) => !this.#knows(id));
     if (unknown === undefined)
       return delayUs === 0 ? undefined : refuseBeyondHorizon(this.#context, delayUs);
     const { code, message } = jobNotFound(unknown);

@@ -2,6 +2,7 @@
 // neither a wide fan-out nor a long chain prolongs a cycle.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import type { JobState } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import type { Row } from '../../tables/page.ts';
@@ -26,9 +27,9 @@ export function withDependencies(context: PlanContext, job: Job, ids: readonly s
   setSide(context, sideKey(tenant, SIDE.DEPENDENCIES, serial), encodeUtf8(JSON.stringify(list)));
   let blockers = 0;
   for (const [id, other] of new Map(list)) {
-    const dependency = jobs.get(other);
-    const isOpen = isOpenState(dependency?.state);
-    if (dependency === undefined || (!isOpen && dependency.state !== 'completed'))
+    const dependency = jobs.stateOf(other);
+    const isOpen = isOpenState(dependency);
+    if (!isOpen && dependency !== 'completed')
       return { ...job, flags, state: 'failed', error: plainError(failureOf(id, dependency)) };
     blockers += Number(isOpen);
     setSide(context, sideKey(tenant, isOpen ? SIDE.WAITER : SIDE.READER, other, serial), NO_VALUE);
@@ -49,8 +50,8 @@ export function dependenciesOf(state: State, job: Job): Dependency[] | undefined
 export function tellWaiter(context: PlanContext, tenant: string, note: Row): void {
   const jobs = context.state.feature(Jobs);
   const serial = lastNumber(note.key);
-  const ended = jobs.get(serial);
-  const edge = isOpenState(ended?.state) ? undefined : jobs.firstEdge(tenant, SIDE.WAITER, serial);
+  const ended = jobs.stateOf(serial);
+  const edge = isOpenState(ended) ? undefined : jobs.firstEdge(tenant, SIDE.WAITER, serial);
   if (edge === undefined) {
     const stale = ended === undefined ? jobs.firstEdge(tenant, SIDE.READER, serial) : undefined;
     return setSide(context, stale ?? note.key);
@@ -58,7 +59,7 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
   setSide(context, edge);
   const waiter = jobs.get(lastNumber(edge));
   if (waiter === undefined || !isHeldJob(waiter)) return;
-  if (ended?.state !== 'completed')
+  if (ended !== 'completed')
     return endJob(
       context,
       waiter,
@@ -69,6 +70,6 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
   updateJob(context, waiter, { blockers: waiter.blockers - 1 });
 }
 
-function failureOf(id: string, dependency: Job | undefined): string {
-  return `its dependency ${id} ${dependency === undefined ? 'has no record any more' : `has ended as ${dependency.state}`}`;
+function failureOf(id: string, dependency: JobState | undefined): string {
+  return `its dependency ${id} ${dependency === undefined ? 'has no record any more' : `has ended as ${dependency}`}`;
 }

@@ -1,6 +1,6 @@
 // The message of a job: its push, and its side row while the job is held.
 
-import { ByteReader, ByteWriter, hash128, putUtf8, utf8Size } from '@queen-ts/base';
+import { ByteReader, ByteWriter, hash128, putUtf8, utf8Size, cloneBytes } from '@queen-ts/base';
 import { ID_WORDS, PUSH_ITEM, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { Id128, PushCommand } from '@queen-ts/protocol';
 import { jobTransactionId } from '@queen-ts/protocol/internal';
@@ -113,7 +113,7 @@ export function heldMessage(
   const reader = new ByteReader(value, 0, value.length);
   return {
     producerSub: JSON.parse(reader.string()) as string | null,
-    content: reader.raw(reader.remaining).slice(),
+    content: cloneBytes(reader.raw(reader.remaining)),
   };
 }
 

@@ -96,9 +96,13 @@ export class Jobs {
   }
 
   /** Cheaper than {@link get}. */
-  isOpen(serial: number): boolean {
+  stateOf(serial: number): JobState | undefined {
     const row = this.table.get(numbersKey(serial));
-    return row !== undefined && isOpenState(JOB_STATES[row.value[0]!]);
+    return row && JOB_STATES[row.value[0]!];
+  }
+
+  isOpen(serial: number): boolean {
+    return isOpenState(this.stateOf(serial));
   }
 
   /** 0 if the tenant has no such job. */
