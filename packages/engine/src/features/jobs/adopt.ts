@@ -28,10 +28,14 @@ import { JOB_FLAG, isJobFor, isOpenState, newJob } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
 import { plainError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
+import { JOB_ENDS } from './sweep.ts';
 import { changedJob, storeJob } from './write.ts';
 
 /** A record and its message were written in one entry, whose appends are stamped a microsecond apart. */
 const STAMP_SLACK_US = 1_000_000;
+
+/** An empty partition is removed too, but no sooner than this after its last use. */
+const PARTITION_IDLE_US_MIN = 86_400_000_000;
 
 const SEARCHED_MAX = { blocks: 1024, queues: 64, deadLetters: 4096 };
 
@@ -146,10 +150,41 @@ function withEnd(state: State, job: Job): Job {
     });
   // A copy that the search has missed may still run.
   if (queuesOfJob(state, job).length > Math.max(1, job.places.length)) return job;
+  const cause = job.places.length === 0 ? causeOfLoss(state, job) : undefined;
+  if (cause !== undefined) {
+    const [end, text] = JOB_ENDS[cause];
+    const erased = end === 'erased' && { progress: undefined, extra: undefined };
+    return changedJob(state, job, { state: end, error: plainError(text), ...erased });
+  }
   return changedJob(state, job, {
     state: 'removed',
     error: plainError('its message was gone or settled before the broker kept its record'),
   });
+}
+
+/** Why a message went before the upgrade, by the rules of release 0.4.0. Undefined if several causes are possible. */
+function causeOfLoss(state: State, job: Job): keyof typeof JOB_ENDS | undefined {
+  const { partitions, nowUs } = state;
+  const queue = state.tenants.queuesOf(job.tenant).get(job.queue);
+  if (queue === undefined || queue.createdUs > job.submittedUs) return 'queueDeleted';
+  const row = rowNamed(state, queue, job.partition);
+  const ageUs = nowUs - job.submittedUs;
+  if (row === 0 || partitions.createdUs.get(row) > job.submittedUs)
+    return ageUs < PARTITION_IDLE_US_MIN ? 'erased' : undefined;
+  if (partitions.logStart.get(row) === 0) return undefined;
+  const {
+    maxWaitTimeSeconds,
+    retentionEnabled,
+    retentionSeconds,
+    completedRetentionSeconds,
+    retentionSinkHold,
+  } = queue.options;
+  const isReached = (seconds: number): boolean => seconds > 0 && seconds * 1_000_000 <= ageUs;
+  const isOld = retentionEnabled && isReached(retentionSeconds);
+  if (isReached(maxWaitTimeSeconds) || (isOld && retentionSinkHold === '')) return 'expired';
+  return isOld || (retentionEnabled && isReached(completedRetentionSeconds)) || queue.laneCount > 0
+    ? undefined
+    : 'purged';
 }
 
 /** The job's queue, and those that may have a copy for its group. */

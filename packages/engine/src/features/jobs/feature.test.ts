@@ -91,12 +91,13 @@ test('a running job takes at most 300 bytes with its indexes', () => {
 
 test('records from before the upgrade end rightly', () => {
   const { driver, engine, finish, job } = start({}, 5);
-  const ids = ['waiting', 'dead', 'acked', 'cancelled', 'leased'];
+  const ids = ['purged', 'waiting', 'dead', 'acked', 'cancelled', 'leased'];
   for (const id of ids) {
     driver.cycle(() => {
       driver.push({ queue: 'q', partition: id, id: `queen-job:${id}` });
       driver.plan(putOf(id, id === 'cancelled' ? { state: id } : {}));
     });
+    if (id === 'purged') driver.plan({ kind: 'purgeQueue', queue: 'q' });
   }
   const pop = (partition: string) =>
     driver
@@ -110,6 +111,7 @@ test('records from before the upgrade end rightly', () => {
   driver.plan({ ...ack, reports: [{ id: 'leased', result: '1' }] });
   finish();
   expect(ids.map((id) => job(id).state)).toEqual([
+    'purged',
     'waiting',
     'failed',
     'removed',
