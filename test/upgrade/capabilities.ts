@@ -48,10 +48,20 @@ export async function checkCapabilities(cluster: MemberCluster, version: number)
       const clients = [queen, connect(), connect(), connect()];
       for (const outcomes of await Promise.all(clients.map(outcomesOf)))
         expect(outcomes).toEqual(expectedAt(version));
+      if (version >= 6) return;
+      const jobCalls = [
+        queen.queue(QUEUE).submit(1),
+        queen.transaction().queue(QUEUE).submit(1).commit(),
+        queen.job('a').result(),
+        queen.listJobs(),
+      ];
+      const codes = await Promise.all(jobCalls.map((it) => it.catch(({ code }) => code)));
+      expect(codes).toEqual(Array(4).fill('not_supported'));
     },
     async afterUpgrade(): Promise<void> {
       const fresh = connect();
       await expect.poll(() => fresh.admin.hasCapability('conditionalAppends')).toBe(true);
+      await expect.poll(() => queen.countJobs(), { timeout: 30_000 }).toMatchObject({ waiting: 0 });
       for (const client of [queen, fresh]) expect(await outcomesOf(client)).toEqual(expectedAt(5));
       expect(await queen.queue(QUEUE).wait(false).pop()).toEqual([]);
     },

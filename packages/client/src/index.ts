@@ -58,7 +58,7 @@ export type { GroupMode, ModeChange } from './queue/group-mode.ts';
 export type { Fetch } from './http/fetch-transport.ts';
 export type { FanOutProgress, FanOutResult } from './features/fan-out/convention.ts';
 export type { FanOutOptions, FanOutStart, SubmitFanOutOptions } from './features/fan-out/send.ts';
-export type { JobState, JobStatus } from './features/jobs/convention.ts';
+export type { JobState, JobStatus } from './features/jobs/status.ts';
 export type { JobHandle, ResultOptions } from './features/jobs/handle.ts';
 export type { JobListOptions, JobPage } from './features/jobs/list.ts';
 export type { SubmitOptions } from './features/jobs/submit.ts';

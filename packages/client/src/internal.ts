@@ -2,7 +2,7 @@
 // The published command line bundles its own copy of this entry, so export no class and no state here.
 
 export { reportQueueOf } from './features/fan-out/convention.ts';
-export { isOpen as isJobOpen } from './features/jobs/convention.ts';
+export { isOpen as isJobOpen, JOB_STATES } from './features/jobs/status.ts';
 export { readDuration } from './input/duration.ts';
 export { compact, depthOf, membersOf, nestingOf, parsePayloadsWith } from './input/json-source.ts';
 export {

@@ -23,8 +23,9 @@ import type { QueenOptions } from './core/options.ts';
 import { invalidArgument, QueenError } from './errors.ts';
 import { Ephemeral } from './features/ephemeral.ts';
 import { JobHandle } from './features/jobs/handle.ts';
-import { listJobs } from './features/jobs/list.ts';
+import { countJobs, listJobs } from './features/jobs/list.ts';
 import type { JobListOptions, JobPage } from './features/jobs/list.ts';
+import type { JobState } from './features/jobs/status.ts';
 import { Keys, Tokens } from './features/keys.ts';
 import { Kv } from './features/kv/kv.ts';
 import { Holders } from './features/locks/holders.ts';
@@ -235,9 +236,14 @@ export class Queen implements AsyncDisposable {
     return new JobHandle(this.#parts, id);
   }
 
-  /** A page of jobs, newest first. It costs a further request for each job that has not ended. */
+  /** A page of jobs, newest first. */
   listJobs(options: JobListOptions = {}): Promise<JobPage> {
     return listJobs(this.#parts, options);
+  }
+
+  /** The number of jobs in each state, in one queue or in all. A job counts until its record expires. */
+  countJobs(options: Pick<JobListOptions, 'queue'> = {}): Promise<Record<JobState, number>> {
+    return countJobs(this.#parts, options);
   }
 
   /** A handle for one holder of a lock. Nothing is sent before it is acquired. */
@@ -369,7 +375,7 @@ export class Queen implements AsyncDisposable {
     try {
       await producer.close();
     } finally {
-      await consumers.jobRecords.drain();
+      await consumers.jobRoutes.drain();
       await consumers.acks.drain();
       await connection.http.drainWrites();
       await this.#holders.releaseAll();

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { signedToken } from '../../support/signed-token.ts';
 
 const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
-const GRANTS = ['q', 'queen-jobs'];
+const GRANTS = ['q'];
 
 /** A broker with authentication. `connect` gives a client of the tenant `acme`. */
 async function secured() {
@@ -23,7 +23,7 @@ async function secured() {
   return { clock: broker.clock, connect, queen: connect({ role: 'admin' }), setQuota, errors };
 }
 
-test('grants for the queue and the namespace are enough, and a reader needs no more', async () => {
+test('a grant for the queue is enough, and a reader needs no more', async () => {
   const { clock, connect, queen, errors } = await secured();
   const client = connect({ queues: GRANTS });
   const done = await client.queue('q').submit(1);
@@ -48,34 +48,29 @@ test('grants for the queue and the namespace are enough, and a reader needs no m
   await expect(connect({ tenant: 'other' }).job(done.id).status()).rejects.toThrow('no job');
 });
 
-test.each(GRANTS)('a submit without a grant for %s names it, and stores nothing', async (name) => {
+test('a submit without a grant for its queue names it, and stores nothing', async () => {
   const { connect, queen } = await secured();
-  const client = connect({ queues: GRANTS.filter((it) => it !== name) });
+  const client = connect({ queues: ['queen-jobs'] });
   await expect(client.queue('q').submit(1)).rejects.toMatchObject({
     code: 'forbidden',
-    message: expect.stringContaining(`"${name}"`),
+    message: expect.stringContaining('"q"'),
   });
   const stored = [(await queen.listJobs()).rows, await queen.queue('q').wait(false).pop()];
   expect(stored).toEqual([[], []]);
 });
 
-test('a worker without a grant for the namespace says so, and leaves the job to another', async () => {
-  const { clock, connect, queen, errors } = await secured();
-  await queen.queue('q').config({ retryLimit: 0 }).create();
-  const job = await queen.queue('q').submit(1);
-  const worker = connect({ queues: ['q'] })
-    .queue('q')
-    .each()
-    .consume(() => 'without');
-  await clock.advance(3500);
-  expect(errors[0]).toMatch(/record was not read.*queen-jobs/);
-  void worker.close();
-  void queen
-    .queue('q')
-    .each()
-    .consume(() => 'with');
-  await clock.advance(3000);
-  expect(await job.result()).toBe('with');
+test('a job outside the grants is not found, and fails no wait beside it', async () => {
+  const { connect, queen } = await secured();
+  const jobs = [await queen.queue('q').submit(1), await queen.queue('other').submit(2)];
+  const client = connect({ queues: GRANTS });
+  const ends = jobs.map(({ id }) =>
+    client
+      .job(id)
+      .result()
+      .catch(({ code }) => code),
+  );
+  await jobs[0]!.cancel();
+  expect(await Promise.all(ends)).toEqual(['job_cancelled', 'job_not_found']);
 });
 
 test('records count as rows of a quota, and stored jobs end also at its limit', async () => {

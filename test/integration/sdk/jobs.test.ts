@@ -81,6 +81,42 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
     expect([await pending(), await letters(), errors]).toEqual([0, [], []]);
   });
 
+  test('a job that is cancelled while it waits in a worker does not start', async () => {
+    const { queue, clock, errors, pending } = await start();
+    const jobs = await Promise.all(times(3, (n) => queue().submit(n)));
+    const seen: number[] = [];
+    void queue()
+      .batch(3)
+      .each()
+      .consume(({ data }) => (seen.push(data), clock.sleep(400)));
+    await clock.advance(100);
+    await jobs[1]!.cancel();
+    await clock.advance(2000);
+    expect([seen, await endOf(jobs[1]), await pending(), errors]).toEqual([
+      [0, 2],
+      'job_cancelled',
+      0,
+      [],
+    ]);
+  });
+
+  test.each([{ backoffMs: [60_000] }, { retryLimit: 0 }])(
+    'a job that throws before its worker learns of the cancellation leaves nothing, with %j',
+    async (config) => {
+      const { queue, clock, pending, letters } = await start(config);
+      const job = await queue().submit(1);
+      void queue()
+        .each()
+        .consume(() => job.cancel().then(() => Promise.reject(new Error('down'))));
+      await clock.advance(3000);
+      expect([await endOf(job), await pending(), await letters()]).toEqual([
+        'job_cancelled',
+        0,
+        [],
+      ]);
+    },
+  );
+
   test('a job is retried, fails with its dead letter, and is completed by a replay', async () => {
     const { queen, queue, clock, letters } = await start({ retryLimit: 1 });
     const [flaky, broken] = [await queue().submit(0), await queue().submit(1)];
@@ -95,8 +131,11 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
     await clock.advance(3000);
     expect(await ends).toMatchObject(['second try', { code: 'job_failed', message: 'no paper' }]);
     expect(await flaky.status()).not.toHaveProperty('error');
+    expect(await broken.status()).toMatchObject({
+      attempts: 2,
+      errorStack: expect.stringContaining('jobs.test.ts'),
+    });
     await queen.deadLetters.replay((await letters())[0]!.id);
-    await clock.advance(100);
     expect(await broken.result()).toBe('replayed');
   });
 
@@ -124,7 +163,7 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
         await queen.admin.purgeQueue('q');
       },
     ],
-    'purged in a queue that removes completed messages': [
+    'purged from a queue that keeps completed messages briefly': [
       'job_purged',
       async ({ queen, queue }) => {
         await queue().config({ retentionEnabled: true, completedRetentionSeconds: 1 }).create();
@@ -167,7 +206,8 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
     const lost = new Set<string>();
     const fetch = async (path, forward) => {
       const response = await forward();
-      const kind = path.endsWith('/transaction') && (calls.length === 0 ? 'submit' : 'completion');
+      const kind =
+        /\/(jobs|ack\/batch)$/.test(path) && (calls.length === 0 ? 'submit' : 'completion');
       if (!kind || lost.has(kind)) return response;
       lost.add(kind);
       throw new Error('the leader has died');
@@ -228,11 +268,11 @@ test('concurrent jobs share their requests, and plain messages cause none @slow'
     .each()
     .consume(({ data }, { progress }) => (progress(1), seen.push(data), data));
   await parts.clock.advance(1000);
-  expect([seen.length, count('/kv'), count('/transaction')]).toEqual([6, 0, 0]);
+  expect([seen.length, count('/jobs'), count('/capabilities')]).toEqual([6, 0, 0]);
   const results = Promise.all(times(200, async (n) => (await queue().submit(n)).result()));
   await parts.clock.advance(200);
   expect(await results).toEqual(times(200, (n) => n));
-  expect(count('/kv') + count('/transaction') + count('/find')).toBeLessThan(40);
+  expect(count('/jobs') + count('/ack')).toBeLessThan(15);
 });
 
 test('a refused submit fails alone, and the others keep their order', async () => {
@@ -247,7 +287,11 @@ test('a refused submit fails alone, and the others keep their order', async () =
 test('bad input is refused with its cause, and stores nothing', async () => {
   const { queen, queue } = await scene();
   const cases = {
-    'no option "delay"': () => queue().submit(1, { delay: '1s' } as never),
+    'no option "priority"': () => queue().submit(1, { priority: 1 } as never),
+    'delay must be': () => queue().submit(1, { delay: Number.NaN }),
+    'key must be': () => queue().submit(1, { key: '' }),
+    'dependsOn must be a list': () => queue().submit(1, { dependsOn: 'a' as never }),
+    'state must be one of': () => queen.listJobs({ state: 'done' as never }),
     'ttl must be a duration': () => queue().submit(1, { ttl: '5' }),
     'keep in seconds': () => queue().submit(1, { keep: '0s' }),
     'at most 100 years': () => queue().submit(1, { keep: '40000d' }),
@@ -275,8 +319,9 @@ test('a result that cannot be stored fails its job without a retry', async () =>
   expect(await letters()).toMatchObject([{ retryCount: 0 }, { retryCount: 0 }]);
 });
 
-test('records expire, and a job without one becomes a dead letter that a replay runs', async () => {
-  const { queen, queue, clock, letters } = await scene();
+test('records expire, and a job without one runs unless it was cancelled', async () => {
+  const { queue, clock } = await scene();
+  await (await queue().submit(2, { ttl: '2s' })).cancel();
   const [late, done] = [
     await queue().submit(0, { ttl: '2s' }),
     await queue().submit(1, { keep: '2s' }),
@@ -289,10 +334,9 @@ test('records expire, and a job without one becomes a dead letter that a replay 
     .each()
     .consume(({ data }) => seen.push(data));
   await clock.advance(1000);
-  expect([seen, await done.result()]).toEqual([[1], 1]);
-  await queen.deadLetters.replay((await letters())[0]!.id);
+  expect([seen, await done.result()]).toEqual([[0, 1], 2]);
   await clock.advance(2000);
-  expect([seen, await endOf(done)]).toEqual([[1, 0], 'job_not_found']);
+  expect([seen, await endOf(done)]).toEqual([[0, 1], 'job_not_found']);
 });
 
 test('only the named group decides a job, and any group one without a name', async () => {
@@ -327,34 +371,91 @@ test('a worker that does its own acks stores results and skips cancelled jobs', 
   expect([await jobs[1]!.result(), (await explain()).pending, errors]).toEqual([true, 0, []]);
 });
 
-test('a node that is behind does not make a job look removed', async () => {
-  const parts = await scene();
-  const { id } = await parts.queue().submit(1);
-  const stale = intercepted(parts, (path, forward) => {
-    if (path.includes('/find/'))
-      return Response.json({ messages: [], scanned: 0, skipped: 0, next: null });
-    return path.endsWith('/fetch') ? Response.json({ entries: [{ records: [] }] }) : forward();
-  });
-  expect((await stale.job(id).status()).state).toBe('waiting');
-  await parts.queen.admin.purgeQueue('q');
-  await parts.queue().send(2);
-  expect((await stale.job(id).status()).state).toBe('purged');
-  expect((await parts.queen.listJobs()).rows).toMatchObject([{ id, state: 'purged' }]);
-});
+test.each(['before', 'after'])(
+  'a result is kept if the application acks %s the handler returns',
+  async (when) => {
+    const { queen, queue, clock, errors, explain } = await scene();
+    const result = (await queue().submit(1)).result();
+    const ack = (message) => queen.transaction().ack(message).commit();
+    void queue()
+      .each()
+      .consume(async (message) => {
+        if (when === 'before') await ack(message);
+        await clock.sleep(1000);
+        return 'done';
+      })
+      .onSuccess((message) => when === 'after' && ack(message));
+    await clock.advance(2000);
+    expect([await result, (await explain()).pending, errors]).toEqual(['done', 0, []]);
+  },
+);
 
-test('while KV is off, a job neither starts nor uses up its retries', async () => {
-  const { queen, queue, clock } = await scene(0, { retryLimit: 0 });
+test('a job whose handler acks and then throws is completed without a result', async () => {
+  const { queen, queue, clock } = await scene();
   const job = await queue().submit(1);
-  await queen.admin.setStateSwitches({ kv: false });
-  let calls = 0;
   void queue()
     .each()
+    .consume((message) => queen.ack(message).then(() => Promise.reject(new Error('late'))));
+  await clock.advance(100);
+  expect((await job.status()).state).toBe('completed');
+});
+
+test('short jobs of one partition share one ack, and their worker makes no other request', async () => {
+  const parts = await scene();
+  const { client, count } = counted(parts);
+  const jobs = await Promise.all(times(20, (n) => parts.queue().submit(n)));
+  await client
+    .queue('q')
+    .group('g')
+    .batch(20)
+    .limit(20)
+    .each()
+    .consume(({ data }, { progress }) => (progress(data), data));
+  expect(await Promise.all(jobs.map((job) => job.status()))).toMatchObject(
+    times(20, (n) => ({ progress: n, result: n })),
+  );
+  expect([count('/jobs'), count('/ack')]).toEqual([0, 1]);
+});
+
+test('while the cluster lists no jobs, a job neither starts nor uses up its retries', async () => {
+  const parts = await scene(0, { retryLimit: 0 });
+  const job = await parts.queue().submit(1);
+  let [calls, isOld] = [0, true];
+  const client = intercepted(parts, (path, forward) =>
+    isOld && path.endsWith('/capabilities') ? Response.json({ capabilities: [] }) : forward(),
+  );
+  void client
+    .queue('q')
+    .group('g')
+    .each()
     .consume(() => (calls += 1));
-  await clock.advance(15_000);
-  expect(calls).toBe(0);
-  await queen.admin.setStateSwitches({ kv: true });
-  await clock.advance(15_000);
-  expect(await job.result()).toBe(1);
+  await parts.clock.advance(5000);
+  expect([calls, parts.errors[0]]).toEqual([0, expect.stringContaining('cluster version 6')]);
+  const submit = client.queue('other').submit(2);
+  await parts.clock.advance(10);
+  isOld = false;
+  await parts.clock.advance(5000);
+  expect([await job.result(), (await submit).created]).toEqual([1, true]);
+});
+
+test("a handler's own ack does not overtake the result of the job before", async () => {
+  const parts = await scene();
+  const results = Promise.all(times(2, async (n) => (await parts.queue().submit(n)).result()));
+  await parts.clock.advance(10);
+  const client = intercepted(parts, (path, forward) =>
+    path.endsWith('/ack/batch') ? parts.clock.sleep(100).then(forward) : forward(),
+  );
+  void client
+    .queue('q')
+    .group('g')
+    .batch(2)
+    .each()
+    .consume(async (message) => {
+      if (message.data === 1) await client.transaction().ack(message).commit();
+      return message.data;
+    });
+  await parts.clock.advance(1000);
+  expect(await results).toEqual([0, 1]);
 });
 
 test('a fan-out is a job that names its dead children', async () => {
@@ -425,14 +526,43 @@ test('an empty fan-out is a completed job', async () => {
   expect(await (await queue().submitFanOut([])).result()).toMatchObject({ total: 0 });
 });
 
-test('many waits poll less often than one @slow', async () => {
+test('waits share a few long polls, which rest until a job ends and do not hold up close()', async () => {
   const parts = await scene();
-  const { client, count } = counted(parts);
-  const jobs = await Promise.all(times(600, (n) => client.queue('q').submit(n)));
-  const ends = Promise.all(jobs.map((job) => endOf(job, { timeout: 256 })));
-  await parts.clock.advance(300);
-  await ends;
-  expect(count('/kv')).toBeLessThanOrEqual(4);
+  let [sent, open, most] = [0, 0, 0];
+  const client = intercepted(parts, (_, forward) => {
+    [sent, most] = [sent + 1, Math.max(most, ++open)];
+    return forward().finally(() => (open -= 1));
+  });
+  const jobs = await Promise.all(times(2000, (n) => client.queue('q').submit(n)));
+  const ends: Promise<unknown>[] = [];
+  while (ends.length < jobs.length) {
+    ends.push(...jobs.slice(ends.length, ends.length + 100).map((job) => endOf(job)));
+    await parts.clock.advance(60);
+  }
+  sent = 0;
+  const impatient = endOf(jobs[0], { timeout: '1s' });
+  await parts.clock.advance(10_000);
+  expect([sent, await impatient]).toEqual([0, 'job_timeout']);
+  expect(most).toBeLessThanOrEqual(4);
+  for (const n of [0, 1, 1000, 1999]) {
+    await jobs[n]!.cancel();
+    expect(await ends[n]).toBe('job_cancelled');
+  }
+  await client.close();
+  expect(new Set(await Promise.all(ends))).toEqual(new Set(['job_cancelled', 'closed']));
+});
+
+test('a wait outlasts an outage', async () => {
+  const parts = await scene();
+  const job = await parts.queue().submit(1);
+  const endMs = parts.clock.now() + 15_000;
+  const client = intercepted(parts, (_, forward) =>
+    parts.clock.now() < endMs ? Promise.reject(new Error('down')) : forward(),
+  );
+  const end = endOf(client.job(job.id));
+  await job.cancel();
+  await parts.clock.advance(25_000);
+  expect(await end).toBe('job_cancelled');
 });
 
 test('a cancelled fan-out aborts and skips its children, and sends its final message', async () => {

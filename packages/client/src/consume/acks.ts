@@ -3,6 +3,7 @@
 import type { Connection } from '../core/connection.ts';
 import { invalidArgument } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
+import { memberOf } from '../features/jobs/values.ts';
 import { Batcher } from '../http/batcher.ts';
 import type { BatchEntry } from '../http/batcher.ts';
 import type { Request } from '../http/http-client.ts';
@@ -10,7 +11,7 @@ import { api } from '../http/paths.ts';
 import { sendPersistently } from '../http/send-persistently.ts';
 import { mintId } from '../platform/ids.ts';
 import { DELAY_MS_MAX, errorText } from './failure.ts';
-import type { AckResult, AckStatus, AckTarget } from './message.ts';
+import type { AckOptions, AckResult, AckStatus, AckTarget } from './message.ts';
 import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 
 const ACK_PATH = api`/ack/batch`;
@@ -20,7 +21,7 @@ const STATUSES: readonly unknown[] = ['completed', 'failed', 'retry', 'dlq'];
 export const QUEUE_MODE = '__QUEUE_MODE__';
 
 /** The keys of `AckOptions`. */
-export const ACK_OPTIONS = ['group', 'error', 'delayMs'];
+export const ACK_OPTIONS = ['group', 'error', 'delayMs', 'result'];
 
 /** Pause before acks are sent again after the retries of their request are used up. */
 const RETRY_MS = 1000;
@@ -37,10 +38,15 @@ export interface AckItem {
   readonly status: AckStatus;
   readonly error?: string | undefined;
   readonly delayMs?: number | undefined;
+  /** A job's result and progress as JSON members, each with a comma in front. */
+  jobMembers?: string | undefined;
 }
 
 /** Gets the results of acks. */
-export interface AckCallbacks extends Pick<BatchEntry<AckResult>, 'resolve' | 'reject'> {
+export interface AckCallbacks extends Pick<
+  BatchEntry<AckResult>,
+  'resolve' | 'reject' | 'refusal'
+> {
   /** Whether to go on after the retries of a request are used up. Default: no. */
   readonly shouldRetry?: () => boolean;
 }
@@ -64,7 +70,9 @@ export class Acks {
 
   /** Queues acks behind the earlier ones of the group. Undefined is queue mode. */
   add(group: string | undefined, items: readonly AckItem[], callbacks: AckCallbacks): void {
-    const text = JSON.stringify(items).slice(1, -1);
+    const text = items.some((item) => item.jobMembers !== undefined)
+      ? items.map(encodeAck).join(',')
+      : JSON.stringify(items).slice(1, -1);
     const isCompletion = items.every((item) => item.status === 'completed');
     const entry = { text, size: text.length, count: items.length, isCompletion, ...callbacks };
     // Order matters only among the acks of one lease, and those come from one request of workerd.
@@ -108,7 +116,9 @@ export class Acks {
         const shouldRetry = (): boolean => entries.some((entry) => entry.shouldRetry?.());
         const send = (it: Request) => sendPersistently(http, it, RETRY_MS, shouldRetry);
         return send(request).catch(async (error: QueenError) => {
-          const body = error.status === 400 ? withOldDelays(request.body as string) : request.body;
+          // A result is the application's JSON, and a broker that takes one takes any delay.
+          const mayBeOld = error.status === 400 && !/"(?:result|progress)":/.test(text);
+          const body = mayBeOld ? withOldDelays(request.body as string) : request.body;
           if (body === request.body) throw error;
           const results = await send({ ...request, body, key: mintId() });
           log('error', 'this broker delays a retry by at most 12 hours: upgrade it', { group });
@@ -133,7 +143,7 @@ function withOldDelays(body: string): string {
 export function ackItem(
   target: AckTarget,
   status: AckStatus | boolean,
-  { error, delayMs }: { readonly error?: unknown; readonly delayMs?: number | undefined } = {},
+  { error, delayMs, result }: AckOptions = {},
 ): AckItem {
   const transactionId = target?.transactionId ?? target?.id;
   if (typeof transactionId !== 'string' || !target.partitionId) {
@@ -143,7 +153,9 @@ export function ackItem(
   if (!STATUSES.includes(name)) {
     throw invalidArgument(`an ack status must be true, false or one of ${STATUSES.join(', ')}`);
   }
-  return {
+  if (result !== undefined && name !== 'completed')
+    throw invalidArgument('only a completed ack takes a result');
+  const item = {
     transactionId,
     partitionId: target.partitionId,
     leaseId: target.receipt ?? (target.leaseId || undefined),
@@ -151,6 +163,13 @@ export function ackItem(
     error: error === undefined || error === null ? undefined : errorText(error),
     delayMs,
   };
+  return result === undefined ? item : { ...item, jobMembers: memberOf('result', result) };
+}
+
+/** An ack as JSON. */
+export function encodeAck<Item extends AckItem>(item: Item): string {
+  if (item.jobMembers === undefined) return JSON.stringify(item);
+  return `${JSON.stringify({ ...item, jobMembers: undefined }).slice(0, -1)}${item.jobMembers}}`;
 }
 
 /** The group to name in a request; undefined for queue mode. */

@@ -53,6 +53,12 @@ export class Claim {
   loss: QueenError | undefined;
   /** Set while a handler that has outlasted its timeout still runs. */
   overrun: QueenError | undefined;
+  /** The message of the submitted job whose handler runs now. */
+  runningJob: Message | undefined;
+  /** The latest automatic ack with a job's result, while it is in flight. No other ack may overtake it. Never rejects. */
+  storing: Promise<void> | undefined;
+  /** Why the ack with a job's result failed. A later ack would complete that job without it. */
+  resultFailure: QueenError | undefined;
   /** Messages whose loss was reported. */
   lostMessages: Set<Message> | undefined;
   /** Acks and transactions of the application that are in flight. Never rejects. */
@@ -99,6 +105,16 @@ export class Claim {
     this.isAckedByLease = false;
     this.isReleaseConfirmed = true;
     return rest;
+  }
+
+  /** Sets {@link storing}. Returns what to call when the ack has its outcome. */
+  beginStoring(): () => void {
+    let end!: () => void;
+    const storing = (this.storing = new Promise((resolve) => (end = resolve)));
+    return () => {
+      if (this.storing === storing) this.storing = undefined;
+      end();
+    };
   }
 
   lose(error: QueenError): void {
@@ -148,7 +164,19 @@ export class Claims {
     const claims = items.map((it) => this.#byToken.get(it.leaseId ?? '')?.claimOf(it.partitionId));
     const held = [...new Set(claims)].filter((claim) => claim !== undefined);
     for (const claim of held) claim.holder?.beforeOwnAck(claim);
+    for (const [i, item] of items.entries()) {
+      // What the handler of a job returns is its result, also after the handler's own ack.
+      if (
+        item.status === 'completed' &&
+        claims[i]?.runningJob?.transactionId === item.transactionId
+      )
+        item.jobMembers ??= ',"resultFollows":true';
+    }
     const run = async (): Promise<Result> => {
+      for (const claim of held) {
+        if (claim.storing !== undefined) await claim.storing;
+        if (claim.resultFailure !== undefined) throw claim.loss ?? claim.resultFailure;
+      }
       const renewals = held.flatMap((claim) => claim.renewing ?? []);
       if (renewals.length > 0) await Promise.all(renewals);
       for (const [i, item] of items.entries()) item.leaseId = claims[i]?.token ?? item.leaseId;

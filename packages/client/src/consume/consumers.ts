@@ -5,7 +5,8 @@ import { createConnection } from '../core/connection.ts';
 import type { Connection } from '../core/connection.ts';
 import { invalidArgument, messageOf } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
-import { JobRecords } from '../features/jobs/records.ts';
+import { FanOutRows } from '../features/fan-out/rows.ts';
+import { Jobs } from '../features/jobs/jobs.ts';
 import { clientClosed } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
 import { bound, knownKeys, wholeNumber, durationMs } from '../input/arguments.ts';
@@ -54,14 +55,16 @@ export class Consumers {
   readonly connection: Connection;
   readonly acks: Acks;
   readonly claims = new Claims();
-  readonly jobRecords: JobRecords;
+  readonly jobRoutes: Jobs;
+  readonly fanOutRows: FanOutRows;
   readonly #workers = new Set<Stoppable>();
   #isClosing = false;
 
   constructor(connection: Connection) {
     this.connection = connection;
     this.acks = new Acks(connection);
-    this.jobRecords = new JobRecords(connection);
+    this.jobRoutes = new Jobs(connection);
+    this.fanOutRows = new FanOutRows(connection);
   }
 
   /** Creates and runs the worker of one queue, or of a label. */
@@ -142,13 +145,16 @@ export class Consumers {
       ackItem(target, target?._status ?? status, {
         error: target?._error ?? options.error,
         delayMs: options.delayMs,
+        result: options.result,
       }),
     );
     const groups = new Set(targets.map((it) => groupName(options.group ?? it.consumerGroup)));
     if (groups.size > 1) {
       throw invalidArgument('the messages belong to several consumer groups: ack each group alone');
     }
-    const send = (): Promise<AckResult[]> => this.acks.send([...groups][0], items);
+    const sendNow = (): Promise<AckResult[]> => this.acks.send([...groups][0], items);
+    const mustCheck = options.result !== undefined && !this.jobRoutes.isSupported;
+    const send = mustCheck ? () => this.jobRoutes.checkSupport().then(sendNow) : sendNow;
     return this.claims.settle(items, send, (results, i) => results[i]!.success);
   }
 
@@ -176,7 +182,7 @@ export class Consumers {
 
   /** Ends every worker without waiting for its handlers, and gives their messages back. Never rejects. */
   async abandonAll(reason: QueenError): Promise<void> {
-    const held = this.claims.held();
+    const held = this.claims.held().filter((claim) => claim.storing === undefined);
     for (const worker of this.#workers) worker.abandon(reason);
     if (held.length > 0) await this.#giveBack(held);
   }

@@ -7,12 +7,15 @@ import type { JobContext } from './handler.ts';
 /** A handler that still runs this long after its timeout counts as ignoring its signal. */
 const UNWIND_MS = 1000;
 
+const NO_RESULTS: readonly unknown[] = Object.freeze([]);
+
 function ignore(): void {}
 
 /** Most handlers never ask for the signal, so it is created on demand. */
 export class Context implements JobContext {
-  /** The attempt at a job replaces it. */
+  /** The attempt at a job replaces these two. */
   progress: JobContext['progress'] = ignore;
+  results = NO_RESULTS;
   #controller: AbortController | undefined;
 
   get signal(): AbortSignal {

@@ -19,6 +19,8 @@ export interface JobContext extends HandlerContext {
    * result. It does nothing in a batch handler, or for a message that `submit()` did not send.
    */
   readonly progress: (value: unknown) => void;
+  /** The results of the job's `dependsOn`, in that order, with null for a job that had none. Otherwise empty. */
+  readonly results: readonly unknown[];
 }
 
 /** Handles a message, or a list of them. Returning completes them; throwing fails them. */

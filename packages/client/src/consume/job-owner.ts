@@ -4,7 +4,7 @@
 import type { Connection } from '../core/connection.ts';
 import { messageOf } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
-import type { JobRecords } from '../features/jobs/records.ts';
+import type { Jobs } from '../features/jobs/jobs.ts';
 import { Persistence } from '../http/persistence.ts';
 import { BusySet } from '../platform/busy-map.ts';
 import { mintId } from '../platform/ids.ts';
@@ -33,7 +33,7 @@ export interface WorkerServices {
   readonly connection: Connection;
   readonly acks: Acks;
   readonly claims: Claims;
-  readonly jobRecords: JobRecords;
+  readonly jobRoutes: Jobs;
 }
 
 /** A subclass decides when to poll, and when each job runs. */
@@ -41,7 +41,7 @@ export abstract class JobOwner implements JobHost {
   readonly connection: Connection;
   readonly acks: Acks;
   readonly claims: Claims;
-  readonly jobRecords: JobRecords;
+  readonly jobRoutes: Jobs;
   readonly settings: WorkerSettings;
   readonly handler: Handler<never>;
   readonly listeners: Listeners;
@@ -63,7 +63,7 @@ export abstract class JobOwner implements JobHost {
   #hasWarned = false;
 
   constructor(
-    { connection, acks, claims, jobRecords }: WorkerServices,
+    { connection, acks, claims, jobRoutes }: WorkerServices,
     settings: WorkerSettings,
     handler: Handler<never>,
     listeners = new Listeners(connection.log),
@@ -71,7 +71,7 @@ export abstract class JobOwner implements JobHost {
     this.connection = connection;
     this.acks = acks;
     this.claims = claims;
-    this.jobRecords = jobRecords;
+    this.jobRoutes = jobRoutes;
     this.settings = settings;
     this.handler = handler;
     this.listeners = listeners;
@@ -142,8 +142,10 @@ export abstract class JobOwner implements JobHost {
     for (const claim of claims) this.claims.register(claim);
     const groups = settings.each ? claims.map((it) => [it]) : byPartition(claims);
     const takesTurns = settings.each && settings.batch === undefined;
-    const turnEndMs = takesTurns ? this.connection.settings.timers.now() + TURN_MS : undefined;
-    const jobs = groups.map((group) => new Job(this, group, prefetchedAtMs, turnEndMs));
+    const arrivedAtMs = this.connection.settings.timers.now();
+    const turnEndMs = takesTurns ? arrivedAtMs + TURN_MS : undefined;
+    const times = { arrivedAtMs, prefetchedAtMs, turnEndMs };
+    const jobs = groups.map((group) => new Job(this, group, times));
     for (const job of jobs) this.jobs.add(job);
     this.#renewals ??= new Renewals(this, settings, {
       isEnabled: settings.renewLease ?? true,

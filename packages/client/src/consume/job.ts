@@ -3,12 +3,11 @@
 
 import { isError, toQueenError } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
-import { Attempt, CANCELLED } from '../features/jobs/attempt.ts';
-import type { AttemptHost } from '../features/jobs/attempt.ts';
-import { jobIdOf } from '../features/jobs/convention.ts';
+import { Attempt, CANCELLED, jobIdOf } from '../features/jobs/attempt.ts';
+import type { AttemptHost, Cancellations } from '../features/jobs/attempt.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { StandardSchema } from '../input/schema.ts';
-import type { Claim, ClaimHolder } from './claims.ts';
+import type { Claim, ClaimHolder, Claims } from './claims.ts';
 import type { Delays } from './delays.ts';
 import { ackOf, describeError, GIVE_BACK, isShortened, stackOf } from './failure.ts';
 import type { GroupPauses } from './group-pauses.ts';
@@ -28,6 +27,7 @@ const COMPLETED: Verdict = { status: 'completed' };
 
 /** What a job needs of its worker. */
 export interface JobHost extends LeaseAckHost, AttemptHost {
+  readonly claims: Claims;
   readonly leaseAcks: LeaseAcks;
   readonly handler: Handler<never>;
   readonly lastTries: LastTries;
@@ -39,6 +39,13 @@ export interface JobHost extends LeaseAckHost, AttemptHost {
   countOverrun(change: 1 | -1): void;
   /** The job has ended and every ack of it has its result. */
   onConfirmed(job: Job): void;
+}
+
+/** The times that the jobs of one pop share. */
+interface Times {
+  readonly arrivedAtMs: number;
+  readonly prefetchedAtMs: number | undefined;
+  readonly turnEndMs: number | undefined;
 }
 
 /** What a handler threw. */
@@ -58,28 +65,24 @@ export class Job implements ClaimHolder {
   startedCount = 0;
   readonly #host: JobHost;
   readonly #pauseEpoch: number;
-  readonly #turnEndMs: number | undefined;
+  readonly #times: Times;
+  #cancellations: Cancellations | undefined;
   /** A claim whose unstarted messages are given back once the acks of the others have their results. */
   #unfinished: Claim | undefined;
   #context = new Context();
   /** Acks without a result, plus one until the job ends. */
   #openCount = 1;
 
-  constructor(
-    host: JobHost,
-    claims: readonly Claim[],
-    prefetchedAtMs: number | undefined,
-    turnEndMs: number | undefined,
-  ) {
+  constructor(host: JobHost, claims: readonly Claim[], times: Times) {
     const { messages } = claims[0]!;
     const isOrdered = messages[0]!.receipt === undefined;
     this.#host = host;
     this.#pauseEpoch = host.pauses.epoch;
-    this.#turnEndMs = turnEndMs;
+    this.#times = times;
     this.claims = claims;
     this.messageCount = claims.length * messages.length;
     this.exclusivePartition = isOrdered ? messages[0]!.partitionId : undefined;
-    this.prefetchedAtMs = isOrdered ? prefetchedAtMs : undefined;
+    this.prefetchedAtMs = isOrdered ? times.prefetchedAtMs : undefined;
     for (const claim of claims) claim.holder = this;
   }
 
@@ -202,8 +205,9 @@ export class Job implements ClaimHolder {
 
   /** A turn has at least one message. It lasts while the application owes acks, which need the lease. */
   #isTurnOver(claim: Claim, from: number): boolean {
-    if (this.#turnEndMs === undefined || from === 0 || claim.completedCount < from) return false;
-    return this.#host.connection.settings.timers.now() >= this.#turnEndMs;
+    const { turnEndMs } = this.#times;
+    if (turnEndMs === undefined || from === 0 || claim.completedCount < from) return false;
+    return this.#host.connection.settings.timers.now() >= turnEndMs;
   }
 
   /** Gives back the rest of an ordered claim. Its delivery counts only if a handler has seen some of it. */
@@ -227,11 +231,16 @@ export class Job implements ClaimHolder {
     const { claim: first, from } = spans[0]!;
     const input = each ? first.messages[from]! : spans.flatMap(messagesOf);
     const jobId = each ? jobIdOf(input as Message) : undefined;
+    // A cancellation aborts the signal of one attempt only.
+    const attempt =
+      jobId === undefined
+        ? undefined
+        : new Attempt(this.#host, jobId, spans[0]!, (this.#context = new Context()));
     let failure: Failure | undefined;
     try {
-      const result = await (jobId === undefined
+      const result = await (attempt === undefined
         ? this.#callHandler(input)
-        : this.#attempt(jobId, spans[0]!));
+        : this.#attempt(attempt, input));
       if (result === CANCELLED) {
         this.#skip(spans[0]!);
         return undefined;
@@ -242,6 +251,8 @@ export class Job implements ClaimHolder {
       await this.#host.pauses.after(error, first.messages[from]!);
       if (error !== GIVE_BACK) await this.#reportFailure(input, error);
     }
+    const jobMembers = attempt?.jobMembers;
+    const verdict = jobMembers === undefined ? COMPLETED : { ...COMPLETED, jobMembers };
     const hasCallback = onError !== undefined || (onSuccess !== undefined && failure === undefined);
     for (const span of spans) {
       const { claim } = span;
@@ -250,7 +261,7 @@ export class Job implements ClaimHolder {
         this.#host.listeners.emit('completed', claim.messages[i]!);
       }
       if (!hasCallback) {
-        if (autoAck && failure === undefined) this.#ack(span, COMPLETED);
+        if (autoAck && failure === undefined) this.#ack(span, verdict);
       } else if (claim.isHeld && claim.completedCount < span.to && (autoAck || failure)) {
         this.#host.onUnsettled();
       }
@@ -258,12 +269,16 @@ export class Job implements ClaimHolder {
     return failure;
   }
 
-  /** Calls the handler for a submitted job. Its cancellation aborts the signal of this call only. */
-  async #attempt(jobId: string, span: Span): Promise<unknown> {
-    const context = (this.#context = new Context());
-    const call = (): unknown => this.#callHandler(span.claim.messages[span.from]!, context);
+  /** Calls the handler for a submitted job. */
+  async #attempt(attempt: Attempt, input: Message | Message[]): Promise<unknown> {
+    const context = this.#context;
+    this.#cancellations ??= {
+      knownAtMs: this.#times.arrivedAtMs,
+      knownTo: Infinity,
+      ids: undefined,
+    };
     try {
-      return await new Attempt(this.#host, jobId, span, context).run(call);
+      return await attempt.run(() => this.#callHandler(input, context), this.#cancellations);
     } finally {
       this.#context = new Context();
     }
@@ -381,8 +396,7 @@ export class Job implements ClaimHolder {
   #ack({ claim, from, to }: Span, verdict: Verdict): void {
     if (claim.isReleased || claim.completedCount >= to) return;
     const { leaseAcks, messageAcks } = this.#host;
-    if (verdict.status === 'completed' && claim.isAckedByLease)
-      return leaseAcks.complete(claim, to);
+    if (verdict === COMPLETED && claim.isAckedByLease) return leaseAcks.complete(claim, to);
     leaseAcks.handOver(claim);
     const open = { claim, from: Math.max(from, claim.completedCount), to };
     claim.markSettled(to - 1, verdict.status);

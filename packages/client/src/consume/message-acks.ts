@@ -4,7 +4,7 @@
 import type { Connection } from '../core/connection.ts';
 import { messageOf, QueenError } from '../errors.ts';
 import { ackItem } from './acks.ts';
-import type { Acks } from './acks.ts';
+import type { AckItem, Acks } from './acks.ts';
 import type { Claim } from './claims.ts';
 import type { Listeners } from './events.ts';
 import type { WorkerSettings } from './handler.ts';
@@ -25,10 +25,13 @@ export interface Span {
 }
 
 /** How messages are acked. */
-export interface Verdict extends Pick<AckOptions, 'error' | 'delayMs'> {
+export interface Verdict
+  extends Pick<AckOptions, 'error' | 'delayMs'>, Pick<AckItem, 'jobMembers'> {
   readonly status: AckStatus;
   /** An earlier request may have given the messages back already, so a rejection is no news. */
   readonly mayBeRepeat?: true;
+  /** It reports the claim's `resultFailure`. */
+  readonly isOfResult?: true;
 }
 
 /** What automatic acks need of their worker. */
@@ -53,18 +56,21 @@ export class MessageAcks {
   /** Does not wait: the batcher keeps the order. */
   send({ claim, from, to }: Span, verdict: Verdict): void {
     const host = this.#host;
-    const { status } = verdict;
+    const { status, jobMembers } = verdict;
     const messages = claim.messages.slice(from, to);
     const holder = claim.holder!;
     const { timers } = host.connection.settings;
     const deadlineMs = timers.now() + ACK_RETRY_MS;
+    const onStored = jobMembers === undefined ? undefined : claim.beginStoring();
     holder.openAck();
     const send = (): void => {
       // The broker gives the first error of a partition to those that have none.
       const items = messages.map((message, i) =>
         ackItem(message, status, i === 0 ? verdict : undefined),
       );
+      if (jobMembers !== undefined) items[0]!.jobMembers = jobMembers;
       host.acks.add(host.settings.group, items, {
+        refusal: () => (verdict.isOfResult ? undefined : claim.resultFailure),
         shouldRetry: () => !host.isStopping && timers.now() < deadlineMs,
         resolve: (results, first) => {
           for (let i = 0; i < messages.length; i += 1) {
@@ -73,10 +79,13 @@ export class MessageAcks {
             if (!result.success) this.#onRejected(claim, messages[i]!, verdict, result);
             else if (status === 'completed') host.listeners.emit('completed', messages[i]!);
           }
+          onStored?.();
           holder.closeAck();
         },
         reject: (failure) => {
+          if (jobMembers !== undefined) this.#onResultFailure({ claim, from, to }, failure);
           for (const message of messages) this.#reportAck(message, failure);
+          onStored?.();
           holder.closeAck();
         },
       });
@@ -95,6 +104,17 @@ export class MessageAcks {
     }
   }
 
+  /** The jobs behind this one run again. A result that the broker has refused fails its attempt. */
+  #onResultFailure(span: Span, cause: QueenError): void {
+    const { claim } = span;
+    if (claim.resultFailure !== undefined) return;
+    const error = new Error("the job's result was not stored", { cause });
+    claim.resultFailure = cause;
+    if (!claim.isEnded) claim.lose(leaseLost(error.message));
+    if (cause.outcomeKnown && !cause.retryable)
+      this.send(span, { status: 'failed', error, isOfResult: true });
+  }
+
   #onRejected(claim: Claim, message: Message, verdict: Verdict, result: AckResult): void {
     // What could not be given back after a loss is back already.
     if (verdict.mayBeRepeat || (verdict.status === 'retry' && claim.loss !== undefined)) return;
@@ -102,6 +122,8 @@ export class MessageAcks {
     const loss = leaseLost(text);
     if (!claim.isEnded) claim.lose(loss);
     this.reportLoss(claim, [message], loss);
+    // The record of a job tells what became of it.
+    if (verdict.jobMembers !== undefined) return;
     const code = result.code ?? 'ack_rejected';
     this.#reportAck(message, new QueenError(code, text, { status: 200, results: [result] }));
   }

@@ -75,6 +75,8 @@ export interface AckOptions {
   readonly error?: unknown;
   /** With `failed` or `retry`: when to deliver the message again. In an ordered group its partition waits. */
   readonly delayMs?: number | undefined;
+  /** With `completed`: the result of the job that the message belongs to. */
+  readonly result?: unknown;
 }
 
 /** The broker's result for one ack. */

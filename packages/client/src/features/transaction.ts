@@ -3,7 +3,7 @@
 import type { TimerResult } from '../admin/responses.ts';
 import { binaryTransactionBody } from '../binary/push-body.ts';
 import type { EncodedItem } from '../binary/push-body.ts';
-import { ACK_OPTIONS, ackItem, groupName } from '../consume/acks.ts';
+import { ACK_OPTIONS, ackItem, encodeAck, groupName } from '../consume/acks.ts';
 import type { AckItem } from '../consume/acks.ts';
 import type { AckOptions, AckStatus, AckTarget } from '../consume/message.ts';
 import type { ClientParts } from '../core/client-parts.ts';
@@ -24,6 +24,9 @@ import {
 import type { Item } from '../produce/items.ts';
 import type { PushItem, SendOptions } from '../produce/push-types.ts';
 import { fillTimer, readSend } from '../produce/send.ts';
+import type { Submitted } from './jobs/jobs.ts';
+import { encodeJob } from './jobs/submit.ts';
+import type { SubmitOptions } from './jobs/submit.ts';
 import { encodeOperation, KvOperations } from './kv/operations.ts';
 import type { KvKey } from './kv/operations.ts';
 import { kvSteps } from './kv/steps.ts';
@@ -39,7 +42,7 @@ const GUARD_RESENDS_MAX = 3;
 
 const POSITION_FIELDS = ['queue', 'consumerGroup', 'partition', 'offset', 'subscriptionMode'];
 
-/** A committed transaction. `results` has the acks and pushed messages, then guards, KV, timers and positions. */
+/** A committed transaction. `results` has the acks and pushed messages, then guards, KV, timers, positions and jobs. */
 export interface TransactionResult {
   readonly transactionId: string;
   readonly success: true;
@@ -49,7 +52,10 @@ export interface TransactionResult {
     | (TimerResult & { index: number; opIndex: number; type: 'timer' })
     | (KvStepResult & { index: number; opIndex: number; type: 'kv' })
     | (Record<string, unknown> & { index: number; opIndex: number; type: 'position' })
+    | (Submitted & { index: number; opIndex: number; type: 'job' })
   )[];
+  /** The jobs of `submit()`, in the order of the calls. Absent without any. */
+  readonly jobs?: readonly Submitted[];
 }
 
 /** A transaction that changed nothing, because a guard, a `once()` or a required KV operation lost. */
@@ -58,6 +64,7 @@ export interface TransactionPrecondition extends KvPrecondition {
   readonly success: false;
   readonly error: string;
   readonly results: never[];
+  readonly jobs?: undefined;
 }
 
 /** Where a group reads next in a partition. */
@@ -78,6 +85,11 @@ export interface TransactionQueue<T> {
   /** One message, whose payload is any JSON value. A delayed one is a timer, whose delay counts from the commit. */
   send(payload: T, options?: SendOptions): Transaction;
   push(items: PushItem<T> | readonly PushItem<T>[]): Transaction;
+  /** A job for the workers of `group`, or of any group. Its id is in the `jobs` of the commit. */
+  submit(
+    payload: T,
+    options?: SubmitOptions & { readonly group?: string | undefined },
+  ): Transaction;
   /** Puts stored messages into this queue under their own ids, without sending their payloads. Each keeps its partition's name by default. */
   link(messages: Linked | readonly Linked[], options?: LinkOptions): Transaction;
 }
@@ -121,7 +133,7 @@ export class Transaction {
   readonly #acks: AckItem[] = [];
   /** Each gives its JSON at the commit, when receipts are final. */
   readonly #operations: (() => string)[] = [];
-  readonly #riders = new Map<RiderName, string[]>();
+  readonly #riders = new Map<RiderName | 'jobs', string[]>();
   readonly #validations: (() => Promise<void> | undefined)[] = [];
   readonly #guarded: Tenure[] = [];
   /** The guards of a request without a response. Only the same body is recognised as its repeat. */
@@ -151,7 +163,7 @@ export class Transaction {
       );
       this.#acks.push(item);
       this.#hasAckAfterPush ||= this.#pushed.length > 0;
-      this.#operations.push(() => JSON.stringify({ type: 'ack', ...item, consumerGroup }));
+      this.#operations.push(() => encodeAck({ type: 'ack', ...item, consumerGroup }));
     }
     return this;
   }
@@ -175,6 +187,13 @@ export class Transaction {
         this.#add([readSend(payload, sendOptions, { queue, partition })], schema),
       push: (...args) =>
         this.#add(readItems(args, { queue, partition }, { ignored, kind: 'transaction' }), schema),
+      submit: (data, { group, ...rest } = {}) => {
+        const payload = encodePayload(data);
+        const context = this.#parts.connection.telemetry?.activeHeaders();
+        this.#addText('jobs', encodeJob({ queue, partition, group }, payload, rest, context));
+        if (schema !== undefined) this.#validations.push(() => validatePayloads(schema, [payload]));
+        return this;
+      },
       link: (messages, linkOptions = {}) =>
         this.#link(listOf(messages), { queue, partition }, linkOptions),
     };
@@ -205,8 +224,12 @@ export class Transaction {
 
   /** Adds one element of `kv`, `timers` or `positions`, in the form that the HTTP API takes. */
   addRider(rider: RiderName, operation: object): this {
+    return this.#addText(rider, encodeOperation(operation));
+  }
+
+  #addText(rider: RiderName | 'jobs', text: string): this {
     const texts = this.#riders.get(rider) ?? [];
-    texts.push(encodeOperation(operation));
+    texts.push(text);
     this.#riders.set(rider, texts);
     return this;
   }
@@ -285,11 +308,16 @@ export class Transaction {
     } catch (error) {
       throw toQueenError(error, 'invalid_payload');
     }
+    if (this.#riders.has('jobs') || this.#acks.some((item) => item.jobMembers !== undefined))
+      await this.#parts.consumers.jobRoutes.checkSupport();
     for (let resends = 0; ; resends += 1) {
       const guards = (this.#guardsInDoubt ??= this.#guarded.map(({ permit }) => permit.guard));
       const body = await this.#send(guards);
       this.#guardsInDoubt = undefined;
-      if (body.success) return body;
+      if (body.success)
+        return this.#riders.has('jobs')
+          ? { ...body, jobs: body.results.filter((it) => it.type === 'job') }
+          : body;
       const position = body.failedIndex - this.#acks.length - this.#pushed.length - this.#linkCount;
       const tenure = this.#guarded[position];
       const isRenewed = await tenure?.recoverGuard(guards[position]?.['expect'], body.value);
@@ -310,7 +338,7 @@ export class Transaction {
     };
     const head = (): string => json(this.#operations.slice(0, this.#acks.length));
     const binary =
-      this.#hasAckAfterPush || this.#linkCount > 0
+      this.#hasAckAfterPush || this.#linkCount > 0 || this.#riders.has('jobs')
         ? undefined
         : binaryTransactionBody(connection, this.#pushed, head);
     const hasCondition = this.#pushed.some(({ item }) => isConditional(item));

@@ -19,6 +19,8 @@ export interface BatchEntry<Result> {
   resolve(results: readonly Result[], from: number): void;
   /** Must not throw. */
   reject(error: QueenError): void;
+  /** Asked just before the entry is sent. With an error it is rejected instead. */
+  readonly refusal?: () => QueenError | undefined;
 }
 
 /** Sends one request and resolves with the response body: a result per item. */
@@ -94,9 +96,15 @@ export function isOverBatchLimit(itemCount: number, size: number): boolean {
  * fault is alone. Never rejects.
  */
 export async function deliver<Result, Entry extends BatchEntry<Result>>(
-  entries: readonly Entry[],
+  offered: readonly Entry[],
   send: SendBatch<Entry>,
 ): Promise<void> {
+  const entries = offered.filter((entry) => {
+    const refusal = entry.refusal?.();
+    if (refusal !== undefined) entry.reject(refusal);
+    return refusal === undefined;
+  });
+  if (entries.length === 0) return;
   let results: readonly Result[];
   try {
     const body = await send(entries);

@@ -35,6 +35,12 @@ export class Capabilities {
     return this.#names?.includes(name);
   }
 
+  /** Like {@link has}, for a call that fails without the capability: the absence of a list is not cached either. */
+  hasNow(name: string): Promise<boolean | undefined> {
+    if (this.#names === undefined) this.#trustedUntilMs = -Infinity;
+    return this.has(name);
+  }
+
   /** Whether the broker is known to have it. Never rejects: it is for callers that can go on without the list. */
   async isListed(name: string): Promise<boolean> {
     if (ISOLATES_REQUESTS) this.#quickRead = undefined;

@@ -7,7 +7,11 @@ import { mintId } from '../platform/ids.ts';
 const PAYLOAD_NAME = /^"(?:data|payload|value)"$/;
 
 /** Like `JSON.parse`, but each payload is what `read` makes of its text. A string that JavaScript spells the same stays one. */
-export function parsePayloadsWith(text: string, read: (text: string) => unknown): unknown {
+export function parsePayloadsWith(
+  text: string,
+  read: (text: string) => unknown,
+  names = PAYLOAD_NAME,
+): unknown {
   // A payload passes through `JSON` as a string with this prefix and its index. No input can know it.
   const mark = `${mintId()}:`;
   const payloads: unknown[] = [];
@@ -15,7 +19,7 @@ export function parsePayloadsWith(text: string, read: (text: string) => unknown)
   let from = 0;
   for (let at = text.indexOf('"'); at >= 0; at = text.indexOf('"', at)) {
     const nameEnd = stringEnd(text, at);
-    const isPayload = text[nameEnd] === ':' && PAYLOAD_NAME.test(text.slice(at, nameEnd));
+    const isPayload = text[nameEnd] === ':' && names.test(text.slice(at, nameEnd));
     at = isPayload ? valueEnd(text, nameEnd + 1) : nameEnd;
     if (!isPayload) continue;
     const raw = text.slice(nameEnd + 1, at).trim();

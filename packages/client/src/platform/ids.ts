@@ -8,6 +8,8 @@ let random = '';
 let prefix = '';
 let prefixMs = -1;
 let counter = COUNTER_MAX;
+let jobRandom = '';
+let jobCounter = -1;
 
 /** A new id: 48 bits of time, 58 random bits and a 16-bit counter. */
 export function mintId(): string {
@@ -24,6 +26,18 @@ export function mintId(): string {
   }
   counter += 1;
   return `${prefix}${HEX[counter >> 8]}${HEX[counter & 0xff]}`;
+}
+
+/** A short id for a job: the time, inverted so that later ids sort first, 45 random bits and a 15-bit counter. */
+export function mintJobId(): string {
+  jobCounter = (jobCounter + 1) % 2 ** 15;
+  if (jobCounter === 0)
+    jobRandom = Array.from(crypto.getRandomValues(new Uint8Array(9)), (byte) =>
+      (byte & 31).toString(32),
+    ).join('');
+  return (
+    (2 ** 48 - 1 - Date.now()).toString(16) + jobRandom + jobCounter.toString(32).padStart(3, '0')
+  );
 }
 
 function randomPart(): string {

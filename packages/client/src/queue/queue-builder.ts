@@ -180,7 +180,8 @@ export class QueueBuilder<
     if (this.#buffer !== undefined)
       throw invalidArgument('submit() resolves when the job is stored: remove buffer()');
     const settings = { ...this.settings, queue: this.#queue };
-    return new JobHandle(this.#parts, await submitJob(this.#parts, settings, payload, options));
+    const { id, created } = await submitJob(this.#parts, settings, payload, options);
+    return new JobHandle(this.#parts, id, created);
   }
 
   /**

@@ -1,7 +1,9 @@
 // Jobs on an aged cluster. Each one whose submit was confirmed must end with its own result.
+// Some are delayed, and some depend on the one before, whose result they must get.
 
 import type { Queen } from '@queen-ts/client';
 import { setTimeout as pause } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { WorkloadKind } from '../chaos/workloads.ts';
 import { Findings } from '../history/verdict.ts';
 import { connect, outcomeOf, untilConsumed } from '../workloads/sdk.ts';
@@ -27,7 +29,7 @@ export function jobs({ upgraded }: Timing): WorkloadKind {
   };
   const make: WorkloadKind['make'] = (_, { urls }) => {
     const queen = connect(urls);
-    const queue = () => queen.queue<number>(QUEUE).group('workers');
+    const queue = () => queen.queue<{ input: number; expected: number[] }>(QUEUE).group('workers');
     return {
       reads: [],
       prepare: async () =>
@@ -38,14 +40,32 @@ export function jobs({ upgraded }: Timing): WorkloadKind {
           .subscriptionMode('all')
           .concurrency(4)
           .each()
-          .consume(({ data }) => -data);
+          .consume(({ data }, { results }) =>
+            isDeepStrictEqual(results, data.expected) ? -data.input : { results },
+          );
+        let previous: string[] = [];
         for (let input = 1; !signal.aborted; input += 1) {
-          const job = await outcomeOf(queue().submit(input, { partition: input % 16 }));
+          const dependsOn = input % 3 === 0 ? previous : [];
+          const expected = dependsOn.map((id) => -inputs.get(id)!);
+          const options = {
+            partition: input % 16,
+            transactionId: input,
+            dependsOn,
+            delay: input % 4 === 0 ? 2 * PAUSE_MS : 0,
+          };
+          const job = await outcomeOf(queue().submit({ input, expected }, options));
           if (job.kind === 'ok') inputs.set(job.value.id, input);
+          previous = job.kind === 'ok' ? [job.value.id] : [];
           await pause(PAUSE_MS);
         }
       },
-      settle: () => untilConsumed(queen, QUEUE),
+      settle: async () => {
+        // The judge reports those that did not end well.
+        await Promise.allSettled(
+          [...inputs.keys()].map((id) => queen.job(id).result({ timeout: '2m' })),
+        );
+        await untilConsumed(queen, QUEUE);
+      },
       judge: async () => [await judge('jobs', queen)],
       judgeRestore: (url) => judge('jobs: restored', connect([url])),
     };

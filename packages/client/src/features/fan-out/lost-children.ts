@@ -7,12 +7,14 @@ import { messageOf } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
 import { api, queryString } from '../../http/paths.ts';
 import { sleep } from '../../platform/time.ts';
-import { STAMP_SLACK_MS } from '../jobs/removal.ts';
 import { Kv } from '../kv/kv.ts';
 import type { KvPage } from '../kv/types.ts';
 import { countRestAsDead } from './collect.ts';
 import { FAN_OUT, reportQueueOf } from './convention.ts';
 import type { Progress } from './convention.ts';
+
+/** The messages and the rows of one transaction have times that differ by less than this. */
+const STAMP_SLACK_MS = 1000;
 
 /** A worker reads one page of open fan-outs in each interval. */
 const INTERVAL_MS = 10_000;

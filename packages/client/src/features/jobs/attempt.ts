@@ -1,60 +1,75 @@
-// A worker's attempt at a job: it checks the record, keeps it current while the handler runs, and stores the
-// result together with the ack.
+// A worker's attempt at a job. A short one needs no request: its progress and result travel in the ack.
+// A longer one reports its progress, and waits for a cancellation.
 
-import { ackItem, groupName } from '../../consume/acks.ts';
-import type { Claim, Claims } from '../../consume/claims.ts';
-import {
-  describeError,
-  GIVE_BACK,
-  NonRetryableError,
-  RetryLaterError,
-} from '../../consume/failure.ts';
+import type { Claim } from '../../consume/claims.ts';
+import { GIVE_BACK, NonRetryableError, RetryLaterError } from '../../consume/failure.ts';
 import type { Context } from '../../consume/handler-context.ts';
 import type { AckHost, Span } from '../../consume/message-acks.ts';
 import type { Message } from '../../consume/message.ts';
-import { leaseLost } from '../../consume/watch.ts';
-import { invalidArgument, messageOf } from '../../errors.ts';
+import { messageOf } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
-import { JsonText } from '../../input/json-text.ts';
-import { encodePayload } from '../../produce/items.ts';
-import { changeOf, isOpen, jobCancelled } from './convention.ts';
-import type { JobRecord, JobRow, JobState } from './convention.ts';
-import type { JobRecords, Outcome } from './records.ts';
-import { everyTick } from './ticks.ts';
+import { api } from '../../http/paths.ts';
+import { sendPersistently } from '../../http/send-persistently.ts';
+import type { Jobs } from './jobs.ts';
+import { jobCancelled } from './status.ts';
+import { memberOf } from './values.ts';
+import { JOBS_MAX } from './waits.ts';
 
-/** With the names and the progress, a result of this size fits a KV value. */
-const RESULT_BYTES_MAX = 56 * 1024;
-const PROGRESS_BYTES_MAX = 1024;
-const ERROR_LENGTH_MAX = 1024;
+const PREFIX = 'queen-job:';
+const TRANSACTION_ID = /^queen-job:([\w-]{1,64})(?::(.+))?$/s;
+const DEPENDENCIES_HEADER = 'queen-job-dependencies';
+
+/** An attempt makes its first request after this time, and sends its progress at most this often. */
+const TICK_MS = 500;
+
+/** For so long after a pop or a read, jobs start without asking whether they were cancelled. */
+const FRESH_MS = 250;
 
 /** For how long a result is sent again. It equals the time for an automatic ack. */
 const STORE_MS_MAX = 60_000;
 const RETRY_MS = 1000;
-
-/** Ends that no result replaces. After any other, the job's dead letter may have been replayed. */
-const FINAL: readonly JobState[] = ['completed', 'cancelled', 'purged', 'expired', 'erased'];
 
 /** What {@link Attempt.run} resolves with in place of a result. The worker then completes the message. */
 export const CANCELLED = Symbol('cancelled');
 
 /** What an attempt needs of its worker. */
 export interface AttemptHost extends AckHost {
-  readonly claims: Claims;
-  readonly jobRecords: JobRecords;
+  readonly jobRoutes: Jobs;
+}
+
+/** What the attempts at the jobs of one claim know about cancellations, and since when. */
+export interface Cancellations {
+  knownAtMs: number;
+  /** The position in the claim up to which they are known. */
+  knownTo: number;
+  ids: ReadonlySet<string> | undefined;
+}
+
+/** The id of the job that a message is for the group that got it; undefined for any other message. */
+export function jobIdOf(message: Message): string | undefined {
+  const transactionId = message.originalTransactionId ?? message.transactionId;
+  if (!transactionId.startsWith(PREFIX)) return undefined;
+  const [, id, group = message.consumerGroup] = TRANSACTION_ID.exec(transactionId) ?? [];
+  return group === message.consumerGroup ? id : undefined;
 }
 
 /** One call of the handler for the message of a job. */
 export class Attempt {
+  /** The members that the automatic ack must carry, once {@link run} has resolved. */
+  jobMembers: string | undefined;
   readonly #host: AttemptHost;
   readonly #id: string;
   readonly #span: Span;
   readonly #claim: Claim;
   readonly #message: Message;
   readonly #context: Context;
-  #row: JobRow | undefined;
-  #progress: JsonText | undefined;
-  /** Whether the record lacks the start of this attempt, or its latest progress. */
-  #isBehind = true;
+  /** The latest progress as a JSON member, and the one that the broker has. */
+  #progress = '';
+  #sentProgress = '';
+  #sending: Promise<void> | undefined;
+  #isCancelled = false;
+  #cancelTick: (() => void) | undefined;
+  #endWait: (() => void) | undefined;
 
   constructor(host: AttemptHost, id: string, span: Span, context: Context) {
     this.#host = host;
@@ -65,155 +80,157 @@ export class Attempt {
     this.#context = context;
   }
 
-  /** Settles like `call`, unless the job is cancelled or its record cannot be read or written. */
-  async run(call: () => unknown): Promise<unknown> {
-    await this.#readOrRetry();
-    if (this.#isCancelled()) return CANCELLED;
-    if (this.#claim.loss !== undefined) throw GIVE_BACK;
-    // It may have been cancelled. Whoever replays the dead letter wants it to run.
-    if (this.#row === undefined && this.#message.originalTransactionId === undefined)
-      throw new NonRetryableError('the job did not start: its record has expired or was deleted');
-    this.#context.progress = (value) => {
-      this.#progress = new JsonText(jsonOf('the progress', value, PROGRESS_BYTES_MAX));
-      this.#isBehind = true;
-    };
-    const stop = everyTick(this.#host.connection, () => this.#sync());
+  /** Settles like `call`, unless the job is cancelled, or the broker cannot give or take what it needs. */
+  async run(call: () => unknown, known: Cancellations): Promise<unknown> {
     try {
-      let result: unknown;
-      try {
-        result = await call();
-      } finally {
-        await stop();
-      }
-      await this.#complete(result);
-      return this.#isCancelled() ? CANCELLED : result;
+      await this.#prepare(known);
     } catch (error) {
-      if (error !== GIVE_BACK) await this.#noteFailure(error);
-      if (this.#isCancelled()) return CANCELLED;
-      throw error;
+      // The result of a dependency is gone for good.
+      if ((error as QueenError).code === 'job_not_found')
+        throw new NonRetryableError('the job did not start', { cause: error });
+      this.#retryLater('the job did not start', error);
     }
-  }
-
-  #isCancelled(): boolean {
-    return this.#row?.value.state === 'cancelled';
-  }
-
-  /** The record, if this attempt may report in it. A replayed job stays `failed` until it is completed. */
-  #openRow(): JobRow | undefined {
-    return isOpen(this.#row?.value.state) && this.#claim.loss === undefined ? this.#row : undefined;
-  }
-
-  async #read(): Promise<void> {
-    this.#row = await this.#host.jobRecords.read(this.#id);
-    if (this.#isCancelled()) this.#context.abort(jobCancelled());
-  }
-
-  #readOrRetry(): Promise<void> {
-    return this.#read().catch((error: unknown) => this.#retryLater('record was not read', error));
-  }
-
-  /** The read comes in any case: a refused write must not hide a cancellation. */
-  async #sync(): Promise<void> {
+    if (this.#isCancelled) return CANCELLED;
+    if (this.#claim.loss !== undefined) throw GIVE_BACK;
+    this.#context.progress = (value) => void (this.#progress = memberOf('progress', value));
+    this.#claim.runningJob = this.#message;
+    this.#scheduleTick();
+    let result: unknown;
     try {
-      if (this.#isBehind) await this.#report({ state: 'running' });
+      result = await call();
+    } catch (error) {
+      if (error !== GIVE_BACK) await this.#beforeFailure();
+      if (!this.#isCancelled) throw error;
     } finally {
-      await this.#read();
+      this.#claim.runningJob = undefined;
+      this.#cancelTick?.();
+      this.#endWait?.();
     }
+    if (this.#isCancelled) return CANCELLED;
+    await this.#complete(result);
+    return this.#isCancelled ? CANCELLED : result;
   }
 
-  async #report(change: Partial<JobRecord>): Promise<void> {
-    const [row, progress] = [this.#openRow(), this.#progress];
-    if (row === undefined) return;
-    const put = changeOf(row, { ...change, progress });
-    const isStored = (await this.#host.jobRecords.write({ put })) === 'stored';
-    this.#isBehind = !isStored || progress !== this.#progress;
-  }
-
-  /** Only the broker knows whether a failure is the last, so readers of the record ask it. */
-  async #noteFailure(thrown: unknown): Promise<void> {
-    const error = describeError(thrown).slice(0, ERROR_LENGTH_MAX).toWellFormed();
-    const { consumerGroup, partition, partitionId, offset } = this.#message;
-    const { queue } = this.#host.settings;
-    const failure = { queue, consumerGroup, partition, partitionId, offset };
-    this.#isBehind = true;
-    try {
-      await this.#report({ state: 'waiting', error, failure });
-      if (this.#isBehind) await this.#read();
-    } catch (cause) {
-      this.#log('warn', `the failure of a job was not recorded: ${messageOf(cause)}`);
+  async #prepare(known: Cancellations): Promise<void> {
+    const { jobRoutes, connection } = this.#host;
+    const { from } = this.#span;
+    if (!jobRoutes.isSupported) await jobRoutes.checkSupport();
+    if (from >= known.knownTo || connection.http.now() - known.knownAtMs > FRESH_MS) {
+      const ids = this.#claim.messages
+        .slice(from, from + JOBS_MAX)
+        .flatMap((it) => jobIdOf(it) ?? []);
+      const statuses = await Promise.all(ids.map((id) => jobRoutes.read(id)));
+      known.ids = new Set(ids.filter((_, i) => statuses[i]?.state === 'cancelled'));
+      known.knownAtMs = connection.http.now();
+      known.knownTo = from + JOBS_MAX;
     }
+    this.#isCancelled = known.ids?.has(this.#id) === true;
+    if (this.#isCancelled || this.#message.headers?.[DEPENDENCIES_HEADER] === undefined) return;
+    const { results } = await jobRoutes.send<{ results: unknown[] }>(
+      api`/jobs/${this.#id}/results`,
+    );
+    this.#context.results = results;
   }
 
-  /** It repeats only after someone else has written the record. */
-  async #complete(result: unknown): Promise<void> {
-    const [claim, { to }] = [this.#claim, this.#span];
-    if (claim.settling !== undefined) await claim.settling;
-    // The handler has failed its message itself.
-    if (claim.isReleased && claim.completedCount < to) return;
-    while (this.#row !== undefined && !FINAL.includes(this.#row.value.state)) {
-      const change = {
-        state: 'completed',
-        progress: this.#progress,
-        error: undefined,
-        failure: undefined,
-      } as const;
-      const outcome = await this.#store(changeOf(this.#row, change, resultText(result)));
-      if (outcome === 'stored') return;
-      await this.#readOrRetry();
-      if (outcome === 'rejected_ack' && this.#row?.value.state !== 'completed') {
-        claim.lose(leaseLost('the broker rejected the ack of a job'));
-        throw GIVE_BACK;
-      }
-    }
-  }
-
-  /** Includes the ack, unless the application does the acks or has done this one. */
-  async #store(put: string): Promise<Outcome> {
-    const host = this.#host;
-    const { autoAck = true, onSuccess, onError } = host.settings;
-    const isOurs = autoAck && (onSuccess ?? onError) === undefined;
-    const isAcked = this.#claim.completedCount >= this.#span.to;
-    if (!isOurs && !isAcked && this.#claim.loss !== undefined) throw GIVE_BACK;
-    const consumerGroup = groupName(this.#message.consumerGroup);
-    const acks =
-      isOurs && !isAcked ? [{ ...ackItem(this.#message, 'completed'), consumerGroup }] : [];
-    const { http } = host.connection;
-    const endMs = http.now() + STORE_MS_MAX;
-    const shouldRetry = (): boolean => !host.isStopping && http.now() < endMs;
-    const send = (): Promise<Outcome> => host.jobRecords.write({ put, ack: acks[0], shouldRetry });
-    return host.claims
-      .settle(acks, send, (outcome) => outcome === 'stored')
-      .catch((error: QueenError) => {
-        if (error.retryable || !error.outcomeKnown)
-          this.#retryLater('result was not stored', error);
-        throw new Error("the job's result was not stored", { cause: error });
+  #scheduleTick(): void {
+    const { jobRoutes, connection } = this.#host;
+    this.#cancelTick = connection.settings.timers.schedule(TICK_MS, () => {
+      if (this.#claim.loss !== undefined) return;
+      this.#endWait ??= jobRoutes.wait(this.#id, {
+        resolve: ({ state }) => {
+          this.#isCancelled = state === 'cancelled';
+          if (this.#isCancelled) this.#context.abort(jobCancelled());
+        },
+        reject: (error) => this.#log('warn', 'a running job is no longer watched', error),
       });
+      this.#sending ??= this.#sendProgress().then(() => (this.#sending = undefined));
+      this.#scheduleTick();
+    });
+  }
+
+  /** Never rejects: the next tick tries again. */
+  async #sendProgress(): Promise<void> {
+    const progress = this.#progress;
+    if (progress === this.#sentProgress || this.#isCancelled || !this.#claim.isHeld) return;
+    await this.#claim.renewing;
+    const body = `{"leaseId":${JSON.stringify(this.#claim.token)}${progress}}`;
+    try {
+      await this.#host.jobRoutes.send(api`/jobs/${this.#id}/progress`, { method: 'POST', body });
+      this.#sentProgress = progress;
+    } catch (error) {
+      this.#log('warn', 'the progress of a job was not stored', error);
+    }
+  }
+
+  /** Stores the last progress, and finds a cancellation that is too recent for the wait: such a job does not fail. */
+  async #beforeFailure(): Promise<void> {
+    // After the handler's own ack, the job waits for a result that will not come.
+    if (this.#claim.completedCount >= this.#span.to)
+      return this.#storeApart(this.#progress).catch((error: unknown) =>
+        this.#log('warn', 'an acked job was not completed', error),
+      );
+    if (this.#isCancelled || !this.#claim.isHeld) return;
+    await this.#sending;
+    await this.#sendProgress();
+    const status = await this.#host.jobRoutes
+      .read(this.#id)
+      .catch((error: unknown) => this.#log('warn', 'a job that failed was not read', error));
+    this.#isCancelled ||= status?.state === 'cancelled';
+  }
+
+  /** Leaves the result to the automatic ack, unless the application does the acks or has done this one. */
+  async #complete(result: unknown): Promise<void> {
+    const claim = this.#claim;
+    if (claim.settling !== undefined) await claim.settling;
+    const isAcked = claim.completedCount >= this.#span.to;
+    // The handler has failed its message itself.
+    if (claim.isReleased && !isAcked) return;
+    const members = this.#progress + resultMember(result);
+    const { autoAck = true, onSuccess, onError } = this.#host.settings;
+    if (autoAck && (onSuccess ?? onError) === undefined && !isAcked)
+      this.jobMembers = members || undefined;
+    else if (!isAcked && claim.loss !== undefined) throw GIVE_BACK;
+    else await this.#storeApart(members);
+  }
+
+  async #storeApart(members: string): Promise<void> {
+    const { http } = this.#host.connection;
+    const endMs = http.now() + STORE_MS_MAX;
+    const shouldRetry = (): boolean => !this.#host.isStopping && http.now() < endMs;
+    const request = {
+      method: 'POST',
+      path: api`/jobs/${this.#id}/complete`,
+      body: `{${members.slice(1)}}`,
+      repeat: 'safe',
+    } as const;
+    const job = await sendPersistently(http, request, RETRY_MS, shouldRetry).catch(
+      (cause: QueenError) => {
+        if (cause.code === 'job_not_found') return;
+        const text = "the job's result was not stored";
+        if (cause.retryable || !cause.outcomeKnown) this.#retryLater(text, cause);
+        throw new Error(text, { cause });
+      },
+    );
+    this.#isCancelled = (job as { state: string } | undefined)?.state === 'cancelled';
   }
 
   /** An outage must not use up the retries of a job. */
-  #retryLater(what: string, cause: unknown): never {
-    const text = `the job's ${what}: ${messageOf(cause)}`;
-    this.#log('error', text);
+  #retryLater(text: string, cause: unknown): never {
+    this.#log('error', text, cause);
     throw new RetryLaterError(RETRY_MS, text, { cause });
   }
 
-  #log(level: 'warn' | 'error', text: string): void {
-    this.#host.connection.log(level, text, { queue: this.#host.settings.queue, job: this.#id });
+  #log(level: 'warn' | 'error', text: string, cause: unknown): void {
+    const { connection, settings } = this.#host;
+    connection.log(level, `${text}: ${messageOf(cause)}`, { queue: settings.queue, job: this.#id });
   }
 }
 
 /** Another attempt would repeat the work, and return the same. */
-function resultText(result: unknown): string | undefined {
+function resultMember(result: unknown): string {
   try {
-    return result === undefined ? undefined : jsonOf('it', result, RESULT_BYTES_MAX);
+    return result === undefined ? '' : memberOf('result', result);
   } catch (cause) {
     throw new NonRetryableError("the job's result cannot be stored", { cause });
   }
-}
-
-function jsonOf(what: string, value: unknown, bytesMax: number): string {
-  const text = encodePayload(value);
-  // A UTF-16 unit takes at most three bytes.
-  if (text.length * 3 <= bytesMax || new TextEncoder().encode(text).length <= bytesMax) return text;
-  throw invalidArgument(`${what} must have at most ${bytesMax} bytes as JSON`);
 }

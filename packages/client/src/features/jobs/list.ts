@@ -1,19 +1,19 @@
-// Lists jobs or fan-outs, a page at a time.
+// Lists and counts jobs.
 
 import type { ClientParts } from '../../core/client-parts.ts';
-import type { QueenError } from '../../errors.ts';
-import { knownKeys, wholeNumber } from '../../input/arguments.ts';
-import { FAN_OUT } from '../fan-out/convention.ts';
-import { fanOutStatusOf } from '../fan-out/job.ts';
-import { isJobRow, JOBS, statusOf } from './convention.ts';
-import type { JobRow, JobStatus } from './convention.ts';
-import { withEnd } from './unreported-end.ts';
-
-/** Open jobs whose messages are looked up at once. */
-const SEARCHES_MAX = 8;
+import { invalidArgument } from '../../errors.ts';
+import { api, queryString } from '../../http/paths.ts';
+import { identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
+import { listFanOuts } from '../fan-out/job.ts';
+import { JOB_STATES } from './status.ts';
+import type { JobState, JobStatus } from './status.ts';
+import { JOBS_MAX } from './waits.ts';
 
 /** Which page of jobs to list. */
 export interface JobListOptions {
+  readonly queue?: string | undefined;
+  readonly state?: JobState | undefined;
+  readonly partition?: string | number | undefined;
   /** The `nextAfter` of the previous page. */
   readonly after?: string | null | undefined;
   /** Default 100, at most 1,000. */
@@ -30,28 +30,35 @@ export interface JobPage {
 
 /** Reads one page. */
 export async function listJobs(parts: ClientParts, options: JobListOptions): Promise<JobPage> {
-  knownKeys('listJobs()', options, ['after', 'limit', 'fanOuts']);
-  const { after, limit = 100, fanOuts } = options;
-  const page = { after: after ?? undefined, limit: wholeNumber('limit', limit, 1) };
-  const { rows, nextAfter } = await parts.consumers.jobRecords.list(fanOuts ? FAN_OUT : JOBS, page);
+  knownKeys('listJobs()', options, ['queue', 'state', 'partition', 'after', 'limit', 'fanOuts']);
+  const { queue, state, partition, after, limit = 100, fanOuts } = options;
+  const page = {
+    after: after ?? undefined,
+    limit: Math.min(wholeNumber('limit', limit, 1), JOBS_MAX),
+  };
   if (fanOuts) {
-    // The rows that remember ids come last.
-    const isLast = rows.at(-1)?.key.startsWith('[') === true;
-    const statuses = rows.flatMap((row) => fanOutStatusOf(row) ?? []);
-    return { rows: statuses, nextAfter: isLast ? null : nextAfter };
+    if ((queue ?? state ?? partition) === undefined) return listFanOuts(parts, page);
+    throw invalidArgument('fan-outs cannot be filtered: leave out queue, state and partition');
   }
-  // The token may have no grant for the queue of a job.
-  const lookUp = (row: JobRow): Promise<JobRow | undefined> =>
-    withEnd(parts, row).catch((error: QueenError) => {
-      if (error.status !== 403) throw error;
-      return row;
-    });
-  const statuses: JobStatus[] = [];
-  for (const left = rows.filter(isJobRow); left.length > 0;) {
-    const current = await Promise.all(left.splice(0, SEARCHES_MAX).map(lookUp));
-    statuses.push(
-      ...current.flatMap((row) => (row === undefined ? [] : statusOf(parts.connection, row))),
-    );
-  }
-  return { rows: statuses, nextAfter };
+  if (queue !== undefined) nonEmpty('queue', queue);
+  if (partition !== undefined) identifier('partition', partition);
+  if (state !== undefined && !JOB_STATES.includes(state))
+    throw invalidArgument(`state must be one of ${JOB_STATES.join(', ')}`);
+  const path = api`/jobs` + queryString({ queue, state, partition, ...page });
+  const { jobs, next } = await parts.consumers.jobRoutes.send<{
+    jobs: JobStatus[];
+    next?: string | null;
+  }>(path);
+  return { rows: jobs, nextAfter: next ?? null };
+}
+
+/** Reads the number of records in each state. */
+export async function countJobs(
+  { consumers }: ClientParts,
+  options: Pick<JobListOptions, 'queue'>,
+): Promise<Record<JobState, number>> {
+  knownKeys('countJobs()', options, ['queue']);
+  if (options.queue !== undefined) nonEmpty('queue', options.queue);
+  const path = api`/jobs/counts` + queryString(options);
+  return (await consumers.jobRoutes.send<{ counts: Record<JobState, number> }>(path)).counts;
 }

@@ -1,12 +1,12 @@
-// The times at which records are polled. They are multiples of a step on the client's clock, and each has one timer,
-// so that the polls of concurrent jobs fall together and share requests.
+// The times at which fan-outs are polled. They are multiples of a step on the client's clock, and each has one timer,
+// so that the concurrent polls fall together and share requests.
 
 import type { Connection } from '../../core/connection.ts';
 import { messageOf } from '../../errors.ts';
 import type { HttpClient } from '../../http/http-client.ts';
 import { ISOLATES_REQUESTS } from '../../platform/isolation.ts';
 
-/** How often the worker of a running job writes its progress and looks for a cancellation. */
+/** How often the worker of a running child looks for a cancellation. */
 const TICK_MS = 500;
 
 /** A timer may fire this much too early, and must not get the same tick again. */

@@ -1,0 +1,177 @@
+// The job routes as one client reaches them. Concurrent submits, reads and waits share requests.
+
+import type { Connection } from '../../core/connection.ts';
+import { QueenError } from '../../errors.ts';
+import { Batcher } from '../../http/batcher.ts';
+import type { BatchEntry } from '../../http/batcher.ts';
+import type { Request } from '../../http/http-client.ts';
+import { api } from '../../http/paths.ts';
+import { callScope, ISOLATES_REQUESTS, scopedSender } from '../../platform/isolation.ts';
+import type { Sender } from '../../platform/isolation.ts';
+import { backoffMs } from '../../platform/time.ts';
+import { responseParser } from './status.ts';
+import type { JobStatus } from './status.ts';
+import { JOBS_MAX, Waits } from './waits.ts';
+import type { Found, Waiter } from './waits.ts';
+
+const CHECK_PAUSE_MS_MAX = 4000;
+
+/** A stored job. `created` is false if its `transactionId` or `key` named an earlier one. */
+export interface Submitted {
+  readonly id: string;
+  readonly created: boolean;
+}
+
+type SubmitResult = Submitted | { readonly error: string; readonly code: string };
+
+/** `text` is the JSON of a job to submit, or the id of one to read. */
+type Entry<Result> = BatchEntry<Result> & { readonly text: string };
+
+/** Every method rejects with `not_supported` unless the cluster has jobs. */
+export class Jobs {
+  /** Whether {@link checkSupport} has passed. */
+  isSupported = false;
+  readonly #connection: Connection;
+  readonly #parseJson: (text: string) => unknown;
+  readonly #submits: Sender<Entry<SubmitResult>>;
+  readonly #reads: Sender<Entry<JobStatus | undefined>>;
+  #latest: { readonly scope: string; readonly waits: Waits } | undefined;
+  #check: Promise<boolean> | undefined;
+  #submitBytes = 0;
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+    this.#parseJson = responseParser(connection);
+    this.#submits = this.#sender((texts) => this.#submitAll(texts));
+    this.#reads = this.#sender((ids) => this.#readAll(ids));
+  }
+
+  /** Reads the broker's capabilities until they have listed jobs once. */
+  async checkSupport(): Promise<void> {
+    if (this.isSupported) return;
+    if (ISOLATES_REQUESTS) this.#check = undefined;
+    this.#check ??= this.#isListed().finally(() => (this.#check = undefined));
+    if (!(await this.#check)) {
+      const message =
+        'jobs need cluster version 6: upgrade every broker and let the version rise, or use the SDK of release 0.4.0 until then';
+      throw new QueenError('not_supported', message);
+    }
+    this.isSupported = true;
+  }
+
+  /** Sends a request to a job route. By default it is a GET that may be repeated. */
+  async send<T>(path: string, request: Partial<Request> = {}): Promise<T> {
+    if (!this.isSupported) await this.checkSupport();
+    return this.#connection.http.send({
+      method: 'GET',
+      repeat: 'safe',
+      path,
+      parseJson: this.#parseJson,
+      ...request,
+    });
+  }
+
+  /** Stores jobs in the order of the calls. Each must have an `id`, which makes a repeat safe. */
+  async submit(text: string): Promise<Submitted> {
+    const { maxPendingBytes } = this.#connection.settings;
+    if (this.#submitBytes > 0 && this.#submitBytes + text.length > maxPendingBytes) {
+      const message = 'unconfirmed jobs have reached maxPendingBytes: await submit()';
+      throw new QueenError('backpressure', message, { retryable: true });
+    }
+    this.#submitBytes += text.length;
+    try {
+      const result = await add(this.#submits, text);
+      if ('id' in result) return result;
+      throw new QueenError(result.code, result.error, { body: result });
+    } finally {
+      this.#submitBytes -= text.length;
+    }
+  }
+
+  /** Undefined if the job has no record. Linearizable. */
+  read(id: string): Promise<JobStatus | undefined> {
+    return add(this.#reads, id);
+  }
+
+  /** Tells `waiter` of the end of a job. Returns a function that gives the wait up. */
+  wait(id: string, waiter: Waiter): () => void {
+    const scope = callScope();
+    if (this.#latest?.scope !== scope)
+      this.#latest = {
+        scope,
+        waits: new Waits(this.#connection, (body, request) => this.#find(body, request)),
+      };
+    return this.#latest.waits.add(id, waiter);
+  }
+
+  /** Resolves when every submit so far has its result. */
+  drain(): Promise<void> {
+    return this.#submits.drain();
+  }
+
+  /** A new cluster lists jobs only after its first election, so a list without them is retried like a request. */
+  async #isListed(): Promise<boolean> {
+    const { http, settings } = this.#connection;
+    for (let attempt = 1; ; attempt += 1) {
+      const has = await http.capabilities.hasNow('jobs');
+      if (has !== false || attempt >= settings.retryAttempts) return has === true;
+      await http.pause(
+        backoffMs(attempt, { baseMs: settings.retryDelayMillis, capMs: CHECK_PAUSE_MS_MAX }),
+      );
+    }
+  }
+
+  #sender<Result>(send: (texts: string[]) => Promise<Result[]>): Sender<Entry<Result>> {
+    const sendAll = (entries: readonly Entry<Result>[]): Promise<Result[]> =>
+      send(entries.map(({ text }) => text));
+    return scopedSender(
+      () =>
+        new Batcher<Result, Entry<Result>>(this.#connection.platform, sendAll, {
+          itemsMax: JOBS_MAX,
+        }),
+    );
+  }
+
+  async #submitAll(texts: readonly string[]): Promise<SubmitResult[]> {
+    const body = `{"jobs":[${texts.join(',')}]}`;
+    const request = { method: 'POST', body, isExpected: hasJobs } as const;
+    return (await this.send<{ jobs: SubmitResult[] }>(api`/jobs`, request)).jobs;
+  }
+
+  async #readAll(wanted: readonly string[]): Promise<(JobStatus | undefined)[]> {
+    const found = new Map<string, JobStatus | undefined>();
+    // A response ends early when its results are large.
+    for (let ids = [...new Set(wanted)]; ids.length > 0; ids = ids.filter((id) => !found.has(id))) {
+      const { jobs, missing } = await this.#find({ ids });
+      for (const job of jobs) found.set(job.id, job);
+      for (const id of missing) found.set(id, undefined);
+    }
+    return wanted.map((id) => found.get(id));
+  }
+
+  #find(body: object, request?: Partial<Request>): Promise<Found> {
+    return this.send(api`/jobs/read`, {
+      method: 'POST',
+      body: JSON.stringify(body),
+      isRead: true,
+      isExpected: hasJobs,
+      ...request,
+    });
+  }
+}
+
+function hasJobs(body: unknown): boolean {
+  return Array.isArray((body as Found | undefined)?.jobs);
+}
+
+function add<Result>(sender: Sender<Entry<Result>>, text: string): Promise<Result> {
+  return new Promise((resolve, reject) => {
+    sender.add({
+      text,
+      size: text.length,
+      count: 1,
+      resolve: (all, at) => resolve(all[at]!),
+      reject,
+    });
+  });
+}

@@ -1,0 +1,101 @@
+// The status of a job, and how it is read from the broker's responses.
+
+import type { Connection } from '../../core/connection.ts';
+import { QueenError } from '../../errors.ts';
+import { hasRoundedInteger, parsePayloadsWith } from '../../input/json-source.ts';
+
+/** The members of a response that hold the application's JSON. */
+const VALUE_NAME = /^"(?:progress|results?|payload)"$/;
+
+/** Every state, the open ones first. */
+export const JOB_STATES = [
+  'waiting',
+  'running',
+  'completed',
+  'failed',
+  'cancelled',
+  'purged',
+  'expired',
+  'erased',
+  'removed',
+] as const;
+
+/**
+ * Only `waiting` and `running` jobs have not ended. `failed`: its retries are used up, or a dependency was not completed.
+ * `purged`, `expired` and `erased`: a purge, retention or an erasure took its message. `removed`: its group will never
+ * get the message, for the reason in `error`.
+ */
+export type JobState = (typeof JOB_STATES)[number];
+
+/** What is known about a job. Times are by the broker's clock. */
+export interface JobStatus<Result = unknown> {
+  readonly id: string;
+  readonly state: JobState;
+  readonly queue: string;
+  /** Absent in a fan-out, as are the attempts and all times but `updatedAt`. */
+  readonly partition?: string | undefined;
+  /** Absent if the workers of any group may complete the job. */
+  readonly group?: string | undefined;
+  readonly key?: string | undefined;
+  /** What the handler reported last. In a fan-out, a `FanOutProgress`. */
+  readonly progress?: unknown;
+  /** What the handler returned. */
+  readonly result?: Result | undefined;
+  /** Why the latest attempt failed, or what became of the job's message. */
+  readonly error?: string | undefined;
+  readonly errorStack?: string | undefined;
+  /** Its deliveries, without those that were given back. */
+  readonly attempts?: number | undefined;
+  readonly dependsOn?: readonly string[] | undefined;
+  /** Why a waiting job is not in its partition yet. */
+  readonly waitingFor?: 'delay' | 'dependencies' | undefined;
+  readonly submittedAt?: string | undefined;
+  /** The end of its delay. */
+  readonly dueAt?: string | undefined;
+  readonly startedAt?: string | undefined;
+  readonly finishedAt?: string | undefined;
+  readonly updatedAt: string;
+  /** This and `headers` come only from `status({ payload: true })`, while the queue keeps the message. */
+  readonly payload?: unknown;
+  readonly headers?: Readonly<Record<string, string>> | undefined;
+}
+
+/** Whether a job in this state has yet to end. */
+export function isOpen(state: JobState | undefined): boolean {
+  return state === 'waiting' || state === 'running';
+}
+
+/** Makes the parser of responses. The client's `parseJson` gets only values with large integers, in the form of KV values. */
+export function responseParser({
+  settings: { parseJson },
+  log,
+}: Connection): (text: string) => unknown {
+  let hasWarned = false;
+  const read = (raw: string): unknown => {
+    if (!hasRoundedInteger(raw)) return JSON.parse(raw);
+    if (parseJson === JSON.parse && !hasWarned) {
+      hasWarned = true;
+      log(
+        'error',
+        'a job has an integer beyond 2^53, which is rounded: give the client a parseJson that keeps it',
+        {},
+      );
+    }
+    return (parseJson(`{"value":${raw}}`) as { value: unknown }).value;
+  };
+  return (text) =>
+    /[^"\w]\d{16}/.test(text) && hasRoundedInteger(text)
+      ? parsePayloadsWith(text, read, VALUE_NAME)
+      : JSON.parse(text);
+}
+
+/** The reason of an aborted signal. */
+export function jobCancelled(): QueenError {
+  return new QueenError('job_cancelled', 'the job was cancelled');
+}
+
+/** The error for an id without a record. */
+export function jobNotFound(id: string): QueenError {
+  const message = `there is no job "${id}": the id is wrong, or its record has expired`;
+  return new QueenError('job_not_found', message);
+}
