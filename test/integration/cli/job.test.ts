@@ -31,6 +31,26 @@ test('jobs are listed, shown and cancelled, and their texts cannot steer the ter
   expect(await json('job list --fan-outs')).toMatchObject([{ id: jobId, state: 'running' }]);
 });
 
+test('failed jobs are filtered, counted, shown with their stack and retried', async () => {
+  const { queen, run, json } = await startCli();
+  const { id } = await queen.queue('q').submit({ month: 5 }, { partition: 'a' });
+  await queen.ack(await queen.queue('q').pop(), 'dlq', { error: new Error('no paper\u001b[2J') });
+  for (const queue of ['q', 'other']) await queen.queue(queue).submit(1);
+  for (const filter of ['--state failed', '--queue q -p a'])
+    expect(await json(`job list ${filter}`)).toMatchObject([{ id, attempts: 1 }]);
+  expect((await run('job counts --queue q')).out).toMatch(/waiting: +1\n.*failed: +1\n/s);
+  const { out } = await run(`job get ${id} --payload`);
+  expect(out).toMatch(/Payload: +\{"month":5\}.*STACK\nError: no paper.*job\.test\.ts/s);
+  expect(out).not.toContain('\u001b');
+  expect(await json(`job retry ${id}`)).toEqual({ id, retried: true });
+  expect(await run(`job retry ${id}`)).toMatchObject({
+    code: 4,
+    error: expect.stringContaining('is waiting'),
+  });
+  for (const filter of ['--state done', '--fan-outs --queue q'])
+    expect((await run(`job list ${filter}`)).code).toBe(1);
+});
+
 test('large integers in results and progress are kept, or reported', async () => {
   const { broker, queen, run } = await startCli();
   const text = '{"id":9007199254740993}';

@@ -1,5 +1,8 @@
 // `queen-ts job`: submitted jobs and fan-outs.
 
+import type { JobListOptions, JobStatus } from '@queen-ts/client';
+import { JOB_STATES } from '@queen-ts/client/internal';
+import { Option } from 'commander';
 import type { Command } from 'commander';
 import { confirm, withYes } from '../conventions/confirm.ts';
 import type { ConfirmOptions } from '../conventions/confirm.ts';
@@ -13,20 +16,36 @@ import { parseCount, parseName } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
 import { shortTime } from './message-columns.ts';
 
-const ID = 'fe408a7c31d2-7b1e-9c44-5d0a83f60001';
+const ID = 'fe408a7c31d2k3v9b07qe001';
 
 /** Adds the commands. */
 export function addJob(program: Command, context: CliContext): void {
-  const job = program.command('job').alias('jobs').description('list, show and cancel jobs');
+  const job = program
+    .command('job')
+    .alias('jobs')
+    .description('list, count, show, retry and cancel jobs');
+  addLists(job, context);
+  addGet(job, context);
+  addChanges(job, context);
+}
 
-  withExamples(brokerCommand(job, 'list', 'list jobs, newest first'), ['queen-ts job list'])
+function addLists(job: Command, context: CliContext): void {
+  withExamples(brokerCommand(job, 'list', 'list jobs, newest first'), [
+    'queen-ts job list --queue reports --state failed',
+  ])
+    .option('--queue <queue>', 'only in this queue', parseName)
+    .addOption(new Option('--state <state>', 'only in this state').choices(JOB_STATES))
+    .option('-p, --partition <name>', 'only in this partition', parseName)
     .option('--fan-outs', 'list fan-outs instead')
     .option('-n, --limit <count>', 'most rows', parseCount, 100)
-    .action((options: ConnectionOptions & { limit: number; fanOuts?: boolean }) =>
+    .action((options: ConnectionOptions & JobListOptions & { limit: number }) =>
       withBroker(context, options, ({ queen, out }) =>
         printPages(context, out, {
           limit: options.limit,
-          read: (limit, after) => queen.listJobs({ limit, after, fanOuts: options.fanOuts }),
+          read: (limit, after) => {
+            const { queue, state, partition, fanOuts } = options;
+            return queen.listJobs({ queue, state, partition, fanOuts, limit, after });
+          },
           none: options.fanOuts ? 'No fan-outs.' : 'No jobs.',
           columns: [
             { header: 'ID', value: (row) => row.id },
@@ -34,27 +53,71 @@ export function addJob(program: Command, context: CliContext): void {
             { header: 'STATE', value: (row) => row.state },
             { header: 'UPDATED', value: (row) => shortTime(row.updatedAt) },
             { header: 'PROGRESS', value: (row) => jsonOf(row.progress), isElastic: true },
+            { header: 'ATTEMPTS', value: (row) => row.attempts },
+            { header: 'ERROR', value: (row) => row.error, isElastic: true },
           ],
         }),
       ),
     );
 
+  withExamples(brokerCommand(job, 'counts', 'count jobs by state'), [
+    'queen-ts job counts --queue reports',
+  ])
+    .option('--queue <queue>', 'only in this queue', parseName)
+    .action((options: ConnectionOptions & { queue?: string }) =>
+      withBroker(context, options, async ({ queen, out }) => {
+        const counts = await queen.countJobs({ queue: options.queue });
+        out.record(
+          counts,
+          JOB_STATES.map((state) => [state, counts[state]]),
+        );
+      }),
+    );
+}
+
+function addGet(job: Command, context: CliContext): void {
   withExamples(brokerCommand(job, 'get', 'show a job with its result'), [`queen-ts job get ${ID}`])
     .argument('<id>', 'the id of the job', parseName)
-    .action((id: string, options: ConnectionOptions) =>
+    .option('--payload', 'also show its payload')
+    .action((id: string, options: ConnectionOptions & { payload?: boolean }) =>
       withBroker(context, options, async ({ queen, out }) => {
-        const status = await queen.job(id).status();
+        const status = await queen.job(id).status({ payload: options.payload });
         out.record(status, [
           ['Id', status.id],
           ['State', status.state],
           ['Queue', status.queue],
           ['Partition', status.partition],
           ['Group', status.group],
+          ['Key', status.key],
+          ['Waiting for', status.waitingFor],
+          ['Depends on', status.dependsOn?.join(', ')],
+          ['Attempts', status.attempts],
+          ['Submitted', status.submittedAt],
+          ['Due', status.dueAt],
+          ['Started', status.startedAt],
+          ['Finished', status.finishedAt],
           ['Updated', status.updatedAt],
+          ['Payload', jsonOf(status.payload)],
           ['Progress', jsonOf(status.progress)],
           ['Result', jsonOf(status.result)],
           ['Error', status.error],
         ]);
+        out.section(status.errorStack?.split('\n') ?? [], [
+          { header: 'STACK', value: (line) => line },
+        ]);
+      }),
+    );
+}
+
+function addChanges(job: Command, context: CliContext): void {
+  withExamples(brokerCommand(job, 'retry', 'run a failed job again'), [`queen-ts job retry ${ID}`])
+    .argument('<id>', 'the id of the job', parseName)
+    .action((id: string, options: ConnectionOptions) =>
+      withBroker(context, options, async ({ queen, out }) => {
+        const handle = queen.job(id);
+        if (await handle.retry())
+          return out.result({ id, retried: true }, `Retried the job ${id}.`);
+        throw new CliError(whyNoRetry(await handle.status()), EXIT.NOTHING);
       }),
     );
 
@@ -73,6 +136,12 @@ export function addJob(program: Command, context: CliContext): void {
         throw new CliError(`the job has already ended as ${state}`, EXIT.NOTHING);
       }),
     );
+}
+
+function whyNoRetry({ state }: JobStatus): string {
+  return state === 'failed'
+    ? 'the job has no dead letter to replay: submit it again'
+    : `the job is ${state}, and only a failed one can be retried`;
 }
 
 function jsonOf(value: unknown): string | undefined {
