@@ -9,6 +9,7 @@ import './styles/layout.css';
 import './styles/controls.css';
 import './styles/content.css';
 import './styles/timeline.css';
+import './styles/jobs.css';
 
 followTheme();
 createRoot(document.querySelector('#root')!).render(<App />);

@@ -14,6 +14,7 @@ import { findCases } from './cases/find.ts';
 import { flowControlCases } from './cases/flow-control.ts';
 import { frameCases } from './cases/frame.ts';
 import { groupCases } from './cases/groups.ts';
+import { jobCases } from './cases/jobs.ts';
 import { kafkaCases } from './cases/kafka.ts';
 import { overviewCases, startBacklog } from './cases/overview.ts';
 import { partitionCases } from './cases/partition.ts';
@@ -45,6 +46,7 @@ describe('on three nodes', () => {
   describe('limits, pauses, repair and purge', () => flowControlCases(scene));
   describe('dead letters', () => deadLetterCases(scene));
   describe('finding and changing', () => findCases(scene));
+  describe('jobs', () => jobCases(scene));
   describe('state', () => stateCases(scene));
   describe('headers and traces', () => traceCases(scene));
   describe('the overview', () => overviewCases(scene));

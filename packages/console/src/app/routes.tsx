@@ -14,7 +14,7 @@ import { PartitionPage } from '../pages/partition/partition-page.tsx';
 import { PushAction } from '../pages/queues/push-action.tsx';
 import { QueuePage } from '../pages/queues/queue-page.tsx';
 import { QueuesPage } from '../pages/queues/queues-page.tsx';
-import { JobsPage } from '../pages/state/jobs-page.tsx';
+import { JobsPage } from '../pages/jobs/jobs-page.tsx';
 import { KvNamespacePage, KvNamespacesPage } from '../pages/state/kv-pages.tsx';
 import { LocksPage } from '../pages/state/locks-page.tsx';
 import { SchedulesPage } from '../pages/state/schedules-page.tsx';

@@ -75,8 +75,13 @@ export function Choices<Value extends string>(props: {
 }
 
 /** Edits the parameter `param` of the address as the person types, and returns to the first page. */
-export function Search(props: { readonly label: string; readonly param?: string }): ReactNode {
-  const { label, param = 'search' } = props;
+export function Search(props: {
+  readonly label: string;
+  readonly param?: string;
+  readonly suggestions?: readonly string[] | undefined;
+}): ReactNode {
+  const { label, param = 'search', suggestions } = props;
+  const listId = useId();
   const applied = useAddress().params[param] ?? '';
   const [draft, setDraft] = useState<string>();
   const timer = useRef(0);
@@ -99,9 +104,17 @@ export function Search(props: { readonly label: string; readonly param?: string 
         className="input"
         aria-label={label}
         placeholder={label}
+        list={suggestions && listId}
         value={draft ?? applied}
         onChange={(event) => change(event.target.value)}
       />
+      {suggestions && (
+        <datalist id={listId}>
+          {suggestions.map((it) => (
+            <option key={it} value={it} />
+          ))}
+        </datalist>
+      )}
     </div>
   );
 }

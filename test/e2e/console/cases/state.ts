@@ -37,36 +37,6 @@ export function stateCases(scene: () => Scene): void {
     expect(await kv.get('carts', key)).toMatchObject({ found: false });
   });
 
-  test('shows jobs with their results, and cancels one', async () => {
-    const claims = { role: 'read-write', tenant: 'jobs' };
-    const queue = () => scene().connect(claims).queue(hostile('reports'));
-    const done = await queue().submit(1);
-    await queue()
-      .limit(1)
-      .each()
-      .consume((_, { progress }) => {
-        progress(hostile('half'));
-        return hostile('result');
-      });
-    const open = await queue().submit(2);
-    const page = await scene().open(at('jobs'), { token: tokenOf(claims) });
-    await expectText(rowsOf(page, 'Jobs'), /reports<script>.* waiting .* completed "half<script>/);
-    await confirm(await openDialog(page, 'Cancel job'), 'Cancel job', 'Cancelled the job');
-    expect(await open.status()).toMatchObject({ state: 'cancelled' });
-    await link(page, done.id).click();
-    await expectText(page.getByRole('main'), '"result": "result<script>');
-
-    const reader = scene().connect({ ...claims, role: 'read-only' });
-    const ends = [done, open].map(({ id }) =>
-      reader
-        .job(id)
-        .result()
-        .catch(({ code }) => code),
-    );
-    expect(await Promise.all(ends)).toEqual([hostile('result'), 'job_cancelled']);
-    await expect(scene().queen.job(done.id).status()).rejects.toThrow('there is no job');
-  });
-
   test('lists the holders of locks, and releases one that has renewed since', async () => {
     const { locks } = scene().queen;
     const [name, owner, ttlSeconds] = ['report<script>alert(1)</script>', hostile('worker'), 3600];

@@ -1,0 +1,123 @@
+// Jobs by state, queue and partition; or the fan-outs; or the job with an id.
+
+import type { JobListOptions, JobPage } from '@queen-ts/client';
+import { JOB_STATES } from '@queen-ts/client/internal';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
+import type { ReactNode } from 'react';
+import { links } from '../../app/links.ts';
+import { hrefWith, useAddress } from '../../app/location.ts';
+import { queen } from '../../broker/client.ts';
+import { useQueues } from '../../broker/queries.ts';
+import { formatCompact, formatCount, plural } from '../../text/format.ts';
+import { Search } from '../../ui/fields.tsx';
+import { Card, Page } from '../../ui/page.tsx';
+import { Empty, Loaded } from '../../ui/states.tsx';
+import { CursorPager, PAGE_SIZE } from '../../ui/table.tsx';
+import { SwitchNotice } from '../state/switch-notice.tsx';
+import { findJob, JobDrawer } from './job-drawer.tsx';
+import { JobTable } from './job-table.tsx';
+import { TONES } from './job-values.tsx';
+
+const CODE = `const job = await queen.queue('reports').submit({ month: 5 });`;
+const FAN_OUT_CODE = `await queen.queue('pages').submitFanOut([1, 2, 3]);`;
+
+/** These have a count only while there are such jobs. */
+const RARE_STATES = new Set(['purged', 'expired', 'erased', 'removed']);
+
+/** The page. */
+export function JobsPage(): ReactNode {
+  const { params } = useAddress();
+  const { id, job, after, show, queue } = params;
+  const state = JOB_STATES.find((it) => it === params['state']);
+  const fanOuts = show === 'fan-outs';
+  const filter = fanOuts ? { fanOuts } : { queue, state, partition: params['partition'] };
+  const noun = fanOuts ? 'fan-out' : 'job';
+  const queryKey = ['jobs', id, after, filter];
+  const list = useQuery({
+    queryKey,
+    queryFn: () =>
+      id ? pageOf(id.trim()) : queen.listJobs({ ...filter, after, limit: PAGE_SIZE }),
+    placeholderData: keepPreviousData,
+  });
+  const other = (
+    <a className="button" href={links.jobs(fanOuts ? {} : { show: 'fan-outs' })}>
+      {fanOuts ? 'Show jobs' : 'Show fan-outs'}
+    </a>
+  );
+  return (
+    <Page title={fanOuts ? 'Fan-outs' : 'Jobs'} actions={other}>
+      {fanOuts ? <SwitchNotice of="kvEnabled" /> : <Counts {...filter} />}
+      <Card>
+        <div className="card-body row job-filters">
+          {!fanOuts && <QueueFilter queue={queue} />}
+          {!fanOuts && <Search label="Partition" param="partition" />}
+          <Search label="Job id" param="id" />
+        </div>
+        <Loaded query={list}>
+          {({ rows, nextAfter }) => (
+            <>
+              {rows.length > 0 ? (
+                <JobTable key={JSON.stringify(queryKey)} rows={rows} nowMs={list.dataUpdatedAt} />
+              ) : id || after || queue || state || filter.partition ? (
+                <Empty title={`No ${noun} matches`}>
+                  A {noun} is listed until its record expires.
+                </Empty>
+              ) : (
+                <Empty title={`There are no ${noun}s`} code={fanOuts ? FAN_OUT_CODE : CODE} />
+              )}
+              {!id && <CursorPager summary={plural(rows.length, noun)} next={nextAfter} />}
+            </>
+          )}
+        </Loaded>
+      </Card>
+      {job && <JobDrawer key={job} id={job} />}
+    </Page>
+  );
+}
+
+async function pageOf(id: string): Promise<JobPage> {
+  const job = await findJob(id);
+  return { rows: job ? [job] : [], nextAfter: null };
+}
+
+function QueueFilter({ queue }: Pick<JobListOptions, 'queue'>): ReactNode {
+  const { data } = useQueues({ search: queue, limit: PAGE_SIZE });
+  return <Search label="Queue" param="queue" suggestions={data?.queues.map(({ name }) => name)} />;
+}
+
+function Counts({ queue, partition, state: current }: JobListOptions): ReactNode {
+  const { data: counts } = useQuery({
+    queryKey: ['job-counts', queue],
+    queryFn: () => queen.countJobs({ queue }),
+    placeholderData: keepPreviousData,
+  });
+  const states = JOB_STATES.filter((it) => !RARE_STATES.has(it) || it === current || counts?.[it]);
+  const total = counts && Object.values(counts).reduce((sum, count) => sum + count, 0);
+  return (
+    <>
+      <nav className="job-counts" aria-label="States">
+        {[undefined, ...states].map((state) => {
+          const count = state ? counts?.[state] : total;
+          return (
+            <a
+              key={state ?? 'all'}
+              className="card"
+              href={hrefWith({ state, id: undefined, after: undefined })}
+              aria-current={state === current || undefined}
+            >
+              {state ?? 'all'}
+              <strong>
+                <span className={state && count ? `toned ${TONES[state]}` : undefined}>
+                  {count === undefined
+                    ? '–'
+                    : (count < 100_000 ? formatCount : formatCompact)(count)}
+                </span>
+              </strong>
+            </a>
+          );
+        })}
+      </nav>
+      {partition && <small>The counts are those of all partitions.</small>}
+    </>
+  );
+}

@@ -1,0 +1,91 @@
+// The Jobs page.
+
+import { expect, test } from 'vitest';
+import { button, confirm, expectText, link, openDialog, rowsOf, WAIT_MS } from '../browser.ts';
+import { at, hostile, tokenOf } from '../scene.ts';
+import type { Scene } from '../scene.ts';
+
+const POLL = { timeout: WAIT_MS };
+
+/** Declares the tests. */
+export function jobCases(scene: () => Scene): void {
+  test('shows jobs with their results, and cancels one', async () => {
+    const claims = { role: 'read-write', tenant: 'jobs' };
+    const queue = () => scene().connect(claims).queue(hostile('reports'));
+    const done = await queue().submit(1);
+    await queue()
+      .limit(1)
+      .each()
+      .consume((_, { progress }) => {
+        progress(hostile('half'));
+        return hostile('result');
+      });
+    const open = await queue().submit(2);
+    const page = await scene().open(at('jobs'), { token: tokenOf(claims) });
+    await expectText(
+      rowsOf(page, 'Jobs'),
+      /reports<script>.* waiting .* completed "result<script>/,
+    );
+    await confirm(await openDialog(page, 'Cancel job'), 'Cancel job', 'Cancelled the job');
+    expect(await open.status()).toMatchObject({ state: 'cancelled' });
+    await link(page, done.id).click();
+    await expectText(page.getByRole('dialog'), /"half<script>.* Result "result<script>/);
+
+    const reader = scene().connect({ ...claims, role: 'read-only' });
+    const ends = [done, open].map(({ id }) =>
+      reader
+        .job(id)
+        .result()
+        .catch(({ code }) => code),
+    );
+    expect(await Promise.all(ends)).toEqual([hostile('result'), 'job_cancelled']);
+    await expect(scene().queen.job(done.id).status()).rejects.toThrow('there is no job');
+  });
+
+  test('filters jobs on a phone, follows a dependency to its stack, and retries and cancels a selection', async () => {
+    const claims = { role: 'read-write', tenant: 'failing-jobs' };
+    const queen = scene().connect({ ...claims, role: 'admin' });
+    const queue = () => queen.queue('reports');
+    await queue().config({ retryLimit: 0 }).create();
+    const first = await queue().submit(hostile('payload'), { partition: 'a' });
+    await queue().submit(2, { partition: 'b' });
+    const mail = await queen.queue('mails').submit(3, { dependsOn: [first] });
+    await queue()
+      .limit(2)
+      .each()
+      .consume(function render(_, { progress }) {
+        progress(0.4);
+        throw new Error(hostile('no paper'));
+      });
+    const viewport = { width: 390, height: 800 };
+    const page = await scene().open(at('jobs'), { token: tokenOf(claims), viewport });
+    const [states, drawer] = [page.getByLabel('States'), page.locator('dialog.drawer')];
+    await expectText(states, 'All 3 Waiting 0 Running 0 Completed 0 Failed 3');
+    await link(page, mail.id).click();
+    await link(drawer, first.id).click();
+    await expectText(
+      drawer,
+      /no paper<script>.* 40% Attempts 1 .* Duration .*"payload<script>.* Stack .* at .*render/,
+    );
+    await button(drawer, 'Close').click();
+    expect(
+      await page.locator('.table-scroll').evaluate((it) => it.scrollWidth - it.clientWidth),
+    ).toBe(0);
+
+    await page.getByLabel('Select this page').click();
+    await confirm(
+      await openDialog(page, 'Retry 3 jobs'),
+      'Retry 3 jobs',
+      'Retried 2 jobs. 1 job had no dead letter',
+    );
+    await link(states, 'waiting 2').click();
+    await expect.poll(() => rowsOf(page, 'Jobs').count(), POLL).toBe(2);
+    await page.getByLabel('Queue', { exact: true }).fill('reports');
+    await expectText(states, 'All 2 Waiting 2');
+    await page.getByLabel('Partition').fill('a');
+    await expect.poll(() => rowsOf(page, 'Jobs').count(), POLL).toBe(1);
+    await page.getByLabel(`Select ${first.id}`).click();
+    await confirm(await openDialog(page, 'Cancel 1 job'), 'Cancel 1 job', first.id);
+    expect(await queen.countJobs()).toMatchObject({ waiting: 1, cancelled: 1, failed: 1 });
+  });
+}
