@@ -20,6 +20,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   feed: () => import('./benchmarks/feed.ts'),
   gate: () => import('./benchmarks/gate.ts'),
   hot: () => import('./benchmarks/hot.ts'),
+  jobs: () => import('./benchmarks/jobs.ts'),
   kafka: () => import('./benchmarks/kafka.ts'),
   latency: () => import('./benchmarks/latency.ts'),
   outbox: () => import('./benchmarks/outbox.ts'),

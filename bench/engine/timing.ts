@@ -50,3 +50,10 @@ export function residentBytes(): number {
   }
   return process.memoryUsage.rss();
 }
+
+/** Bytes after forced collections. `live` is the heap and the buffers. */
+export function memoryInUse(): { resident: number; live: number } {
+  const resident = residentBytes();
+  const { heapUsed, arrayBuffers } = process.memoryUsage();
+  return { resident, live: heapUsed + arrayBuffers };
+}

@@ -5,6 +5,7 @@ import { claimAck } from './claim-ack.ts';
 import { entityPopAck } from './entity-pop-ack.ts';
 import { firstContact } from './first-contact.ts';
 import { fullGc } from './full-gc.ts';
+import { jobRecords } from './job-records.ts';
 import { kvRows } from './kv-rows.ts';
 import { dedupMemory, partitionMemory, queueMemory, retainedMemory } from './memory.ts';
 import { partitionCreation } from './partition-creation.ts';
@@ -35,5 +36,6 @@ export const SCENARIOS: Record<string, Scenario> = {
   'wildcard-claim': { run: wildcardClaim },
   'full-gc': { run: fullGc },
   'kv-rows': { run: kvRows, semiSpaceMib: 8 },
+  'job-records': { run: jobRecords, semiSpaceMib: 8 },
   reads: { run: reads },
 };

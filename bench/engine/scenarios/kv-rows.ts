@@ -5,14 +5,14 @@ import { atMost } from '../../runner/figure.ts';
 import type { Values } from '../../runner/figure.ts';
 import { times } from '../../runner/timing.ts';
 import { Leader } from '../leader.ts';
-import { residentBytes, StallMeter } from '../timing.ts';
+import { memoryInUse, StallMeter } from '../timing.ts';
 
 const PUTS_PER_CYCLE = 250;
 
 /** Writes `count` small rows with a TTL, in scattered order. */
 export function kvRows(count: number): Values {
   const leader = new Leader();
-  const before = memory();
+  const before = memoryInUse();
   let payloadBytes = 0;
   for (let from = 0; from < count; from += PUTS_PER_CYCLE) {
     const ops = times(Math.min(PUTS_PER_CYCLE, count - from), (i): KvOp => {
@@ -33,7 +33,7 @@ export function kvRows(count: number): Values {
     const [outcome] = leader.run([{ kind: 'kv', ops }], 1);
     if (outcome?.kind !== 'kv') throw new Error(`the puts returned ${JSON.stringify(outcome)}`);
   }
-  const after = memory();
+  const after = memoryInUse();
   const beyond = (kind: keyof typeof after): number =>
     (after[kind] - before[kind] - payloadBytes) / count;
   return {
@@ -50,10 +50,4 @@ function longestStepMs({ engine }: Leader): number {
   while (steps.time(() => pieces.next()).done !== true);
   frozen.release();
   return steps.wallMs;
-}
-
-function memory(): { resident: number; live: number } {
-  const resident = residentBytes();
-  const { heapUsed, arrayBuffers } = process.memoryUsage();
-  return { resident, live: heapUsed + arrayBuffers };
 }

@@ -1,0 +1,176 @@
+// What jobs cost: their rate beside BullMQ's with both brokers syncing every write, the time to a result, waiting
+// calls, and the memory of records. One process holds the callers and the worker.
+
+import { join } from 'node:path';
+import { setTimeout as delay } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
+import type * as Sdk from '@queen-ts/client';
+import { Queue, QueueEvents, Worker } from 'bullmq';
+import { measureScenario } from '../engine/scenario-process.ts';
+import { someOf, whole } from '../options.ts';
+import { NotInstalled, startRedis } from '../peers/programs.ts';
+import { cpuMeter } from '../probes/node-use.ts';
+import { defineBenchmark } from '../runner/benchmark.ts';
+import { atLeast, atMost } from '../runner/figure.ts';
+import type { Values } from '../runner/figure.ts';
+import type { Measure } from '../runner/run.ts';
+import type { Server, Stage } from '../runner/stage.ts';
+import { median, percentile } from '../runner/statistics.ts';
+import { inParallel, timed, timeIsUp } from '../runner/timing.ts';
+
+const RATE = 'jobs with results (1/s)';
+const FILLING = 'x'.repeat(230);
+
+/** Both brokers keep a result for this long, so that neither fills its memory. */
+const KEEP_SECONDS = 30;
+
+interface Data {
+  readonly n: number;
+  readonly filling: string;
+}
+
+/** Submits a job, and resolves with its result. */
+type Call = (data: Data) => Promise<unknown>;
+
+type Start = (stage: Stage, concurrency: number) => Promise<Call>;
+
+export const benchmark = defineBenchmark({
+  what: 'jobs with stored results beside BullMQ, their latency, waits and memory',
+  options: {
+    only: someOf(['queen', 'bullmq', 'latency', 'waits', 'memory']),
+    callers: whole(1000, 'jobs that are open at once'),
+    concurrency: whole(100, 'handlers of the worker'),
+    seconds: whole(5, 'length of each measurement'),
+    waits: whole(10_000, 'calls of result() that wait'),
+    records: whole(200_000, 'records whose memory is measured'),
+  },
+  quick: '--seconds=1 --callers=200 --waits=100 --records=1000',
+  measure: async (run, { only, callers, concurrency, seconds, warmupSeconds, waits, records }) => {
+    const rate = async (stage: Stage, start: Start): Promise<Values> => {
+      const call = await start(stage, concurrency);
+      if (warmupSeconds > 0) await load(call, callers, warmupSeconds);
+      return load(call, callers, seconds);
+    };
+    const parts: Record<(typeof only)[number], Measure> = {
+      queen: (stage) => rate(stage, startQueen),
+      bullmq: async (stage) =>
+        stage.isOwnBuild ? rate(stage, startBullMq).catch(unlessNotInstalled) : undefined,
+      latency: (stage) => latency(stage, seconds),
+      waits: (stage) => waiting(stage, waits, seconds),
+      memory: async (stage) =>
+        stage.isOwnBuild ? measureScenario('job-records', records) : undefined,
+    };
+    await run.fresh(Object.fromEntries(only.map((key) => [key, parts[key]])));
+    run.ratio(RATE, ['queen', 'bullmq'], atLeast(1.5));
+  },
+});
+
+function unlessNotInstalled(error: unknown): undefined {
+  if (!(error instanceof NotInstalled)) throw error;
+  console.log(error.message);
+}
+
+/** Jobs and pushes take turns. Each follows a pause, in which the wait reaches the node. The first half is the warm-up. */
+async function latency(stage: Stage, seconds: number): Promise<Values> {
+  const { queen, queue } = await connect(stage, await stage.node());
+  const data = { n: 0, filling: FILLING };
+  const samples: [resultMs: number, pushMs: number][] = [];
+  void queue()
+    .each()
+    .consume(() => delay(2).then(() => performance.now()));
+  for (const isOver = timeIsUp(2 * seconds); !isOver();) {
+    const returnedAtMs = await (await queue().submit<number>(data)).result();
+    const resultMs = performance.now() - returnedAtMs;
+    await delay(2);
+    samples.push([resultMs, await timed(() => queen.queue('plain').send(data))]);
+  }
+  const p50 = (at: 0 | 1): number => median(samples.slice(samples.length >> 1).map((it) => it[at]));
+  return {
+    'return to result p50 (ms)': p50(0),
+    'push p50 (ms)': p50(1),
+    'return to result ÷ push, p50': [p50(0) / p50(1), atMost(2)],
+  };
+}
+
+/** Two nodes hold as many jobs, and are measured at the same time. Only those of the first are waited for. */
+async function waiting(stage: Stage, count: number, seconds: number): Promise<Values> {
+  const nodes = [await stage.node(), await stage.node()];
+  const [waited] = await inParallel(2, async (i) => {
+    const { queue } = await connect(stage, nodes[i]!);
+    return { queue, jobs: await inParallel(count, (n) => queue().submit({ n, filling: FILLING })) };
+  });
+  const results = Promise.allSettled(waited!.jobs.map((job) => job.result()));
+  await delay(seconds * 400);
+  const meters = nodes.map((node) => cpuMeter([node]));
+  await delay(seconds * 2000);
+  const [busy, idle] = meters.map((cpuUs) => cpuUs() / (seconds * 2e4));
+  void waited!
+    .queue()
+    .concurrency(100)
+    .each()
+    .consume(({ data }) => data.n);
+  if ((await results).some((it, n) => it.status === 'rejected' || it.value !== n))
+    throw new Error('a wait did not get its result');
+  return { 'CPU of an idle node (%)': idle!, 'CPU above that (%)': [busy! - idle!, atMost(3)] };
+}
+
+async function load(call: Call, callers: number, seconds: number): Promise<Values> {
+  const [isOver, latenciesMs] = [timeIsUp(seconds), [] as number[]];
+  let next = 0;
+  const loop = async (): Promise<void> => {
+    while (!isOver()) {
+      const [n, startMs] = [next++, performance.now()];
+      const result = await call({ n, filling: FILLING });
+      if (result !== n + 1) throw new Error(`job ${n} has the result ${String(result)}`);
+      latenciesMs.push(performance.now() - startMs);
+    }
+  };
+  const elapsedMs = await timed(() => inParallel(callers, loop));
+  return {
+    [RATE]: (latenciesMs.length * 1000) / elapsedMs,
+    'submit to result p50 (ms)': percentile(latenciesMs, 50),
+    'submit to result p99 (ms)': percentile(latenciesMs, 99),
+  };
+}
+
+/** In pop mode each job is delivered by itself, as in BullMQ. */
+async function connect(
+  stage: Stage,
+  { url }: Server,
+): Promise<{ queen: Sdk.Queen; queue: () => Sdk.QueueBuilder<Data> }> {
+  const module = pathToFileURL(join(stage.checkout, 'packages/client/dist/node.js'));
+  const { Queen } = (await import(module.href)) as typeof Sdk;
+  const queen = new Queen({ url, handleSignals: false });
+  stage.defer(() => queen.close());
+  const queue = (): Sdk.QueueBuilder<Data> => queen.queue<Data>('jobs').group('workers');
+  await queue().create();
+  await queue().setMode('pop');
+  return { queen, queue };
+}
+
+async function startQueen(stage: Stage, concurrency: number): Promise<Call> {
+  const { queue } = await connect(stage, await stage.node());
+  void queue()
+    .concurrency(concurrency)
+    .each()
+    .consume(({ data }) => data.n + 1);
+  return async (data) => (await queue().submit(data, { keep: `${KEEP_SECONDS}s` })).result();
+}
+
+async function startBullMq(stage: Stage, concurrency: number): Promise<Call> {
+  const connection = { host: '127.0.0.1', port: (await startRedis(stage)).port };
+  const queue = new Queue<Data>('jobs', { connection });
+  const events = new QueueEvents('jobs', { connection });
+  const worker = new Worker<Data>('jobs', async ({ data }) => data.n + 1, {
+    connection,
+    concurrency,
+  });
+  // Each wait adds listeners.
+  for (const emitter of [queue, events]) emitter.setMaxListeners(0);
+  for (const client of [queue, events, worker]) {
+    stage.defer(() => client.close());
+    await client.waitUntilReady();
+  }
+  const options = { removeOnComplete: { age: KEEP_SECONDS } };
+  return async (data) => (await queue.add('j', data, options)).waitUntilFinished(events);
+}
