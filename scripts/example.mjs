@@ -5,8 +5,8 @@ import { prepareAndRun } from './prepare.mjs';
 
 const names = readdirSync(new URL('../examples', import.meta.url), { recursive: true })
   .map((file) => file.replaceAll('\\', '/'))
-  // A folder is run through its main.ts or its tests.
-  .filter((file) => /^[^/]+\.ts$|\/main\.ts$|-test\.ts$/.test(file))
+  // A folder is run through its main.ts, its worker.ts or its tests.
+  .filter((file) => /^[^/]+\.ts$|\/(main|worker)\.ts$|-test\.ts$/.test(file))
   .map((file) => file.slice(0, -'.ts'.length));
 const [name, ...rest] = process.argv.slice(2);
 

@@ -220,6 +220,41 @@ test('a queue that refuses thousands of partitions does not hold up another', as
   expect((await outbox.status(pool)).refused).toBeLessThan(2500);
 });
 
+test('jobs keep their ids, their options and their order among messages, also without responses', async () => {
+  const { relay, connect, left, stored, pool, queen } = await start();
+  const client = await connect();
+  const ids: string[] = [];
+  for (const i of [0, 2, 4]) {
+    ids.push(
+      (await outbox.submit(client, 'q', i, { partition: 'a', group: 'g', headers: { a: 'b' } })).id,
+    );
+    await outbox.send(client, 'q', i + 1, { partition: 'a' });
+  }
+  const last = await outbox.submit(client, 'other', 0, { dependsOn: ids });
+  const delayed = await outbox.submit(client, 'other', 0, { delay: '1h' });
+  await pool.query(`INSERT INTO queen_outbox (queue, partition, payload, transaction_id, job)
+    VALUES ('q', 'a', '6', 't', '{}'), ('q', 'a', '6', 't', '{}')`);
+  await expect(outbox.sent(pool, last.id, { timeout: '20ms' })).rejects.toThrow(
+    'still in the outbox',
+  );
+  await relay((forward) => forward().then(() => Promise.reject(new Error('lost'))));
+  await outbox.sent(pool, last.id);
+  expect(await queen.job(last.id).status()).toMatchObject({ dependsOn: ids });
+  await left();
+  expect(await queen.job(delayed.id).status()).toMatchObject({ waitingFor: 'delay' });
+  expect(await queen.job(ids[0]!).status()).toMatchObject({ state: 'waiting', group: 'g' });
+  expect(await stored()).toEqual(range(7));
+});
+
+test('a job that the broker cannot take is refused, and stays', async () => {
+  const { relay, connect, add, left, pool } = await start();
+  const { id } = await outbox.submit(await connect(), 'q', 0, { dependsOn: ['unknown'] });
+  await add('a', 0);
+  await relay();
+  await left(1);
+  await expect(outbox.sent(pool, id, { timeout: '1ms' })).rejects.toThrow('job_not_found');
+});
+
 test('a batch of large rows is bounded', async () => {
   const { relay, add, left } = await start();
   await add('a', ...Array(3).fill('x'.repeat(5 << 20)));

@@ -67,7 +67,13 @@ it("hello is the README's program, which the test of the guides runs", () => {
 });
 
 it('has a test and a command in the README for every example', () => {
-  const names = ['hello', ...Object.keys({ ...OUTPUTS, ...TEST_COUNTS })];
+  // The chat has a test file of its own.
+  const names = [
+    'hello',
+    'chat/main',
+    'chat/worker',
+    ...Object.keys({ ...OUTPUTS, ...TEST_COUNTS }),
+  ];
   const files = readdirSync(join(ROOT, 'examples')).filter((file) => file !== 'README.md');
   const entries = names.map((name) => `${name}.ts`.split('/')[0]);
   expect(new Set(files)).toEqual(new Set(entries));

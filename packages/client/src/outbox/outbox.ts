@@ -2,8 +2,12 @@
 
 import { Telemetry, withTraceContext } from '../core/telemetry.ts';
 import type { OpenTelemetryApi } from '../core/telemetry.ts';
-import { invalidArgument } from '../errors.ts';
-import { knownKeys, nonEmpty } from '../input/arguments.ts';
+import { invalidArgument, QueenError } from '../errors.ts';
+import { encodeJob } from '../features/jobs/submit.ts';
+import type { SubmitOptions } from '../features/jobs/submit.ts';
+import { durationMs, knownKeys, nonEmpty } from '../input/arguments.ts';
+import { mintJobId } from '../platform/ids.ts';
+import { backoffMs, SYSTEM_TIMERS } from '../platform/time.ts';
 import { encodePayload, readItem } from '../produce/items.ts';
 import type { SendOptions } from '../produce/push-types.ts';
 import { withDatabase } from './postgres.ts';
@@ -17,6 +21,10 @@ import type { Database, Table } from './table.ts';
 /** PostgreSQL's text cannot hold NUL, and the driver would replace an unpaired surrogate in silence. */
 const UNSTORABLE = /[\0\p{Surrogate}]/u;
 
+const SENT_POLL = { baseMs: 5, capMs: 500 };
+
+const SUBMIT_OPTIONS = ['partition', 'headers', 'group', 'delay', 'dependsOn', 'ttl', 'keep'];
+
 export interface OutboxOptions {
   /** A name or `schema.name`. Default: `queen_outbox`. */
   readonly table?: string | undefined;
@@ -25,6 +33,12 @@ export interface OutboxOptions {
 }
 
 export type OutboxSendOptions = Pick<SendOptions, 'partition' | 'headers' | 'transactionId'>;
+
+/** `key` and `transactionId` are missing, because with them the broker might choose another job than the id names. */
+export interface OutboxSubmitOptions extends Omit<SubmitOptions, 'key' | 'transactionId'> {
+  /** The group whose workers run the job, if several read the queue. */
+  readonly group?: string | undefined;
+}
 
 /**
  * A table of messages that reach the broker if their PostgreSQL transaction commits.
@@ -64,6 +78,47 @@ export class Outbox {
   ): Promise<{ readonly transactionId: string }> {
     checkOptions('send()', options, ['partition', 'headers', 'transactionId']);
     return { transactionId: await this.#insert(connection, queue, { ...options, payload }) };
+  }
+
+  /** Like {@link send}, for a job. The broker knows its id once the relay has sent the row. */
+  async submit(
+    connection: Database,
+    queue: string,
+    payload: unknown,
+    options: OutboxSubmitOptions = {},
+  ): Promise<{ readonly id: string }> {
+    checkOptions('submit()', options, SUBMIT_OPTIONS);
+    const { group, headers, ...rest } = options;
+    const id = mintJobId();
+    const text = encodeJob({ id, queue, partition: undefined, group }, 'null', rest, undefined);
+    const { partition, ...fields } = JSON.parse(text) as Record<string, unknown>;
+    const job = { ...fields, queue: undefined, payload: undefined };
+    await this.#insert(connection, queue, { partition, headers, payload }, job);
+    return { id };
+  }
+
+  /** Call it after the commit. It resolves once the job has left the table, or rejects with `job_timeout`, by default after `'30s'`. */
+  async sent(
+    database: Database,
+    jobId: string,
+    options: { readonly timeout?: string | undefined } = {},
+  ): Promise<void> {
+    checkOptions('sent()', options, ['timeout']);
+    const endMs = SYSTEM_TIMERS.now() + durationMs('timeout', options.timeout ?? '30s');
+    const sql = `SELECT error FROM ${this.#table.rows} WHERE job IS NOT NULL AND job ->> 'id' = $1`;
+    for (let tries = 1; ; tries += 1) {
+      const { rows } = await database.query(sql, [nonEmpty('the job id', jobId)]);
+      const [row] = rows as { error: string | null }[];
+      if (row === undefined) return;
+      const cause = row.error ?? 'see "queen-ts outbox status"';
+      if (SYSTEM_TIMERS.now() >= endMs)
+        throw new QueenError('job_timeout', `the job is still in the outbox: ${cause}`, {
+          retryable: true,
+        });
+      await new Promise<void>((resolve) =>
+        SYSTEM_TIMERS.schedule(backoffMs(tries, SENT_POLL), resolve),
+      );
+    }
   }
 
   /** Counts the rows that wait, and lists the first that the broker has refused. */
@@ -116,6 +171,6 @@ export class Outbox {
 
 function checkOptions(method: string, options: object, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null)
-    throw invalidArgument(`the options of ${method} must be an object, such as { partition }`);
+    throw invalidArgument(`the options of ${method} must be an object`);
   knownKeys(`the outbox's ${method}`, options, known);
 }

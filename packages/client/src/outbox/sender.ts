@@ -187,10 +187,14 @@ function oneKindPerPartition(rows: readonly Row[]): readonly Row[] {
 }
 
 function encode({ queue, partition, transactionId, payload, headers, job }: Row): string {
-  const fields =
-    job === null
-      ? { queue, partition, transactionId }
-      : { ...(JSON.parse(job) as object), queue, partition };
+  const options = job === null ? undefined : (JSON.parse(job) as { id?: unknown });
+  // A job's own id tells a repeat already.
+  const fields = {
+    transactionId: options?.id ? undefined : transactionId,
+    ...options,
+    queue,
+    partition,
+  };
   return withMember(
     fields,
     'payload',

@@ -55,6 +55,7 @@ export function schemaOf({ name, rows, relay, notify }: Table): string {
 CREATE INDEX "${name}_ready" ON ${rows} (id) WHERE NOT is_held;
 CREATE INDEX "${name}_held" ON ${rows} (queue, partition, id) WHERE is_held;
 CREATE INDEX "${name}_refused" ON ${rows} (queue, partition, id) WHERE error IS NOT NULL;
+CREATE INDEX "${name}_jobs" ON ${rows} ((job ->> 'id')) WHERE job IS NOT NULL;
 
 CREATE TABLE ${relay} (
   is_only boolean PRIMARY KEY DEFAULT true CHECK (is_only),
