@@ -1,5 +1,11 @@
-# Members of the cluster: 1, 3 or 5. Changing it later needs the membership routes, too.
+# Members of the cluster: 1, 3 or 5. Changing it later needs `autoMembership`, or the commands of `queen-ts cluster`.
 replicas: 3
+
+# A change of `replicas` adds or removes the members, and a pod that has lost its volume replaces itself.
+autoMembership:
+  enabled: false
+  # With JWT: Secret whose key `token` is an admin token, for the job that removes members.
+  existingSecret: ''
 
 image:
   repository: queen-ts

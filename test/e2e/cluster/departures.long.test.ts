@@ -1,8 +1,8 @@
 // What happens right after a member has left.
 
 import { expect, test } from 'vitest';
-import { cli } from './backup/operator.ts';
-import { Site } from './standby/site.ts';
+import { cli, pushSome, stored } from './backup/operator.ts';
+import { Site, WAIT_MS } from './standby/site.ts';
 
 test('a member can be replaced as soon as it has stopped, and a removed one refuses requests', async () => {
   const site = await Site.plan(3);
@@ -21,4 +21,35 @@ test('a member can be replaced as soon as it has stopped, and a removed one refu
     (await removed.client.post('/api/v1/push', { items: [{ queue: 'q', payload: 1 }] })).text;
   await expect.poll(push, { timeout: 20_000 }).toContain('was removed from its cluster');
   await expect.poll(() => removed.log).toContain('was removed from its cluster');
+});
+
+test('with QUEEN_RAFT_AUTO_JOIN, empty and removed nodes become voters when they start, and only then', async () => {
+  const site = await Site.plan(3, { QUEEN_RAFT_AUTO_JOIN: 'true' });
+  await site.start();
+  const [first, second, third] = site.nodes;
+  const members = async () =>
+    JSON.parse((await third.client.request('GET', '/api/v1/system/raft/membership')).text)
+      .membership;
+  const voters = async () => (await members()).voters;
+  const shrink = () => cli('cluster', 'shrink', '1', '--yes', '--url', third.url);
+  const pushed = await pushSome(first.client, { name: 'kept', count: 3 });
+
+  await first.dispose();
+  await expect
+    .poll(members, { timeout: WAIT_MS })
+    .toMatchObject({ source: 'leader', members: [{ live: false }, {}, {}] });
+  expect((await shrink()).stderr).toContain('only 0 of the 1 voters');
+  await site.start();
+  await expect.poll(voters, { timeout: WAIT_MS }).toEqual([1, 2, 3]);
+  await expect.poll(() => first.log, { timeout: WAIT_MS }).toContain('promote is committed');
+
+  expect(await shrink()).toMatchObject({ code: 0 });
+  for (const node of [second, third])
+    await expect
+      .poll(() => node.log, { timeout: WAIT_MS })
+      .toContain('was removed from its cluster');
+  await Promise.all([second.dispose(), third.kill()]);
+  await site.start();
+  await expect.poll(voters, { timeout: WAIT_MS }).toEqual([1, 2, 3]);
+  expect(await stored(second.client)).toEqual(pushed);
 });

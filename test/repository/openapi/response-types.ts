@@ -60,8 +60,8 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   MemberFacts: { optional: ['identityRefused', 'clusterClockOffsetMs', 'internalErrors'] },
   Membership: {
     ...READONLY_INTERFACE,
+    optional: ['nodeId'],
     omit: [
-      'nodeId',
       'viewAgeMs',
       'clusterVersion',
       'joint',

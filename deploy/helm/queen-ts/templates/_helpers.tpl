@@ -45,6 +45,10 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version }}
 - name: QUEEN_RAFT_TOKEN
   valueFrom:
     secretKeyRef: { name: {{ include "queen-ts.secret" . | quote }}, key: raft-token }
+{{- if (.Values.autoMembership).enabled }}
+- name: QUEEN_RAFT_AUTO_JOIN
+  value: 'true'
+{{- end }}
 {{- if (.Values.kafka).enabled }}
 {{- $own := printf "$(POD_NAME).%s-members.%s.svc:9092" (include "queen-ts.name" .) .Release.Namespace }}
 {{- $advertised := .Values.kafka.advertisedAddress | default $own }}

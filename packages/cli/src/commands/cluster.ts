@@ -13,6 +13,7 @@ import { withExamples } from '../conventions/help.ts';
 import { parseDuration, wholeNumber } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
 import { join, leaderView, viewWithNewsOf } from './cluster-join.ts';
+import { addShrink } from './cluster-shrink.ts';
 import { addStatus } from './cluster-status.ts';
 
 const WAIT_MS = 600_000;
@@ -30,7 +31,15 @@ interface JoinOptions extends ConnectionOptions, ConfirmOptions {
 /** Adds the commands. */
 export function addCluster(program: Command, context: CliContext): void {
   const cluster = program.command('cluster').description('show and change the members');
-  for (const add of [addStatus, addAdd, addRemove, addReplace, addTransfer, addResetClock])
+  for (const add of [
+    addStatus,
+    addAdd,
+    addRemove,
+    addShrink,
+    addReplace,
+    addTransfer,
+    addResetClock,
+  ])
     add(cluster, context);
 }
 

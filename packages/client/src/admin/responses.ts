@@ -635,6 +635,8 @@ export type MemberFacts = {
 
 /** The members of the cluster. */
 export interface Membership {
+  /** Older brokers omit it. */
+  readonly nodeId?: number;
   /**
    * The node whose view this is. With `follower`, no leader could be asked and the members’ state is
    * unknown.

@@ -97,11 +97,11 @@ export class ClusterAdmin {
     );
   }
 
-  /** Makes one membership change through the leader; see {@link changeHere}. */
-  change(change: MembershipChange, deadlineUs: number): Promise<ChangeResult> {
+  /** Makes one membership change through the leader, which a node that is no member must name; see {@link changeHere}. */
+  change(change: MembershipChange, deadlineUs: number, leaderId?: NodeId): Promise<ChangeResult> {
     if (this.#parts.local.isLeader) return this.changeHere(change, deadlineUs);
     const body: MembersCall = { change };
-    return this.#askLeader({ kind: CALL.CHANGE_MEMBERS, body, deadlineUs });
+    return this.#askLeader({ kind: CALL.CHANGE_MEMBERS, body, deadlineUs }, leaderId);
   }
 
   /**
@@ -168,8 +168,10 @@ export class ClusterAdmin {
     return leader?.control.state === 'open' && leader.bulk.state === 'open';
   }
 
-  async #askLeader<T>(call: PeerCall & { readonly deadlineUs: number }): Promise<T> {
-    const { leaderId } = this.#parts.local;
+  async #askLeader<T>(
+    call: PeerCall & { readonly deadlineUs: number },
+    leaderId = this.#parts.local.leaderId,
+  ): Promise<T> {
     if (leaderId === 0) throw notLeading();
     try {
       return (await this.#ask(leaderId, call)) as T;

@@ -27,6 +27,8 @@ export interface ClusterSettings {
   readonly token: string;
   /** An empty node waits to be added instead of founding a cluster. */
   readonly isJoining: boolean;
+  /** Whether the node asks to become a voter when it starts. */
+  readonly autoJoins?: true;
 }
 
 const NODE_ID_MAX = 2 ** 31 - 1;
@@ -41,10 +43,12 @@ const REPLICATORS: ReadonlyMap<string, 'local' | 'raft'> = new Map([
 /** Reads the settings; undefined for a node that is alone. Throws ConfigError. */
 export function readCluster(environment: Environment, nodeId: number): ClusterSettings | undefined {
   const replicator = readChoice(environment, 'QUEEN_RAFT_REPLICATOR', REPLICATORS, 'local');
+  const autoJoins = readBoolean(environment, 'QUEEN_RAFT_AUTO_JOIN', false);
   const isJoining = readBoolean(environment, 'QUEEN_RAFT_JOIN', false);
   if (replicator === 'local') {
     const set = WITH_REPLICATOR_ONLY.find((name) => readText(environment, name) !== undefined);
-    const name = set ?? (isJoining ? 'QUEEN_RAFT_JOIN' : undefined);
+    const name =
+      set ?? (isJoining ? 'QUEEN_RAFT_JOIN' : autoJoins ? 'QUEEN_RAFT_AUTO_JOIN' : undefined);
     if (name === undefined) return undefined;
     throw new ConfigError(
       `${name} is set, but this node runs as a single node: set QUEEN_RAFT_REPLICATOR=raft, or unset it`,
@@ -71,7 +75,7 @@ export function readCluster(environment: Environment, nodeId: number): ClusterSe
       'QUEEN_RAFT_JOIN is set, but QUEEN_RAFT_PEERS lists no other member to join',
     );
   }
-  return { peers, self, listen, token, isJoining };
+  return { peers, self, listen, token, isJoining, ...(autoJoins && { autoJoins }) };
 }
 
 /** Reads the hold on the cluster version, which applies to a single node too. Throws ConfigError. */

@@ -34,6 +34,7 @@ import type { MonitoredNode } from '../monitoring/monitor.ts';
 import { createRegistry } from '../metrics/registry.ts';
 import { addRings } from '../threads/ring-metrics.ts';
 import { addRuntime } from '../metrics/runtime.ts';
+import { autoJoin } from '../node/membership/auto-join.ts';
 import { RemovalWatch } from '../node/membership/removal-watch.ts';
 import { ClockWatch } from '../node/clock/clock-watch.ts';
 import { ConversionWatch } from '../node/disk/legacy/index.ts';
@@ -285,7 +286,8 @@ async function serve(
     conversion,
     new RemovalWatch(member, edge),
   ];
-  const stopWatchers = (): void => watchers.forEach((it) => it.stop());
+  const running = new AbortController();
+  const stopWatchers = (): void => (running.abort(), watchers.forEach((it) => it.stop()));
   let kafka: KafkaListener | undefined;
   const stop = (): Promise<void> =>
     stopNode(config, member, { ...parts, kafka }).finally(stopWatchers);
@@ -303,6 +305,8 @@ async function serve(
     server.serve(createWaitingApp(edge, registry).fetch);
     await disk.start(() => member.tellDisk(usedPart(conversion.withoutCopies(disk.room))));
     signal.throwIfAborted();
+    const { cluster } = config;
+    if (cluster?.autoJoins) void autoJoin({ ...parts, member, cluster }, running.signal);
     await startMember(member, parts);
     signal.throwIfAborted();
   } catch (error) {
@@ -310,6 +314,7 @@ async function serve(
       await (stopped ?? stop());
       return undefined;
     }
+    running.abort();
     await disk.stop();
     await Promise.allSettled([standby?.stop(), member.stop(), kafka?.close(0)]);
     await directory.close();

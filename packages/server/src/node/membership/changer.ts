@@ -242,7 +242,8 @@ function unreachable(
   return new ChangeRefused('learner_unreachable', text);
 }
 
-function refusalOf(refusal: Refusal, id: NodeId): ChangeRefused {
+/** Raft's refusal of a change, in words. */
+export function refusalOf(refusal: Refusal, id: NodeId): ChangeRefused {
   const [code, message] = REFUSALS[refusal];
   return new ChangeRefused(code, `node ${id}: ${message}`);
 }

@@ -1,0 +1,58 @@
+{{- if and (.Values.autoMembership).enabled (not (.Values.maintenance).enabled) }}
+{{- $name := include "queen-ts.name" . }}
+{{- $peers := ((lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-peers" $name)).data).peers | default "" }}
+{{- if gt (len (splitList "," $peers)) (int .Values.replicas) }}
+{{- if and (.Values.jwt).enabled (not .Values.autoMembership.existingSecret) }}
+{{- fail "with jwt.enabled, autoMembership.existingSecret must name a secret whose key `token` is an admin token" }}
+{{- end }}
+{{- $tls := (.Values.tls).existingSecret }}
+# Removes members before their pods go. If it refuses, the upgrade stops, and the job's log says why.
+apiVersion: batch/v1
+kind: Job
+metadata:
+  name: {{ $name }}-shrink
+  labels: {{- include "queen-ts.toolLabels" . | nindent 4 }}
+  annotations:
+    helm.sh/hook: pre-upgrade
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  backoffLimit: 1
+  template:
+    metadata:
+      labels: {{- include "queen-ts.toolLabels" . | nindent 8 }}
+    spec:
+      {{- include "queen-ts.podSettings" . | nindent 6 }}
+      restartPolicy: Never
+      containers:
+        - name: queen-ts
+          {{- include "queen-ts.containerSettings" . | nindent 10 }}
+          command:
+            - sh
+            - -ec
+            - |
+              [ ! -s /etc/queen-ts/tls/ca.crt ] || export QUEEN_CA=/etc/queen-ts/tls/ca.crt
+              exec queen-ts cluster shrink {{ int .Values.replicas }} --yes
+          env:
+            - name: QUEEN_URL
+              value: {{ include "queen-ts.scheme" . }}://{{ $name }}.{{ .Release.Namespace }}.svc:{{ .Values.service.port }}
+            {{- with .Values.autoMembership.existingSecret }}
+            - name: QUEEN_TOKEN
+              valueFrom:
+                secretKeyRef: { name: {{ quote . }}, key: token }
+            {{- end }}
+          resources:
+            requests: { cpu: 50m, memory: 128Mi }
+            limits: { memory: 256Mi }
+      {{- with $tls }}
+          volumeMounts:
+            - { name: tls, mountPath: /etc/queen-ts/tls, readOnly: true }
+      volumes:
+        - name: tls
+          secret:
+            secretName: {{ quote . }}
+            optional: true
+            items: [{ key: ca.crt, path: ca.crt }]
+      {{- end }}
+{{- end }}
+{{- end }}

@@ -1,0 +1,84 @@
+// With QUEEN_RAFT_AUTO_JOIN, a node that starts asks the leader to make it a voter. It stops asking once it is one, so a
+// later removal stands. The leader refuses every step after which the live voters would be no majority.
+
+import type { Clock } from '@queen-ts/base';
+import { placeText } from '@queen-ts/cluster';
+import type { ClusterAdmin, Member, NodeId, NodeView } from '@queen-ts/cluster';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Logger } from 'pino';
+import type { ClusterSettings } from '../../config/cluster-settings.ts';
+import { refusalOf } from './changer.ts';
+
+const RETRY_MS = 500;
+const VIEW_US = 1_000_000;
+const CHANGE_US = 10_000_000;
+
+type Change = Parameters<ClusterAdmin['change']>[0];
+
+interface JoinParts {
+  readonly member: Member;
+  readonly cluster: ClusterSettings;
+  readonly clock: Clock;
+  readonly log: Logger;
+}
+
+/** Resolves when the node votes, or `signal` has aborted. Never rejects. */
+export async function autoJoin(parts: JoinParts, signal: AbortSignal): Promise<void> {
+  for (let told = ''; ;) {
+    await pause(RETRY_MS, undefined, { ref: false });
+    if (signal.aborted || parts.member.local.isMirror === true) return;
+    const text = await step(parts).catch((error: Error) => error.message);
+    if (text === undefined) return;
+    if (text !== told) parts.log.info(`joining: ${text}`);
+    told = text;
+  }
+}
+
+/** Says what it has done or waits for; undefined when nothing is left to do. */
+async function step(parts: JoinParts): Promise<string | undefined> {
+  const {
+    member: { admin },
+    clock,
+  } = parts;
+  const leader = await findLeader(parts);
+  if (leader === undefined) return 'no member leads, so a majority of them must come back first';
+  const change = nextChange(leader, parts.cluster);
+  if (change === undefined) {
+    // The leader may not have noticed yet that this node has lost its data.
+    const { clusterId, isIdentityRefused } = admin.view();
+    const isSettled =
+      clusterId !== '' && !isIdentityRefused && leader.membershipIndex <= leader.commitIndex;
+    return isSettled ? undefined : 'waiting for the leader';
+  }
+  const result = await admin.change(
+    change,
+    clock.monotonicUs() + CHANGE_US,
+    leader.nodeId as NodeId,
+  );
+  if (result.ok) return `${change.kind} is committed`;
+  return result.refusal === 'unreachable'
+    ? `the leader cannot reach this node at ${result.address} (${result.problem})`
+    : refusalOf(result.refusal, change.id).message;
+}
+
+function nextChange({ members }: NodeView, { self }: ClusterSettings): Change | undefined {
+  const { id } = self;
+  const known = members.find(({ nodeId }) => nodeId === id);
+  if (known === undefined) return { kind: 'addLearner', id, address: placeText(self) };
+  if (known.isIdentityRefused) return { kind: 'remove', id };
+  return known.role === 'learner' ? { kind: 'promote', id } : undefined;
+}
+
+/** A node that is no member hears from no leader, so it asks every peer. */
+async function findLeader({
+  member: { admin },
+  cluster,
+  clock,
+}: JoinParts): Promise<NodeView | undefined> {
+  const deadlineUs = clock.monotonicUs() + VIEW_US;
+  const ids = new Set([...cluster.peers.map(({ id }) => id), admin.view().leaderId as NodeId]);
+  const views = await Promise.all(
+    [...ids].map((id) => admin.viewOf(id, deadlineUs).catch(() => undefined)),
+  );
+  return views.find((it) => it?.role === 'leader');
+}
