@@ -1,4 +1,4 @@
-// `npm run test:kubernetes`: prepares the checkout, then runs the Helm chart in a real control plane.
+// `npm run test:kubernetes`: prepares the checkout, then runs the Helm chart in the cluster that KUBECONFIG names.
 
 import { prepareAndRun } from './prepare.mjs';
 

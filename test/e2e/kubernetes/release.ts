@@ -1,97 +1,136 @@
-// The chart's release in a running control plane: what an operator does to it, and what they wait for.
+// A release of the chart: what an operator does to it, and what they wait for.
 
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
-import { HttpClient } from '../../support/http-client.ts';
-import { CORE, NAMESPACE } from './api.ts';
-import type { KeyValues, Resource } from './api.ts';
-import type { ControlPlane } from './control-plane.ts';
-import type { Kubelet } from './kubelet.ts';
-import { COMMAND_LINE, runProgram } from './programs.ts';
-import type { Run } from './run.ts';
+import { CLIENTS, runClient } from './clients.ts';
+import { exec, get, helm, kubectl, until } from './namespace.ts';
 
-/** Name of the release, and so of its StatefulSet, service and secret. */
-export const RELEASE = 'queen-ts';
-
-/** The root of this checkout. */
 export const ROOT = join(import.meta.dirname, '../../..');
 
 /** The chart, relative to a checkout. */
 export const CHART = 'deploy/helm/queen-ts';
 
-interface StatefulSet extends Resource {
-  readonly spec: { readonly replicas: number };
-  readonly status: {
-    readonly observedGeneration?: number;
-    readonly updatedReplicas?: number;
-    readonly availableReplicas?: number;
-  };
+/** The chart's values for an image. */
+export function imageValues(image: string): string[] {
+  return ['--set-string', image.replace(/^(.*):(.*)$/, 'image.repository=$1,image.tag=$2')];
 }
 
-/** What a {@link Release} is built from. */
-export interface ReleaseParts extends ControlPlane {
-  readonly run: Run;
-  readonly kubelet: Kubelet;
-  readonly serviceUrl: string;
-  readonly raftPort: number;
-}
-
-/** One release. */
 export class Release {
-  readonly parts: ReleaseParts;
-  /** Talks to the client service. */
-  readonly client: HttpClient;
+  /** Also the name of its StatefulSet, service and secret. */
+  readonly name: string;
+  /** The image under test. */
+  readonly image: string;
+  /** The number of acknowledged messages by queue. */
+  readonly stored: Record<string, number> = {};
 
-  constructor(parts: ReleaseParts) {
-    this.parts = parts;
-    this.client = new HttpClient(parts.serviceUrl);
+  constructor(name: string, image: string) {
+    this.name = name;
+    this.image = image;
   }
 
-  /** Upgrades to this checkout's chart, with `values` on top of the earlier ones. */
-  async upgrade(values: string): Promise<void> {
-    await this.parts.helm('upgrade', RELEASE, join(ROOT, CHART), '--reuse-values', '--set', values);
+  get selector(): string {
+    return `app.kubernetes.io/name=queen-ts,app.kubernetes.io/instance=${this.name}`;
+  }
+
+  async install(values: string[], checkout = ROOT, image = this.image): Promise<void> {
+    const all = ['resources.requests.cpu=100m', 'storage.size=1Gi', ...values].join();
+    await helm('install', this.name, join(checkout, CHART), ...imageValues(image), '--set', all);
+    await this.rolledOut();
+  }
+
+  /** Upgrades to this checkout's chart and image, with `values` on top of the earlier ones. */
+  async upgrade(values: string, ...flags: string[]): Promise<void> {
+    await helm(
+      'upgrade',
+      this.name,
+      join(ROOT, CHART),
+      '--reuse-values',
+      ...imageValues(this.image),
+      '--set',
+      values,
+      ...flags,
+    );
+  }
+
+  async pods() {
+    return (await get('pods', '-l', this.selector)).items;
+  }
+
+  async podIds(): Promise<string[]> {
+    return (await this.pods()).map(({ metadata }) => metadata.uid);
   }
 
   /** Resolves when every pod is of the newest revision and available. */
   async rolledOut(): Promise<void> {
-    const { run, api, kubelet } = this.parts;
-    const path = `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/${RELEASE}`;
-    await run.until('the end of the rollout', async () => {
-      const { metadata, spec, status } = (await api.get<StatefulSet>(path))!;
+    await until('the end of the rollout', async () => {
+      const { metadata, spec, status } = await get('statefulset', this.name);
+      const counts = [status.replicas, status.updatedReplicas, status.availableReplicas];
+      if (
+        status.observedGeneration !== metadata.generation ||
+        counts.some((it) => it !== spec.replicas)
+      )
+        return false;
+      const pods = await this.pods();
       return (
-        status.observedGeneration === metadata.generation &&
-        status.updatedReplicas === spec.replicas &&
-        status.availableReplicas === spec.replicas &&
-        kubelet.workers.every(({ isUp, isTerminating }) => isUp && !isTerminating)
+        pods.length === spec.replicas &&
+        pods.every((it) => !it.metadata.deletionTimestamp && it.status.containerStatuses?.[0].ready)
       );
     });
   }
 
-  /** The token that members authenticate with. */
+  /** Stops a member by giving its pod an image that cannot start. Returns a function that replaces the pod. */
+  async takeDown(ordinal: number): Promise<() => Promise<unknown>> {
+    const pod = `${this.name}-${ordinal}`;
+    await kubectl('set', 'image', `pod/${pod}`, 'queen-ts=NO-IMAGE');
+    await kubectl('wait', '--for=condition=Ready=false', `pod/${pod}`, '--timeout=2m');
+    await until(
+      'the budget',
+      async () => (await get('pdb', this.name)).status.disruptionsAllowed === 0,
+    );
+    return () => kubectl('delete', 'pod', pod);
+  }
+
+  async loseVolume(ordinal: number): Promise<void> {
+    await kubectl('delete', 'pvc', `data-${this.name}-${ordinal}`, '--wait=false');
+    await kubectl('delete', 'pod', `${this.name}-${ordinal}`);
+  }
+
   async token(): Promise<string> {
-    const secret = await this.parts.api.get<KeyValues>(`${CORE}/secrets/${RELEASE}`);
-    return atob(secret!.data['raft-token']!);
+    return (await get('secret', this.name)).data['raft-token'];
   }
 
   /** Runs the command line against the client service; resolves with its standard output. */
   cli(...args: string[]): Promise<string> {
-    const env = { QUEEN_URL: this.parts.serviceUrl };
-    return runProgram(process.execPath, [COMMAND_LINE, ...args], env);
+    return exec(CLIENTS, 'queen-ts', ...args, '--url', `http://${this.name}:6632`);
   }
 
   /** Adds the node of a pod, and waits until it votes. */
   async addMember(ordinal: number): Promise<void> {
-    const host = `${RELEASE}-${ordinal}.${RELEASE}-members`;
-    const addresses = ['--raft', `${host}:${this.parts.raftPort}`, '--http', `${host}:6632`];
-    await this.cli('cluster', 'add', String(ordinal + 1), ...addresses);
+    const host = `${this.name}-${ordinal}.${this.name}-members`;
+    await this.cli(
+      'cluster',
+      'add',
+      String(ordinal + 1),
+      '--raft',
+      `${host}:7400`,
+      '--http',
+      `${host}:6632`,
+    );
   }
 
-  /** Fails unless the voters are the nodes of all pods. */
-  async assertAllVote(): Promise<void> {
-    const { text } = await this.client.request('GET', '/api/v1/system/raft/membership');
-    assert.deepEqual(
-      JSON.parse(text).membership.voters,
-      this.parts.kubelet.workers.map((_, ordinal) => ordinal + 1),
-    );
+  async membership() {
+    const script = `fetch('http://${this.name}:6632/api/v1/system/raft/membership').then((it) => it.text()).then(console.log)`;
+    return JSON.parse(await exec(CLIENTS, 'node', '-e', script)).membership;
+  }
+
+  /** Fails unless the nodes of all pods vote, have never crashed, and have exactly the acknowledged messages. */
+  async verify(stored = this.stored): Promise<void> {
+    const pods = await this.pods();
+    const ids = pods.map((_, ordinal) => ordinal + 1).join();
+    await until(`the voters ${ids}`, async () => (await this.membership()).voters.join() === ids);
+    for (const { metadata, status } of pods)
+      assert.equal(status.containerStatuses[0].restartCount, 0, `${metadata.name} has restarted`);
+    const hosts = pods.map(({ status: { podIP } }) => (podIP.includes(':') ? `[${podIP}]` : podIP));
+    await runClient('verify', JSON.stringify(stored), ...hosts);
   }
 }

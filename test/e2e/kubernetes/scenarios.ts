@@ -1,42 +1,46 @@
-// What happens to the release while a client pushes. Each scenario starts and ends with every pod up.
+// What happens to the release while a client pushes. Each scenario starts and ends with three members.
 
 import assert from 'node:assert/strict';
-import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { parseAllDocuments } from 'yaml';
-import { CORE, NAMESPACE } from './api.ts';
-import type { Pod } from './api.ts';
+import { runClient } from './clients.ts';
+import { apply, get, helm, helmWithValues, kubectl, NAMESPACE, until } from './namespace.ts';
 import { OUTAGES } from './outages.ts';
-import { CHART, RELEASE, ROOT } from './release.ts';
+import { CHART, ROOT } from './release.ts';
 import type { Release } from './release.ts';
 
-const BUDGET = `/apis/policy/v1/namespaces/${NAMESPACE}/poddisruptionbudgets/${RELEASE}`;
-
 /** @param pushed resolves when some more messages have been acknowledged. */
-type Scenario = (release: Release, pushed: () => Promise<void>) => Promise<void>;
+type Scenario = (release: Release, pushed: () => Promise<void>) => Promise<unknown>;
 
 /** In the order in which they run on one release. */
 export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   install: checkInstallation,
-  upgrade,
+  upgrade: (release) => release.upgrade('podAnnotations.revision=second'),
+  leader: async (release) =>
+    kubectl('delete', 'pod', `${release.name}-${(await release.membership()).leader - 1}`),
+  kafka,
+  'all-pods': ({ selector }) => kubectl('delete', 'pod', '-l', selector),
   'upgrade-pod-down': upgradeWhilePodIsDown,
   'lost-volume': replaceLostVolume,
+  grow: scaleByHand,
   ...OUTAGES,
-  grow,
+  scale: scaleInOneStep,
+  'self-repair': repairItself,
   template: applyTemplate,
 };
 
 /** The release is installed before any scenario. This checks what else the API server must accept. */
-async function checkInstallation(release: Release): Promise<void> {
-  const { helm, kubectl } = release.parts;
+async function checkInstallation({ name }: Release): Promise<void> {
   const base = join(ROOT, 'deploy/kubernetes');
-  await kubectl('create', 'namespace', 'kustomize');
-  await kubectl('apply', '--dry-run=server', '--warnings-as-errors', '-n', 'kustomize', '-k', base);
+  const other = `${NAMESPACE}-kustomize`;
+  await kubectl('create', 'namespace', other);
+  await kubectl('apply', '--dry-run=server', '--warnings-as-errors', '-n', other, '-k', base);
+  await kubectl('delete', 'namespace', other, '--wait=false');
 
   const values = 'env.QUEEN_RAFT_LISTEN=0.0.0.0:7400,extraEnv[0].name=QUEEN_BIND_ADDR';
-  const rendered = await helm('template', RELEASE, join(ROOT, CHART), '--set', values);
+  const rendered = await helm('template', name, join(ROOT, CHART), '--set', values);
   const { spec } = parseAllDocuments(rendered)
-    .map((document) => document.toJS() as { kind: string; spec: { template: Pod } })
+    .map((document) => document.toJS())
     .find(({ kind }) => kind === 'StatefulSet')!;
   const { env } = spec.template.spec.containers[0];
   const valuesOf = (wanted: string) => env.flatMap((it) => (it.name === wanted ? [it.value] : []));
@@ -44,7 +48,7 @@ async function checkInstallation(release: Release): Promise<void> {
   assert.deepEqual(valuesOf('QUEEN_BIND_ADDR'), [undefined]);
 
   const render = (flag: string, value: string) =>
-    helm('template', RELEASE, join(ROOT, CHART), flag, value);
+    helm('template', name, join(ROOT, CHART), flag, value);
   assert.match(await render('--set-string', 'image.tag=20261226'), /image: "queen-ts:20261226"/);
   const monitor = 'serviceMonitor.enabled=true,serviceMonitor.labels.release=prometheus';
   assert.match(await render('--set', monitor), /^ {4}release: prometheus$/m);
@@ -53,83 +57,81 @@ async function checkInstallation(release: Release): Promise<void> {
   assert.deepEqual(assigned.match(/\b(runAs|fsGroup)\w*/g), Array(3).fill('runAsNonRoot'));
 }
 
-async function upgrade(release: Release): Promise<void> {
-  await release.upgrade('image.tag=second');
-  await release.rolledOut();
-  assertImages(release, 'second');
+async function kafka({ name }: Release): Promise<void> {
+  const hosts = [0, 1, 2].map((it) => `${name}-${it}.${name}-members.${NAMESPACE}.svc`);
+  // The names of pods that have just restarted may be cached.
+  const found = await until('a Kafka round trip', () => runClient('kafka', name));
+  assert.deepEqual(new Set(found.split(',')), new Set(hosts));
 }
 
 async function upgradeWhilePodIsDown(release: Release, pushed: () => Promise<void>): Promise<void> {
-  const { run, api, kubelet } = release.parts;
-  const restart = kubelet.workers[0]!.crash();
-  await run.until('Kubernetes to notice the crash', async () => {
-    const budget = await api.get<{ status: { disruptionsAllowed: number } }>(BUDGET);
-    return budget?.status.disruptionsAllowed === 0;
-  });
+  const restart = await release.takeDown(0);
+  const others = async () => (await release.podIds()).slice(1);
   const refusalCount = async (): Promise<number> => {
-    const path = `${CORE}/events?fieldSelector=reason=FailedDelete`;
-    const events = await api.list<{ message: string; count: number }>(path);
-    const refusals = events.filter(({ message }) => message.includes('another member is down'));
+    const { items } = await get('events', '--field-selector', 'reason=FailedDelete');
+    const refusals = items.filter(({ message }) => message.includes('another member is down'));
     return refusals.reduce((sum, { count }) => sum + count, 0);
   };
-  const before = await refusalCount();
-  await release.upgrade('image.tag=third');
-  await run.until('the rollout to be held', async () => (await refusalCount()) > before);
+  const [before, pods] = [await refusalCount(), await others()];
+  await release.upgrade('podAnnotations.revision=third');
+  await until('the rollout to be held', async () => (await refusalCount()) > before);
   await pushed();
-  restart();
-  await release.rolledOut();
-  assertImages(release, 'third');
+  assert.deepEqual(await others(), pods, 'a pod was deleted while another was down');
+  await restart();
 }
 
 async function replaceLostVolume(release: Release, pushed: () => Promise<void>): Promise<void> {
-  const { run, kubectl, kubelet } = release.parts;
-  const lost = kubelet.workers[1]!;
-  lost.crash();
-  await kubectl('delete', 'pvc', `data-${lost.name}`, '--wait=false');
-  await kubectl('delete', 'pod', lost.name, '--wait=false');
-  await run.until('the empty node to be refused', async () => {
-    const health = await fetch(`${kubelet.workers[1]!.url}/health`).catch(() => undefined);
-    return (await health?.text())?.includes('identity_refused');
-  });
+  await release.loseVolume(1);
+  await until(
+    'the empty node to be refused',
+    async () => (await release.membership()).members[1].identityRefused,
+  );
   await pushed();
-  assert.equal(kubelet.workers[1]!.isUp, false, 'a node without its data was ready');
+  const [{ ready }] = (await release.pods())[1].status.containerStatuses;
+  assert.equal(ready, false, 'a node without its data was ready');
   await release.cli('cluster', 'replace', '2', '--yes');
-  await release.rolledOut();
 }
 
-async function grow(release: Release): Promise<void> {
-  const { kubelet } = release.parts;
-  const old = kubelet.workers;
+async function scaleByHand(release: Release): Promise<void> {
+  const pods = await release.podIds();
   await release.upgrade('replicas=5');
-  await release.addMember(3);
-  await release.addMember(4);
+  for (const ordinal of [3, 4]) await release.addMember(ordinal);
   await release.rolledOut();
-  assert.ok(
-    old.every((worker, ordinal) => kubelet.workers[ordinal] === worker),
-    'growing restarted a pod',
-  );
+  await release.verify();
+  for (const id of ['5', '4']) await release.cli('cluster', 'remove', id, '--yes');
+  await release.upgrade('replicas=3');
+  await kubectl('delete', 'pvc', `data-${release.name}-3`, `data-${release.name}-4`);
+  assert.deepEqual(await release.podIds(), pods, 'scaling restarted a pod');
+}
+
+async function scaleInOneStep(release: Release): Promise<void> {
+  for (const values of ['autoMembership.enabled=true', 'replicas=5', 'replicas=3']) {
+    await release.upgrade(values, '--wait');
+    await release.rolledOut();
+    await release.verify();
+  }
+}
+
+/** While pod 0 is down, the cluster must not shrink to it. It then comes back without its volume. */
+async function repairItself(release: Release): Promise<void> {
+  await release.upgrade('autoMembership.enabled=true');
+  await release.rolledOut();
+  await release.takeDown(0);
+  await until('the loss', async () => !(await release.membership()).members[0].live);
+  await assert.rejects(release.upgrade('replicas=1'));
+  assert.match(await kubectl('logs', `job/${release.name}-shrink`), /no majority/);
+  await release.upgrade('replicas=3');
+  await release.loseVolume(0);
 }
 
 /** As Argo CD and `helm template | kubectl apply` do: the chart cannot look at the cluster. */
 async function applyTemplate(release: Release): Promise<void> {
-  const { run, helm, kubectl, kubelet } = release.parts;
-  const [values, manifest] = [join(run.folder, 'values.yaml'), join(run.folder, 'rendered.yaml')];
-  await writeFile(values, await helm('get', 'values', RELEASE, '-o', 'yaml'));
-  const render = () => helm('template', RELEASE, join(ROOT, CHART), '-f', values);
+  const values = await helm('get', 'values', release.name, '-o', 'yaml');
+  const render = () => helmWithValues(values, 'template', release.name, join(ROOT, CHART));
   const rendered = await render();
   assert.ok(rendered === (await render()), 'two renderings differ');
-  await writeFile(manifest, rendered);
-  await kubectl('apply', '-f', manifest);
+  await apply(rendered);
   await release.rolledOut();
-
   // Only a pod that starts reads the token.
-  const restarted = kubelet.workers[0]!;
-  await kubectl('delete', 'pod', restarted.name, '--wait=false');
-  await run.until('a new pod', () => kubelet.workers[0] !== restarted);
-  await release.rolledOut();
-}
-
-function assertImages({ parts }: Release, tag: string): void {
-  for (const { container } of parts.kubelet.workers)
-    assert.equal(container.image, `queen-ts:${tag}`);
+  await kubectl('delete', 'pod', `${release.name}-0`);
 }
