@@ -1,3 +1,5 @@
+// A peer whose name does not lead to it yet, as after the restart of a pod.
+
 import { expect, it, onTestFinished } from 'vitest';
 import { TcpNode } from '../testing/tcp-nodes.ts';
 
