@@ -55,6 +55,25 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
     expect([await pending(), completed, errors]).toEqual([0, [20], []]);
   });
 
+  test('a handler may go on for minutes after its own ack', async () => {
+    const { queen, queue, clock, errors } = await start();
+    const job = await queue().submit(1);
+    const result = job.result();
+    void queue()
+      .each()
+      .consume(async (message, { progress }) => {
+        await queen.ack(message);
+        await clock.sleep(70_000);
+        progress(0.5);
+        await clock.sleep(70_000);
+        return 7;
+      });
+    await clock.advance(72_000);
+    expect(await job.status()).toMatchObject({ state: 'running', progress: 0.5 });
+    await clock.advance(70_000);
+    expect([await result, errors]).toEqual([7, []]);
+  });
+
   test('a cancelled job does not start, and a running one is aborted alone', async () => {
     const { queue, clock, errors, pending, letters } = await start();
     const jobs = await Promise.all(times(3, (n) => queue().submit(n)));
@@ -319,22 +338,22 @@ test('a result that cannot be stored fails its job without a retry', async () =>
   expect(await letters()).toMatchObject([{ retryCount: 0 }, { retryCount: 0 }]);
 });
 
-test('records expire, and a job without one runs unless it was cancelled', async () => {
+test('a record expires only after the end of its job, and a cancelled job does not run', async () => {
   const { queue, clock } = await scene();
   await (await queue().submit(2, { ttl: '2s' })).cancel();
   const [late, done] = [
     await queue().submit(0, { ttl: '2s' }),
     await queue().submit(1, { keep: '2s' }),
   ];
-  const ends = Promise.all([endOf(late), endOf(done, { timeout: '1s' })]);
+  const ends = Promise.all([endOf(late, { timeout: 2500 }), endOf(done, { timeout: '1s' })]);
   await clock.advance(3000);
-  expect(await ends).toEqual(['job_not_found', 'job_timeout']);
+  expect(await ends).toEqual(['job_timeout', 'job_timeout']);
   const seen: number[] = [];
   void queue()
     .each()
     .consume(({ data }) => seen.push(data));
   await clock.advance(1000);
-  expect([seen, await done.result()]).toEqual([[0, 1], 2]);
+  expect([seen, await late.result(), await done.result()]).toEqual([[0, 1], 1, 2]);
   await clock.advance(2000);
   expect([seen, await endOf(done)]).toEqual([[0, 1], 'job_not_found']);
 });

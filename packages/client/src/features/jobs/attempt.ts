@@ -22,6 +22,9 @@ const DEPENDENCIES_HEADER = 'queen-job-dependencies';
 /** An attempt makes its first request after this time, and sends its progress at most this often. */
 const TICK_MS = 500;
 
+/** After the handler's own ack, the broker awaits the result for a minute from the latest report. */
+const HEARTBEAT_MS = 5000;
+
 /** For so long after a pop or a read, jobs start without asking whether they were cancelled. */
 const FRESH_MS = 250;
 
@@ -66,6 +69,7 @@ export class Attempt {
   /** The latest progress as a JSON member, and the one that the broker has. */
   #progress = '';
   #sentProgress = '';
+  #sentAtMs = -Infinity;
   #sending: Promise<void> | undefined;
   #isCancelled = false;
   #cancelTick: (() => void) | undefined;
@@ -111,6 +115,10 @@ export class Attempt {
     return this.#isCancelled ? CANCELLED : result;
   }
 
+  get #isAcked(): boolean {
+    return this.#claim.completedCount >= this.#span.to;
+  }
+
   async #prepare(known: Cancellations): Promise<void> {
     const { jobRoutes, connection } = this.#host;
     const { from } = this.#span;
@@ -135,7 +143,7 @@ export class Attempt {
   #scheduleTick(): void {
     const { jobRoutes, connection } = this.#host;
     this.#cancelTick = connection.settings.timers.schedule(TICK_MS, () => {
-      if (this.#claim.loss !== undefined) return;
+      if (this.#claim.loss !== undefined && (!this.#isAcked || this.#host.isStopping)) return;
       this.#endWait ??= jobRoutes.wait(this.#id, {
         resolve: ({ state }) => {
           this.#isCancelled = state === 'cancelled';
@@ -151,7 +159,13 @@ export class Attempt {
   /** Never rejects: the next tick tries again. */
   async #sendProgress(): Promise<void> {
     const progress = this.#progress;
-    if (progress === this.#sentProgress || this.#isCancelled || !this.#claim.isHeld) return;
+    const nowMs = this.#host.connection.http.now();
+    const isNew = progress !== this.#sentProgress;
+    const isDue = this.#isAcked
+      ? isNew || nowMs - this.#sentAtMs >= HEARTBEAT_MS
+      : isNew && this.#claim.isHeld;
+    if (!isDue || this.#isCancelled) return;
+    this.#sentAtMs = nowMs;
     await this.#claim.renewing;
     const body = `{"leaseId":${JSON.stringify(this.#claim.token)}${progress}}`;
     try {
@@ -165,7 +179,7 @@ export class Attempt {
   /** Stores the last progress, and finds a cancellation that is too recent for the wait: such a job does not fail. */
   async #beforeFailure(): Promise<void> {
     // After the handler's own ack, the job waits for a result that will not come.
-    if (this.#claim.completedCount >= this.#span.to)
+    if (this.#isAcked)
       return this.#storeApart(this.#progress).catch((error: unknown) =>
         this.#log('warn', 'an acked job was not completed', error),
       );
@@ -182,7 +196,7 @@ export class Attempt {
   async #complete(result: unknown): Promise<void> {
     const claim = this.#claim;
     if (claim.settling !== undefined) await claim.settling;
-    const isAcked = claim.completedCount >= this.#span.to;
+    const isAcked = this.#isAcked;
     // The handler has failed its message itself.
     if (claim.isReleased && !isAcked) return;
     const members = this.#progress + resultMember(result);

@@ -23,7 +23,7 @@ export interface SubmitOptions extends Pick<SendOptions, 'partition' | 'headers'
   readonly delay?: number | string | undefined;
   /** Up to 1,000 jobs or their ids, from any queue. The job waits until all are completed, and fails if one ends otherwise. */
   readonly dependsOn?: readonly (string | { readonly id: string })[] | undefined;
-  /** How long the record of a job without a result lasts after its latest change. Default: `'7d'`. */
+  /** How long the record lasts after any end but completion. Default: `'7d'`. */
   readonly ttl?: string | undefined;
   /** How long the record of a completed job lasts. Default: `'24h'`. */
   readonly keep?: string | undefined;

@@ -14,7 +14,7 @@ import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState } from './record.ts
 import type { Job } from './record.ts';
 import { LEADER_LACKS_KEY, lacksKeyFor, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
-import { isInLease } from './sweep.ts';
+import { isInLease, isWithWorker } from './sweep.ts';
 import { completeJob, lacksResult, refuseJobGrowth, updateJob } from './write.ts';
 
 type Change = CommandOf<'changeJob'>;
@@ -69,8 +69,8 @@ function refuseWhileSwept(state: State, job: Job): Refused | undefined {
 
 function refuseReport(context: PlanContext, command: Change, job: Job): Refused | undefined {
   const { action, result = '', progress } = command;
-  if (action === 'complete' && job.startedUs === 0 && !lacksResult(job))
-    return refused('job_not_held', 'the job has not started: pop it first, or cancel it');
+  if (action === 'complete' && job.state === 'waiting' && !isWithAnyWorker(context.state, job))
+    return refused('job_not_held', 'no worker holds the job: pop it first, or cancel it');
   if (
     action === 'progress' &&
     !hasFlag(job, JOB_FLAG.ACKED) &&
@@ -83,6 +83,13 @@ function refuseReport(context: PlanContext, command: Change, job: Job): Refused 
   if (lacksKeyFor(context.state, job)) return LEADER_LACKS_KEY;
   const growth = progress === undefined ? 0 : utf8Size(progress) - (job.progress?.length ?? 0);
   return refuseJobGrowth(context, utf8Size(result) + growth);
+}
+
+/** A job that one group has failed may still be with another. */
+function isWithAnyWorker(state: State, job: Job): boolean {
+  return job.places.some((place) =>
+    groupsAt(state, job, place).some(({ group }) => isWithWorker(state, job, group.number)),
+  );
 }
 
 function holdsJob(scope: Scope, { leaseId, receipt }: Change, job: Job): boolean {

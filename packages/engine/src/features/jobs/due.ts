@@ -12,7 +12,7 @@ import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
 import { keepAlias } from './submit.ts';
 import { resumeSweep } from './sweep.ts';
-import { completeJob, setSide, storeJob } from './write.ts';
+import { completeJob, endJob, setSide, storeJob } from './write.ts';
 
 /** When a job that found no room, or that is set aside, is tried again. */
 const RETRY_US = 1_000_000;
@@ -65,6 +65,7 @@ function stepRecord(context: PlanContext): boolean {
     if (!releaseJob(context, job))
       storeJob(context, job, job, state.nowUs - (state.nowUs % RETRY_US) + RETRY_US);
   } else if (job.state === 'running' && hasFlag(job, JOB_FLAG.ACKED)) completeJob(context, job);
+  else if (isOpenState(job.state) && job.places.length > 0) reviewOpen(context, job);
   else expire(context, job);
   return true;
 }
@@ -84,6 +85,20 @@ function expire(context: PlanContext, job: Job): void {
   const isNeeded =
     edge !== undefined ||
     (isWithheld(job) && isAwaited(state, job, Math.min(1, job.places.length - 1)));
-  const waitUs = Math.max(RECHECK_US, Math.floor((state.nowUs - job.updatedUs) / 8));
-  storeJob(context, job, isNeeded ? job : undefined, state.nowUs + waitUs);
+  storeJob(context, job, isNeeded ? job : undefined, recheckUs(state, job));
+}
+
+/** An open job outlasts its ttl, unless the groups that have come have all left it out. */
+function reviewOpen(context: PlanContext, job: Job): void {
+  const { state } = context;
+  const { sweeps } = state.feature(Jobs);
+  const isRouted = Boolean(state.queues.get(job.places[0]!.queue)?.routing?.readers.length);
+  const hopefulFrom = Number(isRouted && job.group === undefined);
+  if (job.places.some(({ queue }) => sweeps.has(queue)) || isAwaited(state, job, hopefulFrom))
+    storeJob(context, job, job, recheckUs(state, job));
+  else endJob(context, job, 'removed', 'no group has taken it within its ttl');
+}
+
+function recheckUs({ nowUs }: State, job: Job): number {
+  return nowUs + Math.max(RECHECK_US, Math.floor((nowUs - job.updatedUs) / 8));
 }

@@ -29,9 +29,9 @@ import { plannedJob } from './access.ts';
 import { hasUnadopted } from './adopt.ts';
 import { passCancelled, unblockGroup, uncancelledEnd } from './cancelled.ts';
 import { eachJobIn, isAwaited, placeAt, rowNamed } from './places.ts';
-import { JOB_FLAG, isJobFor, isOpenState, hasFlag, isWithheld } from './record.ts';
+import { JOB_FLAG, isJobFor, isOpenState, isWithheld } from './record.ts';
 import type { Job } from './record.ts';
-import { LEADER_LACKS_KEY, hasCipher, sealError, sealSecret } from './secrets.ts';
+import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS, sweepJobs } from './sweep.ts';
 import { completeJob, endJob, lacksResult, refuseJobGrowth, storeJob, updateJob } from './write.ts';
@@ -211,12 +211,13 @@ export class JobTracker implements JobEvents {
   }
 
   publicErrors({ cursorRow, command: { errors }, marks }: AckedBatch): AckReports['errors'] {
-    if (errors === undefined || this.#jobs.sealedPlaces.size === 0) return errors;
+    if (errors === undefined || (this.#jobs.sealedPlaces.size === 0 && !hasCipher(this.#state)))
+      return errors;
     const texts: (string | null)[] = [];
     marks.items.forEach((item, i) => {
       const job = this.#jobAt(this.#ownerOf(cursorRow), marks.offsets[i]!);
       texts[item] =
-        errors[item] && job && hasFlag(job, JOB_FLAG.SEALED) ? HIDDEN_ERROR : errors[item]!;
+        errors[item] && job && isSecretJob(this.#state, job) ? HIDDEN_ERROR : errors[item]!;
     });
     return texts;
   }
@@ -289,9 +290,13 @@ export class JobTracker implements JobEvents {
     if (isOld ? job.queue !== queue.name || job.partition !== partition : job.letter !== letter)
       return;
     const row = rowNamed(state, queue, partition);
+    // Erasure and grants go by these names, so they follow a message that leaves its partition.
+    const name = queue.isReader || queue.isHidden ? undefined : queue.name;
+    const { flags } = (name ?? job.queue) === job.queue ? job : this.#jobs.withListing(job);
     updateJob(this.#context, job, {
+      ...(name !== undefined && { queue: name, partition }),
       state: job.state === 'failed' ? 'waiting' : job.state,
-      flags: job.flags | JOB_FLAG.REPLAYED,
+      flags: flags | JOB_FLAG.REPLAYED,
       places: [placeAt(state, row, state.partitions.tail.get(row) - 1)],
       letter: 0,
       error: undefined,

@@ -55,11 +55,16 @@ export function sealSecret(
   const { cipherOf } = state.feature(Routes);
   const plain = encodeUtf8(json);
   if (cipherOf === undefined) return plain;
-  const isSecret =
+  return isSecretJob(state, job) ? cipherOf(job.tenant).seal(plain, bindingOf(job, name)) : plain;
+}
+
+/** Whether its data is encrypted. That may have begun after its submit. */
+export function isSecretJob(state: State, job: Job): boolean {
+  return (
     hasFlag(job, JOB_FLAG.SEALED) ||
     state.tenants.queuesOf(job.tenant).get(job.queue)?.options.encryptionEnabled === true ||
-    job.places.some(({ queue }) => state.queues.get(queue)?.options.encryptionEnabled);
-  return isSecret ? cipherOf(job.tenant).seal(plain, bindingOf(job, name)) : plain;
+    job.places.some(({ queue }) => state.queues.get(queue)?.options.encryptionEnabled)
+  );
 }
 
 /** The stored form of a worker's error. No ack fails for its size. */

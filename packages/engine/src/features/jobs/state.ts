@@ -184,7 +184,10 @@ export class Jobs {
     const { tenant, serial } = either;
     if (old === undefined) this.byId.set(jobIdKey(tenant, either.id), numbersKey(serial));
     if (job === undefined) this.byId.delete(jobIdKey(tenant, either.id));
-    if (old?.state !== job?.state) this.#list(either, old?.state, job?.state);
+    if (old && job && (old.queue !== job.queue || old.partition !== job.partition)) {
+      this.#list(old, old.state, undefined);
+      this.#list(job, undefined, job.state);
+    } else if (old?.state !== job?.state) this.#list(either, old?.state, job?.state);
     if (!hasSamePlaces(old, job)) {
       if (old !== undefined) this.#place(old, -1);
       if (job !== undefined) this.#place(job, 1);

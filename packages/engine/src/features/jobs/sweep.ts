@@ -127,12 +127,12 @@ function judge(
     updateJob(context, job, { state: 'waiting' });
 }
 
-/** Whether the group that got a job last still has a lease or a receipt for it, live or expired. */
-function isWithWorker(state: State, job: Job): boolean {
+/** Whether a group, by default the one that got a job last, has a lease or a receipt for it, live or expired. */
+export function isWithWorker(state: State, job: Job, group = job.runner): boolean {
   const { cursors, handouts } = state;
   return job.places.some((place) => {
     const row = retainedRow(state, place);
-    const cursorRow = row === 0 || job.runner === 0 ? 0 : cursors.find(row, job.runner);
+    const cursorRow = row === 0 || group === 0 ? 0 : cursors.find(row, group);
     if (cursorRow === 0) return false;
     const handout = handouts.find(cursorRow, place.offset);
     return (

@@ -39,7 +39,7 @@ export const JobSubmission = z.object({
     .int()
     .min(1)
     .nullish()
-    .describe('How long the record lasts after a change. Default: 7 days.'),
+    .describe('How long the record lasts after its end. Default: 7 days.'),
   keepSeconds: z.int().min(1).nullish().describe('The same once it is completed. Default: 1 day.'),
 });
 
@@ -108,7 +108,10 @@ export const JobTotals = z.object({
 });
 
 export const JobProgressBody = z.object({
-  progress: z.unknown().describe('Any JSON value of at most 1 KiB.'),
+  progress: z
+    .unknown()
+    .optional()
+    .describe('Any JSON value of at most 1 KiB. Without it, the stored one stays.'),
   leaseId: z
     .string()
     .nullish()

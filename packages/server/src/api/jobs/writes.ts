@@ -94,11 +94,8 @@ async function currentJob(edge: Edge, id: string): Promise<string> {
 export function reportHandler(edge: Edge, action: 'progress' | 'complete'): Handler {
   const report = async (exchange: Exchange, body: Uint8Array): Promise<Response> => {
     const { result, progress, holder } = parseReport(body);
-    if (action === 'progress' && (progress === undefined || holder === undefined))
-      throw new BrokerError(
-        'bad_body',
-        'send "progress", and the "leaseId" or "receipt" of the job\'s message',
-      );
+    if (action === 'progress' && holder === undefined)
+      throw new BrokerError('bad_body', 'send the "leaseId" or "receipt" of the job\'s message');
     const rest = action === 'progress' ? await openHolder(edge, holder!) : { result };
     const { state } = await submitCommand(
       edge,
