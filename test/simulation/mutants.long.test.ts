@@ -39,6 +39,9 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'lane-start-lost-in-checkpoint': [167, 'nodes stop for a reason'],
   'lease-ack-ignores-exception': [124, 'acks by lease count committed completions'],
   'lease-omits-last-row': [20288, 'I14 answers match what was committed'],
+  'mirror-overstates-copy': [2, 'loses only what it reports'],
+  'mirror-resets-readers': [6, 'is sent back without a reason'],
+  'promotion-hides-cut': [2, 'has read what no site holds'],
   'no-handover-grace': [20276, 'I4 leases last'],
   'overlapping-changes': [20282, 'members change one at a time'],
   'purge-beyond-checkpoint': [20291, 'nodes stop for a reason'],
@@ -68,7 +71,9 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
 
 it.for(MUTANTS)('finds $name', async (mutant, { annotate }) => {
   const [first, text] = FINDINGS[mutant.name]!;
-  const seeds = ciSeeds(mutant.profile === 'legacy' ? 'legacy' : 'current');
+  const seeds = ciSeeds(
+    mutant.profile === 'legacy' || mutant.profile === 'sites' ? mutant.profile : 'current',
+  );
   for (const seed of seeds.toSorted((a, b) => Number(b === first) - Number(a === first))) {
     const { violation } = await runSeed({ seed, mutant });
     if (!`${violation?.property}: ${violation?.message}`.includes(text)) continue;

@@ -70,12 +70,15 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   const chosen = options.profile ?? mutant?.profile ?? 'current';
   const profile = typeof chosen === 'string' ? PROFILES[chosen](seed) : chosen;
   const world = new World({ seed, profile, isTraced: options.isTraced ?? false });
+  // Only these runs load the server and the command line.
+  const playSites = profile.sites && (await import('./sites/play.ts')).playSites;
   const takeOut = mutant?.install?.();
   let cluster: Cluster | undefined;
   try {
     await containEscapes(world, async () => {
       cluster = new Cluster(world, { ...NO_DISK_BUGS, ...mutant?.disk });
-      await new Run(world, cluster).play();
+      if (playSites === undefined) await new Run(world, cluster).play();
+      else await playSites(cluster, (standby) => new Run(standby.world, standby).finish());
     });
   } finally {
     takeOut?.();
@@ -175,9 +178,14 @@ class Run {
     await this.#recover();
     for (const sharer of this.#sharers) sharer.stop();
     nemesis.restore();
+    await this.finish();
+  }
+
+  /** Drains a healed cluster, and runs the final checks. */
+  async finish(): Promise<void> {
     await this.#settle();
     await this.#agree();
-    if (world.violation === undefined) cluster.observer.suite.tell('finished');
+    if (this.#world.violation === undefined) this.#cluster.observer.suite.tell('finished');
   }
 
   /** Every client finishes its work. */

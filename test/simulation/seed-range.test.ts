@@ -8,7 +8,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { MIXED_EVENTS } from './mixed/scene.ts';
 import { replaceMethod } from './mutants/mutant.ts';
 import { runSeeds } from './runner/run-seeds.ts';
-import { LEGACY_SEED, RANGES, seedRange, SHORT_SEEDS } from './seeds.ts';
+import { LEGACY_SEED, RANGES, seedRange, SHORT_SEEDS, SITE_SEEDS } from './seeds.ts';
 import { PROFILES } from './world/profiles.ts';
 
 /** The long suite adds a range of consecutive seeds. */
@@ -106,3 +106,20 @@ it('links, grants and watchers violate nothing on any member', async () => {
   ];
   expect(expected.filter((name) => total(name) === 0)).toEqual([]);
 });
+
+it(
+  'a standby takes over, and its readers continue or are told @slow',
+  { timeout: 900_000 },
+  async () => {
+    const total = await runSeeds([...SITE_SEEDS, ...range(RANGES.sites)], 'sites');
+    const readers = ['feed', 'watch', 'kafka'].flatMap((it) => [`${it}Continued`, `${it}WentBack`]);
+    const expected = [
+      'siteSwitched',
+      'sitePromoted',
+      'promotionRepeated',
+      'writeLostWithSite',
+      'mirrorBeyondFork',
+    ];
+    expect([...expected, ...readers].filter((name) => total(name) === 0)).toEqual([]);
+  },
+);

@@ -11,8 +11,11 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 337];
 /** The one short run of the profile `legacy`. */
 export const LEGACY_SEED = 221;
 
+/** Runs of the profile `sites`. In the first three, a mirror has sent a reader back without a reason. */
+export const SITE_SEEDS = [6, 30, 37, 2];
+
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
-export const RANGES = { current: 500, legacy: 50 } as const;
+export const RANGES = { current: 500, legacy: 50, sites: 100 } as const;
 
 /** Consecutive seeds. */
 export function seedRange(count: number, first = testSeed(DEFAULT_SEED)): number[] {
@@ -21,6 +24,6 @@ export function seedRange(count: number, first = testSeed(DEFAULT_SEED)): number
 
 /** The seeds of a profile that CI runs: the short ones, and the first tenth of the range. */
 export function ciSeeds(profile: keyof typeof RANGES): number[] {
-  const short = profile === 'legacy' ? [LEGACY_SEED] : SHORT_SEEDS;
+  const short = { current: SHORT_SEEDS, legacy: [LEGACY_SEED], sites: SITE_SEEDS }[profile];
   return [...short, ...seedRange(RANGES[profile] / 10, DEFAULT_SEED)];
 }

@@ -1,5 +1,8 @@
-// What the benchmarks need to stand in for a node's threads. Any release may change it.
+// What the benchmarks and the simulator need to run parts of a node. Any release may change it.
 
+export { linkStatusOf } from './monitoring/link-status.ts';
+export { SourceError } from './node/standby/source-client.ts';
+export { Standby } from './node/standby/standby.ts';
 export { SYSTEM_CLOCK, SystemRng } from './system/system.ts';
 export { addBallast } from './threads/ballast.ts';
 export { Channel } from './threads/channel.ts';

@@ -72,7 +72,7 @@ async function restore(release: Release): Promise<void> {
   await pushSome(release, 'after-the-backup');
   release.stored['after-the-backup'] = 0;
   await rebuildFrom(release, 0, async (pod) => {
-    const file = (await exec(pod, 'ls', '/backups')).trim();
+    const file = (await exec(pod, 'ls', '-I', 'lost+found', '/backups')).trim();
     assert.match(file, /^queen-ts-\d{8}T\d{6}Z\.backup$/);
     await restoreIn(pod, `/backups/${file}`);
   });

@@ -122,7 +122,7 @@ export class ClientPort {
 }
 
 /** Whether a payload is unreadable only for now: its segment awaits a repair, or a snapshot is being installed. */
-function isRetryable(error: unknown): boolean {
+export function isRetryable(error: unknown): boolean {
   if (error instanceof RepairPending) return true;
   const cause = error instanceof Error ? error.cause : undefined;
   return cause instanceof DiskError && cause.code === 'STORE_CLOSED';

@@ -1,6 +1,7 @@
 // Watches a running cluster and turns what it sees into facts: who leads, what is durable, what is
 // committed, what each node applied.
 
+import { TERM_STEP } from '@queen-ts/cluster/internal';
 import { memberOf } from '@queen-ts/raft';
 import type { CheckpointMeta, Entry, Membership, Message, NodeId } from '@queen-ts/raft';
 import type { Facts } from '../invariants/invariant.ts';
@@ -31,7 +32,9 @@ export class Observer implements NodeWatch, Facts {
   readonly committed: CommittedLog;
   readonly ledger = new Ledger();
   readonly handouts = new HandoutFacts();
-  readonly history = new History();
+  readonly history: History;
+  /** In a standby, the observer of its source, which judges the entries that mirrors have copied. */
+  readonly source: Observer | undefined;
   readonly suite: InvariantSuite;
   readonly leaders = new Leaders();
   readonly memberships: Memberships;
@@ -50,11 +53,14 @@ export class Observer implements NodeWatch, Facts {
     world: World,
     founders: readonly NodeId[],
     ways: {
+      readonly source?: Observer | undefined;
       readonly send: (message: Message) => void;
       readonly call: <T>(process: Process, call: PeerCall<T>) => Promise<T>;
     },
   ) {
     this.#world = world;
+    this.source = ways.source;
+    this.history = ways.source?.history ?? new History();
     this.committed = new CommittedLog(world.profile.engineLimits.numberMin);
     this.memberships = new Memberships(this.nodes, founders);
     this.#transmit = ways.send;
@@ -135,7 +141,7 @@ export class Observer implements NodeWatch, Facts {
   }
 
   checkpointed(node: SimNode, meta: CheckpointMeta): void {
-    this.suite.tell('checkpointed', node, meta);
+    this.#ownerOf(node.disk.term(meta.index)).suite.tell('checkpointed', node, meta);
   }
 
   peerCalled<T>(process: Process, call: PeerCall<T>): Promise<T> {
@@ -156,7 +162,12 @@ export class Observer implements NodeWatch, Facts {
       if (this.#world.violation !== undefined) return;
     }
     process.observedIndex = appliedIndex;
-    this.suite.tell('settled', process);
+    this.#ownerOf(process.log?.term(appliedIndex)).suite.tell('settled', process);
+  }
+
+  /** The observer of the cluster that had this term. */
+  #ownerOf(term = 0): Observer {
+    return (term < TERM_STEP && this.source) || this;
   }
 
   #leads(process: Process, term: number): void {
@@ -176,18 +187,25 @@ export class Observer implements NodeWatch, Facts {
 
   #applied(process: Process, index: number): void {
     // What a snapshot covers was committed, and is judged by its digest.
-    if (index < (process.log?.firstIndex ?? 0) && index <= this.committed.lastIndex) return;
+    const knownIndex = Math.max(this.committed.lastIndex, this.source?.committed.lastIndex ?? 0);
+    if (index < (process.log?.firstIndex ?? 0) && index <= knownIndex) return;
     const entry = process.log?.peek(index);
     if (entry === undefined) {
       this.#world.violate('nodes apply what is durable', `node ${process.host.id} has no ${index}`);
       return;
     }
-    if (index > this.committed.lastIndex) this.#committed(entry);
-    this.suite.tell('applied', process, entry);
+    const owner = this.#ownerOf(entry.term);
+    if (owner === this && index > this.committed.lastIndex) {
+      // The first own entry of a standby decides how much of the source's history it keeps.
+      for (let copied = this.committed.lastIndex + 1; copied < index; copied += 1)
+        this.#committed(this.source!.committed.entry(copied)!);
+      this.suite.tell('committed', entry);
+      this.#committed(entry);
+    }
+    owner.suite.tell('applied', process, entry);
   }
 
   #committed(entry: Entry): void {
-    this.suite.tell('committed', entry);
     try {
       this.committed.add(entry, this.newestTerm);
       this.memberships.take(entry);

@@ -2,6 +2,7 @@
 // appends a membership only after one entry of its term and every earlier membership are committed,
 // and its voters differ from those before by one at most. So any two majorities have a node in common.
 
+import { TERM_STEP } from '@queen-ts/cluster/internal';
 import { votersOf } from '@queen-ts/raft';
 import type { Entry, Membership, Message } from '@queen-ts/raft';
 import { membershipIn } from '../facts/memberships.ts';
@@ -66,6 +67,9 @@ interface Knowledge extends Sender {
 function flawOf(entry: Entry, knowledge: Knowledge): string | undefined {
   // The first entry of all repeats what the group was founded with.
   if (entry.index === 1) return undefined;
+  // So does the first own entry of a standby.
+  if (entry.term >= TERM_STEP && (knowledge.log?.term(entry.index - 1) ?? Infinity) < TERM_STEP)
+    return undefined;
   const { commitIndex } = knowledge;
   const before = membershipBefore(entry, knowledge);
   if (before !== undefined && before.index > commitIndex) {

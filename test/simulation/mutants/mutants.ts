@@ -9,6 +9,7 @@ import { MIXED_MUTANTS } from './mixed-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { RAFT_MUTANTS } from './raft-mutants.ts';
 import { RECOVERY_MUTANTS } from './recovery-mutants.ts';
+import { SITE_MUTANTS } from './site-mutants.ts';
 import { STORE_MUTANTS } from './store-mutants.ts';
 
 /** Every mutant. */
@@ -22,6 +23,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...STORE_MUTANTS,
   ...RECOVERY_MUTANTS,
   ...MIXED_MUTANTS,
+  ...SITE_MUTANTS,
 ];
 
 /** The mutant of a name; throws when there is none. */

@@ -23,7 +23,8 @@ export class Cluster {
   readonly observer: Observer;
   readonly #dice: Dice;
 
-  constructor(world: World, bugs: DiskBugs) {
+  /** @param source makes this cluster its standby. */
+  constructor(world: World, bugs: DiskBugs, source?: Cluster) {
     this.world = world;
     this.#dice = world.dice(6);
     this.network = new Network(world, (message) => this.#deliver(message));
@@ -35,6 +36,7 @@ export class Cluster {
         this.network.send(message);
         this.#crashAfterVote(message);
       },
+      source: source?.observer,
       call: (process, call) => callPeer(this, process, call),
     });
     for (const id of ids) {
@@ -75,7 +77,10 @@ export class Cluster {
         }
         return world.violation !== undefined || isOver();
       },
-      afterEvent: (nodeId) => observer.look(nodeId),
+      afterEvent: (nodeId) => {
+        observer.source?.look(nodeId);
+        observer.look(nodeId);
+      },
     });
   }
 
@@ -107,7 +112,7 @@ export class Cluster {
     if (process === undefined) return;
     process.run(() => {
       const { broker } = process;
-      if (broker === undefined) return;
+      if (broker === undefined || process.standby?.admits(message) === false) return;
       this.world.trace.add(() => describeSimMessage(message));
       this.observer.received(message);
       process.timeKnowledge.arrived(message);

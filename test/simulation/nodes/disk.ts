@@ -3,6 +3,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { CheckpointMeta, Entry, HardState, PurgedRecord } from '@queen-ts/raft';
+import type { MirrorFile } from '@queen-ts/storage/internal';
 import { systemError } from '@queen-ts/storage/testing';
 import type { FileOperation, MemorySegments } from '@queen-ts/storage/testing';
 import type { Dice } from '../world/dice.ts';
@@ -67,6 +68,8 @@ export class SimDisk {
   slownessUs = 0;
   /** See `DataVersionStore`. */
   dataVersion = 1;
+  /** Present if the disk was seeded from another cluster. */
+  mirrorFile: MirrorFile | undefined;
 
   /**
    * @param onAppended called with entries that have become durable.
@@ -240,6 +243,10 @@ export class SimDisk {
 
   raiseVersion(user: DiskUser, version: number): Promise<void> {
     return this.#write(user, 'stage', () => (this.dataVersion = version));
+  }
+
+  saveMirrorFile(user: DiskUser, file: MirrorFile): Promise<void> {
+    return this.#write(user, 'save', () => (this.mirrorFile = file));
   }
 
   /** Writes a part of a snapshot out of sight: it takes its time, and a crash forgets it. */

@@ -1,11 +1,13 @@
 // One process of a node, from its start to its death. Everything that happens in it goes through
 // `run`, which is where a dead process does nothing and a paused one puts things off.
 
+import { parseUuid } from '@queen-ts/base';
 import { openBroker } from '@queen-ts/cluster';
 import type { BrokerOptions, ClusterOptions, NodeBroker, Scheduler } from '@queen-ts/cluster';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Entry, LogStore, Message, NodeId } from '@queen-ts/raft';
+import type { Standby } from '@queen-ts/server/internal';
 import type { World } from '../world/world.ts';
 import { SimCheckpointStore } from './checkpoints.ts';
 import { DiskError } from './disk-error.ts';
@@ -38,6 +40,8 @@ export interface ProcessHost {
   readonly voters: readonly NodeId[];
   readonly disk: SimDisk;
   readonly clock: NodeClock;
+  /** Called before a process starts its broker. */
+  readonly onOpened: ((process: Process) => void) | undefined;
   /** Hands messages to the network. */
   send(process: Process, messages: readonly Message[]): void;
   callPeer<T>(process: Process, call: PeerCall<T>): Promise<T>;
@@ -54,6 +58,7 @@ export class Process implements StoreUser, Scheduler {
   readonly generation: number;
   broker: NodeBroker | undefined;
   log: SimLogStore | undefined;
+  standby: Standby | undefined;
   isAlive = true;
   /** The broker has started: only now the server opens its doors. */
   isServing = false;
@@ -64,18 +69,20 @@ export class Process implements StoreUser, Scheduler {
   /** Highest applied index that the invariants have seen. */
   observedIndex = 0;
   #deferred: (() => void)[] = [];
-  readonly #latch: FailureLatch;
-  readonly #snapshots: SimSnapshotStore;
+  readonly latch: FailureLatch;
+  readonly snapshots: SimSnapshotStore;
+  readonly checkpoints: SimCheckpointStore;
 
   constructor(host: ProcessHost, generation: number) {
     this.host = host;
     this.generation = generation;
-    this.#latch = new FailureLatch(this);
+    this.latch = new FailureLatch(this);
     const { world, disk } = host;
-    this.#snapshots = new SimSnapshotStore({
+    this.checkpoints = new SimCheckpointStore(disk, this, this.latch);
+    this.snapshots = new SimSnapshotStore({
       disk,
       user: this,
-      latch: this.#latch,
+      latch: this.latch,
       world,
       log: () => this.log,
     });
@@ -137,16 +144,20 @@ export class Process implements StoreUser, Scheduler {
   #open(): Promise<NodeBroker> {
     const { world, id, disk, clock } = this.host;
     const { electionMs, heartbeatMs, limits, engineLimits, logLimits } = world.profile;
-    const hardState = new SimHardStateStore(disk, this, this.#latch);
-    const checkpoints = new SimCheckpointStore(disk, this, this.#latch);
+    const hardState = new SimHardStateStore(disk, this, this.latch);
+    const { checkpoints } = this;
     return openBroker(
       {
         nodeId: id,
         incarnation: disk.incarnation,
         hardState,
+        mirror: disk.mirrorFile && {
+          sourceId: parseUuid(disk.mirrorFile.sourceId)!,
+          ownTerm: disk.mirrorFile.ownTerm ?? Infinity,
+        },
         ...this.#dataVersion(),
         checkpoints,
-        snapshots: this.#snapshots,
+        snapshots: this.snapshots,
         openLog: async (onEntry, from) => {
           const log = await this.#openLog(onEntry, from.index);
           checkpoints.attach(log, from);
@@ -174,7 +185,7 @@ export class Process implements StoreUser, Scheduler {
     const { world, disk } = this.host;
     if (world.profile.store === undefined) return {};
     const raise = (version: number): Promise<void> =>
-      this.#latch.write(() => disk.raiseVersion(this, version));
+      this.latch.write(() => disk.raiseVersion(this, version));
     return { dataVersion: { current: disk.dataVersion, raise } };
   }
 
@@ -186,7 +197,14 @@ export class Process implements StoreUser, Scheduler {
       voters,
       send: (messages) => host.send(this, messages),
       requestSnapshot: (to, bytes, options) =>
-        host.callPeer(this, { to, serve: (peer) => peer.receiveSnapshot(id, bytes), ...options }),
+        host.callPeer(this, {
+          to,
+          serve: (peer) =>
+            peer.isMirror === true && peer.leaderId !== id
+              ? Promise.reject(new Error('this mirror does not follow the sender'))
+              : peer.receiveSnapshot(id, bytes),
+          ...options,
+        }),
       askStore: async (to, call) => {
         const response = await host.callPeer(this, {
           to: to as NodeId,
@@ -208,7 +226,7 @@ export class Process implements StoreUser, Scheduler {
   async #openLog(onEntry: (entry: Entry) => void, fromIndex: number): Promise<LogStore> {
     await Promise.resolve();
     const { disk, world } = this.host;
-    const log = new SimLogStore(disk, this, this.#latch, world);
+    const log = new SimLogStore(disk, this, this.latch, world);
     if (fromIndex + 1 < log.firstIndex) {
       throw new DiskError('CORRUPTION', `no checkpoint reaches the log's start ${log.firstIndex}`);
     }
@@ -221,10 +239,14 @@ export class Process implements StoreUser, Scheduler {
   #opened(broker: NodeBroker): void {
     if (!this.isAlive) return;
     this.broker = broker;
+    this.host.onOpened?.(this);
     // It waits for a leader, which may never come; failures are reported through onFailure.
     this.run(() => {
       broker.start().then(
-        () => (this.isServing = true),
+        () => {
+          this.isServing = true;
+          this.standby?.start();
+        },
         () => {},
       );
     });

@@ -35,6 +35,7 @@ export class SimNode implements ProcessHost {
   isHeldDown = false;
   /** Called when a process has ended. */
   onExit: (() => void) | undefined;
+  onOpened: ProcessHost['onOpened'];
   readonly #dice: Dice;
   readonly #watch: NodeWatch;
   readonly #bugs: DiskBugs;
@@ -157,7 +158,10 @@ export class SimNode implements ProcessHost {
   #newDisk(): SimDisk {
     return new SimDisk({
       nodeId: this.id,
-      incarnation: 1000 * (this.#bugs.keepsIdentity ? 1 : this.disks.length) + this.id,
+      incarnation:
+        (this.world.source ? 100 : 0) +
+        1000 * (this.#bugs.keepsIdentity ? 1 : this.disks.length) +
+        this.id,
       bugs: this.#bugs,
       world: this.world,
       dice: this.#dice,

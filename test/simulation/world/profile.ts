@@ -139,6 +139,8 @@ export interface Profile {
     readonly kind: 'killed' | 'paused' | 'slowDisk' | 'hungDisk';
     readonly isOnLeader: boolean;
   };
+  /** How a standby takes over, and how many nodes it has. */
+  readonly sites?: { readonly change: 'switch' | 'siteLost' | 'linkLost'; readonly nodes: number };
   readonly safetyUs: number;
   /** Mean time between faults. */
   readonly faultEveryUs: number;

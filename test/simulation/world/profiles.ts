@@ -1,9 +1,11 @@
 // The named profiles, which `--profile` chooses from. Each turns a seed into the settings of a run.
 
+import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
+import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
 import { Dice } from './dice.ts';
 import { featuresOf } from './features.ts';
 import { withAge } from './old-age.ts';
-import { themedProfile } from './profile.ts';
+import { MEMBER_FAULT_KINDS, themedProfile } from './profile.ts';
 import type { Profile } from './profile.ts';
 import { withRareFaults } from './rare-faults.ts';
 import { withSegments } from './segments.ts';
@@ -22,6 +24,7 @@ export const PROFILES = {
   legacy,
   recorded,
   routes,
+  sites,
 } as const;
 export type ProfileName = keyof typeof PROFILES;
 
@@ -82,6 +85,32 @@ function routes(seed: number): Profile {
     ...profile,
     features: { timers: true, routes: true },
     routePauseUs: profile.safetyUs / 20,
+  };
+}
+
+/** A source and its standby. Neither loses a disk or changes its members, and the source keeps the log for its mirrors. */
+function sites(seed: number): Profile {
+  const profile = usual(seed);
+  const { holdUs, holdBytesMax } = LOG_LIMITS_DEFAULT;
+  const limits = { ...profile.store!.limits, eraseWithinUs: STORE_LIMITS_DEFAULT.eraseWithinUs };
+  const omitted: readonly string[] = [...MEMBER_FAULT_KINDS, 'wipe', 'bitFlip', 'wallJump'];
+  const change = (['switch', 'siteLost', 'linkLost'] as const)[seed % 3]!;
+  return {
+    ...profile,
+    sites: { change, nodes: [3, 3, 3, 5, 1][seed % 5]! },
+    nodes: 3,
+    spares: 0,
+    features: {},
+    foundsInPeace: true,
+    safetyUs: 6_000_000,
+    faultEveryUs: Math.max(500_000, profile.faultEveryUs),
+    faultWeights: [
+      ['crash', 1],
+      ...profile.faultWeights.filter(([kind]) => !omitted.includes(kind)),
+    ],
+    workload: { ...profile.workload, clients: 1, thinkUs: 100_000 },
+    logLimits: { ...profile.logLimits, holdUs, holdBytesMax },
+    store: { ...profile.store!, limits, upgradeAtUs: 0, damageEveryUs: undefined },
   };
 }
 

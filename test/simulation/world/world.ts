@@ -51,6 +51,12 @@ export type IncidentKind =
   | 'watchDelivered'
   | 'watchRemoved'
   | 'watchReset'
+  | 'siteSwitched'
+  | 'sitePromoted'
+  | 'promotionRepeated'
+  | 'mirrorBeyondFork'
+  | 'writeLostWithSite'
+  | `${'feed' | 'watch' | 'kafka'}${'Continued' | 'WentBack'}`
   | 'guardPassed'
   | 'guardFailed'
   | 'changeTaken'
@@ -68,10 +74,12 @@ export class World {
   readonly seed: number;
   readonly profile: Profile;
   readonly time: VirtualTime;
-  readonly snapshots = new SnapshotLibrary();
-  readonly trace: Trace;
+  readonly snapshots: SnapshotLibrary;
+  readonly trace: Pick<Trace, 'isOn' | 'lines' | 'add'>;
+  /** In the world of a standby, that of its source. The two share time, trace, counts and violation. */
+  readonly source: World | undefined;
   /** Faults so far, by kind. */
-  readonly faults = new Map<FaultKind | IncidentKind, number>();
+  readonly faults: Map<FaultKind | IncidentKind, number>;
   /** True while nothing goes wrong: during most foundings, and after the faults. */
   isPeaceful: boolean;
   /** False once a process led that had only a wrong wall clock to tell the log's time by. */
@@ -82,17 +90,29 @@ export class World {
     readonly seed: number;
     readonly profile: Profile;
     readonly isTraced: boolean;
+    readonly source?: World;
   }) {
+    const { source } = options;
+    this.source = source;
+    this.snapshots = source?.snapshots ?? new SnapshotLibrary();
+    this.faults = source?.faults ?? new Map();
     this.seed = options.seed;
     this.profile = options.profile;
-    this.time = new VirtualTime({ drainsFully: options.profile.store !== undefined });
+    this.time =
+      source?.time ?? new VirtualTime({ drainsFully: options.profile.store !== undefined });
     this.isPeaceful = options.profile.foundsInPeace;
-    this.trace = new Trace({ isOn: options.isTraced, nowUs: () => this.time.nowUs });
+    this.trace = source
+      ? {
+          isOn: source.trace.isOn,
+          lines: source.trace.lines,
+          add: (text) => source.trace.add(() => `standby: ${text()}`),
+        }
+      : new Trace({ isOn: options.isTraced, nowUs: () => this.time.nowUs });
   }
 
   /** The first violation; the run ends with it. */
   get violation(): Violation | undefined {
-    return this.#violation;
+    return (this.source ?? this).#violation;
   }
 
   /**
@@ -115,6 +135,7 @@ export class World {
 
   /** Reports that a property does not hold. Never throws: the product must not catch it. */
   violate(property: string, message: string): void {
+    if (this.source !== undefined) return this.source.violate(property, `standby: ${message}`);
     if (this.#violation !== undefined) return;
     this.#violation = { property, message };
     this.trace.add(() => `VIOLATION of ${property}: ${message}`);

@@ -3,7 +3,6 @@
 
 import { QueenError } from '@queen-ts/client';
 import type { LinkStatus, Queen } from '@queen-ts/client';
-import { setTimeout as pause } from 'node:timers/promises';
 import { CliError, EXIT } from '../conventions/exit.ts';
 
 const POLL_MS = 50;
@@ -13,6 +12,8 @@ interface SwitchParts {
   readonly source: Queen;
   readonly standby: Queen;
   readonly waitMs: number;
+  readonly nowMs: () => number;
+  readonly pause: (delayMs: number) => Promise<void>;
   /** Rejects unless the user agrees. */
   readonly ask: () => Promise<void>;
 }
@@ -83,15 +84,15 @@ async function handOver(parts: SwitchParts): Promise<NonNullable<LinkStatus['fen
 
 /** Resolves with the status of every node that responds, once a majority has the entry. */
 async function untilCopied(
-  { standby, waitMs }: SwitchParts,
+  { standby, waitMs, nowMs, pause }: SwitchParts,
   index: number,
   hasIt: (link: LinkStatus) => boolean,
 ): Promise<LinkStatus[]> {
-  const giveUpMs = performance.now() + waitMs;
+  const giveUpMs = nowMs() + waitMs;
   for (;;) {
     const { links, majority } = await linksOf(standby);
     if (links.filter(hasIt).length >= majority) return links;
-    if (performance.now() >= giveUpMs)
+    if (nowMs() >= giveUpMs)
       throw new CliError(`the standby has not copied entry ${index} in time`);
     await pause(POLL_MS);
   }

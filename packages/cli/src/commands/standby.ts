@@ -2,6 +2,7 @@
 
 import type { LinkStatus } from '@queen-ts/client';
 import type { Command } from 'commander';
+import { setTimeout as pause } from 'node:timers/promises';
 import { confirm, withYes } from '../conventions/confirm.ts';
 import type { ConfirmOptions } from '../conventions/confirm.ts';
 import { brokerCommand, withBroker } from '../conventions/connection.ts';
@@ -56,7 +57,8 @@ function addSwitch(parent: Command, context: CliContext): void {
               options,
               `Stop all writes at ${target.urls.join(', ')} for good, and promote ${url}?`,
             );
-          const status = await switchSites({ source, standby, waitMs, ask });
+          const nowMs = (): number => performance.now();
+          const status = await switchSites({ source, standby, waitMs, ask, nowMs, pause });
           out.result(status, promotedText(status));
         });
       }),

@@ -14,6 +14,7 @@ import type { DiskWatch } from '../replication/disk-watch.ts';
 import type { LeaderClock } from '../replication/leader-clock.ts';
 import type { Leadership } from '../replication/leadership.ts';
 import type { Replica } from '../replication/replica.ts';
+import type { Mirror } from '../standby/mirror.ts';
 import { ReadBarrier } from './read-barrier.ts';
 import { ReadTurns } from './read-turns.ts';
 
@@ -23,6 +24,7 @@ export interface StateReadParts {
   readonly log: Pick<LogStore, 'messages'>;
   readonly replica: Replica;
   readonly leadership: Leadership;
+  readonly mirror: Mirror | undefined;
   readonly diskWatch: DiskWatch;
   readonly inFlight: InFlight;
   readonly clock: Clock;
@@ -72,6 +74,7 @@ export class StateReads {
     const check = (): void => this.#check(engine, options, clock);
     const { deadlineUs, caller } = options;
     const view = leadership.view();
+    view.isCopy = this.#parts.mirror?.isStandby === true;
     const pause = (): Promise<void> | undefined => {
       if (!view.progress.isLoading) return undefined;
       const { gathering } = view.progress;

@@ -32,6 +32,8 @@ export class EngineView {
   readonly scope: Scope;
   /** Set when a slice ends because segments are being loaded. The caller waits for them or for `gathering`, and clears both. */
   progress: { isLoading: boolean; gathering?: Gathering | undefined } = { isLoading: false };
+  /** Set on a node of a standby. It has no leader to ask, and a reader may be ahead of it. */
+  isCopy = false;
   #unitsLeft = SLICE_UNITS;
   /** Block headers that were read when work was counted last. */
   #headersRead: number;
@@ -47,6 +49,7 @@ export class EngineView {
   as(access: Access): EngineView {
     const view = new EngineView(this.state, this.nowUs, access);
     view.progress = this.progress;
+    view.isCopy = this.isCopy;
     return view;
   }
 

@@ -9,7 +9,7 @@ import { guardedScheduler } from '@queen-ts/cluster/internal';
 import type { KafkaListener } from '@queen-ts/kafka';
 import { openDataDirectory } from '@queen-ts/storage';
 import type { DataDirectory } from '@queen-ts/storage';
-import { readMirrorFile } from '@queen-ts/storage/internal';
+import { readMirrorFile, writeMirrorFile } from '@queen-ts/storage/internal';
 import type { MirrorFile } from '@queen-ts/storage/internal';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -242,10 +242,18 @@ async function openStandby(
   parts: NodeParts & { readonly file: MirrorFile },
 ): Promise<Standby> {
   const loaded = await import('../node/standby/standby.ts');
-  const { disk } = parts;
+  const { SourceClient } = await import('../node/standby/source-client.ts');
+  const { disk, directory } = parts;
   // Both are 0 if the file system does not tell.
   const freeBytes = (): number => (disk.room.usedBytes === 0 ? Infinity : disk.room.freeBytes);
-  return new loaded.Standby({ ...parts, local, source, freeBytes });
+  return new loaded.Standby({
+    ...parts,
+    local,
+    source,
+    freeBytes,
+    save: (file) => writeMirrorFile(directory.path, file),
+    connect: (settings, signal) => new SourceClient(settings, signal),
+  });
 }
 
 function edgeOf(config: Config, member: Member, parts: NodeParts): Edge {

@@ -5,6 +5,7 @@ import type { Id128 } from '@queen-ts/base';
 import { BrokerError } from '@queen-ts/protocol';
 import { handedOver, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { State } from '../../state/state.ts';
+import type { EngineView } from '../../state/view.ts';
 import { SiteState } from './state.ts';
 import type { Site } from './state.ts';
 
@@ -41,15 +42,25 @@ export function isHandedOver(site: Site | undefined): boolean {
   return (site?.fence?.successors.length ?? 0) > 0;
 }
 
+/** Call it before a position is declared lost. Throws `standby` if another cluster may know better. */
+export function requireNewestGeneration({ state, isCopy }: EngineView): void {
+  if (isHandedOver(state.feature(SiteState).site)) throw handedOver();
+  if (!isCopy) return;
+  throw new BrokerError(
+    'standby',
+    'this node is a standby, and does not have that position: read from the cluster that takes writes',
+  );
+}
+
 /** Translates the next log index of a reader of cluster `id` to this history. Throws `feed_reset` if it has read beyond the branch. */
-export function continuedIndex(state: State, id: string, next: number): number {
+export function continuedIndex(view: EngineView, id: string, next: number): number {
+  const { state } = view;
   const isIt = ({ clusterId }: { readonly clusterId: Id128 }): boolean =>
     formatUuid(clusterId) === id;
   if (isIt(state.identity!)) return next;
   const ancestor = ancestorsOf(state).find(isIt);
   if (ancestor === undefined) {
-    // The position may be one of the successor.
-    if (isHandedOver(state.feature(SiteState).site)) throw handedOver();
+    requireNewestGeneration(view);
     throw new BrokerError(
       'feed_reset',
       `this cluster does not continue cluster ${id}, so the position is not valid: start again`,
@@ -58,6 +69,8 @@ export function continuedIndex(state: State, id: string, next: number): number {
   const branch = ancestor.lastIndex + 1;
   // A fenced log goes on, but without messages.
   if (next <= branch || !ancestor.isCut) return Math.min(next, branch);
+  // The promotion may not be committed yet.
+  requireNewestGeneration(view);
   throw new BrokerError(
     'feed_reset',
     `the cluster was restored or promoted, and has lost what was written from position ${branch} on: read again from there`,

@@ -1,7 +1,11 @@
 // What clients that watch a partition need: a notice of its changes, and its messages after a position.
 
 import type { BlockSpan, Id128 } from '@queen-ts/protocol';
-import { ancestorsOf, isHandedOver } from '../../features/site/generations.ts';
+import {
+  ancestorsOf,
+  isHandedOver,
+  requireNewestGeneration,
+} from '../../features/site/generations.ts';
 import { SiteState } from '../../features/site/state.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -86,6 +90,7 @@ export function* readWatched(
     const log = logOf(view.state.identity!.clusterId, number);
     const named = offset === 'start' ? logStartOffset : offset === 'end' ? highWatermark : offset;
     let isReset = place.log !== '' && place.log !== log;
+    if (isReset && !isKnown(view.state, place.log)) requireNewestGeneration(view);
     const ancestor = isReset
       ? ancestorsOf(view.state).find((it) => logOf(it.clusterId, number) === place.log)
       : undefined;
@@ -112,6 +117,13 @@ export function* readWatched(
     };
     return { ...origin, isReset, removedFrom, from, to, spans, sizeBytes, hasMore };
   }
+}
+
+/** Whether a position is of an earlier generation, or of a partition that this state has created. */
+function isKnown(state: State, log: string): boolean {
+  const number = Number(log.split('-')[1]);
+  if (logOf(state.identity!.clusterId, number) === log) return number < state.nextPartition;
+  return ancestorsOf(state).some(({ clusterId }) => logOf(clusterId, number) === log);
 }
 
 /** Another generation may give the same offsets to other messages. */

@@ -77,9 +77,7 @@ type Entry = (readonly [Append, PayloadReader])[];
 export function* readFeed(view: EngineView, query: FeedQuery): Read<FeedPage> {
   const { clusterId, from } = query;
   const own =
-    clusterId === undefined || from === undefined
-      ? from
-      : continuedIndex(view.state, clusterId, from);
+    clusterId === undefined || from === undefined ? from : continuedIndex(view, clusterId, from);
   return yield* new FeedRead(view, { ...query, from: own }).run();
 }
 

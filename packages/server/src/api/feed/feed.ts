@@ -108,8 +108,14 @@ async function readPage(
     (edge.feedBudget.waiterCount === 0 &&
       (bytes <= LARGE_BYTES || edge.feedBudget.usedBytes === room.bytes) &&
       room.widenNow(bytes));
+  const read = (from: 'node' | 'leader'): Promise<FeedPage> =>
+    readState(edge, (view) => readFeed(view, { ...query, takeRoom }), from);
   for (const endMs = performance.now() + FEED_HOLD_MS; ;) {
-    const page = await readState(edge, (view) => readFeed(view, { ...query, takeRoom }));
+    const page = await read('node').catch((error: unknown) => {
+      // A node that is behind may lack the generation of the position.
+      if (error instanceof BrokerError && error.code === 'feed_reset') return read('leader');
+      throw error;
+    });
     const { awaits, count, next } = page;
     if (count > 0) return page;
     room.release();

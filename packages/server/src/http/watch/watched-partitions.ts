@@ -120,13 +120,13 @@ export class WatchedPartitions implements PartitionListener {
     isOpening: boolean,
   ): Promise<(Page | PageFailure)[]> {
     const { broker, clock } = this.#parts;
-    const read = (from: 'node' | 'leader'): Promise<WatchedPage[]> =>
+    const read = (from: 'node' | 'leader'): Promise<(WatchedPage | PageFailure)[]> =>
       broker.read((view) => this.#pages(view, requests, isOpening), {
         from,
         deadlineUs: clock.monotonicUs() + READ_TIMEOUT_US,
       });
     let pages = await read('node');
-    if (isOpening && pages.some((page, i) => needsLeader(requests[i]!, page)))
+    if (isOpening && pages.some((page, i) => !('code' in page) && needsLeader(requests[i]!, page)))
       pages = await read('leader');
     return paced(clock, this.#render(pages, requests));
   }
@@ -135,21 +135,27 @@ export class WatchedPartitions implements PartitionListener {
     view: EngineView,
     requests: readonly PageRequest[],
     isOpening: boolean,
-  ): Read<WatchedPage[]> {
+  ): Read<(WatchedPage | PageFailure)[]> {
     if (listenToPartitions(view, this.watcherCount === 0 ? undefined : this)) this.#tellAll();
     this.#requireLeader(isOpening ? 0 : LEADERLESS_US_MAX);
-    const pages: WatchedPage[] = [];
+    const pages: (WatchedPage | PageFailure)[] = [];
     let bytesLeft = READ_BYTES;
     for (const { key, log, offset } of requests) {
       const [tenant, queue, partition] = namesOf(key);
-      const page = yield* readWatched(
-        view.as({ tenant }),
-        { queue, partition, log, offset },
-        bytesLeft > 0 ? PAGE_BYTES : 0,
-      );
-      bytesLeft -= page.sizeBytes;
-      pages.push(page);
-      if (view.spend(64 + page.spans.length * 8)) yield;
+      try {
+        const page = yield* readWatched(
+          view.as({ tenant }),
+          { queue, partition, log, offset },
+          bytesLeft > 0 ? PAGE_BYTES : 0,
+        );
+        bytesLeft -= page.sizeBytes;
+        pages.push(page);
+        if (view.spend(64 + page.spans.length * 8)) yield;
+      } catch (error) {
+        // This refusal concerns one position, and not the other watchers.
+        if (!(error instanceof BrokerError) || error.code !== 'standby') throw error;
+        pages.push({ code: error.code, message: error.message });
+      }
     }
     return pages;
   }
@@ -166,12 +172,16 @@ export class WatchedPartitions implements PartitionListener {
   }
 
   *#render(
-    pages: readonly WatchedPage[],
+    pages: readonly (WatchedPage | PageFailure)[],
     requests: readonly PageRequest[],
   ): Generator<undefined, (Page | PageFailure)[]> {
     const { broker, openerOf } = this.#parts;
     const rendered: (Page | PageFailure)[] = [];
     for (const [i, page] of pages.entries()) {
+      if ('code' in page) {
+        rendered.push(page);
+        continue;
+      }
       const { payloads, calendar } = broker;
       const pieces: Uint8Array[] = [];
       try {

@@ -1,11 +1,11 @@
 // Copies the source's entries into a mirror. It asks for the next entries while the disk writes the last ones.
 
 import type { Clock } from '@queen-ts/base';
-import type { NodeBroker } from '@queen-ts/cluster';
+import type { NodeBroker, Scheduler } from '@queen-ts/cluster';
 import type { Mirror } from '@queen-ts/cluster/internal';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { FollowerStatus } from '../../monitoring/link-status.ts';
+import { pause } from './pause.ts';
 import { SourceError } from './source-client.ts';
 import type { Copies, SourceClient } from './source-client.ts';
 
@@ -35,6 +35,7 @@ export interface FollowerParts {
   /** Ends the copying for good. */
   readonly halt: (reason: string) => Promise<void>;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly log: Logger;
 }
 
@@ -95,7 +96,7 @@ export class Follower {
 
   /** Copies until `signal` aborts. From that moment it hands the mirror nothing more. */
   async run(signal: AbortSignal): Promise<void> {
-    const { client, clock } = this.#parts;
+    const { client, clock, scheduler } = this.#parts;
     while (!signal.aborted) {
       const url = client.urls[this.#turn % client.urls.length]!;
       const startUs = clock.monotonicUs();
@@ -112,7 +113,7 @@ export class Follower {
       }
       if (signal.aborted) return;
       this.#tell();
-      if (pauseMs > 0) await pause(pauseMs, undefined, { signal }).catch(() => {});
+      if (pauseMs > 0) await pause(scheduler, pauseMs, signal);
     }
   }
 
@@ -175,11 +176,11 @@ export class Follower {
     atUs: number,
     signal: AbortSignal,
   ): Promise<void> {
-    const { local, mirror, clock } = this.#parts;
+    const { local, mirror, clock, scheduler } = this.#parts;
     while (!(await local.applied(header.lastIndex, clock.monotonicUs() + DISK_WAIT_US))) {
       if (signal.aborted) return;
       // A stalled disk and a failed node end the wait at once.
-      await pause(INTERVAL_MS);
+      await pause(scheduler, INTERVAL_MS);
     }
     if (!header.isConfirmed && !header.hasMore) return;
     mirror.confirm(header.untilMs * 1000);

@@ -3,14 +3,12 @@
 
 import { formatTimestampMs } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
-import type { NodeBroker, NodeId } from '@queen-ts/cluster';
+import type { NodeBroker, NodeId, Scheduler } from '@queen-ts/cluster';
 import type { Mirror } from '@queen-ts/cluster/internal';
 import type { Message } from '@queen-ts/raft';
 import type { DataDirectory } from '@queen-ts/storage';
-import { writeMirrorFile } from '@queen-ts/storage/internal';
 import type { MirrorFile } from '@queen-ts/storage/internal';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
-import { setTimeout as pause } from 'node:timers/promises';
 import type { Logger } from 'pino';
 import type { SourceSettings } from '../../config/link-settings.ts';
 import type { Edge } from '../../edge.ts';
@@ -23,8 +21,10 @@ import type {
 } from '../../monitoring/link-status.ts';
 import { isUnavailable } from '../../monitoring/monitor.ts';
 import { Follower } from './follower.ts';
+import { pause } from './pause.ts';
 import { beginPromotion, conflict, interrupted } from './promotion.ts';
-import { SourceClient, SourceError } from './source-client.ts';
+import { SourceError } from './source-client.ts';
+import type { SourceClient } from './source-client.ts';
 
 /** How long a request waits for its promotion, and the founder campaigns. */
 const PROMOTION_MS = 10_000;
@@ -40,10 +40,14 @@ const WRITABLE =
 export interface StandbyParts {
   readonly local: NodeBroker;
   readonly file: MirrorFile;
-  readonly directory: Pick<DataDirectory, 'path' | 'identity'>;
+  /** Replaces the file durably. */
+  readonly save: (file: MirrorFile) => Promise<void>;
+  readonly directory: Pick<DataDirectory, 'identity'>;
   readonly source: SourceSettings | undefined;
+  readonly connect: (source: SourceSettings, signal: AbortSignal) => SourceClient;
   readonly freeBytes: () => number;
   readonly clock: Clock;
+  readonly scheduler: Scheduler;
   readonly log: Logger;
 }
 
@@ -64,13 +68,13 @@ export class Standby implements StandbyNode {
   #edge: Edge | undefined;
   #follower: Follower | undefined;
   #isSourceWritable: boolean | undefined;
-  #foundingTimer: NodeJS.Timeout | undefined;
+  #cancelFoundingTimer: (() => void) | undefined;
 
   constructor(parts: StandbyParts) {
     this.#parts = parts;
     this.#file = parts.file;
     this.#mayVote = parts.file.ownTerm !== undefined;
-    this.#client = parts.source && new SourceClient(parts.source, this.#running.signal);
+    this.#client = parts.source && parts.connect(parts.source, this.#running.signal);
   }
 
   get isStandby(): boolean {
@@ -84,7 +88,7 @@ export class Standby implements StandbyNode {
 
   /** Starts to follow or watch the source. Call it once the member has started. */
   start(): void {
-    const { local, clock, log, freeBytes } = this.#parts;
+    const { local, log } = this.#parts;
     const { sourceId, ownTerm, halted } = this.#file;
     const client = this.#client;
     if (halted !== undefined) log.error(`standby: ${halted}`);
@@ -95,17 +99,7 @@ export class Standby implements StandbyNode {
     const keyIds = [keyId ?? '', ...readKeyIds];
     const halt = (reason: string): Promise<void> => this.#halt(reason);
     const mirror = this.#mirror;
-    this.#follower = new Follower({
-      local,
-      mirror,
-      client,
-      sourceId,
-      keyIds,
-      freeBytes,
-      halt,
-      clock,
-      log,
-    });
+    this.#follower = new Follower({ ...this.#parts, mirror, client, sourceId, keyIds, halt });
     this.#follower.run(this.#copying.signal).catch((error: unknown) => local.fail(error));
   }
 
@@ -113,7 +107,7 @@ export class Standby implements StandbyNode {
   async stop(): Promise<void> {
     this.#copying.abort();
     this.#running.abort();
-    clearTimeout(this.#foundingTimer);
+    this.#cancelFoundingTimer?.();
     await this.#saved.catch(() => {});
   }
 
@@ -144,8 +138,9 @@ export class Standby implements StandbyNode {
     if (step !== undefined && local.isMirror === true) await this.#stopCopying();
     if (step === 'found' && local.isMirror === true) {
       const end = this.#mirror.found(new Map(voters.map(([id, disk]) => [id as NodeId, disk])));
-      clearTimeout(this.#foundingTimer);
-      this.#foundingTimer = setTimeout(end, PROMOTION_MS).unref();
+      this.#cancelFoundingTimer?.();
+      if (!this.#running.signal.aborted)
+        this.#cancelFoundingTimer = this.#parts.scheduler.after(PROMOTION_MS * 1000, end);
     }
     return local.isMirror === true
       ? { mirror: { incarnation: directory.identity.incarnation } }
@@ -153,7 +148,7 @@ export class Standby implements StandbyNode {
   }
 
   async promote(isForced: boolean): Promise<void> {
-    const { clock } = this.#parts;
+    const { clock, scheduler } = this.#parts;
     const { sourceId, halted } = this.#file;
     // Entries beyond a fork and entries of a source that lost its history are a valid prefix, but rarely the wanted one.
     if (halted !== undefined && !isForced) throw conflict(`this node is halted: ${halted}`);
@@ -165,7 +160,7 @@ export class Standby implements StandbyNode {
     const giveUpUs = clock.monotonicUs() + PROMOTION_MS * 1000;
     while (this.isStandby) {
       if (clock.monotonicUs() >= giveUpUs || this.#running.signal.aborted) throw interrupted();
-      await pause(POLL_MS);
+      await pause(scheduler, POLL_MS);
     }
   }
 
@@ -224,7 +219,7 @@ export class Standby implements StandbyNode {
     if (this.#running.signal.aborted) throw interrupted();
     const file = { ...this.#file, ...change };
     this.#file = file;
-    this.#saved = this.#saved.then(() => writeMirrorFile(this.#parts.directory.path, file));
+    this.#saved = this.#saved.then(() => this.#parts.save(file));
     this.#saved.catch((error: unknown) => this.#parts.local.fail(error));
   }
 
@@ -281,7 +276,7 @@ export class Standby implements StandbyNode {
         if (isFound && this.#isSourceWritable !== true) this.#parts.log.error(WRITABLE);
         this.#isSourceWritable = isFound;
       }
-      await pause(WATCH_MS, undefined, { signal }).catch(() => {});
+      await pause(this.#parts.scheduler, WATCH_MS, signal);
     }
   }
 }
