@@ -12,7 +12,7 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 337];
 export const LEGACY_SEED = 221;
 
 /** Runs of the profile `sites`. In the first three, a mirror has sent a reader back without a reason. */
-export const SITE_SEEDS = [6, 30, 37, 2];
+export const SITE_SEEDS = [6, 30, 37, 2, 20_332];
 
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
 export const RANGES = { current: 500, legacy: 50, sites: 100 } as const;
