@@ -11,7 +11,7 @@ export const ROOT = join(import.meta.dirname, '../../..');
 export const CHART = 'deploy/helm/queen-ts';
 
 /** The chart's values for an image. */
-export function imageValues(image: string): string[] {
+function imageValues(image: string): string[] {
   return ['--set-string', image.replace(/^(.*):(.*)$/, 'image.repository=$1,image.tag=$2')];
 }
 

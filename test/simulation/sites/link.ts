@@ -82,7 +82,9 @@ export class Link {
       };
       try {
         await checkLink();
-        return await source.ask(Number(url), SILENCE_US, serve).finally(checkLink);
+        const response = source.ask(Number(url), SILENCE_US, serve);
+        await response.then(checkLink, checkLink);
+        return await response;
       } catch (error) {
         throw new SourceError(`${url}: ${String(error)}`, error instanceof BrokerError);
       } finally {
