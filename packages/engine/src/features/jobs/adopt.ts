@@ -1,7 +1,7 @@
 // Makes jobs of the records that release 0.4.0 writes as KV rows: at once for a new row, and in the background for
 // those from before the upgrade. Such a record does not say where its message is, so that is searched by its time.
 
-import { encodeUtf8, hash128 } from '@queen-ts/base';
+import { encodeUtf8, hash128, utf8Size } from '@queen-ts/base';
 import { ID_WORDS, KV_LIMITS, readInstant } from '@queen-ts/protocol';
 import type { KvRow } from '@queen-ts/protocol';
 import {
@@ -20,8 +20,9 @@ import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
+import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
-import { KvState, kvRowOf } from '../kv/state.ts';
+import { KV_HEADER_BYTES, KvState, kvRowOf } from '../kv/state.ts';
 import { numbersKey } from './keys.ts';
 import { isAwaited, placeAt, rowNamed } from './places.ts';
 import { JOB_FLAG, isJobFor, isOpenState, newJob } from './record.ts';
@@ -61,7 +62,7 @@ export function unadoptedJob(
 export function jobOfValue(
   state: State,
   tenant: string,
-  { key: id, version, updatedUs }: KvRow,
+  { key: id, value: json, version, updatedUs }: KvRow,
   value: JobValue,
 ): Job {
   const dateUs = value.submittedAt === undefined ? undefined : readInstant(value.submittedAt);
@@ -74,6 +75,7 @@ export function jobOfValue(
   return changedJob(state, job, {
     ...secretsOfValue(state, job, value),
     state: value.state,
+    rowBytes: rowBytesOf(job, json!),
     version,
     updatedUs,
     enteredUs: submittedUs,
@@ -81,6 +83,16 @@ export function jobOfValue(
     startedUs: value.state === 'running' ? updatedUs : 0,
     flags: value.state === 'running' ? JOB_FLAG.KV_WORKER : 0,
   });
+}
+
+/** What a record would take as a plain KV row. */
+export function rowBytesOf({ tenant, id }: Job, json: string): number {
+  return (
+    ROW_OVERHEAD_BYTES +
+    tableKey(tenant, JOBS_NAMESPACE, id).length +
+    KV_HEADER_BYTES +
+    utf8Size(json)
+  );
 }
 
 /** The data of a KV value in its stored form. */
@@ -132,7 +144,8 @@ export function adoptJob(context: PlanContext, described: Job, expiresUs = Infin
     serial = Math.max(serial, jobs.lastSerial + 1);
   let job = { ...jobs.withListing(described), serial };
   if (job.state !== 'completed') job.places = findPlaces(state, job);
-  if (isOpenState(job.state) || job.state === 'failed') job = withEnd(state, job);
+  if (isOpenState(job.state) || job.state === 'failed')
+    job = { ...withEnd(state, job), rowBytes: job.rowBytes };
   storeJob(context, undefined, job, expiresUs);
   return job;
 }

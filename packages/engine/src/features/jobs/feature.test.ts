@@ -1,5 +1,6 @@
 // Jobs in large numbers, and the records of release 0.4.0.
 
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { completed } from '../../state/view.ts';
 import { StateBudget } from '../../state/state-budget.ts';
@@ -8,6 +9,7 @@ import { restoredFrom } from '../../testing/deliveries.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
 import { jobsCommand } from '../../testing/jobs.ts';
+import { kvUsageOf } from '../kv/usage.ts';
 import { readJob, readJobCounts } from './queries.ts';
 
 function start(limits = {}, version?: number) {
@@ -134,4 +136,19 @@ test('an old reader cannot end a delayed job by a guess, but can cancel it', () 
   expect(driver.plan(putOf('a', { state: 'erased' })).results[0].lost).toBe('version');
   driver.plan(putOf('a', { state: 'cancelled' }));
   expect(job('a').state).toBe('cancelled');
+});
+
+test('a record that began as a KV row counts as that row', () => {
+  const { driver, engine, finish } = start({}, 5);
+  const bytes = () => kvUsageOf(engine.state, DEFAULT_TENANT).bytes;
+  driver.plan(putOf('a'));
+  const before = bytes();
+  driver.cycle(() => engine.planClusterVersion(6));
+  finish();
+  driver.plan(putOf('b'));
+  expect(bytes()).toBe(2 * before);
+  expect(dump(restoredFrom(driver))).toEqual(dump(engine));
+  driver.wait(601);
+  finish();
+  expect(bytes()).toBe(0);
 });

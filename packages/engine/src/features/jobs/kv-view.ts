@@ -8,7 +8,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { KvState } from '../kv/state.ts';
-import { adoptJob, jobOfValue, secretsOfValue } from './adopt.ts';
+import { adoptJob, jobOfValue, rowBytesOf, secretsOfValue } from './adopt.ts';
 import { unblockGroups } from './cancelled.ts';
 import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './record.ts';
@@ -114,7 +114,7 @@ export function decideJobPut(
     const job =
       old === undefined
         ? adoptJob(context, jobOfValue(state, scope.tenant, row, value), expiresUs)
-        : overwrite(context, old, value, expiresUs);
+        : overwrite(context, old, value, row);
     return kvRowOfJob(state, job, '', false);
   };
 }
@@ -127,7 +127,7 @@ function isOverruled(job: Job, wanted: JobState): boolean {
   return GUESSES.has(wanted) && (job.places.length > 0 || !isOpenState(job.state));
 }
 
-function overwrite(context: PlanContext, old: Job, value: JobValue, expiresUs = Infinity): Job {
+function overwrite(context: PlanContext, old: Job, value: JobValue, row: KvRow): Job {
   const { state } = context;
   const isReport = isOpenState(value.state);
   if (isReport && lacksResult(old))
@@ -144,10 +144,11 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, expiresUs = 
     ...secretsOfValue(state, old, value),
     state: isReport && hasFlag(old, JOB_FLAG.ACKED) ? old.state : value.state,
     flags: (old.flags & ~JOB_FLAG.BARE) | (value.state === 'running' ? JOB_FLAG.KV_WORKER : 0),
+    rowBytes: old.rowBytes && rowBytesOf(old, row.value!),
     ttlSeconds: value.ttlSeconds,
     keepSeconds: value.keepSeconds,
   });
-  storeJob(context, old, job, expiresUs);
+  storeJob(context, old, job, row.expiresUs ?? Infinity);
   if (job.state === 'cancelled') unblockGroups(context, job);
   return job;
 }

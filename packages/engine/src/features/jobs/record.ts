@@ -63,6 +63,8 @@ export interface Job {
   readonly result: Uint8Array | undefined;
   readonly error: Uint8Array | undefined;
   readonly extra: Uint8Array | undefined;
+  /** If it began as a KV row, the size of that row, which its tenant is charged in place of the record's. */
+  readonly rowBytes: number | undefined;
 }
 
 type NewJob = Pick<Job, 'queue' | 'partition' | 'group' | 'key' | 'ttlSeconds' | 'keepSeconds'>;
@@ -103,6 +105,7 @@ export function newJob(
     result: undefined,
     error: undefined,
     extra: undefined,
+    rowBytes: undefined,
   };
 }
 
@@ -162,6 +165,7 @@ export function encodeJob(job: Job): Uint8Array {
     WRITER.varint(bytes?.length ?? 0);
     if (bytes !== undefined) WRITER.raw(bytes);
   }
+  if (job.rowBytes !== undefined) WRITER.varint(job.rowBytes);
   return WRITER.written();
 }
 
@@ -198,7 +202,12 @@ export function decodeJob(serial: number, value: Uint8Array): Job {
     result: readData(reader),
     error: readData(reader),
     extra: readData(reader),
+    rowBytes: readOptional(reader),
   };
+}
+
+function readOptional(reader: ByteReader): number | undefined {
+  return (reader.remaining > 0 && reader.varint()) || undefined;
 }
 
 function readTime(reader: ByteReader, submittedUs: number): number {

@@ -192,7 +192,11 @@ export class Jobs {
       if (old !== undefined) this.#place(old, -1);
       if (job !== undefined) this.#place(job, 1);
     }
-    addTo(this.bytesByTenant, tenant, this.#budget.usedBytes - bytesBefore);
+    const growth =
+      either.rowBytes === undefined
+        ? this.#budget.usedBytes - bytesBefore
+        : (job?.rowBytes ?? 0) - (old?.rowBytes ?? 0);
+    addTo(this.bytesByTenant, tenant, growth);
   }
 
   #list(job: Job, from: JobState | undefined, to: JobState | undefined): void {

@@ -92,7 +92,13 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   const isOpen = isOpenState(job.state);
   job.finishedUs = isOpen ? 0 : old.finishedUs || job.updatedUs;
   if (!isOpen && isHeldJob(old)) job.places = [];
+  if (old.rowBytes !== undefined)
+    job.rowBytes = change.rowBytes ?? Math.max(1, old.rowBytes + dataBytes(job) - dataBytes(old));
   return job;
+}
+
+function dataBytes({ progress, result, error, extra }: Job): number {
+  return [progress, result, error, extra].reduce((sum, it) => sum + (it?.length ?? 0), 0);
 }
 
 /** Changes the current record `old`. */

@@ -19,7 +19,6 @@ import { WORK } from '../../state/work.ts';
 import type { Cost } from '../../state/work.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { decideJobPut, refuseJobOp } from '../jobs/kv-view.ts';
-import { JOB_BYTES } from '../jobs/write.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
 import { admitKvCall, refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { refuseDisabled, refuseUngranted } from './admission.ts';
@@ -151,7 +150,7 @@ function decideWrite(context: PlanContext, rows: KvRows, op: KvConditionalOp): S
     if (putJob === 'lost') return lose('version');
     if (putJob !== undefined) {
       const growthBytes =
-        put.value.length + (old === undefined ? JOB_BYTES : -utf8Size(old.value ?? ''));
+        old === undefined ? rows.growthOf(put) : put.value.length - utf8Size(old.value ?? '');
       return { growthBytes, growthRows, run: () => resultOf(putJob()) };
     }
     return { growthBytes: rows.growthOf(put), growthRows, run: () => resultOf(rows.put(put)) };
