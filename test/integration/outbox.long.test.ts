@@ -10,7 +10,7 @@ import { JsonText, Queen } from '@queen-ts/client';
 import { Outbox } from '@queen-ts/client/outbox';
 import { startBroker } from '@queen-ts/server/embed';
 import { Pool } from 'pg';
-import { expect, onTestFinished, test as anyTest } from 'vitest';
+import { expect, onTestFinished, test as anyTest, vi } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import { usePostgres, USES_POSTGRES } from '../support/postgres.ts';
 import { startCli } from './cli/fixture.ts';
@@ -167,6 +167,46 @@ test('a repeated transaction id is dropped, and takes no other row with it', asy
     'b',
     'c',
   ]);
+});
+
+test('repeats within a batch, and repeated jobs, count as duplicates', async () => {
+  const { relay, left, pool } = await start();
+  await pool.query(`INSERT INTO queen_outbox (queue, payload, transaction_id, job)
+    VALUES ('d', '0', 't', null), ('d', '1', 't', null), ('j', '2', 'u', '{"id":"a"}'), ('j', '3', 'v', '{"id":"a"}')`);
+  const running = await relay();
+  await left();
+  await running.close();
+  expect(running.metrics()).toMatch(/sent_total 2\n[^]*duplicates_total 2\n/);
+});
+
+test('a row that a policy keeps from being deleted is not sent again', async () => {
+  const { relay, add, left, stored, pool, database, errors } = await start();
+  await pool.query(`CREATE ROLE confined LOGIN; GRANT ALL ON queen_outbox, queen_outbox_relay TO confined;
+    ALTER TABLE queen_outbox ENABLE ROW LEVEL SECURITY; CREATE POLICY reads ON queen_outbox FOR SELECT USING (true)`);
+  await add('a', 0);
+  await relay(undefined, { database: database.replace('postgres@', 'confined@') });
+  await eventually('an error or a repeat', async () => errors.length + (await stored()).length > 1);
+  await pool.query('CREATE POLICY writes ON queen_outbox USING (true)');
+  await left();
+  expect([await stored(), errors]).toEqual([[0], [expect.stringContaining('policy')]]);
+});
+
+test('a dropped table can be installed again', async () => {
+  const { pool } = await start();
+  await pool.query('DROP TABLE queen_outbox');
+  await outbox.install(pool);
+  expect(await outbox.status(pool)).toMatchObject({ pending: 0 });
+});
+
+test('a run of refused rows costs about one request for each', async () => {
+  const { relay, add, left, pool, broker } = await start();
+  await pool.query(`INSERT INTO queen_outbox (queue, partition, payload, headers)
+    SELECT 'q', generate_series(1, 200), '0', '[]'`);
+  await add('a', 0);
+  const requests = vi.spyOn(broker, 'fetch');
+  await relay();
+  await left(200);
+  expect(requests.mock.calls.length).toBeLessThan(550);
 });
 
 test('refused rows hold up only their partitions, are shown, and can be mended or deleted', async () => {

@@ -47,6 +47,8 @@ interface Response {
     readonly op?: string;
     readonly version?: number;
     readonly value?: RowSet;
+    readonly duplicate?: boolean;
+    readonly created?: boolean;
   }[];
 }
 
@@ -59,6 +61,8 @@ export class Sender {
   /** Refused rows are found one by one. Meanwhile the other queues get every second batch. */
   readonly #others: Selection = { batchRows: BATCH_ROWS_MAX, exceptQueues: new Set() };
   #retryRows = RETRIES.min;
+  /** The error codes that rows were found to cause since the last review. */
+  readonly #codesOfRows = new Set<string>();
 
   constructor(host: SenderHost, key: string) {
     this.#host = host;
@@ -81,14 +85,17 @@ export class Sender {
     const batch = oneKindPerPartition(rows.filter(({ payload }) => payload !== null));
     if (batch.length > 0) {
       const sent = setOf(batch);
+      let duplicates: number;
       try {
-        await this.#commit(batch, sent);
+        duplicates = await this.#commit(batch, sent);
       } catch (error) {
         selection.batchRows = Math.ceil(batch.length / 2);
         await this.#onFailure(batch, toQueenError(error, 'internal'));
         return true;
       }
-      counts.sent += await store.delete(sent);
+      const deleted = await store.delete(sent);
+      counts.sent += Math.max(0, deleted - duplicates);
+      counts.duplicates += duplicates;
     }
     selection.batchRows = Math.min(2 * selection.batchRows, BATCH_ROWS_MAX);
     return rows.length > 0;
@@ -97,6 +104,7 @@ export class Sender {
   /** Releases the held rows that may go now. */
   async review(): Promise<void> {
     const { store } = this.#host;
+    this.#codesOfRows.clear();
     const count = await store.releaseDue(this.#retryRows);
     this.#retryRows = Math.min(Math.max(count * RETRIES.growth, RETRIES.min), RETRIES.max);
     await store.releaseFollowers();
@@ -118,8 +126,10 @@ export class Sender {
   async #onFailure(batch: readonly Row[], error: QueenError): Promise<void> {
     const { store, counts, connection } = this.#host;
     if (error.code === 'kv_precondition' || OUTAGES.has(error.code)) throw error;
+    const isKnown = error.outcomeKnown && !error.retryable && this.#codesOfRows.has(error.code);
     // If the broker takes this empty batch, the cause was in the rows.
-    if (error.code !== 'duplicate') await this.#fence();
+    if (error.code !== 'duplicate' && !isKnown) await this.#fence();
+    this.#codesOfRows.add(error.code);
     if (batch.length > 1) return;
     if (error.status === 429) throw error;
     if (error.code === 'duplicate') {
@@ -139,7 +149,8 @@ export class Sender {
       );
   }
 
-  async #commit(batch: readonly Row[], value: RowSet): Promise<void> {
+  /** Returns how many rows the broker dropped as repeats. */
+  async #commit(batch: readonly Row[], value: RowSet): Promise<number> {
     const items = batch.filter(({ job }) => job === null).map(encode);
     const jobs = batch.filter(({ job }) => job !== null).map(encode);
     const put = {
@@ -164,6 +175,7 @@ export class Sender {
         reason === 'kv_precondition' ? 'another request has sent rows meanwhile' : error,
       );
     this.#version = results.findLast(({ op }) => op === 'put')!.version;
+    return results.filter(({ duplicate, created }) => duplicate || created === false).length;
   }
 
   #post(path: string, body: string): Promise<Response> {

@@ -55,7 +55,7 @@ export function metricsText(
   const metrics = [
     ['active', Number(isActive), '1 on the relay that sends.'],
     ['sent_total', counts.sent, 'Rows that were sent and deleted.'],
-    ['duplicates_total', counts.duplicates, 'Rows whose transaction id the broker already had.'],
+    ['duplicates_total', counts.duplicates, 'Rows that the broker dropped as repeats.'],
     ['failures_total', counts.failures, 'Failed attempts to use the database or the broker.'],
     ['pending_rows', status?.pending, 'Rows in the table.'],
     ['refused_rows', status?.refused, 'Rows that the broker has refused.'],

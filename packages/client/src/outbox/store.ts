@@ -79,9 +79,15 @@ export class Store {
       WHERE bytes_before < ${BATCH_BYTES} ORDER BY r.id`);
   }
 
-  /** Returns how many of the rows were still there. */
-  delete(set: RowSet): Promise<number> {
-    return this.#count(`DELETE FROM ${this.#table.rows} WHERE ${isIn(set)}`);
+  /** Returns how many of the rows were still there. Rejects if one stays, because it would be sent again. */
+  async delete(set: RowSet): Promise<number> {
+    const rows = `FROM ${this.#table.rows} WHERE ${isIn(set)}`;
+    const count = await this.#count(`DELETE ${rows}`);
+    if (count < Object.keys(set).length && (await this.#run(`SELECT 1 ${rows} LIMIT 1`)).length > 0)
+      throw new Error(
+        `a row security policy or a trigger keeps sent rows in ${this.#table.rows}: let the relay delete them`,
+      );
+    return count;
   }
 
   /** Takes rows out of the way of later reads. */

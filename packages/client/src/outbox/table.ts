@@ -57,7 +57,7 @@ CREATE INDEX "${name}_held" ON ${rows} (queue, partition, id) WHERE is_held;
 CREATE INDEX "${name}_refused" ON ${rows} (queue, partition, id) WHERE error IS NOT NULL;
 CREATE INDEX "${name}_jobs" ON ${rows} ((job ->> 'id')) WHERE job IS NOT NULL;
 
-CREATE TABLE ${relay} (
+CREATE TABLE IF NOT EXISTS ${relay} (
   is_only boolean PRIMARY KEY DEFAULT true CHECK (is_only),
   outbox_id uuid NOT NULL DEFAULT gen_random_uuid(),
   holder text NOT NULL,
