@@ -6,6 +6,24 @@ import { intercepted, scene } from './on-test-broker.ts';
 const JOB_MS = 8000;
 const CULPRIT = -1;
 
+test('suspects that wait for each other both run', async () => {
+  const { clock, queue } = await scene(0, { preset: 'jobs', leaseTime: 5 });
+  for (const partition of 'ab') await queue().send(0, { partition });
+  for (let kill = 0; kill < 2; kill += 1) {
+    expect(await queue().batch(2).partitions(2).wait(false).pop()).toHaveLength(2);
+    await clock.advance(7000);
+  }
+  const started: unknown[] = [];
+  const both = Promise.withResolvers<void>();
+  void queue()
+    .concurrency(2)
+    .each()
+    .consume(({ isSuspect }) => (started.push(isSuspect) === 2 ? both.resolve() : both.promise));
+  await clock.advance(75_000);
+  both.resolve();
+  expect(started).toEqual([true, true]);
+});
+
 describe.each(['ordered', 'pop', 'priorities'])('%s', (kind) => {
   async function start(config: object, jobMs = JOB_MS) {
     const it = await scene(0, { preset: 'jobs', ...config });

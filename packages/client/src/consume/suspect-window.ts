@@ -9,6 +9,9 @@ const GROWTH = 3;
 /** After this long without a suspect, the next ones come from another crash. */
 const RESET_MS = 60_000;
 
+/** A full window admits one more suspect this long after the last, because those that run may be waiting for it. */
+const STALL_MS = 60_000;
+
 /** A suspect that finds no room comes back after a share of the time that the newest has run, within these bounds. */
 const DELAY = { share: 1 / 8, minMs: 250, maxMs: 30_000 };
 
@@ -32,7 +35,8 @@ export class SuspectWindow {
       this.#size += GROWTH * job.startedCount;
     }
     if (nowMs > Math.max(this.#startedAtMs, this.#dueAtMs) + RESET_MS) this.#size = 1;
-    return this.#running.size < (isAlone ? 1 : this.#size);
+    if (isAlone) return this.#running.size === 0;
+    return this.#running.size < this.#size || nowMs >= this.#startedAtMs + STALL_MS;
   }
 
   add(job: Job, nowMs: number): void {
