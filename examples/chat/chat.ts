@@ -8,6 +8,7 @@ const connectionString = process.env['DATABASE_URL'];
 if (!connectionString) throw new Error('set DATABASE_URL to a PostgreSQL database');
 
 export const pool = new pg.Pool({ connectionString }).on('error', console.error);
+pool.on('connect', (db) => db.on('error', () => {})); // its next query reports a lost connection
 export const queen = new Queen(process.env['QUEEN_URL'] ?? 'http://localhost:6632');
 export const outbox = new Outbox();
 

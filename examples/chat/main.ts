@@ -29,6 +29,7 @@ async function handle({ method, url }: IncomingMessage, response: ServerResponse
   } else if (pathname === '/events') {
     const closed = new AbortController();
     response.on('close', () => closed.abort()).setHeader('content-type', 'text/event-stream');
+    response.flushHeaders(); // an EventSource reconnects after an end, but not after a 500
     const emit = (data: unknown) => response.write(`data: ${JSON.stringify(data)}\n\n`);
     (await pool.query('SELECT * FROM turns WHERE chat = $1 ORDER BY n', [chat])).rows.forEach(emit);
     for await (const event of queen.queue('chat').partition(chat).watch({ signal: closed.signal }))

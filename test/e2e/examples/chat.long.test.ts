@@ -7,6 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { reservePort } from '@queen-ts/base/testing';
 import { startBroker } from '@queen-ts/server/embed';
+import { Client } from 'pg';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { usePostgres, USES_POSTGRES } from '../../support/postgres.ts';
@@ -15,7 +16,7 @@ import { button, expectText, launchBrowser, visit } from '../console/browser.ts'
 const postgres = usePostgres();
 const words = (count: number) => Array.from({ length: count }, (_, i) => `w${i}`).join(' ');
 
-test.runIf(USES_POSTGRES)('the page survives a reload, a cancel and a killed worker', async () => {
+test.runIf(USES_POSTGRES)('the page survives a reload, a cancel and two crashes', async () => {
   const dir = mkdtempSync(join(tmpdir(), 'queen-ts-chat-'));
   const broker = await startBroker({ dir });
   onTestFinished(() => broker.close().then(() => rmSync(dir, { recursive: true })));
@@ -82,4 +83,17 @@ test.runIf(USES_POSTGRES)('the page survives a reload, a cancel and a killed wor
   await page.reload();
   await expectText(answers, `(cancelled) ${whole}`);
   expect(errors).toBe('');
+
+  // The database crashes during a transaction, and the page connects while it is down.
+  const blocker = new Client(env.DATABASE_URL).on('error', () => {});
+  await blocker.connect();
+  await blocker.query('BEGIN; LOCK turns');
+  const asked = fetch(`${page.url()}ask`, { method: 'POST' });
+  const waiting = 'SELECT FROM pg_locks WHERE NOT granted';
+  await eventually('the insert', async () => (await blocker.query(waiting)).rowCount === 1);
+  await (await postgres()).crash();
+  expect((await asked).status).toBe(500);
+  await Promise.all([page.waitForResponse('**/events'), page.reload()]);
+  await (await postgres()).start();
+  await expectText(answers, `(cancelled) ${whole}`);
 });
