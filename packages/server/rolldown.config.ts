@@ -16,7 +16,7 @@ export const BUNDLE_OPTIONS = {
   // From the sources, so that the map leads to them.
   resolve: { conditionNames: ['source', 'node', 'import', 'default'] },
   // These look for files beside their own. The root package.json lists them as its dependencies.
-  external: ['@node-rs/crc32', 'level', 'lz4-napi', 'pino', 'prom-client', 'snappy'],
+  external: ['@node-rs/crc32', 'level', 'lz4-napi', 'pino', 'snappy'],
   transform: {
     target: 'node20',
     inject: {

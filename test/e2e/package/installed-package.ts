@@ -33,10 +33,10 @@ export function itWorksWhenInstalled(getProject: () => Project): void {
     );
   });
 
-  it('takes at most 32 MB, and brings no Node of its own', async () => {
+  it('takes at most 30 MB, and brings no Node of its own', async () => {
     const project = getProject();
     const kibibytes = Number.parseInt(await project.run(['du', '-sk', 'node_modules']));
-    expect(kibibytes * 1024).toBeLessThanOrEqual(32e6);
+    expect(kibibytes * 1024).toBeLessThanOrEqual(30e6);
     expect(await project.run(['ls', 'node_modules/.bin'])).not.toMatch(/^node$/m);
   });
 
@@ -45,6 +45,9 @@ export function itWorksWhenInstalled(getProject: () => Project): void {
     const broker = await project.serve(['npx', '--no', 'queen-ts', 'serve']);
     expect(await project.run(['node', 'orders.mjs', broker.url])).toBe('done\n');
     expect(await (await fetch(broker.url)).text()).toContain('<title>Queen TS</title>');
+    expect(await (await fetch(`${broker.url}/metrics/prometheus`)).text()).toContain(
+      'process_cpu_seconds_total',
+    );
     broker.child.kill('SIGTERM');
     await broker.ended;
     expect(broker.output.stdout).toMatch(/INFO +stopped\n$/);
