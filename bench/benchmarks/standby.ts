@@ -1,11 +1,13 @@
-// A mirror behind a slow link: its lag at half of the source's capacity, its cost to the source, and its promotion.
+// A mirror behind a slow link: its lag at half of the source's capacity, its cost to the source, its promotion,
+// and the pause of readers in a switch.
 
 import { once } from 'node:events';
 import { connect, createServer } from 'node:net';
 import type { AddressInfo, Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
+import { Queen } from '@queen-ts/client';
 import type { BrokerProcess } from '../broker-process.ts';
-import { whole } from '../options.ts';
+import { someOf, whole } from '../options.ts';
 import { cpuMeter, diskBytes, MIB, raftStatusOf } from '../probes/node-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
 import { atMost } from '../runner/figure.ts';
@@ -20,19 +22,22 @@ const TOKEN = 'the-link-token-of-a-benchmark';
 const ONE_WAY_MS = 40;
 const SAMPLE_MS = 20;
 const WAIT_MS_MAX = 600_000;
+const ADDRESS_MOVES_MS = 5000;
 const MESSAGE_BYTES = 8192;
 
 export const benchmark = defineBenchmark({
   what: 'the lag of a standby, its cost to the source, and the time of its promotion',
   options: {
+    only: someOf(['lag', 'promotion', 'switch']),
     seconds: whole(20, 'length of each load'),
     mib: whole(512, 'MiB of messages at the promotion; 5120 for the large case'),
   },
   rounds: 1,
   quick: '--seconds=1 --mib=4',
-  measure: async (run, { seconds, mib }) => {
-    await run.alone((stage) => following(stage, seconds));
-    await run.alone((stage) => promotion(stage, mib));
+  measure: async (run, { only, seconds, mib }) => {
+    if (only.includes('lag')) await run.alone((stage) => following(stage, seconds));
+    if (only.includes('promotion')) await run.alone((stage) => promotion(stage, mib));
+    if (only.includes('switch')) await run.alone(switching);
   },
 });
 
@@ -49,7 +54,7 @@ async function following(stage: Stage, seconds: number): Promise<Values> {
     return cpuUs() / messages;
   };
   const beforeUs = await cpuPerMessage();
-  const mirror = await stage.node({ environment: standbyOf(await slowLink(stage, source)) });
+  const mirror = await stage.node({ environment: standbyOf(await slowLink(stage, () => source)) });
   await caughtUp(source, mirror);
   const mirroredUs = await cpuPerMessage();
   // The samples cost the source CPU time, so they get a load of their own.
@@ -92,6 +97,46 @@ async function promotion(stage: Stage, mib: number): Promise<Values> {
   };
 }
 
+/** The readers know one address, which moves some seconds after the switch. By then their retries have slowed down. */
+async function switching(stage: Stage): Promise<Values> {
+  const source = await stage.node({ environment: { QUEEN_LINK_TOKEN: TOKEN } });
+  const mirror = await stage.node({ environment: standbyOf(source.url) });
+  const clientOf = (url: string): Queen => {
+    const queen = new Queen({ url, handleSignals: false, logger: false });
+    stage.defer(() => queen.close());
+    return queen;
+  };
+  let current = source;
+  const [from, to] = [clientOf(source.url), clientOf(mirror.url)];
+  const reader = clientOf(await slowLink(stage, () => current));
+  await from.queue('q').partition('p').send(1);
+  const nexts = [reader.queue('q').partition('p').watch(), reader.feed({ from: 'earliest' })].map(
+    (it) => {
+      const events: AsyncIterator<object, void> = it[Symbol.asyncIterator]();
+      return async (expected: number): Promise<number> => {
+        const { value } = await events.next();
+        if (value && 'payload' in value && value.payload === expected) return performance.now();
+        throw new Error(`a reader got ${JSON.stringify(value)} in place of message ${expected}`);
+      };
+    },
+  );
+  await Promise.all(nexts.map((next) => next(1)));
+  const move = async (): Promise<number> => {
+    const { fence } = await from.cluster.fence({ successors: [(await to.cluster.link()).id!] });
+    await until('the handover', async () => (await appliedIndexOf(mirror)) >= fence!.index);
+    await to.cluster.promoteStandby();
+    await to.queue('q').partition('p').send(2);
+    await delay(ADDRESS_MOVES_MS);
+    current = mirror;
+    return performance.now();
+  };
+  const [movedMs, watchMs, feedMs] = await Promise.all([move(), ...nexts.map((next) => next(2))]);
+  return {
+    'pause of a watcher (s)': [(watchMs! - movedMs) / 1000, atMost(5)],
+    'pause of a feed reader (s)': [(feedMs! - movedMs) / 1000, atMost(5)],
+  };
+}
+
 function standbyOf(url: string): Record<string, string> {
   return { QUEEN_LINK_STANDBY: 'true', QUEEN_LINK_SOURCE: url, QUEEN_LINK_SOURCE_TOKEN: TOKEN };
 }
@@ -126,15 +171,19 @@ async function sampleLags(
   return lagsMs;
 }
 
-/** Returns the URL of a relay that delays each direction. */
-async function slowLink(stage: Stage, { url }: BrokerProcess): Promise<string> {
+/** Returns the URL of a relay that delays each direction. Like a DNS name, it moves only new connections to another target. */
+async function slowLink(stage: Stage, target: () => BrokerProcess): Promise<string> {
   const forward = (from: Socket, to: Socket): void => {
     from.on('data', (chunk) => setTimeout(() => to.write(chunk), ONE_WAY_MS));
     from.on('close', () => setTimeout(() => to.end(), ONE_WAY_MS));
     from.on('error', () => to.destroy());
   };
   const server = createServer({ noDelay: true }, (near) => {
-    const far = connect({ host: '127.0.0.1', port: Number(new URL(url).port), noDelay: true });
+    const far = connect({
+      host: '127.0.0.1',
+      port: Number(new URL(target().url).port),
+      noDelay: true,
+    });
     forward(near, far);
     forward(far, near);
   });
