@@ -102,7 +102,7 @@ async function switching(stage: Stage): Promise<Values> {
   const source = await stage.node({ environment: { QUEEN_LINK_TOKEN: TOKEN } });
   const mirror = await stage.node({ environment: standbyOf(source.url) });
   const clientOf = (url: string): Queen => {
-    const queen = new Queen({ url, handleSignals: false, logger: false });
+    const queen = new Queen({ url, handleSignals: false });
     stage.defer(() => queen.close());
     return queen;
   };
