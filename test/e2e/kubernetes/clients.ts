@@ -10,7 +10,10 @@ import { apply, exec, kubectl, NAMESPACE, until } from './namespace.ts';
 
 export const CLIENTS = 'clients';
 
-const PROGRAM = ['node', '/tmp/in-pod.mjs'];
+/** The writable folder inside that pod. */
+export const POD_FOLDER = '/tmp';
+
+const PROGRAM = ['node', `${POD_FOLDER}/in-pod.mjs`];
 const PUSH_COUNT_MIN = 50;
 
 export async function startClients(image: string): Promise<void> {
@@ -35,12 +38,14 @@ export async function startClients(image: string): Promise<void> {
   await until('the service account', () =>
     apply({ apiVersion: 'v1', kind: 'Pod', metadata: { name: CLIENTS }, spec }),
   );
-  await until('the pod of the clients', () => exec(CLIENTS, 'mkdir', '-p', '/tmp/node_modules'));
-  await kubectl('cp', join(import.meta.dirname, 'in-pod.mjs'), `${CLIENTS}:/tmp/`);
+  await until('the pod of the clients', () =>
+    exec(CLIENTS, 'mkdir', '-p', `${POD_FOLDER}/node_modules`),
+  );
+  await kubectl('cp', join(import.meta.dirname, 'in-pod.mjs'), `${CLIENTS}:${POD_FOLDER}/`);
   await kubectl(
     'cp',
     dirname(fileURLToPath(import.meta.resolve('kafkajs'))),
-    `${CLIENTS}:/tmp/node_modules/`,
+    `${CLIENTS}:${POD_FOLDER}/node_modules/`,
   );
 }
 

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { join } from 'node:path';
 import { findProgram } from '@queen-ts/bench/programs';
-import { CLIENTS, startPushes } from './clients.ts';
+import { CLIENTS, POD_FOLDER, startPushes } from './clients.ts';
 import { apply, exec, get, helm, helmWithValues, kubectl, until } from './namespace.ts';
 import { CHART, Release, ROOT } from './release.ts';
 
@@ -80,14 +80,15 @@ async function restore(release: Release): Promise<void> {
 
 /** The continuous backup writes to SeaweedFS, which runs beside the clients. */
 async function restoreFromS3(release: Release): Promise<void> {
-  await kubectl('cp', findProgram('weed', 'QUEEN_TEST_SEAWEEDFS'), `${CLIENTS}:/tmp/weed`);
+  await kubectl('cp', findProgram('weed', 'QUEEN_TEST_SEAWEEDFS'), `${CLIENTS}:${POD_FOLDER}/weed`);
   const variables = [
     'AWS_ACCESS_KEY_ID=backup',
     `AWS_SECRET_ACCESS_KEY=${crypto.randomUUID()}`,
     'AWS_EC2_METADATA_DISABLED=true',
     `AWS_ENDPOINT_URL=http://${(await get('pod', CLIENTS)).status.podIP}:8333`,
   ];
-  const shell = (script) => exec(CLIENTS, 'env', ...variables, 'sh', '-c', `cd /tmp; ${script}`);
+  const shell = (script) =>
+    exec(CLIENTS, 'env', ...variables, 'sh', '-c', `cd ${POD_FOLDER}; ${script}`);
   await shell(
     'chmod +x weed; ./weed server -s3 -ip=127.0.0.1 -s3.ip.bind=0.0.0.0 -master.telemetry=false -master.volumeSizeLimitMB=64 -volume.max=32 >weed.log 2>&1 & echo $! >weed.pid',
   );
