@@ -168,3 +168,10 @@ export class RepairPending extends BrokerError {
     );
   }
 }
+
+/** A continuous backup of a cluster that has handed over would claim moments whose writes went to its successor. */
+export function backupHandedOver(): BrokerError {
+  const message =
+    'this cluster has handed over to its standby: back up the cluster that takes writes';
+  return new BrokerError('standby', message);
+}

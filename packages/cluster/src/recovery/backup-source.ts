@@ -2,13 +2,13 @@
 // the call. One at a time per node, since an open snapshot delays purges.
 
 import type { Clock } from '@queen-ts/base';
-import { readBackupFilter } from '@queen-ts/engine/internal';
+import { isHandedOver, readBackupFilter } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import type { CheckpointStore, OutgoingSnapshot, SnapshotStore } from '@queen-ts/raft';
 import type { RecordFilter } from '@queen-ts/raft/internal';
 import type { Broker } from '../broker/broker.ts';
 import type { NodeBroker } from '../broker/node-interface.ts';
-import { nodeFailed, nodeStopping, rebuilding } from '../broker/refusals.ts';
+import { backupHandedOver, nodeFailed, nodeStopping, rebuilding } from '../broker/refusals.ts';
 import { clusterIdOf } from '../checkpoint/load-state.ts';
 import type { Scheduler } from '../node/scheduler.ts';
 import { entryDates } from './entry-dates.ts';
@@ -82,8 +82,9 @@ export class BackupSource {
       if (hold !== undefined) stopRenewing = await holds.keep(hold, deadlineUs);
       // After any linearizable read, this node's state contains every write acknowledged before.
       const filter = await broker.read(readBackupFilter, { deadlineUs, from: 'leader' });
-      const { isCurrent, appliedIndex, engine } = local.replica;
+      const { isCurrent, appliedIndex, engine, settings } = local.replica;
       if (!isCurrent) throw rebuilding();
+      if (hold !== undefined && isHandedOver(settings.site)) throw backupHandedOver();
       const clusterId = clusterIdOf(engine);
       snapshot = await this.#snapshotFrom(appliedIndex, filter);
       const momentUs = Math.max(startUs, this.#lastDateUs(startIndex, snapshot.position.index));

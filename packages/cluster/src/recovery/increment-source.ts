@@ -2,11 +2,12 @@
 
 import type { Clock } from '@queen-ts/base';
 import type { Read } from '@queen-ts/engine';
+import { isHandedOver } from '@queen-ts/engine/internal';
 import { BrokerError, ERRORS } from '@queen-ts/protocol';
 import type { Entry } from '@queen-ts/raft';
 import type { Broker } from '../broker/broker.ts';
 import type { NodeBroker } from '../broker/node-interface.ts';
-import { rebuilding } from '../broker/refusals.ts';
+import { backupHandedOver, rebuilding } from '../broker/refusals.ts';
 import { clusterIdOf } from '../checkpoint/load-state.ts';
 import { LogMarks } from '../member/log-marks.ts';
 import type { Scheduler } from '../node/scheduler.ts';
@@ -61,18 +62,19 @@ export class IncrementSource {
     this.#parts = parts;
   }
 
-  /** Passes the entries after one to `add`. Rejects with `overloaded`, or as a linearizable read or a write does. */
+  /** Passes the entries after one to `add`. Rejects with `overloaded`, `standby`, or as a linearizable read or a write does. */
   async read(
     { afterIndex, hold, deadlineUs }: IncrementRequest,
     add: AddEntry,
   ): Promise<IncrementHeader> {
-    const { broker, clock, holds } = this.#parts;
+    const { broker, local, clock, holds } = this.#parts;
     if (this.#readers >= READERS_MAX)
       throw new BrokerError('overloaded', 'this node is already sending increments; try again');
     this.#readers += 1;
     try {
       const nowMs = Math.floor(clock.wallUs() / 1000);
       await broker.read(readNothing, { deadlineUs, from: 'leader' });
+      if (isHandedOver(local.replica.settings.site)) throw backupHandedOver();
       if (this.#termAt(afterIndex) !== null) await holds.advance(hold, afterIndex, deadlineUs);
       return await this.#read(afterIndex, nowMs, add);
     } finally {

@@ -1,12 +1,15 @@
-// What watchers, feed readers and idle clients see of a switch and of a disaster, and how a standby copes with its link.
+// What watchers, feed readers, backups and idle clients see of a switch and of a disaster, and how a standby copes with its link.
 
+import { mkdtemp, rm } from 'node:fs/promises';
 import { connect, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { reservePort } from '@queen-ts/base/testing';
 import { Queen } from '@queen-ts/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { eventually } from '../../../support/eventually.ts';
-import { pushSome, stored } from '../backup/operator.ts';
+import { cli, ended, pushSome, startCli, stored } from '../backup/operator.ts';
 import { repeated, Site, WAIT_MS } from './site.ts';
 
 function clientOf(options) {
@@ -107,6 +110,57 @@ test('a disaster resets only positions beyond the cut, and the source is fenced 
   expect(await feed(standby, { from: 1, clusterId: crypto.randomUUID() })).toMatchObject({
     code: 'feed_reset',
   });
+});
+
+test('a mirror that is behind a reader refuses it, and the SDK goes on once it has caught up', async () => {
+  const [source, standby] = [await Site.plan(1), await Site.plan(1, { QUEEN_HTTP_WORKERS: '1' })];
+  await source.start();
+  await standby.follow(source).start();
+  await standby.kill();
+  await push(source, 1, 2);
+  const path = '/api/v1/watch/queue/q/partition/p?wait=false';
+  const [after] = (await get(source, path)).text.match(/(?<=^id: ).*:1$/m);
+  await source.kill();
+  await standby.start();
+
+  for (const { status, text } of [
+    await get(standby, `${path}&after=${after}`),
+    await get(standby, `${path}&after=newer-1:1`),
+    await standby.nodes[0].client.post('/api/v1/feed', { from: 1, clusterId: crypto.randomUUID() }),
+  ])
+    expect([status, JSON.parse(text).code]).toEqual([503, 'standby']);
+  const next = clientOf({ urls: standby.urls }).queue('q').partition('p').watch({ after }).next();
+  await source.start();
+  expect((await next).value).toMatchObject({ type: 'message', payload: 2 });
+});
+
+test('a continuous backup leaves a source that has handed over, and claims no later moment of it', async () => {
+  const [source, standby] = await Site.pair(1);
+  let current = source;
+  const url = await forwarder(() => current.urls[0]);
+  const folder = await mkdtemp(join(tmpdir(), 'queen-switch-'));
+  const backup = startCli(['backup', 'follow', folder, '--interval', '100ms', '--url', url]);
+  const end = ended(backup);
+  onTestFinished(async () => {
+    backup.kill();
+    await end;
+    await rm(folder, { recursive: true });
+  });
+  const spans = async () =>
+    JSON.parse((await cli('backup', 'list', folder, '--output', 'json')).stdout);
+  await expect.poll(spans, { timeout: WAIT_MS }).toHaveLength(1);
+
+  await repeated(() => source.command('switch', '--to', standby.urls[0]!));
+  const switchedMs = Date.now();
+  const { admin } = clientOf({ urls: source.urls, retryAttempts: 1 });
+  await expect(admin.backup({ hold: 'other' }).next()).rejects.toMatchObject({ code: 'standby' });
+  expect((await get(source, '/api/v1/system/backup')).status).toBe(200);
+  current = standby;
+
+  await expect.poll(spans, { timeout: WAIT_MS }).toHaveLength(2);
+  const [old, promoted] = await spans();
+  expect(Date.parse(old.until)).toBeLessThanOrEqual(switchedMs);
+  expect(promoted.clusterId).not.toBe(old.clusterId);
 });
 
 test('a node shows why it cannot seed, and resumes a seed and an entry that a proxy cuts', async () => {
