@@ -1,5 +1,5 @@
-// With QUEEN_RAFT_AUTO_JOIN, a node that starts asks the leader to make it a voter. It stops asking once it is one, so a
-// later removal stands. The leader refuses every step after which the live voters would be no majority.
+// With QUEEN_RAFT_AUTO_JOIN, a node that starts asks the leader to make it a voter. It stops asking once it is one, or
+// someone removes it. The leader refuses every step after which the live voters would be no majority.
 
 import type { Clock } from '@queen-ts/base';
 import { placeText } from '@queen-ts/cluster';
@@ -22,12 +22,18 @@ interface JoinParts {
   readonly log: Logger;
 }
 
-/** Resolves when the node votes, or `signal` has aborted. Never rejects. */
+interface Progress {
+  /** The index of a committed membership that has this node, with its present disk. */
+  admittedIndex: number | undefined;
+}
+
+/** Resolves when the node votes or was removed, or `signal` has aborted. Never rejects. */
 export async function autoJoin(parts: JoinParts, signal: AbortSignal): Promise<void> {
+  const progress: Progress = { admittedIndex: undefined };
   for (let told = ''; ;) {
     await pause(RETRY_MS, undefined, { ref: false });
     if (signal.aborted || parts.member.local.isMirror === true) return;
-    const text = await step(parts).catch((error: Error) => error.message);
+    const text = await step(parts, progress).catch((error: Error) => error.message);
     if (text === undefined) return;
     if (text !== told) parts.log.info(`joining: ${text}`);
     told = text;
@@ -35,7 +41,7 @@ export async function autoJoin(parts: JoinParts, signal: AbortSignal): Promise<v
 }
 
 /** Says what it has done or waits for; undefined when nothing is left to do. */
-async function step(parts: JoinParts): Promise<string | undefined> {
+async function step(parts: JoinParts, progress: Progress): Promise<string | undefined> {
   const {
     member: { admin },
     clock,
@@ -43,18 +49,27 @@ async function step(parts: JoinParts): Promise<string | undefined> {
   const leader = await findLeader(parts);
   if (leader === undefined) return 'no member leads, so a majority of them must come back first';
   const change = nextChange(leader, parts.cluster);
+  const { membershipIndex, commitIndex } = leader;
+  const isCommitted = membershipIndex <= commitIndex;
   if (change === undefined) {
     // The leader may not have noticed yet that this node has lost its data.
     const { clusterId, isIdentityRefused } = admin.view();
-    const isSettled =
-      clusterId !== '' && !isIdentityRefused && leader.membershipIndex <= leader.commitIndex;
+    const isSettled = clusterId !== '' && !isIdentityRefused && isCommitted;
     return isSettled ? undefined : 'waiting for the leader';
   }
+  // A node that was removed is about to be stopped. As a voter, it could take the majority with it.
+  if (change.kind === 'addLearner' && progress.admittedIndex !== undefined)
+    return isCommitted && membershipIndex > progress.admittedIndex
+      ? undefined
+      : 'waiting for the leader';
+  if (change.kind === 'remove') progress.admittedIndex = undefined;
+  if (change.kind === 'promote' && isCommitted) progress.admittedIndex = membershipIndex;
   const result = await admin.change(
     change,
     clock.monotonicUs() + CHANGE_US,
     leader.nodeId as NodeId,
   );
+  if (result.ok && change.kind === 'addLearner') progress.admittedIndex = result.index;
   if (result.ok) return `${change.kind} is committed`;
   return result.refusal === 'unreachable'
     ? `the leader cannot reach this node at ${result.address} (${result.problem})`

@@ -1,0 +1,49 @@
+// A joining node against a leader that shows it a series of memberships.
+
+import { expect, test } from 'vitest';
+import { autoJoin } from './auto-join.ts';
+
+const SELF = { id: 2, raft: 'b:7400', http: 'b:6632' };
+
+/** Each view is the node's role, the index of that membership, and the commit index. Returns the changes that it asks for. */
+async function changesAfter(views) {
+  const [asked, running] = [[], new AbortController()];
+  let index = 0;
+  const admin = {
+    view: () => ({ leaderId: 1, clusterId: 'c', isIdentityRefused: false }),
+    viewOf() {
+      const [role, membershipIndex, commitIndex = membershipIndex] = views.shift();
+      if (views.length === 0) running.abort();
+      index = membershipIndex + 1;
+      const members =
+        role === 'none' ? [] : [{ nodeId: 2, role, isIdentityRefused: role === 'refused' }];
+      return Promise.resolve({ role: 'leader', nodeId: 1, members, membershipIndex, commitIndex });
+    },
+    change({ kind }) {
+      asked.push(kind);
+      return Promise.resolve(
+        kind === 'promote' ? { ok: false, refusal: 'learnerBehind' } : { ok: true, index },
+      );
+    },
+  };
+  const parts = {
+    member: { admin, local: {} },
+    cluster: { self: SELF, peers: [] },
+    clock: { monotonicUs: () => 0 },
+    log: { info() {} },
+  };
+  await autoJoin(parts as never, running.signal);
+  return asked.join(' ');
+}
+
+test.concurrent.each([
+  ['stays out if it is removed right after it was added', 'none 1, none 3', 'addLearner'],
+  ['stays out if it is removed while it catches up', 'learner 2, none 3', 'promote'],
+  ['comes back after its own removal', 'refused 1, none 2', 'remove addLearner'],
+  ['asks again if its addition was not committed', 'learner 2 1, none 3', 'promote addLearner'],
+  ['outlasts a deposed leader', 'learner 2, none 1, learner 2', 'promote promote'],
+  ['outlasts a removal that is lost', 'learner 2, none 3 2, learner 2', 'promote promote'],
+])('a joining node %s', async (_, series, changes) => {
+  const views = series.split(', ').map((it) => it.split(' ').map((word) => Number(word) || word));
+  expect(await changesAfter(views)).toBe(changes);
+});
