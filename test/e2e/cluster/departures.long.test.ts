@@ -41,7 +41,7 @@ test('with QUEEN_RAFT_AUTO_JOIN, empty and removed nodes become voters when they
   expect((await shrink()).stderr).toContain('only 0 of the 1 voters');
   await site.start();
   await expect.poll(voters, { timeout: WAIT_MS }).toEqual([1, 2, 3]);
-  await expect.poll(() => first.log, { timeout: WAIT_MS }).toContain('promote is committed');
+  await expect.poll(() => first.log, { timeout: WAIT_MS }).toContain('joining: ended');
 
   expect(await shrink()).toMatchObject({ code: 0 });
   for (const node of [second, third])

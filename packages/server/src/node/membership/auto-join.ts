@@ -34,7 +34,8 @@ export async function autoJoin(parts: JoinParts, signal: AbortSignal): Promise<v
     await pause(RETRY_MS, undefined, { ref: false });
     if (signal.aborted || parts.member.local.isMirror === true) return;
     const text = await step(parts, progress).catch((error: Error) => error.message);
-    if (text === undefined) return;
+    // The response to the last change may have been lost.
+    if (text === undefined) return told === '' ? undefined : parts.log.info('joining: ended');
     if (text !== told) parts.log.info(`joining: ${text}`);
     told = text;
   }
