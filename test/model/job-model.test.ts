@@ -26,12 +26,13 @@ class Run {
   readonly #jobs = new Map();
   /** The messages that the worker holds. */
   #held = [];
+  readonly #delivered = [];
 
   constructor(seed: number) {
     this.#dice = new Dice(seed, 1);
     this.#driver = new EngineDriver({ stepRowsMax: this.#dice.pick([1, 1000]) });
     this.#driver.checksRows = false;
-    this.#driver.configure('q', { retryLimit: 1000, leaseTime: 60 });
+    this.#driver.configure('q', { retryLimit: 1000, leaseTime: 100 });
     this.#isPopMode = this.#dice.chance(0.5);
     if (this.#isPopMode) setMode(this.#driver, { options: { backoffMs: [0], maxDeliveries: 0 } });
   }
@@ -40,7 +41,17 @@ class Run {
     const { engine, replica } = this.#driver;
     for (let i = 0; i < steps; i += 1) {
       const step = this.#dice.weighted(
-        Object.entries({ submit: 8, pop: 6, ack: 8, cancel: 2, replay: 2, crash: 1, remove: 1 }),
+        Object.entries({
+          submit: 8,
+          pop: 6,
+          ack: 8,
+          complete: 2,
+          rest: 2,
+          cancel: 2,
+          replay: 2,
+          crash: 1,
+          remove: 1,
+        }),
       );
       this[step]();
       while (engine.nextDeadlineUs() <= this.#driver.nowUs)
@@ -48,7 +59,9 @@ class Run {
       for (const job of this.#where((it) => it.isHeld && it.state === 'waiting')) {
         if (job.needs.some(({ state }) => !isOpenState(state) && state !== 'completed'))
           job.state = 'failed';
-        job.needs = job.needs.filter(({ state }) => state !== 'completed');
+        job.needs = job.needs.filter(
+          (it) => it.state !== 'completed' || it.resultDueUs > this.#driver.nowUs,
+        );
         job.isHeld = job.needs.length > 0;
       }
       const { jobs } = completed(readJobPage(replica.view(0), { limit: 1000, before: 2 ** 53 }));
@@ -86,6 +99,7 @@ class Run {
       expect(free).toContain(job);
       Object.assign(job, { state: autoAck ? 'completed' : 'running', attempts: job.attempts + 1 });
     }
+    this.#delivered.push(...messages);
     if (!autoAck) this.#held.push(...messages);
   }
 
@@ -98,6 +112,26 @@ class Run {
     this.#settled(message, status);
     if (!this.#isPopMode && status !== 'completed')
       for (const rest of this.#held.splice(0)) this.#settled(rest, 'retry');
+  }
+
+  /** Reports under any delivery so far. Only one that is still held counts. */
+  complete(): void {
+    const message = this.#delivered.at(-this.#dice.between(1, 6));
+    const job = this.#jobs.get(message?.data);
+    // A pop-mode delivery outlasts its lease until the next claim, which this model does not follow.
+    if (!isOpenState(job?.state) || this.#isPopMode) return;
+    this.#driver.plan({
+      kind: 'changeJob',
+      id: job.id,
+      action: 'complete',
+      leaseId: message.lease,
+    });
+    if (this.#held.includes(message)) job.state = 'completed';
+  }
+
+  /** Ends the waits for the results of acks that had none. */
+  rest(): void {
+    this.#driver.wait(3);
   }
 
   cancel(): void {
@@ -144,6 +178,7 @@ class Run {
     const job = this.#jobs.get(data);
     if (job.state !== 'running') return;
     job.state = { completed: 'completed', dlq: 'failed' }[status] ?? 'waiting';
+    if (status === 'completed') job.resultDueUs = this.#driver.nowUs + 2_000_000;
     if (status === 'retry') job.attempts -= 1;
   }
 

@@ -47,6 +47,7 @@ it.each([
     .each()
     .consume((_, { results }) => results);
   expect(await jobs[1].cancel()).toBe(true);
+  const early = current.job(jobs[3].id).result();
   const seen: string[] = [];
   void queue(worker)
     .batch(5)
@@ -56,7 +57,7 @@ it.each([
       seen.push(data);
       progress(0.5);
       if (data === 'throws') throw new Error('no paper');
-      if (data === 'acks') await worker.ack(message);
+      if (data === 'acks') await worker.ack(message).then(() => current.job(jobs[3].id).status());
       if (data === 'hangs') await once(signal, 'abort').then(() => seen.push(signal.reason.code));
       return { data };
     });
@@ -86,6 +87,7 @@ it.each([
     expect(await reader.job(dependent.id).result()).toEqual([{ data: 'returns' }]);
     expect((await reader.listJobs()).rows.filter((job) => job.queue === name)).toHaveLength(5);
   }
+  expect(await early).toEqual({ data: 'acks' });
   expect(await current.countJobs({ queue: name })).toMatchObject({
     completed: 2,
     cancelled: 2,

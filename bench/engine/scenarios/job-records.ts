@@ -45,7 +45,7 @@ export function jobRecords(count: number): Values {
         idBase: leader.mint(ids.length),
         producerSub: null,
       },
-      leader.pop({ batch: JOBS_PER_CYCLE, partitions: 1 }),
+      leader.pop({ batch: JOBS_PER_CYCLE, partitions: 1, autoAck: true }),
       ...ids.map((id): Command => ({
         kind: 'changeJob',
         id,

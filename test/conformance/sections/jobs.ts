@@ -33,9 +33,9 @@ export const JOBS: Section = {
         progress: 1,
         result: [7],
       });
-      await take(scene);
+      const { leaseId } = await take(scene);
       expect(await scene.get(`/jobs/${next}/results`)).toEqual({ results: [[7]] });
-      expect(await scene.post(`/jobs/${next}/complete`, { result: 8 })).toEqual({
+      expect(await scene.post(`/jobs/${next}/complete`, { leaseId, result: 8 })).toEqual({
         state: 'completed',
       });
     }),

@@ -87,6 +87,7 @@ export const JOB_CASES: Readonly<Record<string, readonly LimitCase[]>> = {
       ...STARTED,
       limits: { progress: PROGRESS, result: { max: 56 * 1024, status: 413 } },
       body: (scene, { progress, result }) => ({
+        leaseId: scene.message(0).leaseId,
         progress: scene.json(progress),
         result: scene.json(result),
       }),

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Queen } from '@queen-ts/client';
 import { startBroker } from '@queen-ts/server/embed';
 import { expect, onTestFinished, test } from 'vitest';
 import { callsOf } from './over-http.ts';
@@ -63,4 +64,30 @@ test('payloads, progress, results and errors are encrypted, and leave the disk w
     .poll(() => post('/system/clear-disks', { index }), { timeout: 30_000 })
     .toMatchObject({ done: true });
   await expect.poll(onDisk).toEqual([]);
+}, 60_000);
+
+test('a job that cannot be decrypted fails no other wait and no list @slow', async () => {
+  const dir = mkdtempSync(join(tmpdir(), 'queen-jobs-'));
+  const open = (key: string) => startBroker({ dir, env: { QUEEN_ENCRYPTION_KEY: key.repeat(32) } });
+  let broker = await open('ab');
+  onTestFinished(() => broker.close().then(() => rmSync(dir, { recursive: true })));
+  const { get, post, submit, pop, ack } = callsOf((path, init) => fetch(broker.url + path, init));
+  const queues = ['sealed', 'plain'];
+  for (const queue of queues) {
+    await post('/configure', { queue, options: { encryptionEnabled: queue === 'sealed' } });
+    await submit({ id: queue, queue });
+    await ack((await pop('', queue))[0], { result: 7 });
+  }
+  await broker.close();
+  broker = await open('cd');
+  const queen = new Queen({ url: broker.url, handleSignals: false });
+  onTestFinished(() => queen.close());
+  const ends = queues.map((id) =>
+    queen
+      .job(id)
+      .result()
+      .catch(({ code }) => code),
+  );
+  expect(await Promise.all(ends)).toEqual(['encryption_key_mismatch', 7]);
+  expect((await get('/jobs')).jobs).toMatchObject([{ result: 7 }, { unreadable: true }]);
 }, 60_000);

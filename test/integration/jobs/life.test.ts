@@ -117,7 +117,7 @@ test('an ack by lease completes its jobs, and a result may come later', async ()
   await ack(a, { result: 'late' });
   await post('/ack/leases', { leases: [{ leaseId }] });
   expect(await states('a b c d')).toBe('completed running running completed');
-  await post('/jobs/b/complete', { result: 'follows' });
+  await post('/jobs/b/complete', { leaseId, result: 'follows' });
   await clock.advance(61_000);
   expect([(await job('a')).result, (await job('b')).result, await states('c')]).toEqual([
     'late',

@@ -128,7 +128,11 @@ export class MixedJobs {
     if (isFinal && job.state !== old.state && job.state !== 'erased') return `was ${old.state}`;
     const hasKey = (it: Job): boolean =>
       isOpenState(it.state) && it.queue === job.queue && it.key === job.key;
-    if (old === undefined && job.key && [...this.#records.values()].some(hasKey))
+    if (
+      (old === undefined || (isOpenState(job.state) && !isOpenState(old.state))) &&
+      job.key &&
+      [...this.#records.values()].some(hasKey)
+    )
       return 'has the key of an open job';
     if (job.enteredUs > 0 && !old?.enteredUs) {
       if (nowUs < job.submittedUs + delayMs * 1000) return 'starts before its delay is over';

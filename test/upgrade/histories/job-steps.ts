@@ -22,13 +22,24 @@ export function fillJobs(driver: EngineDriver): void {
       driver.mintId(items.length),
     ),
   );
-  driver.pop({ ...at, batch: 1 });
+  const { lease } = driver.pop({ ...at, batch: 1 });
   plan(driver, {
     kind: 'changeJob',
     id: 'done',
     action: 'complete',
+    leaseId: lease,
     result: '"😀"',
     progress: '1',
   });
   plan(driver, { kind: 'changeJob', id: 'unwanted', action: 'cancel' });
+  const value =
+    '{"state":"completed","queue":"bare","partition":"p","ttlSeconds":9,"keepSeconds":9}';
+  plan(driver, {
+    kind: 'kv',
+    ops: [{ op: 'put', ns: 'queen-jobs', key: 'row', value, ttlSeconds: 86_400, required: false }],
+  });
+  plan(driver, jobsCommand([{ queue: 'bare' }], driver.mintId()));
+  driver.ack(
+    driver.pop({ queue: 'bare' }).messages.map((it) => ({ ...it, partition: it.partitionNumber })),
+  );
 }

@@ -19,7 +19,7 @@ export class JobWatch {
   add(view: EngineView | undefined, serials: readonly number[], wake: Wake): void {
     this.follow(view);
     const jobs = view?.state.feature(Jobs);
-    if (!serials.every((serial) => jobs?.isOpen(serial))) return wake();
+    if (!serials.every((serial) => jobs?.isPending(serial))) return wake();
     for (const serial of serials)
       this.#waits.set(serial, (this.#waits.get(serial) ?? new Set<Wake>()).add(wake));
   }

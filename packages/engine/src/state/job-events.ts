@@ -23,6 +23,13 @@ export interface AckedBatch {
   readonly marks: { readonly offsets: readonly number[]; readonly items: readonly number[] };
 }
 
+/** The items of an ack whose messages were completed already. */
+export interface LateItems {
+  readonly noops: Uint8Array;
+  /** Their offsets by item, where the queue has jobs and the offset is known. */
+  noopOffsets?: Map<number, number>;
+}
+
 /** A message of a group, by numbers. */
 export type GroupMessage = Readonly<Record<'partition' | 'group' | 'offset', number>>;
 
@@ -39,13 +46,15 @@ export interface JobEvents {
   /** The error texts of these items for dead letters and notes, which are not encrypted. */
   publicErrors(batch: AckedBatch): AckReports['errors'];
   /** Stores the results of items whose messages an ack of a later one had completed. */
-  ackedLate(command: AckCommand, noops: Uint8Array): void;
+  ackedLate(command: AckCommand, items: LateItems): void;
   /** Refuses acks whose reports cannot be stored. */
   refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined;
   /** Call it before the group passes the message. `letter` is the number of its dead letter, or 0. */
   gaveUp(message: GroupMessage, error: string, letter: number): void;
   /** A dead letter's copy is now the newest message of a partition. */
   replayed(transactionId: string, letter: number, queue: QueueState, partition: string): void;
+  /** Whether an open job has the key of the caller's job `id`. */
+  isKeyTaken(id: string): boolean;
   /** The first offset of a range that is a cancelled job for the group, or else the end of what was searched. */
   uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number;
   /** Moves a group past the cancelled jobs at `offset`, which no worker holds. Returns how many there were. */

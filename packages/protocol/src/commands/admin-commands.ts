@@ -66,6 +66,8 @@ export interface ReplayDeadLetterCommand {
   readonly partition: string | undefined;
   /** Only the group that failed gets the copy, which must stay in its queue. */
   readonly onlyFailedGroup?: boolean;
+  /** The job that is retried. While an open job has its key, nothing is replayed, and the result is `gone`. */
+  readonly job?: string;
   /** Id of the new message. */
   readonly messageId: Id128;
   /** SEALED if `payload` is encrypted for the destination. The default is NONE. */

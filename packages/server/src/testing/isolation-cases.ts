@@ -306,7 +306,9 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   reportJobProgress: [
     ({ running: { leaseId } }) => ['POST', '/jobs/running/progress', { leaseId, progress: 1 }],
   ],
-  completeJob: [post('/jobs/running/complete', { result: 1 })],
+  completeJob: [
+    ({ running: { leaseId } }) => ['POST', '/jobs/running/complete', { leaseId, result: 1 }],
+  ],
   writeTimers: [
     post('/timers', [TIMER]),
     post('/timers', [{ op: 'cancel', queue: 'orders', timerKey: 'k' }]),

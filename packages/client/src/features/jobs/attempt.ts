@@ -6,6 +6,7 @@ import { GIVE_BACK, NonRetryableError, RetryLaterError } from '../../consume/fai
 import type { Context } from '../../consume/handler-context.ts';
 import type { AckHost, Span } from '../../consume/message-acks.ts';
 import type { Message } from '../../consume/message.ts';
+import { leaseLost } from '../../consume/watch.ts';
 import { messageOf } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
 import { api } from '../../http/paths.ts';
@@ -28,7 +29,7 @@ const HEARTBEAT_MS = 5000;
 /** For so long after a pop or a read, jobs start without asking whether they were cancelled. */
 const FRESH_MS = 250;
 
-/** For how long a result is sent again. It equals the time for an automatic ack. */
+/** For how long a result is sent again while its job can still run again. It equals the time for an automatic ack. */
 const STORE_MS_MAX = 60_000;
 const RETRY_MS = 1000;
 
@@ -202,7 +203,7 @@ export class Attempt {
     const members = this.#progress + resultMember(result);
     const { autoAck = true, onSuccess, onError } = this.#host.settings;
     if (autoAck && (onSuccess ?? onError) === undefined && !isAcked)
-      this.jobMembers = members || undefined;
+      this.jobMembers = members || ',"resultFollows":false';
     else if (!isAcked && claim.loss !== undefined) throw GIVE_BACK;
     else await this.#storeApart(members);
   }
@@ -210,22 +211,34 @@ export class Attempt {
   async #storeApart(members: string): Promise<void> {
     const { http } = this.#host.connection;
     const endMs = http.now() + STORE_MS_MAX;
-    const shouldRetry = (): boolean => !this.#host.isStopping && http.now() < endMs;
+    const shouldRetry = (): boolean =>
+      !this.#host.isStopping && (this.#isAcked || http.now() < endMs);
+    await this.#claim.renewing;
+    const { token } = this.#claim;
     const request = {
       method: 'POST',
       path: api`/jobs/${this.#id}/complete`,
-      body: `{${members.slice(1)}}`,
+      body: `{"leaseId":${JSON.stringify(token ?? null)}${members}}`,
       repeat: 'safe',
     } as const;
-    const job = await sendPersistently(http, request, RETRY_MS, shouldRetry).catch(
-      (cause: QueenError) => {
-        if (cause.code === 'job_not_found') return;
-        const text = "the job's result was not stored";
-        if (cause.retryable || !cause.outcomeKnown) this.#retryLater(text, cause);
-        throw new Error(text, { cause });
-      },
-    );
-    this.#isCancelled = (job as { state: string } | undefined)?.state === 'cancelled';
+    try {
+      const job = await sendPersistently(http, request, RETRY_MS, shouldRetry);
+      this.#isCancelled = (job as { state: string }).state === 'cancelled';
+    } catch (cause) {
+      const { code, retryable, outcomeKnown } = cause as QueenError;
+      if (code === 'job_not_found') return;
+      if (code === 'job_not_held') {
+        // A renewal replaces a receipt.
+        await this.#claim.renewing;
+        if (this.#claim.token !== token) return this.#storeApart(members);
+        if (this.#isAcked) return;
+        this.#claim.lose(leaseLost('the broker rejected the result of a job'));
+        throw GIVE_BACK;
+      }
+      const text = "the job's result was not stored";
+      if (retryable || !outcomeKnown) this.#retryLater(text, cause);
+      throw new Error(text, { cause });
+    }
   }
 
   /** An outage must not use up the retries of a job. */

@@ -51,6 +51,7 @@ export class JobHandle<Result = unknown> {
       status = await jobRoutes.send<JobStatus>(api`/jobs/${this.id}?payload=true`);
     else status = await jobRoutes.read(this.id);
     if (status === undefined) throw jobNotFound(this.id);
+    if (status.unreadable) status = await this.#readAlone();
     return status as JobStatus<Result>;
   }
 
@@ -67,7 +68,7 @@ export class JobHandle<Result = unknown> {
     let endWait: (() => void) | undefined;
     let cancelTimer: (() => void) | undefined;
     let onAbort!: () => void;
-    const status = await new Promise<JobStatus>((resolve, reject) => {
+    let status = await new Promise<JobStatus>((resolve, reject) => {
       onAbort = () => reject(aborted(signal!));
       signal?.addEventListener('abort', onAbort);
       if (ms !== undefined) {
@@ -84,7 +85,10 @@ export class JobHandle<Result = unknown> {
       cancelTimer?.();
       signal?.removeEventListener('abort', onAbort);
     });
+    if (status.unreadable) status = await this.#readAlone();
     const { state, error } = status;
+    if (status.resultLost)
+      throw new QueenError('job_result_lost', `the job has no result: ${error}`, { body: status });
     if (state === 'completed') return status.result as Result;
     const cause = error === undefined ? '' : `: ${error}`;
     const message =
@@ -106,11 +110,16 @@ export class JobHandle<Result = unknown> {
     return job.state === 'cancelled';
   }
 
-  /** Replays the dead letter of a failed job, which is then `waiting` again. False if the job has no dead letter. */
+  /** Replays the dead letter of a failed job, which is then `waiting` again. False if the job has no dead letter, or an open job has its key. */
   async retry(): Promise<boolean> {
     if (this.#fanOutKey !== undefined)
       throw invalidArgument('a fan-out cannot be retried: replay the dead letters of its children');
     const { jobRoutes } = this.#parts.consumers;
     return (await jobRoutes.send<{ retried: boolean }>(api`/jobs/${this.id}/retry`, WRITE)).retried;
+  }
+
+  /** Rejects with the broker's reason if it cannot decrypt the job. */
+  #readAlone(): Promise<JobStatus> {
+    return this.#parts.consumers.jobRoutes.send(api`/jobs/${this.id}`);
   }
 }

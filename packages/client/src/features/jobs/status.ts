@@ -47,8 +47,12 @@ export interface JobStatus<Result = unknown> {
   /** Its deliveries, without those that were given back. */
   readonly attempts?: number | undefined;
   readonly dependsOn?: readonly string[] | undefined;
-  /** Why a waiting job is not in its partition yet. */
-  readonly waitingFor?: 'delay' | 'dependencies' | undefined;
+  /** Why a waiting job is not in its partition yet, or `result` while that may follow its ack. */
+  readonly waitingFor?: 'delay' | 'dependencies' | 'result' | undefined;
+  /** Its worker acked it, and then sent no result in time. */
+  readonly resultLost?: boolean | undefined;
+  /** Only in a list: the broker cannot decrypt its progress, result and error. */
+  readonly unreadable?: boolean | undefined;
   readonly submittedAt?: string | undefined;
   /** The end of its delay. */
   readonly dueAt?: string | undefined;

@@ -10,7 +10,7 @@ import { trimPartition } from '../../messaging/retention/retention.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
 import { chargeWork, partitionWork, WORK } from '../../state/work.ts';
-import { eraseJobs } from '../jobs/removal.ts';
+import { eraseJobs, eraseJobsOfCopies } from '../jobs/removal.ts';
 import { sweepStreams } from '../streams/registry.ts';
 import { Streams } from '../streams/state.ts';
 import { delayedKey } from '../timers/key.ts';
@@ -50,6 +50,7 @@ function step(context: PlanContext, command: Command, from: Progress): Progress 
     const { after, isDone } = removeTimers(context, command, from.after);
     const isClear =
       isDone &&
+      eraseJobsOfCopies(context, command.queue, command.partition) &&
       (command.copiesOf !== undefined || eraseJobs(context, command.queue, command.partition));
     removed = isClear ? removePartition(context, command) : undefined;
     if (removed === undefined) return { ...from, after };

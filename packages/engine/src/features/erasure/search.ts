@@ -20,6 +20,7 @@ import {
 import type { EngineView, Read } from '../../state/view.ts';
 import { equalBytes } from '../../tables/bytes.ts';
 import { tableKey } from '../../tables/table-keys.ts';
+import { queuesWithCopies } from '../jobs/copies.ts';
 import { entityRuns } from '../jobs/list.ts';
 import { joined, partitionPrefix, Streams } from '../streams/state.ts';
 import { delayedKey } from '../timers/key.ts';
@@ -125,6 +126,10 @@ class Search {
 
   /** The record of a job can precede and outlive its partition. */
   *inJobs(): Read<void> {
+    for (const queue of queuesWithCopies(this.#view.scope, this.#name)) {
+      if (this.#isWanted(queue)) this.#partOf(queue);
+      yield;
+    }
     for (const queue of (yield* entityRuns(this.#view, this.#name, this.#queue)).keys())
       if (this.#isWanted(queue)) this.#partOf(queue);
   }

@@ -21,6 +21,7 @@ import { refuseDemandOverQuota } from '../quotas/enforce.ts';
 import { refuseBeyondHorizon, refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { jobNotFound, plannedJob } from './access.ts';
 import { plainJobRow } from './adopt.ts';
+import { refuseRememberedId } from './message.ts';
 import { rowNamed } from './places.ts';
 import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
@@ -46,7 +47,7 @@ export function prepareJobs(
   const ids = command.items.map((item, i) => item.id ?? mintedJobId(command.idBase, i));
   const refused: JobsOutcome['refused'][number][] = [];
   for (const [position, item] of command.items.entries()) {
-    const refusal = admission.add(position, item, ids[position]!);
+    const refusal = admission.add(position, item, ids[position]!, isAtomic);
     if (refusal === undefined) continue;
     const { code, message } = refusal;
     if (isAtomic || code === 'encryption_required')
@@ -67,6 +68,7 @@ export function prepareJobs(
         for (const [position, id] of ids.entries())
           if (!skipped.has(position)) submission.add(position, id, admission.repeats.get(position));
         submission.flush();
+        refused.push(...submission.refused);
         return { kind: 'jobs', idBase: command.idBase, found: submission.found, refused };
       },
     }
@@ -93,7 +95,7 @@ class Admission {
     this.#subBytes = utf8Size(producerSub ?? '');
   }
 
-  add(position: number, item: JobItem, id: string): ItemError | undefined {
+  add(position: number, item: JobItem, id: string, isAtomic: boolean): ItemError | undefined {
     const { state, scope } = this.#context;
     const isTaken =
       state.feature(Jobs).serialOf(scope.tenant, id) !== 0 ||
@@ -104,8 +106,13 @@ class Admission {
       return { code: 'bad_request', message: `the id ${shown(id)} is taken: choose another` };
     else {
       const queue = scope.queueNamed(item.queue);
+      // The push of any other job finds a duplicate in time, without a second look-up.
+      const checksId = isAtomic || item.delayUs + item.dependsOn.length > 0;
       const refusal =
-        this.#refuseWait(item) ?? this.#refuseQueue(item, queue) ?? this.#reserve(item, queue);
+        (checksId ? refuseRememberedId(this.#context, item, id) : undefined) ??
+        this.#refuseWait(item) ??
+        this.#refuseQueue(item, queue) ??
+        this.#reserve(item, queue);
       if (refusal !== undefined) return refusal;
       this.#count(item, id, queue);
     }

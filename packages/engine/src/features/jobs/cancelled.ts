@@ -1,4 +1,5 @@
 // Keeps cancelled jobs from their groups. A claim ends before one, and the group passes it when it is next.
+// A job that was completed before its ack counts as cancelled for the group that ran it.
 
 import { EFFECT, EXIT } from '@queen-ts/protocol';
 import { endFailurePause, isPausedFor } from '../../messaging/flow-control/failure-pauses.ts';
@@ -18,7 +19,7 @@ import { WORK, chargeWork } from '../../state/work.ts';
 import { jobPlaceKey, jobPlaceOf } from './keys.ts';
 import { groupsAt, placeAt } from './places.ts';
 import type { Job } from './record.ts';
-import { isJobFor } from './record.ts';
+import { concernsGroup } from './record.ts';
 import { Jobs } from './state.ts';
 
 /** Most cancelled jobs that one call looks at. */
@@ -29,7 +30,7 @@ function isCancelledAt(state: State, { group, row }: GroupAt, offset: number): b
   if (jobs.cancelled.count === 0) return false;
   const place = placeAt(state, row, offset);
   return (
-    jobs.cancelled.get(jobPlaceKey(place)) !== undefined && isJobFor(jobs.at(place)!, group.name)
+    jobs.cancelled.get(jobPlaceKey(place)) !== undefined && concernsGroup(jobs.at(place)!, group)
   );
 }
 

@@ -10,12 +10,19 @@ import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
 import { unblockGroups } from './cancelled.ts';
 import { groupsAt, isAwaited } from './places.ts';
-import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState } from './record.ts';
+import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState, leaseMark } from './record.ts';
 import type { Job } from './record.ts';
-import { LEADER_LACKS_KEY, lacksKeyFor, sealSecret } from './secrets.ts';
+import { LEADER_LACKS_KEY, lacksKeyFor } from './secrets.ts';
 import { Jobs } from './state.ts';
-import { isInLease, isWithWorker } from './sweep.ts';
-import { completeJob, lacksResult, refuseJobGrowth, updateJob } from './write.ts';
+import { isInLease } from './sweep.ts';
+import {
+  awaitsResult,
+  completionOf,
+  lacksResult,
+  refuseJobGrowth,
+  storeProgress,
+  updateJob,
+} from './write.ts';
 
 type Change = CommandOf<'changeJob'>;
 
@@ -31,7 +38,7 @@ export function planChangeJob(
   command: Change,
 ): OutcomeFor<'changeJob'> | Refused {
   const { state, scope } = context;
-  const { id, action, result, progress } = command;
+  const { id, action, progress } = command;
   const job = plannedJob(context, id);
   if (job === undefined) return jobNotFound(id);
   const use = action === 'cancel' ? 'produce' : 'consume';
@@ -40,8 +47,17 @@ export function planChangeJob(
       scope.narrowing ? 'scope_denied' : 'forbidden',
       `the caller has no grant for "${use}" on the partition of this job`,
     );
-  if (!isOpenState(job.state) && !(result !== undefined && lacksResult(job)))
+  if (
+    !isOpenState(job.state) &&
+    !(action === 'complete' ? lacksResult(job) : action === 'progress' && awaitsResult(job))
+  )
     return { kind: 'changeJob', state: job.state };
+  const holder = action === 'cancel' ? 0 : holderOf(scope, command, job);
+  if (holder === undefined)
+    return refused(
+      'job_not_held',
+      'send the "leaseId" or "receipt" that holds the job: it may have been delivered again',
+    );
   const refusal =
     action === 'cancel' ? refuseWhileSwept(state, job) : refuseReport(context, command, job);
   if (refusal !== undefined) return refusal;
@@ -49,9 +65,14 @@ export function planChangeJob(
   if (action === 'cancel') {
     changed = updateJob(context, job, { state: 'cancelled', error: undefined });
     unblockGroups(context, changed);
-  } else if (action === 'complete') changed = completeJob(context, job, command);
-  else
-    changed = updateJob(context, job, { progress: sealSecret(state, job, 'progress', progress) });
+  } else if (action === 'complete') {
+    const change = completionOf(state, job, command);
+    const early = holder !== 0 && {
+      runner: holder,
+      flags: (change.flags & ~JOB_FLAG.BARE) | JOB_FLAG.UNACKED,
+    };
+    changed = updateJob(context, job, { ...change, ...early });
+  } else changed = storeProgress(context, job, progress);
   return { kind: 'changeJob', state: changed.state };
 }
 
@@ -68,52 +89,40 @@ function refuseWhileSwept(state: State, job: Job): Refused | undefined {
 }
 
 function refuseReport(context: PlanContext, command: Change, job: Job): Refused | undefined {
-  const { action, result = '', progress } = command;
-  if (action === 'complete' && job.state === 'waiting' && !isWithAnyWorker(context.state, job))
-    return refused('job_not_held', 'no worker holds the job: pop it first, or cancel it');
-  if (
-    action === 'progress' &&
-    !hasFlag(job, JOB_FLAG.ACKED) &&
-    !holdsJob(context.scope, command, job)
-  )
-    return refused(
-      'job_not_held',
-      'this lease or receipt does not hold the job: it may have been delivered again',
-    );
+  const { result = '', progress } = command;
   if (lacksKeyFor(context.state, job)) return LEADER_LACKS_KEY;
   const growth = progress === undefined ? 0 : utf8Size(progress) - (job.progress?.length ?? 0);
   return refuseJobGrowth(context, utf8Size(result) + growth);
 }
 
-/** A job that one group has failed may still be with another. */
-function isWithAnyWorker(state: State, job: Job): boolean {
-  return job.places.some((place) =>
-    groupsAt(state, job, place).some(({ group }) => isWithWorker(state, job, group.number)),
-  );
-}
-
-function holdsJob(scope: Scope, { leaseId, receipt }: Change, job: Job): boolean {
+/** The number of the group for which the caller holds a job, 0 if the caller has acked it, or else undefined. */
+function holderOf(scope: Scope, { leaseId, receipt }: Change, job: Job): number | undefined {
   const { state } = scope;
+  if (
+    receipt !== undefined &&
+    !job.places.some(
+      (it) => it.partition === receipt[RECEIPT.PARTITION] && it.offset === receipt[RECEIPT.OFFSET],
+    )
+  )
+    return undefined;
+  if (hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.BARE)) {
+    const mark = leaseId ? leaseMark(leaseId) : receipt?.[RECEIPT.ATTEMPT];
+    return (job.acker ?? mark) === mark ? 0 : undefined;
+  }
   if (receipt !== undefined) {
     const named = verifyReceipt(scope, { receipts: receipt }, 0);
-    return (
-      'group' in named &&
-      named.code === RECEIPT_CODE.OK &&
-      isJobFor(job, named.group.name) &&
-      job.places.some(
-        (it) =>
-          it.partition === receipt[RECEIPT.PARTITION] && it.offset === receipt[RECEIPT.OFFSET],
-      )
-    );
+    const isLatest = named.code === RECEIPT_CODE.OK || named.code === RECEIPT_CODE.EXPIRED;
+    return isLatest && 'group' in named && isJobFor(job, named.group.name)
+      ? named.group.number
+      : undefined;
   }
-  return job.places.some((place) =>
-    groupsAt(state, job, place).some(({ group, row }) => {
+  for (const place of job.places) {
+    for (const { group, row } of groupsAt(state, job, place)) {
       const cursorRow = state.cursors.find(row, group.number);
-      return (
-        cursorRow !== 0 &&
-        isInLease(state, cursorRow, place.offset) &&
-        state.cursors.leaseId(cursorRow).every((word, i) => word === leaseId?.[i])
-      );
-    }),
-  );
+      if (cursorRow === 0 || !isInLease(state, cursorRow, place.offset)) continue;
+      if (state.cursors.leaseId(cursorRow).every((word, i) => word === leaseId?.[i]))
+        return group.number;
+    }
+  }
+  return undefined;
 }

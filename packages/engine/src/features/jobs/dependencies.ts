@@ -7,7 +7,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import type { Row } from '../../tables/page.ts';
 import { SIDE, lastNumber, sideKey } from './keys.ts';
-import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './record.ts';
+import { JOB_FLAG, hasFlag, isHeldJob } from './record.ts';
 import type { Job } from './record.ts';
 import { plainError } from './secrets.ts';
 import { Jobs } from './state.ts';
@@ -28,7 +28,7 @@ export function withDependencies(context: PlanContext, job: Job, ids: readonly s
   let blockers = 0;
   for (const [id, other] of new Map(list)) {
     const dependency = jobs.stateOf(other);
-    const isOpen = isOpenState(dependency);
+    const isOpen = jobs.isPending(other);
     if (!isOpen && dependency !== 'completed')
       return { ...job, flags, state: 'failed', error: plainError(failureOf(id, dependency)) };
     blockers += Number(isOpen);
@@ -51,7 +51,7 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
   const jobs = context.state.feature(Jobs);
   const serial = lastNumber(note.key);
   const ended = jobs.stateOf(serial);
-  const edge = isOpenState(ended) ? undefined : jobs.firstEdge(tenant, SIDE.WAITER, serial);
+  const edge = jobs.isPending(serial) ? undefined : jobs.firstEdge(tenant, SIDE.WAITER, serial);
   if (edge === undefined) {
     const stale = ended === undefined ? jobs.firstEdge(tenant, SIDE.READER, serial) : undefined;
     return setSide(context, stale ?? note.key);

@@ -4,15 +4,14 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { adoptNext, hasUnadopted } from './adopt.ts';
 import { tellWaiter } from './dependencies.ts';
-import { SIDE, lastNumber, splitSideKey } from './keys.ts';
+import { SIDE, lastNumber, numbersKey, splitSideKey } from './keys.ts';
 import { releaseJob } from './message.ts';
-import { isAwaited } from './places.ts';
+import { isAwaited, isUnsettled, retainedRow } from './places.ts';
 import { JOB_FLAG, decodeJob, hasFlag, isHeldJob, isOpenState, isWithheld } from './record.ts';
 import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
-import { keepAlias } from './submit.ts';
 import { resumeSweep } from './sweep.ts';
-import { completeJob, endJob, setSide, storeJob } from './write.ts';
+import { awaitsResult, endJob, giveUpResult, keepLink, setSide, storeJob } from './write.ts';
 
 /** When a job that found no room, or that is set aside, is tried again. */
 const RETRY_US = 1_000_000;
@@ -23,8 +22,10 @@ const RECHECK_US = 60_000_000;
 const STEP_COST_BYTES = 2 * 1024 * 1024;
 
 export function nextJobDeadlineUs(state: State): number {
-  const { table, side } = state.feature(Jobs);
-  return hasUnadopted(state) ? 0 : Math.min(table.nextDeadlineUs, side.nextDeadlineUs);
+  const { table, side, parked } = state.feature(Jobs);
+  return hasUnadopted(state) || (parked.count > 0 && !state.maintenance.pushPaused)
+    ? 0
+    : Math.min(table.nextDeadlineUs, side.nextDeadlineUs);
 }
 
 export function planDueJobs(context: PlanContext): void {
@@ -47,24 +48,28 @@ function stepSide(context: PlanContext): boolean {
   else {
     const job = jobs.get(lastNumber(row.value));
     if (job === undefined) setSide(context, row.key);
-    else keepAlias(context, row.key, job);
+    else keepLink(context, row.key, job, row.value);
   }
   return true;
 }
 
 function stepRecord(context: PlanContext): boolean {
   const { state, quarantine } = context;
-  const due = state.feature(Jobs).table.firstDue(state.nowUs);
+  const { table, parked } = state.feature(Jobs);
+  const mayStore = !context.isDiskFull && !state.maintenance.pushPaused;
+  const oldest = mayStore && parked.count > 0 ? parked.ceiling(numbersKey(0)) : undefined;
+  const due = oldest ? table.get(numbersKey(lastNumber(oldest.key))) : table.firstDue(state.nowUs);
   if (due === undefined) return false;
   const job = decodeJob(lastNumber(due.key), due.value);
+  const putOff = (untilUs: number, flag = 0): void =>
+    storeJob(context, job, { ...job, flags: (job.flags & ~JOB_FLAG.PARKED) | flag }, untilUs);
   if (!quarantine.admits({ tenant: job.tenant, name: job.queue }, () => job.id))
-    storeJob(context, job, job, state.nowUs + RECHECK_US);
+    putOff(state.nowUs + RECHECK_US);
   else if (isHeldJob(job)) {
-    if (context.isDiskFull || state.maintenance.pushPaused) return false;
+    if (!mayStore) putOff(Infinity, JOB_FLAG.PARKED);
     // Jobs that are put off in one period become due together, and so keep the order of their serials.
-    if (!releaseJob(context, job))
-      storeJob(context, job, job, state.nowUs - (state.nowUs % RETRY_US) + RETRY_US);
-  } else if (job.state === 'running' && hasFlag(job, JOB_FLAG.ACKED)) completeJob(context, job);
+    else if (!releaseJob(context, job)) putOff(state.nowUs - (state.nowUs % RETRY_US) + RETRY_US);
+  } else if (awaitsResult(job)) giveUpResult(context, job);
   else if (isOpenState(job.state) && job.places.length > 0) reviewOpen(context, job);
   else expire(context, job);
   return true;
@@ -82,10 +87,16 @@ function expire(context: PlanContext, job: Job): void {
   const reader = edge && jobs.get(lastNumber(edge));
   if (edge !== undefined && !isOpenState(reader?.state) && !reader?.letter)
     return setSide(context, edge);
-  const isNeeded =
-    edge !== undefined ||
-    (isWithheld(job) && isAwaited(state, job, Math.min(1, job.places.length - 1)));
+  const isNeeded = edge !== undefined || (isWithheld(job) && mayBeDelivered(state, job));
   storeJob(context, job, isNeeded ? job : undefined, recheckUs(state, job));
+}
+
+/** A job without a group is for every group that is yet to come. */
+function mayBeDelivered(state: State, job: Job): boolean {
+  if (hasFlag(job, JOB_FLAG.UNACKED)) return isUnsettled(state, job);
+  return job.group === undefined
+    ? job.places.some((place) => retainedRow(state, place) !== 0)
+    : isAwaited(state, job, Math.min(1, job.places.length - 1));
 }
 
 /** An open job outlasts its ttl, unless the groups that have come have all left it out. */

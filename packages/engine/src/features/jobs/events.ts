@@ -20,6 +20,7 @@ import type {
   GroupAt,
   GroupMessage,
   JobEvents,
+  LateItems,
   TrimCause,
 } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -28,13 +29,32 @@ import type { State } from '../../state/state.ts';
 import { plannedJob } from './access.ts';
 import { hasUnadopted } from './adopt.ts';
 import { passCancelled, unblockGroup, uncancelledEnd } from './cancelled.ts';
+import { linkToCopy } from './copies.ts';
 import { eachJobIn, isAwaited, placeAt, rowNamed } from './places.ts';
-import { JOB_FLAG, isJobFor, isOpenState, isWithheld } from './record.ts';
+import {
+  JOB_FLAG,
+  concernsGroup,
+  isJobFor,
+  isOpenState,
+  isPending,
+  isWithheld,
+  leaseMark,
+} from './record.ts';
 import type { Job } from './record.ts';
 import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS, sweepJobs } from './sweep.ts';
-import { completeJob, endJob, lacksResult, refuseJobGrowth, storeJob, updateJob } from './write.ts';
+import {
+  RESULT_GRACE_US,
+  clearFlag,
+  completeJob,
+  endJob,
+  lacksResult,
+  refuseJobGrowth,
+  storeJob,
+  updateJob,
+} from './write.ts';
+import type { Acked } from './write.ts';
 
 const HIDDEN_ERROR = "The error is encrypted: see the job's record";
 
@@ -67,7 +87,7 @@ export class JobTracker implements JobEvents {
     if (effect.kind === EFFECT.CURSOR_PUT) return this.#observeCursor(at, effect);
     // An ack has told its job already.
     if (effect.kind === EFFECT.HANDOUT_SETTLE && effect.exit === EXIT.DROPPED)
-      return () => this.#sweep(at, 'skipped', effect.offset, effect.offset + effect.count);
+      return () => this.#sweep(at, 'skipped', [effect.offset, effect.offset + effect.count]);
     if (effect.kind === EFFECT.HANDOUT_PUT && effect.claimId.every((word) => word === 0))
       return () => this.#giveBack(at, [effect.offset, effect.offset + effect.count], true);
     if (effect.kind !== EFFECT.CURSOR_DELETE && effect.kind !== EFFECT.HANDOUT_RESET)
@@ -79,7 +99,7 @@ export class JobTracker implements JobEvents {
       handouts.fresh(cursorRow, next),
       cursors.deliveries.leaseToExclusive.get(cursorRow),
     );
-    return () => this.#sweep(at, 'revoked', next, end);
+    return () => this.#sweep(at, 'revoked', [next, end]);
   }
 
   #observeCursor(at: GroupAt, effect: CursorPutEffect): () => void {
@@ -96,7 +116,7 @@ export class JobTracker implements JobEvents {
     const wasLive = endsLease && cursors.isLeased(cursorRow, state.nowUs);
     return () => {
       const retained = Math.max(from, state.partitions.logStart.get(at.row));
-      this.#sweep(at, 'skipped', retained, effect.next);
+      this.#sweep(at, 'skipped', [retained, effect.next]);
       if (held !== undefined)
         this.#giveBack(at, [Math.max(held[0], effect.next), held[1]], wasLive);
     };
@@ -128,20 +148,21 @@ export class JobTracker implements JobEvents {
   #sweep(
     { group, row }: GroupAt,
     cause: 'acked' | 'skipped' | 'conflated' | 'revoked',
-    from: number,
-    toExclusive: number,
+    [from, toExclusive]: readonly [number, number],
+    acked?: Acked,
   ): void {
     sweepJobs(this.#context, group.queue.tenant, {
       cause,
       from: placeAt(this.#state, row, from),
       toExclusive,
       group: group.name,
+      ...acked,
     });
   }
 
   #jobAt({ group, row }: GroupAt, offset: number): Job | undefined {
     const job = this.#jobs.at(placeAt(this.#state, row, offset));
-    return job !== undefined && isJobFor(job, group.name) ? job : undefined;
+    return job !== undefined && concernsGroup(job, group) ? job : undefined;
   }
 
   #ownerOf(cursorRow: number): GroupAt {
@@ -163,6 +184,7 @@ export class JobTracker implements JobEvents {
         startedUs: this.#state.nowUs,
         error: job.state === 'removed' ? undefined : job.error,
       });
+      if (at.group.queue.base.isReader) linkToCopy(this.#context, started, at);
       if (autoAck) completeJob(this.#context, started);
     });
   }
@@ -173,6 +195,12 @@ export class JobTracker implements JobEvents {
     const from = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(at.row));
     const [heldFrom, heldTo] = this.#heldRange(at, cursorRow);
     const isCompleted = (item: number): boolean => command.statuses[item] === ACK_STATUS.COMPLETED;
+    const acker = heldTo > 0 ? leaseMark(cursors.leaseId(cursorRow)) : undefined;
+    // No result follows an ack of whole leases. A job that the ack of a later message completes may still be running.
+    const graceUs = 'kind' in command ? this.#state.nowUs + RESULT_GRACE_US : undefined;
+    const leaseEndUs = heldTo && cursors.deliveries.leaseExpiresUs.get(cursorRow);
+    const named = { acker, resultDueUs: graceUs };
+    const overtaken = { acker, resultDueUs: graceUs && Math.max(graceUs, leaseEndUs) };
     // Failures come first, because a dead letter ends its job.
     marks.items.forEach((item, i) => {
       if (!isCompleted(item) && heldTo > 0)
@@ -190,10 +218,10 @@ export class JobTracker implements JobEvents {
       const offset = marks.offsets[i]!;
       const job =
         isCompleted(item) && offset >= from && offset < next ? this.#jobAt(at, offset) : undefined;
-      if (isOpenState(job?.state)) completeJob(this.#context, job!, command.reports?.[item]);
+      if (isOpenState(job?.state)) completeJob(this.#context, job!, command.reports?.[item], named);
     });
-    this.#sweep(at, 'conflated', from, Math.min(heldFrom, next));
-    this.#sweep(at, 'acked', Math.max(from, heldFrom), Math.min(next, heldTo || next));
+    this.#sweep(at, 'conflated', [from, Math.min(heldFrom, next)]);
+    this.#sweep(at, 'acked', [Math.max(from, heldFrom), Math.min(next, heldTo || next)], overtaken);
     if (cursors.hasLease(cursorRow)) return result;
     this.#giveBack(at, [Math.max(next, heldFrom), heldTo], true);
     if (next < heldTo) unblockGroup(this.#context, at, next);
@@ -204,9 +232,14 @@ export class JobTracker implements JobEvents {
     const { handouts } = this.#state;
     const job = this.#jobAt(this.#ownerOf(handouts.cursorOf(row)), handouts.offset.get(row));
     const status = command.statuses[item]!;
+    if (job?.state === 'completed') clearFlag(this.#context, job, JOB_FLAG.UNACKED);
     if (isWithheld(job)) return ACK_STATUS.COMPLETED;
     if (status !== ACK_STATUS.COMPLETED) this.#noteSignal(job, command, item);
-    else if (isOpenState(job?.state)) completeJob(this.#context, job!, command.reports?.[item]);
+    else if (isOpenState(job?.state))
+      completeJob(this.#context, job!, command.reports?.[item], {
+        acker: handouts.attempt.get(row) || undefined,
+        resultDueUs: this.#state.nowUs + RESULT_GRACE_US,
+      });
     return status;
   }
 
@@ -233,14 +266,26 @@ export class JobTracker implements JobEvents {
     });
   }
 
-  ackedLate({ reports = [], partitions, group }: AckCommand, noops: Uint8Array): void {
-    reports.forEach((report, item) => {
-      if (noops[item] !== 1 || report?.id === undefined || report.result === undefined) return;
-      const job = this.#jobs.find(this.#context.scope.tenant, report.id);
-      if (job === undefined || !lacksResult(job) || !isJobFor(job, group)) return;
-      if (job.places.some(({ partition }) => partition === partitions[item]))
-        completeJob(this.#context, job, report);
-    });
+  ackedLate({ reports, partitions, group }: AckCommand, { noops, noopOffsets }: LateItems): void {
+    const { state, scope } = this.#context;
+    for (let item = noops.indexOf(1); item >= 0; item = noops.indexOf(1, item + 1)) {
+      const [report, offset, partition] = [
+        reports?.[item],
+        noopOffsets?.get(item),
+        partitions[item]!,
+      ];
+      const row = scope.partitionRow(partition);
+      const job =
+        report?.id !== undefined
+          ? this.#jobs.find(scope.tenant, report.id)
+          : offset === undefined || row === 0
+            ? undefined
+            : this.#jobs.at(placeAt(state, row, offset));
+      if (job === undefined || !lacksResult(job) || !isJobFor(job, group)) continue;
+      const isNews = report?.result !== undefined || isPending(job);
+      if (isNews && job.places.some((it) => it.partition === partition))
+        completeJob(this.#context, job, report, { resultDueUs: state.nowUs + RESULT_GRACE_US });
+    }
   }
 
   refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined {
@@ -305,6 +350,11 @@ export class JobTracker implements JobEvents {
     });
   }
 
+  isKeyTaken(id: string): boolean {
+    const job = this.#jobs.find(this.#context.scope.tenant, id);
+    return job !== undefined && this.#jobs.isKeyTaken(job);
+  }
+
   uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number {
     return uncancelledEnd(this.#state, at, from, toExclusive);
   }
@@ -343,7 +393,7 @@ export class JobTracker implements JobEvents {
     const job = this.#jobs.at(placeAt(state, row, offset));
     const { group } = reader.routing!.route!;
     if (job === undefined || (group !== undefined && !isJobFor(job, group))) return 0;
-    if (isCopied) return job.serial;
+    if (isCopied) return job.state === 'completed' ? 0 : job.serial;
     const name = job.group;
     if (name === undefined || !isOpenState(job.state) || reader.groupByName(name) === undefined)
       return 0;

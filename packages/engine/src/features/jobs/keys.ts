@@ -7,7 +7,7 @@ import { slabKey, splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import type { JobPlace } from './record.ts';
 
 /** The size of a serial, an offset or a hash in a key. */
-const WIDE = 7;
+export const WIDE = 7;
 
 /** Above every serial, offset and number. */
 export const BEYOND = Number.MAX_SAFE_INTEGER;
@@ -26,6 +26,8 @@ export const SIDE = {
   ENDED: 'e',
   /** The hash of a submit's transaction id. */
   ALIAS: 'a',
+  /** A partition of a reading queue, and a job that was delivered from it. */
+  COPY: 'c',
   /** The rest of a range of jobs that was too long for one entry. */
   SWEEP: 's',
 } as const;

@@ -11,18 +11,29 @@ import { KvState } from '../kv/state.ts';
 import { adoptJob, jobOfValue, rowBytesOf, secretsOfValue } from './adopt.ts';
 import { unblockGroups } from './cancelled.ts';
 import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
+import { isUnsettled } from './places.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './record.ts';
 import type { Job } from './record.ts';
 import { hasSealedData, lacksKeyFor, openJobError, openSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
-import { changedJob, lacksResult, storeJob, updateJob } from './write.ts';
+import {
+  WITHOUT_RESULT,
+  awaitsResult,
+  changedJob,
+  jobExpiryUs,
+  lacksResult,
+  storeJob,
+  updateJob,
+} from './write.ts';
 
 /** The ends that such a client guesses from a missing message. The broker knows better. */
 const GUESSES: ReadonlySet<JobState> = new Set(['purged', 'expired', 'erased', 'removed']);
 
 /** The row of a job. Its value is left out if this node cannot decrypt it. */
 export function kvRowOfJob(state: State, job: Job, key: string, hasValue = true): KvRow {
-  const { deadlineUs } = state.feature(Jobs).table.get(numbersKey(job.serial))!;
+  const deadlineUs = awaitsResult(job)
+    ? jobExpiryUs(job)
+    : state.feature(Jobs).table.get(numbersKey(job.serial))!.deadlineUs;
   const expiresUs = isHeldJob(job) || deadlineUs === Infinity ? undefined : deadlineUs;
   const { version, updatedUs } = job;
   return {
@@ -140,10 +151,14 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, row: KvRow):
       old.state === 'removed' ||
       old.state === value.state;
   if (!mayChange || old.state === 'erased') return old;
+  const isEarly = value.state === 'completed' && isOpenState(old.state) && isUnsettled(state, old);
   const job = changedJob(state, old, {
     ...secretsOfValue(state, old, value),
     state: isReport && hasFlag(old, JOB_FLAG.ACKED) ? old.state : value.state,
-    flags: (old.flags & ~JOB_FLAG.BARE) | (value.state === 'running' ? JOB_FLAG.KV_WORKER : 0),
+    flags:
+      (old.flags & ~WITHOUT_RESULT) |
+      (isEarly ? JOB_FLAG.UNACKED : 0) |
+      (value.state === 'running' ? JOB_FLAG.KV_WORKER : 0),
     rowBytes: old.rowBytes && rowBytesOf(old, row.value!),
     ttlSeconds: value.ttlSeconds,
     keepSeconds: value.keepSeconds,

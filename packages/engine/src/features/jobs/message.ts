@@ -1,17 +1,19 @@
 // The message of a job: its push, and its side row while the job is held.
 
 import { ByteReader, ByteWriter, hash128, putUtf8, utf8Size, cloneBytes } from '@queen-ts/base';
-import { ID_WORDS, PUSH_ITEM, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
+import { ID_WORDS, PUSH_ITEM, PUSH_STATUS, SEALING, ZERO_ID, shown } from '@queen-ts/protocol';
 import type { Id128, PushCommand } from '@queen-ts/protocol';
+import type { JobItem } from '@queen-ts/protocol/internal';
 import { jobTransactionId } from '@queen-ts/protocol/internal';
-import { planUnchargedPush } from '../../messaging/push/push.ts';
+import { checkPush, planUnchargedPush } from '../../messaging/push/push.ts';
+import type { ItemError } from '../../messaging/push/push-plan.ts';
 import { derivedId } from '../../messaging/push/single-push.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork, partitionWork } from '../../state/work.ts';
 import { SIDE, sideKey } from './keys.ts';
 import { isAhead, placeAt, rowNamed } from './places.ts';
-import { JOB_FLAG, hasFlag } from './record.ts';
+import { JOB_FLAG, hasFlag, newJob } from './record.ts';
 import type { Job } from './record.ts';
 import { plainError } from './secrets.ts';
 import { Jobs } from './state.ts';
@@ -78,6 +80,23 @@ export function pushOfJobs(
     hasHeaders: true,
     madeBy: 'engine',
   };
+}
+
+/** The refusal of an id whose record is gone. It may be a late repeat of a submit, so its job must not run again. */
+export function idRemembered(id: string): ItemError {
+  const message = `the id ${shown(id)} was used within the queue's deduplication window, and its record is gone: choose another`;
+  return { code: 'bad_request', message };
+}
+
+/** Refuses an item whose message would be a duplicate. */
+export function refuseRememberedId(
+  context: PlanContext,
+  item: JobItem,
+  id: string,
+): ItemError | undefined {
+  const job = newJob({ serial: 0, tenant: context.scope.tenant, id, submittedUs: 0 }, item);
+  const push = pushOfJobs(context, [{ job, content: new Uint8Array(0) }], ZERO_ID, null);
+  return checkPush(context, push)?.reason === 'duplicate' ? idRemembered(id) : undefined;
 }
 
 /** The change of a job whose message has just got an offset. */

@@ -8,7 +8,7 @@ import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
 import { jobPlaceKey, jobPlaceOf, lastNumber } from './keys.ts';
 import type { Job, JobPlace } from './record.ts';
-import { isJobFor } from './record.ts';
+import { concernsGroup, isJobFor } from './record.ts';
 import { Jobs } from './state.ts';
 
 /** The place of an offset in the partition at `row`. */
@@ -66,6 +66,15 @@ export function isAwaited(state: State, job: Job, hopefulFrom: number): boolean 
   });
 }
 
+/** Whether the group that got a job last has yet to settle its message. */
+export function isUnsettled(state: State, job: Job): boolean {
+  const group = state.groups.get(job.runner);
+  return job.places.some((place) => {
+    const row = place.queue === group?.queue.number ? retainedRow(state, place) : 0;
+    return row !== 0 && isAhead(state, { group: group!, row }, place.offset);
+  });
+}
+
 /** Visits the jobs of a group in a range that one pop has delivered. `visit` may change them. */
 export function eachJobIn(
   state: State,
@@ -80,7 +89,7 @@ export function eachJobIn(
     const place = found && jobPlaceOf(found.key);
     if (place?.partition !== start.partition || place.offset >= toExclusive) return;
     const job = jobs.get(lastNumber(found!.value))!;
-    if (isJobFor(job, group.name)) visit(job);
+    if (concernsGroup(job, group)) visit(job);
     offset = place.offset + 1;
   }
 }

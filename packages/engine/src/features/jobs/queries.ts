@@ -16,11 +16,11 @@ import { dependenciesOf } from './dependencies.ts';
 import { numbersKey } from './keys.ts';
 import { heldMessage } from './message.ts';
 import { retainedRow } from './places.ts';
-import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './record.ts';
+import { JOB_FLAG, hasFlag, isHeldJob, isPending, isResultLost } from './record.ts';
 import type { Job } from './record.ts';
 import type { JobTally } from './state.ts';
 import { Jobs } from './state.ts';
-import { JOB_BYTES } from './write.ts';
+import { JOB_BYTES, awaitsResult } from './write.ts';
 
 /** The work of finding and decoding a record. */
 export const JOB_READ_UNITS = 48;
@@ -32,7 +32,8 @@ export const JOB_PAGE_BYTES = 4 * 1024 * 1024;
 export interface JobView {
   readonly job: Job;
   readonly dependsOn: readonly string[] | undefined;
-  readonly waitingFor: 'delay' | 'dependencies' | undefined;
+  readonly waitingFor: 'delay' | 'dependencies' | 'result' | undefined;
+  readonly resultLost: true | undefined;
   readonly sizeBytes: number;
 }
 
@@ -49,7 +50,8 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
     64 * (dependsOn?.length ?? 0);
   view.charge(sizeBytes >> 6);
   const cause = job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
-  return { job, dependsOn, waitingFor: isHeldJob(job) ? cause : undefined, sizeBytes };
+  const waitingFor = isHeldJob(job) ? cause : awaitsResult(job) ? 'result' : undefined;
+  return { job, dependsOn, waitingFor, resultLost: isResultLost(job) || undefined, sizeBytes };
 }
 
 /** Throws `cluster_version` until the broker keeps the records. */
@@ -89,13 +91,13 @@ export function* readJobsById(
   for (const id of ids) {
     if (view.spend(JOB_READ_UNITS)) yield;
     const serial = scope.grants === undefined ? jobs.serialOf(scope.tenant, id) : 0;
-    if (onlyEnded && serial !== 0 && jobs.isOpen(serial)) {
+    if (onlyEnded && serial !== 0 && jobs.isPending(serial)) {
       found.open.push(serial);
       continue;
     }
     const job = serial === 0 ? visibleJob(scope, id) : jobs.get(serial);
     if (job === undefined) found.missing.push(id);
-    else if (onlyEnded && isOpenState(job.state)) found.open.push(job.serial);
+    else if (onlyEnded && isPending(job)) found.open.push(job.serial);
     else bytes += found.jobs[found.jobs.push(viewOfJob(view, job)) - 1]!.sizeBytes;
     if (bytes >= JOB_PAGE_BYTES) break;
   }
@@ -164,10 +166,10 @@ export function* readDependencies(view: EngineView, id: string): Read<Job[]> {
   const found: Job[] = [];
   for (const [other, serial] of dependenciesOf(view.state, requireJob(view, id)) ?? []) {
     const job = jobsOfView(view).get(serial);
-    if (job === undefined || job.state === 'erased')
+    if (job === undefined || job.state === 'erased' || isResultLost(job))
       throw new BrokerError(
         'job_not_found',
-        `the result of dependency ${other} was erased, was deleted or has expired`,
+        `the result of dependency ${other} was lost, erased or deleted, or has expired`,
       );
     found.push(job);
     if (view.spend(JOB_READ_UNITS + ((job.result?.length ?? 0) >> 6))) yield;

@@ -2,6 +2,7 @@
 
 import { ByteReader, ByteWriter } from '@queen-ts/base';
 import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import type { Id128 } from '@queen-ts/protocol';
 import { JOB_STATES } from '@queen-ts/protocol/internal';
 import type { JobState } from '@queen-ts/protocol/internal';
 
@@ -25,6 +26,12 @@ export const JOB_FLAG = {
   REPLAYED: 32,
   /** It is in its tenant's lists too, because the tenant has too many queues to merge theirs. */
   TENANT_LISTED: 64,
+  /** It is `BARE`, and waits and dependents are held until its result comes or its deadline passes. */
+  RESULT_DUE: 128,
+  /** It was completed before its ack, and its `runner` has yet to pass its message. */
+  UNACKED: 256,
+  /** It is held and became due while no message could be stored. */
+  PARKED: 512,
 } as const;
 
 /** Times are microseconds of log time, and 0 where there is none. */
@@ -65,6 +72,8 @@ export interface Job {
   readonly extra: Uint8Array | undefined;
   /** If it began as a KV row, the size of that row, which its tenant is charged in place of the record's. */
   readonly rowBytes: number | undefined;
+  /** The {@link leaseMark} or the receipt's attempt of an ack without a result. Only that worker may add one. */
+  readonly acker: number | undefined;
 }
 
 type NewJob = Pick<Job, 'queue' | 'partition' | 'group' | 'key' | 'ttlSeconds' | 'keepSeconds'>;
@@ -106,6 +115,7 @@ export function newJob(
     error: undefined,
     extra: undefined,
     rowBytes: undefined,
+    acker: undefined,
   };
 }
 
@@ -119,9 +129,12 @@ export function isHeldJob(job: Job): boolean {
   return job.state === 'waiting' && job.places[0]?.partition === 0;
 }
 
-/** Whether its message must not be delivered. An erased job keeps its places only if it was cancelled. */
+/** Whether its message must not be delivered. An erased job keeps its places only if it was withheld before. */
 export function isWithheld(job: Job | undefined): boolean {
-  return job?.state === 'cancelled' || job?.state === 'erased';
+  return (
+    job !== undefined &&
+    (job.state === 'cancelled' || job.state === 'erased' || hasFlag(job, JOB_FLAG.UNACKED))
+  );
 }
 
 export function hasFlag(job: Job, flag: number): boolean {
@@ -131,6 +144,39 @@ export function hasFlag(job: Job, flag: number): boolean {
 /** Whether its message is a job for this group. For other groups it is a plain message. */
 export function isJobFor(job: Job, group: string): boolean {
   return job.group === undefined || job.group === group;
+}
+
+/** Whether the deliveries and acks of a group still concern a job that was found by its place. */
+export function concernsGroup(
+  job: Job,
+  group: { readonly name: string; readonly number: number },
+): boolean {
+  if (hasFlag(job, JOB_FLAG.UNACKED)) return job.runner === group.number;
+  return job.state !== 'completed' && isJobFor(job, group.name);
+}
+
+/** Whether its waits and dependents go on. */
+export function isPending(job: Pick<Job, 'state' | 'flags'> | undefined): boolean {
+  return job?.state === 'completed'
+    ? (job.flags & JOB_FLAG.RESULT_DUE) !== 0
+    : isOpenState(job?.state);
+}
+
+/** Whether its worker has acked it, and has then not sent its result in time. */
+export function isResultLost(job: Job): boolean {
+  return job.state === 'completed' && hasFlag(job, JOB_FLAG.BARE) && job.error !== undefined;
+}
+
+/** A positive number that tells the leases of one message apart. */
+export function leaseMark(leaseId: Id128): number {
+  return (leaseId.reduce((mark, word) => Math.imul(mark ^ word, 0x9e37_79b1), 0) >>> 0) + 1;
+}
+
+/** Cheaper than {@link decodeJob}. */
+export function decodeJobHead(value: Uint8Array): Pick<Job, 'state' | 'flags'> {
+  const reader = new ByteReader(value, 1, value.length);
+  reader.varint();
+  return { state: JOB_STATES[value[0]!]!, flags: reader.varint() };
 }
 
 /** The result is valid until the next call. */
@@ -165,7 +211,8 @@ export function encodeJob(job: Job): Uint8Array {
     WRITER.varint(bytes?.length ?? 0);
     if (bytes !== undefined) WRITER.raw(bytes);
   }
-  if (job.rowBytes !== undefined) WRITER.varint(job.rowBytes);
+  if ((job.rowBytes ?? job.acker) !== undefined) WRITER.varint(job.rowBytes ?? 0);
+  if (job.acker !== undefined) WRITER.varint(job.acker);
   return WRITER.written();
 }
 
@@ -203,6 +250,7 @@ export function decodeJob(serial: number, value: Uint8Array): Job {
     error: readData(reader),
     extra: readData(reader),
     rowBytes: readOptional(reader),
+    acker: readOptional(reader),
   };
 }
 

@@ -7,6 +7,7 @@ import { firstKeys } from '../../state/scans.ts';
 import { serialSize } from '../../tables/key-numbers.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { adoptNext, hasUnadopted } from './adopt.ts';
+import { copyKey } from './copies.ts';
 import { hashOfNames, jobPlaceKey, lastNumber, numbersKey } from './keys.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS } from './sweep.ts';
@@ -46,6 +47,20 @@ export function eraseJobs(context: PlanContext, queue: string, partition: string
   const [entity] = hashOfNames(state, scope.tenant, partition);
   const keys = firstKeys(jobs.byEntity, numbersKey(entity, tally.list), limits.stepRowsMax);
   for (const key of keys) endJob(context, jobs.get(lastNumber(key))!, ...JOB_ENDS.erased);
+  return keys.length < limits.stepRowsMax;
+}
+
+/** The same for the jobs whose copies were delivered from a partition. */
+export function eraseJobsOfCopies(context: PlanContext, queue: string, partition: string): boolean {
+  const { state, scope, limits } = context;
+  const jobs = state.feature(Jobs);
+  if (jobs.side.count === 0) return true;
+  const keys = firstKeys(jobs.side, copyKey(scope, queue, partition), limits.stepRowsMax);
+  for (const key of keys) {
+    const job = jobs.get(lastNumber(key));
+    if (job !== undefined && job.state !== 'erased') endJob(context, job, ...JOB_ENDS.erased);
+    setSide(context, key);
+  }
   return keys.length < limits.stepRowsMax;
 }
 

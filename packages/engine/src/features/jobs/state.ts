@@ -23,7 +23,16 @@ import {
   sideKey,
   splitSideKey,
 } from './keys.ts';
-import { JOB_FLAG, decodeJob, hasFlag, isOpenState, isWithheld } from './record.ts';
+import {
+  JOB_FLAG,
+  decodeJob,
+  decodeJobHead,
+  hasFlag,
+  isHeldJob,
+  isOpenState,
+  isPending,
+  isWithheld,
+} from './record.ts';
 import type { Job, JobPlace } from './record.ts';
 
 /** While a tenant has fewer queues with jobs, its listings merge those of its queues. That saves an index. */
@@ -61,6 +70,8 @@ export class Jobs {
   readonly byEntity: OrderedTable;
   /** (hash of the queue and key, hash of the partition's name, serial) of open jobs. */
   readonly byKey: OrderedTable;
+  /** (time at which it became due, serial) of the `PARKED` jobs. */
+  readonly parked: OrderedTable;
   readonly tenants = new Map<string, TenantJobs>();
   readonly bytesByTenant = new Map<string, number>();
   /** By queue number: its rows in `byPlace` that are of sealed jobs, and its unfinished sweeps. */
@@ -87,6 +98,7 @@ export class Jobs {
     this.cancelled = new OrderedTable(this.#budget);
     this.byState = JOB_STATES.map(() => new OrderedTable(this.#budget));
     this.byEntity = new OrderedTable(this.#budget);
+    this.parked = new OrderedTable(this.#budget);
     this.byKey = new OrderedTable(this.#budget);
   }
 
@@ -101,8 +113,12 @@ export class Jobs {
     return row && JOB_STATES[row.value[0]!];
   }
 
-  isOpen(serial: number): boolean {
-    return isOpenState(this.stateOf(serial));
+  /** See {@link isPending}. */
+  isPending(serial: number): boolean {
+    const value = this.table.get(numbersKey(serial))?.value;
+    return (
+      value !== undefined && (isOpenState(JOB_STATES[value[0]!]) || isPending(decodeJobHead(value)))
+    );
   }
 
   /** 0 if the tenant has no such job. */
@@ -119,6 +135,15 @@ export class Jobs {
   at(place: JobPlace): Job | undefined {
     const row = this.byPlace.get(jobPlaceKey(place));
     return row && this.get(lastNumber(row.value));
+  }
+
+  /** Whether an open job of its queue has the key of this one. */
+  isKeyTaken({ tenant, queue, key }: Job): boolean {
+    if (key === undefined) return false;
+    return (
+      firstKeys(this.byKey, numbersKey(...hashOfNames(this.#state, tenant, queue, key)), 1).length >
+      0
+    );
   }
 
   /** A new job with the flag that decides how it is listed. */
@@ -143,7 +168,7 @@ export class Jobs {
     else this.table.set(key, value, dueUs);
     this.#index(old, job, before);
     if (job === undefined || job.state === 'erased') this.#state.releases += 1;
-    if (!isOpenState(job?.state)) this.onEnded?.(serial);
+    if (!isPending(job)) this.onEnded?.(serial);
     if (job === undefined) return;
     const kv = this.#state.feature(KvState);
     kv.lastVersion = Math.max(kv.lastVersion, job.version);
@@ -184,10 +209,16 @@ export class Jobs {
     const { tenant, serial } = either;
     if (old === undefined) this.byId.set(jobIdKey(tenant, either.id), numbersKey(serial));
     if (job === undefined) this.byId.delete(jobIdKey(tenant, either.id));
-    if (old && job && (old.queue !== job.queue || old.partition !== job.partition)) {
+    if (
+      old &&
+      job &&
+      (old.queue !== job.queue || old.partition !== job.partition || old.key !== job.key)
+    ) {
       this.#list(old, old.state, undefined);
       this.#list(job, undefined, job.state);
     } else if (old?.state !== job?.state) this.#list(either, old?.state, job?.state);
+    if (isParked(old)) toggle(this.parked, parkedKey(old!), -1);
+    if (isParked(job)) toggle(this.parked, parkedKey(job!), 1);
     if (!hasSamePlaces(old, job)) {
       if (old !== undefined) this.#place(old, -1);
       if (job !== undefined) this.#place(job, 1);
@@ -268,8 +299,15 @@ export class Jobs {
 /** A cancelled job must not be delivered, and a skipped one runs again if a seek brings it back. */
 function indexedPlaces(job: Job | undefined): readonly JobPlace[] {
   if (job === undefined || hasFlag(job, JOB_FLAG.ACKED)) return NO_PLACES;
-  const { state } = job;
-  return isOpenState(state) || isWithheld(job) || state === 'removed' ? job.places : NO_PLACES;
+  return isPending(job) || isWithheld(job) || job.state === 'removed' ? job.places : NO_PLACES;
+}
+
+function isParked(job: Job | undefined): boolean {
+  return job !== undefined && hasFlag(job, JOB_FLAG.PARKED) && isHeldJob(job);
+}
+
+function parkedKey({ dueUs, updatedUs, serial }: Job): Uint8Array {
+  return numbersKey(dueUs || updatedUs, serial);
 }
 
 function hasSamePlaces(old: Job | undefined, job: Job | undefined): boolean {

@@ -12,11 +12,11 @@ import type { Scope } from '../../state/tenancy/scope.ts';
 import { mayUseJob } from './access.ts';
 import { withDependencies } from './dependencies.ts';
 import { SIDE, hashOfNames, lastNumber, numbersKey, sideKey } from './keys.ts';
-import { entryOfJob, holdMessage, pushOfJobs } from './message.ts';
+import { entryOfJob, holdMessage, idRemembered, pushOfJobs } from './message.ts';
 import { JOB_FLAG, newJob } from './record.ts';
 import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
-import { changedJob, setSide, storeJob } from './write.ts';
+import { changedJob, keepLink, storeJob } from './write.ts';
 
 /** A new job with its item. */
 interface Entering {
@@ -63,6 +63,7 @@ function jobOfKey(scope: Scope, { queue, partition, key }: JobItem): Job | undef
 /** The jobs of one command. Those that can start at once share a push. */
 export class Submission {
   readonly found: JobsOutcome['found'][number][] = [];
+  readonly refused: JobsOutcome['refused'][number][] = [];
   readonly #context: PlanContext;
   readonly #command: JobsCommand;
   readonly #jobs: Jobs;
@@ -135,10 +136,8 @@ export class Submission {
     ready.forEach(({ position, item, job }, i) => {
       if (statuses[i] === PUSH_STATUS.QUEUED)
         return this.#store(item, job, entryOfJob(context, job, offsets[i]!));
-      // The queue remembers the id of a job whose record is gone.
-      this.found.push({ position, id: job.id });
-      if (item.dependsOn.length > 0)
-        setSide(context, sideKey(job.tenant, SIDE.DEPENDENCIES, job.serial));
+      const { code, message } = idRemembered(job.id);
+      this.refused.push({ position, code, error: message });
     });
   }
 
@@ -153,12 +152,6 @@ export class Submission {
 
   #alias(item: JobItem, job: Job): void {
     if (item.transactionId !== undefined)
-      keepAlias(this.#context, aliasKey(this.#context.scope, item), job);
+      keepLink(this.#context, aliasKey(this.#context.scope, item), job);
   }
-}
-
-/** Writes an alias, which is checked again when its job may be gone. */
-export function keepAlias(context: PlanContext, key: Uint8Array, job: Job): void {
-  const seconds = Math.max(60, Math.min(job.keepSeconds, job.ttlSeconds) / 2);
-  setSide(context, key, numbersKey(job.serial), context.state.nowUs + seconds * 1_000_000);
 }

@@ -7,11 +7,12 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import type { Row } from '../../tables/page.ts';
 import { BEYOND, SIDE, jobPlaceKey, jobPlaceOf, lastNumber, sideKey } from './keys.ts';
-import { isAwaited, retainedRow } from './places.ts';
+import { isAwaited, isUnsettled, retainedRow } from './places.ts';
 import type { Job, JobPlace } from './record.ts';
-import { isJobFor, isOpenState } from './record.ts';
+import { JOB_FLAG, hasFlag, isJobFor, isOpenState } from './record.ts';
 import { Jobs } from './state.ts';
-import { completeJob, endJob, setSide, updateJob } from './write.ts';
+import { clearFlag, completeJob, endJob, setSide, updateJob } from './write.ts';
+import type { Acked } from './write.ts';
 
 /** The names are stored. */
 export const JOB_ENDS = {
@@ -29,7 +30,7 @@ export const JOB_ENDS = {
 /** Acks get a larger part of an entry than removals, because their jobs have waiting clients. */
 const ACK_STEPS = 8;
 
-interface Sweep {
+interface Sweep extends Acked {
   readonly cause: keyof typeof JOB_ENDS | 'acked' | 'revoked';
   readonly from: JobPlace;
   /** The end in the partition of `from`. Without it, the sweep covers the rest of the queue. */
@@ -94,19 +95,21 @@ function advance(context: PlanContext, sweep: Sweep, countMax: number): Uint8Arr
       isOpenState(job.state) || (job.state === 'removed' && sweep.cause === 'acked');
     if (isConcerned && job.enteredUs < (sweep.beforeUs ?? Infinity))
       judge(context, sweep, job, place);
+    else if (
+      hasFlag(job, JOB_FLAG.UNACKED) &&
+      job.state === 'completed' &&
+      !isUnsettled(state, job)
+    )
+      clearFlag(context, job, JOB_FLAG.UNACKED);
     from = { ...place, offset: place.offset + 1 };
   }
 }
 
-function judge(
-  context: PlanContext,
-  { cause, group, toExclusive }: Sweep,
-  job: Job,
-  place: JobPlace,
-): void {
+function judge(context: PlanContext, sweep: Sweep, job: Job, place: JobPlace): void {
   const { state } = context;
+  const { cause, group, toExclusive } = sweep;
   if (group !== undefined && !isJobFor(job, group)) return;
-  if (cause === 'acked') return void completeJob(context, job);
+  if (cause === 'acked') return completeJob(context, job, undefined, sweep);
   // A job that names no group does not end because one group comes or goes.
   const isForOthers =
     job.group === undefined && (cause === 'groupDeleted' || cause === 'subscription');
@@ -127,8 +130,9 @@ function judge(
     updateJob(context, job, { state: 'waiting' });
 }
 
-/** Whether a group, by default the one that got a job last, has a lease or a receipt for it, live or expired. */
-export function isWithWorker(state: State, job: Job, group = job.runner): boolean {
+/** Whether the group that got a job last has a lease or a receipt for it, live or expired. */
+function isWithWorker(state: State, job: Job): boolean {
+  const group = job.runner;
   const { cursors, handouts } = state;
   return job.places.some((place) => {
     const row = retainedRow(state, place);

@@ -9,7 +9,15 @@ import { WORK, chargeWork } from '../../state/work.ts';
 import { KvState } from '../kv/state.ts';
 import { refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { SIDE, numbersKey, sideKey } from './keys.ts';
-import { JOB_FLAG, encodeJob, hasFlag, isHeldJob, isOpenState } from './record.ts';
+import {
+  JOB_FLAG,
+  encodeJob,
+  hasFlag,
+  isHeldJob,
+  isOpenState,
+  isPending,
+  isWithheld,
+} from './record.ts';
 import type { Job } from './record.ts';
 import { plainError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
@@ -18,6 +26,18 @@ const US_PER_SECOND = 1_000_000;
 
 /** How long an acked job waits for the result that its worker has announced. */
 const RESULT_WAIT_US = 60_000_000;
+
+/** How long it waits for one that is not announced. A worker of release 0.4.0 shows itself within half a second. */
+export const RESULT_GRACE_US = 2_000_000;
+
+/** The flags of a job that lacks its result. */
+export const WITHOUT_RESULT = JOB_FLAG.BARE | JOB_FLAG.RESULT_DUE;
+
+/** The delivery that an ack has settled, and until when a result may follow without notice. */
+export interface Acked {
+  readonly acker?: number | undefined;
+  readonly resultDueUs?: number | undefined;
+}
 
 /** The work of changing a record with its indexes. */
 const JOB_WORK = 3 * WORK.ROW;
@@ -28,16 +48,19 @@ export const JOB_BYTES = 256;
 type Draft = { -readonly [Name in keyof Job]: Job[Name] };
 
 /** When a record expires, unless it changes or is still needed. */
-function jobExpiryUs(job: Job): number {
+export function jobExpiryUs(job: Job): number {
   const seconds = job.state === 'completed' ? job.keepSeconds : job.ttlSeconds;
   return job.updatedUs + seconds * US_PER_SECOND;
 }
 
+/** Whether its message is acked, and its waits go on for its result. */
+export function awaitsResult(job: Job): boolean {
+  return hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.RESULT_DUE) && isPending(job);
+}
+
 function deadlineOf(job: Job): number {
   if (isHeldJob(job)) return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
-  return job.state === 'running' && hasFlag(job, JOB_FLAG.ACKED)
-    ? job.updatedUs + RESULT_WAIT_US
-    : jobExpiryUs(job);
+  return awaitsResult(job) ? job.updatedUs + RESULT_WAIT_US : jobExpiryUs(job);
 }
 
 /** Replaces the current record `old` by `job` as it is, or removes it. */
@@ -63,7 +86,7 @@ export function storeJob(
     setSide(context, sideKey(tenant, SIDE.MESSAGE, serial));
   if (job === undefined && hasFlag(old, JOB_FLAG.DEPENDENT))
     setSide(context, sideKey(tenant, SIDE.DEPENDENCIES, serial));
-  if (isOpenState(job?.state) || old.state === job?.state) return;
+  if (isPending(job) || (old.state === job?.state && !isPending(old))) return;
   const jobs = state.feature(Jobs);
   if (
     jobs.firstEdge(tenant, SIDE.WAITER, serial) ??
@@ -83,6 +106,17 @@ export function setSide(
   context.emit({ kind: 'jobSideSet', key, value, dueUs });
 }
 
+/** Writes a side row whose value ends with a job's serial. It is checked again when the job may be gone. */
+export function keepLink(
+  context: PlanContext,
+  key: Uint8Array,
+  job: Job,
+  value = numbersKey(job.serial),
+): void {
+  const seconds = Math.max(60, Math.min(job.keepSeconds, job.ttlSeconds) / 2);
+  setSide(context, key, value, context.state.nowUs + seconds * US_PER_SECOND);
+}
+
 /** The record after a change that clients see. */
 export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   const job: Draft = { ...old };
@@ -91,6 +125,8 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   Object.assign(job, change);
   const isOpen = isOpenState(job.state);
   job.finishedUs = isOpen ? 0 : old.finishedUs || job.updatedUs;
+  // A job that opens again leaves its key to the one that has taken it meanwhile.
+  if (isOpen && !isOpenState(old.state) && state.feature(Jobs).isKeyTaken(job)) job.key = undefined;
   if (!isOpen && isHeldJob(old)) job.places = [];
   if (old.rowBytes !== undefined)
     job.rowBytes = change.rowBytes ?? Math.max(1, old.rowBytes + dataBytes(job) - dataBytes(old));
@@ -108,6 +144,17 @@ export function updateJob(context: PlanContext, old: Job, change: Partial<Job>):
   return job;
 }
 
+/** Stores a worker's progress, which never shortens the wait for its result. */
+export function storeProgress(context: PlanContext, old: Job, json: string | undefined): Job {
+  const { state } = context;
+  const job = changedJob(state, old, { progress: sealSecret(state, old, 'progress', json) });
+  const promisedUs = awaitsResult(old)
+    ? state.feature(Jobs).table.get(numbersKey(old.serial))!.deadlineUs
+    : 0;
+  storeJob(context, old, job, Math.max(promisedUs, deadlineOf(job)));
+  return job;
+}
+
 /** Ends a job for a cause that the broker names. */
 export function endJob(context: PlanContext, job: Job, state: JobState, cause: string): void {
   const erased = state === 'erased' && {
@@ -115,7 +162,7 @@ export function endJob(context: PlanContext, job: Job, state: JobState, cause: s
     result: undefined,
     extra: undefined,
     key: undefined,
-    places: job.state === 'cancelled' ? job.places : [],
+    places: isWithheld(job) ? job.places : [],
     letter: 0,
   };
   updateJob(context, job, { state, error: plainError(cause), ...erased });
@@ -126,28 +173,62 @@ export function lacksResult(job: Job): boolean {
   return job.state === 'completed' && hasFlag(job, JOB_FLAG.BARE);
 }
 
-/** Completes a job, unless its result is yet to follow. */
-export function completeJob(context: PlanContext, job: Job, report?: JobReport | null): Job {
-  const { state } = context;
+/** Completes a job by its ack, unless its result is announced. Any other report is its worker's last. */
+export function completeJob(
+  context: PlanContext,
+  job: Job,
+  report?: JobReport | null,
+  acked?: Acked,
+): void {
+  const change = completionOf(context.state, job, report);
+  if (change.result !== undefined) return void updateJob(context, job, change);
+  const isKvWorker = hasFlag(job, JOB_FLAG.KV_WORKER);
+  const isDue = !report && (isKvWorker || acked?.resultDueUs !== undefined);
+  const completed = changedJob(context.state, job, {
+    ...change,
+    flags: change.flags | (isDue ? JOB_FLAG.RESULT_DUE : 0),
+    acker: acked?.acker ?? job.acker,
+  });
+  storeJob(context, job, completed, isDue && !isKvWorker ? acked?.resultDueUs : undefined);
+}
+
+/** The change that a worker's report of success makes. */
+export function completionOf(
+  state: State,
+  job: Job,
+  report?: JobReport | null,
+): Partial<Job> & Pick<Job, 'flags'> {
   const progress = sealSecret(state, job, 'progress', report?.progress);
   const result = sealSecret(state, job, 'result', report?.result);
+  const flags = job.flags & ~WITHOUT_RESULT;
   if (result !== undefined)
-    return updateJob(context, job, {
-      state: 'completed',
-      flags: job.flags & ~JOB_FLAG.BARE,
-      progress,
-      result,
-      error: undefined,
-    });
+    return { state: 'completed', flags, progress, result, error: undefined };
   const follows = report?.resultFollows === true;
+  const staysOpen = follows && isOpenState(job.state);
   // The version stays, because a worker of release 0.4.0 may ack first, and then write the row that it has read.
-  return updateJob(context, job, {
-    state: follows ? 'running' : 'completed',
-    flags: job.flags | (follows ? JOB_FLAG.ACKED : JOB_FLAG.BARE),
+  return {
+    state: staysOpen ? 'running' : 'completed',
+    flags:
+      flags |
+      (follows ? JOB_FLAG.ACKED : 0) |
+      (staysOpen ? 0 : follows ? WITHOUT_RESULT : JOB_FLAG.BARE),
     progress,
     error: undefined,
     version: job.version,
-  });
+  };
+}
+
+/** Ends the wait for a result. If a worker was known to be at it, the record says that it is lost. */
+export function giveUpResult(context: PlanContext, job: Job): void {
+  if (!hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.KV_WORKER))
+    return clearFlag(context, job, JOB_FLAG.RESULT_DUE);
+  const error = plainError('its worker acked it, and then sent no result for a minute');
+  updateJob(context, job, { ...completionOf(context.state, job), error });
+}
+
+/** Clears a flag of the current record, which keeps its version and times. */
+export function clearFlag(context: PlanContext, job: Job, flag: number): void {
+  if (hasFlag(job, flag)) storeJob(context, job, { ...job, flags: job.flags & ~flag });
 }
 
 /** Refuses records or reports that exceed the caller's quotas or the memory budget. */

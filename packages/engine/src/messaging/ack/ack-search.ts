@@ -4,7 +4,7 @@
 import { ID_WORDS } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
-import { isRememberedBelow } from '../push/originals.ts';
+import { rememberedBelow } from '../push/originals.ts';
 import type { AckBudget } from './ack-budget.ts';
 import { searchNear } from './ack-near.ts';
 import type { AckWork } from './ack-work.ts';
@@ -73,7 +73,9 @@ export function searchConsumed(
     if (budget.isSpent) return false;
     const query = { partitionRow, words: command.txnHashes, at: item * ID_WORDS };
     state.openBlocks.charge(LOOK_UP_COST_BYTES);
-    if (isRememberedBelow(state, queue, query, next)) verdicts.noops[item] = 1;
+    const offset = rememberedBelow(state, queue, query, next);
+    if (offset >= 0 && queue.jobCount > 0) (verdicts.noopOffsets ??= new Map()).set(item, offset);
+    if (offset >= 0) verdicts.noops[item] = 1;
     else unknown.push(position);
   }
   if (unknown.length === 0) return true;

@@ -201,6 +201,8 @@ function judgeUnheldLease(context: PlanContext, work: AckWork, cursor: FoundCurs
     }
     verdicts.leaseReleased[item] = 1;
     verdicts.noops[item] = command.statuses[item] === ACK_STATUS.COMPLETED ? 1 : 0;
+    if (cursor.group.queue.jobCount > 0)
+      (verdicts.noopOffsets ??= new Map()).set(item, matcher.offset(position));
     const isSignal = asksForDeadLetter(command.statuses[item]!);
     verdicts.deadLettered[item] = isSignal && hasDeadLetter ? 1 : 0;
   });
@@ -250,6 +252,7 @@ function judgeUnresolved(context: PlanContext, work: AckWork, place: ResolvedPla
     const offset = matcher.offset(position);
     const isCompleted = command.statuses[item] === ACK_STATUS.COMPLETED;
     if (offset >= next) return;
+    if (offset >= 0 && queue.jobCount > 0) (verdicts.noopOffsets ??= new Map()).set(item, offset);
     if (offset >= 0 && isCompleted) verdicts.noops[item] = 1;
     else if (isKnown && removed >= 0) return;
     else verdicts.errors[item] = isKnown ? ACK_ERROR.UNRESOLVABLE : ACK_ERROR.TOO_MUCH;

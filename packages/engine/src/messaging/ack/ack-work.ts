@@ -5,6 +5,8 @@ import type { AckBudget } from './ack-budget.ts';
 
 /** The verdicts of a command, with one value for each item. */
 export interface AckVerdicts {
+  /** See `LateItems`. */
+  noopOffsets?: Map<number, number>;
   readonly errors: Uint8Array;
   readonly leaseReleased: Uint8Array;
   readonly deadLettered: Uint8Array;

@@ -54,7 +54,8 @@ export function planAck(context: PlanContext, command: AckCommand): AckOutcome {
   for (let i = rest.position; i < targets.length; i += 1) {
     refuseTarget({ target: targets[i]!, verdicts }, ACK_ERROR.TOO_MUCH);
   }
-  if (command.reports !== undefined) context.jobs.ackedLate(command, verdicts.noops);
+  if ((command.reports ?? verdicts.noopOffsets) !== undefined)
+    context.jobs.ackedLate(command, verdicts);
   if (batches.others.length === 0 && batches.queueChanges === 1 && command.itemCount > 1) {
     context.activity?.noteOneQueue(outcome);
   }

@@ -12,6 +12,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { keepLeaseTimer, noteBackoff, arm } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
+import { WORK, chargeWork } from '../../state/work.ts';
 import { passReserved, unreservedEnd } from '../dead-letters/pass-reserved.ts';
 import { Reservations } from '../dead-letters/reservations.ts';
 import { claimWithinRate } from '../flow-control/throttle.ts';
@@ -113,7 +114,11 @@ function claimOrdered(
   if (start >= visibleTo) return 'delayed';
   const uncancelledTo = hasJobs ? jobs.uncancelledEnd(target, start, visibleTo) : visibleTo;
   if (uncancelledTo === start) return jobs.passCancelled(target, start);
-  const end = ownEnd(state, target, start, uncancelledTo);
+  const newest =
+    group.conflation && uncancelledTo < visibleTo
+      ? newestUncancelledEnd(context, target, start, visibleTo)
+      : undefined;
+  const end = newest ?? ownEnd(state, target, start, uncancelledTo);
   if (start >= end) return 'empty';
   const cursor =
     cursorRow === 0
@@ -135,6 +140,22 @@ function claimOrdered(
   if (claiming.command.autoAck) passReserved(context, target);
   else if (hasJobs) jobs.delivered(target, from, toExclusive, false);
   recordClaim(state, claiming, { queue: target.queue, row, from, end: visible, attempt }, taken);
+  return undefined;
+}
+
+/** Where a conflated claim ends, if it leaves out the cancelled jobs at the end. Undefined if they are too many. */
+function newestUncancelledEnd(
+  { state, jobs }: PlanContext,
+  target: ClaimTarget,
+  start: number,
+  visibleTo: number,
+): number | undefined {
+  for (let end = visibleTo, left = JOB_LIMITS.perPop; left > 0; end -= 1, left -= 1) {
+    end = ownEnd(state, target, start, end);
+    if (end <= start) return undefined;
+    if (jobs.uncancelledEnd(target, end - 1, end) === end) return end;
+    chargeWork(state, WORK.ROW);
+  }
   return undefined;
 }
 

@@ -54,24 +54,24 @@ export function removedBeforeUs(state: State, partitionRow: number): number {
   return blocks.tails.oldestUs(partitionRow) || partitions.lastAppendUs.get(partitionRow);
 }
 
-/** Whether the id is remembered at an offset below `toExclusive`, whatever the dedup window. */
-export function isRememberedBelow(
+/** The offset below `toExclusive` at which the id is remembered, whatever the dedup window, or -1. */
+export function rememberedBelow(
   state: State,
   queue: QueueState,
   query: IdQuery,
   toExclusive: number,
-): boolean {
+): number {
   const { partitions, blocks, dedup } = state;
   const { partitionRow, words, at } = query;
   const sinceUs = state.nowUs - queue.rememberUs + 1;
   const count = dedup.find(partitions.number.get(partitionRow), words, at, sinceUs);
   for (let i = 0; i < count; i += 1) {
     const offset = dedup.candidate(i);
-    if (offset >= toExclusive) return false;
-    if (offset < partitions.logStart.get(partitionRow)) return true;
+    if (offset >= toExclusive) return -1;
+    if (offset < partitions.logStart.get(partitionRow)) return offset;
     const record = storedBlock(blocks.firstAtOrAfter(partitionRow, offset), offset);
     const block = openBlock(state, record);
-    if (block.keyEquals(offset - block.baseOffset, words, at)) return true;
+    if (block.keyEquals(offset - block.baseOffset, words, at)) return offset;
   }
-  return false;
+  return -1;
 }

@@ -58,7 +58,7 @@ const SUBMIT: FeatureCommandTraits<JobsCommand, JobsOutcome> = {
     items.reduce((sum, it) => sum + it.headers.length + it.payload.length, 0),
 };
 
-/** Changes one job. `progress` needs the lease or the receipt of its message. */
+/** Changes one job. `progress` and `complete` need the lease or the receipt of its message. */
 export interface ChangeJobCommand extends Pick<JobReport, 'result' | 'progress'> {
   readonly kind: 'changeJob';
   readonly id: string;

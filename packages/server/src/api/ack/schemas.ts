@@ -35,7 +35,9 @@ export const AckItem = z.object({
   resultFollows: z
     .boolean()
     .nullish()
-    .describe('The job stays `running` for up to a minute, until its worker completes it.'),
+    .describe(
+      'The job stays `running` for up to a minute, until its worker completes it. False ends its waits at once.',
+    ),
   receipt: z
     .string()
     .nullish()

@@ -3,6 +3,7 @@
 import { decodeUtf8 } from '@queen-ts/base';
 import type { JobMessage, JobView } from '@queen-ts/engine/internal';
 import { openJobError, openSecret } from '@queen-ts/engine/internal';
+import { BrokerError } from '@queen-ts/protocol';
 import { headersOf, openPayload } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/response/responses.ts';
@@ -10,7 +11,13 @@ import { jsonBytes } from '../../http/response/responses.ts';
 /** The JSON of a job. Throws `encryption_key_mismatch`. */
 export function jobJson(
   { broker: { calendar }, encryption: { opener } }: Edge,
-  { job, dependsOn, waitingFor, message }: JobView & { readonly message?: JobMessage | undefined },
+  {
+    job,
+    dependsOn,
+    waitingFor,
+    resultLost,
+    message,
+  }: JobView & { readonly message?: JobMessage | undefined },
 ): string {
   const { id, state, queue, partition, group, key, attempts } = job;
   const time = (us: number): string | undefined => (us === 0 ? undefined : calendar.formatUs(us));
@@ -31,6 +38,7 @@ export function jobJson(
     dueAt: time(job.dueUs),
     dependsOn,
     waitingFor,
+    resultLost,
     error: failure?.error,
     errorStack: failure?.errorStack,
     headers: message && headersOf(message.headers),
@@ -43,11 +51,22 @@ export function jobJson(
     : `${text}}`;
 }
 
+/** A job that this node cannot decrypt goes without its data, and so does not fail the others. */
+function listedJson(edge: Edge, view: JobView): string {
+  try {
+    return jobJson(edge, view);
+  } catch (error) {
+    if (!(error instanceof BrokerError)) throw error;
+    const job = { ...view.job, progress: undefined, result: undefined, error: undefined };
+    return `${jobJson(edge, { ...view, job }).slice(0, -1)},"unreadable":true}`;
+  }
+}
+
 /** Responds with `jobs`, and the members of `rest`. */
 export function jobsResponse(edge: Edge, jobs: readonly JobView[], rest: object): Response {
   const members = JSON.stringify(rest).slice(1, -1);
   return jsonText(
-    `{"jobs":[${jobs.map((it) => jobJson(edge, it)).join()}]${members && ','}${members}}`,
+    `{"jobs":[${jobs.map((it) => listedJson(edge, it)).join()}]${members && ','}${members}}`,
   );
 }
 

@@ -57,6 +57,7 @@ const REPORT_ERRORS = [...JOB_STORE_ERRORS, 'job_not_found', 'job_not_held'] as 
 const QUEUE = textFilter('queue', 'Only the jobs of this queue.');
 
 const ID = 'fe64892557ff4kq0c71z141z3';
+const LEASE_ID = '019b76da-a800-7000-8000-000000000000';
 const TIME = '2026-01-01T00:00:00.000000Z';
 const WAITING = {
   id: ID,
@@ -230,7 +231,8 @@ const ROUTES: readonly RouteRecord[] = [
     summary: 'Replays the dead letter of a failed job to its group.',
     responses: {
       200: {
-        description: '`retried` is false if the job has not failed, or has no dead letter.',
+        description:
+          '`retried` is false if the job has not failed, has no dead letter, or an open job has its key.',
         schema: RetriedJob,
         example: { retried: true, job: WAITING },
       },
@@ -247,7 +249,7 @@ const ROUTES: readonly RouteRecord[] = [
     body: {
       schema: JobProgressBody,
       isRequired: true,
-      examples: { half: { progress: 0.5, leaseId: '019b76da-a800-7000-8000-000000000000' } },
+      examples: { half: { progress: 0.5, leaseId: LEASE_ID } },
     },
     responses: {
       200: {
@@ -264,8 +266,12 @@ const ROUTES: readonly RouteRecord[] = [
     path: `${ONE}/complete`,
     openTo: 'clients',
     id: 'completeJob',
-    summary: 'Completes a job that has started, apart from its ack.',
-    body: { schema: JobCompletionBody, isRequired: true, examples: { result: { result: RESULT } } },
+    summary: 'Completes a job that the caller holds or has acked, apart from its ack.',
+    body: {
+      schema: JobCompletionBody,
+      isRequired: true,
+      examples: { result: { result: RESULT, leaseId: LEASE_ID } },
+    },
     responses: {
       200: {
         description:

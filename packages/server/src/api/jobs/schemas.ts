@@ -75,7 +75,15 @@ export const JobDetail = z
     finishedAt: Microseconds.optional(),
     dueAt: Microseconds.optional().describe('The end of its delay.'),
     dependsOn: z.array(z.string()).optional(),
-    waitingFor: z.enum(['delay', 'dependencies']).optional(),
+    waitingFor: z.enum(['delay', 'dependencies', 'result']).optional(),
+    resultLost: z
+      .boolean()
+      .optional()
+      .describe('Its worker acked it, and then sent no result in time.'),
+    unreadable: z
+      .boolean()
+      .optional()
+      .describe('In a list: this node cannot decrypt its progress, result and error.'),
     error: z
       .string()
       .optional()
@@ -119,7 +127,7 @@ export const JobProgressBody = z.object({
   receipt: z.string().nullish(),
 });
 
-export const JobCompletionBody = z.object(jobReport);
+export const JobCompletionBody = JobProgressBody.extend(jobReport);
 
 export const ChangedJob = z.object({ state: State });
 

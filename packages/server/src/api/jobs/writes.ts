@@ -78,6 +78,7 @@ export async function retryJob(edge: Edge, exchange: Exchange): Promise<Response
       queue: undefined,
       partition: undefined,
       onlyFailedGroup: true,
+      job: id,
       messageId: edge.ids.mint(1),
     },
   );
@@ -96,7 +97,10 @@ export function reportHandler(edge: Edge, action: 'progress' | 'complete'): Hand
     const { result, progress, holder } = parseReport(body);
     if (action === 'progress' && holder === undefined)
       throw new BrokerError('bad_body', 'send the "leaseId" or "receipt" of the job\'s message');
-    const rest = action === 'progress' ? await openHolder(edge, holder!) : { result };
+    const rest = {
+      ...(holder !== undefined && (await openHolder(edge, holder))),
+      ...(action === 'complete' && { result }),
+    };
     const { state } = await submitCommand(
       edge,
       { exchange, body },

@@ -1,0 +1,85 @@
+// Results that come apart from their ack: before it, after it, from the wrong worker, or never.
+
+import { describe, expect, test } from 'vitest';
+import { start } from './over-http.ts';
+
+describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
+  test.each([0, 5000])(
+    'waits and dependents get a result that is put %d ms after its ack',
+    async (ms) => {
+      const { broker, submit, pop, ack, get, send, clock, job } = await start({}, mode);
+      await submit('a', { id: 'b', dependsOn: ['a'] });
+      const result = broker.connect().job('a').result();
+      const [message] = await pop();
+      const { value } = await get('/kv/queen-jobs/a');
+      const put = (change) =>
+        send('PUT', '/kv/queen-jobs/a', { value: { ...value, ...change }, ttlSeconds: 60 });
+      await ack(message);
+      if (ms > 0) await put({ state: 'running' });
+      await clock.advance(ms + 100);
+      expect((await job('b')).waitingFor).toBe('dependencies');
+      await put({ state: 'completed', result: 7 });
+      await clock.advance(100);
+      expect([await result, await pop()]).toMatchObject([7, [{ data: 'b' }]]);
+    },
+  );
+
+  test('a job that is completed before its ack neither runs again nor fails', async () => {
+    const env = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
+    const { submit, pop, ack, get, post, clock } = await start(
+      { encryptionEnabled: true },
+      mode,
+      env,
+    );
+    await submit('a', { id: 'b', keepSeconds: 1 });
+    const messages = await pop('batch=1');
+    await post('/jobs/a/complete', { leaseId: messages[0].leaseId, result: 1 });
+    await ack(messages[0], { status: 'dlq', error: 'secret' });
+    const [{ leaseId }] = await pop('leaseSeconds=1');
+    await post('/jobs/b/complete', { leaseId, result: 1 });
+    await clock.advance(3000);
+    expect([await pop(), (await get('/dlq')).messages]).toEqual([[], []]);
+  });
+
+  test('a stale worker completes nothing, before or after the ack of the next', async () => {
+    const { submit, pop, ack, post, clock } = await start({}, mode);
+    await submit('a');
+    const [stale] = await pop('leaseSeconds=1');
+    await clock.advance(3000);
+    const [holder] = await pop();
+    const complete = async ({ leaseId }) =>
+      (await post('/jobs/a/complete', { leaseId, result: 1 })).status;
+    expect([await complete({}), await complete(stale)]).toEqual([409, 409]);
+    await ack(holder, { resultFollows: true });
+    expect([await complete(stale), await complete(holder)]).toEqual([409, 200]);
+  });
+});
+
+test.each(['batch=3', 'batch=4'])(
+  'the waits for overtaken jobs last until their own acks: %s',
+  async (query) => {
+    const { submit, pop, ack, job, clock } = await start();
+    await submit('a', 'b', 'c', 'd');
+    const wait = job('a?wait=true');
+    const [a, b, c] = await pop(query);
+    await ack(c);
+    await clock.advance(5000);
+    await ack(a, { result: 7 });
+    await ack(b);
+    await clock.advance(2500);
+    expect([(await wait).result, (await job('b')).waitingFor]).toEqual([7, undefined]);
+  },
+);
+
+test('waits and dependents learn that an announced result has not come', async () => {
+  const { broker, submit, pop, ack, get, post, clock } = await start();
+  await submit('a', { id: 'b', dependsOn: ['a'] });
+  const [message] = await pop();
+  await ack(message, { resultFollows: true });
+  await clock.advance(61_000);
+  const job = broker.connect().job('a');
+  await expect(job.result()).rejects.toMatchObject({ code: 'job_result_lost' });
+  expect((await get('/jobs/b/results')).code).toBe('job_not_found');
+  await post('/jobs/a/complete', { leaseId: message.leaseId, result: 7 });
+  expect(await job.result()).toBe(7);
+});
