@@ -1,6 +1,7 @@
 // What only the other workspace packages need from @queen-ts/engine. Any release may change it.
 
 export {
+  checkKafkaReader,
   countKafkaGroups,
   readKafkaCommits,
   readKafkaGroup,
@@ -9,7 +10,12 @@ export {
   readKafkaGroupTotals,
   readKafkaLag,
 } from './features/kafka-groups/queries.ts';
-export type { KafkaGroupLag } from './features/kafka-groups/queries.ts';
+export type { TopicLanes } from './features/kafka-groups/partitions.ts';
+export type {
+  KafkaGroupDetail,
+  KafkaGroupLag,
+  KafkaGroupView,
+} from './features/kafka-groups/queries.ts';
 export {
   joinedGeneration,
   kafkaGroupChanges,

@@ -20,24 +20,29 @@ export { Calendar } from './features/clock/calendar.ts';
 export type { ClockStep } from './features/clock/calendar.ts';
 export { FLOW_LIMITS } from './messaging/flow-control/feature.ts';
 export type { GroupLimits, Pause, Rate, ScopedPause } from './messaging/flow-control/feature.ts';
-export { KAFKA_GROUP_LIMITS } from './features/kafka-groups/feature.ts';
+export { KAFKA_GROUP_LIMITS, MEMBER_EPOCH } from './features/kafka-groups/feature.ts';
 export type {
   KafkaCommit,
+  KafkaConsumerHeartbeat,
   KafkaGroupCommand,
   KafkaGroupError,
   KafkaGroupOperation,
   KafkaGroupOutcome,
   KafkaJoin,
+  KafkaMatches,
   KafkaMemberClaim,
   KafkaMemberName,
   KafkaPartition,
   KafkaSync,
 } from './features/kafka-groups/feature.ts';
-export { KAFKA_ROWS } from './features/kafka-groups/rows.ts';
+export { KAFKA_ASSIGNORS, KAFKA_ROWS } from './features/kafka-groups/rows.ts';
 export type {
+  KafkaAssignor,
   KafkaCommitRow,
   KafkaGroupRow,
   KafkaMemberRow,
+  KafkaOwnershipRow,
+  KafkaPattern,
   KafkaRow,
   KafkaSubscriptionRow,
 } from './features/kafka-groups/rows.ts';

@@ -39,6 +39,7 @@ function addGroups(parent: Command, context: CliContext): void {
               value: (row) => row.topics.map((it) => it.queue).join(', '),
               isElastic: true,
             },
+            { header: 'TYPE', value: (row) => row.type ?? 'classic' },
           ],
         }),
       ),
@@ -62,6 +63,7 @@ function addLag(parent: Command, context: CliContext): void {
           ['Generation', group.generation],
           ['Members', group.memberCount],
           ['Lag', group.lag],
+          ['Type', group.type ?? 'classic'],
         ]);
         out.section(group.partitions, [
           { header: 'TOPIC', value: (row) => row.queue },

@@ -416,6 +416,8 @@ export type History = {
 /** A Kafka consumer group with its members and partitions. */
 export interface KafkaGroupDetail {
   readonly group: string;
+  /** `consumer` once a member has `group.protocol=consumer`. Brokers up to 0.4.0 omit it. */
+  readonly type?: 'classic' | 'consumer';
   readonly state: 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
   readonly generation: number;
   /** `consumer` for consumers; empty if it only stores commits. */
@@ -446,7 +448,7 @@ export interface KafkaGroupDetail {
     readonly offset: number | null;
     readonly endOffset: number;
     readonly lag: number | null;
-    /** Its owner, while the group is stable. */
+    /** Its owner; null while it moves, or while a classic group rebalances. */
     readonly memberId: string | null;
   }[];
   /** Whether `partitions` was cut at 32,768. */
@@ -464,6 +466,8 @@ export interface KafkaGroupList {
 /** A Kafka consumer group with its lag. */
 export interface KafkaGroupRow {
   readonly group: string;
+  /** `consumer` once a member has `group.protocol=consumer`. Brokers up to 0.4.0 omit it. */
+  readonly type?: 'classic' | 'consumer';
   readonly state: 'Empty' | 'PreparingRebalance' | 'CompletingRebalance' | 'Stable';
   readonly generation: number;
   /** `consumer` for consumers; empty if it only stores commits. */

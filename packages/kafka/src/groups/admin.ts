@@ -1,6 +1,6 @@
-// FindCoordinator, DescribeGroups, ListGroups and DeleteGroups.
+// FindCoordinator, ListGroups and DeleteGroups.
 
-import { readKafkaGroup, readKafkaGroups } from '@queen-ts/engine/internal';
+import { readKafkaGroups } from '@queen-ts/engine/internal';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { describeCluster } from '../metadata/describe-cluster.ts';
 import { caughtFailure, failure } from '../port/errors.ts';
@@ -8,31 +8,20 @@ import type { Failure } from '../port/errors.ts';
 import { route } from '../port/route.ts';
 import type { RequestContext, Route } from '../port/route.ts';
 import { FIND_COORDINATOR } from '../wire/apis/cluster.ts';
-import { DELETE_GROUPS, DESCRIBE_GROUPS, LIST_GROUPS } from '../wire/apis/membership.ts';
+import { DELETE_GROUPS, LIST_GROUPS } from '../wire/apis/membership.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded, Encodable } from '../wire/schema.ts';
 import { coordinate, readLatest } from './coordinator.ts';
-import { ResponseSize } from './response-size.ts';
+import { DESCRIBE_ROUTES, stateName } from './describe.ts';
 
 type Coordinator = Encodable<Decoded<typeof FIND_COORDINATOR.response>['coordinators'][number]>;
-type Description = Encodable<Decoded<typeof DESCRIBE_GROUPS.response>['groups'][number]>;
 
 const KEY_TYPE = { GROUP: 0, TRANSACTION: 1 } as const;
 
-const GROUP_TYPE = 'classic';
-
 const NO_NODE = { nodeId: -1, port: -1 };
 
-/** The bits of Kafka's operations READ, DELETE and DESCRIBE, by the role that allows each. */
-const OPERATIONS = [
-  ['read-write', 1 << 3],
-  ['admin', 1 << 6],
-  ['read-only', 1 << 8],
-] as const;
-
-/** What a response takes for a coordinator, and for a member besides its subscription and assignment. */
+/** What a response takes for a coordinator. */
 const COORDINATOR_BYTES = 256;
-const MEMBER_BYTES = 2048;
 
 const FIND_ROUTE = route({
   api: FIND_COORDINATOR,
@@ -60,7 +49,7 @@ function refuseCoordinator(keyType: number, context: RequestContext): Failure | 
   } else if (keyType !== KEY_TYPE.GROUP) {
     return failure(
       ERROR.INVALID_REQUEST,
-      'Queen TS coordinates only classic consumer groups and transactions',
+      'Queen TS coordinates only consumer groups and transactions',
     );
   } else if (!context.hasRole('read-only')) {
     return failure(ERROR.GROUP_AUTHORIZATION_FAILED, 'a consumer group needs the role read-write');
@@ -77,53 +66,6 @@ function forEachKey(
   return { ...coordinator, coordinators: keys.map((key) => ({ ...coordinator, key })) };
 }
 
-const DESCRIBE_ROUTE = route({
-  api: DESCRIBE_GROUPS,
-  roles: ['read-only'],
-  family: 'group',
-  async handle(request, context) {
-    const allowed = OPERATIONS.filter(([role]) => context.hasRole(role));
-    const authorizedOperations = allowed.reduce((bits, [, bit]) => bits | bit, 0);
-    const groups: Description[] = [];
-    const size = new ResponseSize(context);
-    // Each group is reported once, so that a small request cannot ask for a huge response.
-    for (const groupId of new Set(request.groups)) {
-      if (size.isFull) {
-        groups.push({ groupId, errorCode: ERROR.POLICY_VIOLATION });
-        continue;
-      }
-      const group = await describe(context, groupId);
-      let bytes = 0;
-      for (const { memberMetadata, memberAssignment } of group.members ?? []) {
-        bytes += MEMBER_BYTES + (memberMetadata?.length ?? 0) + (memberAssignment?.length ?? 0);
-      }
-      await size.add(bytes);
-      groups.push(request.includeAuthorizedOperations ? { ...group, authorizedOperations } : group);
-    }
-    return { groups };
-  },
-  refuse: ({ groups }, { errorCode }) => ({
-    groups: groups.map((groupId) => ({ groupId, errorCode })),
-  }),
-});
-
-async function describe(context: RequestContext, groupId: string): Promise<Description> {
-  const group = await readLatest(context, (view) => readKafkaGroup(view, groupId));
-  if (group === 'GROUP_ID_NOT_FOUND') return { groupId, groupState: 'Dead' };
-  if (typeof group === 'string') return { groupId, errorCode: ERROR[group] };
-  return {
-    groupId,
-    groupState: group.state,
-    protocolType: group.protocolType,
-    protocolData: group.state === 'Stable' ? group.protocol : '',
-    members: group.members.map(({ instanceId, metadata, assignment, ...member }) => ({
-      ...member,
-      groupInstanceId: instanceId ?? null,
-      ...(metadata && assignment && { memberMetadata: metadata, memberAssignment: assignment }),
-    })),
-  };
-}
-
 const LIST_ROUTE = route({
   api: LIST_GROUPS,
   roles: ['read-only'],
@@ -132,15 +74,16 @@ const LIST_ROUTE = route({
     const { port } = context;
     // Clients ask every broker and join the lists, so only one member may report the groups.
     if (describeCluster(port).controllerId !== port.members.self.nodeId) return { groups: [] };
-    const types = typesFilter.map((type) => type.toLowerCase());
-    if (types.length > 0 && !types.includes(GROUP_TYPE)) return { groups: [] };
+    const types = new Set(typesFilter.map((type) => type.toLowerCase()));
     const states = new Set(statesFilter.map((state) => state.toLowerCase()));
     const groups = (await readLatest(context, readKafkaGroups))
+      .filter(({ type }) => types.size === 0 || types.has(type))
+      .map((it) => ({ ...it, state: stateName(it) }))
       .filter(({ state }) => states.size === 0 || states.has(state.toLowerCase()))
-      .map(({ group, state, protocolType }) => ({
+      .map(({ group, type, state, protocolType }) => ({
         groupId: group,
         groupState: state,
-        groupType: GROUP_TYPE,
+        groupType: type,
         protocolType,
       }));
     await context.reserve(groups.reduce((sum, it) => sum + 64 + it.groupId.length, 0));
@@ -175,7 +118,7 @@ const DELETE_ROUTE = route({
 
 export const GROUP_ADMIN_ROUTES: readonly Route[] = [
   FIND_ROUTE,
-  DESCRIBE_ROUTE,
+  ...DESCRIBE_ROUTES,
   LIST_ROUTE,
   DELETE_ROUTE,
 ];

@@ -4,7 +4,11 @@ import type { EngineView, Read } from '@queen-ts/engine';
 import { BrokerError, nameWarning } from '@queen-ts/protocol';
 import type { Refused } from '@queen-ts/protocol';
 import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
-import type { KafkaGroupOperation, KafkaGroupOutcome } from '@queen-ts/protocol/internal';
+import type {
+  KafkaGroupError,
+  KafkaGroupOperation,
+  KafkaGroupOutcome,
+} from '@queen-ts/protocol/internal';
 import { caughtFailure } from '../port/errors.ts';
 import type { ApiFamily } from '../port/errors.ts';
 import type { RequestContext } from '../port/route.ts';
@@ -12,6 +16,18 @@ import { ERROR } from '../wire/error-codes.ts';
 
 /** A member that is cut off must send its consumers elsewhere before their sessions end. */
 const HEARTBEAT_TIMEOUT_MS = 3000;
+
+/** The texts for the errors of ConsumerGroupHeartbeat that a user must act on. */
+export const ERROR_TEXTS: Partial<Record<KafkaGroupError, string>> = {
+  GROUP_ID_NOT_FOUND:
+    'the group has classic members that are no consumers, or whose assignor sends its own data: stop them first, or use another group.id',
+  GROUP_MAX_SIZE_REACHED:
+    'the group is full: run fewer consumers, or raise QUEEN_KAFKA_GROUP_MAX_MEMBERS',
+  POLICY_VIOLATION: `the topics of a group may have ${KAFKA_GROUP_LIMITS.commitsMax} partitions: subscribe to fewer`,
+  TOPIC_AUTHORIZATION_FAILED: 'the token needs a grant for every subscribed topic',
+  UNRELEASED_INSTANCE_ID:
+    'another member has this group.instance.id: stop it, or wait until its session ends',
+};
 
 /** Plans one operation. Rejects with BrokerError when it is refused. */
 export async function coordinate(
@@ -21,7 +37,8 @@ export async function coordinate(
 ): Promise<KafkaGroupOutcome> {
   if (operation.op === 'join' || operation.op === 'commit') warnOfName(context, group);
   const command = { kind: 'kafkaGroup', group, ...operation } as const;
-  const options = context.options(operation.op === 'heartbeat' ? HEARTBEAT_TIMEOUT_MS : undefined);
+  const isHeartbeat = operation.op === 'heartbeat' || operation.op === 'consumerHeartbeat';
+  const options = context.options(isHeartbeat ? HEARTBEAT_TIMEOUT_MS : undefined);
   const outcome = await context.broker.submit(command, options);
   if (outcome.kind === 'kafkaGroup') return outcome;
   throw refusalOf(context, group, outcome as Refused);

@@ -7,6 +7,7 @@ import type { Port, RequestContext, Route } from '../port/route.ts';
 import { HEARTBEAT, JOIN_GROUP, LEAVE_GROUP, SYNC_GROUP } from '../wire/apis/membership.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded, Encodable } from '../wire/schema.ts';
+import { consumerHeartbeatRoute } from './consumer-heartbeat.ts';
 import { subscribedTopics } from './consumer-protocol.ts';
 import { coordinate, coordinateItems } from './coordinator.ts';
 import { MemberIds, shortClientId } from './member-ids.ts';
@@ -29,7 +30,13 @@ const LEAVE_LIST_FROM = 3;
 export function membershipRoutes(port: Port): Route[] {
   const waits = new GroupWaits(port);
   const ids = new MemberIds();
-  return [joinRoute(waits, ids), syncRoute(waits), HEARTBEAT_ROUTE, leaveRoute(ids)];
+  return [
+    joinRoute(waits, ids),
+    syncRoute(waits),
+    HEARTBEAT_ROUTE,
+    leaveRoute(ids),
+    consumerHeartbeatRoute(ids),
+  ];
 }
 
 function joinRoute(waits: GroupWaits, ids: MemberIds): Route {

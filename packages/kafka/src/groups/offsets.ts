@@ -1,6 +1,6 @@
 // OffsetCommit, OffsetFetch and OffsetDelete.
 
-import { readKafkaCommits } from '@queen-ts/engine/internal';
+import { checkKafkaReader, readKafkaCommits } from '@queen-ts/engine/internal';
 import { NAME_BUDGET_BYTES } from '@queen-ts/protocol';
 import type { KafkaCommit } from '@queen-ts/protocol/internal';
 import { route } from '../port/route.ts';
@@ -11,7 +11,8 @@ import type { Decoded, Encodable } from '../wire/schema.ts';
 import { coordinateItems, readLatest } from './coordinator.ts';
 import { ResponseSize } from './response-size.ts';
 
-type AskedGroup = Decoded<typeof OFFSET_FETCH.request>['groups'][number];
+type ListedGroup = Decoded<typeof OFFSET_FETCH.request>['groups'][number];
+type AskedGroup = Partial<ListedGroup> & Pick<ListedGroup, 'groupId' | 'topics'>;
 type FetchedGroup = Encodable<Decoded<typeof OFFSET_FETCH.response>['groups'][number]>;
 
 interface Topic {
@@ -104,7 +105,7 @@ async function fetchGroup(
   asked: AskedGroup,
   requireStable: boolean,
 ): Promise<FetchedGroup> {
-  const { groupId } = asked;
+  const { groupId, memberId, memberEpoch: generation = -1 } = asked;
   // A partition that is named again is reported once, so that a small request cannot ask for a huge response.
   const lanes = new Map<string, Set<number>>();
   for (const { name, partitionIndexes } of asked.topics ?? []) {
@@ -114,9 +115,11 @@ async function fetchGroup(
   }
   const named = Array.from(lanes, ([name, set]) => ({ name, lanes: [...set] }));
   const topics = asked.topics === null ? undefined : named;
-  const found = await readLatest(context, (view) =>
-    readKafkaCommits(view, groupId, topics, requireStable),
-  );
+  const found = await readLatest(context, function* (view) {
+    const claim = { memberId: memberId ?? '', instanceId: undefined, generation };
+    const error = memberId || generation >= 0 ? checkKafkaReader(view, groupId, claim) : undefined;
+    return error ?? (yield* readKafkaCommits(view, groupId, topics, requireStable));
+  });
   if (typeof found === 'string') return failedGroup(context, asked, ERROR[found]);
   return {
     groupId,

@@ -1,4 +1,4 @@
-// Refuses a join or sync that is too large before its contents are decoded, or sent to the leader.
+// Refuses a join, subscription or sync that is too large before its contents are decoded, or sent to the leader.
 
 import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
 import { reserveOrRefuse, UNCOUNTED_BYTES } from '../port/held-memory.ts';
@@ -34,6 +34,21 @@ export function admitJoin(
   }
   const heldBytes = 2 * bytes + count * ELEMENT_BYTES.OTHER - UNCOUNTED_BYTES;
   if (heldBytes > 0) reserveOrRefuse(context, heldBytes);
+}
+
+/** Throws the refusal of the topics that a heartbeat names, or that its pattern matches. */
+export function admitTopics(
+  context: RequestContext,
+  group: string,
+  names: readonly string[],
+): void {
+  if (names.length <= topicsMax && names.reduce((sum, it) => sum + it.length, 0) <= groupBytesMax)
+    return;
+  refuse(
+    context,
+    group,
+    `a member may subscribe to ${topicsMax} topics in ${groupBytesMax} bytes: use fewer topics`,
+  );
 }
 
 /** Throws the refusal of a sync. */

@@ -13,6 +13,9 @@ export interface KafkaSettings {
   readonly autoCreate: boolean;
   readonly groupJoinDelayMs: number;
   readonly groupMembersMax: number;
+  /** Both are for members of the consumer protocol. Classic members choose their own. */
+  readonly groupHeartbeatIntervalMs: number;
+  readonly groupSessionTimeoutMs: number;
   readonly connectionsMax: number;
   readonly requestBytesMax: number;
   /** The messages of one batch as they are stored. A batch may exceed the budget of pushes while it is alone. */

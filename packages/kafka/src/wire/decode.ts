@@ -67,6 +67,7 @@ export class Decoder {
       case 'uuid':
         return bytes.subarray(this.#take(16), this.#at);
       case 'struct':
+        if (isNullable(type, version.version) && bytes.readInt8(this.#take(1)) < 0) return null;
         return this.#struct(type.fields, version);
       default:
         return this.#sized(type, version);

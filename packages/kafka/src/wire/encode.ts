@@ -51,6 +51,10 @@ function writeValue(
   value: unknown,
   version: MessageVersion,
 ): void {
+  if (type.kind === 'struct' && isNullable(type, version.version)) {
+    writeInteger(writer, 1, value === null ? -1 : 1);
+    if (value === null) return;
+  }
   if (value === null) {
     if (isNullable(type, version.version)) return writeLength(writer, type, -1, version);
     return writeValue(writer, type, emptyValueOf(type), version);

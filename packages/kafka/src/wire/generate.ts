@@ -10,7 +10,13 @@ const OFFERED: Record<string, Record<string, readonly [number, number]>> = {
   acls: { DescribeAcls: [1, 3], CreateAcls: [1, 3], DeleteAcls: [1, 3] },
   cluster: { Metadata: [0, 12], DescribeCluster: [0, 1], FindCoordinator: [0, 4] },
   // Produce starts at 0 because older librdkafka stops compressing otherwise. Versions 0 to 2 are refused.
-  records: { Produce: [0, 11], Fetch: [4, 12], ListOffsets: [1, 7], InitProducerId: [0, 4] },
+  records: {
+    Produce: [0, 11],
+    Fetch: [4, 12],
+    ListOffsets: [1, 7],
+    OffsetForLeaderEpoch: [2, 4],
+    InitProducerId: [0, 4],
+  },
   membership: {
     JoinGroup: [0, 9],
     SyncGroup: [0, 5],
@@ -19,8 +25,10 @@ const OFFERED: Record<string, Record<string, readonly [number, number]>> = {
     DescribeGroups: [0, 5],
     ListGroups: [0, 5],
     DeleteGroups: [0, 2],
+    ConsumerGroupHeartbeat: [0, 1],
+    ConsumerGroupDescribe: [0, 1],
   },
-  offsets: { OffsetCommit: [2, 8], OffsetFetch: [1, 8], OffsetDelete: [0, 0] },
+  offsets: { OffsetCommit: [2, 9], OffsetFetch: [1, 9], OffsetDelete: [0, 0] },
   transactions: {
     AddPartitionsToTxn: [0, 3],
     AddOffsetsToTxn: [0, 3],
@@ -100,7 +108,8 @@ function fieldText(definition: FieldDefinition, [min, max]: Range): string {
 function inlined(message: MessageDefinition, fields = message.fields): FieldDefinition[] {
   return fields.map((it) => {
     const own =
-      it.fields ?? message.commonStructs?.find(({ name }) => it.type === `[]${name}`)?.fields;
+      it.fields ??
+      message.commonStructs?.find(({ name }) => it.type.replace('[]', '') === name)?.fields;
     return own === undefined ? it : { ...it, fields: inlined(message, own) };
   });
 }

@@ -79,7 +79,7 @@ export function field<T>(
   return { ...type, ...options };
 }
 
-/** A string, bytes or an array that may be null from the version `from` on. */
+/** A string, bytes, an array or a struct that may be null from the version `from` on. */
 export function nullable<T>(type: WireType<T>, from = 0): WireType<T | null> {
   return { ...type, nullableFrom: from };
 }

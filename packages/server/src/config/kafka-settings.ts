@@ -20,6 +20,8 @@ const NUMBERS = {
   defaultPartitions: ['QUEEN_KAFKA_DEFAULT_PARTITIONS', 1, TOPIC_LIMITS.partitionsMax, 16],
   groupJoinDelayMs: ['QUEEN_KAFKA_GROUP_JOIN_DELAY_MS', 0, 300_000, 3000],
   groupMembersMax: ['QUEEN_KAFKA_GROUP_MAX_MEMBERS', 1, 10_000, 1000],
+  groupHeartbeatIntervalMs: ['QUEEN_KAFKA_GROUP_HEARTBEAT_INTERVAL_MS', 100, 60_000, 5000],
+  groupSessionTimeoutMs: ['QUEEN_KAFKA_GROUP_SESSION_TIMEOUT_MS', 6000, 1_800_000, 45_000],
   connectionsMax: ['QUEEN_KAFKA_MAX_CONNECTIONS', 1, 1_000_000, 10_000],
   requestBytesMax: ['QUEEN_KAFKA_MAX_REQUEST_BYTES', 1024, 256 * MEBIBYTE, 100 * MEBIBYTE],
   inflightBytesMax: ['QUEEN_KAFKA_INFLIGHT_BYTES', MEBIBYTE, 64 * 1024 * MEBIBYTE, 256 * MEBIBYTE],
@@ -72,12 +74,18 @@ export function readKafka(environment: Environment, node: NodeSettings): KafkaSe
     const fallback = name.endsWith('_BYTES') ? fitted(node, full) : full;
     return [field, readInteger(environment, name, { min, max, fallback })];
   });
+  const values = Object.fromEntries(numbers) as Record<keyof typeof NUMBERS, number>;
+  if (values.groupHeartbeatIntervalMs >= values.groupSessionTimeoutMs) {
+    throw new ConfigError(
+      'sessions would end between heartbeats: set QUEEN_KAFKA_GROUP_HEARTBEAT_INTERVAL_MS below QUEEN_KAFKA_GROUP_SESSION_TIMEOUT_MS',
+    );
+  }
   const listen = readAddress(environment, 'QUEEN_KAFKA_ADDR', node.bindAddress) ?? {
     host: node.bindAddress,
     port: PORT_DEFAULT,
   };
   return {
-    ...(Object.fromEntries(numbers) as Record<keyof typeof NUMBERS, number>),
+    ...values,
     listen,
     advertised: readAdvertised(environment, listen),
     storedBytesMax: Math.max(STORED_BYTES.LEAST, fitted(node, STORED_BYTES.FULL)),

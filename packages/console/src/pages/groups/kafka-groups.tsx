@@ -27,6 +27,7 @@ const COLUMNS: readonly Column<KafkaGroupRow>[] = [
     cell: ({ group }) => <NameLink href={hrefWith({ kafkaGroup: group })}>{group}</NameLink>,
   },
   { header: 'Topics', kind: 'name', isOptional: true, cell: (row) => <Topics group={row} /> },
+  { header: 'Type', isOptional: true, cell: (row) => row.type },
   { header: 'State', cell: (row) => <State group={row} /> },
   {
     header: 'Members',
@@ -126,6 +127,7 @@ function Detail({ group }: { readonly group: KafkaGroupDetail }): ReactNode {
       <Facts
         of={{
           Name: <Id>{group.group}</Id>,
+          Type: group.type,
           State: <State group={group} />,
           Generation: formatCount(group.generation),
           Assignor: group.protocol !== '' && <Text>{group.protocol}</Text>,

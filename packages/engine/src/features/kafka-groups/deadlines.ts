@@ -9,6 +9,7 @@ import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { removeGroup } from './commits.ts';
 import { PlannedGroup } from './planned-group.ts';
 import { KafkaGroups, NO_BYTES, ROW } from './state.ts';
+import { assignTargets, regroup } from './targets.ts';
 
 /** While groups have members, the leader checks the sessions at least this often. */
 const CHECK_US = 500_000;
@@ -67,10 +68,12 @@ export function deleteKafkaGroupsOf(context: PlanContext, tenant: string): boole
 function planDeadline(context: PlanContext, key: Uint8Array): number {
   const [tenant, kind, rest = ''] = splitTableKey(key, 2);
   if (kind === ROW.DELETED_QUEUE) return removeCommitsOfQueue(context, tenant, rest);
-  const [, , name = '', memberId = ''] = splitTableKey(key, kind === ROW.MEMBER ? 3 : 2);
+  const [, , name = '', memberId = ''] = splitTableKey(key, kind === ROW.GROUP ? 2 : 3);
   const group = new PlannedGroup(context, tenant, name);
   if (kind === ROW.MEMBER) endSession(group, memberId);
+  else if (kind === ROW.OWNERSHIP) endRevocation(group, memberId);
   else if (group.row.state === 'Empty') removeGroup(group);
+  else if (group.type === 'consumer') assignTargets(group);
   else {
     // The group leader has not sent the assignments within the rebalance timeout.
     if (group.row.state === 'CompletingRebalance')
@@ -92,8 +95,17 @@ function endSession(group: PlannedGroup, memberId: string): void {
   if (endUs > nowUs) sessions.set(group.key(ROW.MEMBER, memberId), NO_BYTES, endUs);
   else {
     group.removeMember(member);
-    group.rebalance();
+    regroup(group);
   }
+}
+
+/** Removes a member that has not given up its partitions, unless there was no leader to hear of it. */
+function endRevocation(group: PlannedGroup, memberId: string): void {
+  const member = group.membersById.get(memberId)!;
+  const endUs = group.state.feature(KafkaGroups).checksSinceUs + member.rebalanceTimeoutMs * 1000;
+  if (endUs > group.state.nowUs) return group.own(member, group.ownership(member), endUs);
+  group.removeMember(member);
+  regroup(group);
 }
 
 function removeCommitsOfQueue(context: PlanContext, tenant: string, queue: string): number {

@@ -1,4 +1,4 @@
-// Connects Kafka's classic consumer groups to the engine (ADR 0066).
+// Connects Kafka's consumer groups to the engine (ADRs 0066 and 0102).
 
 import { decodeUtf8 } from '@queen-ts/base';
 import type { Refused } from '@queen-ts/protocol';
@@ -14,6 +14,7 @@ import {
   planDeleteCommits,
   removeGroup,
 } from './commits.ts';
+import { planConsumerHeartbeat, planMatches } from './consumer-heartbeat.ts';
 import { deleteKafkaGroupsOf, nextDeadlineUs, planDue } from './deadlines.ts';
 import { planHeartbeat, planJoin, planLeave, planSync } from './membership.ts';
 import { outcomeOf, PlannedGroup } from './planned-group.ts';
@@ -80,6 +81,8 @@ function planOperation(
   command: KafkaGroupCommand,
 ): KafkaGroupOutcome | Refused {
   if (command.op === 'heartbeat') return planHeartbeat(group, command);
+  if (command.op === 'consumerHeartbeat') return planConsumerHeartbeat(group, command);
+  if (command.op === 'matches') return planMatches(group, command);
   if (command.op === 'commit') return planCommit(group, command);
   if (command.op === 'join') return planJoin(group, command);
   if (command.op === 'sync') return planSync(group, command);

@@ -1,4 +1,4 @@
-// Plans joins, syncs, heartbeats and leaves. A request that must wait gets its outcome at once, and the port
+// Plans classic joins, syncs, heartbeats and leaves. A request that must wait gets its outcome at once, and the port
 // then waits for the group's rows to change (`waits.ts`). Every refusal comes before the first effect.
 
 import type { Refused } from '@queen-ts/protocol';
@@ -12,24 +12,17 @@ import type {
   KafkaSync,
 } from '@queen-ts/protocol/internal';
 import { equalBytes } from '../../tables/bytes.ts';
+import { REBALANCE_TIMEOUT_MS_MIN, refuseMember, store, tooLarge } from './enrolment.ts';
+import type { Joining } from './enrolment.ts';
+import { planMixedHeartbeat, planMixedJoin } from './migration.ts';
 import { beyondLimit, chooseProtocol, outcomeOf } from './planned-group.ts';
 import type { PlannedGroup } from './planned-group.ts';
-import { encodeRow, NO_BYTES, ROW } from './state.ts';
+import { encodeRow, isClassic, NO_BYTES, ROW } from './state.ts';
 import type { Member } from './state.ts';
 import { isStorableName } from './stored-group.ts';
+import { regroup } from './targets.ts';
 
 const { groupBytesMax, nameBytesMax, protocolsMax } = KAFKA_GROUP_LIMITS;
-
-/** A shorter rebalance timeout would let no member sync, and keep the leader writing. */
-const REBALANCE_TIMEOUT_MS_MIN = 100;
-
-/** A joining member, and the one whose place it takes: itself, or an earlier one with its instance id. */
-interface Joining {
-  readonly member: Member;
-  readonly subscription: Uint8Array;
-  readonly old: Member | undefined;
-  readonly others: readonly Member[];
-}
 
 /** Adds or updates a member. The outcome names the generation whose beginning the client waits for. */
 export function planJoin(group: PlannedGroup, join: KafkaJoin): KafkaGroupOutcome | Refused {
@@ -38,6 +31,10 @@ export function planJoin(group: PlannedGroup, join: KafkaJoin): KafkaGroupOutcom
   if ('kind' in joining) return joining;
   const { member, old, others } = joining;
   const { state, generation, notBeforeUs } = group.row;
+  if (group.type === 'consumer' && state !== 'Empty') {
+    if (join.topics === undefined) return outcomeOf('INCONSISTENT_GROUP_PROTOCOL');
+    return planMixedJoin(group, joining, join.protocols[0]!.metadata);
+  }
   if (old !== undefined && keepsGeneration(group, join, { ...joining, old })) {
     if (old.id === member.id) {
       group.heard(old);
@@ -51,7 +48,12 @@ export function planJoin(group: PlannedGroup, join: KafkaJoin): KafkaGroupOutcom
   }
   store(group, joining);
   if (others.length === 0) {
-    group.row = { ...group.row, protocolType: join.protocolType, leader: member.id };
+    group.row = {
+      ...group.row,
+      protocolType: join.protocolType,
+      leader: member.id,
+      assignmentEpoch: undefined,
+    };
   }
   // The first rebalance waits for more members, and each new one prolongs the wait.
   if (state === 'Empty' || (notBeforeUs > 0 && old === undefined)) {
@@ -64,8 +66,10 @@ export function planJoin(group: PlannedGroup, join: KafkaJoin): KafkaGroupOutcom
 /** The sync of the group leader stores the assignments, and makes the group stable. */
 export function planSync(group: PlannedGroup, sync: KafkaSync): KafkaGroupOutcome | Refused {
   const error = checkClaim(group, sync);
-  if (error !== 'NONE') return outcomeOf(error);
+  if (error !== 'NONE' || group.type === 'consumer') return outcomeOf(error);
   const { state, leader, protocol, protocolType } = group.row;
+  // After a `consumer` group has become classic, its members have not agreed on a protocol yet.
+  if (leader === '') return outcomeOf('REBALANCE_IN_PROGRESS');
   const isOther = (sync.protocolType ?? protocolType) !== protocolType;
   if (isOther || (sync.protocol ?? protocol) !== protocol) {
     return outcomeOf('INCONSISTENT_GROUP_PROTOCOL');
@@ -92,9 +96,11 @@ export function planSync(group: PlannedGroup, sync: KafkaSync): KafkaGroupOutcom
   return outcomeOf('NONE');
 }
 
-/** A heartbeat has no effect: it only moves the end of the session in the leader's memory. */
+/** In a classic group, a heartbeat has no effect: it only moves the end of the session in the leader's memory. */
 export function planHeartbeat(group: PlannedGroup, claim: KafkaMemberClaim): KafkaGroupOutcome {
   const error = checkClaim(group, claim);
+  if (error === 'NONE' && group.type === 'consumer')
+    return outcomeOf(planMixedHeartbeat(group, group.membersById.get(claim.memberId)!));
   const mustJoin = error === 'NONE' && group.row.state === 'PreparingRebalance';
   return outcomeOf(mustJoin ? 'REBALANCE_IN_PROGRESS' : error);
 }
@@ -115,15 +121,14 @@ export function planLeave(
     group.removeMember(member);
     return 'NONE';
   });
-  if (itemErrors.includes('NONE')) group.rebalance();
+  if (itemErrors.includes('NONE')) regroup(group);
   return outcomeOf('NONE', { itemErrors });
 }
 
 /** Checks that a request comes from a member of the current generation, and restarts its session if so. */
 export function checkClaim(group: PlannedGroup, claim: KafkaMemberClaim): KafkaGroupError {
-  const member = group.identify(claim);
+  const member = group.claimant(claim);
   if (typeof member === 'string') return member;
-  if (claim.generation !== group.wireGeneration) return 'ILLEGAL_GENERATION';
   group.heard(member);
   return 'NONE';
 }
@@ -158,12 +163,11 @@ function admit(group: PlannedGroup, join: KafkaJoin): Joining | KafkaGroupError 
     subscriptionBytes: subscription.length,
   };
   const isOtherType = others.length > 0 && join.protocolType !== group.row.protocolType;
-  if (isOtherType || chooseProtocol([member, ...others]) === undefined) {
+  if (isOtherType || chooseProtocol([member, ...others.filter(isClassic)]) === undefined) {
     return 'INCONSISTENT_GROUP_PROTOCOL';
   }
   const joining = { member, subscription, old, others };
-  const tooMany = old === undefined ? group.refuseAnother(ROW.MEMBER) : undefined;
-  return tooMany ?? refuseSize(group, joining) ?? joining;
+  return refuseMember(group, joining) ?? joining;
 }
 
 function checkJoin(join: KafkaJoin): KafkaGroupError | Refused | undefined {
@@ -181,21 +185,6 @@ function checkJoin(join: KafkaJoin): KafkaGroupError | Refused | undefined {
   if ([...names, ...protocols.map((it) => it.name)].every(isStorableName)) return undefined;
   return beyondLimit(
     `an instance id, a client id and the name of a protocol may have ${nameBytesMax} bytes, and no NUL`,
-  );
-}
-
-function refuseSize(group: PlannedGroup, { member, old, others }: Joining): Refused | undefined {
-  const bytes = others.reduce((sum, it) => sum + it.subscriptionBytes, member.subscriptionBytes);
-  if (bytes > groupBytesMax) return tooLarge('subscriptions');
-  const sizeOf = (it: Member): number =>
-    encodeRow({ ...it, joinedFor: 0 }).length + it.subscriptionBytes;
-  const keyBytes = old === undefined ? 2 * group.key(ROW.MEMBER, member.id).length : 0;
-  return group.refuseGrowth(keyBytes + sizeOf(member) - (old === undefined ? 0 : sizeOf(old)));
-}
-
-function tooLarge(what: string): Refused {
-  return beyondLimit(
-    `the ${what} of a Kafka group may take ${groupBytesMax} bytes: use fewer members or topics`,
   );
 }
 
@@ -219,13 +208,4 @@ function keepsGeneration(
     equalBytes(stored, 0, subscription, 0, stored.length);
   // The group leader rejoins to assign anew, for example when a topic has more partitions.
   return isUnchanged && (state === 'CompletingRebalance' || old.id !== leader);
-}
-
-function store(group: PlannedGroup, { member, subscription, old }: Joining): void {
-  if (old !== undefined && old.id !== member.id) {
-    group.removeMember(old);
-    if (group.row.leader === old.id) group.row = { ...group.row, leader: member.id };
-  }
-  group.put(group.key(ROW.SUBSCRIPTION, member.id), subscription);
-  group.put(group.key(ROW.MEMBER, member.id), encodeRow(member));
 }

@@ -2,7 +2,11 @@
 
 import type { Refused } from '@queen-ts/protocol';
 import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
-import type { KafkaGroupError, KafkaGroupOutcome } from '@queen-ts/protocol/internal';
+import type {
+  KafkaGroupError,
+  KafkaGroupOutcome,
+  KafkaOwnershipRow,
+} from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 import { WORK } from '../../state/work.ts';
@@ -123,13 +127,27 @@ export class PlannedGroup extends StoredGroup {
     this.state.feature(KafkaGroups).sessions.set(this.key(ROW.MEMBER, id), NO_BYTES, endUs);
   }
 
+  /** When a member is removed unless it has given up its partitions; Infinity if it has none to give up. */
+  revocationEndUs({ id }: Member): number {
+    return this.table.get(this.key(ROW.OWNERSHIP, id))?.deadlineUs ?? Infinity;
+  }
+
+  /** Writes what a member owns. */
+  own(member: Member, row: KafkaOwnershipRow, endUs = this.revocationEndUs(member)): void {
+    this.put(
+      this.key(ROW.OWNERSHIP, member.id),
+      encodeRow(row),
+      endUs === Infinity ? undefined : endUs,
+    );
+  }
+
   /** Removes a member's rows. The caller must rebalance the group. */
   removeMember({ id }: Member): void {
-    for (const kind of [ROW.MEMBER, ROW.SUBSCRIPTION, ROW.ASSIGNMENT])
+    for (const kind of [ROW.MEMBER, ROW.SUBSCRIPTION, ROW.ASSIGNMENT, ROW.OWNERSHIP])
       this.remove(this.key(kind, id));
   }
 
-  /** Starts a rebalance unless one is being prepared, and completes it if every member has joined. */
+  /** Starts a classic rebalance unless one is being prepared, and completes it if every member has joined. */
   rebalance(): void {
     const { nowUs } = this.state;
     const { state, sessionsFromUs } = this.row;
@@ -168,6 +186,7 @@ export class PlannedGroup extends StoredGroup {
     const { nowUs } = this.state;
     const members: Member[] = [];
     for (const member of all) {
+      this.remove(this.key(ROW.OWNERSHIP, member.id));
       if (this.hasJoined(member) || member.instanceId !== undefined) members.push(member);
       else this.removeMember(member);
     }

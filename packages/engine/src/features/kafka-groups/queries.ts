@@ -2,14 +2,23 @@
 
 import { isGranted } from '@queen-ts/protocol';
 import { KAFKA_GROUP_LIMITS } from '@queen-ts/protocol/internal';
-import type { KafkaCommitRow, KafkaGroupError, KafkaGroupRow } from '@queen-ts/protocol/internal';
+import type {
+  KafkaCommitRow,
+  KafkaGroupError,
+  KafkaGroupRow,
+  KafkaMemberClaim,
+} from '@queen-ts/protocol/internal';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { hasStagedOffset } from '../kafka-transactions/queries.ts';
+import { classicBytes } from './classic-bytes.ts';
 import { topicOf } from './commits.ts';
-import { KafkaGroups, ROW } from './state.ts';
+import { byTopic } from './partitions.ts';
+import type { TopicLanes } from './partitions.ts';
+import { isClassic, KafkaGroups, ROW } from './state.ts';
+import type { Member } from './state.ts';
 import { isGroupName, StoredGroup, UNITS_PER_WORK } from './stored-group.ts';
 
 /** A group without its members and commits. */
@@ -19,7 +28,16 @@ export interface KafkaGroupView extends Pick<
 > {
   readonly tenant: string;
   readonly group: string;
+  readonly type: StoredGroup['type'];
   readonly memberCount: number;
+}
+
+/** A group with its members. */
+export interface KafkaGroupDetail extends KafkaGroupView {
+  /** The generation as clients see it, and the one that the targets of a `consumer` group are for. */
+  readonly epoch: number;
+  readonly assignmentEpoch: number;
+  readonly members: readonly KafkaMemberView[];
 }
 
 export interface KafkaMemberView {
@@ -27,9 +45,19 @@ export interface KafkaMemberView {
   readonly instanceId: string | undefined;
   readonly clientId: string;
   readonly clientHost: string;
-  /** Both are absent unless the group is stable. */
+  /** Both are absent while a classic group rebalances. */
   readonly metadata: Uint8Array | undefined;
   readonly assignment: Uint8Array | undefined;
+  /** Set in a `consumer` group. */
+  readonly consumer?: {
+    readonly isClassic: boolean;
+    readonly epoch: number;
+    readonly rackId: string | undefined;
+    readonly names: readonly string[];
+    readonly pattern: string | undefined;
+    readonly assigned: readonly TopicLanes[];
+    readonly target: readonly TopicLanes[];
+  };
 }
 
 /** The commit for one partition, if there is one. */
@@ -72,11 +100,11 @@ export type KafkaGroupLag = KafkaGroupView & Pick<KafkaLag, 'topics'>;
 export function* readKafkaGroup(
   view: EngineView,
   name: string,
-): Read<(KafkaGroupView & { readonly members: readonly KafkaMemberView[] }) | KafkaGroupError> {
+): Read<KafkaGroupDetail | KafkaGroupError> {
   if (!isGroupName(name)) return 'INVALID_GROUP_ID';
   const group = new StoredGroup(view.state, view.scope.tenant, name);
   const isVisible = group.isGranted(view.scope.grants);
-  const isStable = group.row.state === 'Stable';
+  const isStable = group.type === 'classic' && group.row.state === 'Stable';
   const members = (isVisible ? group.sortedMembers() : []).map((member) => ({
     memberId: member.id,
     instanceId: member.instanceId,
@@ -84,11 +112,48 @@ export function* readKafkaGroup(
     clientHost: member.clientHost,
     metadata: isStable ? group.metadata(member) : undefined,
     assignment: isStable ? group.assignment(member) : undefined,
+    ...(group.type === 'consumer' && consumerViewOf(group, member)),
   }));
-  const shown = { ...viewOf(group), members };
+  const epoch = group.wireGeneration;
+  const assignmentEpoch = members.length === 0 ? epoch : (group.row.assignmentEpoch ?? epoch);
+  const shown = { ...viewOf(group), epoch, assignmentEpoch, members };
   yield* spend(view, group);
   if (!isVisible) return 'GROUP_AUTHORIZATION_FAILED';
   return group.exists ? shown : 'GROUP_ID_NOT_FOUND';
+}
+
+function consumerViewOf(
+  group: StoredGroup,
+  member: Member,
+): Pick<KafkaMemberView, 'metadata' | 'assignment' | 'consumer'> {
+  const { topics = [], names = topics, pattern, rackId } = group.subscription(member);
+  const row = group.ownership(member);
+  const [assigned, target] = [byTopic(group.state, row.assigned), byTopic(group.state, row.target)];
+  return {
+    metadata: classicBytes(topics.map((name) => ({ name }))),
+    assignment: classicBytes(assigned),
+    consumer: {
+      isClassic: isClassic(member),
+      epoch: row.epoch,
+      rackId,
+      names,
+      pattern: pattern?.text,
+      assigned,
+      target,
+    },
+  };
+}
+
+/** Why a member of a `consumer` group may not read its commits, if so. */
+export function checkKafkaReader(
+  view: EngineView,
+  name: string,
+  claim: KafkaMemberClaim,
+): KafkaGroupError | undefined {
+  if (!isGroupName(name)) return 'INVALID_GROUP_ID';
+  const group = new StoredGroup(view.state, view.scope.tenant, name);
+  const member = group.type === 'consumer' ? group.claimant(claim) : undefined;
+  return typeof member === 'string' ? member : undefined;
 }
 
 /** All groups of the caller, by name. */
@@ -179,7 +244,8 @@ export function* readKafkaGroupTotals(
     ...view.state.feature(KafkaGroups).counts[ROW.GROUP].byTenant.keys(),
   ].sort()) {
     for (const group of groupsOf(view, tenant, '')) {
-      counts.set(group.row.state, (counts.get(group.row.state) ?? 0) + 1);
+      const state = stateOf(group);
+      counts.set(state, (counts.get(state) ?? 0) + 1);
       if (seriesLeft > 0) {
         const topics = topicsOf(group).slice(0, seriesLeft);
         seriesLeft -= Math.max(1, topics.length);
@@ -204,10 +270,29 @@ function* groupsOf(view: EngineView, tenant: string, after: string): Generator<S
 }
 
 function viewOf(group: StoredGroup): KafkaGroupView {
-  const { state, generation, protocolType, protocol } = group.row;
+  const { generation, protocolType, protocol } = group.row;
   const memberCount = group.membersById.size;
-  const { tenant, name } = group;
-  return { tenant, group: name, state, generation, protocolType, protocol, memberCount };
+  const { tenant, name, type } = group;
+  return {
+    tenant,
+    group: name,
+    type,
+    state: stateOf(group),
+    generation,
+    protocolType,
+    protocol,
+    memberCount,
+  };
+}
+
+/** A `consumer` group prepares a rebalance until it has targets, and completes it until all members have theirs. */
+function stateOf(group: StoredGroup): KafkaGroupRow['state'] {
+  const { state, assignmentEpoch } = group.row;
+  if (group.type === 'classic' || state === 'Empty') return state;
+  if (assignmentEpoch !== group.wireGeneration) return 'PreparingRebalance';
+  return group.members().every((it) => group.isSettled(group.ownership(it)))
+    ? 'Stable'
+    : 'CompletingRebalance';
 }
 
 function topicsOf(group: StoredGroup): QueueState[] {

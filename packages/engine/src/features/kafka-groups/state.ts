@@ -1,7 +1,7 @@
 // The Kafka groups of all tenants, in one ordered table. The part of a key after the tenant says what a row is:
 //
 //   g, group               its state; the deadline ends a rebalance, or removes the empty group
-//   m / s / a, group, id   a member, its subscription and its assignment
+//   m/s/a/o, group, id     a member, its subscription, and its classic assignment or the partitions that it owns
 //   c, queue, lane, group  a commit; `i, group, queue, lane` indexes it, and `d, queue` marks it for removal
 
 import { ByteReader, ByteWriter } from '@queen-ts/base';
@@ -23,6 +23,7 @@ export const ROW = {
   MEMBER: 'm',
   SUBSCRIPTION: 's',
   ASSIGNMENT: 'a',
+  OWNERSHIP: 'o',
   COMMIT: 'c',
   COMMIT_INDEX: 'i',
   DELETED_QUEUE: 'd',
@@ -33,6 +34,11 @@ export const NO_BYTES = new Uint8Array(0);
 /** A member with its id. */
 export interface Member extends KafkaMemberRow {
   readonly id: string;
+}
+
+/** Whether a member joined with JoinGroup. */
+export function isClassic({ protocols }: Member): boolean {
+  return protocols.length > 0;
 }
 
 const NO_MEMBERS: ReadonlyMap<string, Member> = new Map();

@@ -7,14 +7,17 @@ import type {
   KafkaCommitRow,
   KafkaGroupError,
   KafkaGroupRow,
+  KafkaMemberClaim,
   KafkaMemberName,
+  KafkaOwnershipRow,
   KafkaSubscriptionRow,
 } from '@queen-ts/protocol/internal';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import type { OrderedTable } from '../../tables/ordered-table.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
-import { decodeRow, KafkaGroups, keyPart, NO_BYTES, numberIn, ROW } from './state.ts';
+import { isSameList } from './partitions.ts';
+import { decodeRow, isClassic, KafkaGroups, keyPart, NO_BYTES, numberIn, ROW } from './state.ts';
 import type { Member } from './state.ts';
 
 /** How long the commits of an empty group are kept, unless a commit asks for another time. */
@@ -94,6 +97,11 @@ export class StoredGroup {
     return ((this.row.generation - 1) % GENERATION_MAX) + 1;
   }
 
+  /** In a `consumer` group the coordinator assigns the partitions, and in a classic group a member does. */
+  get type(): 'classic' | 'consumer' {
+    return this.row.assignmentEpoch === undefined ? 'classic' : 'consumer';
+  }
+
   /** By id. */
   get membersById(): ReadonlyMap<string, Member> {
     return this.state.feature(KafkaGroups).membersOf(this.tenant, this.name);
@@ -121,6 +129,13 @@ export class StoredGroup {
     return isTaken ? 'FENCED_INSTANCE_ID' : 'UNKNOWN_MEMBER_ID';
   }
 
+  /** The member that a request names, if the request has its generation or epoch. */
+  claimant(claim: KafkaMemberClaim): Member | KafkaGroupError {
+    const member = this.identify(claim);
+    if (typeof member === 'string' || this.isCurrent(member.id, claim.generation)) return member;
+    return isClassic(member) ? 'ILLEGAL_GENERATION' : 'STALE_MEMBER_EPOCH';
+  }
+
   /** Whether a member has joined the rebalance that is being prepared. */
   hasJoined(member: Member): boolean {
     return member.joinedFor > this.row.generation;
@@ -128,6 +143,35 @@ export class StoredGroup {
 
   subscription({ id }: Member): KafkaSubscriptionRow {
     return decodeRow<'s'>(this.#value(this.key(ROW.SUBSCRIPTION, id))!);
+  }
+
+  /** Every member of a `consumer` group has this row. */
+  ownership({ id }: Member): KafkaOwnershipRow {
+    return decodeRow<'o'>(this.#value(this.key(ROW.OWNERSHIP, id))!);
+  }
+
+  /** Whether a member has exactly its target, and the epoch of that. */
+  isSettled({ epoch, assigned, revoking, target }: KafkaOwnershipRow): boolean {
+    return (
+      epoch === this.row.assignmentEpoch && revoking.length === 0 && isSameList(assigned, target)
+    );
+  }
+
+  /** Whether a member may speak for a generation or epoch. Its epoch lasts through the rebalance that makes its group classic. */
+  isCurrent(memberId: string, generation: number): boolean {
+    if (this.type === 'classic' && generation === this.wireGeneration)
+      return this.membersById.has(memberId);
+    const value = this.#value(this.key(ROW.OWNERSHIP, memberId));
+    return value !== undefined && generation > 0 && decodeRow<'o'>(value).epoch === generation;
+  }
+
+  /** The tenant's topics among these names. */
+  topicsNamed(names: readonly string[]): QueueState[] {
+    const queues = this.state.tenants.queuesOf(this.tenant);
+    this.work += names.length * MEMBER_WORK;
+    return names
+      .map((name) => queues.get(name))
+      .filter((it): it is QueueState => it !== undefined && it.laneCount > 0);
   }
 
   /** What a member sent for the protocol of the generation. */

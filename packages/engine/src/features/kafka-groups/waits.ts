@@ -4,6 +4,8 @@
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { KafkaGroupError, KafkaMemberClaim } from '@queen-ts/protocol/internal';
 import type { EngineView } from '../../state/view.ts';
+import { classicBytes } from './classic-bytes.ts';
+import { byTopic } from './partitions.ts';
 import { KafkaGroups, ROW } from './state.ts';
 import { StoredGroup, UNITS_PER_WORK } from './stored-group.ts';
 
@@ -47,6 +49,15 @@ export function joinedGeneration(
   const member = group.identify(waiting);
   if (typeof member === 'string') return member;
   const { generation, protocolType, protocol, leader } = group.row;
+  if (group.type === 'consumer') {
+    return {
+      generation: group.ownership(member).epoch,
+      protocolType,
+      protocol: member.protocols[0] ?? '',
+      leader,
+      members: [],
+    };
+  }
   if (generation < waiting.generation) return undefined;
   const members = (member.id === leader ? group.sortedMembers() : []).flatMap((it) => {
     const metadata = group.metadata(it);
@@ -65,6 +76,15 @@ export function syncedAssignment(
   const member = group.identify(waiting);
   if (typeof member === 'string') return member;
   const { state, protocolType, protocol } = group.row;
+  if (group.type === 'consumer') {
+    const { epoch, assigned } = group.ownership(member);
+    if (epoch !== waiting.generation) return 'REBALANCE_IN_PROGRESS';
+    return {
+      protocolType,
+      protocol: member.protocols[0] ?? '',
+      assignment: classicBytes(byTopic(view.state, assigned)),
+    };
+  }
   if (group.wireGeneration !== waiting.generation) return 'REBALANCE_IN_PROGRESS';
   if (state === 'CompletingRebalance') return undefined;
   if (state !== 'Stable') {

@@ -68,5 +68,7 @@ function checkSender(group: PlannedGroup, command: KafkaTransactionOffsets): Kaf
   if (command.generation < 0 && command.memberId === '') {
     return group.isGranted(group.context.scope.grants) ? 'NONE' : 'GROUP_AUTHORIZATION_FAILED';
   }
-  return group.exists ? checkClaim(group, command) : 'ILLEGAL_GENERATION';
+  const error = group.exists ? checkClaim(group, command) : 'ILLEGAL_GENERATION';
+  // Producers know only the classic error.
+  return error === 'STALE_MEMBER_EPOCH' ? 'ILLEGAL_GENERATION' : error;
 }

@@ -50,7 +50,7 @@ export function* awaitsTransaction(view: EngineView, queue: number, lane: number
     const { member, state: phase } = transactions.get(scope.tenant, splitTableKey(key, 4)[4]!)!;
     if (isChangelog && phase === 'open' && member !== undefined) {
       const group = new StoredGroup(state, scope.tenant, member.group);
-      awaits = group.wireGeneration !== member.generation || !group.membersById.has(member.id);
+      awaits = !group.isCurrent(member.id, member.generation);
     } else awaits = phase === 'committing';
     return !awaits;
   });

@@ -23,7 +23,7 @@ export function applyQueuePut(state: State, effect: QueuePutEffect): void {
       state.labels.remove(known);
     }
     state.idMemory.remove(known.rememberUs);
-    known.options = effect.options;
+    state.tenants.setOptions(known, effect.options);
     state.idMemory.add(known.rememberUs);
     if (isRelabelled) state.labels.add(known);
     state.deadLetterExpiry.schedule(known);

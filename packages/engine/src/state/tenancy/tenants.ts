@@ -11,6 +11,7 @@ interface Tenant {
   /** The tenant's queues keep both totals up to date. */
   storedBytes: number;
   handouts: number;
+  topicsMark: number;
 }
 
 /**
@@ -19,7 +20,7 @@ interface Tenant {
 export class Tenants {
   readonly #defaultQueues = new Map<string, QueueState>();
   readonly #byTenant = new Map<string, Tenant>([
-    [DEFAULT_TENANT, { queues: this.#defaultQueues, storedBytes: 0, handouts: 0 }],
+    [DEFAULT_TENANT, { queues: this.#defaultQueues, storedBytes: 0, handouts: 0, topicsMark: 0 }],
   ]);
   #queueCount = 0;
 
@@ -39,6 +40,18 @@ export class Tenants {
     return this.#byTenant.get(tenant)?.storedBytes ?? 0;
   }
 
+  /** A hash of which queues of a tenant are topics. */
+  topicsMarkOf(tenant: string): number {
+    return this.#byTenant.get(tenant)?.topicsMark ?? 0;
+  }
+
+  /** Replaces the options of a queue, which may make it a topic or end that. */
+  setOptions(queue: QueueState, options: QueueState['options']): void {
+    this.#toggleTopic(queue);
+    queue.options = options;
+    this.#toggleTopic(queue);
+  }
+
   /** The default tenant, and every other one that has a queue. */
   names(): Iterable<string> {
     return this.#byTenant.keys();
@@ -50,11 +63,13 @@ export class Tenants {
       queues: new Map(),
       storedBytes: 0,
       handouts: 0,
+      topicsMark: 0,
     };
     this.#byTenant.set(queue.tenant, tenant);
     tenant.queues.set(queue.key, queue);
     tenant.storedBytes += queue.objectBytes;
     queue.tenantUsage = tenant;
+    this.#toggleTopic(queue);
     this.#queueCount += 1;
   }
 
@@ -65,8 +80,16 @@ export class Tenants {
     tenant.storedBytes -= queue.messageBytes + queue.deadLetterBytes + queue.objectBytes;
     for (const group of queue.groups) tenant.handouts -= group.handouts;
     queue.tenantUsage = undefined;
+    this.#toggleTopic(queue);
     queues.delete(queue.key);
     if (queues.size === 0 && queues !== this.#defaultQueues) this.#byTenant.delete(queue.tenant);
     this.#queueCount -= 1;
+  }
+
+  #toggleTopic({ tenant, number, laneCount }: QueueState): void {
+    const known = laneCount > 0 ? this.#byTenant.get(tenant) : undefined;
+    if (known === undefined) return;
+    const mixed = Math.imul(number + 1, 0x9e3779b1);
+    known.topicsMark ^= Math.imul(mixed ^ (mixed >>> 15), 0x85ebca6b);
   }
 }

@@ -6,11 +6,13 @@ import {
   BOOL,
   BYTES,
   field,
+  INT8,
   INT16,
   INT32,
   nullable,
   STRING,
   struct,
+  UUID,
 } from '../schema.ts';
 
 export const JOIN_GROUP = api({
@@ -183,5 +185,88 @@ export const DELETE_GROUPS = api({
   response: struct({
     throttleTimeMs: INT32,
     results: array(struct({ groupId: STRING, errorCode: INT16 })),
+  }),
+});
+
+export const CONSUMER_GROUP_HEARTBEAT = api({
+  key: 68,
+  name: 'ConsumerGroupHeartbeat',
+  versionMin: 0,
+  versionMax: 1,
+  flexibleFrom: 0,
+  request: struct({
+    groupId: STRING,
+    memberId: STRING,
+    memberEpoch: INT32,
+    instanceId: field(nullable(STRING), { default: null }),
+    rackId: field(nullable(STRING), { default: null }),
+    rebalanceTimeoutMs: field(INT32, { default: -1 }),
+    subscribedTopicNames: field(nullable(array(STRING)), { default: null }),
+    subscribedTopicRegex: field(nullable(STRING), { from: 1, default: null }),
+    serverAssignor: field(nullable(STRING), { default: null }),
+    topicPartitions: field(nullable(array(struct({ topicId: UUID, partitions: array(INT32) }))), {
+      default: null,
+    }),
+  }),
+  response: struct({
+    throttleTimeMs: INT32,
+    errorCode: INT16,
+    errorMessage: field(nullable(STRING), { default: null }),
+    memberId: field(nullable(STRING), { default: null }),
+    memberEpoch: INT32,
+    heartbeatIntervalMs: INT32,
+    assignment: field(
+      nullable(
+        struct({ topicPartitions: array(struct({ topicId: UUID, partitions: array(INT32) })) }),
+      ),
+      { default: null },
+    ),
+  }),
+});
+
+export const CONSUMER_GROUP_DESCRIBE = api({
+  key: 69,
+  name: 'ConsumerGroupDescribe',
+  versionMin: 0,
+  versionMax: 1,
+  flexibleFrom: 0,
+  request: struct({ groupIds: array(STRING), includeAuthorizedOperations: BOOL }),
+  response: struct({
+    throttleTimeMs: INT32,
+    groups: array(
+      struct({
+        errorCode: INT16,
+        errorMessage: field(nullable(STRING), { default: null }),
+        groupId: STRING,
+        groupState: STRING,
+        groupEpoch: INT32,
+        assignmentEpoch: INT32,
+        assignorName: STRING,
+        members: array(
+          struct({
+            memberId: STRING,
+            instanceId: field(nullable(STRING), { default: null }),
+            rackId: field(nullable(STRING), { default: null }),
+            memberEpoch: INT32,
+            clientId: STRING,
+            clientHost: STRING,
+            subscribedTopicNames: array(STRING),
+            subscribedTopicRegex: field(nullable(STRING), { default: null }),
+            assignment: struct({
+              topicPartitions: array(
+                struct({ topicId: UUID, topicName: STRING, partitions: array(INT32) }),
+              ),
+            }),
+            targetAssignment: struct({
+              topicPartitions: array(
+                struct({ topicId: UUID, topicName: STRING, partitions: array(INT32) }),
+              ),
+            }),
+            memberType: field(INT8, { from: 1, default: -1 }),
+          }),
+        ),
+        authorizedOperations: field(INT32, { default: -2147483648 }),
+      }),
+    ),
   }),
 });

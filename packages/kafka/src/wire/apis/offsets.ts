@@ -17,7 +17,7 @@ export const OFFSET_COMMIT = api({
   key: 8,
   name: 'OffsetCommit',
   versionMin: 2,
-  versionMax: 8,
+  versionMax: 9,
   flexibleFrom: 8,
   request: struct({
     groupId: STRING,
@@ -54,7 +54,7 @@ export const OFFSET_FETCH = api({
   key: 9,
   name: 'OffsetFetch',
   versionMin: 1,
-  versionMax: 8,
+  versionMax: 9,
   flexibleFrom: 6,
   request: struct({
     groupId: field(STRING, { to: 7 }),
@@ -65,6 +65,8 @@ export const OFFSET_FETCH = api({
       array(
         struct({
           groupId: STRING,
+          memberId: field(nullable(STRING), { from: 9, default: null }),
+          memberEpoch: field(INT32, { from: 9, default: -1 }),
           topics: nullable(array(struct({ name: STRING, partitionIndexes: array(INT32) }))),
         }),
       ),

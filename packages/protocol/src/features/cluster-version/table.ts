@@ -75,6 +75,7 @@ export const SINCE_VERSION = {
   generations: 6,
   longSteps: 6,
   jobs: 6,
+  kafkaConsumerProtocol: 6,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

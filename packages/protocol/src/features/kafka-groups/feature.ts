@@ -1,10 +1,11 @@
-// Kafka's classic consumer groups: their commands, outcomes, effects and limits (ADR 0066).
+// Kafka's consumer groups: their commands, outcomes, effects and limits (ADRs 0066 and 0102).
 
 import { field } from '../../records/field.ts';
 import { storedRecord } from '../../records/stored-record.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
 import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
+import type { KafkaAssignor, KafkaPattern } from './rows.ts';
 
 /** All are inclusive. */
 export const KAFKA_GROUP_LIMITS = {
@@ -20,7 +21,7 @@ export const KAFKA_GROUP_LIMITS = {
   /** In the cluster. */
   groupsMax: 100_000,
   membersMax: 100_000,
-  /** Partitions for which one group has a commit. */
+  /** Partitions for which one group has a commit, and those that the coordinator assigns in it. */
   commitsMax: 32_768,
   commitMetadataBytesMax: 4_096,
   /** Members or partitions that one command names. */
@@ -45,6 +46,11 @@ export const KAFKA_GROUP_ERRORS = [
   'GROUP_MAX_SIZE_REACHED',
   'FENCED_INSTANCE_ID',
   'GROUP_SUBSCRIBED_TO_TOPIC',
+  'COORDINATOR_LOAD_IN_PROGRESS',
+  'POLICY_VIOLATION',
+  'FENCED_MEMBER_EPOCH',
+  'UNRELEASED_INSTANCE_ID',
+  'STALE_MEMBER_EPOCH',
 ] as const;
 
 const ERROR = field.oneOf(...KAFKA_GROUP_ERRORS);
@@ -105,11 +111,41 @@ export interface KafkaCommit extends KafkaMemberClaim {
   })[];
 }
 
+/** The epochs with which a member joins, leaves, or leaves to return with the same instance id. */
+export const MEMBER_EPOCH = { JOIN: 0, LEAVE: -1, AWAY: -2 } as const;
+
+const LANES_BY_TOPIC_ID = field.list(field.struct({ id: field.id, lanes: field.list(field.int) }));
+
+/** A heartbeat of the consumer protocol. An optional field is absent if it has not changed. */
+export interface KafkaConsumerHeartbeat
+  extends
+    KafkaMemberName,
+    Pick<KafkaJoin, 'clientId' | 'clientHost' | 'sessionTimeoutMs' | 'membersMax'> {
+  readonly op: 'consumerHeartbeat';
+  readonly epoch: number;
+  readonly rackId?: string | undefined;
+  readonly rebalanceTimeoutMs?: number | undefined;
+  readonly names?: readonly string[] | undefined;
+  readonly pattern?: KafkaPattern | undefined;
+  readonly assignor?: KafkaAssignor | undefined;
+  /** Empty in a join. */
+  readonly owned?: ReturnType<typeof LANES_BY_TOPIC_ID.load> | undefined;
+}
+
+/** The port sends this when a member's pattern matches other topics than before. */
+export interface KafkaMatches {
+  readonly op: 'matches';
+  readonly memberId: string;
+  readonly pattern: KafkaPattern;
+}
+
 /** What a client asks of its group. */
 export type KafkaGroupOperation =
   | KafkaJoin
   | KafkaSync
   | KafkaCommit
+  | KafkaConsumerHeartbeat
+  | KafkaMatches
   | (KafkaMemberClaim & { readonly op: 'heartbeat' })
   | { readonly op: 'leave'; readonly members: readonly KafkaMemberName[] }
   | { readonly op: 'deleteCommits'; readonly partitions: readonly KafkaPartition[] }
@@ -120,17 +156,28 @@ export type KafkaGroupCommand = KafkaGroupOperation & {
   readonly group: string;
 };
 
-const OUTCOME = storedRecord('kafkaGroup', {
-  error: ERROR,
-  /** One for each member or partition of the command, unless `error` is set. */
-  itemErrors: field.list(ERROR),
-  /** The generation that a join gets. It may not have begun yet. */
-  generation: field.uint,
-  /** The member id that a static member replaced without a rebalance. */
-  replaced: field.optional(field.text),
-  /** Set while a deletion has more steps. */
-  next: field.optional(field.boolean),
-});
+const OUTCOME = storedRecord(
+  'kafkaGroup',
+  {
+    error: ERROR,
+    /** One for each member or partition of the command, unless `error` is set. */
+    itemErrors: field.list(ERROR),
+    /** The generation that a join gets. It may not have begun yet. With the consumer protocol, the member's epoch. */
+    generation: field.uint,
+    /** The member id that a static member replaced without a rebalance. */
+    replaced: field.optional(field.text),
+    /** Set while a deletion has more steps. */
+    next: field.optional(field.boolean),
+  },
+  {
+    /** Absent if the member knows it. */
+    assignment: LANES_BY_TOPIC_ID,
+    /** Whether the member will get more partitions soon. */
+    isWaiting: field.boolean,
+    /** The member's pattern, with a number that changes when the tenant gains or loses a topic. */
+    pattern: field.struct({ text: field.text, digest: field.text, topicsMark: field.int }),
+  },
+);
 
 export type KafkaGroupOutcome = RecordOf<typeof OUTCOME>;
 
@@ -140,7 +187,10 @@ const COMMAND: FeatureCommandTraits<KafkaGroupCommand, KafkaGroupOutcome> = {
   // Consumers free space, so they go on while pushes fill the `store` queue or a disk is full.
   priority: 'settle',
   growsDisk: false,
-  clusterVersion: SINCE_VERSION.kafka,
+  clusterVersion: ({ op }) =>
+    op === 'consumerHeartbeat' || op === 'matches'
+      ? SINCE_VERSION.kafkaConsumerProtocol
+      : SINCE_VERSION.kafka,
   // The planner reports a missing grant for each partition, as Kafka does.
   namedQueues: () => [],
   payloadBytes: payloadBytesOf,
@@ -149,6 +199,14 @@ const COMMAND: FeatureCommandTraits<KafkaGroupCommand, KafkaGroupOutcome> = {
 };
 
 function payloadBytesOf(command: KafkaGroupCommand): number {
+  if (command.op === 'matches') return sum(command.pattern.topics, (it) => it.length);
+  if (command.op === 'consumerHeartbeat') {
+    const { names = [], pattern, owned = [] } = command;
+    return (
+      sum(names.concat(pattern?.topics ?? []), (it) => it.length) +
+      sum(owned, (it) => 16 + 4 * it.lanes.length)
+    );
+  }
   if (command.op === 'join') {
     return (
       sum(command.protocols, (it) => it.name.length + it.metadata.length) +

@@ -68,7 +68,7 @@ function* readDetail(view: EngineView, name: string): Read<object | undefined> {
 }
 
 function rowOf(view: KafkaGroupLag): object {
-  const { group, state, generation, protocolType, protocol, memberCount, topics } = view;
+  const { group, type, state, generation, protocolType, protocol, memberCount, topics } = view;
   const lag = topics.reduce((sum, topic) => sum + topic.lag, 0);
-  return { group, state, generation, protocolType, protocol, memberCount, lag, topics };
+  return { group, type, state, generation, protocolType, protocol, memberCount, lag, topics };
 }

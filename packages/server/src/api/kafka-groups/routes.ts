@@ -16,6 +16,7 @@ const READ = {
 
 const ROW = {
   group: 'billing',
+  type: 'classic',
   state: 'Stable',
   generation: 3,
   protocolType: 'consumer',

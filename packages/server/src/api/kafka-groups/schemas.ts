@@ -14,6 +14,12 @@ const Topic = z.object({
 const KafkaGroupRow = z
   .object({
     group: z.string(),
+    type: z
+      .enum(['classic', 'consumer'])
+      .optional()
+      .describe(
+        '`consumer` once a member has `group.protocol=consumer`. Brokers up to 0.4.0 omit it.',
+      ),
     state: z.enum(['Empty', 'PreparingRebalance', 'CompletingRebalance', 'Stable']),
     generation: Count,
     protocolType: z.string().describe('`consumer` for consumers; empty if it only stores commits.'),
@@ -41,7 +47,10 @@ export const KafkaGroupDetail = KafkaGroupRow.extend({
       offset: Count.nullable().describe('The commit; null without one.'),
       endOffset: Count,
       lag: Count.nullable(),
-      memberId: z.string().nullable().describe('Its owner, while the group is stable.'),
+      memberId: z
+        .string()
+        .nullable()
+        .describe('Its owner; null while it moves, or while a classic group rebalances.'),
     }),
   ),
   truncated: z.boolean().describe('Whether `partitions` was cut at 32,768.'),

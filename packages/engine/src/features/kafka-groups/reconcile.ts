@@ -1,0 +1,78 @@
+// Moves one member of a `consumer` group towards its target. It first gives up what it must. Only then does it
+// get the new epoch, and those partitions of its target that no other member holds.
+
+import type { KafkaOwnershipRow } from '@queen-ts/protocol/internal';
+import { isSameList, queueIn, without } from './partitions.ts';
+import type { PlannedGroup } from './planned-group.ts';
+import type { Member } from './state.ts';
+
+/** The row of a new member. */
+export const NO_OWNERSHIP: KafkaOwnershipRow = {
+  kind: 'o',
+  epoch: 0,
+  previousEpoch: 0,
+  assigned: [],
+  revoking: [],
+  isAcknowledged: false,
+  target: [],
+  holders: [],
+  topicsHash: 0,
+  isOverLimit: false,
+};
+
+/** What a member says about itself. */
+interface Report {
+  readonly epoch: number;
+  /** Sorted; undefined if it did not say. */
+  readonly owned: readonly number[] | undefined;
+}
+
+/** Stores and returns the member's next state. It has its rebalance timeout to give up partitions. */
+export function reconcile(group: PlannedGroup, member: Member, report: Report): KafkaOwnershipRow {
+  const old = group.ownership(member);
+  const { owned } = report;
+  if (owned === undefined && group.isSettled(old)) return old;
+  const mayOwn = (partitions: readonly number[]): boolean => {
+    const live = partitions.filter((it) => queueIn(group.state, it) !== undefined);
+    return without(live, owned ?? live).length < live.length;
+  };
+  if (mayOwn(old.revoking)) return old;
+  const revoking = without(old.assigned, old.target);
+  if (mayOwn(revoking)) {
+    const row = {
+      ...old,
+      assigned: without(old.assigned, revoking),
+      revoking,
+      isAcknowledged: false,
+    };
+    group.own(member, row, group.state.nowUs + member.rebalanceTimeoutMs * 1000);
+    return row;
+  }
+  const assigned = availableTo(group, member, old);
+  const epoch = group.row.assignmentEpoch!;
+  const isSame = isSameList(assigned, old.assigned);
+  const row = {
+    ...old,
+    epoch,
+    previousEpoch: epoch === old.epoch ? old.previousEpoch : report.epoch,
+    assigned,
+    revoking: [],
+    isAcknowledged:
+      isSame && (owned === undefined ? old.isAcknowledged : isSameList(owned, assigned)),
+  };
+  group.own(member, row, Infinity);
+  return row;
+}
+
+/** The part of a member's target that it has, or that no other member holds. */
+export function availableTo(
+  group: PlannedGroup,
+  member: Member,
+  { target, assigned, holders }: KafkaOwnershipRow,
+): readonly number[] {
+  if (isSameList(target, assigned)) return target;
+  const others = holders?.flatMap((id) => group.membersById.get(id) ?? []) ?? group.members();
+  const rows = others.filter(({ id }) => id !== member.id).map((it) => group.ownership(it));
+  const held = rows.flatMap((it) => it.assigned.concat(it.revoking));
+  return without(target, without(held, assigned));
+}
