@@ -3,6 +3,7 @@
 
 import { reservePort } from '@queen-ts/base/testing';
 import { KafkaConnection } from '../kafka/connection.ts';
+import { idleTurn, JOIN_TIME, joinTurn } from '../kafka/groups.ts';
 import {
   BATCH,
   entityPushes,
@@ -21,7 +22,7 @@ import { NotInstalled } from '../peers/programs.ts';
 import { cpuMeter } from '../probes/node-use.ts';
 import { threadUse } from '../probes/process-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
-import { atMost } from '../runner/figure.ts';
+import { atLeast, atMost } from '../runner/figure.ts';
 import { closedLoop, prebuiltPushes } from '../runner/loads.ts';
 import type { Step } from '../runner/loads.ts';
 import type { Run, Turn, Turns } from '../runner/run.ts';
@@ -37,6 +38,7 @@ const FETCHED_LANES = 256;
 interface Sizes {
   readonly seconds: number;
   readonly records: number;
+  readonly members: number;
   readonly workers: number;
 }
 
@@ -103,18 +105,26 @@ const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
       run.targetAgainst(plain, CPU, atMost(1.03));
     }
   },
-  tools: (run, { records, workers }) =>
-    ownTurns(run, 0, async (stage) => {
-      try {
-        const kafka = await startKafka(stage, { syncsEveryWrite: true });
-        const queen = await startNode({ stage, workers });
-        const sizes = { lanes: LANES, records };
-        return { queen: toolsTurn(stage, queen, sizes), kafka: toolsTurn(stage, kafka, sizes) };
-      } catch (error) {
-        if (!(error instanceof NotInstalled)) throw error;
-        console.log(`tools: ${error.message}`);
-        return {};
-      }
+  tools: async (run, { records, workers }) => {
+    await run.turns({}, (stage) =>
+      besideKafka({ stage, workers }, async (broker) =>
+        toolsTurn(stage, broker, { lanes: LANES, records }),
+      ),
+    );
+    run.ratio('consumed (msg/s)', ['queen', 'kafka'], atLeast(0.8));
+  },
+  join: async (run, { workers }) => {
+    await run.turns({ isCold: true }, (stage) =>
+      besideKafka({ stage, workers }, (broker) => joinTurn(stage, broker)),
+    );
+    run.ratio(JOIN_TIME, ['queen', 'kafka'], atMost(1));
+  },
+  idle: (run, { members, workers }) =>
+    run.turns({ isCold: true }, async (stage): Promise<Turns> => {
+      if (!stage.isOwnBuild) return {};
+      return {
+        'idle members': await idleTurn(stage, await startNode({ stage, workers }), members),
+      };
     }),
 };
 
@@ -124,9 +134,10 @@ export const benchmark = defineBenchmark({
     only: someOf(Object.keys(PARTS)),
     seconds: whole(3, 'length of a turn'),
     records: whole(500_000, "records of one turn of Kafka's tools", 1000),
+    members: whole(1000, 'members of the idle group, at most 1000'),
     workers: whole(0, 'HTTP workers of each node, and so its Kafka threads', 0),
   },
-  quick: '--seconds=1 --records=1000',
+  quick: '--seconds=1 --records=1000 --members=10',
   measure: async (run, { only, ...sizes }) => {
     for (const part of only) await PARTS[part]!(run, sizes);
   },
@@ -139,6 +150,22 @@ function ownTurns(
   start: (stage: Stage) => Promise<Turns>,
 ): Promise<void> {
   return run.turns({ seconds }, async (stage) => (stage.isOwnBuild ? start(stage) : {}));
+}
+
+/** The same turn for this broker and for Apache Kafka; none without Java. */
+async function besideKafka(
+  setup: Setup,
+  turnOf: (broker: KafkaServer) => Promise<Turn>,
+): Promise<Turns> {
+  if (!setup.stage.isOwnBuild) return {};
+  try {
+    const kafka = await startKafka(setup.stage, { syncsEveryWrite: true });
+    return { queen: await turnOf(await startNode(setup)), kafka: await turnOf(kafka) };
+  } catch (error) {
+    if (!(error instanceof NotInstalled)) throw error;
+    console.log(`Apache Kafka: ${error.message}`);
+    return {};
+  }
 }
 
 async function startNode({ stage, workers }: Setup): Promise<KafkaServer> {

@@ -66,7 +66,11 @@ export function toolsTurn(
 }
 
 /** Apache Kafka lists a new partition before it accepts writes. A producer that starts then can lose its first batch. */
-async function createTopic({ port }: KafkaServer, name: string, lanes: number): Promise<void> {
+export async function createTopic(
+  { port }: KafkaServer,
+  name: string,
+  lanes: number,
+): Promise<void> {
   const connection = new KafkaConnection(port);
   const topic = { name, numPartitions: lanes, replicationFactor: 1 };
   const partitions = times(lanes, (partitionIndex) => ({ partitionIndex, timestamp: -1 }));

@@ -1,6 +1,6 @@
 // Random Kafka requests, built from the layouts of the offered APIs, and random damage to them.
 
-import { APIS, batchOf, requestFrame } from '@queen-ts/kafka/testing';
+import { APIS, batchOf, CONSUMER_GROUP_HEARTBEAT, requestFrame } from '@queen-ts/kafka/testing';
 import type { Api } from '@queen-ts/kafka/testing';
 import { Random } from '../random.ts';
 
@@ -22,6 +22,8 @@ const WORDS = [
 ];
 const ODD_TEXTS = ['\0', '__proto__', 'é\n\u001b', '\ufffd', 'x'.repeat(250), 'x'.repeat(32_767)];
 
+const PATTERN_PARTS = String.raw`a .* [a-c] (b+)+ | ( {999} \pL \Q (?i)`.split(' ');
+
 /** Times and sizes are not among the ordinary numbers, so that few requests wait. */
 const NUMBERS = [0, 0, 0, 1, 1, 2, 3, -1, -1, -2, 6000];
 
@@ -41,10 +43,28 @@ export function caseAt(seed: number, position: number): FuzzCase {
   const random = new Random(seed, position);
   const api = random.pick([...APIS.values()]);
   const version = random.between(api.versionMin, api.versionMax);
-  const body = valueOf(api.request, random) as object;
+  const body = {
+    ...(valueOf(api.request, random) as object),
+    ...(api === CONSUMER_GROUP_HEARTBEAT && validFields(random)),
+  };
   const frame = Buffer.from(requestFrame(api, body, { version, correlationId: position }));
   const isDamaged = random.chance(35);
   return { api, version, frame: isDamaged ? damage(frame, random) : frame, isDamaged };
+}
+
+/** Few random heartbeats would reach the coordinator, so most fields get a value with which a member can join. */
+function validFields(random: Random): object {
+  const pattern = Array.from({ length: random.below(4) }, () => random.pick(PATTERN_PARTS)).join(
+    '',
+  );
+  const fields = {
+    memberEpoch: random.pick([0, 0, 1, 2, -1]),
+    rebalanceTimeoutMs: 100,
+    serverAssignor: random.pick([null, 'range', 'uniform']),
+    subscribedTopicRegex: pattern,
+    topicPartitions: [],
+  };
+  return Object.fromEntries(Object.entries(fields).filter(() => random.chance(90)));
 }
 
 function valueOf(type: WireType, random: Random): unknown {

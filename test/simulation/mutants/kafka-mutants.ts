@@ -1,8 +1,10 @@
 // Planted bugs of Kafka producers and groups.
 
+import { ByteReader, ByteWriter } from '@queen-ts/base';
 import { Engine } from '@queen-ts/engine';
 import { PlanContext } from '@queen-ts/engine/testing';
 import type { Effect } from '@queen-ts/protocol';
+import { KAFKA_ROWS } from '@queen-ts/protocol/internal';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
 
@@ -39,6 +41,21 @@ export const KAFKA_MUTANTS: readonly Mutant[] = [
           return isCommit && outcome.kind === 'kafkaGroup'
             ? { ...outcome, error: 'NONE' }
             : outcome;
+        };
+      }),
+  },
+  {
+    name: 'grant-held-partition',
+    what: 'a member of the consumer protocol gets a partition that another has not given up',
+    install: () =>
+      replaceMethod(PlanContext.prototype, 'emit', (emit) => {
+        return function (this: PlanContext, effect): void {
+          if (effect.kind !== 'kafkaGroupPut' || !Buffer.from(effect.key).includes('\0o\0'))
+            return emit.call(this, effect);
+          const row = { ...KAFKA_ROWS.read(new ByteReader(effect.value)), holders: [] };
+          const writer = new ByteWriter();
+          KAFKA_ROWS.write(writer, row);
+          emit.call(this, { ...effect, value: writer.written() });
         };
       }),
   },

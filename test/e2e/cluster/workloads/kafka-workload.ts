@@ -1,5 +1,5 @@
-// Two idempotent producers write keyed records to a topic. A consumer group of kafkajs reads its lanes,
-// and a worker of the SDK reads its keys.
+// Two idempotent producers write keyed records to a topic. A classic group of kafkajs and a group of the consumer
+// protocol read its lanes, and a worker of the SDK reads its keys.
 
 import { randomBelow } from '@queen-ts/base';
 import type { Rng } from '@queen-ts/base';
@@ -16,6 +16,7 @@ import type { HandledRecord, HeldMessage, NodeContents, PushRecord } from '../hi
 import { Findings } from '../history/verdict.ts';
 import type { Verdict } from '../history/verdict.ts';
 import { createQueue } from './consuming.ts';
+import { KafkaConsumer } from './kafka-consumer.ts';
 import { KafkaProducer, withConnection } from './kafka-producer.ts';
 import type { Keyed } from './kafka-producer.ts';
 import { MemberClient } from './member-client.ts';
@@ -24,6 +25,7 @@ import type { NamedVerdict, Workload, WorkloadContext } from './workload.ts';
 
 const TOPIC = 'chaos-topic';
 const GROUP = 'consumers';
+const NEW_GROUP = 'new-consumers';
 const LANES = [0, 1, 2, 3];
 /** Keys of one producer in one lane. */
 const KEYS = 25;
@@ -48,6 +50,10 @@ export class KafkaWorkload implements Workload {
   /** What each key's partition must hold. */
   readonly #sent = new Map<string, HeldMessage[]>();
   readonly #consumed: HandledRecord[] = [];
+  readonly #newConsumed: HandledRecord[] = [];
+  readonly #newConsumers = ['a', 'b'].map(
+    (id) => new KafkaConsumer(TOPIC, NEW_GROUP, id, this.#newConsumed),
+  );
   readonly #handled: HandledRecord[] = [];
   #worker: Promise<void> | undefined;
   /** The first error with which kafkajs gave up. */
@@ -83,6 +89,7 @@ export class KafkaWorkload implements Workload {
   }
 
   async run(signal: AbortSignal): Promise<void> {
+    for (const [i, it] of this.#newConsumers.entries()) it.start(this.#addresses, 1 + 20 * i);
     this.#worker = recordHandled(this.#queen, TOPIC, this.#handled);
     const producers = this.#writers.map((it) => this.#produce(it, this.#context.rng(), signal));
     await Promise.race([Promise.all(producers), this.#worker]);
@@ -91,12 +98,18 @@ export class KafkaWorkload implements Workload {
   async settle(): Promise<void> {
     await untilConsumed(this.#queen, TOPIC);
     await allowTime(async () => {
-      const { partitions } = await this.#queen.admin.getKafkaGroup(GROUP);
-      const committed = partitions.reduce((sum, { offset }) => sum + (offset ?? 0), 0);
-      this.#lag = this.#writers.reduce((sum, { pushes }) => sum + pushes.length, 0) - committed;
+      const written = this.#writers.reduce((sum, { pushes }) => sum + pushes.length, 0);
+      const lagOf = async (group: string): Promise<number> => {
+        const { partitions } = await this.#queen.admin.getKafkaGroup(group);
+        return partitions.reduce((lag, { offset }) => lag - (offset ?? 0), written);
+      };
+      this.#lag = (await lagOf(GROUP)) || (await lagOf(NEW_GROUP));
       return this.#lag === 0;
     });
-    const closing = [...this.#consumers.map((it) => it.disconnect()), this.#queen.close()];
+    const closing = [
+      ...[...this.#consumers, ...this.#newConsumers].map((it) => it.disconnect()),
+      this.#queen.close(),
+    ];
     await Promise.all([...closing, this.#worker]);
   }
 
@@ -107,6 +120,10 @@ export class KafkaWorkload implements Workload {
       { checker: 'Kafka: lanes', ...checkLog(pushes.flat(), nodes) },
       { checker: 'Kafka: send order', ...checkSendOrder(pushes) },
       { checker: 'Kafka: group', ...checkHandled(this.#consumed, nodes[0]!.partitions) },
+      {
+        checker: 'Kafka: consumer protocol',
+        ...checkHandled(this.#newConsumed, nodes[0]!.partitions),
+      },
       { checker: 'Kafka: commits', ...this.#checkCommits() },
       { checker: 'Kafka: workers', ...checkHandled(this.#handled, this.#sent) },
     ];
@@ -119,6 +136,7 @@ export class KafkaWorkload implements Workload {
 
   #checkCommits(): Verdict {
     const findings = new Findings();
+    for (const { failure } of this.#newConsumers) this.#crash ??= failure;
     findings.expect(this.#crash === undefined, () => `a consumer gave up: ${this.#crash?.stack}`);
     findings.expect(this.#lag === 0, () => `the commits are ${this.#lag} records behind`);
     return findings.verdict({});

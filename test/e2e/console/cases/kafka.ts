@@ -24,7 +24,7 @@ export function kafkaCases(browser: () => Browser): void {
     await member.commit(2);
 
     const page = await visit(browser(), `${node.url}/${at('groups')}`);
-    await expectText(rowsOf(page, 'Kafka groups'), /^billing.* orders Stable 1 3$/);
+    await expectText(rowsOf(page, 'Kafka groups'), /^billing.* orders classic Stable 1 3$/);
     await link(page, 'orders').click();
     await page.getByRole('heading', { name: 'orders' }).waitFor();
     await link(page, hostile('billing')).click();

@@ -28,6 +28,7 @@ const FAULTS = ['leader', 'application', 'both', 'leader', 'application'] as con
 
 const LOOPS: Readonly<Record<string, (id: string) => Command>> = {
   java: (id) => ownClass('Copier', [id]),
+  'java-consumer': (id) => ownClass('Copier', [id, 'consumer']),
   librdkafka: (id) => pythonScript('copier.py', id),
   'franz-go': (id) => [go('copy')[0], ['copy', id]],
   kafkajs: (id) => [process.execPath, [join(import.meta.dirname, 'kafkajs-copier.ts'), id]],

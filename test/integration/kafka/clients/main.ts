@@ -11,6 +11,7 @@ import { compare } from './comparison/compare.ts';
 import { EXACTLY_ONCE } from './exactly-once.ts';
 import { failover } from './failover.ts';
 import { kafkaGoGaps } from './gaps.ts';
+import { groupProtocols } from './group-protocols.ts';
 import { LIBRARIES, tryLibrary } from './libraries.ts';
 import { changeOfSite } from './sites.ts';
 import { streamsSoak } from './streams-soak.ts';
@@ -28,6 +29,7 @@ const CHECKS: Readonly<Record<string, Check>> = {
   connect,
   comparison: compare,
   failover,
+  protocols: groupProtocols,
   sites: changeOfSite,
   ...EXACTLY_ONCE,
   soak: streamsSoak,
@@ -50,7 +52,8 @@ const { names, start } = readToolOptions(
       isApache
         ? NAMES.filter(
             (it) =>
-              !['failover', 'sites', 'soak', 'kafka-go'].includes(it) && !(it in EXACTLY_ONCE),
+              !['failover', 'protocols', 'sites', 'soak', 'kafka-go'].includes(it) &&
+              !(it in EXACTLY_ONCE),
           )
         : NAMES,
       '--only',

@@ -16,6 +16,11 @@ import { signedToken } from '../../../support/signed-token.ts';
 const SECRET = 'a-secret-for-kafka-clients-0123456789';
 const DEFAULT_PARTITIONS = '3';
 
+const SHORT_SESSIONS = {
+  QUEEN_KAFKA_GROUP_HEARTBEAT_INTERVAL_MS: '1000',
+  QUEEN_KAFKA_GROUP_SESSION_TIMEOUT_MS: '15000',
+};
+
 export interface Login {
   readonly mechanism: 'PLAIN' | 'OAUTHBEARER';
   readonly token: string;
@@ -37,7 +42,11 @@ export type StartTarget = (stage: Stage, kind: 'single' | 'cluster' | 'secure') 
 export async function startCluster(stage: Stage): Promise<Target & { cluster: MemberCluster }> {
   const ports = [await reservePort(), await reservePort(), await reservePort()];
   const environmentOf = Object.fromEntries(ports.map((port, i) => [i + 1, kafkaSettings(port)]));
-  const cluster = await MemberCluster.found({ size: ports.length, environmentOf });
+  const cluster = await MemberCluster.found({
+    size: ports.length,
+    environment: SHORT_SESSIONS,
+    environmentOf,
+  });
   stage.defer(() => cluster.dispose());
   stage.nodes.push(...cluster.members.map((id) => cluster.member(id)));
   return { cluster, address: ports.map((port) => `127.0.0.1:${port}`).join() };

@@ -7,6 +7,9 @@ import type { StoredGroup } from './stored-group.ts';
 
 const [INT16, INT32] = [2, 4];
 
+/** Their members need no data besides the partitions, although librdkafka sends some. */
+const STANDARD_ASSIGNORS = new Set(['range', 'roundrobin', 'sticky', 'cooperative-sticky']);
+
 /** The partitions that a joining member keeps, sorted; undefined if its subscription is malformed. */
 export function keptIn(group: StoredGroup, subscription: Uint8Array): number[] | undefined {
   return parsed(subscription, (reader) => {
@@ -25,6 +28,7 @@ export function assignedIn(group: StoredGroup, assignment: Uint8Array): number[]
   return parsed(assignment, (reader) => {
     readInt(reader, INT16);
     const partitions = readPartitions(group, reader);
+    if (STANDARD_ASSIGNORS.has(group.row.protocol)) return partitions;
     return reader.remaining > 0 && readInt(reader, INT32) > 0 ? undefined : partitions;
   });
 }
@@ -42,7 +46,8 @@ export function classicBytes(
     writer.raw(bytes);
     for (const it of lanes ? [lanes.length, ...lanes] : []) writeInt(writer, INT32, it);
   }
-  writeInt(writer, INT32, 0);
+  // No user data.
+  writeInt(writer, INT32, -1);
   return writer.written();
 }
 

@@ -36,7 +36,7 @@ export function planConsumerHeartbeat(group: PlannedGroup, beat: KafkaConsumerHe
   if (typeof member === 'string') return outcomeOf(member);
   if (isClassic(member)) return outcomeOf('UNKNOWN_MEMBER_ID');
   if (beat.epoch < 0) return leave(group, member, beat.epoch);
-  if (isFenced(group, group.ownership(member), beat)) return outcomeOf('FENCED_MEMBER_EPOCH');
+  if (isFenced(group, member, beat)) return outcomeOf('FENCED_MEMBER_EPOCH');
   const { names, pattern, assignor, rackId, rebalanceTimeoutMs } = beat;
   if ((names ?? pattern ?? assignor ?? rackId ?? rebalanceTimeoutMs) === undefined)
     return respond(group, beat);
@@ -103,24 +103,46 @@ function subscribe(
   const row = changed(old?.id === member.id ? before : undefined, change);
   if (!group.coversTopics(group.context.scope.grants, row.topics))
     return outcomeOf('TOPIC_AUTHORIZATION_FAILED');
-  const countOf = (topics: readonly string[] = []): number =>
-    group.topicsNamed(topics).reduce((sum, it) => sum + it.laneCount, 0);
-  const count = countOf(row.topics);
-  if (count > KAFKA_GROUP_LIMITS.commitsMax) return outcomeOf('POLICY_VIOLATION');
+  const count = partitionCount(group, row.topics) - partitionCount(group, before?.topics);
   const subscription = encodeRow(row);
   const others = group.members().filter((it) => it !== old);
+  if (exceedsPartitions(group, row.topics!, others, before?.topics))
+    return outcomeOf('POLICY_VIOLATION');
   const joining = {
     member: { ...member, subscriptionBytes: subscription.length },
     subscription,
     old,
     others,
   };
-  const refusal = refuseMember(group, joining, (count - countOf(before?.topics)) * PARTITION_BYTES);
+  const refusal = refuseMember(group, joining, count * PARTITION_BYTES);
   if (refusal !== undefined) return refusal;
   const error = group.type === 'classic' || group.row.state === 'Empty' ? convert(group) : 'NONE';
   if (error !== 'NONE') return outcomeOf(error);
   enrol(group, joining);
   return undefined;
+}
+
+/** Members mostly subscribe alike, so it reads their subscriptions only until it has seen each added topic. */
+function exceedsPartitions(
+  group: PlannedGroup,
+  topics: readonly string[],
+  others: readonly Member[],
+  before: readonly string[] = [],
+): boolean {
+  const [all, added] = [new Set(topics), new Set(topics)];
+  for (const name of before) added.delete(name);
+  for (const other of others) {
+    if (added.size === 0) break;
+    for (const name of group.subscription(other).topics ?? []) {
+      all.add(name);
+      added.delete(name);
+    }
+  }
+  return added.size > 0 && partitionCount(group, [...all]) > KAFKA_GROUP_LIMITS.commitsMax;
+}
+
+function partitionCount(group: PlannedGroup, topics: readonly string[] = []): number {
+  return group.topicsNamed(topics).reduce((sum, it) => sum + it.laneCount, 0);
 }
 
 function changed(
@@ -162,13 +184,21 @@ function leave(group: PlannedGroup, member: Member, epoch: number): KafkaGroupOu
 
 /** A member may have missed the response with its epoch, but must then own nothing that it has given up. */
 function isFenced(
-  { state }: PlannedGroup,
-  row: KafkaOwnershipRow,
+  group: PlannedGroup,
+  member: Member,
   { epoch, owned = [] }: KafkaConsumerHeartbeat,
 ): boolean {
+  const row = group.ownership(member);
   if (epoch === row.epoch) return false;
-  const count = owned.reduce((sum, it) => sum + it.lanes.length, 0);
-  return epoch !== row.previousEpoch || reported(state, row, owned).length < count;
+  if (epoch !== row.previousEpoch) return true;
+  // It may not know yet that a topic is deleted.
+  const ids = new Set(
+    group.topicsNamed(group.subscription(member).topics!).map((it) => it.id.join()),
+  );
+  const live = owned.filter(({ id }) => ids.has(id.join()));
+  return (
+    reported(group.state, row, live).length < live.reduce((sum, it) => sum + it.lanes.length, 0)
+  );
 }
 
 /** The partitions of a member that it says it owns, sorted. */

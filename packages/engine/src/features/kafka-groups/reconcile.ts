@@ -54,7 +54,8 @@ export function reconcile(group: PlannedGroup, member: Member, report: Report): 
   const row = {
     ...old,
     epoch,
-    previousEpoch: epoch === old.epoch ? old.previousEpoch : report.epoch,
+    // Once the member uses its epoch, a late request of the one before is fenced.
+    previousEpoch: report.epoch,
     assigned,
     revoking: [],
     isAcknowledged:

@@ -104,4 +104,21 @@ export const ACCEPTED: readonly Accepted[] = [
     where: /^DescribeGroups: collecting joins: .*memberAssignment$/,
     ours: /^""$/,
   },
+  {
+    why: 'a member of a group that is gone is told to join again',
+    where:
+      /^(OffsetCommit: member of no group|ConsumerGroupHeartbeat: unknown group): .*errorCode$/,
+    ours: /^2[25]$/,
+  },
+  { why: 'older tools see a consumer group', where: /^DescribeGroups: consumer group:/ },
+  {
+    why: 'a member that waits for partitions asks again soon',
+    where: /^ConsumerGroupHeartbeat: second member waits: heartbeatIntervalMs$/,
+    ours: /^250$/,
+  },
+  {
+    why: 'a leave assigns at once',
+    where: /^ConsumerGroupDescribe: empty: .*assignmentEpoch$/,
+    ours: /^4$/,
+  },
 ];

@@ -6,6 +6,7 @@ import { startApacheKafka } from '../targets.ts';
 import type { StartTarget } from '../targets.ts';
 import { ACCEPTED } from './accepted.ts';
 import { aclsAndInternalTopics, cluster, configs, topics } from './admin-cases.ts';
+import { consumerMembers, mixedMembers, staticConsumers } from './consumer-cases.ts';
 import { commits, joins, rebalance, staticMembers } from './group-cases.ts';
 import { deletedRecords, reads, refusedBatches, roundTrips, sequences } from './record-cases.ts';
 import { Session } from './session.ts';
@@ -15,6 +16,7 @@ const CASES = [
   [cluster, topics, configs],
   [roundTrips, refusedBatches, sequences, reads, deletedRecords],
   [commits, joins, rebalance, staticMembers, aclsAndInternalTopics],
+  [consumerMembers, staticConsumers, mixedMembers],
 ].flat();
 
 const FIELDS_SHOWN = 8;

@@ -27,18 +27,18 @@ interface Member {
   readonly groupInstanceId?: string;
 }
 
-function join(groupId: string, more: object = {}) {
+export function join(groupId: string, more: object = {}) {
   const protocols = [{ name: 'range', metadata: SUBSCRIPTION }];
   const timeouts = { sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000 };
   return { groupId, protocolType: 'consumer', protocols, ...timeouts, ...more };
 }
 
-function sync(member: Member, ...assignedIds: string[]) {
+export function sync(member: Member, ...assignedIds: string[]) {
   const assignments = assignedIds.map((memberId, i) => ({ memberId, assignment: Buffer.of(i) }));
   return { ...member, protocolType: 'consumer', protocolName: 'range', assignments };
 }
 
-function commit(member: Partial<Member>, partition: object = {}, name = 'g') {
+export function commit(member: Partial<Member>, partition: object = {}, name = 'g') {
   const partitions = [{ committedOffset: 5, committedMetadata: 'note', ...partition }];
   const generationIdOrMemberEpoch = member.generationId ?? -1;
   return { ...member, generationIdOrMemberEpoch, topics: [{ name, partitions }] };
@@ -53,7 +53,7 @@ function leave({ groupId, memberId }: Pick<Member, 'groupId' | 'memberId'>) {
   return { groupId, memberId, members: [{ memberId }] };
 }
 
-function deleteOffset(groupId: string, name = 'g', partitionIndex = 0) {
+export function deleteOffset(groupId: string, name = 'g', partitionIndex = 0) {
   return { groupId, topics: [{ name, partitions: [{ partitionIndex }] }] };
 }
 
@@ -103,6 +103,12 @@ export async function commits(s: Session): Promise<void> {
   await s.ask('unknown topic', OFFSET_COMMIT, commit({ groupId }, {}, 'absent'));
   const stranger = { memberId: 'stranger', generationId: 1 };
   await s.ask('member of an empty group', OFFSET_COMMIT, commit({ groupId, ...stranger }));
+  await s.ask(
+    'member of no group, v8',
+    OFFSET_COMMIT,
+    commit({ groupId: 'absent', ...stranger }),
+    8,
+  );
   await s.ask('member of no group', OFFSET_COMMIT, commit({ groupId: 'absent', ...stranger }));
   await s.askInEveryVersion('only offsets', DESCRIBE_GROUPS, () => ({
     groups: [groupId, 'absent'],

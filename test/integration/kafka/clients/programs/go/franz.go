@@ -3,6 +3,8 @@ package main
 import (
 	"context"
 	"fmt"
+	"os"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -82,4 +84,36 @@ func (f franz) follow(topic string) {
 	for {
 		consumer.PollFetches(ctx).EachRecord(func(it *kgo.Record) { fmt.Println(string(it.Value)) })
 	}
+}
+
+// A member for group-protocols.ts. It leaves at the next input.
+func (f franz) member(name string) {
+	owned := 0
+	count := func(sign int) func(context.Context, *kgo.Client, map[string][]int32) {
+		return func(_ context.Context, client *kgo.Client, topics map[string][]int32) {
+			for _, partitions := range topics {
+				owned += sign * len(partitions)
+			}
+			if sign < 0 {
+				client.CommitUncommittedOffsets(ctx)
+			}
+			fmt.Println("owns", owned)
+		}
+	}
+	options := []kgo.Opt{
+		kgo.ConsumerGroup(name), kgo.ConsumeRegex(), kgo.ConsumeTopics(name + ".*"), kgo.AutoCommitInterval(200 * time.Millisecond),
+		kgo.MetadataMaxAge(5 * time.Second), kgo.OnPartitionsAssigned(count(1)), kgo.OnPartitionsRevoked(count(-1)),
+	}
+	if os.Getenv("KAFKA_GROUP_PROTOCOL") == "consumer" {
+		options = append(options, kgo.ServerSideBalancer())
+	}
+	consumer := f.open(options...)
+	go func() {
+		for fetches := consumer.PollFetches(ctx); !fetches.IsClientClosed(); fetches = consumer.PollFetches(ctx) {
+			fetches.EachRecord(func(it *kgo.Record) { fmt.Println("read", string(it.Value)) })
+		}
+	}()
+	os.Stdin.Read(make([]byte, 1))
+	consumer.Close()
+	os.Exit(0)
 }

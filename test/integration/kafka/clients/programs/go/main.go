@@ -76,6 +76,8 @@ func respond(c client, words []string) {
 		result = c.consume(words[1], must(strconv.Atoi(words[2])))
 	case "follow":
 		franz{}.follow(words[1])
+	case "member":
+		franz{}.member(words[1])
 	case "transact":
 		c.transact(words[1])
 	}

@@ -12,11 +12,12 @@ public class Copier {
     var producer = new KafkaProducer<>(
         Map.<String, Object>of("bootstrap.servers", address, "transactional.id", args[0]),
         new StringSerializer(), new StringSerializer());
-    var consumer = new KafkaConsumer<>(
+    var settings = new HashMap<>(
         Map.<String, Object>of("bootstrap.servers", address, "group.id", "copiers", "enable.auto.commit", false,
-            "auto.offset.reset", "earliest", "isolation.level", "read_committed", "max.poll.records", 50,
-            "session.timeout.ms", 6000, "heartbeat.interval.ms", 1000),
-        new StringDeserializer(), new StringDeserializer());
+            "auto.offset.reset", "earliest", "isolation.level", "read_committed", "max.poll.records", 50));
+    if (args.length > 1) settings.put("group.protocol", args[1]);
+    else settings.putAll(Map.of("session.timeout.ms", 6000, "heartbeat.interval.ms", 1000));
+    var consumer = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
     producer.initTransactions();
     consumer.subscribe(List.of("input"));
     while (true) {

@@ -45,6 +45,9 @@ public class Driver {
       case "follow":
         follow(name);
         break;
+      case "member":
+        member(name);
+        break;
       case "create":
         var topic = new NewTopic(name, Optional.of(Integer.valueOf(words[2])), Optional.empty());
         admin.createTopics(List.of(topic)).all().get();
@@ -88,6 +91,24 @@ public class Driver {
       consumer.commitSync();
     }
     return records;
+  }
+
+  // A member for group-protocols.ts. It leaves at the next input.
+  static void member(String name) throws Exception {
+    var protocol = System.getenv("KAFKA_GROUP_PROTOCOL");
+    var own = with(Map.of("group.id", name, "group.protocol", protocol, "auto.offset.reset", "earliest"));
+    if (protocol.equals("classic")) own.put("partition.assignment.strategy", CooperativeStickyAssignor.class.getName());
+    try (var consumer = new KafkaConsumer<>(own, new StringDeserializer(), new StringDeserializer())) {
+      if (protocol.equals("classic")) consumer.subscribe(java.util.regex.Pattern.compile(name + ".*"));
+      else consumer.subscribe(new SubscriptionPattern(name + ".*"));
+      while (System.in.available() == 0) {
+        var records = consumer.poll(Duration.ofMillis(200));
+        if (!records.isEmpty()) consumer.commitAsync();
+        for (var it : records) System.out.println("read " + it.value());
+        System.out.println("owns " + consumer.assignment().size());
+      }
+    }
+    System.exit(0);
   }
 
   static void follow(String topic) {

@@ -1,6 +1,7 @@
 """Runs the commands of scenario.ts with confluent-kafka (librdkafka) or kafka-python."""
 
 import os
+import select
 import sys
 import time
 
@@ -81,6 +82,21 @@ class Librdkafka:
         consumer.commit(asynchronous=False)
         consumer.close()
         return records
+
+    def member(self, name):
+        """A member for group-protocols.ts. It leaves at the next input."""
+        protocol = os.environ["KAFKA_GROUP_PROTOCOL"]
+        own = {"group.id": name, "group.protocol": protocol, "auto.offset.reset": "earliest", "auto.commit.interval.ms": 200}
+        if protocol == "classic":
+            own["partition.assignment.strategy"] = "cooperative-sticky"
+        consumer = confluent_kafka.Consumer(self.settings | own)
+        consumer.subscribe([f"^{name}.*"])
+        while not select.select([sys.stdin], [], [], 0)[0]:
+            if (message := consumer.poll(0.2)) and not message.error():
+                print("read", message.value().decode())
+            print("owns", len(consumer.assignment()), flush=True)
+        consumer.close()
+        sys.exit()
 
     def follow(self, topic):
         consumer = confluent_kafka.Consumer(self.settings | {"group.id": topic, "enable.auto.commit": False})

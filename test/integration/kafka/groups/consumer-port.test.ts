@@ -1,0 +1,149 @@
+// The consumer protocol on the Kafka port: patterns, errors, listings, offsets and the cluster version.
+
+import {
+  ADD_OFFSETS_TO_TXN,
+  API_VERSIONS,
+  CONSUMER_GROUP_DESCRIBE,
+  CONSUMER_GROUP_HEARTBEAT,
+  END_TXN,
+  ERROR,
+  INIT_PRODUCER_ID,
+  LIST_GROUPS,
+  OFFSET_FETCH,
+  TXN_OFFSET_COMMIT,
+} from '@queen-ts/kafka/testing';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { KafkaNodes } from '../nodes.ts';
+import { createTopic, GroupMember } from './requests.ts';
+
+let nodes, client;
+
+beforeAll(async () => {
+  nodes = await KafkaNodes.start();
+  client = await nodes.first.connect();
+  await createTopic(nodes.first, 't', 2);
+});
+afterAll(() => nodes.close());
+
+const JOIN = {
+  memberId: 'a',
+  rebalanceTimeoutMs: 60_000,
+  subscribedTopicNames: ['t'],
+  topicPartitions: [],
+};
+const beat = (groupId, fields) =>
+  client.request(CONSUMER_GROUP_HEARTBEAT, { groupId, memberId: 'a', ...fields });
+const described = async (id) =>
+  (await client.request(CONSUMER_GROUP_DESCRIBE, { groupIds: [id] })).groups[0];
+
+test.each([
+  [{ memberId: '' }, 'INVALID_REQUEST'],
+  [{ memberEpoch: -2 }, 'INVALID_REQUEST'],
+  [{ topicPartitions: null }, 'INVALID_REQUEST'],
+  [{ subscribedTopicNames: null }, 'INVALID_REQUEST'],
+  [{ serverAssignor: 'sticky' }, 'UNSUPPORTED_ASSIGNOR'],
+  [{ subscribedTopicRegex: '(a)\\1' }, 'INVALID_REGULAR_EXPRESSION'],
+  [{ subscribedTopicRegex: '(abcdefgh){1000}' }, 'INVALID_REGULAR_EXPRESSION'],
+  [{ rackId: '\0' }, 'POLICY_VIOLATION'],
+])('a join with %j gets %s', async (fields, error) => {
+  expect(await beat('bad', { ...JOIN, ...fields })).toMatchObject({
+    errorCode: ERROR[error],
+    errorMessage: expect.any(String),
+  });
+  expect((await described('bad')).errorCode).toBe(ERROR.GROUP_ID_NOT_FOUND);
+});
+
+test('a pattern matches whole names in linear time, also of later topics', async () => {
+  for (const name of ['aa', `${'a'.repeat(200)}b`]) await createTopic(nodes.first, name, 1);
+  await nodes.first.client.queue('aaaa').create();
+  let { memberEpoch } = await beat('p', {
+    ...JOIN,
+    subscribedTopicNames: null,
+    subscribedTopicRegex: '(a+)+',
+  });
+  const topics = async (fields = {}) => {
+    for (const _ of [1, 2]) ({ memberEpoch } = await beat('p', { memberEpoch, ...fields }));
+    return (await described('p')).members[0].assignment.topicPartitions
+      .map((it) => it.topicName)
+      .sort();
+  };
+  expect(await topics()).toEqual(['aa']);
+  await createTopic(nodes.first, 'aaa', 1);
+  expect(await topics()).toEqual(['aa', 'aaa']);
+  await createTopic(nodes.first, 'aaaa', 1);
+  expect(await topics()).toEqual(['aa', 'aaa', 'aaaa']);
+  expect(await topics({ subscribedTopicRegex: '' })).toEqual([]);
+});
+
+test('a classic member commits through both changes of type, which the listings show', async () => {
+  const old = new GroupMember(await nodes.first.connect(), 'mixed', 't');
+  await old.settle();
+  await beat('mixed', JOIN);
+  const { groups } = await client.request(LIST_GROUPS, {
+    typesFilter: ['Consumer'],
+    statesFilter: ['reconciling'],
+  });
+  expect(groups.map((it) => it.groupId)).toContain('mixed');
+  expect(await nodes.first.client.admin.getKafkaGroup('mixed')).toMatchObject({
+    type: 'consumer',
+    protocol: 'uniform',
+    partitions: [{ memberId: old.claim.memberId }, { memberId: 'a' }],
+  });
+  expect([await old.heartbeat(), await old.commit(1), await old.settle()]).toEqual([
+    ERROR.REBALANCE_IN_PROGRESS,
+    0,
+    0,
+  ]);
+  await beat('mixed', { ...JOIN, serverAssignor: 'range' });
+  await beat('mixed', { memberEpoch: -1 });
+  expect([await old.heartbeat(), await old.commit(2), await old.settle()]).toEqual([
+    ERROR.REBALANCE_IN_PROGRESS,
+    0,
+    0,
+  ]);
+  expect([(await described('mixed')).errorCode, await old.committed()]).toEqual([
+    ERROR.GROUP_ID_NOT_FOUND,
+    2,
+  ]);
+});
+
+test("a transaction's offsets and OffsetFetch need the member's epoch", async () => {
+  await beat('tx', JOIN);
+  await beat('tx', { ...JOIN, memberId: 'b' });
+  const names = {
+    transactionalId: 'x',
+    transactionTimeoutMs: 60_000,
+    groupId: 'tx',
+    memberId: 'a',
+  };
+  const claim = { ...names, ...(await client.request(INIT_PRODUCER_ID, names)) };
+  await client.request(ADD_OFFSETS_TO_TXN, claim);
+  const commit = async (generationId) => {
+    const topics = [{ name: 't', partitions: [{ committedOffset: generationId }] }];
+    return (await client.request(TXN_OFFSET_COMMIT, { ...claim, generationId, topics })).topics[0]
+      .partitions[0].errorCode;
+  };
+  expect([await commit(1), await commit(2)]).toEqual([0, ERROR.ILLEGAL_GENERATION]);
+  await client.request(END_TXN, { ...claim, committed: true });
+  const read = async (memberEpoch) =>
+    (await client.request(OFFSET_FETCH, { groups: [{ ...names, memberEpoch, topics: null }] }))
+      .groups[0];
+  expect((await read(1)).topics[0].partitions[0].committedOffset).toBe(1);
+  expect((await read(2)).errorCode).toBe(ERROR.STALE_MEMBER_EPOCH);
+});
+
+test('a cluster at version 5 offers none of it', async () => {
+  await using held = await KafkaNodes.start(1, { QUEEN_RAFT_MAX_CLUSTER_VERSION: 5 });
+  const old = await held.first.connect();
+  const offered = async (to) => {
+    const { apiKeys } = await to.request(API_VERSIONS, {});
+    return [8, 9, 68, 69].map((key) => apiKeys.find((it) => it.apiKey === key)?.maxVersion);
+  };
+  expect([await offered(old), await offered(client)]).toEqual([
+    [8, 8, undefined, undefined],
+    [9, 9, 1, 1],
+  ]);
+  expect((await old.request(CONSUMER_GROUP_HEARTBEAT, { groupId: 'g', ...JOIN })).errorCode).toBe(
+    ERROR.COORDINATOR_NOT_AVAILABLE,
+  );
+});

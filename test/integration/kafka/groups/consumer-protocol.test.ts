@@ -1,0 +1,154 @@
+// The rules of the consumer protocol, on an engine with a manual clock.
+
+import { EngineDriver } from '@queen-ts/engine/testing';
+import { expect, test } from 'vitest';
+import { Consumer, settle } from './consumer.ts';
+import { Coordinator } from './coordinator.ts';
+
+function start(fields = {}, access?) {
+  const driver = new EngineDriver();
+  const group = new Coordinator(driver, 'g', access);
+  group.topic('t', 4);
+  const [a, b] = [new Consumer(group, 'a', fields), new Consumer(group, 'b')];
+  settle(a);
+  return { driver, group, a, b };
+}
+
+test('a partition moves after its owner has given it up, and the others stay', () => {
+  const { group, a, b } = start();
+  b.beat();
+  a.hear();
+  a.hear();
+  expect([settle(b), b.send().isWaiting]).toEqual([[[]], true]);
+  expect([a.told[0].lanes, a.commit(5), group.describe().state]).toEqual([
+    [0, 1],
+    'NONE',
+    'CompletingRebalance',
+  ]);
+  expect(settle(a, b)).toEqual([
+    ['t/0', 't/1'],
+    ['t/2', 't/3'],
+  ]);
+  expect([a.commit(6, 1), group.commit(6), group.commits()]).toEqual([
+    'STALE_MEMBER_EPOCH',
+    'UNKNOWN_MEMBER_ID',
+    ['t/0=5'],
+  ]);
+  expect(a.beat({ epoch: 3 })).toBe('FENCED_MEMBER_EPOCH');
+});
+
+test('a late copy of a heartbeat gives up nothing that its member has got since', () => {
+  const { group, a, b } = start();
+  settle(a, b);
+  const late = { epoch: a.epoch, owned: a.owned };
+  b.beat({ epoch: -1 });
+  settle(a);
+  const c = new Consumer(group, 'c');
+  c.beat();
+  a.send(late);
+  expect(settle(c)).toEqual([[]]);
+});
+
+test('idle members write nothing, and a silent one loses its partitions', () => {
+  const { driver, group, a, b } = start();
+  settle(a, b);
+  const { length } = driver.entries;
+  group.pass(30, () => settle(a, b));
+  expect(driver.entries).toHaveLength(length);
+  group.pass(11, () => a.beat());
+  expect([a.partitions.length, b.beat()]).toEqual([4, 'UNKNOWN_MEMBER_ID']);
+});
+
+test('a member that keeps partitions beyond its rebalance timeout is removed, unless no leader was there', () => {
+  const { group, a, b } = start({ rebalanceTimeoutMs: 5000 });
+  const beats = () => [b.beat(), a.hear()];
+  beats();
+  group.skip(20);
+  group.pass(4, beats);
+  expect(group.members()).toEqual(['a', 'b']);
+  group.pass(2, beats);
+  expect([group.members(), b.partitions.length]).toEqual([['b'], 4]);
+});
+
+test('a static member returns to its partitions without a rebalance', () => {
+  const { group, a, b } = start({ instanceId: 'i' });
+  const before = settle(a, b);
+  const next = new Consumer(group, 'z', a.fields);
+  expect(next.beat()).toBe('UNRELEASED_INSTANCE_ID');
+  a.send({ epoch: -2 });
+  expect([settle(b), a.commit(1, -2)]).toEqual([[before[1]], 'STALE_MEMBER_EPOCH']);
+  expect([settle(next, b), next.epoch, a.beat()]).toEqual([before, 2, 'FENCED_INSTANCE_ID']);
+});
+
+test('assignments follow topics that are created, enlarged and deleted', () => {
+  const { driver, group, a } = start({ names: ['u'] });
+  group.topic('u', 1);
+  expect(settle(a)).toEqual([['u/0']]);
+  driver.configure('u', { kafkaPartitions: 2 });
+  expect(settle(a)).toEqual([['u/0', 'u/1']]);
+  driver.deleteQueue('u');
+  group.topic('u', 2);
+  expect([a.partitions, ...settle(a)]).toEqual([[], ['u/0', 'u/1']]);
+});
+
+test('a large group collects joins before it assigns', () => {
+  const { driver, group } = start({ names: [] });
+  driver.checksRows = false;
+  group.topic('wide', 140);
+  const members = Array.from(
+    { length: 70 },
+    (_, i) => new Consumer(group, `m${i}`, { names: ['wide'] }),
+  );
+  for (const it of members) it.beat();
+  expect(group.describe().state).toBe('PreparingRebalance');
+  group.pass(1);
+  expect(new Set(settle(...members).map((it) => it.length))).toEqual(new Set([2]));
+});
+
+test('a join beyond a limit or a grant changes nothing', () => {
+  const { driver, group, b } = start({}, { tenant: 'acme', grants: ['t*'] });
+  const names = Array.from({ length: 32 }, (_, i) => `t${i}`);
+  for (const name of names) group.topic(name, 1024);
+  const { length } = driver.entries;
+  const stranger = new Coordinator(driver, 'g', { tenant: 'acme', grants: ['x'] });
+  expect(new Consumer(stranger, 'c').beat({ names: ['x'] })).toBe('GROUP_AUTHORIZATION_FAILED');
+  expect(new Consumer(new Coordinator(driver), 'a').beat({ epoch: 1 })).toBe('UNKNOWN_MEMBER_ID');
+  expect(b.beat({ names: ['x'] })).toBe('TOPIC_AUTHORIZATION_FAILED');
+  expect(b.beat({ membersMax: 1 })).toBe('GROUP_MAX_SIZE_REACHED');
+  expect(b.beat({ memberId: 'a\0b' })).toBe('quota_exceeded');
+  expect(b.beat({ names: ['t', ...names] })).toBe('POLICY_VIOLATION');
+  expect(b.beat({ names })).toBe('POLICY_VIOLATION');
+  expect(driver.entries).toHaveLength(length);
+  group.leave('a');
+  expect([b.beat({ names }), b.partitions.length]).toEqual(['NONE', 32_768]);
+  for (let step = 0; step < 40; step += 1) driver.plan({ kind: 'deleteTenant', tenant: 'acme' });
+  expect(group.describe()).toBe('GROUP_ID_NOT_FOUND');
+});
+
+test('a classic group whose assignments cannot be read changes its type only while it is empty', () => {
+  const { group, a, b } = start();
+  a.commit(7);
+  expect(group.join('old').error).toBe('INCONSISTENT_GROUP_PROTOCOL');
+  a.beat({ epoch: -1 });
+  group.sync('old', group.join('old').generation);
+  expect([b.beat(), group.describe().type]).toEqual(['GROUP_ID_NOT_FOUND', 'classic']);
+  group.leave('old');
+  expect([b.beat(), group.describe().type, group.commits()]).toEqual([
+    'NONE',
+    'consumer',
+    ['t/0=7'],
+  ]);
+});
+
+test.each([
+  ['cooperative-sticky', 'NONE'],
+  ['stream', 'GROUP_ID_NOT_FOUND'],
+])('a join beside an assignment of %s with user data gets %s', (name, error) => {
+  const group = new Coordinator(new EngineDriver());
+  group.join('old', { protocols: [{ name, metadata: new Uint8Array(10) }] });
+  const assignments = [
+    { memberId: 'old', assignment: Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 7) },
+  ];
+  group.plan({ op: 'sync', memberId: 'old', generation: 1, assignments });
+  expect(new Consumer(group, 'a').beat()).toBe(error);
+});

@@ -1,0 +1,180 @@
+// Members of both protocols join, leave, crash, dawdle and lose responses, while topics change and the leader is
+// sometimes absent. No partition ever has two owners, no live member is dropped, and each partition gets an owner.
+
+import { ByteWriter, randomBelow, SeededRng } from '@queen-ts/base';
+import { dump, EngineDriver } from '@queen-ts/engine/testing';
+import { syncedAssignment } from '@queen-ts/engine/internal';
+import { ASSIGNMENT, Decoder, encode, FIXED, SUBSCRIPTION } from '@queen-ts/kafka/testing';
+import { expect, test } from 'vitest';
+import { testSeed } from '../../../support/seeds.ts';
+import { Consumer } from './consumer.ts';
+import { Coordinator } from './coordinator.ts';
+
+const LANES = ['t/0', 't/1', 't/2', 't/3', 't/4', 't/5', 't/6'];
+const SEEDS = 14;
+
+function bytesOf(type, value) {
+  const writer = new ByteWriter();
+  encode(writer, type, value, FIXED);
+  return writer.copy();
+}
+
+function assignmentOf(partitions) {
+  return bytesOf(ASSIGNMENT, {
+    topics: [{ name: 't', partitions: partitions.map((it) => LANES.indexOf(it)) }],
+  });
+}
+
+/** A classic consumer of `t`. A cooperative one keeps its partitions through a join. */
+class Classic {
+  step = 'join';
+  isNew = true;
+  partitions = [];
+
+  constructor(group, id, instanceId, isCooperative) {
+    Object.assign(this, { group, id, instanceId, isCooperative });
+  }
+
+  run() {
+    const error = this[this.step]() ?? 'NONE';
+    if (
+      error === 'REBALANCE_IN_PROGRESS' ||
+      (error === 'ILLEGAL_GENERATION' && this.step !== 'consume')
+    )
+      this.step = 'join';
+    else expect(error, `${this.id} in ${this.step}`).toBe('NONE');
+  }
+
+  join() {
+    if (!this.isCooperative) this.partitions = [];
+    const head = bytesOf(SUBSCRIPTION, { version: 1, topics: ['t'] });
+    // An assignment's version completes the empty user data, and its partitions are the owned ones.
+    const metadata = Buffer.concat([head, Buffer.alloc(2), assignmentOf(this.partitions)]);
+    const { isNew, instanceId } = this;
+    const { error, generation } = this.group.join(this.id, {
+      isNew,
+      instanceId,
+      protocols: [{ name: 'own', metadata }],
+    });
+    Object.assign(this, { step: 'sync', isNew: false, generation });
+    return error;
+  }
+
+  sync() {
+    const joined = this.group.joined(this.id, this.generation);
+    if (typeof joined !== 'object') return joined;
+    const { generation, members } = joined;
+    const kept = members.map(({ metadata }) => partitionsIn(metadata.subarray(11)));
+    const assignments = members.map(({ memberId }, i) => {
+      const target = LANES.filter((_, lane) => lane % members.length === i);
+      return {
+        memberId,
+        assignment: assignmentOf(target.filter((it) => !kept.toSpliced(i, 1).flat().includes(it))),
+      };
+    });
+    Object.assign(this, {
+      step: 'awaitSync',
+      generation,
+      isPartial:
+        assignments.length > 0 &&
+        assignments.flatMap((it) => partitionsIn(it.assignment)).length < LANES.length,
+    });
+    return this.group.plan({ op: 'sync', memberId: this.id, generation, assignments }).error;
+  }
+
+  awaitSync() {
+    const synced = syncedAssignment(this.group.view, {
+      group: 'g',
+      memberId: this.id,
+      generation: this.generation,
+    });
+    if (typeof synced !== 'object') return synced;
+    const assigned = partitionsIn(synced.assignment);
+    this.step =
+      this.isPartial || this.partitions.some((it) => !assigned.includes(it)) ? 'join' : 'consume';
+    this.partitions = assigned;
+    return 'NONE';
+  }
+
+  consume() {
+    return this.group.heartbeat(this.id, this.generation);
+  }
+
+  leave() {
+    this.group.leave(this.id);
+  }
+}
+
+function partitionsIn(assignment) {
+  if (assignment.length === 0) return [];
+  return new Decoder(assignment)
+    .read(ASSIGNMENT, FIXED)
+    .topics.flatMap(({ name, partitions }) => partitions.map((lane) => `${name}/${lane}`));
+}
+
+class Modern extends Consumer {
+  run(below) {
+    if (below(8) === 0) return void this.send();
+    const passing =
+      this.epoch === 0 ? ['COORDINATOR_LOAD_IN_PROGRESS', 'UNRELEASED_INSTANCE_ID'] : [];
+    expect(['NONE', ...passing], this.id).toContain(below(3) === 0 ? this.hear() : this.beat());
+  }
+
+  leave() {
+    this.send({ epoch: this.fields.instanceId ? -2 : -1 });
+  }
+}
+
+test.each(Array.from({ length: SEEDS }, (_, n) => n))('no partition has two owners (%i)', (n) => {
+  const rng = new SeededRng(testSeed() + n);
+  const below = (bound) => randomBelow(rng, bound);
+  const driver = new EngineDriver();
+  driver.checksRows = false;
+  const group = new Coordinator(driver);
+  group.topic('t', LANES.length);
+  const clients = new Map();
+  const owned = () => [...clients.values()].flatMap((it) => it.partitions).sort();
+  const round = () => {
+    for (const client of clients.values()) {
+      if (below(8) > 0) client.run(below);
+      expect(owned().filter((it, i, all) => it === all[i - 1])).toEqual([]);
+    }
+    group.skip(0.5);
+  };
+  const change = (slot, id, isClassic) => {
+    const instanceId = slot < 2 ? `i${slot}` : undefined;
+    if (below(3) > 0) clients.get(slot)?.leave();
+    const fields = {
+      instanceId,
+      names: below(2) ? ['t'] : ['t', 'u'],
+      assignor: below(3) ? undefined : 'range',
+    };
+    clients.set(
+      slot,
+      isClassic ? new Classic(group, id, instanceId, n % 2 === 0) : new Modern(group, id, fields),
+    );
+  };
+  // Each phase replaces all members, in a random order.
+  for (const [phase, type] of [
+    'classic',
+    'consumer',
+    'consumer',
+    'classic',
+    'consumer',
+  ].entries()) {
+    const left = new Set([0, 1, 2, 3, 4]);
+    for (let i = 0; left.size > 0; i += 1) {
+      const slot = below(14);
+      left.delete(slot);
+      if (slot < 5) change(slot, `m${slot}-${phase}-${i}`, type === 'classic');
+      else if (slot === 5) group.skip(3 + below(6));
+      else if (slot === 6) group.topic('u', 1 + below(9));
+      else if (slot === 7) driver.deleteQueue('u');
+      round();
+    }
+    for (let i = 0; i < 90; i += 1) round();
+    expect(group.describe()).toMatchObject({ type, state: 'Stable', memberCount: clients.size });
+    expect(owned().filter((it) => it.startsWith('t'))).toEqual(LANES);
+  }
+  expect(dump(driver.replica)).toEqual(dump(driver.engine));
+});
