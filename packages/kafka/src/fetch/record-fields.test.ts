@@ -2,6 +2,7 @@
 
 import { HEADER_LIMITS_DEFAULT, joinContent } from '@queen-ts/protocol';
 import { storedHeaders, withOriginalId } from '@queen-ts/protocol/internal';
+import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { recordsOf } from '../testing/batches.ts';
 import { BatchWriter } from './batch-writer.ts';
@@ -16,9 +17,14 @@ function batchesOf(messages, { partition = 'p', marksAppendTimes = false } = {})
   const [record, writer, chunks] = [new RecordFields(), new BatchWriter(() => true), []];
   record.setBlock(Buffer.from(partition), 0, partition.length, APPENDED_MS);
   writer.begin(chunks, 0, marksAppendTimes);
-  for (const [payload, headers] of messages) {
-    const content = joinContent({ headers, payload: Buffer.from(payload) });
-    record.read(content, 0, content.length);
+  const contents = messages.map(([payload, headers]) =>
+    joinContent({ headers, payload: Buffer.from(payload) }),
+  );
+  const block = new Uint8Array(Buffer.concat(contents));
+  let start = 0;
+  for (const { length } of contents) {
+    record.read(block, start, length);
+    start += length;
     writer.add(record, Infinity);
   }
   writer.end();
@@ -94,4 +100,25 @@ test('only records without a timestamp of their own are marked as having the app
     [1, 7],
     [2, 'append time'],
   ]);
+});
+
+test('a message gives the same record after any other of its block', () => {
+  const payload = fc.constantFrom('"YQ=="', '"a\\nb"', '""', 'null', '', '1');
+  const text = { 'kafka.value': 'text' };
+  const headers = fc.constantFrom(
+    {},
+    text,
+    { 'kafka.value': 'null' },
+    { 'kafka.value': 'base64', 'kafka.key': 'aw==' },
+    { a: '\n', ...text },
+    { b: '\n', ...text },
+    { 'kafka.timestamp': '1' },
+    { 'kafka.timestamp': '2' },
+  );
+  fc.assert(
+    fc.property(fc.array(fc.tuple(payload, headers), { minLength: 10 }), (messages) => {
+      const together = recordsOf(batchesOf(messages.map(([value, it]) => [value, stored(it)])));
+      expect(together).toEqual(messages.map((it, offset) => ({ ...recordOf(...it), offset })));
+    }),
+  );
 });

@@ -6,11 +6,13 @@ import { headersSizeAt } from '@queen-ts/protocol';
 import { QUOTE, recordTimestamp } from '@queen-ts/protocol/internal';
 import { Field } from './field.ts';
 import { HeaderCursor } from './header-cursor.ts';
+import { MessageScan } from './message-scan.ts';
 
 const TILDE = 0x7e;
 const NULL = encodeUtf8('null');
 const TEXT = encodeUtf8('text');
 const BASE64 = encodeUtf8('base64');
+const FORMS = [TEXT, BASE64, NULL];
 const PREFIX = encodeUtf8('kafka.');
 const KEY = encodeUtf8('kafka.key');
 const VALUE = encodeUtf8('kafka.value');
@@ -30,6 +32,9 @@ export class RecordFields {
 
   readonly #partition = new Field();
   #appendedMs = 0;
+  /** The valid value of `kafka.value`, if there is one. */
+  #form: Uint8Array | undefined;
+  readonly #scan = new MessageScan();
   readonly #cursor = new HeaderCursor();
   readonly #headerBytes = new ByteWriter();
   readonly #exactHeaderBytes = new ByteWriter();
@@ -39,14 +44,22 @@ export class RecordFields {
   setBlock(name: Uint8Array, nameStart: number, nameSize: number, appendedMs: number): void {
     this.#partition.set(name, nameStart, name[nameStart] === TILDE ? -1 : nameSize);
     this.#appendedMs = appendedMs;
+    this.#scan.reset();
   }
 
   /** Reads a message whose stored headers and unencrypted payload are the `size` bytes at `start`. */
   read(bytes: Uint8Array, start: number, size: number): void {
     const headersSize = headersSizeAt(bytes, start, size);
-    this.#setPartitionAsKey();
+    if (!this.#scan.next(bytes, start, headersSize))
+      this.#readAllButValue(bytes, start, size, headersSize);
     if (size === headersSize) this.value.set(NULL, 0, NULL.length);
     else this.value.set(bytes, start + headersSize, size - headersSize);
+    if (this.#form !== undefined) this.#decodeValue();
+  }
+
+  #readAllButValue(bytes: Uint8Array, start: number, size: number, headersSize: number): void {
+    this.#setPartitionAsKey();
+    this.#form = undefined;
     const timestamp = recordTimestamp(bytes, start, size);
     this.timestamp = timestamp ?? this.#appendedMs;
     this.isAppendTime = timestamp === undefined;
@@ -69,7 +82,7 @@ export class RecordFields {
         part.writeTo(writer);
         part.setText(bytes, valueStart, valueEnd);
         part.writeTo(writer);
-      } else if (part.equals(VALUE)) this.#readValue(bytes, valueStart, valueEnd);
+      } else if (part.equals(VALUE)) this.#readForm(bytes, valueStart, valueEnd);
       else if (part.equals(KEY)) {
         if (!this.key.setBase64(bytes, valueStart, valueEnd)) this.#setPartitionAsKey();
       } else if (part.equals(HEADERS)) {
@@ -81,17 +94,26 @@ export class RecordFields {
     this.#replaceHeaders(exact);
   }
 
-  /** Decodes the payload as the value of `kafka.value` at [from, toExclusive) says. */
-  #readValue(headers: Uint8Array, from: number, toExclusive: number): void {
+  #readForm(headers: Uint8Array, from: number, toExclusive: number): void {
+    const part = this.#part;
+    part.set(headers, from, toExclusive - from);
+    this.#form = FORMS.find((it) => part.equals(it));
+  }
+
+  /** Decodes the payload as `kafka.value` says. */
+  #decodeValue(): void {
     const { value } = this;
     const { bytes, start, size } = value;
-    const form = this.#part;
-    form.set(headers, from, toExclusive - from);
-    if (form.equals(NULL) && value.equals(NULL)) value.size = -1;
+    const form = this.#form;
+    if (form === NULL && value.equals(NULL)) value.size = -1;
     if (bytes[start] !== QUOTE) return;
-    const isDecoded = form.equals(TEXT)
-      ? value.setText(bytes, start + 1, start + size - 1)
-      : form.equals(BASE64) && value.setBase64(bytes, start + 1, start + size - 1);
+    const end = start + size - 1;
+    if (form === TEXT && !this.#scan.hasEscape(start, end))
+      return value.set(bytes, start + 1, size - 2);
+    const isDecoded =
+      form === TEXT
+        ? value.setText(bytes, start + 1, end)
+        : form === BASE64 && value.setBase64(bytes, start + 1, end);
     if (!isDecoded) value.set(bytes, start, size);
   }
 
