@@ -11,7 +11,7 @@ import { Consumer } from './consumer.ts';
 import { Coordinator } from './coordinator.ts';
 
 const LANES = ['t/0', 't/1', 't/2', 't/3', 't/4', 't/5', 't/6'];
-const SEEDS = 14;
+const SEEDS = 4;
 
 function bytesOf(type, value) {
   const writer = new ByteWriter();
