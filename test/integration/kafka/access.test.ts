@@ -70,6 +70,12 @@ const CASES = {
     { groupId, sessionTimeoutMs: 6000, protocolType: 'x', protocols: [{ name: 'p' }] },
     true,
   ],
+  ConsumerGroupDescribe: [READERS, { groupIds: [groupId] }, true],
+  ConsumerGroupHeartbeat: [
+    MEMBERS,
+    { ...member, rebalanceTimeoutMs: 1000, subscribedTopicRegex: '.*', topicPartitions: [] },
+    true,
+  ],
   SyncGroup: [MEMBERS, member, false],
   Heartbeat: [MEMBERS, member, false],
   LeaveGroup: [MEMBERS, { groupId, members: [member] }, false],
@@ -199,6 +205,15 @@ test('neither a listing nor an id reveals a topic outside the grants or the tena
     expect((await client.request(METADATA, { topics })).topics).toMatchObject(unknown);
     expect((await send(client, 'DeleteTopics', { topics })).responses).toMatchObject(unknown);
   }
+});
+
+test('a pattern matches only granted topics', async () => {
+  const assigned = async (queue) => {
+    const client = await connect({ tenant: 'owner', queues: [queue] });
+    const join = { ...CASES.ConsumerGroupHeartbeat[1], groupId: queue };
+    return (await send(client, 'ConsumerGroupHeartbeat', join)).assignment.topicPartitions.length;
+  };
+  expect([await assigned('other'), await assigned(name)]).toEqual([0, 1]);
 });
 
 test('a token that may not push creates no topic by asking for it', async () => {

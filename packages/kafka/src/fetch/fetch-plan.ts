@@ -16,7 +16,8 @@ const RECORDS_MAX = 100_000;
 /** A decoded Fetch. */
 export type FetchRequest = Decoded<typeof FETCH.request>;
 
-type AskedLane = FetchRequest['topics'][number]['partitions'][number];
+/** What a request asks of one lane. */
+export type AskedLane = FetchRequest['topics'][number]['partitions'][number];
 
 /** What a request asks for, by topic and lane. */
 export type AskedTopics = ReadonlyMap<string, ReadonlyMap<number, AskedLane>>;

@@ -9,7 +9,7 @@ import { askedTopics, planFetch } from './fetch-plan.ts';
 import type { AskedTopics, FetchPlan, FetchRequest } from './fetch-plan.ts';
 import { failedLane, topicResponses } from './fetch-response.ts';
 import type { ResponseRules } from './fetch-response.ts';
-import { renderPlan } from './render-plan.ts';
+import { ReadAhead } from './read-ahead.ts';
 
 /** The longest wait, as over HTTP. */
 const WAIT_MS_MAX = 30_000;
@@ -36,9 +36,12 @@ export const FETCH_ROUTE = route({
     if (request.sessionEpoch > 0) return { errorCode: ERROR.FETCH_SESSION_ID_NOT_FOUND };
     const fetching = fetchingOf(request, context);
     const { port } = context;
+    const ahead = ReadAhead.of(context.connection);
+    // A plan that is made after the guess finds its pages in the cache.
+    await ahead.idle;
     for (;;) {
       const plan = await waitForRecords(fetching);
-      const rendered = await renderPlan(plan, fetching.bytesMax, context);
+      const rendered = await ahead.render(plan, fetching);
       port.counters.fetchedRecords += rendered.recordCount;
       if (rendered.recordCount > 0 || !rendered.isOutOfMemory) {
         return { responses: await port.paced(topicResponses(plan, rendered, fetching)) };

@@ -37,7 +37,7 @@ export class MessageScan {
   hasEscape(from: number, toExclusive: number): boolean {
     if (this.#backslashAt < from) {
       // Unlike that of a Uint8Array, this search is vectorised.
-      const at = (Buffer.prototype as Buffer).indexOf.call(this.#bytes, BACKSLASH, from);
+      const at = (Buffer.prototype as Uint8Array).indexOf.call(this.#bytes, BACKSLASH, from);
       this.#backslashAt = at < 0 ? this.#bytes.length : at;
     }
     return this.#backslashAt < toExclusive;

@@ -12,13 +12,16 @@ import { admitTopics } from './request-size.ts';
 /** The longest pattern, with its repetitions written out. It bounds the time to compile it and to match one name. */
 const SIZE_MAX = 4096;
 
+/** A Unicode class or range takes milliseconds to compile, so it counts as this many characters. Topic names are ASCII. */
+const UNICODE_SIZE = 512;
+
 /** Beyond this number, all checks are forgotten. */
 const CHECKS_MAX = 100_000;
 
 /** Why a pattern cannot be used, if so. */
 export function patternProblem(text: string): string | undefined {
   if (text.length > SIZE_MAX || expandedSize(text) > SIZE_MAX) {
-    return `a pattern may have ${SIZE_MAX} characters with its repetitions written out: shorten it, or use * or +`;
+    return `a pattern may have ${SIZE_MAX} characters with its repetitions written out, and each Unicode class or character counts ${UNICODE_SIZE}: shorten it, or use * or +`;
   }
   try {
     RE2JS.compile(text);
@@ -31,7 +34,8 @@ export function patternProblem(text: string): string | undefined {
 
 /** An upper bound: a count that may follow a group multiplies the whole pattern. */
 function expandedSize(text: string): number {
-  let [size, factor] = [text.length, 1];
+  const unicodeCount = text.match(/\\[pP]|\\x\{|[^ -~]/g)?.length ?? 0;
+  let [size, factor] = [text.length + unicodeCount * UNICODE_SIZE, 1];
   for (const [, groupEnd, least, most] of text.matchAll(/(\)|\\E)?\{(\d+)(?:,(\d*))?\}/g)) {
     const count = Math.max(1, Number(most || least));
     if (groupEnd === undefined) size += count;

@@ -44,6 +44,7 @@ test.each([
   [{ serverAssignor: 'sticky' }, 'UNSUPPORTED_ASSIGNOR'],
   [{ subscribedTopicRegex: '(a)\\1' }, 'INVALID_REGULAR_EXPRESSION'],
   [{ subscribedTopicRegex: '(abcdefgh){1000}' }, 'INVALID_REGULAR_EXPRESSION'],
+  [{ subscribedTopicRegex: `(?i)[${'B-\uffff'.repeat(9)}]` }, 'INVALID_REGULAR_EXPRESSION'],
   [{ rackId: '\0' }, 'POLICY_VIOLATION'],
 ])('a join with %j gets %s', async (fields, error) => {
   expect(await beat('bad', { ...JOIN, ...fields })).toMatchObject({
