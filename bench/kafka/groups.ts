@@ -47,6 +47,7 @@ export async function joinTurn(stage: Stage, broker: KafkaServer): Promise<Turn>
   return async () => {
     await settled();
     const member = new Member(broker, 0);
+    stage.defer(() => member.close());
     const timeMs = await timed(async () => {
       const giveUpMs = performance.now() + 10 * HEARTBEAT_MS;
       while (member.lanes.length === 0 && performance.now() < giveUpMs) await delay(POLL_MS);
@@ -59,7 +60,8 @@ export async function joinTurn(stage: Stage, broker: KafkaServer): Promise<Turn>
       });
       if (!responses[0]?.partitions[0]?.records?.length)
         throw new Error('the new member read nothing');
-    }).finally(() => member.leave());
+    });
+    await member.leave();
     return { [JOIN_TIME]: timeMs };
   };
 }

@@ -210,7 +210,7 @@ test('neither a listing nor an id reveals a topic outside the grants or the tena
 test('a pattern matches only granted topics', async () => {
   const assigned = async (queue) => {
     const client = await connect({ tenant: 'owner', queues: [queue] });
-    const join = { ...CASES.ConsumerGroupHeartbeat[1], groupId: queue };
+    const join = { ...(CASES.ConsumerGroupHeartbeat[1] as object), groupId: queue };
     return (await send(client, 'ConsumerGroupHeartbeat', join)).assignment.topicPartitions.length;
   };
   expect([await assigned('other'), await assigned(name)]).toEqual([0, 1]);

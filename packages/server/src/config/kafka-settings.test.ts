@@ -40,6 +40,7 @@ test.each([
   [{ QUEEN_KAFKA_ADVERTISED_ADDR: ':9092' }, 'set QUEEN_KAFKA_ADVERTISED_ADDR'],
   [{ QUEEN_KAFKA_ADVERTISED_ADDR: 'PLAINTEXT://a:9092' }, 'without a scheme'],
   [{ QUEEN_KAFKA_DEFAULT_PARTITIONS: '1025' }, 'from 1 to 1024'],
+  [{ QUEEN_KAFKA_GROUP_HEARTBEAT_INTERVAL_MS: '45000' }, 'sessions would end'],
   [{ QUEEN_KAFKA_SASL: 'plain' }, 'set JWT_ENABLED=true'],
   [{ QUEEN_KAFKA_SASL: 'off', ...JWT_ENV }, 'every Kafka client must log in'],
   [{ QUEEN_KAFKA_TLS_CERT: 'cert.pem' }, 'set QUEEN_TLS_CERT'],

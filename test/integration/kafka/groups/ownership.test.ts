@@ -133,7 +133,7 @@ test.each(Array.from({ length: SEEDS }, (_, n) => n))('no partition has two owne
   const group = new Coordinator(driver);
   group.topic('t', LANES.length);
   const clients = new Map();
-  const owned = () => [...clients.values()].flatMap((it) => it.partitions).sort();
+  const owned = () => [...clients.values()].flatMap((it): string[] => it.partitions).sort();
   const round = () => {
     for (const client of clients.values()) {
       if (below(8) > 0) client.run(below);
