@@ -27,6 +27,7 @@ const NAME = 'shared';
 
 /** The default of both brokers. Members start spread over one interval. */
 const HEARTBEAT_MS = 5000;
+const RETRY_MS = 1000;
 const POLL_MS = 5;
 
 /** Returns a turn in which a member joins 20 others on 128 partitions, and leaves when it has read a record. */
@@ -155,6 +156,8 @@ class Member {
       const request = { ...this.#name, memberEpoch: this.epoch, ...changes };
       const { errorCode, memberEpoch, assignment, heartbeatIntervalMs } =
         await this.#connection.request(CONSUMER_GROUP_HEARTBEAT, request);
+      waitMs = RETRY_MS;
+      if (errorCode === ERROR.COORDINATOR_NOT_AVAILABLE) continue;
       if (errorCode !== ERROR.NONE) throw new Error(`a heartbeat got error ${errorCode}`);
       this.isIdle = assignment === null && memberEpoch === this.epoch;
       this.epoch = memberEpoch;

@@ -25,6 +25,9 @@ import { followTopics, regroup } from './targets.ts';
 /** The most that a partition takes in a target and an assignment together. */
 const PARTITION_BYTES = 18;
 
+/** All members of a group may wait at once. In a larger group, their early heartbeats would slow the rebalance. */
+const POLLING_MEMBERS_MAX = 256;
+
 type Result = KafkaGroupOutcome | Refused;
 type Change = Partial<Pick<KafkaConsumerHeartbeat, 'names' | 'pattern' | 'assignor' | 'rackId'>>;
 
@@ -230,15 +233,16 @@ function respond(group: PlannedGroup, beat: KafkaConsumerHeartbeat): KafkaGroupO
   // A client sends all fields when it joins, and after an error.
   const isFull = beat.rebalanceTimeoutMs !== undefined && owned !== undefined;
   const isAssigning = group.row.assignmentEpoch !== group.wireGeneration;
+  const isWaiting =
+    (isAssigning && beat.epoch === MEMBER_EPOCH.JOIN) ||
+    without(row.target, row.assigned).length > 0;
   return outcomeOf(error, {
     generation: row.epoch,
     assignment:
       isFull || !row.isAcknowledged
         ? byTopic(state, row.assigned).map(({ id, lanes }) => ({ id, lanes }))
         : undefined,
-    isWaiting:
-      (isAssigning && beat.epoch === MEMBER_EPOCH.JOIN) ||
-      without(row.target, row.assigned).length > 0,
+    isWaiting: isWaiting && group.membersById.size <= POLLING_MEMBERS_MAX,
     pattern: pattern && {
       text: pattern.text,
       digest: pattern.digest,

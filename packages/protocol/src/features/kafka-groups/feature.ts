@@ -172,7 +172,7 @@ const OUTCOME = storedRecord(
   {
     /** Absent if the member knows it. */
     assignment: LANES_BY_TOPIC_ID,
-    /** Whether the member will get more partitions soon. */
+    /** Whether the member should ask again early, because it waits for partitions. */
     isWaiting: field.boolean,
     /** The member's pattern, with a number that changes when the tenant gains or loses a topic. */
     pattern: field.struct({ text: field.text, digest: field.text, topicsMark: field.int }),
