@@ -120,7 +120,7 @@ const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
     run.ratio(JOIN_TIME, ['queen', 'kafka'], atMost(1));
   },
   idle: (run, { members, workers }) =>
-    run.turns({ isCold: true }, async (stage): Promise<Turns> => {
+    run.turns({}, async (stage): Promise<Turns> => {
       if (!stage.isOwnBuild) return {};
       return {
         'idle members': await idleTurn(stage, await startNode({ stage, workers }), members),

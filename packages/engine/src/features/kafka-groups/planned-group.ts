@@ -134,6 +134,7 @@ export class PlannedGroup extends StoredGroup {
 
   /** Writes what a member owns. */
   own(member: Member, row: KafkaOwnershipRow, endUs = this.revocationEndUs(member)): void {
+    this.ownerships.set(member.id, row);
     this.put(
       this.key(ROW.OWNERSHIP, member.id),
       encodeRow(row),

@@ -71,6 +71,8 @@ export class StoredGroup {
   row: KafkaGroupRow;
   /** The work of the reads so far, in microseconds. */
   work = 0;
+  /** By member id, because one heartbeat reads its member's row several times. */
+  protected readonly ownerships: Map<string, KafkaOwnershipRow> = new Map();
 
   /** @param name must pass {@link isGroupName}. */
   constructor(state: State, tenant: string, name: string) {
@@ -147,7 +149,10 @@ export class StoredGroup {
 
   /** Every member of a `consumer` group has this row. */
   ownership({ id }: Member): KafkaOwnershipRow {
-    return decodeRow<'o'>(this.#value(this.key(ROW.OWNERSHIP, id))!);
+    const row =
+      this.ownerships.get(id) ?? decodeRow<'o'>(this.#value(this.key(ROW.OWNERSHIP, id))!);
+    this.ownerships.set(id, row);
+    return row;
   }
 
   /** Whether a member has exactly its target, and the epoch of that. */
