@@ -10,6 +10,7 @@ import {
   listenToPartitions,
   needsLeader,
   readWatched,
+  SiteState,
 } from '@queen-ts/engine/internal';
 import type { PartitionListener, WatchedPage } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
@@ -110,7 +111,6 @@ export class WatchedPartitions implements PartitionListener {
       clearInterval(this.#checks);
       this.#checks = undefined;
     }
-    if (isHandedOver(this.#parts.broker.status().site)) this.#tellAll();
     // Each watcher then meets the failure in a read of its own.
     this.#read([], false).catch(() => this.#tellAll());
   }
@@ -137,6 +137,7 @@ export class WatchedPartitions implements PartitionListener {
     isOpening: boolean,
   ): Read<(WatchedPage | PageFailure)[]> {
     if (listenToPartitions(view, this.watcherCount === 0 ? undefined : this)) this.#tellAll();
+    if (requests.length === 0 && isHandedOver(view.state.feature(SiteState).site)) this.#tellAll();
     this.#requireLeader(isOpening ? 0 : LEADERLESS_US_MAX);
     const pages: (WatchedPage | PageFailure)[] = [];
     let bytesLeft = READ_BYTES;
