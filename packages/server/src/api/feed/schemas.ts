@@ -31,7 +31,8 @@ export const FeedBody = z.strictObject({
     .nullish()
     .describe('The first position, `now` (default) or `earliest`.'),
   clusterId: z
-    .guid()
+    .string()
+    .max(64)
     .nullish()
     .describe(
       'That of the page that gave `from`. A position that this cluster’s history lacks is refused.',
