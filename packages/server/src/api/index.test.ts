@@ -6,10 +6,10 @@ import { ROUTES } from './index.ts';
 const LEVELS = [
   [
     'public',
-    /^GET \/(health|health\/live|metrics|metrics\/prometheus|docs|api\/v1\/openapi\.json)$/,
+    /^GET \/(health|health\/(live|writable)|metrics|metrics\/prometheus|docs|api\/v1\/openapi\.json)$/,
   ],
   // These check the link token themselves.
-  ['public', /^GET \/link\/v1\//],
+  ['public', /^(GET \/link\/v1\/|POST \/link\/v1\/fence$)/],
   ['public', /^GET \/(auth\/me|api\/v1\/capabilities)$/],
   ['admin', /^\w+ \/api\/v1\/(system\/|stats\/refresh$|resources\/(tenant|quota)$)/],
   ['admin', /^DELETE \/api\/v1\/(consumer-groups\/|resources\/queues\/|dlq$)/],
@@ -24,6 +24,8 @@ const LEVELS = [
   ['read-only', /^GET \/api\/v1\/(flow-control|traces|kv|timers|schedules|ephemeral\/queues)/],
   ['read-only', /^POST \/api\/v1\/(fetch|fetch\/offsets|partitions\/changed|resources\/kv\/list)$/],
   ['read-only', /^POST \/(api\/v1\/consumer-groups\/positions|streams\/v1\/state\/get)$/],
+  ['read-only', /^(GET \/api\/v1\/jobs|POST \/api\/v1\/jobs\/read$)/],
+  ['write-only', /^POST \/api\/v1\/jobs$/],
   ['write-only', /^POST \/api\/v1\/(push|push\/delayed|push\/conditional|timers|ephemeral\/push)$/],
 ] as const;
 
