@@ -135,7 +135,11 @@ export class BrokerProcess {
   async ask<T>(message: string | object): Promise<T> {
     const reply = once(this.child, 'message', { signal: AbortSignal.timeout(EXIT_DEADLINE_MS) });
     this.child.send(message);
-    return (await reply)[0] as T;
+    const first = await Promise.race([reply, this.#current!.exit]);
+    if (Array.isArray(first)) return first[0] as T;
+    throw new Error(
+      `${this.#name} ended with ${first.signal ?? first.code}:\n${this.#log.slice(-4000)}`,
+    );
   }
 
   /** Sends a signal and waits for the process to end. */
