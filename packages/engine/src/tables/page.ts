@@ -16,6 +16,9 @@ const OFFSET_BYTES = Uint16Array.BYTES_PER_ELEMENT;
 /** A new buffer has at least this much space left. */
 const SLACK_BYTES = 256;
 
+/** A buffer up to this size does not shrink. A small table that fills and empties would otherwise allocate all the time. */
+const KEPT_BYTES = 4096;
+
 /** The overhead of a row: its header and its offset. */
 export const ROW_OVERHEAD_BYTES = HEADER_BYTES + OFFSET_BYTES;
 
@@ -268,7 +271,8 @@ export class Page implements SlotOwner {
       this.#findDeadline();
     }
     const usedBytes = this.size + this.count * OFFSET_BYTES;
-    if (usedBytes * 1.5 + 2 * SLACK_BYTES < this.#bytes.length) this.#reallocate(usedBytes);
+    if (Math.max(KEPT_BYTES, usedBytes * 1.5 + 2 * SLACK_BYTES) < this.#bytes.length)
+      this.#reallocate(usedBytes);
   }
 
   #findDeadline(): void {

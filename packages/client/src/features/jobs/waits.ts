@@ -26,6 +26,9 @@ const GRACE_MS = 50;
 const FREE_REPEATS = 64;
 const REPEATS_PER_MS = 10;
 
+/** While polls return with at least this many ends, the jobs are spread over all polls. Jobs mostly end in order, so fewer are asked for again. */
+const BUSY_ENDS = 16;
+
 /** The response to a read. */
 export interface Found {
   readonly jobs: readonly JobStatus[];
@@ -62,6 +65,7 @@ export class Waits {
   /** Jobs that are in no poll. */
   #unsent = new Set<string>();
   #isSendDue = false;
+  #isBusy = false;
   #cancelMerge: (() => void) | undefined;
 
   constructor(connection: Connection, find: Find) {
@@ -110,7 +114,13 @@ export class Waits {
     const room = Math.ceil(this.#waits.size / JOBS_MAX) + SPARE_POLLS - this.#polls.size;
     if (room > 0) {
       const ids = [...this.#unsent];
-      for (let i = 0; i < room && ids.length > 0; i += 1) void this.#poll(ids.splice(0, JOBS_MAX));
+      const share = Math.max(
+        ids.length / room,
+        this.#waits.size / (room + this.#polls.size),
+        FREE_REPEATS,
+      );
+      const size = this.#isBusy ? Math.min(JOBS_MAX, Math.ceil(share)) : JOBS_MAX;
+      for (let i = 0; i < room && ids.length > 0; i += 1) void this.#poll(ids.splice(0, size));
       this.#unsent = new Set(ids);
     }
     if (this.#unsent.size > 0) this.#cancelMerge ??= this.#after(GRACE_MS, () => this.#merge());
@@ -122,6 +132,7 @@ export class Waits {
 
   /** Makes room for the unsent jobs by cutting the smallest polls. */
   #merge(): void {
+    this.#isBusy = false;
     this.#cancelMerge = undefined;
     const polls = [...this.#polls].toSorted((a, b) => b.ids.size - a.ids.size);
     for (const poll of polls.slice(Math.ceil(this.#waits.size / JOBS_MAX))) this.#cut(poll);
@@ -159,6 +170,7 @@ export class Waits {
       this.#persistence.succeeded();
       if (found !== undefined) this.#settle(poll, found);
       const endCount = ids.length - poll.ids.size;
+      this.#isBusy = endCount >= BUSY_ENDS;
       const pauseMs = Math.floor((poll.ids.size - endCount * FREE_REPEATS) / REPEATS_PER_MS);
       if (endCount > 0 && pauseMs > 0)
         await new Promise<void>((resolve) => this.#after(pauseMs, resolve));

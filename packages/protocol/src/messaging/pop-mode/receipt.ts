@@ -44,7 +44,7 @@ export interface ReceiptSigner {
 export function encodeReceipt(fields: ArrayLike<number>): Uint8Array {
   const writer = new ByteWriter({ capacity: 48 });
   for (let i = 0; i < RECEIPT.WIDTH; i += 1) writer.varint(fields[i]!);
-  return writer.written();
+  return writer.copy();
 }
 
 /** Reads {@link encodeReceipt}; undefined when the bytes are no receipt. */

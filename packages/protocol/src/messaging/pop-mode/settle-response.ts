@@ -58,9 +58,9 @@ export function renderMixedAck(
     return renderCounts(places.length, (position) => failureOf(verdicts, echo, position));
   }
   const writer = new JsonWriter(2 + places.length * ELEMENT_SIZE_HINT);
-  writer.raw(fragment('['));
+  writer.json('[');
   for (const [position, place] of places.entries()) {
-    if (position > 0) writer.raw(fragment(','));
+    if (position > 0) writer.json(',');
     writeIndex(writer, echo, position);
     if (place.kind === 'ack') writeVerdict(writer, ack!, { item: place.item, echo, position });
     else {
@@ -68,10 +68,10 @@ export function renderMixedAck(
         place.kind === 'settle'
           ? verdictOf(settle!, place.item, calendar)
           : refusedVerdict(place.code);
-      writer.raw(fragment(`,${JSON.stringify(verdict).slice(1)}`));
+      writer.json(`,${JSON.stringify(verdict).slice(1)}`);
     }
   }
-  writer.raw(fragment(']'));
+  writer.json(']');
   return writer.finish();
 }
 

@@ -19,6 +19,9 @@ import type { NewestKeys } from './newest-keys.ts';
 const TAG_SIZE = 16;
 const TAG_LENGTH = 22;
 
+/** A digest that is returned as bytes would allocate a buffer outside the heap. */
+const TAG = Buffer.alloc(TAG_SIZE);
+
 /** Size of a key in bytes. */
 const SECRET_SIZE = 32;
 
@@ -113,7 +116,8 @@ export class Receipts implements ReceiptSigner {
       key = createSecretKey(secret);
       this.#keys.set(secret, key);
     }
-    const digest = createHmac('sha256', key).update(`${this.#tenant}\n${text}`).digest();
-    return digest.subarray(0, TAG_SIZE).toString('base64url');
+    const digest = createHmac('sha256', key).update(`${this.#tenant}\n${text}`).digest('binary');
+    TAG.write(digest, 'binary');
+    return TAG.toString('base64url');
   }
 }
