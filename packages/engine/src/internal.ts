@@ -16,6 +16,7 @@ export type {
   KafkaGroupLag,
   KafkaGroupView,
 } from './features/kafka-groups/queries.ts';
+export { readKafkaProgress } from './features/kafka-groups/consumer-heartbeat.ts';
 export {
   joinedGeneration,
   kafkaGroupChanges,

@@ -21,14 +21,17 @@ afterAll(() => nodes.close());
 const heldBytes = () => metricOf(nodes.first, 'queen_kafka_inflight_bytes');
 
 /** Fills two lanes, with the keys a and d. Returns a function that fetches both from one offset. */
-async function backlog(topic) {
+async function backlog(topic, first = 0) {
   const client = await nodes.first.connect();
   await http.configure(topic, { kafkaPartitions: 2 });
   for (const [lane, key] of ['a', 'd'].entries()) {
     await produce(
       client,
       topic,
-      Array.from({ length: RECORDS }, (_, i) => ({ key, value: (key + i).padEnd(60_000) })),
+      Array.from({ length: RECORDS }, (_, i) => ({
+        key,
+        value: (key + (first + i)).padEnd(60_000),
+      })),
       lane,
     );
   }
@@ -60,6 +63,14 @@ test('records that are erased after they were rendered are not sent', async () =
   const erase = (topic) => http.request('DELETE', `/api/v1/resources/queues/${topic}/partitions/a`);
   await erase('erased');
   expect(await read(3)).toEqual(['', 'd3,d4,d5']);
+});
+
+test('a topic that is created again has none of the rendered records', async () => {
+  const read = await backlog('again');
+  await read(0);
+  await http.request('DELETE', '/api/v1/resources/queues/again');
+  await backlog('again', 1);
+  expect(await read(3)).toEqual(['a4,a5,a6', 'd4,d5,d6']);
 });
 
 test('the batches count against the budget until they are dropped', async () => {

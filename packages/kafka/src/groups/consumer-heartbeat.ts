@@ -1,5 +1,6 @@
 // ConsumerGroupHeartbeat, the only membership request of clients with `group.protocol=consumer` (KIP-848).
 
+import { readKafkaProgress } from '@queen-ts/engine/internal';
 import type { Id128 } from '@queen-ts/protocol';
 import { KAFKA_ASSIGNORS, MEMBER_EPOCH } from '@queen-ts/protocol/internal';
 import type { KafkaConsumerHeartbeat } from '@queen-ts/protocol/internal';
@@ -11,10 +12,10 @@ import type { RequestContext, Route } from '../port/route.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../wire/apis/membership.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded } from '../wire/schema.ts';
-import { coordinate, ERROR_TEXTS } from './coordinator.ts';
+import { connectionClosing, coordinate, ERROR_TEXTS, HEARTBEAT_TIMEOUT_MS } from './coordinator.ts';
 import { shortClientId } from './member-ids.ts';
 import type { MemberIds } from './member-ids.ts';
-import { matchTopics, PatternChecks, patternProblem } from './patterns.ts';
+import { PatternChecks, patternProblem } from './patterns.ts';
 import { admitTopics } from './request-size.ts';
 
 type Request = Decoded<typeof CONSUMER_GROUP_HEARTBEAT.request>;
@@ -34,11 +35,13 @@ export function consumerHeartbeatRoute(ids: MemberIds): Route {
       if (problem !== undefined) return problem;
       const { groupId, memberEpoch } = request;
       const memberId = request.memberId || ids.mint(context, undefined);
-      const beat = await operationOf({ ...request, memberId }, context);
+      const beat = await operationOf({ ...request, memberId }, context, patterns);
       const { error, generation, assignment, isWaiting, pattern } = await coordinate(
         context,
         groupId,
-        beat,
+        beat.owned === undefined && memberEpoch > 0
+          ? beat
+          : await withProgress(context, groupId, beat),
       );
       if (error !== 'NONE')
         return { errorCode: ERROR[error], errorMessage: ERROR_TEXTS[error] ?? null };
@@ -60,6 +63,20 @@ export function consumerHeartbeatRoute(ids: MemberIds): Route {
     },
     refuse: (_request, failed) => failed,
   });
+}
+
+/** A request that can give up partitions must have no effect once its client has stopped waiting and sent others. */
+async function withProgress(
+  context: RequestContext,
+  group: string,
+  beat: KafkaConsumerHeartbeat,
+): Promise<KafkaConsumerHeartbeat> {
+  const { broker, caller, connection } = context;
+  const options = { ...context.options(HEARTBEAT_TIMEOUT_MS), from: 'leader', caller } as const;
+  const progress = await broker.read((view) => readKafkaProgress(view, group, beat), options);
+  // A client that leaves need not wait for the response.
+  if (connection.isClientGone && beat.epoch >= 0) throw connectionClosing();
+  return { ...beat, progress };
 }
 
 function problemOf(request: Request, version: number): Failure | undefined {
@@ -100,6 +117,7 @@ function invalidField(request: Request, version: number): string | undefined {
 async function operationOf(
   request: Request,
   context: RequestContext,
+  patterns: PatternChecks,
 ): Promise<KafkaConsumerHeartbeat> {
   const { groupId, subscribedTopicNames: names, subscribedTopicRegex: text } = request;
   const { settings } = context.port;
@@ -116,7 +134,7 @@ async function operationOf(
     rackId: request.rackId ?? undefined,
     rebalanceTimeoutMs: request.rebalanceTimeoutMs < 0 ? undefined : request.rebalanceTimeoutMs,
     names: names ?? undefined,
-    pattern: text === null ? undefined : await matchTopics(context, groupId, text),
+    pattern: text === null ? undefined : await patterns.match(context, groupId, text),
     assignor: KAFKA_ASSIGNORS.find((it) => it === request.serverAssignor),
     owned: request.topicPartitions?.map((it) => ({ id: idOf(it.topicId), lanes: it.partitions })),
   };

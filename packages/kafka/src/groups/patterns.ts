@@ -1,6 +1,7 @@
 // Finds the topics that a member's regular expression matches. RE2 takes linear time, and the port runs it in steps,
 // so the planner sees only lists of names.
 
+import type { EngineView, Read } from '@queen-ts/engine';
 import { readTopics } from '@queen-ts/engine/internal';
 import type { KafkaGroupOutcome, KafkaPattern } from '@queen-ts/protocol/internal';
 import { createHash } from 'node:crypto';
@@ -44,25 +45,14 @@ function expandedSize(text: string): number {
   return size * factor;
 }
 
-/** The caller's topics whose whole name a valid pattern matches. Rejects with BrokerError. */
-export async function matchTopics(
-  context: RequestContext,
-  group: string,
-  text: string,
-): Promise<KafkaPattern> {
-  const all = text === '' ? [] : await readLatest(context, readTopics);
-  const topics = await context.port.paced(matching(RE2JS.compile(text), all));
-  admitTopics(context, group, topics);
-  return { text, topics, digest: digestOf(topics) };
-}
-
-function* matching(
-  pattern: RE2JS,
-  topics: readonly { readonly name: string }[],
-): Generator<undefined, string[]> {
+/** As a read, it has a deadline, and shares the time of one turn with all other matches. */
+function* matching(view: EngineView, text: string): Read<string[]> {
+  const topics = yield* readTopics(view);
+  const pattern = RE2JS.compile(text);
   const names = [];
   for (const { name } of topics) {
-    if (pattern.matches(name)) names.push(name);
+    // `pattern.matches` would cache megabytes of states for each request.
+    if (pattern.matcher(name).matches()) names.push(name);
     yield;
   }
   return names.sort();
@@ -75,6 +65,26 @@ function digestOf(value: unknown): string {
 /** Remembers which stored matches are current, so that a heartbeat lists the topics only after they have changed. */
 export class PatternChecks {
   readonly #passed = new Set<string>();
+  /** The members of a group mostly ask for the same match at the same time. */
+  readonly #running = new Map<string, Promise<string[]>>();
+
+  /** The caller's topics whose whole name a valid pattern matches, at `topicsMark` or later. Rejects with BrokerError. */
+  async match(
+    context: RequestContext,
+    group: string,
+    text: string,
+    topicsMark?: number,
+  ): Promise<KafkaPattern> {
+    if (text === '') return { text, topics: [], digest: digestOf([]) };
+    const key = digestOf([context.access?.tenant, context.access?.grants, text, topicsMark]);
+    const running =
+      this.#running.get(key) ??
+      readLatest(context, (view) => matching(view, text)).finally(() => this.#running.delete(key));
+    this.#running.set(key, running);
+    const topics = await running;
+    admitTopics(context, group, topics);
+    return { text, topics, digest: digestOf(topics) };
+  }
 
   /** Updates the topics of a member's pattern. True if they have changed. */
   async refresh(
@@ -85,7 +95,7 @@ export class PatternChecks {
   ): Promise<boolean> {
     const key = digestOf([context.access?.tenant, context.access?.grants, stored]);
     if (this.#passed.has(key)) return false;
-    const pattern = await matchTopics(context, group, stored.text);
+    const pattern = await this.match(context, group, stored.text, stored.topicsMark);
     if (pattern.digest !== stored.digest) {
       const { error } = await coordinate(context, group, { op: 'matches', memberId, pattern });
       if (error !== 'NONE')

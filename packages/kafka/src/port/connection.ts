@@ -232,6 +232,8 @@ export class Connection implements ClientConnection {
     }
     this.#activeUs = this.#parts.port.clock.monotonicUs();
     if (this.#isScheduled) return;
+    // No whole request is buffered, so another turn of the event loop would have nothing to start.
+    if (this.#waiting.length === 0 && !this.#socket.isPaused()) return this.#advance();
     // Other connections get their turn between the requests of one that sends many at once.
     this.#isScheduled = true;
     this.#parts.port.scheduler.defer(() => {

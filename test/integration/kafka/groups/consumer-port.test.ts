@@ -1,5 +1,6 @@
 // The consumer protocol on the Kafka port: patterns, errors, listings, offsets and the cluster version.
 
+import { LocalBroker } from '@queen-ts/cluster/internal';
 import {
   ADD_OFFSETS_TO_TXN,
   API_VERSIONS,
@@ -12,7 +13,9 @@ import {
   OFFSET_FETCH,
   TXN_OFFSET_COMMIT,
 } from '@queen-ts/kafka/testing';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { RE2JS } from 're2js';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { KafkaNodes } from '../nodes.ts';
 import { createTopic, GroupMember } from './requests.ts';
 
@@ -74,6 +77,67 @@ test('a pattern matches whole names in linear time, also of later topics', async
   await createTopic(nodes.first, 'aaaa', 1);
   expect(await topics()).toEqual(['aa', 'aaa', 'aaaa']);
   expect(await topics({ subscribedTopicRegex: '' })).toEqual([]);
+});
+
+test('the slow patterns of many members take turns', async () => {
+  const clients = await Promise.all([1, 2, 3, 4].map(() => nodes.first.connect()));
+  let [inTurn, most] = [0, 0];
+  const matches = () => {
+    most = Math.max(most, (inTurn += 1));
+    void nextTurn().then(() => (inTurn = 0));
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15);
+    return false;
+  };
+  using _ = vi.spyOn(RE2JS, 'compile').mockReturnValue({ matches, matcher: () => ({ matches }) });
+  await Promise.all(
+    clients.map((it, i) =>
+      it.request(CONSUMER_GROUP_HEARTBEAT, {
+        ...JOIN,
+        groupId: `slow${i}`,
+        subscribedTopicRegex: `x${i}`,
+      }),
+    ),
+  );
+  expect(most).toBe(1);
+});
+
+test('members that ask for one pattern together share its match', async () => {
+  const clients = await Promise.all([1, 2, 3, 4].map(() => nodes.first.connect()));
+  using matcher = vi.spyOn(RE2JS.prototype, 'matcher');
+  await Promise.all(
+    clients.map((it, i) =>
+      it.request(CONSUMER_GROUP_HEARTBEAT, {
+        ...JOIN,
+        groupId: `alike${i}`,
+        subscribedTopicRegex: 't',
+      }),
+    ),
+  );
+  // Without sharing, each join matches, and then at least one check of the stored result.
+  expect([2, 3, 4]).toContain(matcher.mock.calls.filter(([name]) => name === 't').length);
+});
+
+test.each([
+  ['join', { ...JOIN, subscribedTopicNames: [] }],
+  ['report', { memberEpoch: 2, topicPartitions: [] }],
+  ['leave', { memberEpoch: -1 }],
+])('a %s that is overtaken on its way to the planner gives up nothing', async (group, fields) => {
+  await beat(group, { ...JOIN, memberId: 'b' });
+  await beat(group, JOIN);
+  using submit = vi
+    .spyOn(LocalBroker.prototype, 'submit')
+    .mockResolvedValueOnce({ kind: 'kafkaGroup', error: 'COORDINATOR_LOAD_IN_PROGRESS' });
+  await beat(group, fields);
+  // `a` takes a partition within its epoch, and is then told to give it back.
+  await beat(group, { ...JOIN, memberId: 'b' });
+  const { assignment } = await beat(group, { memberEpoch: 2 });
+  await beat(group, { memberEpoch: 2, ...assignment, subscribedTopicNames: [] });
+  await submit.mock.contexts[0].submit(submit.mock.calls[0][0], submit.mock.lastCall[1]);
+  const other = await beat(group, { memberId: 'b', memberEpoch: 2 });
+  expect([assignment, other.assignment].map((it) => it.topicPartitions[0].partitions)).toEqual([
+    [1],
+    [0],
+  ]);
 });
 
 test('a classic member commits through both changes of type, which the listings show', async () => {

@@ -49,6 +49,36 @@ test('a late copy of a heartbeat gives up nothing that its member has got since'
   expect(settle(c)).toEqual([[]]);
 });
 
+/** `a` has been told to take all partitions, half of which are now meant for `c`. */
+function startTaking() {
+  const { group, a, b } = start({ rebalanceTimeoutMs: 5000 });
+  settle(a, b);
+  b.beat({ epoch: -1 });
+  a.hear();
+  const c = new Consumer(group, 'c');
+  c.beat();
+  return { group, a, c };
+}
+
+test('a report gives up nothing that its member is still taking', () => {
+  const { a, c } = startTaking();
+  const taking = a.told;
+  a.hear();
+  a.hear({ owned: a.owned });
+  a.owned = taking;
+  expect([a.partitions.length, ...settle(c)]).toEqual([4, []]);
+  expect(settle(a, c).map((it) => it.length)).toEqual([2, 2]);
+});
+
+test('a member that never takes its partitions keeps them until its timeout, or until it leaves their topic', () => {
+  const { group, a, c } = startTaking();
+  group.pass(6, () => [a.hear(), c.beat()]);
+  expect(group.members()).toEqual(['c']);
+  const other = startTaking();
+  other.a.hear({ names: [], owned: [] });
+  expect(settle(other.c)[0]).toHaveLength(4);
+});
+
 test('idle members write nothing, and a silent one loses its partitions', () => {
   const { driver, group, a, b } = start();
   settle(a, b);

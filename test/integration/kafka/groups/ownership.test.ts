@@ -113,11 +113,16 @@ function partitionsIn(assignment) {
 }
 
 class Modern extends Consumer {
+  taking = this.owned;
+
   run(below) {
     if (below(8) === 0) return void this.send();
     const passing =
       this.epoch === 0 ? ['COORDINATOR_LOAD_IN_PROGRESS', 'UNRELEASED_INSTANCE_ID'] : [];
-    expect(['NONE', ...passing], this.id).toContain(below(3) === 0 ? this.hear() : this.beat());
+    expect(['NONE', ...passing], this.id).toContain(this.hear());
+    // It finishes with one assignment before it looks at the next.
+    if (this.taking === this.owned) this.taking = this.told;
+    if (below(3) > 0) this.owned = this.taking;
   }
 
   leave() {

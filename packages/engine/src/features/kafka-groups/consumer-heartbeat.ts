@@ -11,6 +11,7 @@ import type {
   KafkaOwnershipRow,
   KafkaSubscriptionRow,
 } from '@queen-ts/protocol/internal';
+import type { EngineView, Read } from '../../state/view.ts';
 import { enrol, REBALANCE_TIMEOUT_MS_MIN, refuseMember } from './enrolment.ts';
 import { convert } from './migration.ts';
 import { byTopic, laneIn, queueIn, without } from './partitions.ts';
@@ -19,11 +20,11 @@ import type { PlannedGroup } from './planned-group.ts';
 import { reconcile } from './reconcile.ts';
 import { encodeRow, isClassic } from './state.ts';
 import type { Member } from './state.ts';
-import { isStorableName } from './stored-group.ts';
+import { isGroupName, isStorableName, StoredGroup, UNITS_PER_WORK } from './stored-group.ts';
 import { followTopics, regroup } from './targets.ts';
 
-/** The most that a partition takes in a target and an assignment together. */
-const PARTITION_BYTES = 18;
+/** The most that a partition takes in the lists of its member together. */
+const PARTITION_BYTES = 27;
 
 /** All members of a group may wait at once. In a larger group, their early heartbeats would slow the rebalance. */
 const POLLING_MEMBERS_MAX = 256;
@@ -33,6 +34,9 @@ type Change = Partial<Pick<KafkaConsumerHeartbeat, 'names' | 'pattern' | 'assign
 
 /** The outcome has the member's epoch, and its assignment until it has acknowledged that. */
 export function planConsumerHeartbeat(group: PlannedGroup, beat: KafkaConsumerHeartbeat): Result {
+  // If the client still waits for this response, it repeats the request.
+  if (beat.progress !== undefined && beat.progress !== progressOf(group, beat))
+    return outcomeOf('COORDINATOR_LOAD_IN_PROGRESS');
   if (beat.epoch === MEMBER_EPOCH.JOIN) return join(group, beat) ?? respond(group, beat);
   // Java gives up on GROUP_ID_NOT_FOUND, so a member that has outlived its group is told to join again.
   const member = group.identify(beat);
@@ -44,6 +48,28 @@ export function planConsumerHeartbeat(group: PlannedGroup, beat: KafkaConsumerHe
   if ((names ?? pattern ?? assignor ?? rackId ?? rebalanceTimeoutMs) === undefined)
     return respond(group, beat);
   return subscribe(group, memberOf(beat, member), member, beat) ?? respond(group, beat);
+}
+
+/** Reads {@link KafkaConsumerHeartbeat.progress}. */
+export function* readKafkaProgress(
+  view: EngineView,
+  name: string,
+  beat: KafkaConsumerHeartbeat,
+): Read<string> {
+  if (!isGroupName(name)) return '';
+  const group = new StoredGroup(view.state, view.scope.tenant, name);
+  const progress = progressOf(group, beat);
+  if (view.spend(group.work * UNITS_PER_WORK)) yield;
+  return progress;
+}
+
+/** Within an epoch, an assignment grows and then shrinks once. A repeated join may change neither, so the targets count too. */
+function progressOf(group: StoredGroup, beat: KafkaConsumerHeartbeat): string {
+  const member = group.membersById.get(beat.memberId);
+  if (member === undefined || isClassic(member)) return '';
+  const { epoch, assigned, revoking } = group.ownership(member);
+  const targetsEpoch = beat.epoch === MEMBER_EPOCH.JOIN ? group.row.assignmentEpoch : 0;
+  return [epoch, assigned.length, revoking.length, targetsEpoch].join();
 }
 
 /** Replaces the topics that a member's pattern matches, unless it has another pattern by now. */

@@ -1,9 +1,11 @@
 // Moves one member of a `consumer` group towards its target. It first gives up what it must. Only then does it
 // get the new epoch, and those partitions of its target that no other member holds.
 
+import { MEMBER_EPOCH } from '@queen-ts/protocol/internal';
 import type { KafkaOwnershipRow } from '@queen-ts/protocol/internal';
-import { isSameList, queueIn, without } from './partitions.ts';
+import { byTopic, isSameList, queueIn, without } from './partitions.ts';
 import type { PlannedGroup } from './planned-group.ts';
+import { isClassic } from './state.ts';
 import type { Member } from './state.ts';
 
 /** The row of a new member. */
@@ -36,17 +38,27 @@ export function reconcile(group: PlannedGroup, member: Member, report: Report): 
     const live = partitions.filter((it) => queueIn(group.state, it) !== undefined);
     return without(live, owned ?? live).length < live.length;
   };
-  if (mayOwn(old.revoking)) return old;
-  const revoking = without(old.assigned, old.target);
-  if (mayOwn(revoking)) {
-    const row = {
-      ...old,
-      assigned: without(old.assigned, revoking),
-      revoking,
-      isAcknowledged: false,
-    };
-    group.own(member, row, group.state.nowUs + member.rebalanceTimeoutMs * 1000);
+  const taken = owned ?? without(old.assigned, old.unreported ?? []);
+  const store = (next: KafkaOwnershipRow, endUs: number): KafkaOwnershipRow => {
+    const unreported = isClassic(member) ? [] : without(next.assigned, taken);
+    const row = { ...next, unreported: unreported.length > 0 ? unreported : undefined };
+    group.own(member, row, endUs);
     return row;
+  };
+  const revoking = without(old.assigned, old.target);
+  const endUs = group.state.nowUs + member.rebalanceTimeoutMs * 1000;
+  // A report that lacks a partition gives it up only if an earlier one had it. A joining member has dropped everything.
+  const awaited =
+    report.epoch === MEMBER_EPOCH.JOIN
+      ? []
+      : without(old.unreported ?? [], [...taken, ...old.target]);
+  if (mayOwn(old.revoking) || isAnySubscribed(group, member, awaited))
+    return store(old, Math.min(endUs, group.revocationEndUs(member)));
+  if (mayOwn(revoking)) {
+    return store(
+      { ...old, assigned: without(old.assigned, revoking), revoking, isAcknowledged: false },
+      endUs,
+    );
   }
   const assigned = availableTo(group, member, old);
   const epoch = group.row.assignmentEpoch!;
@@ -61,8 +73,18 @@ export function reconcile(group: PlannedGroup, member: Member, report: Report): 
     isAcknowledged:
       isSame && (owned === undefined ? old.isAcknowledged : isSameList(owned, assigned)),
   };
-  group.own(member, row, Infinity);
-  return row;
+  return store(row, Infinity);
+}
+
+/** A client may never report a partition of a topic that it has left. */
+function isAnySubscribed(
+  group: PlannedGroup,
+  member: Member,
+  partitions: readonly number[],
+): boolean {
+  if (partitions.length === 0) return false;
+  const topics = new Set(group.subscription(member).topics);
+  return byTopic(group.state, partitions).some(({ name }) => topics.has(name));
 }
 
 /** The part of a member's target that it has, or that no other member holds. */

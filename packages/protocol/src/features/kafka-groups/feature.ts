@@ -130,6 +130,8 @@ export interface KafkaConsumerHeartbeat
   readonly assignor?: KafkaAssignor | undefined;
   /** Empty in a join. */
   readonly owned?: ReturnType<typeof LANES_BY_TOPIC_ID.load> | undefined;
+  /** The member's progress when the request arrived. If that has changed, a later request has overtaken this one. */
+  readonly progress?: string | undefined;
 }
 
 /** The port sends this when a member's pattern matches other topics than before. */
