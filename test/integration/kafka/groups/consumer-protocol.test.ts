@@ -155,6 +155,13 @@ test('a join beyond a limit or a grant changes nothing', () => {
   expect(group.describe()).toBe('GROUP_ID_NOT_FOUND');
 });
 
+test('short names let a group have no more subscriptions to assign than long ones', () => {
+  const { driver, a, b } = start();
+  driver.checksRows = false;
+  const names = Array.from({ length: 65_537 }, (_, i) => i.toString(36));
+  expect([a.beat({ names }), b.beat({ names })]).toEqual(['NONE', 'quota_exceeded']);
+});
+
 test('a classic group whose assignments cannot be read changes its type only while it is empty', () => {
   const { group, a, b } = start();
   a.commit(7);

@@ -26,6 +26,9 @@ import { followTopics, regroup } from './targets.ts';
 /** The most that a partition takes in the lists of its member together. */
 const PARTITION_BYTES = 27;
 
+/** The least that a subscribed topic counts towards the size of its group. It bounds the time to compute the targets. */
+const TOPIC_BYTES_MIN = 32;
+
 /** All members of a group may wait at once. In a larger group, their early heartbeats would slow the rebalance. */
 const POLLING_MEMBERS_MAX = 256;
 
@@ -138,7 +141,10 @@ function subscribe(
   if (exceedsPartitions(group, row.topics!, others, before?.topics))
     return outcomeOf('POLICY_VIOLATION');
   const joining = {
-    member: { ...member, subscriptionBytes: subscription.length },
+    member: {
+      ...member,
+      subscriptionBytes: Math.max(subscription.length, row.topics!.length * TOPIC_BYTES_MIN),
+    },
     subscription,
     old,
     others,
