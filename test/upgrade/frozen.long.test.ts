@@ -198,7 +198,11 @@ function withoutExpiring(fetch: Read): Read {
 async function clearDisks(client: HttpClient): Promise<void> {
   const path = '/api/v1/system/clear-disks';
   const begun = await eventually('the cluster version', () => send(client, { path, body: {} }));
-  const body = { index: (begun as { index: number }).index };
+  const { index, standbysBehind = [] } = begun as { index: number; standbysBehind?: string[] };
+  // The recorded standby does not run, and the members would wait for it.
+  for (const name of standbysBehind)
+    await client.request('DELETE', `/api/v1/system/log-holds/link-${name}`);
+  const body = { index };
   await expect
     .poll(() => send(client, { path, body }), { interval: 500, timeout: 120_000 })
     .toMatchObject({ done: true });

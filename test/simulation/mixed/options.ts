@@ -53,7 +53,7 @@ export function presetOptions(dice: Dice): QueueOptionsPatch {
 
 /** A few options with any values. */
 export function anyOptions(dice: Dice): QueueOptionsPatch {
-  const chosen = Object.entries<readonly unknown[]>(VALUES).filter(() => dice.chance(0.15));
+  const chosen = Object.entries<readonly unknown[]>(VALUES).filter(() => dice.chance(0.3));
   return Object.fromEntries(
     chosen.map(([name, values]) => [name, values[dice.below(values.length)]]),
   );

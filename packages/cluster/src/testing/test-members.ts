@@ -4,7 +4,7 @@
 import { SeededRng, UuidMinter } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
 import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
-import type { EngineLimits } from '@queen-ts/engine';
+import type { EngineLimits, EngineOptions } from '@queen-ts/engine';
 import { popCommand, pushCommand } from '@queen-ts/engine/testing';
 import type { Outcome } from '@queen-ts/protocol';
 import type { NodeId } from '@queen-ts/raft';
@@ -59,8 +59,13 @@ export class TestMembers {
   readonly #ids: UuidMinter;
 
   readonly #engineLimits: EngineLimits;
+  readonly #cipherOf: EngineOptions['routeCipherOf'];
 
-  private constructor(engineLimits: Partial<EngineLimits>) {
+  private constructor(
+    engineLimits: Partial<EngineLimits>,
+    cipherOf: EngineOptions['routeCipherOf'],
+  ) {
+    this.#cipherOf = cipherOf;
     this.#engineLimits = { ...ENGINE_LIMITS_DEFAULT, ...engineLimits };
     const { time } = this;
     const limits = TRANSPORT_LIMITS_DEFAULT;
@@ -72,8 +77,9 @@ export class TestMembers {
   static async start(
     holds: Readonly<Record<number, number>> = {},
     engineLimits: Partial<EngineLimits> = {},
+    cipherOf?: EngineOptions['routeCipherOf'],
   ): Promise<TestMembers> {
-    const cluster = new TestMembers(engineLimits);
+    const cluster = new TestMembers(engineLimits, cipherOf);
     const founders = [1, 2, 3];
     const started = [];
     for (const id of founders) started.push(await cluster.add(id, founders, { hold: holds[id] }));
@@ -109,6 +115,7 @@ export class TestMembers {
       rng: new SeededRng(id + incarnation + restartSeed),
       scheduler: this.time,
       engineLimits: this.#engineLimits,
+      routeCipherOf: this.#cipherOf,
       limits: BROKER_LIMITS_DEFAULT,
       electionMs: 1000,
       heartbeatMs: 100,

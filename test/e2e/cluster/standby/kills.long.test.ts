@@ -208,6 +208,6 @@ test.for(DISASTERS)(
     const [whole] = await load.contentsOf(source);
     for (const [partition, held] of contents[0]!.partitions)
       expect(held).toEqual(whole!.partitions.get(partition)!.slice(0, held.length));
-    await nodes[0]!.until('a warning about the source', (it) => it.sourceWritable);
+    await source.nodes[0].until('fenced', (it) => it.role === 'fenced');
   },
 );

@@ -54,7 +54,8 @@ export const ACK_FIELD_NAMES = [...PLAIN_FIELD_NAMES, ...REPORT_FIELD_NAMES];
 const ITEM_NAMES = new NameSet(ACK_FIELD_NAMES);
 /** With those that stand beside an item in a single ack and in a transaction. */
 const AROUND = ['consumerGroup', 'type', 'answer'];
-const NAMES_AROUND_ITEM = new NameSet([...PLAIN_FIELD_NAMES, ...AROUND]);
+/** Outside the ack of a job, `result` may report a failure. */
+export const NAMES_AROUND_ITEM = new NameSet([...PLAIN_FIELD_NAMES, ...AROUND]);
 const NAMES_AROUND_JOB = new NameSet([...ACK_FIELD_NAMES, ...AROUND]);
 
 /** Spellings of a status, and what each means. */

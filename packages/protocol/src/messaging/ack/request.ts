@@ -20,7 +20,7 @@ import { FAILED } from '../../json/scanner.ts';
 import { NameSet } from '../../json/strings.ts';
 import { QUEUE_MODE_GROUP } from '../../limits.ts';
 import { INVALID_DELAY } from './ack-delay.ts';
-import { ACK_FIELD_NAMES, AckItems } from './ack-items.ts';
+import { ACK_FIELD_NAMES, AckItems, NAMES_AROUND_ITEM } from './ack-items.ts';
 import type { SentReceipt } from './ack-items.ts';
 import { ERROR_WITHOUT_STATUS, hintsAtFailure } from './ack-status.ts';
 
@@ -187,8 +187,10 @@ function checkBesideBatch(
   findings: Findings | undefined,
 ): void {
   const { scanner } = items;
+  let hasOthers = scanner.needsReview;
   for (let field = 0; field < ACK_FIELD_NAMES.length; field++) {
     if (top.isNone(scanner.bytes, field)) continue;
+    hasOthers = true;
     const fix = 'send it in each item';
     findings?.warn(
       ignoredValue(`${ACK_FIELD_NAMES[field]} is ignored beside "acknowledgments": ${fix}`),
@@ -196,7 +198,7 @@ function checkBesideBatch(
   }
   const isFailure =
     items.status(top) !== ACK_STATUS.COMPLETED ||
-    (scanner.needsReview && hintsAtFailure(scanner, scanner.skipSpace(0), TOP_NAMES));
+    (hasOthers && hintsAtFailure(scanner, scanner.skipSpace(0), NAMES_AROUND_ITEM));
   if (!isFailure) return;
   items.absentStatus = ACK_STATUS.UNKNOWN;
   items.readBatch(top.starts[ACKNOWLEDGMENTS]!, hashKey);

@@ -6,6 +6,7 @@ import { TestMembers } from '@queen-ts/cluster/testing';
 import { dump } from '@queen-ts/engine/testing';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { ROUTES } from '../index.ts';
+import { routeCiphers } from '../../security/encryption/route-cipher.ts';
 import { CALLER_CONFIG, memberSender, senderOf } from '../../testing/callers.ts';
 import type { Caller, Send } from '../../testing/callers.ts';
 import { engineEdge } from '../../testing/engine-edge.ts';
@@ -37,7 +38,7 @@ function singleNode(): Node {
 }
 
 async function follower(): Promise<Node> {
-  const cluster = await TestMembers.start();
+  const cluster = await TestMembers.start({}, {}, routeCiphers(CALLER_CONFIG));
   const member = cluster.followers[0];
   const rows = async () => {
     const { engine } = member.local.replica;
