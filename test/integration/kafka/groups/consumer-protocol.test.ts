@@ -162,6 +162,18 @@ test('short names let a group have no more subscriptions to assign than long one
   expect([a.beat({ names }), b.beat({ names })]).toEqual(['NONE', 'quota_exceeded']);
 });
 
+test('the short names of classic members count alike, from the conversion on', () => {
+  const group = new Coordinator(new EngineDriver());
+  group.driver.checksRows = false;
+  const names = Array.from({ length: 65_537 }, (_, i) => i.toString(36));
+  const fields = { topics: names, protocols: [{ name: 'range', metadata: new Uint8Array(10) }] };
+  group.join('old', fields);
+  group.plan({ op: 'sync', memberId: 'old', generation: 1, assignments: [] });
+  const a = new Consumer(group, 'a');
+  expect([a.beat({ names }), group.describe().type]).toEqual(['quota_exceeded', 'classic']);
+  expect([a.beat(), group.join('other', fields).code]).toEqual(['NONE', 'quota_exceeded']);
+});
+
 test('a classic group whose assignments cannot be read changes its type only while it is empty', () => {
   const { group, a, b } = start();
   a.commit(7);

@@ -12,7 +12,7 @@ import type {
   KafkaSubscriptionRow,
 } from '@queen-ts/protocol/internal';
 import type { EngineView, Read } from '../../state/view.ts';
-import { enrol, REBALANCE_TIMEOUT_MS_MIN, refuseMember } from './enrolment.ts';
+import { enrol, REBALANCE_TIMEOUT_MS_MIN, refuseMember, weighed } from './enrolment.ts';
 import { convert } from './migration.ts';
 import { byTopic, laneIn, queueIn, without } from './partitions.ts';
 import { beyondLimit, outcomeOf } from './planned-group.ts';
@@ -25,9 +25,6 @@ import { followTopics, regroup } from './targets.ts';
 
 /** The most that a partition takes in the lists of its member together. */
 const PARTITION_BYTES = 27;
-
-/** The least that a subscribed topic counts towards the size of its group. It bounds the time to compute the targets. */
-const TOPIC_BYTES_MIN = 32;
 
 /** All members of a group may wait at once. In a larger group, their early heartbeats would slow the rebalance. */
 const POLLING_MEMBERS_MAX = 256;
@@ -141,13 +138,13 @@ function subscribe(
   if (exceedsPartitions(group, row.topics!, others, before?.topics))
     return outcomeOf('POLICY_VIOLATION');
   const joining = {
-    member: {
-      ...member,
-      subscriptionBytes: Math.max(subscription.length, row.topics!.length * TOPIC_BYTES_MIN),
-    },
+    member: weighed({ ...member, subscriptionBytes: subscription.length }, row.topics),
     subscription,
     old,
-    others,
+    others:
+      group.type === 'classic'
+        ? others.map((it) => weighed(it, group.subscription(it).topics))
+        : others,
   };
   const refusal = refuseMember(group, joining, count * PARTITION_BYTES);
   if (refusal !== undefined) return refusal;

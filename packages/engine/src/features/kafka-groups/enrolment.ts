@@ -15,12 +15,21 @@ const { groupBytesMax } = KAFKA_GROUP_LIMITS;
 /** A shorter rebalance timeout would let no member sync, and keep the leader writing. */
 export const REBALANCE_TIMEOUT_MS_MIN = 100;
 
+/** The least that a subscribed topic counts towards the size of its group. It bounds the time to compute the targets. */
+const TOPIC_BYTES_MIN = 32;
+
 /** A joining member, and the one whose place it takes: itself, or an earlier one with its instance id. */
 export interface Joining {
   readonly member: Member;
   readonly subscription: Uint8Array;
   readonly old: Member | undefined;
   readonly others: readonly Member[];
+}
+
+/** A member of either protocol, with the size that its subscription counts for in a `consumer` group. */
+export function weighed(member: Member, topics: readonly string[] = []): Member {
+  const subscriptionBytes = Math.max(member.subscriptionBytes, topics.length * TOPIC_BYTES_MIN);
+  return { ...member, subscriptionBytes };
 }
 
 /** Refuses a member that does not fit. `moreBytes` is what it adds besides its own row and its subscription. */

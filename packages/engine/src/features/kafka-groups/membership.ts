@@ -12,7 +12,7 @@ import type {
   KafkaSync,
 } from '@queen-ts/protocol/internal';
 import { equalBytes } from '../../tables/bytes.ts';
-import { REBALANCE_TIMEOUT_MS_MIN, refuseMember, store, tooLarge } from './enrolment.ts';
+import { REBALANCE_TIMEOUT_MS_MIN, refuseMember, store, tooLarge, weighed } from './enrolment.ts';
 import type { Joining } from './enrolment.ts';
 import { planMixedHeartbeat, planMixedJoin } from './migration.ts';
 import { beyondLimit, chooseProtocol, outcomeOf } from './planned-group.ts';
@@ -166,7 +166,8 @@ function admit(group: PlannedGroup, join: KafkaJoin): Joining | KafkaGroupError 
   if (isOtherType || chooseProtocol([member, ...others.filter(isClassic)]) === undefined) {
     return 'INCONSISTENT_GROUP_PROTOCOL';
   }
-  const joining = { member, subscription, old, others };
+  const isMixed = group.type === 'consumer' && group.row.state !== 'Empty';
+  const joining = { member: isMixed ? weighed(member, topics) : member, subscription, old, others };
   return refuseMember(group, joining) ?? joining;
 }
 

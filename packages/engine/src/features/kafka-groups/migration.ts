@@ -7,7 +7,7 @@ import type {
   KafkaOwnershipRow,
 } from '@queen-ts/protocol/internal';
 import { assignedIn, keptIn } from './classic-bytes.ts';
-import { enrol } from './enrolment.ts';
+import { enrol, weighed } from './enrolment.ts';
 import type { Joining } from './enrolment.ts';
 import { isSameList, without } from './partitions.ts';
 import { outcomeOf } from './planned-group.ts';
@@ -46,7 +46,10 @@ export function convert(group: PlannedGroup): KafkaGroupError {
     const subscription = group.subscription(member);
     const metadata = protocols.map((it) => subscription.metadata[member.protocols.indexOf(it)]!);
     group.put(group.key(ROW.SUBSCRIPTION, member.id), encodeRow({ ...subscription, metadata }));
-    group.put(group.key(ROW.MEMBER, member.id), encodeRow({ ...member, protocols }));
+    group.put(
+      group.key(ROW.MEMBER, member.id),
+      encodeRow(weighed({ ...member, protocols }, subscription.topics)),
+    );
   }
   group.row = {
     ...group.row,
