@@ -1,5 +1,7 @@
 // A consumer with a backlog, whose next response is rendered before it asks.
 
+import { CREATE_TOPICS, ERROR } from '@queen-ts/kafka/testing';
+import { JWT_ENV, sign } from '@queen-ts/server/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { eventually } from '../../support/eventually.ts';
 import { HttpClient } from '../../support/http-client.ts';
@@ -63,6 +65,36 @@ test('records that are erased after they were rendered are not sent', async () =
   const erase = (topic) => http.request('DELETE', `/api/v1/resources/queues/${topic}/partitions/a`);
   await erase('erased');
   expect(await read(3)).toEqual(['', 'd3,d4,d5']);
+});
+
+test('records that are purged after they were rendered are not sent', async () => {
+  const read = await backlog('purged');
+  await read(0);
+  await http.request('POST', '/api/v1/resources/queues/purged/purge');
+  expect(await read(3)).toEqual(['', '']);
+});
+
+test('a connection that logs in again without the grant gets none of the rendered records', async () => {
+  await using secured = await KafkaNodes.start(1, JWT_ENV);
+  const claims = { sub: 'app', role: 'admin' };
+  const client = await secured.first.connect(await sign(claims));
+  await client.request(CREATE_TOPICS, {
+    topics: [{ name: 't', numPartitions: 1, replicationFactor: 1 }],
+  });
+  await produce(
+    client,
+    't',
+    Array.from({ length: RECORDS }, () => ({ value: 'x'.repeat(60_000) })),
+  );
+  const read = (fetchOffset) =>
+    fetchLanes(client, 't', [{ fetchOffset, partitionMaxBytes: 2 * partitionMaxBytes }]);
+  expect((await read(0))[0].records).toHaveLength(6);
+  expect(await client.logIn(await sign({ ...claims, queues: ['other'] }))).toMatchObject({
+    errorMessage: null,
+  });
+  expect(await read(6)).toMatchObject([
+    { errorCode: ERROR.TOPIC_AUTHORIZATION_FAILED, records: [] },
+  ]);
 });
 
 test('a topic that is created again has none of the rendered records', async () => {

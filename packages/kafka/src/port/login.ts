@@ -1,7 +1,7 @@
 // SASL on one connection: PLAIN with the token as password, or OAUTHBEARER. A client may log in again before its token
 // expires (KIP-368), as the same subject and tenant.
 
-import { BrokerError, ERRORS } from '@queen-ts/protocol';
+import { BrokerError, DEFAULT_TENANT, ERRORS } from '@queen-ts/protocol';
 import { ERROR } from '../wire/error-codes.ts';
 import { failure } from './errors.ts';
 import type { Failure } from './errors.ts';
@@ -73,8 +73,9 @@ export class Login {
   }
 
   #adopt(session: Session): Failure | undefined {
-    const { subject, access } = this.session ?? session;
-    if (subject !== session.subject || access?.tenant !== session.access?.tenant) {
+    const old = this.session ?? session;
+    const tenantOf = ({ access }: Session): string => access?.tenant ?? DEFAULT_TENANT;
+    if (old.subject !== session.subject || tenantOf(old) !== tenantOf(session)) {
       return refused('a connection cannot change its subject or tenant: open a new one');
     }
     this.session = session;
