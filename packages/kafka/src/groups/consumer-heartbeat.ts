@@ -13,6 +13,7 @@ import { CONSUMER_GROUP_HEARTBEAT } from '../wire/apis/membership.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded } from '../wire/schema.ts';
 import { connectionClosing, coordinate, ERROR_TEXTS, HEARTBEAT_TIMEOUT_MS } from './coordinator.ts';
+import { HeartbeatIntervals } from './heartbeat-intervals.ts';
 import { shortClientId } from './member-ids.ts';
 import type { MemberIds } from './member-ids.ts';
 import { PatternChecks, patternProblem } from './patterns.ts';
@@ -26,6 +27,7 @@ const WAITING_INTERVAL_MS = 250;
 /** The route, with the state that it keeps on one node. */
 export function consumerHeartbeatRoute(ids: MemberIds): Route {
   const patterns = new PatternChecks();
+  const intervals = new HeartbeatIntervals();
   return route({
     api: CONSUMER_GROUP_HEARTBEAT,
     roles: ['read-write'],
@@ -51,11 +53,12 @@ export function consumerHeartbeatRoute(ids: MemberIds): Route {
         topicId: idBytes(id),
         partitions: lanes,
       }));
+      const { clock, settings } = context.port;
       return {
         memberId,
         memberEpoch: generation,
         heartbeatIntervalMs: Math.min(
-          context.port.settings.groupHeartbeatIntervalMs,
+          intervals.next(clock.monotonicUs() / 1000, settings.groupHeartbeatIntervalMs),
           isWaiting || hasNewTopics ? WAITING_INTERVAL_MS : Infinity,
         ),
         assignment: topicPartitions ? { topicPartitions } : null,
