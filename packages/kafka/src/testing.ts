@@ -46,3 +46,4 @@ export { APIS, FIXED, REQUEST_HEADER, versionOf } from './wire/frames.ts';
 export { INT32 } from './wire/schema.ts';
 export type { Api, Encodable } from './wire/schema.ts';
 export { ASSIGNMENT, SUBSCRIPTION } from './groups/consumer-protocol.ts';
+export { RE2JS } from 're2js';

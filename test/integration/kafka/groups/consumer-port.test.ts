@@ -11,10 +11,10 @@ import {
   INIT_PRODUCER_ID,
   LIST_GROUPS,
   OFFSET_FETCH,
+  RE2JS,
   TXN_OFFSET_COMMIT,
 } from '@queen-ts/kafka/testing';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { RE2JS } from 're2js';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { KafkaNodes } from '../nodes.ts';
 import { createTopic, GroupMember } from './requests.ts';
