@@ -67,6 +67,8 @@ export class KafkaConsumer {
       ...fields,
     });
     if (errorCode === ERROR.COORDINATOR_NOT_AVAILABLE) return;
+    // An earlier heartbeat, whose response was lost, has taken effect meanwhile.
+    if (errorCode === ERROR.COORDINATOR_LOAD_IN_PROGRESS) return;
     if (
       ![ERROR.NONE, ERROR.UNKNOWN_MEMBER_ID, ERROR.FENCED_MEMBER_EPOCH].some(
         (it) => it === errorCode,
