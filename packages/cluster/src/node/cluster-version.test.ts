@@ -1,7 +1,7 @@
 // The cluster version among members in virtual time. A held member looks to its peers like the first
 // release: it reports version 1 and speaks peer protocol 1.
 
-import { popCommand } from '@queen-ts/engine/testing';
+import { popCommand, pushCommand } from '@queen-ts/engine/testing';
 import { CLUSTER_VERSION_MAX as NEWEST } from '@queen-ts/protocol';
 import { describe, expect, it, vi } from 'vitest';
 import { CALL } from '../transport/calls/peer-calls.ts';
@@ -170,6 +170,32 @@ describe('a cluster with a member at version 1', () => {
     expect(log.lastIndex).toBe(lastIndex);
     marked.resolve();
     await cluster.time.pass(5_000_000);
+    expect(versionsOf(cluster)).toEqual([NEWEST, NEWEST, NEWEST]);
+  });
+
+  it('refuses older peers before a follower gets the raise, also during a write', async () => {
+    const cluster = await TestMembers.start({ 3: 1 });
+    await lead(cluster, 1);
+    const { broker, transport } = cluster.leader;
+    const supported = vi.spyOn(transport, 'supportedVersion').mockReturnValue(1);
+    const required = vi.spyOn(transport, 'requireVersion');
+    await cluster.restart(3);
+    const { log } = cluster.disks.get(1);
+    const [append, disk] = [log.append.bind(log), Promise.withResolvers()];
+    vi.spyOn(log, 'append').mockImplementation((it) => append(it).then(() => disk.promise));
+    const pushes = [cluster.push(cluster.leader, 'first')];
+    await cluster.time.pass(10_000);
+    supported.mockRestore();
+    // Together they fill an entry.
+    for (let i = 0; i < 12; i += 1) {
+      const items = [{ queue: 'q', data: 'x'.repeat(100_000) }];
+      const command = pushCommand(items, { idBase: [i, 2, 3, 4], hashKey: broker.hashKey });
+      pushes.push(broker.submit(command, { deadlineUs: inSeconds(cluster, 30) }));
+    }
+    await cluster.time.pass(10_000);
+    expect(dataVersionsOf(cluster)[1]).toBeLessThanOrEqual(required.mock.lastCall?.[0] ?? 1);
+    disk.resolve();
+    await cluster.finish(Promise.all(pushes), 1_000_000);
     expect(versionsOf(cluster)).toEqual([NEWEST, NEWEST, NEWEST]);
   });
 });

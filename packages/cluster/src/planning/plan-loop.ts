@@ -152,9 +152,11 @@ export class PlanLoop {
    * nothing by waiting. Large commands do not count, because small ones could no longer pass them.
    */
   get waitsForDisk(): boolean {
-    const { driver, raft, limits } = this.#parts;
+    const { driver, raft, limits, versions } = this.#parts;
     if (!driver.isPersisting) return false;
     if (this.#queue.sizeBytesOf('store') < limits.cycleBytesMax) return true;
+    // An entry is sent at once, but older peers are refused only when the write of a raise begins.
+    if (versions.raiseFrom(versions.range.min) !== undefined) return true;
     const { lastIndex, persistedIndex } = raft.status;
     return lastIndex - persistedIndex >= (limits.entriesUnwrittenMax ?? 0);
   }
