@@ -12,7 +12,7 @@ const BATCH = 100;
 const LOOPS = 4;
 const RETRY_MS = 100;
 /** Longer than any overlap of faults. */
-const STORED_MS = 300_000;
+export const STORED_MS = 300_000;
 const SNAPSHOT_MS = 5000;
 
 /** The size of a queue and its load. Hex payloads compress, and base64 ones do not. */

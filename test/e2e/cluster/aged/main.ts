@@ -3,6 +3,7 @@
 
 import { SeededRng } from '@queen-ts/base';
 import { reservePort } from '@queen-ts/base/testing';
+import { Postgres } from '@queen-ts/bench/postgres';
 import { positiveNumber, readToolOptions, wholeNumber } from '@queen-ts/bench/tool-options';
 import { cp, rm, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -26,9 +27,10 @@ import { Elections } from './elections.ts';
 import { Entities } from './entities.ts';
 import type { Shape } from './entity-queue.ts';
 import { agedFaults } from './faults.ts';
-import { jobs } from './jobs.ts';
+import { Jobs } from './jobs.ts';
 import { Ledger } from './ledger.ts';
 import { createMemoryGroup, describePressure } from './memory-group.ts';
+import { OutboxWorkload } from './outbox.ts';
 import { planStandby } from './standby.ts';
 
 const GIB = 2 ** 30;
@@ -95,6 +97,8 @@ const expiring: Shape = {
 
 say(`seed ${seed}: the choices repeat, the timing does not`);
 const rng = new SeededRng(seed);
+// The server ends with this process.
+const database = await (await Postgres.create()).database();
 const folder = await makeDataDir();
 const kafkaAddresses: string[] = [];
 for (const _ of MEMBERS) kafkaAddresses.push(`127.0.0.1:${await reservePort()}`);
@@ -187,7 +191,8 @@ function workloads(): WorkloadKind[] {
         new KafkaWorkload({ ...context, mayFillDisk: hasDisk }, urls, kafkaAddresses),
     },
     { name: 'ledger', make: (context, { urls }) => new Ledger(context, urls, timing) },
-    jobs(timing),
+    { name: 'jobs', make: (_, { urls }) => new Jobs(urls, timing) },
+    { name: 'outbox', make: (context, { urls }) => new OutboxWorkload(context, urls, database) },
     deletions(timing, { ...kept, name: 'deleted', partitions: 1000 }),
     ...(hasDisk ? [fullDisk(timing, cluster.member(3))] : []),
     {
