@@ -40,7 +40,7 @@ import type { NodeTls } from '../security/tls/node-tls.ts';
 import type { TransportSettings } from '../threads/peer-messages.ts';
 import { keepCodeOfNewThreads } from '../system/tune-runtime.ts';
 import { addBallast } from '../threads/ballast.ts';
-import { CheckpointThread } from '../threads/checkpoint-thread.ts';
+import { CheckpointThread, wantsCheckpointThread } from '../threads/checkpoint-thread.ts';
 import { PeerThread } from '../threads/peer-thread.ts';
 import type { Rings } from '../threads/rings.ts';
 import { startThread } from '../threads/start-thread.ts';
@@ -55,9 +55,6 @@ import { routeCiphers } from '../security/encryption/route-cipher.ts';
 
 /** The store's thread collects its garbage whenever its buffers have grown by this much. */
 const STORE_GARBAGE_BYTES = 64 * 1024 * 1024;
-
-/** With fewer partitions and cursors, starting a thread costs about as much as encoding them. */
-const THREADED_CHECKPOINT_ROWS_MIN = 500_000;
 
 const DAY_US = 86_400_000_000;
 
@@ -182,7 +179,7 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
     clusterVersionMax: config.clusterVersionMax,
     snapshots: directory.snapshots,
     diskGate: disk.gate,
-    openEncoder: parts.isEmbedded ? undefined : openEncoder,
+    openEncoder: parts.isEmbedded ? undefined : (rows: number) => openEncoder(config, rows),
     entryRing: parts.rings?.entries,
     dedupMemory: {
       memoryBytesMax: config.dedupMemoryBytes,
@@ -216,8 +213,8 @@ function open(config: Config, parts: MemberParts, loading: BreakableLoading): Pr
   });
 }
 
-function openEncoder(rowCount: number): CheckpointThread | undefined {
-  if (rowCount < THREADED_CHECKPOINT_ROWS_MIN) return undefined;
+function openEncoder(config: Config, rowCount: number): CheckpointThread | undefined {
+  if (!wantsCheckpointThread(config, rowCount)) return undefined;
   return new CheckpointThread(startThread('checkpoint', undefined));
 }
 

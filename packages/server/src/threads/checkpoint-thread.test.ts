@@ -3,7 +3,8 @@
 import { Worker } from 'node:worker_threads';
 import { EngineDriver } from '@queen-ts/engine/testing';
 import { expect, onTestFinished, test } from 'vitest';
-import { CheckpointThread } from './checkpoint-thread.ts';
+import { readConfig } from '../config/config.ts';
+import { CheckpointThread, wantsCheckpointThread } from './checkpoint-thread.ts';
 
 /** Has several chunks of rows, reused rows, long names, and cursors of two groups, some of them leased. */
 function filledDriver() {
@@ -39,6 +40,16 @@ test('encodes the frozen rows, whatever is written meanwhile', async () => {
   ];
   const actual = Buffer.concat(steps.map((it) => ('rows' in it ? encoded.shift()! : it)));
   expect(actual.equals(expected)).toBe(true);
+});
+
+test.each([
+  [512, 1_500_000, false],
+  [1024, 1_500_000, false],
+  [2048, 500_000, true],
+  [Infinity, 500_000, true],
+  [Infinity, 499_999, false],
+])('a node of %d MiB with %i rows uses the thread: %s', (mib, rowCount, expected) => {
+  expect(wantsCheckpointThread(readConfig({}, mib * 2 ** 20), rowCount)).toBe(expected);
 });
 
 test('rejects the open call and later ones when the thread dies', async () => {

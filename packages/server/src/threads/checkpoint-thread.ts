@@ -4,7 +4,16 @@ import { setBytes } from '@queen-ts/base/internal';
 import type { BatchEncoder } from '@queen-ts/cluster/internal';
 import type { RowBatch } from '@queen-ts/engine/internal';
 import type { Worker } from 'node:worker_threads';
+import type { Config } from '../config/config.ts';
 import { useNativeCopy } from './rings.ts';
+
+/** With fewer partitions and cursors, starting a thread costs about as much as encoding them. */
+const ROWS_MIN = 500_000;
+
+/** The thread takes about 60 MB, for which a node with lowered budgets has no room. */
+export function wantsCheckpointThread(config: Config, rowCount: number): boolean {
+  return rowCount >= ROWS_MIN && config.memoryShare >= 1;
+}
 
 /** Encodes batches on a thread. If that dies, every call rejects. */
 export class CheckpointThread implements BatchEncoder {
