@@ -25,10 +25,9 @@ interface NodeBuffer {
 }
 
 /** The record that is being read, with what its messages share. */
-interface Reading extends Pick<
-  Message,
-  'createdAt' | 'partitionId' | 'partition' | 'leaseId' | 'consumerGroup' | 'deliveryAttempt'
-> {
+interface Reading {
+  /** Each message begins as a copy of it. V8 may allocate the objects of a literal in the old generation (ADR 0021). */
+  readonly shared: { -readonly [Key in keyof Message]: Message[Key] };
   readonly parseJson: ParseJson;
   readonly messages: Message[];
   /** The offsets that are delivered, both inclusive: a record may hold others. */
@@ -51,25 +50,27 @@ export function decodeFramedPop(bytes: Uint8Array, parseJson: ParseJson): { mess
   if (version > 1) throw new RangeError(`unknown version ${version}`);
   const side = version === 0 ? {} : (JSON.parse(source.text(source.u32())) as object);
   source.skip(source.u16());
-  const reading: Reading = {
-    leaseId: source.text(source.u16()),
-    consumerGroup: source.text(source.u16()),
+  const shared = {
+    id: '',
+    transactionId: '',
+    traceId: null,
+    data: null,
+    producerSub: null,
     createdAt: '',
     partitionId: '',
     partition: '',
+    leaseId: source.text(source.u16()),
+    consumerGroup: source.text(source.u16()),
     deliveryAttempt: 0,
-    first: 0,
-    last: 0,
-    parseJson,
-    messages: [],
-    times: new Map(),
+    offset: 0,
   };
+  const reading: Reading = { shared, first: 0, last: 0, parseJson, messages: [], times: new Map() };
   for (let claims = source.u32(); claims > 0; claims--) {
-    reading.partitionId = source.partitionId();
-    reading.partition = source.text(source.u16());
+    shared.partitionId = source.partitionId();
+    shared.partition = source.text(source.u16());
     reading.first = source.u64();
     reading.last = source.u64();
-    reading.deliveryAttempt = source.u32();
+    shared.deliveryAttempt = source.u32();
     for (let records = source.u32(); records > 0; records--) readRecord(source, reading);
   }
   return { ...side, messages: reading.messages };
@@ -83,7 +84,7 @@ function readRecord(source: ByteSource, reading: Reading): void {
   const recordEnd = source.u32() + source.position;
   let createdAt = reading.times.get(createdUs);
   if (createdAt === undefined) reading.times.set(createdUs, (createdAt = timestamp(createdUs)));
-  reading.createdAt = createdAt;
+  reading.shared.createdAt = createdAt;
   for (let offset = start; offset < start + count; offset++) {
     const end = source.u32() + source.position;
     if (offset < reading.first || offset > reading.last) source.skip(end - source.position);
@@ -97,27 +98,15 @@ function readMessage(source: ByteSource, reading: Reading, offset: number, end: 
   if ((flags & ~(FLAG_TRACE_ID | FLAG_PRODUCER)) !== 0) {
     throw new RangeError(`a message has the flags ${flags}`);
   }
-  const id = source.uuid();
-  const traceId = flags & FLAG_TRACE_ID ? source.uuid() : null;
-  const transactionId = source.text(source.u16());
-  const producerSub = flags & FLAG_PRODUCER ? source.text(source.u16()) : null;
-  const { parseJson, createdAt, partitionId, partition, leaseId, consumerGroup, deliveryAttempt } =
-    reading;
-  const data = end === source.position ? null : parseJson(source.text(end - source.position));
-  return {
-    id,
-    transactionId,
-    traceId,
-    data,
-    producerSub,
-    createdAt,
-    partitionId,
-    partition,
-    leaseId,
-    consumerGroup,
-    deliveryAttempt,
-    offset,
-  };
+  const message = { ...reading.shared };
+  message.id = source.uuid();
+  if (flags & FLAG_TRACE_ID) message.traceId = source.uuid();
+  message.transactionId = source.text(source.u16());
+  if (flags & FLAG_PRODUCER) message.producerSub = source.text(source.u16());
+  const { parseJson } = reading;
+  if (end !== source.position) message.data = parseJson(source.text(end - source.position));
+  message.offset = offset;
+  return message;
 }
 
 function timestamp(us: number): string {

@@ -15,12 +15,20 @@ const FRAME_FLAG_HEADERS = 8;
 /** Room for what a message takes beside its payload, in bytes. */
 const MESSAGE_SIZE_HINT = 96;
 
-/** An item as it is sent: with the headers of its trace context, and its payload as JSON. */
-export interface EncodedItem {
+/**
+ * An item as it is sent: with the headers of its trace context, and its payload as JSON.
+ * A class, because V8 may allocate the objects of a literal in the old generation (ADR 0021).
+ */
+export class EncodedItem {
   readonly item: Item;
   readonly payload: string;
   /** Set when it is first packed: only the same bytes are recognised as the repeat of a request. */
   messageId?: string;
+
+  constructor(item: Item, payload: string) {
+    this.item = item;
+    this.payload = payload;
+  }
 }
 
 /** The body of a push in the binary form; undefined when it must be JSON. */
@@ -67,12 +75,15 @@ function encode(
   writeHead: (sink: ByteSink) => void,
 ): Uint8Array<ArrayBuffer> | undefined {
   if (!items.every(fitsBinaryForm)) return undefined;
-  const groups = groupsOf(items);
+  const ends = groupEnds(items);
   const sink = new ByteSink(compress === undefined ? sizeHint(items) : 1024);
   try {
     writeHead(sink);
-    sink.integer(4, groups.length);
-    for (const group of groups) {
+    sink.integer(4, ends.length);
+    let start = 0;
+    for (const end of ends) {
+      const group = items.slice(start, end);
+      start = end;
       sink.text(2, group[0]!.item.queue);
       sink.text(2, group[0]!.item.partition);
       sink.integer(4, group.length);
@@ -95,16 +106,14 @@ function fitsBinaryForm({ item }: EncodedItem): boolean {
 }
 
 /** Only neighbours share a group, so that results come in the order of the items. */
-function groupsOf(items: readonly EncodedItem[]): EncodedItem[][] {
-  const groups: EncodedItem[][] = [];
-  for (const encoded of items) {
-    const last = groups.at(-1);
-    const before = last?.[0]!.item;
-    const { queue, partition } = encoded.item;
-    if (before?.queue === queue && before.partition === partition) last!.push(encoded);
-    else groups.push([encoded]);
+function groupEnds(items: readonly EncodedItem[]): number[] {
+  const ends: number[] = [];
+  for (let end = 1; end <= items.length; end += 1) {
+    const { queue, partition } = items[end - 1]!.item;
+    const next = items[end]?.item;
+    if (next?.queue !== queue || next.partition !== partition) ends.push(end);
   }
-  return groups;
+  return ends;
 }
 
 function sizeHint(items: readonly EncodedItem[]): number {

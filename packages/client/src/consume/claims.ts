@@ -74,8 +74,9 @@ export class Claim {
   onEnd: (() => void) | undefined;
   isEnded = false;
 
-  constructor(first: Message, lease: Lease) {
-    this.messages = [first];
+  constructor(messages: Message[], lease: Lease) {
+    const first = messages[0]!;
+    this.messages = messages;
     this.lease = lease;
     this.token = first.leaseId;
     this.isAckedByLease = first.receipt === undefined;
@@ -98,7 +99,7 @@ export class Claim {
 
   /** Replaces an ended claim by one that begins at its first message that is not completed, to be released. */
   splitRest(): Claim {
-    const rest = new Claim(this.messages[this.completedCount]!, this.lease);
+    const rest = new Claim([this.messages[this.completedCount]!], this.lease);
     rest.holder = this.holder;
     rest.isEnded = true;
     this.lease.openCount -= 1;
@@ -206,11 +207,12 @@ function mark(claim: Claim | undefined, { transactionId, status }: AckItem): voi
 export function claimsOf(messages: readonly Message[]): Claim[] {
   const claims: Claim[] = [];
   const lease = new Lease();
-  let last: Claim | undefined;
-  for (const message of messages) {
-    if (message.receipt !== undefined) claims.push(new Claim(message, new Lease()));
-    else if (last?.messages[0]!.partitionId === message.partitionId) last.messages.push(message);
-    else claims.push((last = new Claim(message, lease)));
+  for (let from = 0, to = 1; from < messages.length; from = to, to += 1) {
+    const { receipt, partitionId } = messages[from]!;
+    const isOrdered = receipt === undefined;
+    while (isOrdered && to < messages.length && messages[to]!.partitionId === partitionId) to += 1;
+    // A slice, because V8 may allocate the arrays of a literal in the old generation (ADR 0021).
+    claims.push(new Claim(messages.slice(from, to), isOrdered ? lease : new Lease()));
   }
   return claims;
 }

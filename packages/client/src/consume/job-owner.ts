@@ -140,7 +140,10 @@ export abstract class JobOwner implements JobHost {
     this.isOrdered = messages[0]!.receipt === undefined;
     const claims = claimsOf(messages);
     for (const claim of claims) this.claims.register(claim);
-    const groups = settings.each ? claims.map((it) => [it]) : byPartition(claims);
+    // Slices, as in `claimsOf`.
+    const groups = settings.each
+      ? claims.map((_, i) => claims.slice(i, i + 1))
+      : byPartition(claims);
     const takesTurns = settings.each && settings.batch === undefined;
     const arrivedAtMs = this.connection.settings.timers.now();
     const turnEndMs = takesTurns ? arrivedAtMs + TURN_MS : undefined;
@@ -170,10 +173,10 @@ export function newWorkerId({ platform: { processName } }: Connection): string {
 
 function byPartition(claims: readonly Claim[]): Claim[][] {
   const groups = new Map<string, Claim[]>();
-  for (const claim of claims) {
+  for (const [i, claim] of claims.entries()) {
     const { partitionId } = claim.messages[0]!;
     const group = groups.get(partitionId);
-    if (group === undefined) groups.set(partitionId, [claim]);
+    if (group === undefined) groups.set(partitionId, claims.slice(i, i + 1));
     else group.push(claim);
   }
   return [...groups.values()];

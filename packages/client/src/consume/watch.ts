@@ -56,8 +56,8 @@ export class Watch {
   #renewedAtMs: number;
   /** The earliest end of a claim that is held; while the lease length is unknown, the earliest possible one. */
   #nextEndMs: number;
-  /** Finds the lease length out, once. */
-  #lookUp: (() => Promise<void>) | undefined;
+  #readLeaseMs: (() => Promise<number | undefined>) | undefined;
+  #lookup: Promise<void> | undefined;
   #renewal: Promise<void> | undefined;
   #lateRenewal: Promise<void> | undefined;
   #cancelRenewal: (() => void) | undefined;
@@ -102,17 +102,23 @@ export class Watch {
 
   /** Starts once the claims have lasted long enough to make `readLeaseMs` worth a request. */
   startLater(readLeaseMs: () => Promise<number | undefined>): void {
-    let lookUp: Promise<void> | undefined;
-    this.#lookUp = () =>
-      (lookUp ??= readLeaseMs().then((leaseMs) => {
-        if (leaseMs === undefined) this.#renewAt(this.#deliveredAtMs);
-        else this.start(leaseMs);
-      }));
+    this.#readLeaseMs = readLeaseMs;
     const delayMs = Math.min(FIRST_CHECK_MS, this.#settings.intervalMs ?? Infinity);
     this.#cancelRenewal = this.#at(this.#deliveredAtMs + delayMs, () => {
       if (this.#now() >= this.#nextEndMs) void this.#renewLate();
-      else void this.#lookUp?.();
+      else void this.#findLeaseMs();
     });
+  }
+
+  /**
+   * Finds the lease length out, once. Not `this.field = () => …`: V8 allocates such a function in the old generation,
+   * from where it would keep every message of the pop alive until the next full collection.
+   */
+  #findLeaseMs(): Promise<void> | undefined {
+    return (this.#lookup ??= this.#readLeaseMs?.().then((leaseMs) => {
+      if (leaseMs === undefined) this.#renewAt(this.#deliveredAtMs);
+      else this.start(leaseMs);
+    }));
   }
 
   get #intervalMs(): number {
@@ -166,7 +172,7 @@ export class Watch {
   }
 
   async #renewIfEnded(): Promise<void> {
-    await this.#lookUp?.();
+    await this.#findLeaseMs();
     await this.#renewal;
     const hasEnded = this.#endsAtMs.size === 0 || this.#now() >= this.#nextEndMs;
     if (hasEnded && this.#settings.isEnabled) await this.#renewNow();

@@ -95,23 +95,35 @@ export function readItem(input: unknown, destination: Destination): Item {
   if (typeof input !== 'object' || input === null || Array.isArray(input)) {
     throw invalidArgument('a push item must be an object: wrap other values as { data: value }');
   }
-  const fields = input as Record<string, unknown>;
-  const isEnvelope = 'data' in fields || 'payload' in fields;
-  const partition = isEnvelope ? (fields['partition'] ?? undefined) : undefined;
-  const id = fields['transactionId'] ?? '';
-  const { traceId } = fields;
-  return {
-    queue: destination.queue,
-    partition:
+  return new ReadItem(input as Record<string, unknown>, destination);
+}
+
+/** A class, because V8 may allocate the objects of a literal in the old generation (ADR 0021). */
+class ReadItem implements Item {
+  readonly queue: string;
+  readonly partition: string;
+  readonly payload: unknown;
+  readonly transactionId: string;
+  readonly isIdMinted: boolean;
+  readonly traceId: string | undefined;
+  readonly headers: MessageHeaders | undefined;
+
+  constructor(fields: Record<string, unknown>, destination: Destination) {
+    const isEnvelope = 'data' in fields || 'payload' in fields;
+    const partition = isEnvelope ? (fields['partition'] ?? undefined) : undefined;
+    const id = fields['transactionId'] ?? '';
+    const { traceId } = fields;
+    this.queue = destination.queue;
+    this.partition =
       partition === undefined
         ? (destination.partition ?? 'Default')
-        : identifier('partition', partition),
-    payload: isEnvelope ? fields['data' in fields ? 'data' : 'payload'] : input,
-    transactionId: id === '' ? mintId() : identifier('transactionId', id),
-    isIdMinted: id === '',
-    traceId: typeof traceId === 'string' ? traceId : undefined,
-    headers: isEnvelope ? readHeaders(fields['headers']) : undefined,
-  };
+        : identifier('partition', partition);
+    this.payload = isEnvelope ? fields['data' in fields ? 'data' : 'payload'] : fields;
+    this.transactionId = id === '' ? mintId() : identifier('transactionId', id);
+    this.isIdMinted = id === '';
+    this.traceId = typeof traceId === 'string' ? traceId : undefined;
+    this.headers = isEnvelope ? readHeaders(fields['headers']) : undefined;
+  }
 }
 
 /** A payload as JSON. Throws `invalid_payload`. */

@@ -1,6 +1,7 @@
 // The push side of a client: validates and encodes calls, bounds their memory, and hands them to
 // the pipeline or to a buffer, in the order of the calls.
 
+import { EncodedItem } from '../binary/push-body.ts';
 import type { Connection } from '../core/connection.ts';
 import { withTraceContext } from '../core/telemetry.ts';
 import { invalidArgument, messageOf, QueenError, toQueenError } from '../errors.ts';
@@ -61,10 +62,10 @@ export class Producer {
     const span = this.#connection.telemetry?.startSend(settings.queue, items.length);
     const call = new PushCall(items, span);
     try {
-      call.encoded = items.map((item) => ({
-        item: withTraceContext(item, span?.headers),
-        payload: encodePayload(item.payload),
-      }));
+      call.encoded = items.map(
+        (item) =>
+          new EncodedItem(withTraceContext(item, span?.headers), encodePayload(item.payload)),
+      );
       for (const { item, payload } of call.encoded) {
         call.size += encodedSize(item, payload);
         call.isConditional ||= isConditional(item);

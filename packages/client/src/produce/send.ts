@@ -68,7 +68,9 @@ export async function send(
 ): Promise<SendResult> {
   const { transactionId } = item;
   const own = item.delay === undefined ? settings : { ...settings, buffer: undefined };
-  const pushed = (await producer.push([item], own).promise) as [PushResult] | BufferedResult;
+  // V8 may allocate the arrays of a literal in the old generation (ADR 0021).
+  const pushed = (await producer.push(Array.of(item), own).promise) as
+    [PushResult] | BufferedResult;
   if (!Array.isArray(pushed)) return { status: 'buffered', transactionId };
   const [{ status, message_id: messageId, offset, timerKey, deliverAt }] = pushed;
   const isNew = status !== 'duplicate';

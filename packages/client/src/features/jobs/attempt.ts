@@ -97,7 +97,9 @@ export class Attempt {
     }
     if (this.#isCancelled) return CANCELLED;
     if (this.#claim.loss !== undefined) throw GIVE_BACK;
-    this.#context.progress = (value) => void (this.#progress = memberOf('progress', value));
+    // Assigned directly, the function would keep all messages of its pop alive (ADR 0021).
+    const progress = (value: unknown): void => void (this.#progress = memberOf('progress', value));
+    this.#context.progress = progress;
     this.#claim.runningJob = this.#message;
     this.#scheduleTick();
     let result: unknown;
