@@ -38,6 +38,7 @@ import { storeLimitsOf } from '../node/disk/store-limits.ts';
 import { keyIdsOf, sealedBytesFinder } from '../security/encryption/sealed-bytes.ts';
 import type { NodeTls } from '../security/tls/node-tls.ts';
 import type { TransportSettings } from '../threads/peer-messages.ts';
+import { keepCodeOfNewThreads } from '../system/tune-runtime.ts';
 import { addBallast } from '../threads/ballast.ts';
 import { CheckpointThread, wantsCheckpointThread } from '../threads/checkpoint-thread.ts';
 import { PeerThread } from '../threads/peer-thread.ts';
@@ -118,10 +119,15 @@ export async function openMember(config: Config, parts: MemberParts): Promise<Me
   if (rings !== undefined) addBallast(cacheBytes * SHARED_CACHE_SHARE);
   const writeBufferBytes = writeBufferBytesOf(config);
   const growthBytes = Math.max(STORE_GARBAGE_BYTES / 8, fitted(config, STORE_GARBAGE_BYTES));
+  const startStoreThread = (): ReturnType<typeof startThread> => {
+    // The thread pauses between moves, and frees its memory by exiting.
+    keepCodeOfNewThreads();
+    return startThread('store', { growthBytes });
+  };
   const messages = {
     limits: storeLimitsOf(config),
     repairs: config.cluster && repairsOf(parts.log),
-    startThread: parts.isEmbedded ? undefined : () => startThread('store', { growthBytes }),
+    startThread: parts.isEmbedded ? undefined : startStoreThread,
   };
   const openLog: DataDirectory['openLog'] = (options) =>
     directory.openLog({

@@ -39,6 +39,9 @@ export function bufferCollector(
   hasRoom: (intervalMs: number) => boolean = () => false,
 ): () => void {
   setFlagsFromString('--expose-gc');
+  // Between two turns, short-lived classes have no instance. V8 would drop their maps, and all code optimised for them.
+  // A collection that is not incremental drops many of them despite the flag.
+  setFlagsFromString('--retain-maps-for-n-gc=256');
   const gc = runInNewContext('gc') as (options?: { type: 'minor' }) => void;
   const bytesAfter = (...options: Parameters<typeof gc>): number => {
     gc(...options);

@@ -3,9 +3,10 @@ import { expect, it } from 'vitest';
 
 it('keeps a tick object, and leaves promises fast and V8 without a complaint', () => {
   const program = `
-    import { tuneHttpThread, tuneRuntime } from ${JSON.stringify(import.meta.resolve('./tune-runtime.ts'))};
+    import { keepCodeOfNewThreads, tuneHttpThread, tuneRuntime } from ${JSON.stringify(import.meta.resolve('./tune-runtime.ts'))};
     tuneRuntime();
     tuneHttpThread();
+    keepCodeOfNewThreads();
     process.nextTick(() => {});
     const kept = Object.getOwnPropertySymbols(globalThis).filter((it) => it.description === 'tick');
     console.log(kept.map((it) => Object.keys(globalThis[it])).join(';'));`;

@@ -15,6 +15,13 @@ export function tuneRuntime(): void {
   setFlagsFromString('--max-inlined-bytecode-size-small=70');
   // With the default of 3,000, code that runs once for a request or an entry is still being compiled after minutes.
   if (!IS_OLD_V8) setFlagsFromString('--invocation-count-for-turbofan=1000');
+  // V8 would not record a function's first calls. The second queue or checkpoint would then discard most optimized code.
+  setFlagsFromString('--no-lazy-feedback-allocation');
+}
+
+/** Threads that start from now on do not shrink their heap in a pause, which would discard their optimized code. */
+export function keepCodeOfNewThreads(): void {
+  setFlagsFromString('--no-memory-reducer');
 }
 
 /** Tunes a thread that serves HTTP. */
