@@ -59,10 +59,10 @@ it('projects from the saved rates and thread costs, and only if none is missing'
   const rates = {
     '10,000,000 partitions: leader core (1/s)': 1.3e6,
     '10,000,000 partitions: follower core (1/s)': 4e6,
-    '100,000 partitions: log (1/s)': 1.2e6,
-    '100,000 partitions: store (1/s)': 3e6,
-    '100,000 partitions: leader peer (1/s)': 1.1e6,
-    '100,000 partitions: follower peer (1/s)': 2e6,
+    '10,000,000 partitions: log (1/s)': 1.2e6,
+    '10,000,000 partitions: store (1/s)': 3e6,
+    '10,000,000 partitions: leader peer (1/s)': 1.1e6,
+    '10,000,000 partitions: follower peer (1/s)': 2e6,
   };
   const pageOf = (table, roles) => {
     const figures = Object.fromEntries(

@@ -251,13 +251,12 @@ function saturated(): Table[1] {
   return Object.fromEntries(rows);
 }
 
-/** Only the core threads hold partitions. */
 function serialRate(
   figureOf: (name: string) => number,
   thread: string,
   partitions: number,
 ): number {
-  const name = `saturation/${saturationName(thread.endsWith('core') ? partitions : 100_000)}: ${thread}`;
+  const name = `saturation/${saturationName(partitions)}: ${thread}`;
   return figureOf(`${name} (1/s)`);
 }
 
