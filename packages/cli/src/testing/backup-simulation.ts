@@ -8,11 +8,11 @@ import type { BackupTarget } from '../commands/backup/chain/target.ts';
 import { ChainWriter } from '../commands/backup/chain/writer.ts';
 import type { ChainWriterOptions } from '../commands/backup/chain/writer.ts';
 
-const clusterId = '00000000-0000-0000-0000-000000000007';
-
 /** The cluster commits entry n at second n. */
 export class BackupSimulation {
   nowMs = 1000;
+  /** The cluster that responds. */
+  cluster = { clusterId: '00000000-0000-0000-0000-000000000007', term: 1 };
   /** How far the cluster's wall clock is ahead. */
   clockErrorMs = 0;
   readonly files = new Map<string, Buffer>();
@@ -77,9 +77,8 @@ export class BackupSimulation {
   #full(): Buffer {
     const index = Math.floor(this.nowMs / 1000);
     const manifest = JSON.stringify({
-      clusterId,
+      ...this.cluster,
       index,
-      term: 1,
       startedAt: new Date(this.nowMs + this.clockErrorMs),
       lastWriteMs: 0,
     });
@@ -89,13 +88,14 @@ export class BackupSimulation {
   }
 
   #increment(afterIndex: number): Buffer {
+    const { clusterId, term } = this.cluster;
     const range = {
       afterIndex,
       lastIndex: Math.floor(this.nowMs / 1000),
       untilMs: this.nowMs + this.clockErrorMs,
     };
     return Buffer.from(
-      `${JSON.stringify({ format: 1, clusterId, afterTerm: 1, lastTerm: 1, ...range })}\n`,
+      `${JSON.stringify({ format: 1, clusterId, afterTerm: term, lastTerm: term, ...range })}\n`,
     );
   }
 }

@@ -14,6 +14,7 @@ function sourceOf(next?) {
     broker: { read: async () => undefined },
     local: {
       replica: {
+        settings: {},
         isCurrent: true,
         appliedIndex: 7,
         engine: { identity: { clusterId: [1, 2, 3, 4] } },

@@ -66,6 +66,7 @@ export function backupOpener(
       index,
       term,
       clusterId: backup.clusterId,
+      ancestors: backup.ancestors,
       lastWriteMs: backup.momentMs,
     };
     const disconnect = outgoing && ((): void => void outgoing.destroy());

@@ -16,6 +16,8 @@ const MANIFEST = { LENGTH_AT: 10, AT: 18 } as const;
 /** Where a full backup stands in the history of its cluster. */
 export interface FullStart extends ChainEnd {
   readonly clusterId: string;
+  /** The ids of the clusters that it is known to descend from. */
+  readonly ancestors: readonly string[];
 }
 
 /** What an upload works with. */
@@ -64,12 +66,27 @@ function startOf(bytes: Buffer): FullStart | undefined {
   const end =
     bytes.length < MANIFEST.AT ? Infinity : MANIFEST.AT + bytes.readUInt32BE(MANIFEST.LENGTH_AT);
   if (bytes.length < end) return undefined;
-  const { clusterId, index, term, startedAt, lastWriteMs } = JSON.parse(
-    bytes.toString('utf8', MANIFEST.AT, end),
-  ) as FullStart & { startedAt: string; lastWriteMs: number };
+  const {
+    clusterId,
+    ancestors = [],
+    index,
+    term,
+    startedAt,
+    lastWriteMs,
+  } = JSON.parse(bytes.toString('utf8', MANIFEST.AT, end)) as Omit<FullStart, 'ancestors'> & {
+    ancestors?: string[];
+    startedAt: string;
+    lastWriteMs: number;
+  };
   if (!/^[0-9a-f-]{36}$/.test(clusterId))
     throw new CliError(
       'this member has no continuous backup: upgrade it, or use `queen-ts backup create`',
     );
-  return { clusterId, index, term, untilMs: Math.max(Date.parse(startedAt), lastWriteMs) };
+  return {
+    clusterId,
+    ancestors,
+    index,
+    term,
+    untilMs: Math.max(Date.parse(startedAt), lastWriteMs),
+  };
 }

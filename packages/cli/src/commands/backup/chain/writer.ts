@@ -13,6 +13,7 @@ import { mergeIncrements } from './merge.ts';
 import { digestOf, headerOf } from './pieces.ts';
 import type { Increment } from './pieces.ts';
 import { expiredFiles, spansOf } from './spans.ts';
+import { requireSuccessor, WrongCluster } from './succession.ts';
 import { AccessEnded } from './target.ts';
 import type { BackupTarget } from './target.ts';
 
@@ -84,6 +85,8 @@ export class ChainWriter {
   readonly #hold: string;
   readonly #failed = new AbortController();
   #chain: OpenChain | undefined;
+  /** The clusters whose chains the target has had, oldest first. */
+  #storedIds: string[] = [];
   /** The full backup or pruning that runs beside the increments. It never rejects. */
   #task: Promise<void> | undefined;
   #retry = { atMs: 0, pauseMs: 0 };
@@ -110,7 +113,7 @@ export class ChainWriter {
     this.#options = { ...options, signal: AbortSignal.any([options.signal, this.#failed.signal]) };
   }
 
-  /** Runs until the signal. It rejects only for a refusal that comes before anything was stored, and with {@link AccessEnded}. */
+  /** Runs until the signal. It rejects only for a refusal that comes before anything was stored, and with {@link AccessEnded} or {@link WrongCluster}. */
   async run(): Promise<void> {
     const { signal, intervalMs } = this.#options;
     await this.#resume();
@@ -128,7 +131,9 @@ export class ChainWriter {
 
   async #resume(): Promise<void> {
     const { target, say } = this.#options;
-    const chain = (await readChains(target)).at(-1);
+    const chains = await readChains(target);
+    this.#storedIds = chains.map((it) => it.clusterId);
+    const chain = chains.at(-1);
     if (chain?.end === undefined) return;
     for (const name of chain.sizes.keys()) if (name.endsWith('.partial')) await target.remove(name);
     for (const full of chain.fulls) if (!full.isComplete) this.#abandoned.add(full.name);
@@ -249,15 +254,18 @@ export class ChainWriter {
     const source = attempt === 0 ? admin : members[attempt % members.length]!;
     let [chain, atMs] = [this.#chain, 0];
     let name: string | undefined;
-    const onStart = async ({ clusterId, ...end }: FullStart): Promise<string> => {
+    const onStart = async (start: FullStart): Promise<string> => {
+      const { clusterId, ancestors: _, ...end } = start;
       atMs = end.untilMs;
       this.#noteBrokerTime(atMs);
       if (chain === undefined) {
+        requireSuccessor(start, this.#storedIds);
         const folder = nameOf.chain(atMs, clusterId);
         const endFile = nameOf.end(folder, end);
         chain = { name: folder, clusterId, end, endFile, fullAtMs: undefined };
         await this.#write(endFile, new Uint8Array());
         [this.#chain, this.#hasStored] = [chain, true];
+        if (this.#storedIds.at(-1) !== clusterId) this.#storedIds.push(clusterId);
       }
       if (chain.clusterId !== clusterId)
         throw new CliError('the members belong to different clusters');
@@ -357,6 +365,7 @@ export class ChainWriter {
     if (
       failure === undefined ||
       error instanceof AccessEnded ||
+      error instanceof WrongCluster ||
       (!this.#hasStored && failure.exitCode !== EXIT.BROKER)
     )
       return this.#failed.abort(error);

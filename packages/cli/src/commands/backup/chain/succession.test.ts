@@ -1,0 +1,64 @@
+// A target with the chains of cluster 3 and of its successor 5 meets other clusters.
+
+import { expect, test } from 'vitest';
+import { BackupSimulation } from '../../../testing/backup-simulation.ts';
+
+const idOf = (number: number) => `00000000-0000-0000-0000-00000000000${number}`;
+const cluster = (number: number, term: number, ancestors?: number[]) => ({
+  clusterId: idOf(number),
+  term,
+  ...(ancestors && { ancestors: ancestors.map(idOf) }),
+});
+const [SOURCE, PROMOTED] = [cluster(3, 1), cluster(5, 1_000_001, [3])];
+
+async function afterPromotion() {
+  const simulation = new BackupSimulation();
+  for (const it of [SOURCE, PROMOTED]) {
+    simulation.cluster = it;
+    await simulation.follow(20_000);
+  }
+  return simulation;
+}
+
+test.each([
+  ['the old source', SOURCE, 'is older than'],
+  ['an earlier restore', cluster(4, 1_000_001, [3]), 'is older than'],
+  ['an empty cluster', cluster(6, 1, []), 'does not descend from'],
+  ['an empty cluster of an earlier release', cluster(6, 1), 'does not descend from'],
+  ['a restore of other data', cluster(6, 1_000_001, [1]), 'does not descend from'],
+])('%s is refused, and no file changes', async (_, other, message) => {
+  const simulation = await afterPromotion();
+  const files = new Map(simulation.files);
+  simulation.cluster = other;
+
+  await expect(simulation.follow(20_000, { keepMs: 1000 })).rejects.toThrow(message);
+
+  expect(simulation.files).toEqual(files);
+});
+
+test('a running backup ends when its address leads to an empty cluster, and later goes on without a gap', async () => {
+  const simulation = new BackupSimulation();
+  const original = simulation.cluster;
+  const show = (line: string) => {
+    if (line.startsWith('stored up to')) simulation.cluster = cluster(9, 1, []);
+  };
+  await expect(simulation.follow(60_000, { show })).rejects.toThrow('does not descend from');
+
+  simulation.cluster = original;
+  await simulation.follow(20_000);
+
+  expect((await simulation.openReader()).spans()).toMatchObject([{ untilMs: simulation.nowMs }]);
+});
+
+test.each([
+  ['a successor', cluster(6, 2_000_001, [3, 5])],
+  ['a restore from the older chain', cluster(6, 1_000_001, [3])],
+  ['a restore below cluster version 6', cluster(6, 2_000_001, [])],
+])('%s starts a new chain', async (_, successor) => {
+  const simulation = await afterPromotion();
+  simulation.cluster = successor;
+
+  await simulation.follow(20_000);
+
+  expect((await simulation.openReader()).spanAt().chain.clusterId).toBe(idOf(6));
+});
