@@ -2,6 +2,7 @@
 replicas: 3
 
 # A change of `replicas` adds or removes the members, and a pod that has lost its volume replaces itself.
+# Delete the claims of removed pods before you scale up again.
 autoMembership:
   enabled: false
   # With JWT: Secret whose key `token` is an admin token, for the job that removes members.

@@ -23,7 +23,7 @@ test('a member can be replaced as soon as it has stopped, and a removed one refu
   await expect.poll(() => removed.log).toContain('was removed from its cluster');
 });
 
-test('with QUEEN_RAFT_AUTO_JOIN, empty and removed nodes become voters when they start, and only then', async () => {
+test('with QUEEN_RAFT_AUTO_JOIN, empty nodes become voters, and a removed one stays out until it is emptied', async () => {
   const site = await Site.plan(3, { QUEEN_RAFT_AUTO_JOIN: 'true' });
   await site.start();
   const [first, second, third] = site.nodes;
@@ -49,6 +49,10 @@ test('with QUEEN_RAFT_AUTO_JOIN, empty and removed nodes become voters when they
       .poll(() => node.log, { timeout: WAIT_MS })
       .toContain('was removed from its cluster');
   await Promise.all([second.dispose(), third.kill()]);
+  // It does not become ready.
+  third.start().catch(() => {});
+  await expect.poll(() => third.log, { timeout: WAIT_MS }).toContain('does not join by itself');
+  await third.dispose();
   await site.start();
   await expect.poll(voters, { timeout: WAIT_MS }).toEqual([1, 2, 3]);
   expect(await stored(second.client)).toEqual(pushed);

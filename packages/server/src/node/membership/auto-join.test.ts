@@ -6,11 +6,11 @@ import { autoJoin } from './auto-join.ts';
 const SELF = { id: 2, raft: 'b:7400', http: 'b:6632' };
 
 /** Each view is the node's role, the index of that membership, and the commit index. Returns the changes that it asks for. */
-async function changesAfter(views) {
+async function changesAfter(views, own = {}) {
   const [asked, running] = [[], new AbortController()];
   let index = 0;
   const admin = {
-    view: () => ({ leaderId: 1, clusterId: 'c', isIdentityRefused: false }),
+    view: () => ({ leaderId: 1, clusterId: 'c', isIdentityRefused: false, lastIndex: 0, ...own }),
     viewOf() {
       const [role, membershipIndex, commitIndex = membershipIndex] = views.shift();
       if (views.length === 0) running.abort();
@@ -30,7 +30,7 @@ async function changesAfter(views) {
     member: { admin, local: {} },
     cluster: { self: SELF, peers: [] },
     clock: { monotonicUs: () => 0 },
-    log: { info() {} },
+    log: { info() {}, warn() {} },
   };
   await autoJoin(parts as never, running.signal);
   return asked.join(' ');
@@ -46,4 +46,16 @@ test.concurrent.each([
 ])('a joining node %s', async (_, series, changes) => {
   const views = series.split(', ').map((it) => it.split(' ').map((word) => Number(word) || word));
   expect(await changesAfter(views)).toBe(changes);
+});
+
+test.concurrent.each([
+  ['stays out if it was removed', { lastIndex: 2, commitIndex: 2 }, ''],
+  ['stays out if it has logged its own removal', { lastIndex: 3, commitIndex: 3 }, ''],
+  [
+    'goes on replacing a lost disk',
+    { lastIndex: 2, commitIndex: 2, isIdentityRefused: true },
+    'addLearner',
+  ],
+])('a node that restarts with data %s', async (_, own, changes) => {
+  expect(await changesAfter([['none', 3]], own)).toBe(changes);
 });

@@ -1,5 +1,6 @@
 // With QUEEN_RAFT_AUTO_JOIN, a node that starts asks the leader to make it a voter. It stops asking once it is one, or
-// someone removes it. The leader refuses every step after which the live voters would be no majority.
+// someone removes it, and a restart does not undo a removal.
+// The leader refuses every step after which the live voters would be no majority.
 
 import type { Clock } from '@queen-ts/base';
 import { placeText } from '@queen-ts/cluster';
@@ -23,13 +24,14 @@ interface JoinParts {
 }
 
 interface Progress {
-  /** The index of a committed membership that has this node, with its present disk. */
+  /** This node was admitted with its present disk by this index. From there on, a membership without it means its removal. */
   admittedIndex: number | undefined;
+  hasReadOwnLog: boolean;
 }
 
 /** Resolves when the node votes or was removed, or `signal` has aborted. Never rejects. */
 export async function autoJoin(parts: JoinParts, signal: AbortSignal): Promise<void> {
-  const progress: Progress = { admittedIndex: undefined };
+  const progress: Progress = { admittedIndex: undefined, hasReadOwnLog: false };
   for (let told = ''; ;) {
     await pause(RETRY_MS, undefined, { ref: false });
     if (signal.aborted || parts.member.local.isMirror === true) return;
@@ -47,6 +49,8 @@ async function step(parts: JoinParts, progress: Progress): Promise<string | unde
     member: { admin },
     clock,
   } = parts;
+  if (!progress.hasReadOwnLog) progress.admittedIndex = admissionIn(admin.view());
+  progress.hasReadOwnLog = true;
   const leader = await findLeader(parts);
   if (leader === undefined) return 'no member leads, so a majority of them must come back first';
   const change = nextChange(leader, parts.cluster);
@@ -59,10 +63,13 @@ async function step(parts: JoinParts, progress: Progress): Promise<string | unde
     return isSettled ? undefined : 'waiting for the leader';
   }
   // A node that was removed is about to be stopped. As a voter, it could take the majority with it.
-  if (change.kind === 'addLearner' && progress.admittedIndex !== undefined)
-    return isCommitted && membershipIndex > progress.admittedIndex
-      ? undefined
-      : 'waiting for the leader';
+  if (change.kind === 'addLearner' && progress.admittedIndex !== undefined) {
+    if (!isCommitted || commitIndex < progress.admittedIndex) return 'waiting for the leader';
+    parts.log.warn(
+      'a removed node does not join by itself: delete its data, or run `queen-ts cluster add`',
+    );
+    return undefined;
+  }
   if (change.kind === 'remove') progress.admittedIndex = undefined;
   if (change.kind === 'promote' && isCommitted) progress.admittedIndex = membershipIndex;
   const result = await admin.change(
@@ -75,6 +82,11 @@ async function step(parts: JoinParts, progress: Progress): Promise<string | unde
   return result.refusal === 'unreachable'
     ? `the leader cannot reach this node at ${result.address} (${result.problem})`
     : refusalOf(result.refusal, change.id).message;
+}
+
+/** Only members get the log. */
+function admissionIn({ lastIndex, commitIndex, isIdentityRefused }: NodeView): number | undefined {
+  return lastIndex > 0 && !isIdentityRefused ? commitIndex : undefined;
 }
 
 function nextChange({ members }: NodeView, { self }: ClusterSettings): Change | undefined {

@@ -44,7 +44,8 @@ export class RemovalWatch {
   #compare({ members, membershipIndex, commitIndex }: NodeView): void {
     const { local, isRemoved } = this.#member;
     const own = local.raftStatus;
-    const isFinal = membershipIndex >= own.membershipIndex && membershipIndex <= commitIndex;
+    // After a restart `membershipIndex` is 0, so it cannot tell whose membership is newer.
+    const isFinal = commitIndex >= Math.max(membershipIndex, own.membershipIndex, own.commitIndex);
     if (!isFinal || isRemoved || local.leaderId !== 0 || members.some((it) => it.nodeId === own.id))
       return;
     this.#member.noteRemoval();
