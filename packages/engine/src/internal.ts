@@ -49,7 +49,13 @@ export { fenceTransactions } from './features/kafka-transactions/ending.ts';
 export { LINK_HOLD_PREFIX, LogHolds } from './features/log-holds/state.ts';
 export type { LogHold } from './features/log-holds/state.ts';
 export type { PromotionStart } from './features/site/feature.ts';
-export { ancestorsAfter, EPOCH, epochOf, isHandedOver } from './features/site/generations.ts';
+export {
+  ancestorsAfter,
+  EPOCH,
+  epochOf,
+  isHandedOver,
+  requireNewestGeneration,
+} from './features/site/generations.ts';
 export { epochEnd } from './inspect/messages/epochs.ts';
 export { SiteState } from './features/site/state.ts';
 export type { Site } from './features/site/state.ts';

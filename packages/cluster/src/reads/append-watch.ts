@@ -4,7 +4,8 @@
 import { Shares } from '@queen-ts/base/internal';
 import { highWatermark, partitionsCreated } from '@queen-ts/engine';
 import type { EngineView } from '@queen-ts/engine';
-import { isPastMark } from '@queen-ts/engine/internal';
+import { isHandedOver, isPastMark, SiteState } from '@queen-ts/engine/internal';
+import { handedOver } from '@queen-ts/protocol/internal';
 import type { WaitMark, WaitOptions } from '../broker/broker.ts';
 import { tooManyWaits } from '../broker/refusals.ts';
 import type { BrokerLimits } from '../limits.ts';
@@ -54,17 +55,19 @@ export class AppendWatch {
   /**
    * Resolves with true when one of the partitions has messages past its mark, or with false on
    * timeout, on abort, or when the node stops. Rejects when too many partitions are watched.
+   * A handover to the standby wakes all waits, and later ones reject with `standby`.
    */
   async wait(marks: readonly WaitMark[], options: WaitOptions): Promise<boolean> {
     const { scheduler, view } = this.#parts;
     if (options.signal.aborted || options.waitUs <= 0) return false;
+    const now = view();
+    if (hasHandedOver(now)) throw handedOver();
     const jobs = marks.find((mark) => 'jobs' in mark)?.jobs;
     const waits = jobs === undefined ? this.#waits : this.#jobWaits;
     const weight = jobs === undefined ? marks.length : Math.ceil(jobs.length / JOBS_PER_PARTITION);
     if (!this.#watched.fits(options.caller, weight)) throw tooManyWaits();
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const hasUnknown = marks.some((mark) => 'partition' in mark && mark.partition === 0);
-    const now = view();
     const wait: Wait = {
       marks,
       created: hasUnknown && now !== undefined ? partitionsCreated(now) : undefined,
@@ -90,7 +93,11 @@ export class AppendWatch {
 
   /** Schedules a check, because the state may have changed. */
   changed(): void {
-    if (!this.#jobs.isEmpty) this.#jobs.follow(this.#parts.view());
+    if (!this.#jobs.isEmpty) {
+      const view = this.#parts.view();
+      this.#jobs.follow(view);
+      if (hasHandedOver(view)) for (const wait of this.#jobWaits) wait.end(true);
+    }
     if (this.#isScheduled || this.#waits.size === 0) return;
     this.#isScheduled = true;
     this.#parts.scheduler.after(this.#parts.limits.watchUs, () => {
@@ -107,15 +114,20 @@ export class AppendWatch {
   #check(): void {
     const view = this.#parts.view();
     if (view === undefined) return;
+    const wakesAll = hasHandedOver(view);
     for (const wait of this.#waits) {
       try {
-        if (isOver(view, wait)) wait.end(true);
+        if (wakesAll || isOver(view, wait)) wait.end(true);
       } catch (error) {
         wait.end(false);
         this.#parts.report({ site: 'request', work: 'waiting fetch', error });
       }
     }
   }
+}
+
+function hasHandedOver(view: EngineView | undefined): boolean {
+  return isHandedOver(view?.state.feature(SiteState).site);
 }
 
 function isOver(view: EngineView, { marks, created }: Wait): boolean {

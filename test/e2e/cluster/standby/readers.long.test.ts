@@ -72,6 +72,35 @@ test.each(['both sites', 'one address'])('readers with %s notice no switch', asy
   expect(await Promise.race([queen.close(), pause(15_000, 'waits for the feed')])).toBeUndefined();
 });
 
+test('a wait for a job, and a waiting fetch, leave a source that has handed over', async () => {
+  const [source, standby] = await Site.pair(1);
+  let current = source;
+  const queen = clientOf({ url: await forwarder(() => current.urls[0]) });
+  const job = await queen.queue('q').submit(1);
+  const result = job.result({ timeout: '25s' }).catch((error) => error.code);
+  const entries = [{ queue: 'q', partition: 'Default', offset: 1 }];
+  const fetched = source.nodes[0].client.post('/api/v1/fetch', {
+    entries,
+    minBytes: 1,
+    maxWaitMs: 25_000,
+  });
+
+  await repeated(() => source.command('switch', '--to', standby.urls[0]!));
+  current = standby;
+  const worker = clientOf({ urls: standby.urls });
+  await worker
+    .queue('q')
+    .each()
+    .limit(1)
+    .consume(() => 'done');
+  const later = await worker.queue('q').submit(2);
+
+  expect.soft(await result).toBe('done');
+  expect.soft((await fetched).status).toBe(503);
+  expect.soft((await get(source, `/api/v1/jobs/${later.id}?wait=true`)).status).toBe(503);
+  expect((await get(source, `/api/v1/jobs/${job.id}`)).status).toBe(200);
+});
+
 test('a disaster resets only positions beyond the cut, and the source is fenced when it returns', async () => {
   const [source, standby] = await Site.pair(1);
   const idle = clientOf({ urls: source.urls, standbyUrls: standby.urls });
@@ -161,6 +190,15 @@ test('a continuous backup leaves a source that has handed over, and claims no la
   const [old, promoted] = await spans();
   expect(Date.parse(old.until)).toBeLessThanOrEqual(switchedMs);
   expect(promoted.clusterId).not.toBe(old.clusterId);
+  const manifest = async () => (await get(standby, '/api/v1/system/backup')).text;
+  await expect.poll(manifest, { timeout: WAIT_MS }).toContain(`"ancestors":["${old.clusterId}"]`);
+
+  await standby.nodes[0].kill();
+  const empty = await Site.plan(1);
+  await empty.start();
+  current = empty;
+  expect(await end).toMatchObject({ code: 1, stderr: expect.stringContaining('does not descend') });
+  expect(await spans()).toHaveLength(2);
 });
 
 test('a node shows why it cannot seed, and resumes a seed and an entry that a proxy cuts', async () => {

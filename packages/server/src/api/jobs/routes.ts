@@ -164,7 +164,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { jobs: [COMPLETED], missing: [] },
       },
     },
-    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'cluster_version'],
+    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'cluster_version', 'standby'],
     handler: (edge) => (exchange) => showJobs(edge, exchange),
   },
   {
@@ -189,7 +189,7 @@ const ROUTES: readonly RouteRecord[] = [
       },
       400: BAD_QUERY,
     },
-    errors: [...JOB_READ_ERRORS, 'job_not_found'],
+    errors: [...JOB_READ_ERRORS, 'job_not_found', 'standby'],
     handler: (edge) => (exchange) => showJob(edge, exchange),
   },
   {

@@ -25,7 +25,7 @@ const ROUTES: readonly RouteRecord[] = [
     scope: 'tenant',
     id: 'fetch',
     input: { tolerated: ['maxBytes'] },
-    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS],
+    errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'standby'],
     summary: 'Reads messages starting at an offset, without a cursor or lease.',
     description:
       'Waits up to `maxWaitMs` for `minBytes` to be available. Reads this node’s replica.',
