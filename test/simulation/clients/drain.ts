@@ -15,6 +15,12 @@ const WAIT_US = 1_000_000;
 const BATCH = 500;
 const LEASE_SECONDS = 30;
 
+/**
+ * Under a small `popBytesMax` each message costs two commits, and one worker on a slow network gets only three a second.
+ * So after this many batches, each further one adds a worker, up to one for each partition.
+ */
+const BATCHES_ALONE = 40;
+
 /** Drains one queue for one group. */
 export class Drain {
   readonly queue: string;
@@ -24,7 +30,9 @@ export class Drain {
   readonly #ids: UuidMinter;
   readonly #port: ClientPort;
   readonly #never = new AbortController().signal;
-  #isDone = false;
+  #isEmpty = false;
+  #workerCount = 1;
+  #batchCount = 0;
 
   constructor(
     cluster: Cluster,
@@ -41,7 +49,7 @@ export class Drain {
   }
 
   get isDone(): boolean {
-    return this.#isDone;
+    return this.#workerCount === 0;
   }
 
   start(): void {
@@ -49,6 +57,11 @@ export class Drain {
   }
 
   #pop(): void {
+    // No worker makes up for another's wrong `empty`.
+    if (this.#isEmpty) {
+      this.#workerCount -= 1;
+      return;
+    }
     const { queue, group } = this;
     const operation = popOperation(
       this.#cluster,
@@ -79,15 +92,19 @@ export class Drain {
 
   #popped(outcome: Outcome | undefined, claims: readonly HeldClaim[]): void {
     if (outcome?.kind === 'pop' && outcome.emptyReason === 'empty') {
-      this.#isDone = true;
-      return;
+      this.#isEmpty = true;
+      return this.#pop();
     }
     const { history } = this.#cluster.observer;
     for (const { messages } of claims) {
       for (const { value } of messages) history.deliver(this.queue, this.group, value);
     }
-    if (claims.length > 0) this.#ack(claims);
-    else this.#pause(() => this.#pop());
+    if (claims.length === 0) return this.#pause(() => this.#pop());
+    this.#ack(claims);
+    const { partitions } = this.#cluster.world.profile.workload;
+    if (++this.#batchCount <= BATCHES_ALONE || this.#workerCount >= partitions) return;
+    this.#workerCount += 1;
+    this.#pop();
   }
 
   #ack(claims: readonly HeldClaim[]): void {

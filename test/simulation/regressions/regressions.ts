@@ -151,4 +151,10 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'liveness',
     what: 'a member that the quorum needed put a snapshot off until its turn to convert',
   },
+  {
+    seed: 252,
+    profile: 'current',
+    property: 'liveness',
+    what: 'one simulated worker drained 205 messages, one for each pop, on a slow network',
+  },
 ];
