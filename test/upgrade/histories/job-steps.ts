@@ -32,6 +32,10 @@ export function fillJobs(driver: EngineDriver): void {
     progress: '1',
   });
   plan(driver, { kind: 'changeJob', id: 'unwanted', action: 'cancel' });
+  plan(driver, {
+    kind: 'kv',
+    ops: [{ op: 'delete', ns: 'queen-jobs', key: 'unwanted', required: false }],
+  });
   const value =
     '{"state":"completed","queue":"bare","partition":"p","ttlSeconds":9,"keepSeconds":9}';
   plan(driver, {

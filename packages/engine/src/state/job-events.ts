@@ -33,6 +33,14 @@ export interface LateItems {
 /** A message of a group, by numbers. */
 export type GroupMessage = Readonly<Record<'partition' | 'group' | 'offset', number>>;
 
+/** A dead letter by its number, with the partition's row, the offset and the first transaction id of its message. */
+export type ReplayedLetter = Readonly<Record<'number' | 'row' | 'offset', number>> & {
+  readonly transactionId: string;
+};
+
+/** The serial of a job, 0 for none, or the names of a cancelled job that has no record any more. */
+export type JobOfCopy = number | { readonly tenant: string; readonly group: string | undefined };
+
 /** Each method writes the records in the entry that is being planned. */
 export interface JobEvents {
   /** Sees an effect before it is applied, and returns what to do afterwards. This finds every skip and release. */
@@ -52,7 +60,7 @@ export interface JobEvents {
   /** Call it before the group passes the message. `letter` is the number of its dead letter, or 0. */
   gaveUp(message: GroupMessage, error: string, letter: number): void;
   /** A dead letter's copy is now the newest message of a partition. */
-  replayed(transactionId: string, letter: number, queue: QueueState, partition: string): void;
+  replayed(letter: ReplayedLetter, queue: QueueState, partition: string): void;
   /** Whether an open job has the key of the caller's job `id`. */
   isKeyTaken(id: string): boolean;
   /** The first offset of a range that is a cancelled job for the group, or else the end of what was searched. */
@@ -68,8 +76,8 @@ export interface JobEvents {
     group?: string,
     beforeUs?: number,
   ): void;
-  /** A route has judged a message. Returns the serial of its job if a copy would belong to that, or else 0. */
-  routed(reader: QueueState, partition: number, offset: number, isCopied: boolean): number;
+  /** A route has judged a message. Returns what its copy would belong to. */
+  routed(reader: QueueState, partition: number, offset: number, isCopied: boolean): JobOfCopy;
   /** A route has stored such a copy. */
-  copied(serial: number, reader: QueueState, partition: string, offset: number): void;
+  copied(owner: JobOfCopy, reader: QueueState, partition: string, offset: number): void;
 }

@@ -30,6 +30,7 @@ import type { Job, JobPlace } from './record.ts';
 import { plainError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS } from './sweep.ts';
+import { tombstoneAt } from './tombstones.ts';
 import { changedJob, storeJob } from './write.ts';
 
 /** A record and its message were written in one entry, whose appends are stamped a microsecond apart. */
@@ -143,7 +144,8 @@ export function adoptJob(context: PlanContext, described: Job, expiresUs = Infin
   if (described.updatedUs === state.nowUs || jobs.table.get(numbersKey(serial)))
     serial = Math.max(serial, jobs.lastSerial + 1);
   let job = { ...jobs.withListing(described), serial };
-  if (job.state !== 'completed') job.places = findPlaces(state, job);
+  if (job.state !== 'completed')
+    job.places = findPlaces(state, job).filter((it) => !tombstoneAt(state, it));
   if (isOpenState(job.state) || job.state === 'failed')
     job = { ...withEnd(state, job), rowBytes: job.rowBytes };
   storeJob(context, undefined, job, expiresUs);

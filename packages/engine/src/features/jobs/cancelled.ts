@@ -19,19 +19,20 @@ import { WORK, chargeWork } from '../../state/work.ts';
 import { jobPlaceKey, jobPlaceOf } from './keys.ts';
 import { groupsAt, placeAt } from './places.ts';
 import type { Job } from './record.ts';
-import { concernsGroup } from './record.ts';
+import { concernsGroup, isJobFor } from './record.ts';
 import { Jobs } from './state.ts';
+import { buryFormerPlaces, tombstoneAt, tombstoneFrom } from './tombstones.ts';
 
 /** Most cancelled jobs that one call looks at. */
 const LOOKED_AT_MAX = 256;
 
 function isCancelledAt(state: State, { group, row }: GroupAt, offset: number): boolean {
   const jobs = state.feature(Jobs);
-  if (jobs.cancelled.count === 0) return false;
+  if (jobs.cancelled.count + jobs.tombstones.size === 0) return false;
   const place = placeAt(state, row, offset);
-  return (
-    jobs.cancelled.get(jobPlaceKey(place)) !== undefined && concernsGroup(jobs.at(place)!, group)
-  );
+  if (jobs.cancelled.get(jobPlaceKey(place))) return concernsGroup(jobs.at(place)!, group);
+  const tombstone = tombstoneAt(state, place);
+  return tombstone !== undefined && isJobFor(tombstone, group.name);
 }
 
 /** See `JobEvents.uncancelledEnd`. */
@@ -41,16 +42,19 @@ export function uncancelledEnd(
   from: number,
   toExclusive: number,
 ): number {
-  const { cancelled } = state.feature(Jobs);
-  if (cancelled.count === 0) return toExclusive;
+  const { cancelled, tombstones } = state.feature(Jobs);
+  if (cancelled.count + tombstones.size === 0) return toExclusive;
   let offset = from;
   for (let left = LOOKED_AT_MAX; left > 0; left -= 1) {
     const start = placeAt(state, at.row, offset);
     const row = cancelled.ceiling(jobPlaceKey(start));
     const place = row && jobPlaceOf(row.key);
-    if (place?.partition !== start.partition || place.offset >= toExclusive) return toExclusive;
-    if (isCancelledAt(state, at, place.offset)) return place.offset;
-    offset = place.offset + 1;
+    const recorded = place?.partition === start.partition ? place.offset : Infinity;
+    const tombstone = tombstoneFrom(state, start);
+    const next = Math.min(recorded, Math.max(offset, tombstone?.first ?? Infinity));
+    if (next >= toExclusive) return toExclusive;
+    if (isCancelledAt(state, at, next)) return next;
+    offset = Math.min(toExclusive, (next === recorded ? next : tombstone!.last) + 1);
   }
   return offset;
 }
@@ -101,7 +105,8 @@ export function unblockGroup(context: PlanContext, at: GroupAt, offset: number):
 }
 
 /** Call it when a job has become `cancelled`. */
-export function unblockGroups(context: PlanContext, job: Job): void {
+export function withholdJob(context: PlanContext, job: Job): void {
+  buryFormerPlaces(context, job);
   for (const place of job.places)
     for (const at of groupsAt(context.state, job, place)) unblockGroup(context, at, place.offset);
 }

@@ -8,7 +8,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
-import { unblockGroups } from './cancelled.ts';
+import { withholdJob } from './cancelled.ts';
 import { groupsAt, isAwaited } from './places.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState, leaseMark } from './record.ts';
 import type { Job } from './record.ts';
@@ -64,7 +64,7 @@ export function planChangeJob(
   let changed: Job;
   if (action === 'cancel') {
     changed = updateJob(context, job, { state: 'cancelled', error: undefined });
-    unblockGroups(context, changed);
+    withholdJob(context, changed);
   } else if (action === 'complete') {
     const change = completionOf(state, job, command);
     const early = holder !== 0 && {

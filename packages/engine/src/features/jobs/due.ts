@@ -6,11 +6,12 @@ import { adoptNext, hasUnadopted } from './adopt.ts';
 import { tellWaiter } from './dependencies.ts';
 import { SIDE, lastNumber, numbersKey, splitSideKey } from './keys.ts';
 import { releaseJob } from './message.ts';
-import { isAwaited, isUnsettled, retainedRow } from './places.ts';
+import { isAwaited, isUnsettled } from './places.ts';
 import { JOB_FLAG, decodeJob, hasFlag, isHeldJob, isOpenState, isWithheld } from './record.ts';
 import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
 import { resumeSweep } from './sweep.ts';
+import { removeJob, reviewTombstone } from './tombstones.ts';
 import { awaitsResult, endJob, giveUpResult, keepLink, setSide, storeJob } from './write.ts';
 
 /** When a job that found no room, or that is set aside, is tried again. */
@@ -45,6 +46,7 @@ function stepSide(context: PlanContext): boolean {
   const [tenant, kind] = splitSideKey(row.key);
   if (kind === SIDE.SWEEP) return resumeSweep(context, row);
   if (kind === SIDE.ENDED) tellWaiter(context, tenant, row);
+  else if (kind === SIDE.TOMBSTONE) reviewTombstone(context, row);
   else {
     const job = jobs.get(lastNumber(row.value));
     if (job === undefined) setSide(context, row.key);
@@ -75,7 +77,7 @@ function stepRecord(context: PlanContext): boolean {
   return true;
 }
 
-/** A result stays while a dependent may run, and a cancellation while its message may be delivered. */
+/** A result stays while a dependent may run, and a cancellation while a group has yet to pass its message. */
 function expire(context: PlanContext, job: Job): void {
   const { state } = context;
   const jobs = state.feature(Jobs);
@@ -87,16 +89,13 @@ function expire(context: PlanContext, job: Job): void {
   const reader = edge && jobs.get(lastNumber(edge));
   if (edge !== undefined && !isOpenState(reader?.state) && !reader?.letter)
     return setSide(context, edge);
-  const isNeeded = edge !== undefined || (isWithheld(job) && mayBeDelivered(state, job));
-  storeJob(context, job, isNeeded ? job : undefined, recheckUs(state, job));
+  if (edge !== undefined || (isWithheld(job) && isYetToBePassed(state, job)))
+    storeJob(context, job, job, recheckUs(state, job));
+  else removeJob(context, job);
 }
 
-/** A job without a group is for every group that is yet to come. */
-function mayBeDelivered(state: State, job: Job): boolean {
-  if (hasFlag(job, JOB_FLAG.UNACKED)) return isUnsettled(state, job);
-  return job.group === undefined
-    ? job.places.some((place) => retainedRow(state, place) !== 0)
-    : isAwaited(state, job, Math.min(1, job.places.length - 1));
+function isYetToBePassed(state: State, job: Job): boolean {
+  return hasFlag(job, JOB_FLAG.UNACKED) ? isUnsettled(state, job) : isAwaited(state, job, Infinity);
 }
 
 /** An open job outlasts its ttl, unless the groups that have come have all left it out. */

@@ -19,8 +19,10 @@ import type {
   AckedBatch,
   GroupAt,
   GroupMessage,
+  JobOfCopy,
   JobEvents,
   LateItems,
+  ReplayedLetter,
   TrimCause,
 } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -44,6 +46,7 @@ import type { Job } from './record.ts';
 import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS, sweepJobs } from './sweep.ts';
+import { bury, leavePlaces, noteStrayCopy, tombstoneAt } from './tombstones.ts';
 import {
   RESULT_GRACE_US,
   clearFlag,
@@ -326,15 +329,14 @@ export class JobTracker implements JobEvents {
     });
   }
 
-  replayed(transactionId: string, letter: number, queue: QueueState, partition: string): void {
+  replayed(letter: ReplayedLetter, queue: QueueState, partition: string): void {
     const state = this.#state;
-    const job = this.#jobs.find(queue.tenant, jobIdIn(transactionId) ?? '');
-    if (job === undefined || (job.state !== 'failed' && job.state !== 'cancelled')) return;
-    // Anyone can push such a transaction id. Only a record of release 0.4.0 may not know its dead letter.
-    const isOld = job.letter === 0 && job.runner === 0 && job.enteredUs > 0;
-    if (isOld ? job.queue !== queue.name || job.partition !== partition : job.letter !== letter)
-      return;
     const row = rowNamed(state, queue, partition);
+    const place = placeAt(state, row, state.partitions.tail.get(row) - 1);
+    const job = this.#jobs.find(queue.tenant, jobIdIn(letter.transactionId) ?? '');
+    if (job === undefined || !isLetterOf(job, letter.number, queue.name, partition))
+      return noteStrayCopy(this.#context, placeAt(state, letter.row, letter.offset), place);
+    leavePlaces(this.#context, job);
     // Erasure and grants go by these names, so they follow a message that leaves its partition.
     const name = queue.isReader || queue.isHidden ? undefined : queue.name;
     const { flags } = (name ?? job.queue) === job.queue ? job : this.#jobs.withListing(job);
@@ -342,7 +344,7 @@ export class JobTracker implements JobEvents {
       ...(name !== undefined && { queue: name, partition }),
       state: job.state === 'failed' ? 'waiting' : job.state,
       flags: flags | JOB_FLAG.REPLAYED,
-      places: [placeAt(state, row, state.partitions.tail.get(row) - 1)],
+      places: [place],
       letter: 0,
       error: undefined,
       progress: undefined,
@@ -387,12 +389,14 @@ export class JobTracker implements JobEvents {
     });
   }
 
-  routed(reader: QueueState, partition: number, offset: number, isCopied: boolean): number {
+  routed(reader: QueueState, partition: number, offset: number, isCopied: boolean): JobOfCopy {
     const state = this.#state;
     const row = state.partitions.numbers.get(partition);
     const job = this.#jobs.at(placeAt(state, row, offset));
     const { group } = reader.routing!.route!;
-    if (job === undefined || (group !== undefined && !isJobFor(job, group))) return 0;
+    if (job === undefined)
+      return (isCopied && tombstoneAt(state, placeAt(state, row, offset))) || 0;
+    if (group !== undefined && !isJobFor(job, group)) return 0;
     if (isCopied) return job.state === 'completed' ? 0 : job.serial;
     const name = job.group;
     if (name === undefined || !isOpenState(job.state) || reader.groupByName(name) === undefined)
@@ -406,10 +410,18 @@ export class JobTracker implements JobEvents {
     return 0;
   }
 
-  copied(serial: number, reader: QueueState, partition: string, offset: number): void {
+  copied(owner: JobOfCopy, reader: QueueState, partition: string, offset: number): void {
     const state = this.#state;
-    const job = this.#jobs.get(serial)!;
-    const places = [...job.places, placeAt(state, rowNamed(state, reader, partition), offset)];
-    storeJob(this.#context, job, { ...job, places });
+    const place = placeAt(state, rowNamed(state, reader, partition), offset);
+    if (typeof owner !== 'number') return bury(this.#context, owner, place);
+    const job = this.#jobs.get(owner)!;
+    storeJob(this.#context, job, { ...job, places: [...job.places, place] });
   }
+}
+
+/** Anyone can push the transaction id of a job. Only a record of release 0.4.0 may not know its dead letter. */
+function isLetterOf(job: Job, letter: number, queue: string, partition: string): boolean {
+  if (job.state !== 'failed' && job.state !== 'cancelled') return false;
+  const isOld = job.letter === 0 && job.runner === 0 && job.enteredUs > 0;
+  return isOld ? job.queue === queue && job.partition === partition : job.letter === letter;
 }

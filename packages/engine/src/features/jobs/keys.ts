@@ -30,6 +30,10 @@ export const SIDE = {
   COPY: 'c',
   /** The rest of a range of jobs that was too long for one entry. */
   SWEEP: 's',
+  /** A job, and a place that it had before a replay. */
+  FORMER: 'f',
+  /** Adjacent messages of cancelled jobs, which no record lists. */
+  TOMBSTONE: 't',
 } as const;
 
 /** Keys are not kept, and a table copies them. */

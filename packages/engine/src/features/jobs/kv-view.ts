@@ -9,7 +9,7 @@ import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { KvState } from '../kv/state.ts';
 import { adoptJob, jobOfValue, rowBytesOf, secretsOfValue } from './adopt.ts';
-import { unblockGroups } from './cancelled.ts';
+import { withholdJob } from './cancelled.ts';
 import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
 import { isUnsettled } from './places.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './record.ts';
@@ -164,7 +164,7 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, row: KvRow):
     keepSeconds: value.keepSeconds,
   });
   storeJob(context, old, job, row.expiresUs ?? Infinity);
-  if (job.state === 'cancelled') unblockGroups(context, job);
+  if (job.state === 'cancelled') withholdJob(context, job);
   return job;
 }
 

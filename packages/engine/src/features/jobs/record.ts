@@ -137,12 +137,17 @@ export function isWithheld(job: Job | undefined): boolean {
   );
 }
 
+/** Whether it was cancelled, and perhaps erased since. */
+export function isCancelledJob(job: Job): boolean {
+  return isWithheld(job) && !hasFlag(job, JOB_FLAG.UNACKED);
+}
+
 export function hasFlag(job: Job, flag: number): boolean {
   return (job.flags & flag) !== 0;
 }
 
 /** Whether its message is a job for this group. For other groups it is a plain message. */
-export function isJobFor(job: Job, group: string): boolean {
+export function isJobFor(job: Pick<Job, 'group'>, group: string): boolean {
   return job.group === undefined || job.group === group;
 }
 

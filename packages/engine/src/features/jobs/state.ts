@@ -28,6 +28,7 @@ import {
   decodeJob,
   decodeJobHead,
   hasFlag,
+  isCancelledJob,
   isHeldJob,
   isOpenState,
   isPending,
@@ -74,9 +75,10 @@ export class Jobs {
   readonly parked: OrderedTable;
   readonly tenants = new Map<string, TenantJobs>();
   readonly bytesByTenant = new Map<string, number>();
-  /** By queue number: its rows in `byPlace` that are of sealed jobs, and its unfinished sweeps. */
+  /** By queue number: its rows in `byPlace` that are of sealed jobs, its unfinished sweeps, and its tombstones. */
   readonly sealedPlaces = new Map<number, number>();
   readonly sweeps = new Map<number, number>();
+  readonly tombstones = new Map<number, number>();
   /** The jobs of all tenants, by position in `JOB_STATES`. */
   readonly counts = JOB_STATES.map(() => 0);
   lastSerial = 0;
@@ -202,6 +204,9 @@ export class Jobs {
     addTo(this.bytesByTenant, tenant, bytes);
     if (kind === SIDE.SWEEP) addTo(this.sweeps, lastNumber(key, 1), rows);
     if (kind === SIDE.MESSAGE && rows < 0) this.#state.releases += 1;
+    if (kind !== SIDE.TOMBSTONE) return;
+    addTo(this.tombstones, lastNumber(key, 2), rows);
+    this.#countPlaces(lastNumber(key, 2), rows);
   }
 
   #index(old: Job | undefined, job: Job | undefined, bytesBefore: number): void {
@@ -289,16 +294,20 @@ export class Jobs {
       toggle(this.byPlace, key, change, numbersKey(job.serial));
       if (isWithheld(job)) toggle(this.cancelled, key, change);
       if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealedPlaces, place.queue, change);
-      const queue = this.#state.queues.get(place.queue);
-      if (queue !== undefined) queue.jobCount += change;
-      this.#state.jobCount += change;
+      this.#countPlaces(place.queue, change);
     }
+  }
+
+  #countPlaces(number: number, change: number): void {
+    const queue = this.#state.queues.get(number);
+    if (queue !== undefined) queue.jobCount += change;
+    this.#state.jobCount += change;
   }
 }
 
 /** A cancelled job must not be delivered, and a skipped one runs again if a seek brings it back. */
 function indexedPlaces(job: Job | undefined): readonly JobPlace[] {
-  if (job === undefined || hasFlag(job, JOB_FLAG.ACKED)) return NO_PLACES;
+  if (job === undefined || (hasFlag(job, JOB_FLAG.ACKED) && !isCancelledJob(job))) return NO_PLACES;
   return isPending(job) || isWithheld(job) || job.state === 'removed' ? job.places : NO_PLACES;
 }
 

@@ -13,7 +13,7 @@ import { tableKey } from '../../tables/table-keys.ts';
 import { kvRowOfJob, withJobRows } from '../jobs/kv-view.ts';
 import type { Job } from '../jobs/record.ts';
 import { Jobs } from '../jobs/state.ts';
-import { storeJob } from '../jobs/write.ts';
+import { removeJob } from '../jobs/tombstones.ts';
 import { KV_HEADER_BYTES, kvRowOf, KvState, jobIdStart } from './state.ts';
 
 const US_PER_SECOND = 1_000_000;
@@ -184,7 +184,7 @@ export class KvRows extends KvReader {
   delete(key: Uint8Array): void {
     const job = this.jobOf(key);
     if (job === undefined) this.#context.emit({ kind: 'kvDelete', key });
-    else storeJob(this.#context, job, undefined);
+    else removeJob(this.#context, job);
   }
 
   /** Removes a row whose time has passed. */

@@ -39,6 +39,7 @@ export function planReplayDeadLetter(
   const home = state.partitions.names.nameText(partitionRow);
   const partition = command.partition ?? home;
   const number = state.deadLetters.number.get(row);
+  const letter = { number, row: partitionRow, offset: state.deadLetters.offset.get(row) };
   const groupNumber = state.deadLetters.group.get(row);
   const group = state.groups.get(groupNumber)?.name ?? '';
   const isReserved = command.onlyFailedGroup === true;
@@ -76,7 +77,12 @@ export function planReplayDeadLetter(
   const isMoved = push.statuses[0] === PUSH_STATUS.QUEUED;
   if (isMoved) context.emit({ kind: EFFECT.DEAD_LETTER_DELETE, deadLetter: number });
   const target = isReserved ? source : context.scope.queueNamed(queue)!;
-  if (isMoved) context.jobs.replayed(originalIdOf(headers) ?? '', number, target, partition);
+  if (isMoved)
+    context.jobs.replayed(
+      { ...letter, transactionId: originalIdOf(headers) ?? '' },
+      target,
+      partition,
+    );
   if (isMoved && isReserved) {
     const name = encodeUtf8(partition);
     const copyRow = state.partitions.names.find(source.number, name, 0, name.length);

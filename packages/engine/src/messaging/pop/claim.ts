@@ -12,7 +12,6 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { keepLeaseTimer, noteBackoff, arm } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
-import { WORK, chargeWork } from '../../state/work.ts';
 import { passReserved, unreservedEnd } from '../dead-letters/pass-reserved.ts';
 import { Reservations } from '../dead-letters/reservations.ts';
 import { claimWithinRate } from '../flow-control/throttle.ts';
@@ -31,6 +30,7 @@ import type { Claiming, ClaimTarget } from './claiming.ts';
 import { countExpiry, mustBeAlone } from './expiries.ts';
 import { holdsForeignKey } from './foreign-key.ts';
 import { leaseStartUs } from './leases.ts';
+import { SEARCH_STEP, newestUncancelledEnd } from './newest-uncancelled.ts';
 import { noteLimited, reserveSolo } from './solo.ts';
 
 /** Writing this many bytes of dead letters counts as one scan. */
@@ -80,7 +80,7 @@ function claimVisible(
   return 'empty';
 }
 
-/** A number says that it has passed so many cancelled jobs instead, and must be called again. */
+/** A number says that it has passed or searched so many cancelled jobs instead, and must be called again. */
 function claimOrdered(
   context: PlanContext,
   claiming: Claiming,
@@ -114,11 +114,11 @@ function claimOrdered(
   if (start >= visibleTo) return 'delayed';
   const uncancelledTo = hasJobs ? jobs.uncancelledEnd(target, start, visibleTo) : visibleTo;
   if (uncancelledTo === start) return jobs.passCancelled(target, start);
-  const newest =
+  const end =
     group.conflation && uncancelledTo < visibleTo
-      ? newestUncancelledEnd(context, target, start, visibleTo)
-      : undefined;
-  const end = newest ?? ownEnd(state, target, start, uncancelledTo);
+      ? newestUncancelledEnd(context, target, { from: start, toExclusive: visibleTo })
+      : ownEnd(state, target, start, uncancelledTo);
+  if (end === undefined) return SEARCH_STEP;
   if (start >= end) return 'empty';
   const cursor =
     cursorRow === 0
@@ -140,22 +140,6 @@ function claimOrdered(
   if (claiming.command.autoAck) passReserved(context, target);
   else if (hasJobs) jobs.delivered(target, from, toExclusive, false);
   recordClaim(state, claiming, { queue: target.queue, row, from, end: visible, attempt }, taken);
-  return undefined;
-}
-
-/** Where a conflated claim ends, if it leaves out the cancelled jobs at the end. Undefined if they are too many. */
-function newestUncancelledEnd(
-  { state, jobs }: PlanContext,
-  target: ClaimTarget,
-  start: number,
-  visibleTo: number,
-): number | undefined {
-  for (let end = visibleTo, left = JOB_LIMITS.perPop; left > 0; end -= 1, left -= 1) {
-    end = ownEnd(state, target, start, end);
-    if (end <= start) return undefined;
-    if (jobs.uncancelledEnd(target, end - 1, end) === end) return end;
-    chargeWork(state, WORK.ROW);
-  }
   return undefined;
 }
 

@@ -4,6 +4,7 @@ import { ByteWriter, encodeUtf8, hash128 } from '@queen-ts/base';
 import { ID_WORDS, MINTED_TXN, PUSH_GROUP, PUSH_ITEM } from '@queen-ts/protocol';
 import type { PushCommand } from '@queen-ts/protocol';
 import type { Candidate } from '@queen-ts/protocol/internal';
+import type { JobOfCopy } from '../../state/job-events.ts';
 
 const NO_TRACE = [0, 0, 0, 0] as const;
 const ID = new Uint32Array(ID_WORDS);
@@ -13,7 +14,7 @@ export class Copies {
   count = 0;
   /** The copies that belong to jobs. */
   readonly jobs: {
-    readonly serial: number;
+    readonly owner: JobOfCopy;
     readonly partition: string;
     readonly position: number;
   }[] = [];

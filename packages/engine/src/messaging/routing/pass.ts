@@ -232,15 +232,15 @@ export class Pass {
   /** @param partition that of the copy which the reader has just got, if any. */
   #noteJob({ route, copies }: Reader, append: Append, partition: string | undefined): void {
     const { block, ordinal } = this.#message;
-    const serial = this.#context.jobs.routed(
+    const owner = this.#context.jobs.routed(
       route.queue,
       append.partition,
       block.baseOffset + ordinal,
       partition !== undefined,
     );
     this.#budget.left -= JOB_COST_BYTES;
-    if (serial !== 0)
-      copies!.jobs.push({ serial, partition: partition!, position: copies!.count - 1 });
+    if (owner !== 0)
+      copies!.jobs.push({ owner, partition: partition!, position: copies!.count - 1 });
   }
 
   /** The value of `partitionBy`, with a number as text. */
@@ -372,7 +372,7 @@ function appendCopies(context: PlanContext, { queue }: Route, copies: Copies): s
   const problem = mayNotFit ? checkPush(context, push) : undefined;
   if (problem !== undefined) return problem.message;
   const { offsets } = planUnchargedPush(context, push);
-  for (const { serial, partition, position } of copies.jobs)
-    context.jobs.copied(serial, queue, partition, offsets[position]!);
+  for (const { owner, partition, position } of copies.jobs)
+    context.jobs.copied(owner, queue, partition, offsets[position]!);
   return undefined;
 }

@@ -1,0 +1,61 @@
+// A cancelled job never runs, however late, and does not change which other message is delivered.
+
+import { describe, expect, test } from 'vitest';
+import { StateBudget } from '../../state/state-budget.ts';
+import { restoredFrom } from '../../testing/deliveries.ts';
+import { EngineDriver } from '../../testing/driver.ts';
+import { dump } from '../../testing/dump.ts';
+import { jobsCommand } from '../../testing/jobs.ts';
+import { Jobs } from './state.ts';
+
+const AT = { queue: 'q', group: 'g' };
+
+describe.each([
+  ['records', 0],
+  ['tombstones', 2],
+])('behind 3,000 %s', (_, seconds) => {
+  test('conflation delivers the newest message that is left', () => {
+    const { driver, cancel, pass, pop } = start({ partitionsScannedMax: 1000 });
+    for (const data of ['old', 'new']) driver.push({ queue: 'q', id: data, data });
+    cancel(3000, (i) => (i % 2 === 0 ? 'g' : null));
+    pass(seconds);
+    expect(driver.pop({ ...AT, conflation: true })).toMatchObject({ messages: [], isCut: true });
+    expect(pop({ conflation: true })).toEqual(['new']);
+  });
+});
+
+test('adjacent cancelled jobs leave one row, which goes with their messages', () => {
+  const { driver, cancel, pass, pop } = start();
+  const { state } = driver.replica;
+  const { table, side } = state.feature(Jobs);
+  cancel(500, () => 'g');
+  for (const seconds of [2, 200_000]) pass(seconds);
+  expect([table.count, side.count, pop()]).toEqual([0, 1, []]);
+  expect(dump(restoredFrom(driver))).toEqual(dump(driver.replica));
+  driver.plan({ kind: 'purgeQueue', queue: 'q' });
+  pass(86_401);
+  expect([state.feature(StateBudget).usedBytes, state.jobCount]).toEqual([0, 0]);
+});
+
+function start(limits = {}) {
+  const driver = new EngineDriver(limits);
+  const { engine } = driver;
+  driver.checksRows = false;
+  const cancel = (count: number, groupOf: (i: number) => string | null) =>
+    driver.cycle(() => {
+      for (let i = 0; i < count; i += 1) {
+        const item = { id: `j${i}`, group: groupOf(i), ttlSeconds: 1 };
+        driver.plan(jobsCommand([item], driver.mintId()));
+        driver.plan({ kind: 'changeJob', id: item.id, action: 'cancel' });
+      }
+    });
+  const pass = (seconds: number) => {
+    driver.wait(seconds);
+    while (engine.nextDeadlineUs() <= driver.nowUs) driver.cycle(() => engine.planDue());
+  };
+  const pop = (options = {}) => {
+    const { isCut, messages } = driver.pop({ ...AT, ...options });
+    return isCut ? pop(options) : messages.map(({ data }) => data);
+  };
+  return { driver, cancel, pass, pop };
+}

@@ -1,0 +1,120 @@
+// Tombstones keep the messages of cancelled jobs from their groups where no record does: after the record is gone,
+// and at the places that a replay has left. Adjacent messages share a row, which lasts as long as they do.
+
+import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import type { PlanContext } from '../../state/plan-context.ts';
+import { firstKeys } from '../../state/scans.ts';
+import type { State } from '../../state/state.ts';
+import type { Row } from '../../tables/page.ts';
+import { SIDE, WIDE, lastNumber, numbersKey, sideKey } from './keys.ts';
+import { retainedRow } from './places.ts';
+import type { Job, JobPlace } from './record.ts';
+import { isCancelledJob } from './record.ts';
+import { Jobs } from './state.ts';
+import { keepLink, setSide, storeJob } from './write.ts';
+
+/** How often a tombstone is checked for whether its messages are gone. */
+const RECHECK_US = 86_400_000_000;
+
+/** Most former places that one cancellation buries. Any further one is buried when its job leaves it. */
+const FORMER_PLACES_MAX = 64;
+
+/** Whose job a message was. */
+type Owner = Pick<Job, 'tenant' | 'group'>;
+
+/** The offsets from `first` to `last` of one partition. */
+interface Tombstone extends Owner {
+  readonly first: number;
+  readonly last: number;
+}
+
+/** The first tombstone of a partition that ends at a place or after it. */
+export function tombstoneFrom(state: State, place: JobPlace): Tombstone | undefined {
+  const { side, tombstones } = state.feature(Jobs);
+  const tenant = tombstones.has(place.queue) ? state.queues.get(place.queue)?.tenant : undefined;
+  if (tenant === undefined) return undefined;
+  const prefix = sideKey(tenant, SIDE.TOMBSTONE, place.queue, place.partition);
+  const after = place.offset === 0 ? undefined : keyOf(tenant, place, place.offset - 1);
+  const [row] = side.rows({ prefix, after });
+  if (row === undefined) return undefined;
+  const group = decodeUtf8(row.value, 0, row.value.length - WIDE) || undefined;
+  return { tenant, group, first: lastNumber(row.value), last: lastNumber(row.key) };
+}
+
+export function tombstoneAt(state: State, place: JobPlace): Tombstone | undefined {
+  const found = tombstoneFrom(state, place);
+  return found !== undefined && found.first <= place.offset ? found : undefined;
+}
+
+/** Gives a message a tombstone. */
+export function bury(context: PlanContext, { tenant, group }: Owner, place: JobPlace): void {
+  const { state } = context;
+  if (!mayReturn(state, place) || tombstoneAt(state, place) !== undefined) return;
+  const [before, after] = [place.offset - 1, place.offset + 1].map((offset) => {
+    const found = offset < 0 ? undefined : tombstoneAt(state, { ...place, offset });
+    return found?.group === group ? found : undefined;
+  });
+  if (before !== undefined) setSide(context, keyOf(tenant, place, before.last));
+  setSide(
+    context,
+    keyOf(tenant, place, after?.last ?? place.offset),
+    Uint8Array.of(...encodeUtf8(group ?? ''), ...numbersKey(before?.first ?? place.offset)),
+    state.nowUs + RECHECK_US,
+  );
+}
+
+/** Removes a record. A cancelled job stays cancelled. */
+export function removeJob(context: PlanContext, job: Job): void {
+  if (isCancelledJob(job)) for (const place of job.places) bury(context, job, place);
+  storeJob(context, job, undefined);
+}
+
+/** Call it before a replay replaces the places of a job, because a seek can still reach them. */
+export function leavePlaces(context: PlanContext, job: Job, places = job.places): void {
+  const room = isCancelledJob(job) ? 0 : FORMER_PLACES_MAX - formerKeys(context.state, job).length;
+  for (const place of places.slice(room)) bury(context, job, place);
+  for (const { queue, partition, offset } of places.slice(0, room))
+    keepLink(context, sideKey(job.tenant, SIDE.FORMER, job.serial, queue, partition, offset), job);
+}
+
+/** Call it for a replay that does not move a job, such as that of another group's dead letter. */
+export function noteStrayCopy(context: PlanContext, origin: JobPlace, copy: JobPlace): void {
+  const job = context.state.feature(Jobs).at(origin);
+  const tombstone = tombstoneAt(context.state, origin);
+  if (job !== undefined) leavePlaces(context, job, [copy]);
+  else if (tombstone !== undefined) bury(context, tombstone, copy);
+}
+
+/** Call it when a job has become `cancelled`. */
+export function buryFormerPlaces(context: PlanContext, job: Job): void {
+  for (const key of formerKeys(context.state, job)) {
+    bury(context, job, placeIn(key));
+    setSide(context, key);
+  }
+}
+
+/** Removes a tombstone that is due, unless it is still needed. */
+export function reviewTombstone(context: PlanContext, { key, value }: Row): void {
+  const { state } = context;
+  if (mayReturn(state, placeIn(key))) setSide(context, key, value, state.nowUs + RECHECK_US);
+  else setSide(context, key);
+}
+
+/** A dead letter outlasts its message, and may be replayed. */
+function mayReturn(state: State, place: JobPlace): boolean {
+  const row = retainedRow(state, { ...place, offset: Infinity });
+  return row !== 0 && (retainedRow(state, place) !== 0 || state.deadLetters.newestOf(row) !== 0);
+}
+
+function formerKeys(state: State, { tenant, serial }: Job): Uint8Array[] {
+  const prefix = sideKey(tenant, SIDE.FORMER, serial);
+  return firstKeys(state.feature(Jobs).side, prefix, FORMER_PLACES_MAX);
+}
+
+function keyOf(tenant: string, { queue, partition }: JobPlace, last: number): Uint8Array {
+  return sideKey(tenant, SIDE.TOMBSTONE, queue, partition, last);
+}
+
+function placeIn(key: Uint8Array): JobPlace {
+  return { queue: lastNumber(key, 2), partition: lastNumber(key, 1), offset: lastNumber(key) };
+}
