@@ -83,3 +83,55 @@ test('waits and dependents learn that an announced result has not come', async (
   await post('/jobs/a/complete', { leaseId: message.leaseId, result: 7 });
   expect(await job.result()).toBe(7);
 });
+
+test.each(['ack', 'transaction', 'batch handler'])(
+  "the SDK's %s without a result ends the waits at once",
+  async (way) => {
+    const { broker, submit, job, clock } = await start({}, 'pop');
+    await submit('a');
+    const queen = broker.connect();
+    const queue = queen.queue('q').group('g');
+    if (way === 'ack') await queen.ack(await queue.pop());
+    else if (way === 'transaction')
+      await queen
+        .transaction()
+        .ack(await queue.pop())
+        .commit();
+    else void queue.consume(() => {});
+    await clock.advance(100);
+    const { state, waitingFor } = await job('a');
+    expect([state, waitingFor]).toEqual(['completed', undefined]);
+  },
+);
+
+test('a wait gets the result of a handler that acks through another client', async () => {
+  const { broker, submit, clock } = await start();
+  await submit('a');
+  const other = broker.connect();
+  const result = other.job('a').result();
+  void broker
+    .connect()
+    .queue('q')
+    .group('g')
+    .autoAck(false)
+    .each()
+    .consume(async (message) => {
+      await other.ack(message);
+      await clock.sleep(5000);
+      return 7;
+    });
+  await clock.advance(6000);
+  expect(await result).toBe(7);
+});
+
+test('acks that are not awaited keep their order, and close() sends them', async () => {
+  const { broker, submit, states } = await start();
+  await submit('a');
+  const queen = broker.connect();
+  await queen.queue('q').send(1);
+  const [ofJob, plain] = await queen.queue('q').group('g').batch(2).pop();
+  const acks = [queen.ack(ofJob, 'dlq'), queen.ack(plain)];
+  await queen.close();
+  await Promise.all(acks);
+  expect(await states('a')).toBe('failed');
+});

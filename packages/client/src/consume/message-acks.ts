@@ -3,6 +3,7 @@
 
 import type { Connection } from '../core/connection.ts';
 import { messageOf, QueenError } from '../errors.ts';
+import { NO_RESULT, isJobMessage } from '../features/jobs/own-acks.ts';
 import { ackItem } from './acks.ts';
 import type { AckItem, Acks } from './acks.ts';
 import type { Claim } from './claims.ts';
@@ -63,12 +64,16 @@ export class MessageAcks {
     const deadlineMs = timers.now() + ACK_RETRY_MS;
     const onStored = jobMembers === undefined ? undefined : claim.beginStoring();
     holder.openAck();
+    let isFinal = false;
     const send = (): void => {
       // The broker gives the first error of a partition to those that have none.
       const items = messages.map((message, i) =>
         ackItem(message, status, i === 0 ? verdict : undefined),
       );
       if (jobMembers !== undefined) items[0]!.jobMembers = jobMembers;
+      if (isFinal)
+        for (const [i, item] of items.entries())
+          if (isJobMessage(messages[i]!)) item.jobMembers = NO_RESULT;
       host.acks.add(host.settings.group, items, {
         refusal: () => (verdict.isOfResult ? undefined : claim.resultFailure),
         shouldRetry: () => !host.isStopping && timers.now() < deadlineMs,
@@ -90,7 +95,17 @@ export class MessageAcks {
         },
       });
     };
-    if (claim.renewing === undefined) send();
+    // Acks by receipt have no order, so they can wait for the list of capabilities.
+    const isBare = status === 'completed' && !jobMembers && messages[0]?.receipt !== undefined;
+    if (isBare && messages.some(isJobMessage)) {
+      void host.connection.http.capabilities
+        .isListed('jobs')
+        .then((isKept) => {
+          isFinal = isKept;
+          return claim.renewing;
+        })
+        .then(send);
+    } else if (claim.renewing === undefined) send();
     else void claim.renewing.then(send);
   }
 

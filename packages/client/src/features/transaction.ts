@@ -4,6 +4,7 @@ import type { TimerResult } from '../admin/responses.ts';
 import { binaryTransactionBody } from '../binary/push-body.ts';
 import type { EncodedItem } from '../binary/push-body.ts';
 import { ACK_OPTIONS, ackItem, encodeAck, groupName } from '../consume/acks.ts';
+import type { Claims } from '../consume/claims.ts';
 import type { AckItem } from '../consume/acks.ts';
 import type { AckOptions, AckStatus, AckTarget } from '../consume/message.ts';
 import type { ClientParts } from '../core/client-parts.ts';
@@ -36,6 +37,7 @@ import { CURRENT_TENURE } from './locks/lock.ts';
 import type { Lock } from './locks/lock.ts';
 import type { Tenure } from './locks/tenure.ts';
 import { TransactionTimer } from './timers.ts';
+import { isJobMessage, markFinal, runningJobs } from './jobs/own-acks.ts';
 
 /** How often a transaction is sent again because a guarded lock was renewed meanwhile. */
 const GUARD_RESENDS_MAX = 3;
@@ -131,6 +133,9 @@ export class Transaction {
   /** Kept like the key, which the broker recognizes only under the same path. */
   #choosePath: (() => Promise<string>) | undefined;
   readonly #acks: AckItem[] = [];
+  readonly #jobAcks: AckItem[] = [];
+  /** The claims of the client that runs an acked job. */
+  #jobClaims: Claims | undefined;
   /** Each gives its JSON at the commit, when receipts are final. */
   readonly #operations: (() => string)[] = [];
   readonly #riders = new Map<RiderName | 'jobs', string[]>();
@@ -162,6 +167,8 @@ export class Transaction {
         options.consumerGroup ?? options.group ?? message.consumerGroup,
       );
       this.#acks.push(item);
+      if (isJobMessage(message)) this.#jobAcks.push(item);
+      this.#jobClaims ??= runningJobs.get(message);
       this.#hasAckAfterPush ||= this.#pushed.length > 0;
       this.#operations.push(() => encodeAck({ type: 'ack', ...item, consumerGroup }));
     }
@@ -243,7 +250,8 @@ export class Transaction {
     if (this.#operations.length + this.#riders.size + this.#guarded.length === 0)
       throw invalidArgument('the transaction has no steps');
     const send = (): Promise<Committed> => this.#sendGuarded();
-    return this.#parts.consumers.claims.settle(this.#acks, send, ({ success }) => success);
+    const claims = this.#jobClaims ?? this.#parts.consumers.claims;
+    return claims.settle(this.#acks, send, ({ success }) => success);
   }
 
   #link(
@@ -310,6 +318,8 @@ export class Transaction {
     }
     if (this.#riders.has('jobs') || this.#acks.some((item) => item.jobMembers !== undefined))
       await this.#parts.consumers.jobRoutes.checkSupport();
+    if (this.#jobAcks.length > 0)
+      await markFinal(this.#parts.connection.http, this.#jobAcks.splice(0));
     for (let resends = 0; ; resends += 1) {
       const guards = (this.#guardsInDoubt ??= this.#guarded.map(({ permit }) => permit.guard));
       const body = await this.#send(guards);

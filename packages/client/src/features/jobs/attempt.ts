@@ -1,7 +1,7 @@
 // A worker's attempt at a job. A short one needs no request: its progress and result travel in the ack.
 // A longer one reports its progress, and waits for a cancellation.
 
-import type { Claim } from '../../consume/claims.ts';
+import type { Claim, Claims } from '../../consume/claims.ts';
 import { GIVE_BACK, NonRetryableError, RetryLaterError } from '../../consume/failure.ts';
 import type { Context } from '../../consume/handler-context.ts';
 import type { AckHost, Span } from '../../consume/message-acks.ts';
@@ -12,11 +12,11 @@ import type { QueenError } from '../../errors.ts';
 import { api } from '../../http/paths.ts';
 import { sendPersistently } from '../../http/send-persistently.ts';
 import type { Jobs } from './jobs.ts';
+import { JOB_PREFIX, NO_RESULT, runningJobs } from './own-acks.ts';
 import { jobCancelled } from './status.ts';
 import { memberOf } from './values.ts';
 import { JOBS_MAX } from './waits.ts';
 
-const PREFIX = 'queen-job:';
 const TRANSACTION_ID = /^queen-job:([\w-]{1,64})(?::(.+))?$/s;
 const DEPENDENCIES_HEADER = 'queen-job-dependencies';
 
@@ -38,6 +38,7 @@ export const CANCELLED = Symbol('cancelled');
 
 /** What an attempt needs of its worker. */
 export interface AttemptHost extends AckHost {
+  readonly claims: Claims;
   readonly jobRoutes: Jobs;
 }
 
@@ -52,7 +53,7 @@ export interface Cancellations {
 /** The id of the job that a message is for the group that got it; undefined for any other message. */
 export function jobIdOf(message: Message): string | undefined {
   const transactionId = message.originalTransactionId ?? message.transactionId;
-  if (!transactionId.startsWith(PREFIX)) return undefined;
+  if (!transactionId.startsWith(JOB_PREFIX)) return undefined;
   const [, id, group = message.consumerGroup] = TRANSACTION_ID.exec(transactionId) ?? [];
   return group === message.consumerGroup ? id : undefined;
 }
@@ -101,6 +102,7 @@ export class Attempt {
     const progress = (value: unknown): void => void (this.#progress = memberOf('progress', value));
     this.#context.progress = progress;
     this.#claim.runningJob = this.#message;
+    runningJobs.set(this.#message, this.#host.claims);
     this.#scheduleTick();
     let result: unknown;
     try {
@@ -110,6 +112,7 @@ export class Attempt {
       if (!this.#isCancelled) throw error;
     } finally {
       this.#claim.runningJob = undefined;
+      runningJobs.delete(this.#message);
       this.#cancelTick?.();
       this.#endWait?.();
     }
@@ -205,7 +208,7 @@ export class Attempt {
     const members = this.#progress + resultMember(result);
     const { autoAck = true, onSuccess, onError } = this.#host.settings;
     if (autoAck && (onSuccess ?? onError) === undefined && !isAcked)
-      this.jobMembers = members || ',"resultFollows":false';
+      this.jobMembers = members || NO_RESULT;
     else if (!isAcked && claim.loss !== undefined) throw GIVE_BACK;
     else await this.#storeApart(members);
   }

@@ -1,0 +1,27 @@
+// Acks of jobs that carry no result. They tell the broker whether one follows, so that waits need not allow for it.
+
+import type { AckItem } from '../../consume/acks.ts';
+import type { Claims } from '../../consume/claims.ts';
+import type { AckTarget, Message } from '../../consume/message.ts';
+import type { HttpClient } from '../../http/http-client.ts';
+
+/** What the transaction id of a job's message starts with. */
+export const JOB_PREFIX = 'queen-job:';
+
+/** The member of an ack after which no result comes. */
+export const NO_RESULT = ',"resultFollows":false';
+
+/** The jobs whose handlers are running, with the claims of their client. A handler may ack through another client. */
+export const runningJobs = new WeakMap<object, Claims>();
+
+/** Whether a message is a job for some group. */
+export function isJobMessage(target: AckTarget): boolean {
+  const { originalTransactionId, transactionId } = target as Partial<Message>;
+  return (originalTransactionId ?? transactionId)?.startsWith(JOB_PREFIX) === true;
+}
+
+/** Makes the acks of jobs final, unless they have or announce a result. Never rejects. */
+export async function markFinal(http: HttpClient, items: readonly AckItem[]): Promise<void> {
+  if (!(await http.capabilities.isListed('jobs'))) return;
+  for (const item of items) if (item.status === 'completed') item.jobMembers ??= NO_RESULT;
+}
