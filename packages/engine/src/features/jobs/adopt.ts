@@ -1,45 +1,42 @@
 // Makes jobs of the records that release 0.4.0 writes as KV rows: at once for a new row, and in the background for
-// those from before the upgrade. Such a record does not say where its message is, so that is searched by its time.
+// those from before the upgrade.
 
-import { encodeUtf8, hash128, utf8Size } from '@queen-ts/base';
-import { ID_WORDS, KV_LIMITS, readInstant } from '@queen-ts/protocol';
+import { utf8Size } from '@queen-ts/base';
+import { KV_LIMITS, readInstant } from '@queen-ts/protocol';
 import type { KvRow } from '@queen-ts/protocol';
 import {
   JOBS_NAMESPACE,
   SINCE_VERSION,
   isJobId,
   jobIdIn,
-  jobTransactionId,
   parseJobValue,
 } from '@queen-ts/protocol/internal';
 import type { JobValue } from '@queen-ts/protocol/internal';
 import { readDeadLetter } from '../../messaging/dead-letters/record.ts';
-import { openBlock } from '../../messaging/stored-blocks.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { KV_HEADER_BYTES, KvState, kvRowOf } from '../kv/state.ts';
+import { linkToCopy } from './copies.ts';
+import { searchPlaces } from './find-places.ts';
+import type { Searched } from './find-places.ts';
 import { numbersKey } from './keys.ts';
 import { isAwaited, placeAt, rowNamed } from './places.ts';
 import { JOB_FLAG, isJobFor, isOpenState, newJob } from './record.ts';
-import type { Job, JobPlace } from './record.ts';
+import type { Job } from './record.ts';
 import { plainError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS } from './sweep.ts';
 import { tombstoneAt } from './tombstones.ts';
 import { changedJob, storeJob } from './write.ts';
 
-/** A record and its message were written in one entry, whose appends are stamped a microsecond apart. */
-const STAMP_SLACK_US = 1_000_000;
-
 /** An empty partition is removed too, but no sooner than this after its last use. */
 const PARTITION_IDLE_US_MIN = 86_400_000_000;
 
-const SEARCHED_MAX = { blocks: 1024, queues: 64, deadLetters: 4096 };
+const LETTERS_SEARCHED_MAX = 4096;
 
 /** The KV row that has the key of a job, and has not become one. */
 export function plainJobRow(state: State, tenant: string, id: string): KvRow | undefined {
@@ -144,18 +141,37 @@ export function adoptJob(context: PlanContext, described: Job, expiresUs = Infin
   if (described.updatedUs === state.nowUs || jobs.table.get(numbersKey(serial)))
     serial = Math.max(serial, jobs.lastSerial + 1);
   let job = { ...jobs.withListing(described), serial };
-  if (job.state !== 'completed')
-    job.places = findPlaces(state, job).filter((it) => !tombstoneAt(state, it));
+  const isRouted = state.tenants.queuesOf(job.tenant).get(job.queue)?.routing !== undefined;
+  const searched = job.state !== 'completed' || isRouted ? searchPlaces(state, job) : [];
+  if (job.state !== 'completed') {
+    job.places = searched
+      .flatMap(({ row, offset }) => (offset < 0 ? [] : placeAt(state, row, offset)))
+      .filter((it) => !tombstoneAt(state, it));
+  }
+  if (job.attempts > 0 || (job.progress ?? job.error) !== undefined)
+    for (const it of searched) linkIfDelivered(context, job, it);
   if (isOpenState(job.state) || job.state === 'failed')
-    job = { ...withEnd(state, job), rowBytes: job.rowBytes };
+    job = { ...withEnd(state, job, searched), rowBytes: job.rowBytes };
   storeJob(context, undefined, job, expiresUs);
   return job;
 }
 
-function withEnd(state: State, job: Job): Job {
+/** A record does not say which copy its worker got, so each counts whose partition a group of the job has read. */
+function linkIfDelivered(context: PlanContext, job: Job, { queue, row, offset }: Searched): void {
+  const { cursors, partitions } = context.state;
+  if (!queue.base.isReader || row === 0 || (offset < 0 && partitions.logStart.get(row) === 0))
+    return;
+  chargeWork(context.state, queue.groups.length * WORK.CURSOR_VISIT);
+  const group = queue.groups.find(
+    (it) => isJobFor(job, it.name) && cursors.find(row, it.number) !== 0,
+  );
+  if (group !== undefined) linkToCopy(context, job, { group, row });
+}
+
+function withEnd(state: State, job: Job, searched: readonly Searched[]): Job {
   if (job.state !== 'failed' && isAwaited(state, job, Math.min(1, job.places.length - 1)))
     return job;
-  const letter = findLetter(state, job);
+  const letter = findLetter(state, job, searched);
   if (job.state === 'failed') return { ...job, letter };
   if (letter !== 0 || (job.error !== undefined && job.places.length > 0))
     return changedJob(state, job, {
@@ -164,7 +180,7 @@ function withEnd(state: State, job: Job): Job {
       error: job.error ?? plainError('its message became a dead letter'),
     });
   // A copy that the search has missed may still run.
-  if (queuesOfJob(state, job).length > Math.max(1, job.places.length)) return job;
+  if (searched.length > Math.max(1, job.places.length)) return job;
   const cause = job.places.length === 0 ? causeOfLoss(state, job) : undefined;
   if (cause !== undefined) {
     const [end, text] = JOB_ENDS[cause];
@@ -202,53 +218,11 @@ function causeOfLoss(state: State, job: Job): keyof typeof JOB_ENDS | undefined 
     : 'purged';
 }
 
-/** The job's queue, and those that may have a copy for its group. */
-function queuesOfJob(state: State, job: Job): QueueState[] {
-  const home = state.tenants.queuesOf(job.tenant).get(job.queue);
-  const queues = new Set(home && [home]);
-  for (const source of queues) {
-    for (const { queue, group } of source.routing?.readers ?? [])
-      if (queues.size < SEARCHED_MAX.queues && (group === undefined || isJobFor(job, group)))
-        queues.add(queue);
-  }
-  return [...queues];
-}
-
-function findPlaces(state: State, job: Job): JobPlace[] {
-  const id = encodeUtf8(jobTransactionId(job.id, job.group));
-  const hash = new Uint32Array(ID_WORDS);
-  hash128(state.identity!.hashKey, id, 0, id.length, hash, 0);
-  return queuesOfJob(state, job).flatMap((queue) => {
-    const row = rowNamed(state, queue, job.partition);
-    const offset = row === 0 ? -1 : findOffset(state, row, hash, job.submittedUs);
-    return offset < 0 ? [] : placeAt(state, row, offset);
-  });
-}
-
-function findOffset(state: State, row: number, hash: Uint32Array, sinceUs: number): number {
-  const { blocks, partitions, dedup } = state;
-  const count = dedup.findInTable(partitions.number.get(row), hash, 0, 0);
-  const hinted = count === 0 ? -1 : dedup.candidate(count - 1);
-  const from =
-    hinted >= partitions.logStart.get(row) ? hinted : blocks.firstSince(row, sinceUs)?.baseOffset;
-  let record = from === undefined ? undefined : blocks.firstAtOrAfter(row, from);
-  for (let left = SEARCHED_MAX.blocks; left > 0 && record !== undefined; left -= 1) {
-    const { baseOffset, createdUs } = record;
-    const block = openBlock(state, record);
-    for (let i = 0; i < block.count; i += 1) if (block.keyEquals(i, hash, 0)) return baseOffset + i;
-    const end = baseOffset + block.count;
-    if (createdUs > sinceUs + STAMP_SLACK_US || end >= partitions.tail.get(row)) break;
-    record = blocks.firstAtOrAfter(row, end);
-  }
-  return -1;
-}
-
 /** The number of a job's dead letter, or 0. A dead letter outlasts its message. */
-function findLetter(state: State, job: Job): number {
+function findLetter(state: State, job: Job, searched: readonly Searched[]): number {
   const { deadLetters, groups } = state;
-  let left = SEARCHED_MAX.deadLetters;
-  for (const queue of queuesOfJob(state, job)) {
-    const row = rowNamed(state, queue, job.partition);
+  let left = LETTERS_SEARCHED_MAX;
+  for (const { queue, row } of searched) {
     const place = job.places.find((it) => it.queue === queue.number);
     for (
       let it = row && deadLetters.newestOf(row);

@@ -1,6 +1,6 @@
 // Jobs in large numbers, and the records of release 0.4.0.
 
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, nextStep } from '@queen-ts/protocol';
 import { expect, test } from 'vitest';
 import { completed } from '../../state/view.ts';
 import { StateBudget } from '../../state/state-budget.ts';
@@ -152,3 +152,38 @@ test('a record that began as a KV row counts as that row', () => {
   finish();
   expect(bytes()).toBe(0);
 });
+
+test.each([undefined, 'data.to'])(
+  'copies from before the upgrade belong to their jobs: by %s',
+  (partitionBy) => {
+    const { driver, engine, finish, job } = start({}, 5);
+    driver.configure('q', {});
+    const route = { from: [{ queue: 'q' }], partitionBy };
+    driver.plan({
+      kind: 'configure',
+      queue: 'r',
+      mode: 'merge',
+      options: {},
+      queueId: driver.mintId(),
+      route,
+    });
+    for (const id of ['done', 'open', 'unwanted']) {
+      driver.cycle(() => {
+        driver.push({ queue: 'q', partition: id, id: `queen-job:${id}`, data: { to: `to-${id}` } });
+        driver.plan(putOf(id, id === 'done' ? { state: 'completed', result: 1 } : {}));
+      });
+    }
+    driver.cycle(() => engine.planRoutes());
+    const copyOf = (id: string) => ({ queue: 'r', partition: partitionBy ? `to-${id}` : id });
+    const run = (id: string) => driver.pop({ ...copyOf(id), autoAck: true }).messages.length;
+    expect(run('done')).toBe(1);
+    driver.cycle(() => engine.planClusterVersion(6));
+    finish();
+    driver.plan({ kind: 'changeJob', id: 'unwanted', action: 'cancel' });
+    expect([run('open'), run('unwanted'), job('open').state]).toEqual([1, 0, 'completed']);
+    const counts = { messages: 1, deadLetters: 0, timers: 0, streamKeys: 0, traces: 0 };
+    let step = { kind: 'erase', ...copyOf('done'), counts, inLanes: [], inTraces: [] };
+    while (step !== undefined) step = nextStep(step, driver.plan(step));
+    expect(job('done')).toMatchObject({ state: 'erased', result: undefined });
+  },
+);

@@ -243,21 +243,11 @@ export class Pass {
       copies!.jobs.push({ owner, partition: partition!, position: copies!.count - 1 });
   }
 
-  /** The value of `partitionBy`, with a number as text. */
-  #keyOf({ partitionOf, stored }: Rule<QueueState>): unknown {
-    const value = partitionOf!(this.#message);
-    if (typeof value !== 'number') return value;
-    if (Math.abs(value) <= Number.MAX_SAFE_INTEGER) return JSON.stringify(value);
-    // Parsing has rounded it, which would put different entities into one partition.
-    return this.#message.numberText(stored.partitionBy);
-  }
-
   /** Returns the partition of the copy, if it has one. */
   #copy(reader: Reader, rule: Rule<QueueState>): string | undefined {
     const message = this.#message;
     const { queue } = reader.route;
-    const partition =
-      rule.partitionOf === undefined ? message.partition : nameOf(this.#keyOf(rule), queue);
+    const partition = partitionOfCopy(message, rule, queue);
     if (partition === undefined) {
       reader.unrouted += 1;
       return undefined;
@@ -348,6 +338,20 @@ function ruleFor(
       return rule;
   }
   return undefined;
+}
+
+/** The partition of `queue` in which a rule puts its copy of a message, if any. */
+export function partitionOfCopy(
+  message: Candidate,
+  { partitionOf, stored }: Rule<QueueState>,
+  queue: QueueState,
+): string | undefined {
+  if (partitionOf === undefined) return message.partition;
+  const value = partitionOf(message);
+  if (typeof value !== 'number') return nameOf(value, queue);
+  // Parsing rounds a larger number, which would put different entities into one partition.
+  const isExact = Math.abs(value) <= Number.MAX_SAFE_INTEGER;
+  return nameOf(isExact ? JSON.stringify(value) : message.numberText(stored.partitionBy), queue);
 }
 
 /** The name of a partition for the value of `partitionBy`, if it gives one. */
