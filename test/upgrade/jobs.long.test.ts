@@ -5,12 +5,15 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { Queen } from '@queen-ts/client';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
+import { signedToken } from '../support/signed-token.ts';
 import { useBroker } from '../support/use-broker.ts';
 import { buildRelease } from './build-release.ts';
 
 const POLL = { timeout: 30_000 };
 
-const broker = useBroker();
+const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
+
+const broker = useBroker({ env: { JWT_ENABLED: 'true', JWT_SECRET } });
 const sdks = { current: Queen };
 
 beforeAll(async () => {
@@ -18,9 +21,15 @@ beforeAll(async () => {
   sdks['released'] = (await import(pathToFileURL(path).href)).Queen;
 }, 600_000);
 
-function connect(sdk: string): Queen {
+function connect(sdk: string, role = 'admin'): Queen {
   const logger = { info() {}, warn() {}, error() {} };
-  const queen = new sdks[sdk]({ url: broker.client.url, handleSignals: false, logger });
+  const bearerToken = signedToken(JWT_SECRET, { sub: 'tester', role });
+  const queen = new sdks[sdk]({
+    url: broker.client.url,
+    handleSignals: false,
+    logger,
+    bearerToken,
+  });
   onTestFinished(() => queen.close({ timeoutMillis: 0 }).catch(() => {}));
   return queen;
 }
@@ -35,7 +44,7 @@ it.each([
     workerSdk,
     'current',
     'released',
-  ].map(connect);
+  ].map((sdk) => connect(sdk));
   const name = `${submitterSdk}-${workerSdk}`;
   const queue = (queen: Queen) => queen.queue<string>(name).group('g');
   await queue(current).config({ retryLimit: 0 }).create();
@@ -97,10 +106,21 @@ it.each([
 });
 
 it('a released reader does not end a job that is not in its partition yet', async () => {
-  const [current, released] = ['current', 'released'].map(connect);
+  const [current, released] = ['current', 'released'].map((sdk) => connect(sdk));
   const job = await current.queue('later').submit(1, { delay: '1h' });
   expect(await released.job(job.id).status()).toMatchObject({ state: 'waiting' });
   expect(await job.status()).toMatchObject({ state: 'waiting' });
   expect(await released.job(job.id).cancel()).toBe(true);
   await expect(job.result()).rejects.toMatchObject({ code: 'job_cancelled' });
+});
+
+it('a released reader that may not write sees replayed and held jobs as waiting', async () => {
+  const [current, reader] = [connect('current'), connect('released', 'read-only')];
+  const queue = () => current.queue('replayed').group('g');
+  const job = await queue().submit(1);
+  await current.ack(await queue().pop(), 'dlq');
+  expect(await job.retry()).toBe(true);
+  const held = [{ delay: '1h' }, { dependsOn: [job] }].map((it) => queue().submit(1, it));
+  for (const { id } of [job, ...(await Promise.all(held))])
+    expect(await reader.job(id).status()).toMatchObject({ state: 'waiting' });
 });

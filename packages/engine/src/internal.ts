@@ -98,6 +98,7 @@ export { writeRowBatch } from './tables/row-batch.ts';
 export type { RowBatch } from './tables/row-batch.ts';
 export { Jobs } from './features/jobs/state.ts';
 export type { FoundJobs, JobMessage, JobView } from './features/jobs/queries.ts';
+export { mustSealCommand, peerCipher } from './features/jobs/secret-commands.ts';
 export { openSecret, openJobError } from './features/jobs/secrets.ts';
 export {
   readDependencies,

@@ -77,6 +77,8 @@ import { announceLongStep, isLongStep } from './long-steps.ts';
 import { responseMarginUs } from './peer-service.ts';
 import { PopAttempts } from './pop-attempts.ts';
 import { missingBlocks, newestIndexOf, OverlaidPayloads } from './remote-payloads.ts';
+import { openValue, sealedIfSecret } from './sealed-calls.ts';
+import type { Sealed } from './sealed-calls.ts';
 import { mintRequestId, SHARED_CALL_VERSION } from './shared-call.ts';
 
 /** How long a forwarded response waits for this node to apply its entry, in microseconds. */
@@ -199,7 +201,7 @@ export class MemberBroker implements Broker {
       here: () => local.submit(command, { deadlineUs, requestId }),
       there: async (leader) => {
         this.#checkVersion(command, leader);
-        const body: SubmitCall = { command, requestId };
+        const body = sealedIfSecret(local, { command, requestId });
         const request = { kind: CALL.SUBMIT, body, sizeHint: sizeHintOf(command) };
         const response = await this.#ask(leader, request, {
           encoded: command.kind === 'push' && !command.sealings ? options.encodedCall : undefined,
@@ -209,7 +211,9 @@ export class MemberBroker implements Broker {
         });
         this.#noteAcknowledged(response.index);
         if (!MESSAGE_WRITES.has(command.kind)) await this.#catchUp(response.index, deadlineUs);
-        return response.value as Outcome;
+        return (
+          'sealed' in body ? openValue(local, response.value as Sealed) : response.value
+        ) as Outcome;
       },
     });
   }

@@ -35,6 +35,8 @@ import { digestFor } from './digest-check.ts';
 import type { DiskReports } from './disk-reports.ts';
 import { forwardCallOf } from './forward-counters.ts';
 import type { ForwardCounters } from './forward-counters.ts';
+import { openValue, sealValue } from './sealed-calls.ts';
+import type { Sealed } from './sealed-calls.ts';
 
 /** How long past its deadline a caller waits. Pops get longer, because they may respond late. */
 export function responseMarginUs(kind: number): number {
@@ -102,7 +104,7 @@ export class PeerService {
     const deadlineUs = request.deadlineUs - responseMarginUs(request.kind);
     switch (request.kind) {
       case CALL.SUBMIT:
-        return this.#submit(decodeCall<SubmitCall>(request), deadlineUs);
+        return this.#submit(decodeCall<SubmitCall | Sealed>(request), deadlineUs);
       case CALL.POP:
         return this.#pop(decodeCall<PopCall>(request), request, deadlineUs);
       case CALL.READ_INDEX:
@@ -143,9 +145,14 @@ export class PeerService {
     return isSameHistory ? local.log.messages!.serve(call) : Promise.resolve('later');
   }
 
-  #submit({ command, requestId }: SubmitCall, deadlineUs: number): Promise<unknown> {
+  #submit(call: SubmitCall | Sealed, deadlineUs: number): Promise<unknown> {
     const { local } = this.#parts;
     if (!local.isLeader) throw notLeading();
+    if ('sealed' in call) {
+      const outcome = this.#submit(openValue(local, call) as SubmitCall, deadlineUs);
+      return outcome.then((it) => sealValue(local, it));
+    }
+    const { command, requestId } = call;
     if (command.kind === 'release') {
       local.release(command.leaseId);
       return Promise.resolve(undefined);

@@ -2,7 +2,7 @@
 // moves a cursor is seen by its effect, so no command can pass a job and leave it open.
 
 import { assert, utf8Size } from '@queen-ts/base';
-import { ACK_STATUS, EFFECT, EXIT, RECEIPT } from '@queen-ts/protocol';
+import { ACK_STATUS, EFFECT, EXIT } from '@queen-ts/protocol';
 import type {
   AckCommand,
   CursorPutEffect,
@@ -43,6 +43,7 @@ import {
   leaseMark,
 } from './record.ts';
 import type { Job } from './record.ts';
+import { partitionOfItem } from './secret-commands.ts';
 import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS, sweepJobs } from './sweep.ts';
@@ -302,10 +303,7 @@ export class JobTracker implements JobEvents {
           plannedJob(this.#context, report.id);
         bytes += utf8Size(report?.result ?? '') + utf8Size(report?.progress ?? '');
         if (!mayLackKey || report === null) continue;
-        const partition =
-          command.kind === 'ack'
-            ? command.partitions[item]!
-            : command.receipts[item * RECEIPT.WIDTH + RECEIPT.PARTITION]!;
+        const partition = partitionOfItem(command, item);
         if (sealedPlaces.has(scope.queueOf(scope.partitionRow(partition))?.number ?? 0))
           return LEADER_LACKS_KEY;
       }

@@ -12,9 +12,9 @@ import { adoptJob, jobOfValue, rowBytesOf, secretsOfValue } from './adopt.ts';
 import { withholdJob } from './cancelled.ts';
 import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
 import { isUnsettled } from './places.ts';
-import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from './record.ts';
+import { JOB_FLAG, hasFlag, hasSealedData, isHeldJob, isOpenState } from './record.ts';
 import type { Job } from './record.ts';
-import { hasSealedData, lacksKeyFor, openJobError, openSecret } from './secrets.ts';
+import { lacksKeyFor, openJobError, openSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import {
   WITHOUT_RESULT,
@@ -28,6 +28,9 @@ import {
 
 /** The ends that such a client guesses from a missing message. The broker knows better. */
 const GUESSES: ReadonlySet<JobState> = new Set(['purged', 'expired', 'erased', 'removed']);
+
+/** Such a client searches a second before and after `submittedAt`. */
+const BEYOND_SEARCH_US = 3_000_000;
 
 /** The row of a job. Its value is left out if this node cannot decrypt it. */
 export function kvRowOfJob(state: State, job: Job, key: string, hasValue = true): KvRow {
@@ -46,12 +49,23 @@ export function kvRowOfJob(state: State, job: Job, key: string, hasValue = true)
   };
 }
 
+/**
+ * The time at which such a client searches a job's message. For a held or replayed job it would guess an end from what it
+ * finds, unless the partition starts well before that time.
+ */
+function searchedUs(job: Job): number {
+  const isElsewhere = isHeldJob(job) || (isOpenState(job.state) && hasFlag(job, JOB_FLAG.REPLAYED));
+  return isElsewhere
+    ? Math.max(job.dueUs, job.updatedUs) + BEYOND_SEARCH_US
+    : job.enteredUs || job.submittedUs;
+}
+
 function valueOf(state: State, job: Job): string | undefined {
   const opener = state.feature(Routes).cipherOf?.(job.tenant).opener ?? NO_OPENER;
   const { queue, partition, group, ttlSeconds, keepSeconds } = job;
   // A worker that has acked by hand stores its result over `removed`, but not over `completed`.
   const shown = lacksResult(job) && hasFlag(job, JOB_FLAG.KV_WORKER) ? 'removed' : job.state;
-  const submittedAt = state.calendar.formatUs(job.enteredUs || job.submittedUs);
+  const submittedAt = state.calendar.formatUs(searchedUs(job));
   try {
     const error = openJobError(job, opener)?.error.slice(0, 1024).toWellFormed();
     let text = JSON.stringify({

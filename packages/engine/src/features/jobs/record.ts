@@ -34,6 +34,9 @@ export const JOB_FLAG = {
   PARKED: 512,
 } as const;
 
+/** The first byte of sealed data, with which no JSON starts. */
+export const SEALED = 1;
+
 /** Times are microseconds of log time, and 0 where there is none. */
 export interface Job {
   /** Unique in the cluster, and ascending in the order of submission. */
@@ -140,6 +143,10 @@ export function isWithheld(job: Job | undefined): boolean {
 /** Whether it was cancelled, and perhaps erased since. */
 export function isCancelledJob(job: Job): boolean {
   return isWithheld(job) && !hasFlag(job, JOB_FLAG.UNACKED);
+}
+
+export function hasSealedData({ progress, result, error, extra }: Job): boolean {
+  return [progress, result, error, extra].some((it) => it?.[0] === SEALED);
 }
 
 export function hasFlag(job: Job, flag: number): boolean {

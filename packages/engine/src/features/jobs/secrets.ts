@@ -9,13 +9,10 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { refuseOverShare } from '../quotas/state-growth.ts';
-import { JOB_FLAG, hasFlag } from './record.ts';
+import { JOB_FLAG, SEALED, hasFlag } from './record.ts';
 import type { Job } from './record.ts';
 
 type Secret = 'progress' | 'result' | 'error' | 'extra';
-
-/** The first byte of sealed data, with which no JSON starts. */
-const SEALED = 1;
 
 /** The first byte of a binding. Those of messages start with 1, 2 or 3. */
 const BINDING = '\u0004';
@@ -38,10 +35,6 @@ export function hasCipher(state: State): boolean {
 /** Whether this node lacks the key to store the data of a job. */
 export function lacksKeyFor(state: State, job: Job): boolean {
   return hasFlag(job, JOB_FLAG.SEALED) && !hasCipher(state);
-}
-
-export function hasSealedData({ progress, result, error, extra }: Job): boolean {
-  return [progress, result, error, extra].some((it) => it?.[0] === SEALED);
 }
 
 /** The stored form of `json`. Without `json`, it is what the job has. */

@@ -28,6 +28,7 @@ import {
   decodeJob,
   decodeJobHead,
   hasFlag,
+  hasSealedData,
   isCancelledJob,
   isHeldJob,
   isOpenState,
@@ -81,6 +82,8 @@ export class Jobs {
   readonly tombstones = new Map<number, number>();
   /** The jobs of all tenants, by position in `JOB_STATES`. */
   readonly counts = JOB_STATES.map(() => 0);
+  /** How many jobs have a sealed message or sealed data. */
+  sealedCount = 0;
   lastSerial = 0;
   /** Told of each job that ends or is removed, while clients wait. It must not change the state. */
   onEnded: ((serial: number) => void) | undefined = undefined;
@@ -222,6 +225,7 @@ export class Jobs {
       this.#list(old, old.state, undefined);
       this.#list(job, undefined, job.state);
     } else if (old?.state !== job?.state) this.#list(either, old?.state, job?.state);
+    this.sealedCount += Number(isSealed(job)) - Number(isSealed(old));
     if (isParked(old)) toggle(this.parked, parkedKey(old!), -1);
     if (isParked(job)) toggle(this.parked, parkedKey(job!), 1);
     if (!hasSamePlaces(old, job)) {
@@ -309,6 +313,10 @@ export class Jobs {
 function indexedPlaces(job: Job | undefined): readonly JobPlace[] {
   if (job === undefined || (hasFlag(job, JOB_FLAG.ACKED) && !isCancelledJob(job))) return NO_PLACES;
   return isPending(job) || isWithheld(job) || job.state === 'removed' ? job.places : NO_PLACES;
+}
+
+function isSealed(job: Job | undefined): boolean {
+  return job !== undefined && (hasFlag(job, JOB_FLAG.SEALED) || hasSealedData(job));
 }
 
 function isParked(job: Job | undefined): boolean {

@@ -1,0 +1,71 @@
+// Which commands must be sealed on their way to the leader, because they or their outcomes may hold the progress,
+// result or error of an encrypted job. The node that asks may be behind, so what it does not know counts as encrypted.
+
+import { DEFAULT_TENANT, RECEIPT } from '@queen-ts/protocol';
+import type { AckCommand, Command, KvOp, SettleCommand } from '@queen-ts/protocol';
+import { JOBS_NAMESPACE, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { Routes } from '../../state/routing/routes.ts';
+import type { RouteCipher } from '../../state/routing/routes.ts';
+import type { State } from '../../state/state.ts';
+import { hasSealedData } from './record.ts';
+import { hasCipher, isSecretJob } from './secrets.ts';
+import { Jobs } from './state.ts';
+
+/** The cipher for calls between members, if this node has a key. */
+export function peerCipher(state: State): RouteCipher | undefined {
+  return state.feature(Routes).cipherOf?.(DEFAULT_TENANT);
+}
+
+/** False on a node without a key. */
+export function mustSealCommand(state: State, command: Command): boolean {
+  if (!hasCipher(state) || state.clusterVersion < SINCE_VERSION.jobs) return false;
+  return isSecret(state, command.access?.tenant ?? DEFAULT_TENANT, command);
+}
+
+function isSecret(state: State, tenant: string, command: Command): boolean {
+  if (command.kind === 'ack' || command.kind === 'settle')
+    return isSecretAck(state, tenant, command);
+  if (command.kind === 'changeJob')
+    return command.action !== 'cancel' && (isSecretId(state, tenant, command.id) ?? true);
+  if (command.kind === 'kv' || command.kind === 'kvRead')
+    return command.ops.some((op) => isSecretOp(state, tenant, op));
+  if (command.kind !== 'transaction') return false;
+  const { acks, settles = [], riders = [] } = command;
+  return [...acks, ...settles, ...riders].some((it) => isSecret(state, tenant, it as Command));
+}
+
+function isSecretAck(state: State, tenant: string, command: AckCommand | SettleCommand): boolean {
+  const { reports, errors, statuses } = command;
+  if ((reports ?? errors) === undefined) return false;
+  return statuses.some((_, item) => {
+    const report = reports?.[item];
+    if (!report && !errors?.[item]) return false;
+    const row = state.partitions.numbers.get(partitionOfItem(command, item));
+    const queue = row === 0 ? undefined : state.queueOf(row);
+    if (queue === undefined) return Boolean(report);
+    if (queue.options.encryptionEnabled) return Boolean(report) || queue.jobCount > 0;
+    return (
+      state.feature(Jobs).sealedPlaces.has(queue.number) ||
+      isSecretId(state, tenant, report?.id ?? '') === true
+    );
+  });
+}
+
+/** The number of the partition that an item of an ack names. */
+export function partitionOfItem(command: AckCommand | SettleCommand, item: number): number {
+  return command.kind === 'ack'
+    ? command.partitions[item]!
+    : command.receipts[item * RECEIPT.WIDTH + RECEIPT.PARTITION]!;
+}
+
+function isSecretOp(state: State, tenant: string, op: KvOp): boolean {
+  if (op.ns !== JOBS_NAMESPACE) return false;
+  const hasAny = state.feature(Jobs).sealedCount > 0;
+  if ('prefix' in op) return hasAny;
+  return ('keys' in op ? op.keys : [op.key]).some((id) => isSecretId(state, tenant, id) ?? hasAny);
+}
+
+function isSecretId(state: State, tenant: string, id: string): boolean | undefined {
+  const job = state.feature(Jobs).find(tenant, id);
+  return job && (hasSealedData(job) || isSecretJob(state, job));
+}
