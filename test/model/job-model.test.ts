@@ -1,9 +1,10 @@
-// The jobs of one partition and group against a naive model, which predicts every delivery, state and attempt.
+// The jobs of one partition and group against a naive model, which predicts every delivery, state, attempt, key and result.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { completed } from '@queen-ts/engine';
 import { readJob, readJobPage } from '@queen-ts/engine/internal';
 import {
+  ackCommand,
   dump,
   EngineDriver,
   isOpenState,
@@ -19,6 +20,9 @@ import { testSeed } from '../support/seeds.ts';
 
 const AT = { queue: 'q', group: 'g' };
 
+/** How long a result is awaited: after a bare ack, after its announcement, and during a lease. */
+const WAIT_US = { bare: 2e6, announced: 60e6, lease: 100e6 };
+
 class Run {
   readonly #dice: Dice;
   readonly #driver: EngineDriver;
@@ -27,6 +31,7 @@ class Run {
   /** The messages that the worker holds. */
   #held = [];
   readonly #delivered = [];
+  #isPushPaused = false;
 
   constructor(seed: number) {
     this.#dice = new Dice(seed, 1);
@@ -38,14 +43,16 @@ class Run {
   }
 
   play(steps: number): void {
-    const { engine, replica } = this.#driver;
+    const { replica } = this.#driver;
     for (let i = 0; i < steps; i += 1) {
       const step = this.#dice.weighted(
         Object.entries({
           submit: 8,
           pop: 6,
           ack: 8,
-          complete: 2,
+          report: 3,
+          complete: 3,
+          maintain: 0.5,
           rest: 2,
           cancel: 2,
           replay: 2,
@@ -53,19 +60,14 @@ class Run {
           remove: 1,
         }),
       );
-      this[step]();
-      while (engine.nextDeadlineUs() <= this.#driver.nowUs)
-        this.#driver.cycle(() => engine.planDue());
-      for (const job of this.#where((it) => it.isHeld && it.state === 'waiting')) {
-        if (job.needs.some(({ state }) => !isOpenState(state) && state !== 'completed'))
-          job.state = 'failed';
-        job.needs = job.needs.filter(
-          (it) => it.state !== 'completed' || it.resultDueUs > this.#driver.nowUs,
-        );
-        job.isHeld = job.needs.length > 0;
-      }
+      if (!this.#isPushPaused || !['submit', 'replay'].includes(step)) this[step]();
+      else if (this.#dice.chance(0.3)) this.maintain();
+      this.#catchUp();
       const { jobs } = completed(readJobPage(replica.view(0), { limit: 1000, before: 2 ** 53 }));
-      expect(jobs.map(({ job }) => textOf(job)).toReversed(), `step ${i}: ${step}`).toEqual(
+      const shown = jobs.map(({ job, waitingFor, resultLost }) =>
+        textOf({ ...job, resultLost, resultDueUs: waitingFor === 'result' }),
+      );
+      expect(shown.toReversed(), `step ${i}: ${step}`).toEqual(
         [...this.#jobs.values()].map(textOf),
       );
     }
@@ -75,19 +77,21 @@ class Run {
   submit(): void {
     const id = `j${this.#jobs.size}`;
     const needs = [...this.#jobs.values()].slice(-4).filter(() => this.#dice.chance(0.15));
+    const key = this.#dice.chance(0.3) ? 'k' : undefined;
     this.#plan(
       jobsCommand(
-        [{ ...AT, id, payload: id, dependsOn: needs.map((it) => it.id) }],
+        [{ ...AT, id, key, payload: id, dependsOn: needs.map((it) => it.id) }],
         this.#driver.mintId(),
       ),
     );
-    this.#jobs.set(id, { id, state: 'waiting', attempts: 0, needs, isHeld: true });
+    if (!this.#isTaken(key))
+      this.#jobs.set(id, { id, key, state: 'waiting', attempts: 0, needs, isHeld: true });
   }
 
   pop(): void {
     const autoAck = this.#dice.chance(0.15);
     const free = this.#where(
-      (it) => isOpenState(it.state) && !it.isHeld && !this.#held.some(({ data }) => data === it.id),
+      (it) => isUnacked(it) && !it.isHeld && !this.#held.some(({ data }) => data === it.id),
     );
     const isBlocked = !this.#isPopMode && this.#held.length > 0;
     const { messages } = this.#driver.pop({ ...AT, batch: this.#dice.between(1, 4), autoAck });
@@ -97,7 +101,12 @@ class Run {
     for (const { data } of messages) {
       const job = this.#jobs.get(data);
       expect(free).toContain(job);
-      Object.assign(job, { state: autoAck ? 'completed' : 'running', attempts: job.attempts + 1 });
+      Object.assign(job, {
+        state: autoAck ? 'completed' : 'running',
+        attempts: job.attempts + 1,
+        poppedUs: this.#driver.nowUs,
+        isAutoAcked: autoAck,
+      });
     }
     this.#delivered.push(...messages);
     if (!autoAck) this.#held.push(...messages);
@@ -114,19 +123,51 @@ class Run {
       for (const rest of this.#held.splice(0)) this.#settled(rest, 'retry');
   }
 
-  /** Reports under any delivery so far. Only one that is still held counts. */
+  /** Acks with a report, and so completes the earlier messages of the batch, whose results may still come. */
+  report(): void {
+    if (this.#isPopMode || this.#held.length === 0) return;
+    const earlier = this.#held.splice(0, this.#dice.between(1, 2));
+    const message = earlier.pop();
+    const report = this.#dice.pick([
+      { result: '1' },
+      { resultFollows: true },
+      { resultFollows: false },
+    ]);
+    const { hashKey } = this.#driver;
+    const ack = ackCommand([{ ...message, partition: message.partitionNumber }], {
+      ...AT,
+      hashKey,
+    });
+    this.#plan({ ...ack, reports: [report] });
+    for (const it of earlier) {
+      const job = this.#settled(it, 'completed');
+      if (job) job.resultDueUs = Math.max(job.resultDueUs, job.poppedUs + WAIT_US.lease);
+    }
+    const job = this.#settled(message, 'completed');
+    if (job === undefined) return;
+    Object.assign(job, { result: report.result, resultDueUs: 0 });
+    if (report.resultFollows)
+      Object.assign(job, { state: 'running', resultDueUs: this.#driver.nowUs + WAIT_US.announced });
+  }
+
+  /** Sends a result under any delivery so far. Only one that is still held, or that was acked, counts. */
   complete(): void {
     const message = this.#delivered.at(-this.#dice.between(1, 6));
     const job = this.#jobs.get(message?.data);
     // A pop-mode delivery outlasts its lease until the next claim, which this model does not follow.
-    if (!isOpenState(job?.state) || this.#isPopMode) return;
+    if (job === undefined || job.isAutoAcked || this.#isPopMode) return;
     this.#driver.plan({
       kind: 'changeJob',
       id: job.id,
       action: 'complete',
       leaseId: message.lease,
+      result: '1',
     });
-    if (this.#held.includes(message)) job.state = 'completed';
+    if (
+      ['running', 'completed'].includes(job.state) &&
+      [job.acked, ...this.#held].includes(message)
+    )
+      Object.assign(job, { state: 'completed', result: '1', resultDueUs: 0, resultLost: false });
   }
 
   /** Ends the waits for the results of acks that had none. */
@@ -134,25 +175,33 @@ class Run {
     this.#driver.wait(3);
   }
 
+  maintain(): void {
+    this.#isPushPaused = !this.#isPushPaused;
+    this.#plan({ kind: 'maintenance', requests: 'push', paused: this.#isPushPaused });
+  }
+
   cancel(): void {
     const open = this.#where((it) => isOpenState(it.state));
     if (open.length === 0) return;
     const job = this.#dice.pick(open);
     this.#plan({ kind: 'changeJob', id: job.id, action: 'cancel' });
-    job.state = 'cancelled';
+    Object.assign(job, { state: 'cancelled', resultDueUs: 0 });
   }
 
   replay(): void {
     const [job] = this.#where((it) => it.state === 'failed' && !it.isHeld);
     if (job === undefined) return;
     const id = completed(readJob(this.#driver.engine.view(0), job.id)).deadLetter;
+    const isRetry = this.#dice.chance(0.5);
     this.#plan({
       kind: 'replayDeadLetter',
       id,
-      onlyFailedGroup: this.#dice.chance(0.5),
+      onlyFailedGroup: isRetry,
+      job: isRetry ? job.id : undefined,
       messageId: this.#driver.mintId(),
     });
-    job.state = 'waiting';
+    if (!this.#isTaken(job.key)) job.state = 'waiting';
+    else if (!isRetry) Object.assign(job, { state: 'waiting', key: undefined });
   }
 
   crash(): void {
@@ -168,18 +217,45 @@ class Run {
         ? { kind: 'purgeQueue', queue: 'q' }
         : { kind: 'seek', ...AT, target: { kind: 'end' } },
     );
-    for (const job of this.#where((it) => isOpenState(it.state) && (isPurge || !it.isHeld)))
+    for (const job of this.#where((it) => isUnacked(it) && (isPurge || !it.isHeld)))
       job.state = isPurge ? 'purged' : 'removed';
     this.#held = [];
     this.#driver.wait(120);
   }
 
-  #settled({ data }, status: string): void {
-    const job = this.#jobs.get(data);
-    if (job.state !== 'running') return;
+  #catchUp(): void {
+    const { engine } = this.#driver;
+    while (engine.nextDeadlineUs() <= this.#driver.nowUs)
+      this.#driver.cycle(() => engine.planDue());
+    for (const job of this.#where((it) => it.resultDueUs && it.resultDueUs <= this.#driver.nowUs))
+      Object.assign(job, {
+        state: 'completed',
+        resultDueUs: 0,
+        resultLost: job.state === 'running',
+      });
+    for (const job of this.#where((it) => it.isHeld && it.state === 'waiting')) {
+      if (job.needs.some(({ state }) => !isOpenState(state) && state !== 'completed'))
+        job.state = 'failed';
+      job.needs = job.needs.filter((it) => it.state !== 'completed' || it.resultDueUs);
+      job.isHeld = job.needs.length > 0 || this.#isPushPaused;
+    }
+  }
+
+  /** Returns the job, if the ack has changed it. */
+  #settled(message, status: string) {
+    const job = this.#jobs.get(message.data);
+    if (job.state !== 'running') return undefined;
     job.state = { completed: 'completed', dlq: 'failed' }[status] ?? 'waiting';
-    if (status === 'completed') job.resultDueUs = this.#driver.nowUs + 2_000_000;
+    if (status === 'completed')
+      Object.assign(job, { acked: message, resultDueUs: this.#driver.nowUs + WAIT_US.bare });
     if (status === 'retry') job.attempts -= 1;
+    return job;
+  }
+
+  #isTaken(key: string | undefined): boolean {
+    return (
+      key !== undefined && this.#where((it) => it.key === key && isOpenState(it.state)).length > 0
+    );
   }
 
   #where(isWanted) {
@@ -191,8 +267,13 @@ class Run {
   }
 }
 
-function textOf({ id, state, attempts }): string {
-  return `${id} ${state} ${attempts}`;
+function isUnacked({ state, acked }): boolean {
+  return isOpenState(state) && acked === undefined;
+}
+
+function textOf({ id, state, attempts, key, result, resultDueUs, resultLost }): string {
+  const marks = [key, result && 'result', resultDueUs && 'due', resultLost && 'lost'];
+  return [id, state, attempts, ...marks.filter(Boolean)].join(' ');
 }
 
 it('jobs do what the model does', { timeout: 600_000 }, () => {

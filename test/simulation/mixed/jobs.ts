@@ -12,6 +12,7 @@ import {
 import type { Job } from '@queen-ts/engine/testing';
 import { EFFECT } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect } from '@queen-ts/protocol';
+import { jobIdIn } from '@queen-ts/protocol/internal';
 import { GROUP, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 
@@ -24,8 +25,12 @@ export class MixedJobs {
   readonly #records = new Map<number, Job>();
   readonly #completed = new Set<string>();
   readonly #sweeps = new Set<string>();
-  /** By partition and offset, the groups that must not get a message. Undefined stands for all. */
+  /** By id, the group that must not get a job, also when its record is gone. Undefined stands for all. */
   readonly #cancelled = new Map<string, string | undefined>();
+  /** By partition and offset, the id of the job that was ever there. */
+  readonly #places = new Map<string, string>();
+  /** By partition and offset, the messages that an ack without a lease has passed. */
+  readonly #ackedWithoutLease = new Set<string>();
 
   constructor(scene: Scene) {
     this.#scene = scene;
@@ -82,25 +87,32 @@ export class MixedJobs {
 
   /** Whether a group must pass a message without getting it. */
   isCancelled(partition: number, offset: number, group: string): boolean {
-    const key = `${partition} ${offset}`;
-    return this.#cancelled.has(key) && (this.#cancelled.get(key) ?? group) === group;
+    const message = this.#scene.host.ledger.partition(partition)?.messages[offset];
+    const id = this.#places.get(`${partition} ${offset}`) ?? jobIdIn(message?.transactionId ?? '');
+    return (
+      id !== undefined && this.#cancelled.has(id) && (this.#cancelled.get(id) ?? group) === group
+    );
   }
 
   effect(effect: Effect, nowUs: number): void {
-    if (effect.kind === EFFECT.CURSOR_PUT) this.#leased(effect);
+    if (effect.kind === EFFECT.CURSOR_PUT) {
+      this.#leased(effect);
+      this.#moved(effect);
+    }
     if (effect.kind === 'jobSideSet' && splitSideKey(effect.key)[1] === SIDE.SWEEP)
       this.#sweeps[effect.value === undefined ? 'delete' : 'add'](effect.key.join());
     if (effect.kind !== 'jobSet') return;
     const serial = lastNumber(effect.key);
-    if (effect.value === undefined) return void this.#records.delete(serial);
-    const job = decodeJob(serial, effect.value);
+    const job = effect.value && decodeJob(serial, effect.value);
+    if (job === undefined || job.state === 'erased') this.#scene.deliveredCopies.delete(serial);
+    if (job === undefined) return void this.#records.delete(serial);
     const problem = this.#problemOfChange(this.#records.get(serial), job, nowUs);
     if (problem !== undefined) this.#violate(job, problem);
     this.#records.set(serial, job);
     if (job.state === 'completed') this.#completed.add(job.id);
-    if (job.state !== 'cancelled' && job.state !== 'erased') return;
+    if (job.state === 'cancelled') this.#cancelled.set(job.id, job.group);
     for (const { partition, offset } of job.places)
-      this.#cancelled.set(`${partition} ${offset}`, job.group);
+      this.#places.set(`${partition} ${offset}`, job.id);
   }
 
   /** After an entry, each open job has a message that its group may still get, unless a sweep is on its way. */
@@ -143,8 +155,10 @@ export class MixedJobs {
     if (job.state === 'erased' && (job.result ?? job.progress)) return 'keeps its data';
     if (job.state !== 'completed') return undefined;
     host.count('jobCompleted');
-    // The subject `eve` acks her newest message without a lease or result, which completes the earlier ones.
-    if (job.partition === 'eve' && (job.group ?? job.result) === undefined) return undefined;
+    const isBare = job.places.some((it) =>
+      this.#ackedWithoutLease.has(`${it.partition} ${it.offset}`),
+    );
+    if (isBare && (job.group ?? job.result) === undefined) return undefined;
     return `x${Buffer.from(job.result ?? []).toString()}` === job.id
       ? undefined
       : 'lacks the result of its ack';
@@ -154,15 +168,37 @@ export class MixedJobs {
     const { ledger } = this.#scene.host;
     const name = ledger.groupName(group);
     if (
-      this.#cancelled.size === 0 ||
+      this.#places.size === 0 ||
       ledger.partition(partition)?.cursors.get(name)?.latest.leaseId.join() === leaseId.join()
     )
       return;
+    const { deliveredCopies } = this.#scene;
     const isLeased = (it: Job['places'][number]): boolean =>
       it.partition === partition && it.offset >= leaseFrom && it.offset < leaseToExclusive;
-    for (const job of this.#records.values())
-      if (job.state === 'cancelled' && (job.group ?? name) === name && job.places.some(isLeased))
-        this.#violate(job, 'is delivered');
+    for (const { serial, state, group: wanted = name, places } of this.#records.values()) {
+      if (isOpenState(state) && wanted === name && places.slice(1).some(isLeased))
+        deliveredCopies.set(serial, [...(deliveredCopies.get(serial) ?? []), partition]);
+    }
+    for (let offset = leaseFrom; offset < leaseToExclusive; offset += 1) {
+      if (this.#places.has(`${partition} ${offset}`) && this.isCancelled(partition, offset, name))
+        this.#scene.host.violate(
+          'a cancelled job never runs',
+          `${name} gets offset ${offset} of partition ${partition}`,
+        );
+    }
+  }
+
+  /** An ack without a lease has no result. It moves the cursor to just after its message. */
+  #moved({ partition, group, next }: CursorPutEffect): void {
+    const { host, leaselessAcks } = this.#scene;
+    if (
+      host.ledger.groupName(group) !== GROUP.web ||
+      !leaselessAcks.has(`${partition} ${next - 1}`)
+    )
+      return;
+    const from = host.ledger.partition(partition)!.cursors.get(GROUP.web)?.latest.next ?? 0;
+    for (let offset = from; offset < next; offset += 1)
+      this.#ackedWithoutLease.add(`${partition} ${offset}`);
   }
 
   #violate({ id, state, group, places }: Job, problem: string): void {

@@ -116,6 +116,11 @@ export function* erase(scene: Scene): Script {
     if ((yield* remove(scene, [queue], command))?.kind !== 'erase') return;
     if (before?.isRemoved === false)
       scene.host.violate('an erasure removes its entity', `${queue}/${partition} is still there`);
+    if (before && [...scene.deliveredCopies.values()].flat().includes(before.number))
+      scene.host.violate(
+        'an erasure removes its entity',
+        `a job that ran in ${queue}/${partition} is still there`,
+      );
     if (before !== undefined) scene.host.count('mixedErased');
   }
 }

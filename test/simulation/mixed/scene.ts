@@ -90,6 +90,10 @@ export class Scene {
   readonly dice: Dice;
   /** By queue, how many requests that remove its messages are open or have an unknown outcome. */
   readonly removals = new Map<string, number>();
+  /** By partition and offset, the messages for which an ack without a lease was sent. */
+  readonly leaselessAcks = new Set<string>();
+  /** By the serial of a job that is not erased, the partitions from which a copy of it was delivered. */
+  readonly deliveredCopies = new Map<number, number[]>();
   /** By transaction id, the lease that the push of a message has required. */
   readonly fences = new Map<string, string>();
   /** The leases of suspects that were said to have expiries left, with their queue's options before the pop. */

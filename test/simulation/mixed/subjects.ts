@@ -85,6 +85,7 @@ export class Subject {
     const partition = scene.partition(scene.source(), entity);
     const id = partition?.messages.at(-1)?.transactionId;
     if (this.name !== 'eve' || partition === undefined || id === undefined) return;
+    scene.leaselessAcks.add(`${partition.number} ${partition.messages.length - 1}`);
     const options = { group: GROUP.web, hashKey: scene.host.hashKey() };
     const outcome = yield* submit(
       ackCommand([{ partition: partition.number, id }], options),

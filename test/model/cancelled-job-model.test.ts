@@ -1,0 +1,115 @@
+// A log of plain messages and jobs against a naive model, which never forgets a cancellation. It predicts each delivery
+// of an ordered, a pop-mode and a conflating group, while records expire and the groups seek back.
+
+import { caseCount, isLongSuite } from '@queen-ts/base/testing';
+import { dump, EngineDriver, jobsCommand, restoredFrom, setMode } from '@queen-ts/engine/testing';
+import { expect, it } from 'vitest';
+import { Dice } from '../simulation/world/dice.ts';
+import { testSeed } from '../support/seeds.ts';
+
+const GROUPS = ['ordered', 'pop', 'conflating'];
+const STEPS = { append: 8, cancel: 4, pop: 8, seek: 3, expire: 2, repeat: 1, flood: 0.1 };
+
+class Run {
+  readonly #dice: Dice;
+  readonly #driver = new EngineDriver({ partitionsScannedMax: 100 });
+  readonly #log = [];
+  readonly #next = Object.fromEntries(GROUPS.map((it) => [it, 0]));
+
+  constructor(seed: number) {
+    this.#dice = new Dice(seed, 1);
+    this.#driver.checksRows = false;
+    this.#driver.configure('q');
+    setMode(this.#driver, { group: 'pop' });
+    for (const group of GROUPS) this.pop(group);
+  }
+
+  play(steps: number): void {
+    for (let i = 0; i < steps; i += 1) this[this.#dice.weighted(Object.entries(STEPS))]();
+    expect(dump(restoredFrom(this.#driver))).toEqual(dump(this.#driver.replica));
+  }
+
+  append(group = this.#dice.pick([...GROUPS, null, null, 'plain'])): void {
+    const id = `m${this.#log.length}`;
+    if (group === 'plain') this.#driver.push({ queue: 'q', id, data: id });
+    else this.#submit({ id, group });
+    this.#log.push({ id, group, isCancelled: false });
+  }
+
+  cancel(message = this.#log.at(-this.#dice.between(1, 4))): void {
+    if (message === undefined) return;
+    const { state } = this.#driver.plan({ kind: 'changeJob', id: message.id, action: 'cancel' });
+    message.isCancelled ||= state === 'cancelled';
+  }
+
+  /** More cancelled jobs than one search looks at. */
+  flood(): void {
+    this.#driver.cycle(() => {
+      for (let i = 0; i < 300; i += 1) {
+        this.append(this.#dice.pick([null, 'conflating']));
+        this.cancel(this.#log.at(-1));
+      }
+    });
+  }
+
+  /** An id is found or refused, with or without its record. */
+  repeat(): void {
+    const jobs = this.#log.filter(({ group }) => group !== 'plain');
+    if (jobs.length === 0) return;
+    const { found, refused } = this.#submit(this.#dice.pick(jobs), this.#dice.pick([0, 500]));
+    expect(found.length + refused.length).toBe(1);
+  }
+
+  pop(group = this.#dice.pick(GROUPS)): void {
+    const conflation = group === 'conflating';
+    const left = this.#log
+      .slice(this.#next[group])
+      .filter((it) => !it.isCancelled || (it.group ?? group) !== group);
+    const delivered = [];
+    for (let hasMore = true; hasMore;) {
+      const { messages, isCut } = this.#driver.pop({
+        queue: 'q',
+        group,
+        batch: 50,
+        conflation,
+        autoAck: !conflation,
+      });
+      delivered.push(...messages.map(({ data }) => data));
+      if (conflation)
+        for (const it of messages)
+          this.#driver.ack([{ ...it, partition: it.partitionNumber }], group);
+      hasMore = isCut || messages.length > 0;
+    }
+    expect(delivered, group).toEqual(left.slice(conflation ? -1 : 0).map(({ id }) => id));
+    this.#next[group] = this.#log.length;
+  }
+
+  seek(): void {
+    const group = this.#dice.pick(GROUPS);
+    this.#driver.plan({ kind: 'seek', queue: 'q', group, target: { kind: 'instant', atUs: 1 } });
+    this.#next[group] = 0;
+  }
+
+  expire(): void {
+    const { engine } = this.#driver;
+    this.#driver.wait(61);
+    while (engine.nextDeadlineUs() <= this.#driver.nowUs)
+      this.#driver.cycle(() => engine.planDue());
+  }
+
+  #submit({ id, group }, delayMs = 0) {
+    const item = { id, group, delayMs, payload: id, ttlSeconds: 1, keepSeconds: 1 };
+    return this.#driver.plan(jobsCommand([item], this.#driver.mintId()));
+  }
+}
+
+it('no group gets a job that was cancelled for it', { timeout: 600_000 }, () => {
+  for (let i = 0; i < (isLongSuite() ? caseCount(200) : 5); i += 1) {
+    const seed = testSeed() + i;
+    try {
+      new Run(seed).play(100);
+    } catch (cause) {
+      throw new Error(`seed ${seed}`, { cause });
+    }
+  }
+});
