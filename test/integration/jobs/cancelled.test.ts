@@ -51,3 +51,15 @@ test('no replay runs a cancelled job after its record has expired', async () => 
   await post(`/dlq/${(await get('/dlq')).messages[0].id}/replay`);
   expect([await pop(), await pop('consumerGroup=audit')]).toMatchObject([[], [{ data: 'a' }]]);
 });
+
+test.each(['before', 'after'])('a copy from %s a retry is cancelled with its job', async (when) => {
+  const { submit, pop, ack, post, clock } = await start();
+  await submit('a', 'b');
+  await ack((await pop())[0], { status: 'dlq' });
+  if (when === 'after') await post('/jobs/a/retry');
+  await post('/configure', { queue: 'r', options: { from: 'q', start: 'all' } });
+  await clock.advance(1000);
+  await post('/jobs/a/retry');
+  expect((await post('/jobs/a/cancel')).cancelled).toBe(true);
+  expect(await pop('batch=9', 'r')).toMatchObject([{ data: 'b' }]);
+});

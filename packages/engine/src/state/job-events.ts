@@ -38,8 +38,8 @@ export type ReplayedLetter = Readonly<Record<'number' | 'row' | 'offset', number
   readonly transactionId: string;
 };
 
-/** The serial of a job, 0 for none, or the names of a cancelled job that has no record any more. */
-export type JobOfCopy = number | { readonly tenant: string; readonly group: string | undefined };
+/** The serial of a job, 0 for none, or the place of an original whose copy only shares its cancellation. */
+export type JobOfCopy = number | Readonly<Record<'queue' | 'partition' | 'offset', number>>;
 
 /** Each method writes the records in the entry that is being planned. */
 export interface JobEvents {

@@ -47,7 +47,7 @@ import { partitionOfItem } from './secret-commands.ts';
 import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS, sweepJobs } from './sweep.ts';
-import { bury, leavePlaces, noteStrayCopy, tombstoneAt } from './tombstones.ts';
+import { leavePlaces, mayBeCancelled, noteStrayCopy } from './tombstones.ts';
 import {
   RESULT_GRACE_US,
   clearFlag,
@@ -390,10 +390,10 @@ export class JobTracker implements JobEvents {
   routed(reader: QueueState, partition: number, offset: number, isCopied: boolean): JobOfCopy {
     const state = this.#state;
     const row = state.partitions.numbers.get(partition);
-    const job = this.#jobs.at(placeAt(state, row, offset));
+    const origin = placeAt(state, row, offset);
+    const job = this.#jobs.at(origin);
     const { group } = reader.routing!.route!;
-    if (job === undefined)
-      return (isCopied && tombstoneAt(state, placeAt(state, row, offset))) || 0;
+    if (job === undefined) return isCopied && mayBeCancelled(state, origin) ? origin : 0;
     if (group !== undefined && !isJobFor(job, group)) return 0;
     if (isCopied) return job.state === 'completed' ? 0 : job.serial;
     const name = job.group;
@@ -411,7 +411,7 @@ export class JobTracker implements JobEvents {
   copied(owner: JobOfCopy, reader: QueueState, partition: string, offset: number): void {
     const state = this.#state;
     const place = placeAt(state, rowNamed(state, reader, partition), offset);
-    if (typeof owner !== 'number') return bury(this.#context, owner, place);
+    if (typeof owner !== 'number') return noteStrayCopy(this.#context, owner, place);
     const job = this.#jobs.get(owner)!;
     storeJob(this.#context, job, { ...job, places: [...job.places, place] });
   }

@@ -82,6 +82,11 @@ export function jobPlaceOf(key: Uint8Array): JobPlace {
   return { queue, partition: serialAt(key, serialSize(queue)), offset: lastNumber(key) };
 }
 
+/** The place with which the key of a side row ends. */
+export function placeIn(key: Uint8Array): JobPlace {
+  return { queue: lastNumber(key, 2), partition: lastNumber(key, 1), offset: lastNumber(key) };
+}
+
 /** A keyed hash of some names, as two numbers of 52 bits. */
 export function hashOfNames(
   state: State,

@@ -20,6 +20,7 @@ import {
   jobPlaceKey,
   lastNumber,
   numbersKey,
+  placeIn,
   sideKey,
   splitSideKey,
 } from './keys.ts';
@@ -66,6 +67,8 @@ export class Jobs {
   /** The places of the jobs whose delivery matters, and those of the cancelled ones among them. */
   readonly byPlace: OrderedTable;
   readonly cancelled: OrderedTable;
+  /** (place, 1 if it is a former one, serial) of the other messages of jobs that can still be cancelled. */
+  readonly #dormant: OrderedTable;
   /** (list, serial), by position in `JOB_STATES`. */
   readonly byState: readonly OrderedTable[];
   /** (hash of the partition's name, list of the queue, serial), without erased jobs. */
@@ -101,6 +104,7 @@ export class Jobs {
     this.byId = new OrderedTable(this.#budget);
     this.byPlace = new OrderedTable(this.#budget);
     this.cancelled = new OrderedTable(this.#budget);
+    this.#dormant = new OrderedTable(this.#budget);
     this.byState = JOB_STATES.map(() => new OrderedTable(this.#budget));
     this.byEntity = new OrderedTable(this.#budget);
     this.parked = new OrderedTable(this.#budget);
@@ -140,6 +144,13 @@ export class Jobs {
   at(place: JobPlace): Job | undefined {
     const row = this.byPlace.get(jobPlaceKey(place));
     return row && this.get(lastNumber(row.value));
+  }
+
+  /** The job of a message whose deliveries do not change the record. */
+  dormantAt({ partition, offset }: JobPlace): Job | undefined {
+    if (this.#dormant.count === 0) return undefined;
+    const [key] = firstKeys(this.#dormant, numbersKey(partition, offset), 1);
+    return key && this.get(lastNumber(key));
   }
 
   /** Whether an open job of its queue has the key of this one. */
@@ -207,6 +218,7 @@ export class Jobs {
     addTo(this.bytesByTenant, tenant, bytes);
     if (kind === SIDE.SWEEP) addTo(this.sweeps, lastNumber(key, 1), rows);
     if (kind === SIDE.MESSAGE && rows < 0) this.#state.releases += 1;
+    if (kind === SIDE.FORMER) this.#placeDormant(placeIn(key), [1, lastNumber(key, 3)], rows);
     if (kind !== SIDE.TOMBSTONE) return;
     addTo(this.tombstones, lastNumber(key, 2), rows);
     this.#countPlaces(lastNumber(key, 2), rows);
@@ -232,6 +244,8 @@ export class Jobs {
       if (old !== undefined) this.#place(old, -1);
       if (job !== undefined) this.#place(job, 1);
     }
+    for (const place of dormantPlaces(old)) this.#placeDormant(place, [0, serial], -1);
+    for (const place of dormantPlaces(job)) this.#placeDormant(place, [0, serial], 1);
     const growth =
       either.rowBytes === undefined
         ? this.#budget.usedBytes - bytesBefore
@@ -302,6 +316,11 @@ export class Jobs {
     }
   }
 
+  #placeDormant(place: JobPlace, rest: readonly number[], change: number): void {
+    toggle(this.#dormant, numbersKey(place.partition, place.offset, ...rest), change);
+    this.#countPlaces(place.queue, change);
+  }
+
   #countPlaces(number: number, change: number): void {
     const queue = this.#state.queues.get(number);
     if (queue !== undefined) queue.jobCount += change;
@@ -313,6 +332,12 @@ export class Jobs {
 function indexedPlaces(job: Job | undefined): readonly JobPlace[] {
   if (job === undefined || (hasFlag(job, JOB_FLAG.ACKED) && !isCancelledJob(job))) return NO_PLACES;
   return isPending(job) || isWithheld(job) || job.state === 'removed' ? job.places : NO_PLACES;
+}
+
+/** A failed job can be retried and then cancelled, and so can one that awaits its result. */
+function dormantPlaces(job: Job | undefined): readonly JobPlace[] {
+  if (job?.state === 'failed') return job.letter === 0 ? NO_PLACES : job.places;
+  return job?.state === 'running' && hasFlag(job, JOB_FLAG.ACKED) ? job.places : NO_PLACES;
 }
 
 function isSealed(job: Job | undefined): boolean {

@@ -6,7 +6,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import type { Row } from '../../tables/page.ts';
-import { SIDE, WIDE, lastNumber, numbersKey, sideKey } from './keys.ts';
+import { SIDE, WIDE, lastNumber, numbersKey, placeIn, sideKey } from './keys.ts';
 import { retainedRow } from './places.ts';
 import type { Job, JobPlace } from './record.ts';
 import { isCancelledJob } from './record.ts';
@@ -47,7 +47,7 @@ export function tombstoneAt(state: State, place: JobPlace): Tombstone | undefine
 }
 
 /** Gives a message a tombstone. */
-export function bury(context: PlanContext, { tenant, group }: Owner, place: JobPlace): void {
+function bury(context: PlanContext, { tenant, group }: Owner, place: JobPlace): void {
   const { state } = context;
   if (!mayReturn(state, place) || tombstoneAt(state, place) !== undefined) return;
   const [before, after] = [place.offset - 1, place.offset + 1].map((offset) => {
@@ -77,9 +77,15 @@ export function leavePlaces(context: PlanContext, job: Job, places = job.places)
     keepLink(context, sideKey(job.tenant, SIDE.FORMER, job.serial, queue, partition, offset), job);
 }
 
-/** Call it for a replay that does not move a job, such as that of another group's dead letter. */
+/** Whether a message outside `byPlace` is that of a job which is cancelled, or still can be. */
+export function mayBeCancelled(state: State, place: JobPlace): boolean {
+  return (state.feature(Jobs).dormantAt(place) ?? tombstoneAt(state, place)) !== undefined;
+}
+
+/** Call it for a copy that no record lists, such as the replay of another group's dead letter. */
 export function noteStrayCopy(context: PlanContext, origin: JobPlace, copy: JobPlace): void {
-  const job = context.state.feature(Jobs).at(origin);
+  const jobs = context.state.feature(Jobs);
+  const job = jobs.at(origin) ?? jobs.dormantAt(origin);
   const tombstone = tombstoneAt(context.state, origin);
   if (job !== undefined) leavePlaces(context, job, [copy]);
   else if (tombstone !== undefined) bury(context, tombstone, copy);
@@ -113,8 +119,4 @@ function formerKeys(state: State, { tenant, serial }: Job): Uint8Array[] {
 
 function keyOf(tenant: string, { queue, partition }: JobPlace, last: number): Uint8Array {
   return sideKey(tenant, SIDE.TOMBSTONE, queue, partition, last);
-}
-
-function placeIn(key: Uint8Array): JobPlace {
-  return { queue: lastNumber(key, 2), partition: lastNumber(key, 1), offset: lastNumber(key) };
 }

@@ -39,9 +39,8 @@ export function planReplayDeadLetter(
   const home = state.partitions.names.nameText(partitionRow);
   const partition = command.partition ?? home;
   const number = state.deadLetters.number.get(row);
-  const letter = { number, row: partitionRow, offset: state.deadLetters.offset.get(row) };
+  const offset = state.deadLetters.offset.get(row);
   const groupNumber = state.deadLetters.group.get(row);
-  const group = state.groups.get(groupNumber)?.name ?? '';
   const isReserved = command.onlyFailedGroup === true;
   const refusal =
     refuseLongNames(command, queue, partition) ??
@@ -53,12 +52,11 @@ export function planReplayDeadLetter(
     state.clusterVersion >= SINCE_VERSION.originalIds
       ? withOriginalId(record.headers, record.transactionId)
       : record.headers;
-  const content = joinContent({ headers, payload: command.payload ?? record.payload });
   const copy = singlePush(context, {
     queue,
     partition,
     transactionId: `dlq:${formatUuid(command.id)}`,
-    content,
+    content: joinContent({ headers, payload: command.payload ?? record.payload }),
     messageId: command.messageId,
     producerSub: null,
     sealing: command.sealing ?? SEALING.NONE,
@@ -77,18 +75,14 @@ export function planReplayDeadLetter(
   const isMoved = push.statuses[0] === PUSH_STATUS.QUEUED;
   if (isMoved) context.emit({ kind: EFFECT.DEAD_LETTER_DELETE, deadLetter: number });
   const target = isReserved ? source : context.scope.queueNamed(queue)!;
-  if (isMoved)
-    context.jobs.replayed(
-      { ...letter, transactionId: originalIdOf(headers) ?? '' },
-      target,
-      partition,
-    );
+  const letter = { number, row: partitionRow, offset, transactionId: originalIdOf(headers) ?? '' };
+  if (isMoved) context.jobs.replayed(letter, target, partition);
   if (isMoved && isReserved) {
     const name = encodeUtf8(partition);
     const copyRow = state.partitions.names.find(source.number, name, 0, name.length);
     reserveNewest(context, copyRow, groupNumber);
   }
-  context.mention(source.name, state.partitions.names.nameText(partitionRow));
+  context.mention(source.name, home);
   context.mention(queue, partition);
   return {
     kind: 'replayDeadLetter',
@@ -96,7 +90,7 @@ export function planReplayDeadLetter(
     result: isMoved ? 'moved' : 'duplicate',
     queue,
     partition,
-    group,
+    group: state.groups.get(groupNumber)?.name ?? '',
     originalTransactionId: record.transactionId,
     push,
   };
