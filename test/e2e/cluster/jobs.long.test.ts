@@ -1,4 +1,4 @@
-// Jobs on three real nodes, while the leader is killed among their submits and completions.
+// Encrypted jobs on three real nodes, while the leader is killed among their submits and completions.
 
 import { Queen } from '@queen-ts/client';
 import { expect, it, onTestFinished } from 'vitest';
@@ -8,14 +8,15 @@ const CALLERS = 50;
 const JOBS_EACH = 10;
 
 it('gives every job one message and its own result across a leader kill', async () => {
-  const cluster = await MemberCluster.found({ size: 3 });
+  const environment = { QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32) };
+  const cluster = await MemberCluster.found({ size: 3, environment });
   onTestFinished(() => cluster.dispose());
   const logger = { info() {}, warn() {}, error() {} };
   const options = { handleSignals: false, logger, loadBalancingStrategy: 'round-robin' } as const;
   const queen = new Queen({ urls: [...cluster.urls], retryAttempts: 20, ...options });
   onTestFinished(() => queen.close({ timeoutMillis: 0 }).catch(() => {}));
   const queue = () => queen.queue<number>('q').group('g');
-  await queue().create();
+  await queue().config({ encryptionEnabled: true }).create();
   await queue().setMode('pop', { invisibleMs: 3000 });
   const leader = await cluster.electedLeader();
   let [calls, killed] = [0, undefined as Promise<unknown> | undefined];
