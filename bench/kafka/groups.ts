@@ -158,6 +158,7 @@ class Member {
         await this.#connection.request(CONSUMER_GROUP_HEARTBEAT, request);
       waitMs = RETRY_MS;
       if (errorCode === ERROR.COORDINATOR_NOT_AVAILABLE) continue;
+      if (errorCode === ERROR.COORDINATOR_LOAD_IN_PROGRESS) continue;
       if (errorCode !== ERROR.NONE) throw new Error(`a heartbeat got error ${errorCode}`);
       this.isIdle = assignment === null && memberEpoch === this.epoch;
       this.epoch = memberEpoch;

@@ -7,6 +7,7 @@ import { ciSeeds } from './seeds.ts';
 
 /** For each mutant, the seed to try first, and a text in the violation's property or message. */
 const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
+  'accept-overtaken-heartbeat': [20286, 'still reads it'],
   'ack-before-fsync': [20291, 'I1 nothing acknowledged is lost'],
   'answer-by-index': [20288, 'I14 answers match what was committed'],
   'apply-out-of-order': [20291, 'nodes stop for a reason'],

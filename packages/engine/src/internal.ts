@@ -16,7 +16,6 @@ export type {
   KafkaGroupLag,
   KafkaGroupView,
 } from './features/kafka-groups/queries.ts';
-export { readKafkaProgress } from './features/kafka-groups/consumer-heartbeat.ts';
 export {
   joinedGeneration,
   kafkaGroupChanges,

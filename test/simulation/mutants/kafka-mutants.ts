@@ -60,6 +60,22 @@ export const KAFKA_MUTANTS: readonly Mutant[] = [
       }),
   },
   {
+    name: 'accept-overtaken-heartbeat',
+    what: 'a heartbeat with an old fencing token takes effect, although its client has not repeated it',
+    install: () =>
+      replaceMethod(Engine.prototype, 'plan', (plan) => {
+        return function (this: Engine, command, request) {
+          const outcome = plan.call(this, command, request);
+          const isBeat = command.kind === 'kafkaGroup' && command.op === 'consumerHeartbeat';
+          return isBeat &&
+            outcome.kind === 'kafkaGroup' &&
+            outcome.error === 'COORDINATOR_LOAD_IN_PROGRESS'
+            ? plan.call(this, { ...command, fencingToken: outcome.fencingToken })
+            : outcome;
+        };
+      }),
+  },
+  {
     name: 'commit-aborted-transaction',
     what: 'the abort of a Kafka transaction commits it',
     install: () =>

@@ -4,12 +4,12 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { parseUuid } from '@queen-ts/base';
+import { ByteReader, parseUuid } from '@queen-ts/base';
 import { completed, Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
 import { readLinkSources } from '@queen-ts/engine/internal';
 import { dump, findLinked, MemoryPayloads, pushCommand } from '@queen-ts/engine/testing';
 import { EFFECT, EntryHeadReader, FEATURE_KINDS } from '@queen-ts/protocol';
-import { StoredMessages } from '@queen-ts/protocol/internal';
+import { KAFKA_ROWS, StoredMessages } from '@queen-ts/protocol/internal';
 import { describe, expect, it } from 'vitest';
 import { parseHistory } from './history-file.ts';
 import type { History } from './history-file.ts';
@@ -81,6 +81,25 @@ it('the keys of links, which no dump shows, are found in a checkpoint and in the
       expect(findLinked(view.state, view.queueNamed(queue), query, id)).toBe(offset);
     }
   }
+});
+
+it('the ownership rows of Kafka members, which a dump shows as bytes, keep their fields', () => {
+  const rows = new Map();
+  for (const { head } of readHistory('cluster-version-6-consumer-protocol.history').entries) {
+    const reader = new EntryHeadReader(head);
+    for (let effect = reader.next(); effect !== undefined; effect = reader.next()) {
+      if (effect.kind !== 'kafkaGroupPut') continue;
+      const [, id] = Buffer.from(effect.key).toString().split('\0o\0modern\0');
+      if (id) rows.set(id, JSON.stringify(KAFKA_ROWS.read(new ByteReader(effect.value))));
+    }
+  }
+  expect([...rows.values()]).toMatchInlineSnapshot(`
+    [
+      "{"kind":"o","epoch":1,"previousEpoch":0,"assigned":[1114113,1179648,1179649],"revoking":[1114112],"unreported":[],"isAcknowledged":false,"target":[1114113,1179648,1179649],"holders":[],"topicsHash":4269518323,"isOverLimit":false,"boundUs":1800000001085000}",
+      "{"kind":"o","epoch":2,"previousEpoch":0,"assigned":[],"revoking":[],"unreported":[],"isAcknowledged":true,"target":[1114112],"holders":["a"],"topicsHash":17000053,"isOverLimit":false,"boundUs":1800000001086000}",
+      "{"kind":"o","epoch":3,"previousEpoch":0,"assigned":[1245184],"revoking":[],"unreported":[1245184],"isAcknowledged":false,"target":[1245184],"holders":[],"topicsHash":19000058,"isOverLimit":false,"boundUs":1800000001089000}",
+    ]
+  `);
 });
 
 it('every kind of effect is in some history: record one before a new kind is released', () => {

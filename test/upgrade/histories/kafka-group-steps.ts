@@ -25,5 +25,7 @@ export function fillKafkaGroups(driver: EngineDriver): void {
     pattern,
   });
   for (const member of [first, new Consumer(modern, 'b'), first]) member.beat();
+  group.topic('taken', 1);
+  new Consumer(modern, 'c', { names: ['taken'] }).hear();
   driver.deleteQueue('gone');
 }

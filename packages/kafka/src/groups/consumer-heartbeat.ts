@@ -1,6 +1,5 @@
 // ConsumerGroupHeartbeat, the only membership request of clients with `group.protocol=consumer` (KIP-848).
 
-import { readKafkaProgress } from '@queen-ts/engine/internal';
 import type { Id128 } from '@queen-ts/protocol';
 import { KAFKA_ASSIGNORS, MEMBER_EPOCH } from '@queen-ts/protocol/internal';
 import type { KafkaConsumerHeartbeat } from '@queen-ts/protocol/internal';
@@ -12,7 +11,8 @@ import type { RequestContext, Route } from '../port/route.ts';
 import { CONSUMER_GROUP_HEARTBEAT } from '../wire/apis/membership.ts';
 import { ERROR } from '../wire/error-codes.ts';
 import type { Decoded } from '../wire/schema.ts';
-import { connectionClosing, coordinate, ERROR_TEXTS, HEARTBEAT_TIMEOUT_MS } from './coordinator.ts';
+import { connectionClosing, ERROR_TEXTS } from './coordinator.ts';
+import { FencingTokens } from './fencing-tokens.ts';
 import { HeartbeatIntervals } from './heartbeat-intervals.ts';
 import { shortClientId } from './member-ids.ts';
 import type { MemberIds } from './member-ids.ts';
@@ -28,6 +28,7 @@ const WAITING_INTERVAL_MS = 250;
 export function consumerHeartbeatRoute(ids: MemberIds): Route {
   const patterns = new PatternChecks();
   const intervals = new HeartbeatIntervals();
+  const tokens = new FencingTokens();
   return route({
     api: CONSUMER_GROUP_HEARTBEAT,
     roles: ['read-write'],
@@ -38,12 +39,12 @@ export function consumerHeartbeatRoute(ids: MemberIds): Route {
       const { groupId, memberEpoch } = request;
       const memberId = request.memberId || ids.mint(context, undefined);
       const beat = await operationOf({ ...request, memberId }, context, patterns);
-      const { error, generation, assignment, isWaiting, pattern } = await coordinate(
+      // A client that leaves need not wait for the response.
+      if (context.connection.isClientGone && memberEpoch >= 0) throw connectionClosing();
+      const { error, generation, assignment, isWaiting, pattern } = await tokens.coordinate(
         context,
         groupId,
-        beat.owned === undefined && memberEpoch > 0
-          ? beat
-          : await withProgress(context, groupId, beat),
+        beat,
       );
       if (error !== 'NONE')
         return { errorCode: ERROR[error], errorMessage: ERROR_TEXTS[error] ?? null };
@@ -66,20 +67,6 @@ export function consumerHeartbeatRoute(ids: MemberIds): Route {
     },
     refuse: (_request, failed) => failed,
   });
-}
-
-/** A request that can give up partitions must have no effect once its client has stopped waiting and sent others. */
-async function withProgress(
-  context: RequestContext,
-  group: string,
-  beat: KafkaConsumerHeartbeat,
-): Promise<KafkaConsumerHeartbeat> {
-  const { broker, caller, connection } = context;
-  const options = { ...context.options(HEARTBEAT_TIMEOUT_MS), from: 'leader', caller } as const;
-  const progress = await broker.read((view) => readKafkaProgress(view, group, beat), options);
-  // A client that leaves need not wait for the response.
-  if (connection.isClientGone && beat.epoch >= 0) throw connectionClosing();
-  return { ...beat, progress };
 }
 
 function problemOf(request: Request, version: number): Failure | undefined {

@@ -15,7 +15,7 @@ import type { RequestContext } from '../port/route.ts';
 import { ERROR } from '../wire/error-codes.ts';
 
 /** A member that is cut off must send its consumers elsewhere before their sessions end. */
-export const HEARTBEAT_TIMEOUT_MS = 3000;
+const HEARTBEAT_TIMEOUT_MS = 3000;
 
 /** The texts for the errors of ConsumerGroupHeartbeat that a user must act on. */
 export const ERROR_TEXTS: Partial<Record<KafkaGroupError, string>> = {

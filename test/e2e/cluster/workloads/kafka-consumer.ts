@@ -62,12 +62,13 @@ export class KafkaConsumer {
       subscribedTopicNames: [this.#topic],
       topicPartitions: this.#owned,
     };
-    const { errorCode, memberEpoch, assignment } = await client.request(CONSUMER_GROUP_HEARTBEAT, {
-      ...this.#member,
-      ...fields,
-    });
+    const beat = () => client.request(CONSUMER_GROUP_HEARTBEAT, { ...this.#member, ...fields });
+    // A member must repeat its first heartbeat on a new connection.
+    const first = await beat();
+    const { errorCode, memberEpoch, assignment } =
+      first.errorCode === ERROR.COORDINATOR_LOAD_IN_PROGRESS ? await beat() : first;
     if (errorCode === ERROR.COORDINATOR_NOT_AVAILABLE) return;
-    // An earlier heartbeat, whose response was lost, has taken effect meanwhile.
+    // An earlier heartbeat, whose response was lost, has arrived in between.
     if (errorCode === ERROR.COORDINATOR_LOAD_IN_PROGRESS) return;
     if (
       ![ERROR.NONE, ERROR.UNKNOWN_MEMBER_ID, ERROR.FENCED_MEMBER_EPOCH].some(

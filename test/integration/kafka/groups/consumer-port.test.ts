@@ -14,6 +14,7 @@ import {
   RE2JS,
   TXN_OFFSET_COMMIT,
 } from '@queen-ts/kafka/testing';
+import { BrokerError } from '@queen-ts/protocol';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { KafkaNodes } from '../nodes.ts';
@@ -34,8 +35,13 @@ const JOIN = {
   subscribedTopicNames: ['t'],
   topicPartitions: [],
 };
-const beat = (groupId, fields) =>
-  client.request(CONSUMER_GROUP_HEARTBEAT, { groupId, memberId: 'a', ...fields });
+const beat = (groupId, fields, connection = client) =>
+  connection.request(CONSUMER_GROUP_HEARTBEAT, { groupId, memberId: 'a', ...fields });
+/** Sends a request again if it is told to, as a client does that still waits. */
+const insist = async (...request) => {
+  const response = await beat(...request);
+  return response.errorCode === ERROR.COORDINATOR_LOAD_IN_PROGRESS ? beat(...request) : response;
+};
 const described = async (id) =>
   (await client.request(CONSUMER_GROUP_DESCRIBE, { groupIds: [id] })).groups[0];
 
@@ -60,13 +66,14 @@ test.each([
 test('a pattern matches whole names in linear time, also of later topics', async () => {
   for (const name of ['aa', `${'a'.repeat(200)}b`]) await createTopic(nodes.first, name, 1);
   await nodes.first.client.queue('aaaa').create();
-  let { memberEpoch } = await beat('p', {
+  let { memberEpoch, assignment } = await beat('p', {
     ...JOIN,
     subscribedTopicNames: null,
     subscribedTopicRegex: '(a+)+',
   });
   const topics = async (fields = {}) => {
-    for (const _ of [1, 2]) ({ memberEpoch } = await beat('p', { memberEpoch, ...fields }));
+    for (const _ of [1, 2])
+      ({ memberEpoch, assignment } = await beat('p', { memberEpoch, ...assignment, ...fields }));
     return (await described('p')).members[0].assignment.topicPartitions
       .map((it) => it.topicName)
       .sort();
@@ -130,7 +137,7 @@ test.each([
   await beat(group, fields);
   // `a` takes a partition within its epoch, and is then told to give it back.
   await beat(group, { ...JOIN, memberId: 'b' });
-  const { assignment } = await beat(group, { memberEpoch: 2 });
+  const { assignment } = await insist(group, { memberEpoch: 2 });
   await beat(group, { memberEpoch: 2, ...assignment, subscribedTopicNames: [] });
   await submit.mock.contexts[0].submit(submit.mock.calls[0][0], submit.mock.lastCall[1]);
   const other = await beat(group, { memberId: 'b', memberEpoch: 2 });
@@ -138,6 +145,57 @@ test.each([
     [1],
     [0],
   ]);
+});
+
+const LATE = {
+  join: { ...JOIN, subscribedTopicNames: [] },
+  report: { memberEpoch: 1, topicPartitions: [] },
+  leave: { memberEpoch: -1 },
+};
+
+test.each(['join', 'report', 'leave', 'report, leave, join'])(
+  'requests on a connection that their member has abandoned give up nothing: %s',
+  async (kinds) => {
+    const [group, old] = [`late ${kinds}`, await nodes.first.connect()];
+    await beat(group, JOIN, old);
+    const { assignment } = await insist(group, JOIN);
+    await beat(group, { memberEpoch: 1, ...assignment });
+    await beat(group, { ...JOIN, memberId: 'b' });
+    await Promise.all(kinds.split(', ').map((kind) => beat(group, LATE[kind], old)));
+    const other = await beat(group, { ...JOIN, memberId: 'b' });
+    expect(other.assignment.topicPartitions).toEqual([]);
+    expect(await beat(group, { memberEpoch: 1 })).toMatchObject({ errorCode: 0, memberEpoch: 1 });
+  },
+);
+
+test('a leave that the next join overtakes has no effect', async () => {
+  await beat('back', JOIN);
+  using submit = vi
+    .spyOn(LocalBroker.prototype, 'submit')
+    .mockRejectedValueOnce(new BrokerError('overloaded', 'no outcome'));
+  await beat('back', LATE.leave);
+  await insist('back', JOIN);
+  await submit.mock.contexts[0].submit(submit.mock.calls[0][0], submit.mock.lastCall[1]);
+  expect((await described('back')).members).toHaveLength(1);
+});
+
+test.each([
+  ['takes effect', 0],
+  ['has no effect after the next join', 1],
+])('a leave whose client closes the connection %s', async (group, count) => {
+  const old = await nodes.first.connect();
+  await beat(group, JOIN, old);
+  if (count > 0) await insist(group, JOIN);
+  const leaving = beat(group, LATE.leave, old);
+  old.socket.end();
+  await leaving;
+  expect((await described(group)).members).toHaveLength(count);
+});
+
+test('a leave on a new connection takes effect when it is repeated', async () => {
+  await beat('moved', JOIN);
+  await insist('moved', LATE.leave, await nodes.first.connect());
+  expect((await described('moved')).members).toEqual([]);
 });
 
 test('a classic member commits through both changes of type, which the listings show', async () => {

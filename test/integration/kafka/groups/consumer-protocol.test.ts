@@ -70,13 +70,54 @@ test('a report gives up nothing that its member is still taking', () => {
   expect(settle(a, c).map((it) => it.length)).toEqual([2, 2]);
 });
 
-test('a member that never takes its partitions keeps them until its timeout, or until it leaves their topic', () => {
+test('a member that never takes its partitions keeps them until its timeout', () => {
   const { group, a, c } = startTaking();
   group.pass(6, () => [a.hear(), c.beat()]);
   expect(group.members()).toEqual(['c']);
-  const other = startTaking();
-  other.a.hear({ names: [], owned: [] });
-  expect(settle(other.c)[0]).toHaveLength(4);
+});
+
+test('a member that leaves a topic keeps what it is still taking, until it has given that up', () => {
+  const { a, c } = startTaking();
+  const taking = a.told;
+  a.hear({ names: [], owned: [] });
+  a.owned = taking;
+  expect([a.partitions.length, ...settle(c)]).toEqual([4, []]);
+  expect(settle(a, c).map((it) => it.length)).toEqual([0, 4]);
+});
+
+test('a member that never takes the partitions of a topic that it has left frees them with a new join', () => {
+  const { group, a, c } = startTaking();
+  a.fields = { ...a.fields, names: [] };
+  const errors = [a.hear(a.fields)];
+  group.pass(3, () => errors.push(a.hear()));
+  expect([errors, ...settle(c)]).toEqual([['NONE', 'NONE', 'NONE', 'FENCED_MEMBER_EPOCH'], []]);
+  a.reset();
+  expect(settle(a, c).map((it) => it.length)).toEqual([0, 4]);
+});
+
+test('a second copy of a command gives up nothing that its member has got in the same epoch', () => {
+  const { group, a, b } = start();
+  b.beat();
+  const connection = { ...b.connection };
+  settle(a, b);
+  b.hear({ names: [] });
+  Object.assign(new Consumer(group, 'b', { names: [] }), { connection, epoch: b.epoch }).send();
+  expect([b.partitions.length, settle(a)[0].length]).toEqual([2, 2]);
+});
+
+test('a member that tries each node in turn keeps its session, and is accepted when it returns to one', () => {
+  const { driver, group, a } = start();
+  const { length } = driver.entries;
+  const connections = [{}, {}, {}];
+  for (a.connection of connections) {
+    expect(a.hear()).toBe('COORDINATOR_LOAD_IN_PROGRESS');
+    group.pass(5);
+  }
+  expect(driver.entries).toHaveLength(length);
+  const errors = connections
+    .slice(0, 2)
+    .map((connection) => Object.assign(a, { connection }).hear());
+  expect(errors).toEqual(['NONE', 'COORDINATOR_LOAD_IN_PROGRESS']);
 });
 
 test('idle members write nothing, and a silent one loses its partitions', () => {

@@ -14,6 +14,8 @@ export class Consumer {
   /** What it reads, and what it was last told to read. */
   owned: NonNullable<Fields['owned']> = [];
   told = this.owned;
+  /** What the port keeps for its connection. */
+  connection: Pick<Fields, 'fencingToken'> = {};
   /** Undefined after an error, when a client sends all fields. */
   #reported: Fields['owned'];
 
@@ -34,10 +36,16 @@ export class Consumer {
 
   /** Sends a heartbeat whose response is lost. */
   send(fields: Fields = {}) {
+    return this.write(fields)();
+  }
+
+  /** Writes a heartbeat to its connection. It arrives when the returned function is called. */
+  write(fields: Fields = {}) {
     const all = this.#reported ? {} : { names: ['t'], rebalanceTimeoutMs: 60_000, ...this.fields };
     const owned = this.#reported === this.owned ? undefined : this.owned;
     this.#reported = undefined;
-    return this.group.plan({
+    const { connection } = this;
+    const beat: KafkaConsumerHeartbeat = {
       op: 'consumerHeartbeat',
       memberId: this.id,
       instanceId: this.fields.instanceId,
@@ -49,7 +57,19 @@ export class Consumer {
       owned,
       ...all,
       ...fields,
-    });
+    };
+    return () => {
+      const outcome = this.group.plan({ ...beat, ...connection });
+      Object.assign(connection, { fencingToken: outcome.fencingToken });
+      return outcome;
+    };
+  }
+
+  /** Drops its partitions, so that its next heartbeat is a join. */
+  reset(): void {
+    this.epoch = 0;
+    this.owned = this.told = [];
+    this.#reported = undefined;
   }
 
   /** Sends a heartbeat, and does not act on its assignment yet. Returns the error, or a refusal's code. */

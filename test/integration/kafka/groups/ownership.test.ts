@@ -1,5 +1,6 @@
 // Members of both protocols join, leave, crash, dawdle and lose responses, while topics change and the leader is
-// sometimes absent. No partition ever has two owners, no live member is dropped, and each partition gets an owner.
+// sometimes absent. Those of the consumer protocol also leave topics, and abandon connections whose requests arrive late
+// or never. No partition ever has two owners, no live member is dropped, and each partition gets an owner.
 
 import { ByteWriter, randomBelow, SeededRng } from '@queen-ts/base';
 import { dump, EngineDriver } from '@queen-ts/engine/testing';
@@ -114,19 +115,52 @@ function partitionsIn(assignment) {
 
 class Modern extends Consumer {
   taking = this.owned;
+  isCalm = false;
+  /** For each abandoned connection, the requests that are still on their way. */
+  late = [];
 
   run(below) {
+    if (this.late.length > 0 && below(3) === 0) this.late[below(this.late.length)].shift()?.();
+    this.late = this.late.filter((it) => it.length > 0);
+    if (!this.isCalm && below(8) === 0) this.abandon(below);
     if (below(8) === 0) return void this.send();
+    const isChanging = this.isCalm ? !this.fields.names.includes('t') : below(8) === 0;
+    if (isChanging) {
+      this.fields.names = this.fields.names.includes('t') ? ['u'] : ['t', 'u'];
+    }
+    let error = this.hear(isChanging ? { ...this.fields, owned: this.owned } : {});
+    if (error === 'COORDINATOR_LOAD_IN_PROGRESS') error = this.hear();
+    if (error === 'FENCED_MEMBER_EPOCH' && !this.fields.names.includes('t')) return this.reset();
     const passing =
       this.epoch === 0 ? ['COORDINATOR_LOAD_IN_PROGRESS', 'UNRELEASED_INSTANCE_ID'] : [];
-    expect(['NONE', ...passing], this.id).toContain(this.hear());
+    expect(['NONE', ...passing], this.id).toContain(error);
     // It finishes with one assignment before it looks at the next.
     if (this.taking === this.owned) this.taking = this.told;
     if (below(3) > 0) this.owned = this.taking;
   }
 
+  /** Like Java, it may leave and join again without waiting for a response. */
+  abandon(below) {
+    const requests = below(2) ? [this.write({ owned: this.owned })] : [];
+    if (below(2)) {
+      this.reset();
+      requests.push(this.writeLeave(), this.write());
+    }
+    this.late.push(requests.slice(0, below(4)));
+    this.connection = {};
+  }
+
+  reset() {
+    super.reset();
+    this.taking = this.owned;
+  }
+
+  writeLeave() {
+    return this.write({ epoch: this.fields.instanceId ? -2 : -1 });
+  }
+
   leave() {
-    this.send({ epoch: this.fields.instanceId ? -2 : -1 });
+    this.writeLeave()();
   }
 }
 
@@ -177,6 +211,8 @@ test.each(Array.from({ length: SEEDS }, (_, n) => n))('no partition has two owne
       else if (slot === 7) driver.deleteQueue('u');
       round();
     }
+    for (let i = 0; i < 40; i += 1) round();
+    for (const client of clients.values()) client.isCalm = true;
     for (let i = 0; i < 90; i += 1) round();
     expect(group.describe()).toMatchObject({ type, state: 'Stable', memberCount: clients.size });
     expect(owned().filter((it) => it.startsWith('t'))).toEqual(LANES);

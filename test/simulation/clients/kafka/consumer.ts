@@ -1,5 +1,5 @@
 // A member of the consumer protocol. It sends heartbeats and commits what it owns. Until it is stopped it also leaves,
-// and stalls beyond the rebalance timeout before a commit.
+// stalls beyond the rebalance timeout before a commit, and abandons connections whose heartbeats arrive late.
 
 import type { KafkaGroupOperation, KafkaGroupOutcome } from '@queen-ts/protocol/internal';
 import { TOPIC } from './connection.ts';
@@ -7,8 +7,16 @@ import type { Connection } from './connection.ts';
 
 const REBALANCE_TIMEOUT_MS = 500;
 
+/** The coordinator's clock may be faster, so a member relies on only half of its rebalance timeout. */
+const LEASE_US = 500 * REBALANCE_TIMEOUT_MS;
+
 /** By lane, the member that was told in the highest epoch that it owns the lane. */
-export type Owners = Map<number, { readonly memberId: string; readonly epoch: number }>;
+export type Owners = Map<
+  number,
+  { readonly memberId: string; readonly epoch: number; readonly isReading: () => boolean }
+>;
+
+type Take = (outcome: KafkaGroupOutcome | undefined) => void;
 
 /** One consumer. Like Java's, it keeps its member id when it joins again. */
 export class Consumer {
@@ -17,6 +25,10 @@ export class Consumer {
   readonly #name: { readonly memberId: string; readonly instanceId: undefined };
   #epoch = 0;
   #owned: NonNullable<KafkaGroupOutcome['assignment']> = [];
+  /** Until then, no timeout can have removed it. A later leader may move the log's time ahead. */
+  #lease = { endUs: 0, term: 0 };
+  /** What the port keeps for its current connection. */
+  #socket: { fencingToken?: string | undefined } = {};
   #phase: 'churn' | 'peace' | 'closed' = 'churn';
 
   constructor(connection: Connection, owners: Owners, memberId: string) {
@@ -50,6 +62,7 @@ export class Consumer {
       [() => this.#heartbeat(this.#epoch), 10],
       [() => this.#commit(), 10],
       [() => this.#heartbeat(-1), rare],
+      [() => this.#abandon(dice.pick([[this.#epoch], [-1], [this.#epoch, -1, 0]])), rare],
       [
         () =>
           cluster.world.time.after(2000 * REBALANCE_TIMEOUT_MS, 'client', 0, () => this.#commit()),
@@ -58,27 +71,63 @@ export class Consumer {
     ])();
   }
 
-  #heartbeat(epoch: number): void {
+  /** Writes a heartbeat to the current connection. It travels on when the returned function is called. */
+  #write(epoch: number): (take: Take) => void {
     if (epoch < 0) [this.#epoch, this.#owned] = [0, []];
     const fixed = { clientId: '', clientHost: '', sessionTimeoutMs: 6000, membersMax: 100 };
     const joining = epoch === 0 && { names: [TOPIC], rebalanceTimeoutMs: REBALANCE_TIMEOUT_MS };
     const beat = { ...this.#name, ...fixed, ...joining, epoch, owned: this.#owned };
-    this.#submit(
-      { op: 'consumerHeartbeat', ...beat },
-      ({ generation, assignment = this.#owned }) => {
-        // The epoch is 0 after a leave or an error.
-        [this.#epoch, this.#owned] = [generation, generation === 0 ? [] : assignment];
-        for (const lane of this.lanes) this.#claim(lane);
-      },
-    );
+    const socket = this.#socket;
+    return (take) =>
+      this.#submit({ op: 'consumerHeartbeat', ...beat, ...socket }, (outcome) => {
+        socket.fencingToken = outcome?.fencingToken;
+        take(outcome);
+      });
+  }
+
+  #heartbeat(epoch: number): void {
+    const { nowUs, newestTerm } = this.#connection.cluster.observer;
+    this.#write(epoch)((outcome) => {
+      this.start();
+      if (outcome === undefined || outcome.error === 'COORDINATOR_LOAD_IN_PROGRESS') return;
+      const { generation, assignment = this.#owned } = outcome;
+      const reported = this.lanes.join();
+      // The epoch is 0 after a leave or an error.
+      [this.#epoch, this.#owned] = [generation, generation === 0 ? [] : assignment];
+      // In these cases the coordinator waits for nothing, so no rebalance timeout is running.
+      if (epoch === 0 || reported === this.lanes.join())
+        this.#lease = { endUs: nowUs + LEASE_US, term: newestTerm };
+      for (const lane of this.lanes) this.#claim(lane);
+    });
+  }
+
+  /** Goes on with a new connection, while heartbeats with these epochs are delayed on the old one. */
+  #abandon(epochs: readonly number[]): void {
+    const { dice, cluster } = this.#connection;
+    const late = epochs.map((epoch) => this.#write(epoch));
+    const deliver = (): void => {
+      if (this.#phase !== 'closed') late.shift()?.(deliver);
+    };
+    cluster.world.time.after(dice.between(1, 2000 * REBALANCE_TIMEOUT_MS), 'client', 0, deliver);
+    this.#socket = {};
+    this.start();
   }
 
   #claim(lane: number): void {
     const [{ memberId }, epoch] = [this.#name, this.#epoch];
+    const { observer } = this.#connection.cluster;
+    const isReading = (): boolean =>
+      this.lanes.includes(lane) &&
+      observer.nowUs < this.#lease.endUs &&
+      observer.newestTerm === this.#lease.term;
     const known = this.#owners.get(lane);
-    if (known === undefined || known.epoch < epoch) this.#owners.set(lane, { memberId, epoch });
-    else if (known.epoch === epoch && known.memberId !== memberId)
+    if (known === undefined || known.epoch < epoch)
+      this.#owners.set(lane, { memberId, epoch, isReading });
+    if (known === undefined || known.memberId === memberId) return;
+    if (known.epoch === epoch)
       this.#violate(`${known.memberId} and ${memberId} own lane ${lane} in epoch ${epoch}`);
+    else if (known.isReading() && isReading())
+      this.#violate(`${memberId} gets lane ${lane} while ${known.memberId} still reads it`);
   }
 
   #commit(): void {
@@ -88,21 +137,19 @@ export class Consumer {
     const commits = [{ topic: TOPIC, lane, offset: this.#epoch, leaderEpoch: -1, metadata: '' }];
     this.#submit(
       { op: 'commit', ...this.#name, generation: this.#epoch, retentionMs: -1, commits },
-      ({ error }) => {
-        if (error === 'NONE' && memberId !== this.#name.memberId)
+      (outcome) => {
+        this.start();
+        if (outcome?.error === 'NONE' && memberId !== this.#name.memberId)
           this.#violate(`${this.#name.memberId} commits lane ${lane}, which ${memberId} owns`);
       },
     );
   }
 
-  #submit(operation: KafkaGroupOperation, take: (outcome: KafkaGroupOutcome) => void): void {
+  #submit(operation: KafkaGroupOperation, take: Take): void {
     const command = { kind: 'kafkaGroup', group: 'consumers', ...operation } as const;
     this.#connection.send(
       (broker, deadlineUs) => broker.submit(command, { deadlineUs }),
-      (outcome) => {
-        if (outcome?.kind === 'kafkaGroup') take(outcome);
-        this.start();
-      },
+      (outcome) => take(outcome?.kind === 'kafkaGroup' ? outcome : undefined),
     );
   }
 

@@ -11,16 +11,16 @@ import type {
   KafkaOwnershipRow,
   KafkaSubscriptionRow,
 } from '@queen-ts/protocol/internal';
-import type { EngineView, Read } from '../../state/view.ts';
 import { enrol, REBALANCE_TIMEOUT_MS_MIN, refuseMember, weighed } from './enrolment.ts';
+import { demandRepeat, fencingTokenOf } from './fencing.ts';
 import { convert } from './migration.ts';
 import { byTopic, laneIn, queueIn, without } from './partitions.ts';
 import { beyondLimit, outcomeOf } from './planned-group.ts';
 import type { PlannedGroup } from './planned-group.ts';
-import { reconcile } from './reconcile.ts';
+import { mustRejoin, reconcile } from './reconcile.ts';
 import { encodeRow, isClassic } from './state.ts';
 import type { Member } from './state.ts';
-import { isGroupName, isStorableName, StoredGroup, UNITS_PER_WORK } from './stored-group.ts';
+import { isStorableName } from './stored-group.ts';
 import { followTopics, regroup } from './targets.ts';
 
 /** The most that a partition takes in the lists of its member together. */
@@ -34,9 +34,14 @@ type Change = Partial<Pick<KafkaConsumerHeartbeat, 'names' | 'pattern' | 'assign
 
 /** The outcome has the member's epoch, and its assignment until it has acknowledged that. */
 export function planConsumerHeartbeat(group: PlannedGroup, beat: KafkaConsumerHeartbeat): Result {
-  // If the client still waits for this response, it repeats the request.
-  if (beat.progress !== undefined && beat.progress !== progressOf(group, beat))
-    return outcomeOf('COORDINATOR_LOAD_IN_PROGRESS');
+  const demand = demandRepeat(group, beat);
+  if (demand !== undefined) return demand;
+  const result = planLatest(group, beat);
+  if (result.kind === 'refused') return result;
+  return { ...result, fencingToken: fencingTokenOf(group, beat.memberId) };
+}
+
+function planLatest(group: PlannedGroup, beat: KafkaConsumerHeartbeat): Result {
   if (beat.epoch === MEMBER_EPOCH.JOIN) return join(group, beat) ?? respond(group, beat);
   // Java gives up on GROUP_ID_NOT_FOUND, so a member that has outlived its group is told to join again.
   const member = group.identify(beat);
@@ -48,28 +53,6 @@ export function planConsumerHeartbeat(group: PlannedGroup, beat: KafkaConsumerHe
   if ((names ?? pattern ?? assignor ?? rackId ?? rebalanceTimeoutMs) === undefined)
     return respond(group, beat);
   return subscribe(group, memberOf(beat, member), member, beat) ?? respond(group, beat);
-}
-
-/** Reads {@link KafkaConsumerHeartbeat.progress}. */
-export function* readKafkaProgress(
-  view: EngineView,
-  name: string,
-  beat: KafkaConsumerHeartbeat,
-): Read<string> {
-  if (!isGroupName(name)) return '';
-  const group = new StoredGroup(view.state, view.scope.tenant, name);
-  const progress = progressOf(group, beat);
-  if (view.spend(group.work * UNITS_PER_WORK)) yield;
-  return progress;
-}
-
-/** Within an epoch, an assignment grows and then shrinks once. A repeated join may change neither, so the targets count too. */
-function progressOf(group: StoredGroup, beat: KafkaConsumerHeartbeat): string {
-  const member = group.membersById.get(beat.memberId);
-  if (member === undefined || isClassic(member)) return '';
-  const { epoch, assigned, revoking } = group.ownership(member);
-  const targetsEpoch = beat.epoch === MEMBER_EPOCH.JOIN ? group.row.assignmentEpoch : 0;
-  return [epoch, assigned.length, revoking.length, targetsEpoch].join();
 }
 
 /** Replaces the topics that a member's pattern matches, unless it has another pattern by now. */
@@ -257,8 +240,9 @@ function respond(group: PlannedGroup, beat: KafkaConsumerHeartbeat): KafkaGroupO
   followTopics(group, member, topics!);
   const owned = beat.owned && reported(state, group.ownership(member), beat.owned);
   const row = reconcile(group, member, { epoch: beat.epoch, owned });
-  const error: KafkaGroupError = row.isOverLimit ? 'POLICY_VIOLATION' : 'NONE';
   group.heard(member);
+  if (mustRejoin(group, member, row)) return outcomeOf('FENCED_MEMBER_EPOCH');
+  const error: KafkaGroupError = row.isOverLimit ? 'POLICY_VIOLATION' : 'NONE';
   // A client sends all fields when it joins, and after an error.
   const isFull = beat.rebalanceTimeoutMs !== undefined && owned !== undefined;
   const isAssigning = group.row.assignmentEpoch !== group.wireGeneration;

@@ -3,6 +3,7 @@
 
 import { MEMBER_EPOCH } from '@queen-ts/protocol/internal';
 import type { KafkaOwnershipRow } from '@queen-ts/protocol/internal';
+import { withNewToken } from './fencing.ts';
 import { byTopic, isSameList, queueIn, without } from './partitions.ts';
 import type { PlannedGroup } from './planned-group.ts';
 import { isClassic } from './state.ts';
@@ -15,12 +16,17 @@ export const NO_OWNERSHIP: KafkaOwnershipRow = {
   previousEpoch: 0,
   assigned: [],
   revoking: [],
+  unreported: [],
   isAcknowledged: false,
   target: [],
   holders: [],
   topicsHash: 0,
   isOverLimit: false,
+  boundUs: 0,
 };
+
+/** How long a member has to report partitions of a topic that it has left; at most half of its rebalance timeout. */
+const LEFT_TOPIC_GRACE_MS = 10_000;
 
 /** What a member says about itself. */
 interface Report {
@@ -38,21 +44,19 @@ export function reconcile(group: PlannedGroup, member: Member, report: Report): 
     const live = partitions.filter((it) => queueIn(group.state, it) !== undefined);
     return without(live, owned ?? live).length < live.length;
   };
-  const taken = owned ?? without(old.assigned, old.unreported ?? []);
+  const taken = owned ?? without(old.assigned, old.unreported);
+  const isJoin = report.epoch === MEMBER_EPOCH.JOIN;
   const store = (next: KafkaOwnershipRow, endUs: number): KafkaOwnershipRow => {
     const unreported = isClassic(member) ? [] : without(next.assigned, taken);
-    const row = { ...next, unreported: unreported.length > 0 ? unreported : undefined };
+    const row = { ...(isJoin ? withNewToken(group, next) : next), unreported };
     group.own(member, row, endUs);
     return row;
   };
   const revoking = without(old.assigned, old.target);
   const endUs = group.state.nowUs + member.rebalanceTimeoutMs * 1000;
   // A report that lacks a partition gives it up only if an earlier one had it. A joining member has dropped everything.
-  const awaited =
-    report.epoch === MEMBER_EPOCH.JOIN
-      ? []
-      : without(old.unreported ?? [], [...taken, ...old.target]);
-  if (mayOwn(old.revoking) || isAnySubscribed(group, member, awaited))
+  const awaited = isJoin ? [] : without(old.unreported, [...taken, ...old.target]);
+  if (mayOwn(old.revoking) || byTopic(group.state, awaited).length > 0)
     return store(old, Math.min(endUs, group.revocationEndUs(member)));
   if (mayOwn(revoking)) {
     return store(
@@ -76,15 +80,17 @@ export function reconcile(group: PlannedGroup, member: Member, report: Report): 
   return store(row, Infinity);
 }
 
-/** A client may never report a partition of a topic that it has left. */
-function isAnySubscribed(
-  group: PlannedGroup,
-  member: Member,
-  partitions: readonly number[],
-): boolean {
-  if (partitions.length === 0) return false;
+/**
+ * A client may be taking a partition of a topic that it has left, or may never take and report it. Its heartbeats
+ * do not tell which, but a new join shows that it has dropped everything.
+ */
+export function mustRejoin(group: PlannedGroup, member: Member, row: KafkaOwnershipRow): boolean {
+  if (row.unreported.length === 0) return false;
+  const timeoutMs = member.rebalanceTimeoutMs;
+  const waitedMs = timeoutMs - (group.revocationEndUs(member) - group.state.nowUs) / 1000;
+  if (waitedMs < Math.min(LEFT_TOPIC_GRACE_MS, timeoutMs / 2)) return false;
   const topics = new Set(group.subscription(member).topics);
-  return byTopic(group.state, partitions).some(({ name }) => topics.has(name));
+  return byTopic(group.state, row.unreported).some(({ name }) => !topics.has(name));
 }
 
 /** The part of a member's target that it has, or that no other member holds. */

@@ -130,8 +130,8 @@ export interface KafkaConsumerHeartbeat
   readonly assignor?: KafkaAssignor | undefined;
   /** Empty in a join. */
   readonly owned?: ReturnType<typeof LANES_BY_TOPIC_ID.load> | undefined;
-  /** The member's progress when the request arrived. If that has changed, a later request has overtaken this one. */
-  readonly progress?: string | undefined;
+  /** From the outcome of the member's previous request on this connection; absent if that has had none. */
+  readonly fencingToken?: string | undefined;
 }
 
 /** The port sends this when a member's pattern matches other topics than before. */
@@ -178,6 +178,8 @@ const OUTCOME = storedRecord(
     isWaiting: field.boolean,
     /** The member's pattern, with a number that changes when the tenant gains or loses a topic. */
     pattern: field.struct({ text: field.text, digest: field.text, topicsMark: field.int }),
+    /** For the member's next request on this connection. Absent if it is no member. */
+    fencingToken: field.text,
   },
 );
 

@@ -1,6 +1,11 @@
 // Sends raw requests to one broker, and keeps the responses in a form that can be compared with another's.
 
-import { CREATE_TOPICS, LIST_OFFSETS, recordsOf } from '@queen-ts/kafka/testing';
+import {
+  CONSUMER_GROUP_HEARTBEAT,
+  CREATE_TOPICS,
+  LIST_OFFSETS,
+  recordsOf,
+} from '@queen-ts/kafka/testing';
 import type { Api, Encodable } from '@queen-ts/kafka/testing';
 import { eventually, within } from '../../../../support/eventually.ts';
 import { RawClient } from '../../raw-client.ts';
@@ -19,23 +24,28 @@ export class Session {
   readonly exchanges = new Map<string, ReadonlyMap<string, string>>();
   readonly #address: string;
   readonly #labels = new Map<string, string>();
+  /** Members of the consumer protocol keep their connection. It ends with the broker. */
+  #heartbeats: RawClient | undefined;
 
   constructor(address: string) {
     this.#address = address;
   }
 
-  /** Sends a request on a connection of its own, so that one that waits holds up no other. */
+  /** Sends a request. One that may wait has a connection of its own, so that it holds up no other. */
   async call<Request, Response>(
     api: Api<Request, Response>,
     request: Encodable<Request>,
     version = api.versionMax,
   ): Promise<Response> {
-    const client = await RawClient.connect(this.#address);
+    const client =
+      api.name === CONSUMER_GROUP_HEARTBEAT.name
+        ? (this.#heartbeats ??= await RawClient.connect(this.#address))
+        : await RawClient.connect(this.#address);
     try {
       const response = client.request(api, request, version);
       return await within(`${api.name} v${version}`, response, RESPONSE_DEADLINE_MS);
     } finally {
-      client.close();
+      if (client !== this.#heartbeats) client.close();
     }
   }
 
