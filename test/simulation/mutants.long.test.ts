@@ -28,7 +28,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'forget-dedup-in-snapshot': [20264, 'I2 offsets without gap or repeat, one value each'],
   'forget-sequences': [219, 'stores message'],
   'free-before-checkpoint': [20296, 'I1 nothing acknowledged is lost'],
-  'grant-held-partition': [20286, 'a Kafka partition has one owner'],
+  'grant-held-partition': [20302, 'a Kafka partition has one owner'],
   'half-transaction': [20291, 'I5 transactions apply all or nothing'],
   'install-without-fsync': [20260, 'I1 nothing acknowledged is lost'],
   'job-ignores-dependencies': [222, 'starts before its dependencies'],

@@ -1,4 +1,4 @@
-// Upgrades the consumers of one group to `group.protocol=consumer` one by one, kills the leader, and takes them back.
+// Upgrades the consumers of one group to `group.protocol=consumer` one by one, restarts every node, and takes them back.
 // After each step every partition gets a record. All records must be read once.
 
 import assert from 'node:assert/strict';
@@ -42,6 +42,17 @@ export async function groupProtocols(stage: Stage): Promise<string> {
   await cluster.start(leader);
   await group.readRound();
   assert.deepEqual(await described(), before);
+
+  // Every member loses its connection, and must get new partitions over the next one.
+  for (const id of cluster.members.filter((it) => it !== leader)) {
+    await cluster.terminate(id);
+    await cluster.start(id);
+    await cluster.healthy();
+  }
+  await group.addTopic('t3');
+  await group.readRound();
+  const idsIn = ({ groups }: typeof before) => groups[0]!.members.map((it) => it.memberId);
+  assert.deepEqual(idsIn(await described()), idsIn(before));
 
   for (const name of NAMES) await group.restart(name, 'classic');
   assert.match(await tool('--list --type'), /^t +Classic/m);
