@@ -40,6 +40,7 @@ export async function groupProtocols(stage: Stage): Promise<string> {
   await cluster.electedLeader();
   await group.readRound();
   await cluster.start(leader);
+  await cluster.healthy();
   await group.readRound();
   assert.deepEqual(await described(), before);
 
