@@ -96,7 +96,11 @@ describe('a checkpoint', () => {
   });
 
   it('does without its encoder once after that has failed', async () => {
-    const encoder = { encode: vi.fn(() => Promise.reject(new Error('no thread'))), close: vi.fn() };
+    const encoder = {
+      encode: vi.fn(() => Promise.reject(new Error('no thread'))),
+      spentUs: 0,
+      close: vi.fn(),
+    };
     const fixture = new Fixture({ openEncoder: () => encoder });
     fixture.commit(10, 2000);
     await fixture.turn();
@@ -107,6 +111,25 @@ describe('a checkpoint', () => {
     expect(encoder.encode).toHaveBeenCalledOnce();
     expect(encoder.close).toHaveBeenCalledOnce();
     expect(fixture.failures).toEqual([]);
+  });
+
+  it('rests for the time that its encoder worked, not for the time that replies waited', async () => {
+    const reply = Promise.withResolvers();
+    const encode = (batches) => reply.promise.then(() => batches.map(() => Uint8Array.of(1)));
+    const fixture = new Fixture({ openEncoder: () => ({ encode, spentUs: 1e6, close: vi.fn() }) });
+    fixture.commit(10, 2000);
+    await fixture.turn();
+    await fixture.time.pass(20e6);
+    reply.resolve();
+    fixture.commit(15, 20_000);
+    fixture.plannedIndex = 15;
+    await fixture.turn();
+    await fixture.time.pass(8e6);
+    await fixture.turn();
+    expect(fixture.store.indexes).toEqual([10]);
+    await fixture.time.pass(2e6);
+    await fixture.turn();
+    expect(fixture.store.indexes).toEqual([10, 15]);
   });
 
   it('of a large state waits for four times as much while the log is mostly payload', async () => {

@@ -6,6 +6,8 @@ import type { RowBatch } from '@queen-ts/engine/internal';
 
 /** Encodes the batches of one checkpoint on another thread. */
 export interface BatchEncoder {
+  /** The time that the other thread has worked so far. */
+  readonly spentUs: number;
   /** Resolves with one piece for each batch. Calls must not overlap. */
   encode(batches: readonly RowBatch[]): Promise<Uint8Array[]>;
   close(): void;
@@ -17,8 +19,7 @@ export type OpenEncoder = (rowCount: number) => BatchEncoder | undefined;
 /** The encoding of one checkpoint. */
 export class Encoding {
   isDone = false;
-  /** The time that the slices have taken, on either thread. */
-  spentUs = 0;
+  #ownUs = 0;
   readonly #frozen: FrozenState;
   readonly #clock: Clock;
   readonly #open: OpenEncoder | undefined;
@@ -29,6 +30,11 @@ export class Encoding {
     this.#frozen = frozen;
     this.#clock = clock;
     this.#open = open;
+  }
+
+  /** The time that both threads have worked. Under load, replies wait several times as long for this thread. */
+  get spentUs(): number {
+    return this.#ownUs + (this.#encoder?.spentUs ?? 0);
   }
 
   /** Works on this thread for about `sliceUs`, and resolves with the next pieces. */
@@ -42,9 +48,9 @@ export class Encoding {
       if (step.done !== true && ('rows' in step.value || step.value.length > 0))
         slice.push(step.value);
     } while (!this.isDone && this.#clock.monotonicUs() - startUs < sliceUs);
+    this.#ownUs += this.#clock.monotonicUs() - startUs;
     const batches = slice.filter((it) => 'rows' in it);
     const encoded = batches.length === 0 ? [] : await this.#encoder!.encode(batches);
-    this.spentUs += this.#clock.monotonicUs() - startUs;
     return slice.map((it) => ('rows' in it ? encoded.shift()! : it));
   }
 

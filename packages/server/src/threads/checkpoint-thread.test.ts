@@ -40,6 +40,7 @@ test('encodes the frozen rows, whatever is written meanwhile', async () => {
   ];
   const actual = Buffer.concat(steps.map((it) => ('rows' in it ? encoded.shift()! : it)));
   expect(actual.equals(expected)).toBe(true);
+  expect(thread.spentUs).toBeGreaterThan(0);
 });
 
 test.each([

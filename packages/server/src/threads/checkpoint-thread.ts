@@ -17,6 +17,7 @@ export function wantsCheckpointThread(config: Config, rowCount: number): boolean
 
 /** Encodes batches on a thread. If that dies, every call rejects. */
 export class CheckpointThread implements BatchEncoder {
+  spentUs = 0;
   readonly #worker: Worker;
   /** Rows cross in here. A new buffer for each call would cost more in page faults than the copy does. */
   #shared = new Uint8Array(new SharedArrayBuffer(0));
@@ -30,7 +31,10 @@ export class CheckpointThread implements BatchEncoder {
       this.#end ??= new Error('the checkpoint thread has ended', { cause });
       this.#call?.reject(this.#end);
     };
-    worker.on('message', (pieces: Uint8Array[]) => this.#call!.resolve(pieces));
+    worker.on('message', ([pieces, spentUs]: [Uint8Array[], number]) => {
+      this.spentUs += spentUs;
+      this.#call!.resolve(pieces);
+    });
     worker.on('error', ended).once('exit', ended);
   }
 

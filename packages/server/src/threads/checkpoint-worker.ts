@@ -8,10 +8,11 @@ import { parentPort } from 'node:worker_threads';
 const writer = new ByteWriter();
 
 parentPort!.on('message', (batches: readonly RowBatch[]) => {
+  const startMs = performance.now();
   const pieces = batches.map((batch) => {
     writer.clear();
     writeRowBatch(writer, batch);
     return writer.written().slice();
   });
-  parentPort!.postMessage(pieces);
+  parentPort!.postMessage([pieces, (performance.now() - startMs) * 1000]);
 });
