@@ -109,7 +109,7 @@ async function cluster(
 ): Promise<Values> {
   const load = loadOn(members, flags);
   const leader = await leaderOf(members);
-  const { costs, rate } = await costsOf(load, queue);
+  const { costs, rate } = await costsOf(load, { queue });
   if ((await leaderOf(members)) !== leader) throw new Error('the leader changed during the run');
   const ofLeader = costs.splice(members.indexOf(leader), 1);
   const values = { ...valuesOf('leader ', ofLeader), ...valuesOf('follower ', costs) };
@@ -131,10 +131,10 @@ function valuesOf(prefix: string, costs: Costs): Record<string, number> {
   );
 }
 
-/** Runs a load, and returns its rate and the costs of its processes. */
+/** Runs a load, and returns its rate and the costs of its processes. It calls `onSample` whenever it reads their CPU time. */
 export async function costsOf(
   load: LoadOptions,
-  queue?: string,
+  { queue, onSample }: { readonly queue?: string | undefined; readonly onSample?: () => void } = {},
 ): Promise<{ costs: Costs; rate: number }> {
   const samples: { at: number; messages: number; used: Costs }[] = [];
   // Samples are taken at the end of each second, so the last second of the warm-up gives the baseline.
@@ -146,6 +146,7 @@ export async function costsOf(
     const rate = load.consumers === 0 ? pushed : (pushed + acked) / 2;
     const messages = last.messages + rate * (at - last.at);
     samples.push({ at, messages, used: load.pids.map(threadUse) });
+    onSample?.();
   };
   // A request that timed out and was retried hardly changes the cost, so it is no failure.
   requireVerified((await runLoad(shifted, { onSecond, queue })).verification);

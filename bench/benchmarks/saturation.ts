@@ -22,6 +22,9 @@ const NO_PAYLOADS = { log: true, store: 'empty' } as const;
 /** The newest messages stay in the log, and the store does not hurry with those before them. */
 const UNMOVED_MESSAGES = 320_000;
 
+const ENTRY_SIZE = 'messages per entry';
+const REAL_ENTRY_SIZE = `${ENTRY_SIZE}, real cluster`;
+
 interface Setup {
   readonly stage: Stage;
   readonly only: readonly string[];
@@ -48,24 +51,25 @@ export const benchmark = defineBenchmark({
     run.fresh({
       [saturationName(options.partitions, options.rate)]: async (stage) => {
         const setup = { ...options, stage };
-        return {
-          ...(await recordAndReplay(setup)),
-          ...(options.rate > 0 && (await realCluster(setup))),
-        };
+        if (options.rate === 0) return recordAndReplay(setup, 0);
+        // Most of the cost at a low rate is per entry, so both sides need entries of the same size.
+        const real = await realCluster(setup);
+        const entryMs = (1000 * real[REAL_ENTRY_SIZE]!) / options.rate;
+        return { ...(await recordAndReplay(setup, entryMs)), ...real };
       },
     }),
 });
 
 /** Measures the leader, and then followers that get its entries. */
-async function recordAndReplay(setup: Setup): Promise<Values> {
+async function recordAndReplay(setup: Setup, entryMs: number): Promise<Values> {
   const { stage, only, rate } = setup;
   const file = join(stage.folder(), 'entries');
   const [leader] = await startNodes(stage, [1], {
     ...NO_PAYLOADS,
     clients: true,
-    peers: { role: 'followers', file },
+    peers: { role: 'followers', file, entryMs },
   });
-  const values = valuesOf(setup, 'leader core', await underLoad(setup, leader!));
+  const values = await underLoad(setup, leader!);
   const total = await call(leader!, 'stop');
   await leader!.dispose();
   const replays = [
@@ -77,7 +81,7 @@ async function recordAndReplay(setup: Setup): Promise<Values> {
     const node = (
       await startNodes(stage, [2], { ...standIns, peers: { role: 'leader', file } })
     )[0]!;
-    await until('the first entry', async () => Boolean((await raftStatusOf(node))?.appliedIndex));
+    await until('the first entry', async () => (await appliedIndexOf(node)) > 0);
     await call(node, 'run', rate);
     const window =
       name === 'store' && rate === 0
@@ -117,18 +121,27 @@ async function realCluster({
   rate,
   seconds,
   warmupSeconds,
-}: Setup): Promise<Values> {
+}: Setup): Promise<Record<string, number>> {
   const nodes = await leaderFirst(await stage.cluster(3, { QUEEN_HTTP_WORKERS: '1' }));
   const flags = `--shape=bulk --prefill=tiny --pick=random --partitions=${partitions} --rate=${rate} --seconds=${seconds}`;
+  const sampled: Promise<number>[] = [];
   const { costs, rate: reached } = await costsOf(
     loadOn(nodes, `${flags} --url=${nodes[0]!.url}`, warmupSeconds + 1),
+    { onSample: () => sampled.push(appliedIndexOf(nodes[0]!)) },
   );
+  const indexes = await Promise.all(sampled);
+  await Promise.all(nodes.map((node) => node.dispose()));
   const costOf = (thread: string): number =>
     costs[thread.startsWith('leader') ? 0 : 1]![kindOf(thread)]!;
   return {
     ...Object.fromEntries(SERIAL_THREADS.map((it) => [`${it}, real cluster (µs)`, costOf(it)])),
     'real cluster (1/s)': reached,
+    [REAL_ENTRY_SIZE]: (reached * (indexes.length - 1)) / (indexes.at(-1)! - indexes[0]!),
   };
+}
+
+async function appliedIndexOf(node: BrokerProcess): Promise<number> {
+  return (await raftStatusOf(node))?.appliedIndex ?? Number.NaN;
 }
 
 async function leaderFirst(nodes: readonly BrokerProcess[]): Promise<BrokerProcess[]> {
@@ -136,10 +149,13 @@ async function leaderFirst(nodes: readonly BrokerProcess[]): Promise<BrokerProce
   return [leader, ...nodes.filter((it) => it !== leader)];
 }
 
-async function underLoad(setup: Setup, leader: BrokerProcess): Promise<Use> {
+async function underLoad(setup: Setup, leader: BrokerProcess): Promise<Values> {
   await fill(setup.stage, leader, setup.partitions);
+  const firstIndex = await appliedIndexOf(leader);
   await call(leader, 'run', setup.rate);
-  return measure([leader], { ...setup, count: () => call(leader, 'count') });
+  const use = await measure([leader], { ...setup, count: () => call(leader, 'count') });
+  const entrySize = (await call(leader, 'count')) / ((await appliedIndexOf(leader)) - firstIndex);
+  return { ...valuesOf(setup, 'leader core', use), [ENTRY_SIZE]: entrySize };
 }
 
 function valuesOf(

@@ -11,7 +11,12 @@ export interface StandIns {
   /** `empty`: segments get their rows but no payloads. `held`: the real thread, which waits for `release`. */
   readonly store?: 'empty' | 'held';
   /** The peer thread plays the other two members. Followers record the entries in a file, and a leader replays them. */
-  readonly peers?: { readonly role: 'followers' | 'leader'; readonly file: string };
+  readonly peers?: {
+    readonly role: 'followers' | 'leader';
+    readonly file: string;
+    /** The followers confirm at most one entry in this time. */
+    readonly entryMs?: number;
+  };
   /** The core thread only replays or confirms the entries of this file. */
   readonly core?: string;
   /** The incarnation of each member that the peer thread plays. */

@@ -1,9 +1,10 @@
 // Stands in for the peer thread and the other two members. It exchanges the same messages with the core thread as the
 // real thread does, without sockets.
 
+import { setTimeout as delay } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import { CALL, encodeResponse } from '@queen-ts/cluster/internal';
-import type { Message } from '@queen-ts/raft';
+import type { AppendReply, Message } from '@queen-ts/raft';
 import { addBallast, Channel, openRings } from '@queen-ts/server/internal';
 import type { FromPeerThread, PeerThreadSettings, ToPeerThread } from '@queen-ts/server/internal';
 import type { StandIns } from './control.ts';
@@ -13,7 +14,7 @@ type Sent = Extract<ToPeerThread, { kind: 'send' }>;
 
 /** Serves the core thread. */
 export function playPeers(
-  { role, file }: NonNullable<StandIns['peers']>,
+  { role, file, entryMs = 0 }: NonNullable<StandIns['peers']>,
   incarnation: number,
 ): void {
   addBallast();
@@ -30,6 +31,7 @@ export function playPeers(
     role === 'leader' ? new Replay({ file, incarnation, deliver, ring: rings.entries }) : undefined;
   const record = replay === undefined ? recorder(file) : undefined;
   const version = transport.versions!.max;
+  const confirm = entryMs === 0 ? deliver : paced(deliver, entryMs);
   let commitIndex = 0;
 
   function receive(message: ToPeerThread): void {
@@ -69,6 +71,20 @@ export function playPeers(
     if (it.kind !== 'append') return;
     ({ commitIndex } = it);
     const index = it.prevIndex + it.entries.length;
-    deliver({ kind: 'appendReply', ...header, rejected: false, index, hintIndex: 0, hintTerm: 0 });
+    confirm({ kind: 'appendReply', ...header, rejected: false, index, hintIndex: 0, hintTerm: 0 });
   }
+}
+
+/** Keeps replies in order, and delays those that confirm a new entry. */
+function paced(deliver: (reply: AppendReply) => void, entryMs: number): typeof deliver {
+  let [lastIndex, dueMs, turn] = [0, 0, Promise.resolve()];
+  return (reply) => {
+    if (reply.index > lastIndex) {
+      lastIndex = reply.index;
+      dueMs = Math.max(dueMs + entryMs, performance.now());
+      const untilMs = dueMs;
+      turn = turn.then(() => delay(Math.max(0, untilMs - performance.now())));
+    }
+    turn = turn.then(() => deliver(reply));
+  };
 }
