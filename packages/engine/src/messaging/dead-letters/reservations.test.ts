@@ -194,3 +194,19 @@ test.each(['repair', 'pop'])('a %s of a conflating group takes its own newest me
   expect(driver.deadLetters().at(-1)).toMatchObject({ group: 'newest', id: 'new', offset: 2 });
   expect(drain(driver, 'newest')).toEqual([]);
 });
+
+test('a conflating group gets its newest message behind any number of copies for others', () => {
+  const driver = new EngineDriver();
+  driver.checksRows = false;
+  const failBoth = () => {
+    for (const group of ['a', 'b']) {
+      consume(driver, group, 'dlq');
+      redrive(driver, driver.deadLetters().slice(0, 1));
+    }
+  };
+  driver.push({ queue, data: 'old' });
+  failBoth();
+  driver.push({ queue, data: 'new' });
+  for (let i = 0; i < 150; i += 1) failBoth();
+  expect(drain(driver, 'newest', { conflation: true })).toEqual(['new']);
+});

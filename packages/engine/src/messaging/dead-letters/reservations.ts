@@ -94,6 +94,12 @@ export class Reservations {
     return { from, toExclusive: Infinity };
   }
 
+  /** The run that keeps a message from a group. */
+  foreignRunAt(partition: number, offset: number, group: number): ReservedRun | undefined {
+    const [run] = this.runsFrom(partition, offset);
+    return run !== undefined && run.from <= offset && run.group !== group ? run : undefined;
+  }
+
   /**
    * The end of the newest message in a range that a group may receive, or `from` if there is none. Behind more than
    * {@link RUNS_READ_MAX} runs of other groups, it gives the end of the group's oldest messages instead.
@@ -101,8 +107,8 @@ export class Reservations {
   newestEnd(partition: number, { from, toExclusive }: OffsetRange, group: number): number {
     if (this.table.count === 0) return toExclusive;
     for (let end = toExclusive, left = RUNS_READ_MAX; end > from && left > 0; left -= 1) {
-      const [run] = this.runsFrom(partition, end - 1);
-      if (run === undefined || run.from >= end || run.group === group) return end;
+      const run = this.foreignRunAt(partition, end - 1, group);
+      if (run === undefined) return end;
       end = run.from;
     }
     const open = this.openRange(partition, from, group);

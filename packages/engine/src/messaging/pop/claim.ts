@@ -80,7 +80,7 @@ function claimVisible(
   return 'empty';
 }
 
-/** A number says that it has passed or searched so many cancelled jobs instead, and must be called again. */
+/** A number says that it has passed or searched so many cancelled jobs or reserved runs instead, and must be called again. */
 function claimOrdered(
   context: PlanContext,
   claiming: Claiming,
@@ -115,9 +115,9 @@ function claimOrdered(
   const uncancelledTo = hasJobs ? jobs.uncancelledEnd(target, start, visibleTo) : visibleTo;
   if (uncancelledTo === start) return jobs.passCancelled(target, start);
   const end =
-    group.conflation && uncancelledTo < visibleTo
+    group.conflation && (uncancelledTo < visibleTo || state.feature(Reservations).table.count > 0)
       ? newestUncancelledEnd(context, target, { from: start, toExclusive: visibleTo })
-      : ownEnd(state, target, start, uncancelledTo);
+      : Math.min(uncancelledTo, unreservedEnd(state, target, start));
   if (end === undefined) return SEARCH_STEP;
   if (start >= end) return 'empty';
   const cursor =
@@ -141,16 +141,6 @@ function claimOrdered(
   else if (hasJobs) jobs.delivered(target, from, toExclusive, false);
   recordClaim(state, claiming, { queue: target.queue, row, from, end: visible, attempt }, taken);
   return undefined;
-}
-
-/** The end of the messages from `start` on that are not reserved for another group. Conflation may skip those. */
-function ownEnd(state: State, target: ClaimTarget, start: number, end: number): number {
-  const { group, row } = target;
-  if (!group.conflation) return Math.min(end, unreservedEnd(state, target, start));
-  const range = { from: start, toExclusive: end };
-  return state
-    .feature(Reservations)
-    .newestEnd(state.partitions.number.get(row), range, group.number);
 }
 
 /** Why an ordered group may not claim from a partition, whatever messages it holds. */

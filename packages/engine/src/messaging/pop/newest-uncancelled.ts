@@ -1,5 +1,5 @@
-// Finds the message that a conflating group gets if the newest ones are cancelled jobs. They may be more than one
-// cycle can look at, so the leader remembers how far a search has come.
+// Finds the message that a conflating group gets if the newest ones are cancelled jobs, or reserved for other groups.
+// They may be more than one cycle can look at, so the leader remembers how far a search has come.
 
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
@@ -7,7 +7,7 @@ import { WORK, chargeWork } from '../../state/work.ts';
 import { Reservations } from '../dead-letters/reservations.ts';
 import type { ClaimTarget } from './claiming.ts';
 
-/** Most cancelled jobs that one call looks at. */
+/** Most cancelled jobs and reserved runs that one call looks at. */
 export const SEARCH_STEP = 256;
 
 interface Range {
@@ -33,13 +33,12 @@ export function newestUncancelledEnd(
   const known = searches.get(partition);
   searches.delete(partition);
   let end = toExclusive;
-  for (let left = SEARCH_STEP; left > 0; left -= 1, end -= 1) {
+  for (let left = SEARCH_STEP; left > 0; left -= 1) {
     if (known !== undefined && end <= known.toExclusive) end = Math.min(end, known.from);
     if (end <= from) return from;
-    end = state
-      .feature(Reservations)
-      .newestEnd(partition, { from, toExclusive: end }, group.number);
-    if (end <= from || jobs.uncancelledEnd(target, end - 1, end) === end) return end;
+    const run = state.feature(Reservations).foreignRunAt(partition, end - 1, group.number);
+    if (run === undefined && jobs.uncancelledEnd(target, end - 1, end) === end) return end;
+    end = run?.from ?? end - 1;
     chargeWork(state, WORK.ROW);
   }
   byGroup.set(group, searches.set(partition, { from: end, toExclusive }));
