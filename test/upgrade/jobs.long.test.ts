@@ -120,7 +120,12 @@ it('a released reader that may not write sees replayed and held jobs as waiting'
   const job = await queue().submit(1);
   await current.ack(await queue().pop(), 'dlq');
   expect(await job.retry()).toBe(true);
-  const held = [{ delay: '1h' }, { dependsOn: [job] }].map((it) => queue().submit(1, it));
+  const held = [{ delay: '1h' }, { dependsOn: [job] }].flatMap((it) =>
+    [queue(), queue().partition('empty'), current.queue('unused')].map((to) => to.submit(1, it)),
+  );
   for (const { id } of [job, ...(await Promise.all(held))])
     expect(await reader.job(id).status()).toMatchObject({ state: 'waiting' });
+  const { id } = await held[0];
+  const times = { from: new Date(0), to: new Date(2000), limit: 1 };
+  expect((await current.find.byTransactionId(`queen-job:${id}:g`, times)).messages).toEqual([]);
 });

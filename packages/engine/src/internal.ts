@@ -107,4 +107,5 @@ export {
   readJobsById,
   readJobTotals,
 } from './features/jobs/queries.ts';
+export { readMissedTime } from './features/jobs/kv-view.ts';
 export { readJobPage } from './features/jobs/list.ts';

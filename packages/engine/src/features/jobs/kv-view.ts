@@ -7,11 +7,14 @@ import type { JobState, JobValue } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
+import type { EngineView, Read } from '../../state/view.ts';
 import { KvState } from '../kv/state.ts';
+import { visibleJob } from './access.ts';
 import { adoptJob, jobOfValue, rowBytesOf, secretsOfValue } from './adopt.ts';
 import { withholdJob } from './cancelled.ts';
 import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
 import { isUnsettled } from './places.ts';
+import { JOB_READ_UNITS } from './queries.ts';
 import { JOB_FLAG, hasFlag, hasSealedData, isHeldJob, isOpenState } from './record.ts';
 import type { Job } from './record.ts';
 import { lacksKeyFor, openJobError, openSecret } from './secrets.ts';
@@ -28,9 +31,6 @@ import {
 
 /** The ends that such a client guesses from a missing message. The broker knows better. */
 const GUESSES: ReadonlySet<JobState> = new Set(['purged', 'expired', 'erased', 'removed']);
-
-/** Such a client searches a second before and after `submittedAt`. */
-const BEYOND_SEARCH_US = 3_000_000;
 
 /** The row of a job. Its value is left out if this node cannot decrypt it. */
 export function kvRowOfJob(state: State, job: Job, key: string, hasValue = true): KvRow {
@@ -49,15 +49,17 @@ export function kvRowOfJob(state: State, job: Job, key: string, hasValue = true)
   };
 }
 
-/**
- * The time at which such a client searches a job's message. For a held or replayed job it would guess an end from what it
- * finds, unless the partition starts well before that time.
- */
-function searchedUs(job: Job): number {
-  const isElsewhere = isHeldJob(job) || (isOpenState(job.state) && hasFlag(job, JOB_FLAG.REPLAYED));
-  return isElsewhere
-    ? Math.max(job.dueUs, job.updatedUs) + BEYOND_SEARCH_US
-    : job.enteredUs || job.submittedUs;
+/** The `submittedAt` of the row of an open job whose message is not in its partition at that time. */
+export function* readMissedTime(view: EngineView, id: string): Read<string | undefined> {
+  if (view.spend(JOB_READ_UNITS)) yield;
+  const job = view.state.feature(Jobs).find(view.scope.tenant, id) && visibleJob(view.scope, id);
+  if (job === undefined || !isOpenState(job.state)) return undefined;
+  const isElsewhere = isHeldJob(job) || hasFlag(job, JOB_FLAG.REPLAYED);
+  return isElsewhere ? submittedAtOf(view.state, job) : undefined;
+}
+
+function submittedAtOf(state: State, job: Job): string {
+  return state.calendar.formatUs(job.enteredUs || job.submittedUs);
 }
 
 function valueOf(state: State, job: Job): string | undefined {
@@ -65,7 +67,7 @@ function valueOf(state: State, job: Job): string | undefined {
   const { queue, partition, group, ttlSeconds, keepSeconds } = job;
   // A worker that has acked by hand stores its result over `removed`, but not over `completed`.
   const shown = lacksResult(job) && hasFlag(job, JOB_FLAG.KV_WORKER) ? 'removed' : job.state;
-  const submittedAt = state.calendar.formatUs(searchedUs(job));
+  const submittedAt = submittedAtOf(state, job);
   try {
     const error = openJobError(job, opener)?.error.slice(0, 1024).toWellFormed();
     let text = JSON.stringify({
