@@ -8,6 +8,7 @@ import { readTotals } from '../../inspect/totals/queries.ts';
 import { completed } from '../../state/view.ts';
 import { checkTotals, dump, EngineDriver } from '../../testing.ts';
 import { setMode, settle } from '../../testing/pop-mode.ts';
+import { Reservations } from './reservations.ts';
 
 const queue = 'q';
 
@@ -201,12 +202,13 @@ test('a conflating group gets its newest message behind any number of copies for
   const failBoth = () => {
     for (const group of ['a', 'b']) {
       consume(driver, group, 'dlq');
-      redrive(driver, driver.deadLetters().slice(0, 1));
+      redrive(driver);
     }
   };
   driver.push({ queue, data: 'old' });
   failBoth();
   driver.push({ queue, data: 'new' });
   for (let i = 0; i < 150; i += 1) failBoth();
+  expect(driver.engine.state.feature(Reservations).table.count).toBeGreaterThan(300);
   expect(drain(driver, 'newest', { conflation: true })).toEqual(['new']);
 });
