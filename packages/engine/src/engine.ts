@@ -37,7 +37,13 @@ import { planCommand } from './messaging/plan-command.ts';
 import { needsSweep, planSweep } from './messaging/pop-mode/sweep.ts';
 import { holdUs } from './messaging/pop/hold.ts';
 import { noteUnmarked } from './messaging/push/kept-offsets.ts';
-import { memoryOf, recall, refuseNewKey, rememberedForm } from './messaging/requests/repeats.ts';
+import {
+  memoryOf,
+  recall,
+  refuseNewKey,
+  refuseResend,
+  rememberedForm,
+} from './messaging/requests/repeats.ts';
 import { planCleanup, planRetention } from './messaging/retention/retention.ts';
 import { planLaneCleanup } from './messaging/topic-cleanup/cleaner.ts';
 import { planKeyCleanup } from './messaging/topic-cleanup/key-sweep.ts';
@@ -232,9 +238,12 @@ export class Engine {
     const repeated = recall(this.#state, command, request);
     if (repeated !== undefined) return repeated;
     const hasBegun = this.#begun.has(request);
-    const isNewKey = request.isClientKey && !hasBegun;
-    const refusal = isNewKey ? refuseNewKey(this.#context, command) : undefined;
-    if (refusal !== undefined) return refusal;
+    if (!hasBegun) {
+      const refusal = request.isClientKey
+        ? refuseNewKey(this.#context, command)
+        : refuseResend(this.#state, request);
+      if (refusal !== undefined) return refusal;
+    }
     const effectsBefore = head.effectCount;
     const outcome = planCommand(this.#context, command);
     if (head.effectCount === effectsBefore && !hasBegun) return outcome;

@@ -2,7 +2,8 @@
 // attempt may have had an effect.
 
 import { BrokerError } from '@queen-ts/protocol';
-import { clientLeft, queueFull } from '../broker/refusals.ts';
+import type { Command, Outcome } from '@queen-ts/protocol';
+import { clientLeft, inDoubtOf, queueFull } from '../broker/refusals.ts';
 import { PeerRequestError } from '../transport/transport.ts';
 
 /** A failed attempt. */
@@ -34,8 +35,19 @@ export function isStandbyRefusal(error: unknown): boolean {
   return error instanceof BrokerError && error.code === 'standby';
 }
 
+/** The leader cannot tell whether an earlier attempt was applied, and a later attempt would learn no more. */
+class OutcomeEvicted extends BrokerError {}
+
+/** Returns the outcome of a resend. Throws if it is unknown, because callers take a refusal to mean that nothing changed. */
+export function knownOutcome(outcome: Outcome, kind: Command['kind']): Outcome {
+  if (outcome.kind === 'refused' && outcome.code === 'outcome_unknown')
+    throw new OutcomeEvicted(inDoubtOf(kind).code, outcome.message);
+  return outcome;
+}
+
 /** Classifies an attempt by its error. */
 export function attemptFailure(error: unknown): AttemptFailure {
+  if (error instanceof OutcomeEvicted) return { error, isFinal: true, isInDoubt: true };
   if (error instanceof BrokerError) {
     const isInDoubt = TRANSIENT.get(error.code);
     return { error, isFinal: isInDoubt === undefined, isInDoubt: isInDoubt ?? false };

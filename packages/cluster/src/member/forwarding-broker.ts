@@ -67,7 +67,7 @@ import type {
   PopCall,
   SubmitCall,
 } from '../transport/calls/peer-calls.ts';
-import { attemptFailure, isLackOfRoom, isStandbyRefusal } from './attempt-failure.ts';
+import { attemptFailure, isLackOfRoom, isStandbyRefusal, knownOutcome } from './attempt-failure.ts';
 import { ForwardBudget } from './forward-budget.ts';
 import type { ForwardLimits } from './forward-budget.ts';
 import { forwardCallOf } from './forward-counters.ts';
@@ -118,9 +118,12 @@ interface Attempts<T> {
   readonly deadlineUs: number;
   readonly kind: Command['kind'] | 'read';
   readonly signal?: CancelSignal;
-  /** `isLate` says that an attempt has failed, or that the request has waited for a leader. */
-  here(isLate: boolean): Promise<T>;
-  there(leader: NodeId, isLate: boolean): Promise<T>;
+  /**
+   * `isLate` says that an attempt has failed, or that the request has waited for a leader.
+   * `isInDoubt` says that an attempt may have had an effect.
+   */
+  here(isLate: boolean, isInDoubt: boolean): Promise<T>;
+  there(leader: NodeId, isLate: boolean, isInDoubt: boolean): Promise<T>;
   /** Called between an attempt that may have had an effect and the next one. */
   again?(): Promise<void>;
 }
@@ -195,25 +198,34 @@ export class MemberBroker implements Broker {
     const { local } = this.#parts;
     const { deadlineUs } = options;
     const requestId = options.requestId ?? mintRequestId(this.#parts.rng);
+    const sinceUs = local.replica.committedUs ?? 0;
     return this.#attempt({
       deadlineUs,
       kind: command.kind,
-      here: () => local.submit(command, { deadlineUs, requestId }),
-      there: async (leader) => {
+      here: (_, isInDoubt) =>
+        isInDoubt
+          ? local
+              .submit(command, { deadlineUs, requestId: { ...requestId, sinceUs } })
+              .then((outcome) => knownOutcome(outcome, command.kind))
+          : local.submit(command, { deadlineUs, requestId }),
+      there: async (leader, _, isInDoubt) => {
         this.#checkVersion(command, leader);
-        const body = sealedIfSecret(local, { command, requestId });
+        const id =
+          isInDoubt && this.#takesResendTimes(leader) ? { ...requestId, sinceUs } : requestId;
+        const body = sealedIfSecret(local, { command, requestId: id });
+        const isEncoded = id === requestId && command.kind === 'push' && !command.sealings;
         const request = { kind: CALL.SUBMIT, body, sizeHint: sizeHintOf(command) };
         const response = await this.#ask(leader, request, {
-          encoded: command.kind === 'push' && !command.sealings ? options.encodedCall : undefined,
+          encoded: isEncoded ? options.encodedCall : undefined,
           priority: priorityOf(command.kind),
           deadlineUs,
           caller: callerOfAccess(command.access),
         });
         this.#noteAcknowledged(response.index);
         if (!MESSAGE_WRITES.has(command.kind)) await this.#catchUp(response.index, deadlineUs);
-        return (
-          'sealed' in body ? openValue(local, response.value as Sealed) : response.value
-        ) as Outcome;
+        const value =
+          'sealed' in body ? openValue(local, response.value as Sealed) : response.value;
+        return knownOutcome(value as Outcome, command.kind);
       },
     });
   }
@@ -307,7 +319,7 @@ export class MemberBroker implements Broker {
   }
 
   async #pop(command: PopCommand, options: PopOptions): Promise<Outcome> {
-    const { local, transport } = this.#parts;
+    const { local } = this.#parts;
     const { deadlineUs, wait, signal } = options;
     const attempts = new PopAttempts(
       command,
@@ -329,8 +341,7 @@ export class MemberBroker implements Broker {
           local.pop(attempts.begin(isLate), { deadlineUs, wait, signal, requestId }),
         there: async (leader, isLate) => {
           this.#checkVersion(command, leader);
-          const tellsArrival =
-            isLate && (transport.requestVersion(leader) ?? Infinity) >= SINCE_VERSION.popArrivals;
+          const tellsArrival = isLate && this.#takesResendTimes(leader);
           const call: PopCall = { command: attempts.begin(tellsArrival), wait, requestId };
           const request = { kind: CALL.POP, body: call };
           const response = await this.#ask(leader, request, {
@@ -353,6 +364,10 @@ export class MemberBroker implements Broker {
       for (const leaseId of attempts.doubt()) this.release(leaseId);
       throw error;
     }
+  }
+
+  #takesResendTimes(leader: NodeId): boolean {
+    return (this.#parts.transport.requestVersion(leader) ?? Infinity) >= SINCE_VERSION.resendTimes;
   }
 
   /** Returns a function that gives the subscription mode `new`, counted from this moment. */
@@ -447,9 +462,9 @@ export class MemberBroker implements Broker {
       const { leaderId } = local;
       let mayHaveActed = false;
       try {
-        if (local.isLeader) return await attempts.here(isLate);
-        if (leaderId !== 0) return await attempts.there(leaderId, isLate);
-        if (local.isMirror === true) return await attempts.here(isLate);
+        if (local.isLeader) return await attempts.here(isLate, isInDoubt);
+        if (leaderId !== 0) return await attempts.there(leaderId, isLate, isInDoubt);
+        if (local.isMirror === true) return await attempts.here(isLate, isInDoubt);
       } catch (error) {
         if (local.failure !== undefined && !isInDoubt) throw error;
         if (local.failure !== undefined) throw failed();

@@ -144,21 +144,22 @@ describe('a change of leader', () => {
   });
 
   /** Pushes through a follower. The leader stores it, its response is lost, and resends get `refusal`. */
-  async function pushInDoubt(refusal: () => Error) {
+  async function pushInDoubt(refusal: () => Error, position = 0) {
     const cluster = await TestMembers.start();
     const old = cluster.leader;
     const { followers } = cluster;
     const submits = followers.map(({ local }) =>
       vi.spyOn(local, 'submit').mockImplementation(() => Promise.reject(refusal())),
     );
-    const pushed = cluster.push(followers[0]!, 'a', 20_000_000).then(statusOf, codeOf);
+    const pushed = cluster.push(followers[position]!, 'a', 20_000_000).then(statusOf, codeOf);
     await cluster.time.pass(700);
     cluster.isolate(old);
     await cluster.time.pass(10_000_000);
     return {
       cluster,
       pushed,
-      via: followers[0]!,
+      followers,
+      via: followers[position]!,
       accept: () => submits.forEach((submit) => submit.mockRestore()),
     };
   }
@@ -168,6 +169,21 @@ describe('a change of leader', () => {
     accept();
     expect(await cluster.finish(pushed)).toBe(0);
   });
+
+  test.each([0, 1])(
+    'does not plan a resend whose outcome was evicted: follower %i',
+    async (position) => {
+      const { cluster, pushed, followers, accept } = await pushInDoubt(queueFull, position);
+      const large = new Uint8Array(8 * 1024 * 1024);
+      for (const { local } of followers) {
+        const { mintedRequests, nowUs } = local.replica.engine.state;
+        for (let id = 1; id <= 4; id += 1) mintedRequests.insert([0, 0, 0, id], large, nowUs);
+      }
+      accept();
+      expect(await cluster.finish(pushed, 2_000_000)).toBe('timeout');
+      expect(statusOf(await cluster.finish(cluster.push(followers[position]!, 'b')))).toBe(0);
+    },
+  );
 
   test.each([queueFull, storageFull])(
     'never says that nothing was changed by a push that is stored: %o',

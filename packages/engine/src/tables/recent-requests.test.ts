@@ -117,3 +117,30 @@ describe('RecentRequests', () => {
     expect(first.freeze()).toEqual(second.freeze());
   });
 });
+
+test.each([1, 2, 3])(
+  'an id within its window is found or reported as evicted, also after a restore: seed %i',
+  (seed) => {
+    const rng = new SeededRng(seed);
+    let requests = memory();
+    const times = [];
+    let evicted = 0;
+    for (let nowUs = 1; times.length < 400; nowUs += randomBelow(rng, WINDOW_US / 10)) {
+      const size = randomBelow(rng, randomBelow(rng, 4) === 0 ? 256 * 1024 : 100);
+      requests.forget(nowUs);
+      requests.insert(id(times.push(nowUs) - 1), new Uint8Array(size), nowUs);
+      if (randomBelow(rng, 20) === 0) {
+        const chunks = requests.freeze();
+        requests = memory();
+        for (const chunk of chunks) requests.restore(chunk);
+      }
+      for (const [number, atUs] of times.entries()) {
+        if (atUs < nowUs - WINDOW_US || requests.find(id(number)) !== undefined) continue;
+        evicted += 1;
+        expect(requests.mayHaveEvicted(atUs)).toBe(true);
+      }
+      expect(requests.mayHaveEvicted(nowUs + 1)).toBe(false);
+    }
+    expect(evicted).toBeGreaterThan(0);
+  },
+);

@@ -144,6 +144,14 @@ export class RecentRequests {
     return this.#outcomeAt(chunk, position & 0xffff);
   }
 
+  /**
+   * Whether a record from `sinceUs` on may have been dropped before the end of its window. No record takes half of
+   * `bytesMax`, so a table that drops one stays above that half. This needs no state that a checkpoint lacks.
+   */
+  mayHaveEvicted(sinceUs: number): boolean {
+    return this.#chunkBytes > this.#bytesMax / 2 && this.#chunks[0]!.lastUs >= sinceUs;
+  }
+
   /** Yields, chunk by chunk, the queues in which an entity is the subject of an outcome. The table may change meanwhile. */
   *queuesOf(entity: number): Generator<string[]> {
     for (const chunk of this.#chunksOf(entity))

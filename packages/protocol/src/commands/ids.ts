@@ -10,6 +10,8 @@ export interface RequestId {
   readonly words: Id128;
   /** True for a client's key: it is remembered for 10 minutes instead of one. */
   readonly isClientKey: boolean;
+  /** Set in a resend whose earlier attempt may have been applied: no entry before this time can have that attempt. */
+  readonly sinceUs?: number;
 }
 
 /** Partition numbers. They are floats only if one exceeds 32 bits, because older members expect words. */

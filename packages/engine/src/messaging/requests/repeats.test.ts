@@ -425,3 +425,19 @@ describe('a request whose last step has no effect', () => {
     expect(reclaim(driver, first).outcome.found).toBe(false);
   });
 });
+
+test('a full memory refuses only the resends whose outcome it may have evicted', () => {
+  const driver = newDriver();
+  driver.checksRows = false;
+  const { state } = driver.engine;
+  const command = push(driver, [{ queue: 'q' }]);
+  const early = { ...minted(driver), sinceUs: state.nowUs };
+  expect(plan(driver, command, early).offsets[0]).toBe(0);
+  const large = new Uint8Array(ENGINE_LIMITS_DEFAULT.outcomeBytesMax);
+  for (const engine of [driver.engine, driver.replica])
+    for (let id = 1; id <= 4; id += 1)
+      engine.state.mintedRequests.insert([0, 0, 0, id], large, state.nowUs);
+  expect(plan(driver, command, early)).toMatchObject({ kind: 'refused', code: 'outcome_unknown' });
+  const late = { ...minted(driver), sinceUs: state.nowUs + 1 };
+  expect(plan(driver, command, late).offsets[0]).toBe(1);
+});

@@ -68,6 +68,13 @@ export function recall(state: State, command: Command, request: RequestId): Outc
   return { kind: 'refused', code: 'bad_request', message };
 }
 
+/** Refuses a resend that {@link recall} does not know, if its outcome may have been evicted. */
+export function refuseResend(state: State, { sinceUs }: RequestId): Refused | undefined {
+  if (sinceUs === undefined || !state.mintedRequests.mayHaveEvicted(sinceUs)) return undefined;
+  const message = 'the outcome is unknown: the response was lost, and the leader no longer has it';
+  return { kind: 'refused', code: 'outcome_unknown', message };
+}
+
 /**
  * Refuses a new idempotency key beyond its caller's share. Evicting older keys instead would let
  * their repeats be applied twice.

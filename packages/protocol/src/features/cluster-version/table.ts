@@ -69,7 +69,7 @@ export const SINCE_VERSION = {
   directMessages: 6,
   linkKeys: 6,
   requiredLeases: 6,
-  popArrivals: 6,
+  resendTimes: 6,
   keptOffsets: 6,
   livePreset: 6,
   generations: 6,
