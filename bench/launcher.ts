@@ -3,29 +3,16 @@
 
 import { spawn } from 'node:child_process';
 import type { ChildProcess, StdioOptions } from 'node:child_process';
-import { existsSync, readFileSync } from 'node:fs';
-import { availableParallelism } from 'node:os';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
-/** The flags of `npm start` on any machine; `scripts/node-flags.mjs` explains them. */
+/** The flags of `npm start`; `scripts/node-flags.mjs` explains them. */
 export const BROKER_NODE_FLAGS = [
   '--max-semi-space-size=8',
   '--external-memory-accounted-in-global-limit',
   '--heap-growing-percent=50',
   '--no-allocation-site-pretenuring',
 ];
-
-const SMALL_POOL_FLAG = '--v8-pool-size=1';
-
-/** The flags that a build's own `npm start` uses on this machine. Releases up to 0.4.0 do not size V8's pool. */
-export function nodeFlagsOf(entry: string): readonly string[] {
-  const script = join(entry, '../../../../scripts/node-flags.mjs');
-  const hasSmallPool =
-    availableParallelism() <= 2 &&
-    existsSync(script) &&
-    readFileSync(script, 'utf8').includes(SMALL_POOL_FLAG);
-  return hasSmallPool ? [...BROKER_NODE_FLAGS, SMALL_POOL_FLAG] : BROKER_NODE_FLAGS;
-}
 
 /** Further flags, separated by spaces. `vitest.config.ts` sets them. */
 const TEST_NODE_FLAGS = process.env['QUEEN_TEST_NODE_FLAGS']?.match(/\S+/g) ?? [];
@@ -71,7 +58,7 @@ export function launchBroker(launch: Launch): ChildProcess {
   const { entry, args = [], environment, preload, cgroup, stdio } = launch;
   if (!existsSync(entry)) throw new Error(`${entry} is missing: run "npm run setup" to build it`);
   const preloads = preload === undefined ? [] : ['--import', preload];
-  const flags = [...nodeFlagsOf(entry), ...TEST_NODE_FLAGS];
+  const flags = [...BROKER_NODE_FLAGS, ...TEST_NODE_FLAGS];
   const command = [process.execPath, ...flags, ...preloads, entry, ...args];
   if (cgroup !== undefined)
     command.unshift('sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', cgroup);

@@ -1,7 +1,5 @@
 // How a process that runs the broker has Node start.
 
-import { availableParallelism } from 'node:os';
-
 /** The V8 flags of a broker. `deploy/docker/entrypoint.sh` and `docs/operating/running.md` have the same ones. */
 export const BROKER_NODE_FLAGS = [
   // Limits each half of the young generation to 8 MiB. Under load, V8 would grow it to 128 MiB and keep that memory.
@@ -15,6 +13,4 @@ export const BROKER_NODE_FLAGS = [
   // Keeps new objects in the young generation. Requests that wait for a commit often survive a collection, so V8 would
   // allocate later ones in the old generation, where dead requests keep their buffers alive (ADR 0021).
   '--no-allocation-site-pretenuring',
-  // V8 compiles and marks on four background threads. With so few cores, requests would wait for them (ADR 0083).
-  ...(availableParallelism() <= 2 ? ['--v8-pool-size=1'] : []),
 ];

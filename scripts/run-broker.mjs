@@ -31,14 +31,12 @@ export async function runBroker({ node, main }, { env, args = [], onReady, onOut
 }
 
 /**
- * Node refuses to start with a flag that its V8 does not know. The size of the pool is an option of Node itself.
+ * Node refuses to start with a flag that its V8 does not know.
  * @param {string} node
  */
 function flagsKnownTo(node) {
   const { stdout } = spawnSync(node, ['--v8-options'], { encoding: 'utf8' });
-  return BROKER_NODE_FLAGS.filter(
-    (flag) =>
-      flag.startsWith('--v8-pool-size') ||
-      stdout.includes(`--${flag.replace(/^--(no-)?|=.*/g, '')} `),
+  return BROKER_NODE_FLAGS.filter((flag) =>
+    stdout.includes(`--${flag.replace(/^--(no-)?|=.*/g, '')} `),
   );
 }

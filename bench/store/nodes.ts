@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { reservePort } from '@queen-ts/base/testing';
 import type { Environment } from '../broker-process.ts';
 import { requestOnce } from '../http/connection.ts';
-import { BROKER_ENVIRONMENT, entryOf, nodeFlagsOf } from '../launcher.ts';
+import { BROKER_ENVIRONMENT, BROKER_NODE_FLAGS, entryOf } from '../launcher.ts';
 import { membersOf, STOP_MS_MAX } from '../runner/stage.ts';
 import type { Server, Stage } from '../runner/stage.ts';
 import { inParallel, until } from '../runner/timing.ts';
@@ -74,7 +74,7 @@ async function startContainer(stage: Stage, setup: Setup): Promise<Omit<StoreNod
     ...Object.entries(environment).map(([name, value]) => `--env=${name}=${value}`),
     IMAGE,
     'node',
-    ...nodeFlagsOf(entryOf(stage.checkout)),
+    ...BROKER_NODE_FLAGS,
     entryOf('/queen'),
   ]);
   const inspect = (field: string): number =>

@@ -16,9 +16,7 @@ if [ -n "${SHARED_TOKEN_FILE:-}" ] && [ -z "${QUEEN_RAFT_TOKEN:-}${QUEEN_RAFT_TO
 fi
 
 # With `exec`, SIGTERM reaches the node. The flags are explained in scripts/node-flags.mjs.
-pool=
-[ "$(nproc)" -gt 2 ] || pool=--v8-pool-size=1
 case "${1:-}" in
-  '' | -*) exec node --max-semi-space-size=8 --external-memory-accounted-in-global-limit --heap-growing-percent=50 --no-allocation-site-pretenuring $pool /app/dist/main.js "$@" ;;
+  '' | -*) exec node --max-semi-space-size=8 --external-memory-accounted-in-global-limit --heap-growing-percent=50 --no-allocation-site-pretenuring /app/dist/main.js "$@" ;;
   *) exec "$@" ;;
 esac

@@ -280,10 +280,8 @@ describe('the entry point of the image', () => {
 
   it('starts a node with the flags of `npm start` unless it is given a command', async () => {
     writeFileSync(join(folder, 'node'), '#!/bin/sh\necho "$@"', { mode: 0o755 });
-    writeFileSync(join(folder, 'nproc'), '#!/bin/sh\necho "${CORES:-3}"', { mode: 0o755 });
     const node = [...BROKER_NODE_FLAGS, '/app/dist/main.js'].join(' ');
     expect(await run({})).toBe(node);
-    expect(await run({ CORES: '2' })).toBe(node.replace('/app', '--v8-pool-size=1 /app'));
     expect(await run({}, '--help')).toBe(`${node} --help`);
     expect(await run({}, 'echo', 'a  b')).toBe('a  b');
   });
