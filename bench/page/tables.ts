@@ -121,6 +121,7 @@ const TABLES: Record<string, Table> = {
       'Broker CPU per produced record (µs)': tools('broker CPU per produced record (µs)'),
       'Consumed per second': tools('consumed (msg/s)'),
       'Broker CPU per consumed record (µs)': tools('broker CPU per consumed record (µs)'),
+      'Until a 21st consumer reads (ms)': tools('time until a 21st consumer reads (ms)'),
     },
   ],
   backlog: [
