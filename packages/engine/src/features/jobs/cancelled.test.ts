@@ -37,6 +37,29 @@ test('adjacent cancelled jobs leave one row, which goes with their messages', ()
   expect([state.feature(StateBudget).usedBytes, state.jobCount]).toEqual([0, 0]);
 });
 
+test('every replay of a job is delivered until the job is cancelled, and none afterwards', () => {
+  const { driver, pop } = start();
+  const fail = (group: string) => {
+    const { messages } = driver.pop({ ...AT, group });
+    expect(messages).toHaveLength(1);
+    const [{ partitionNumber: partition, id, lease }] = messages;
+    driver.ack([{ partition, id, lease, status: 'dlq' }], group);
+  };
+  const replay = (group: string) => {
+    const id = driver.deadLetters().find((it) => it.group === group).deadLetterId;
+    driver.plan({ kind: 'replayDeadLetter', id, messageId: driver.mintId() });
+  };
+  driver.plan(jobsCommand([{ id: 'j', group: null }], driver.mintId()));
+  fail('a');
+  for (let i = 0; i < 100; i += 1) {
+    fail('b');
+    replay('b');
+  }
+  replay('a');
+  driver.plan({ kind: 'changeJob', id: 'j', action: 'cancel' });
+  expect(pop()).toEqual([]);
+});
+
 function start(limits = {}) {
   const driver = new EngineDriver(limits);
   const { engine } = driver;

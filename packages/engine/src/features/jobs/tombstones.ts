@@ -16,9 +16,6 @@ import { keepLink, setSide, storeJob } from './write.ts';
 /** How often a tombstone is checked for whether its messages are gone. */
 const RECHECK_US = 86_400_000_000;
 
-/** Most former places that one cancellation buries. Any further one is buried when its job leaves it. */
-const FORMER_PLACES_MAX = 64;
-
 /** Whose job a message was. */
 type Owner = Pick<Job, 'tenant' | 'group'>;
 
@@ -71,10 +68,16 @@ export function removeJob(context: PlanContext, job: Job): void {
 
 /** Call it before a replay replaces the places of a job, because a seek can still reach them. */
 export function leavePlaces(context: PlanContext, job: Job, places = job.places): void {
-  const room = isCancelledJob(job) ? 0 : FORMER_PLACES_MAX - formerKeys(context.state, job).length;
-  for (const place of places.slice(room)) bury(context, job, place);
-  for (const { queue, partition, offset } of places.slice(0, room))
-    keepLink(context, sideKey(job.tenant, SIDE.FORMER, job.serial, queue, partition, offset), job);
+  for (const place of places) {
+    const { queue, partition, offset } = place;
+    if (isCancelledJob(job)) bury(context, job, place);
+    else
+      keepLink(
+        context,
+        sideKey(job.tenant, SIDE.FORMER, job.serial, queue, partition, offset),
+        job,
+      );
+  }
 }
 
 /** Whether a message outside `byPlace` is that of a job which is cancelled, or still can be. */
@@ -114,7 +117,7 @@ function mayReturn(state: State, place: JobPlace): boolean {
 
 function formerKeys(state: State, { tenant, serial }: Job): Uint8Array[] {
   const prefix = sideKey(tenant, SIDE.FORMER, serial);
-  return firstKeys(state.feature(Jobs).side, prefix, FORMER_PLACES_MAX);
+  return firstKeys(state.feature(Jobs).side, prefix, Infinity);
 }
 
 function keyOf(tenant: string, { queue, partition }: JobPlace, last: number): Uint8Array {
