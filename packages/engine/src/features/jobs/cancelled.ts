@@ -21,7 +21,7 @@ import { groupsAt, placeAt } from './places.ts';
 import type { Job } from './record.ts';
 import { concernsGroup, isJobFor } from './record.ts';
 import { Jobs } from './state.ts';
-import { buryFormerPlaces, tombstoneAt, tombstoneFrom } from './tombstones.ts';
+import { addFormerTombstones, tombstoneAt, tombstoneFrom } from './tombstones.ts';
 
 /** Most cancelled jobs that one call looks at. */
 const LOOKED_AT_MAX = 256;
@@ -106,7 +106,7 @@ export function unblockGroup(context: PlanContext, at: GroupAt, offset: number):
 
 /** Call it when a job has become `cancelled`. */
 export function withholdJob(context: PlanContext, job: Job): void {
-  buryFormerPlaces(context, job);
+  addFormerTombstones(context, job);
   for (const place of job.places)
     for (const at of groupsAt(context.state, job, place)) unblockGroup(context, at, place.offset);
 }

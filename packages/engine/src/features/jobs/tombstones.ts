@@ -44,7 +44,7 @@ export function tombstoneAt(state: State, place: JobPlace): Tombstone | undefine
 }
 
 /** Gives a message a tombstone. */
-function bury(context: PlanContext, { tenant, group }: Owner, place: JobPlace): void {
+function addTombstone(context: PlanContext, { tenant, group }: Owner, place: JobPlace): void {
   const { state } = context;
   if (!mayReturn(state, place) || tombstoneAt(state, place) !== undefined) return;
   const [before, after] = [place.offset - 1, place.offset + 1].map((offset) => {
@@ -62,7 +62,7 @@ function bury(context: PlanContext, { tenant, group }: Owner, place: JobPlace): 
 
 /** Removes a record. A cancelled job stays cancelled. */
 export function removeJob(context: PlanContext, job: Job): void {
-  if (isCancelledJob(job)) for (const place of job.places) bury(context, job, place);
+  if (isCancelledJob(job)) for (const place of job.places) addTombstone(context, job, place);
   storeJob(context, job, undefined);
 }
 
@@ -70,7 +70,7 @@ export function removeJob(context: PlanContext, job: Job): void {
 export function leavePlaces(context: PlanContext, job: Job, places = job.places): void {
   for (const place of places) {
     const { queue, partition, offset } = place;
-    if (isCancelledJob(job)) bury(context, job, place);
+    if (isCancelledJob(job)) addTombstone(context, job, place);
     else
       keepLink(
         context,
@@ -91,13 +91,13 @@ export function noteStrayCopy(context: PlanContext, origin: JobPlace, copy: JobP
   const job = jobs.at(origin) ?? jobs.dormantAt(origin);
   const tombstone = tombstoneAt(context.state, origin);
   if (job !== undefined) leavePlaces(context, job, [copy]);
-  else if (tombstone !== undefined) bury(context, tombstone, copy);
+  else if (tombstone !== undefined) addTombstone(context, tombstone, copy);
 }
 
 /** Call it when a job has become `cancelled`. */
-export function buryFormerPlaces(context: PlanContext, job: Job): void {
+export function addFormerTombstones(context: PlanContext, job: Job): void {
   for (const key of formerKeys(context.state, job)) {
-    bury(context, job, placeIn(key));
+    addTombstone(context, job, placeIn(key));
     setSide(context, key);
   }
 }
