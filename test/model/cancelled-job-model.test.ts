@@ -1,5 +1,5 @@
 // A log of plain messages and jobs against a naive model, which never forgets a cancellation. It predicts each delivery
-// of an ordered, a pop-mode and a conflating group, while records expire and the groups seek back.
+// of an ordered, a pop-mode and a conflating group, while dead letters are replayed, records expire and the groups seek back.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { dump, EngineDriver, jobsCommand, restoredFrom, setMode } from '@queen-ts/engine/testing';
@@ -8,11 +8,22 @@ import { Dice } from '../simulation/world/dice.ts';
 import { testSeed } from '../support/seeds.ts';
 
 const GROUPS = ['ordered', 'pop', 'conflating'];
-const STEPS = { append: 8, cancel: 4, pop: 8, seek: 3, expire: 2, repeat: 1, flood: 0.1 };
+const STEPS = {
+  append: 8,
+  cancel: 4,
+  pop: 8,
+  seek: 3,
+  expire: 2,
+  repeat: 1,
+  flood: 0.1,
+  replay: 2,
+  step: 2,
+  forget: 1,
+};
 
 class Run {
   readonly #dice: Dice;
-  readonly #driver = new EngineDriver({ partitionsScannedMax: 100 });
+  readonly #driver = new EngineDriver({ partitionsScannedMax: 100, stepRowsMax: 3 });
   readonly #log = [];
   readonly #next = Object.fromEntries(GROUPS.map((it) => [it, 0]));
 
@@ -50,6 +61,39 @@ class Run {
         this.cancel(this.#log.at(-1));
       }
     });
+  }
+
+  /** Another group fails the newest message again and again. Each copy is cancelled with its job. */
+  replay(): void {
+    const driver = this.#driver;
+    const at = { queue: 'q', group: 'failing' };
+    for (let hasMore = true; hasMore;) {
+      const { messages, isCut } = driver.pop({ ...at, batch: 1000, autoAck: true });
+      hasMore = isCut || messages.length > 0;
+    }
+    this.append();
+    for (let left = this.#dice.pick([1, 2, 5, 10, 70]); left > 0; left -= 1) {
+      const [message] = driver.pop(at).messages;
+      driver.ack([{ ...message, partition: message.partitionNumber, status: 'dlq' }], at.group);
+      if (left === 1 && this.#dice.chance(0.3)) this.cancel(this.#log.at(-1));
+      const [{ deadLetterId: id }] = driver.deadLetters();
+      driver.plan({ kind: 'replayDeadLetter', id, messageId: driver.mintId() });
+      this.#log.push(this.#log.at(-1));
+    }
+    if (this.#dice.chance(0.5)) this.cancel(this.#log.at(-1));
+  }
+
+  /** Does a part of the work that is due. */
+  step(): void {
+    this.#driver.cycle(() => this.#driver.engine.planDue());
+  }
+
+  /** Deletes the record of a cancelled job, as a client of release 0.4.0 can. */
+  forget(): void {
+    const key = this.#log.findLast((it) => it.isCancelled)?.id;
+    if (key === undefined) return;
+    const ops = [{ op: 'delete', ns: 'queen-jobs', key, expect: undefined, required: false }];
+    expect(this.#driver.plan({ kind: 'kv', ops }).kind).toBe('kv');
   }
 
   /** An id is found or refused, with or without its record. */

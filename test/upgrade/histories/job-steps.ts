@@ -46,4 +46,16 @@ export function fillJobs(driver: EngineDriver): void {
   driver.ack(
     driver.pop({ queue: 'bare' }).messages.map((it) => ({ ...it, partition: it.partitionNumber })),
   );
+  cancelAfterReplay(driver);
+}
+
+/** Leaves a cancellation whose former place has no tombstone yet. */
+function cancelAfterReplay(driver: EngineDriver): void {
+  const at = { queue: 'replays', group: 'render' };
+  plan(driver, jobsCommand([{ ...at, id: 'again' }], driver.mintId()));
+  const [message] = driver.pop(at).messages;
+  driver.ack([{ ...message, partition: message.partitionNumber, status: 'dlq' }], at.group);
+  const id = driver.deadLetters().at(-1).deadLetterId;
+  plan(driver, { kind: 'replayDeadLetter', id, messageId: driver.mintId() });
+  plan(driver, { kind: 'changeJob', id: 'again', action: 'cancel' });
 }

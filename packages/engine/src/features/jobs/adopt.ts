@@ -30,7 +30,7 @@ import type { Job } from './record.ts';
 import { plainError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS } from './sweep.ts';
-import { tombstoneAt } from './tombstones.ts';
+import { cancelledOwnerAt } from './tombstones.ts';
 import { changedJob, storeJob } from './write.ts';
 
 /** An empty partition is removed too, but no sooner than this after its last use. */
@@ -146,7 +146,7 @@ export function adoptJob(context: PlanContext, described: Job, expiresUs = Infin
   if (job.state !== 'completed') {
     job.places = searched
       .flatMap(({ row, offset }) => (offset < 0 ? [] : placeAt(state, row, offset)))
-      .filter((it) => !tombstoneAt(state, it));
+      .filter((it) => !cancelledOwnerAt(state, it));
   }
   if (job.attempts > 0 || (job.progress ?? job.error) !== undefined)
     for (const it of searched) linkIfDelivered(context, job, it);

@@ -24,6 +24,16 @@ describe.each([
   });
 });
 
+test('the repair of a conflating group takes the message that a pop would deliver', () => {
+  const { driver, cancel, pop } = start();
+  driver.configure('q');
+  pop({ conflation: true });
+  for (const data of ['old', 'new']) driver.push({ queue: 'q', id: data, data });
+  cancel(2, () => 'g');
+  driver.plan({ kind: 'repair', ...AT, partition: 'Default', action: 'dlq', error: '' });
+  expect(driver.deadLetters()).toMatchObject([{ data: 'new' }]);
+});
+
 test('adjacent cancelled jobs leave one row, which goes with their messages', () => {
   const { driver, cancel, pass, pop } = start();
   const { state } = driver.replica;
@@ -38,7 +48,7 @@ test('adjacent cancelled jobs leave one row, which goes with their messages', ()
 });
 
 test('every replay of a job is delivered until the job is cancelled, and none afterwards', () => {
-  const { driver, pop } = start();
+  const { driver, pass, pop } = start({ stepRowsMax: 10 });
   const fail = (group: string) => {
     const { messages } = driver.pop({ ...AT, group });
     expect(messages).toHaveLength(1);
@@ -56,8 +66,19 @@ test('every replay of a job is delivered until the job is cancelled, and none af
     replay('b');
   }
   replay('a');
+  const { side } = driver.replica.state.feature(Jobs);
+  const counts = [side.count];
   driver.plan({ kind: 'changeJob', id: 'j', action: 'cancel' });
+  counts.push(side.count);
   expect(pop()).toEqual([]);
+  driver.cycle(() => driver.engine.planDue());
+  counts.push(side.count);
+  expect(dump(restoredFrom(driver))).toEqual(dump(driver.replica));
+  expect(pop({ group: 'halfway' })).toEqual([]);
+  pass(1);
+  expect(pop({ group: 'afterwards' })).toEqual([]);
+  // An entry replaces at most ten rows of former places.
+  expect([...counts, side.count]).toEqual([101, 102, 93, 1]);
 });
 
 function start(limits = {}) {

@@ -21,18 +21,18 @@ import { groupsAt, placeAt } from './places.ts';
 import type { Job } from './record.ts';
 import { concernsGroup, isJobFor } from './record.ts';
 import { Jobs } from './state.ts';
-import { addFormerTombstones, tombstoneAt, tombstoneFrom } from './tombstones.ts';
+import { cancelFormerPlaces, cancelledOwnerAt, tombstoneFrom } from './tombstones.ts';
 
 /** Most cancelled jobs that one call looks at. */
 const LOOKED_AT_MAX = 256;
 
 function isCancelledAt(state: State, { group, row }: GroupAt, offset: number): boolean {
   const jobs = state.feature(Jobs);
-  if (jobs.cancelled.count + jobs.tombstones.size === 0) return false;
+  if (!jobs.hasCancelled) return false;
   const place = placeAt(state, row, offset);
   if (jobs.cancelled.get(jobPlaceKey(place))) return concernsGroup(jobs.at(place)!, group);
-  const tombstone = tombstoneAt(state, place);
-  return tombstone !== undefined && isJobFor(tombstone, group.name);
+  const owner = cancelledOwnerAt(state, place);
+  return owner !== undefined && isJobFor(owner, group.name);
 }
 
 /** See `JobEvents.uncancelledEnd`. */
@@ -42,14 +42,18 @@ export function uncancelledEnd(
   from: number,
   toExclusive: number,
 ): number {
-  const { cancelled, tombstones } = state.feature(Jobs);
-  if (cancelled.count + tombstones.size === 0) return toExclusive;
+  const jobs = state.feature(Jobs);
+  if (!jobs.hasCancelled) return toExclusive;
   let offset = from;
   for (let left = LOOKED_AT_MAX; left > 0; left -= 1) {
     const start = placeAt(state, at.row, offset);
-    const row = cancelled.ceiling(jobPlaceKey(start));
+    const row = jobs.cancelled.ceiling(jobPlaceKey(start));
     const place = row && jobPlaceOf(row.key);
-    const recorded = place?.partition === start.partition ? place.offset : Infinity;
+    const former = jobs.cancellations > 0 ? jobs.dormantFrom(start) : undefined;
+    const recorded = Math.min(
+      place?.partition === start.partition ? place.offset : Infinity,
+      former?.offset ?? Infinity,
+    );
     const tombstone = tombstoneFrom(state, start);
     const next = Math.min(recorded, Math.max(offset, tombstone?.first ?? Infinity));
     if (next >= toExclusive) return toExclusive;
@@ -106,7 +110,7 @@ export function unblockGroup(context: PlanContext, at: GroupAt, offset: number):
 
 /** Call it when a job has become `cancelled`. */
 export function withholdJob(context: PlanContext, job: Job): void {
-  addFormerTombstones(context, job);
+  cancelFormerPlaces(context, job);
   for (const place of job.places)
     for (const at of groupsAt(context.state, job, place)) unblockGroup(context, at, place.offset);
 }

@@ -32,6 +32,8 @@ export const SIDE = {
   SWEEP: 's',
   /** A job, and a place that it had before a replay. */
   FORMER: 'f',
+  /** A cancelled job whose former places have yet to get their tombstones. */
+  CANCELLATION: 'x',
   /** Adjacent messages of cancelled jobs, which no record lists. */
   TOMBSTONE: 't',
 } as const;

@@ -87,6 +87,8 @@ export class Jobs {
   readonly counts = JOB_STATES.map(() => 0);
   /** How many jobs have a sealed message or sealed data. */
   sealedCount = 0;
+  /** The number of `CANCELLATION` rows. */
+  cancellations = 0;
   lastSerial = 0;
   /** Told of each job that ends or is removed, while clients wait. It must not change the state. */
   onEnded: ((serial: number) => void) | undefined = undefined;
@@ -147,10 +149,22 @@ export class Jobs {
   }
 
   /** The job of a message whose deliveries do not change the record. */
-  dormantAt({ partition, offset }: JobPlace): Job | undefined {
+  dormantAt(place: JobPlace): Job | undefined {
+    const found = this.dormantFrom(place);
+    return found?.offset === place.offset ? this.get(found.serial) : undefined;
+  }
+
+  /** The first such message of a partition at a place or after it. Its record may be gone. */
+  dormantFrom({ partition, offset }: JobPlace): { offset: number; serial: number } | undefined {
     if (this.#dormant.count === 0) return undefined;
-    const [key] = firstKeys(this.#dormant, numbersKey(partition, offset), 1);
-    return key && this.get(lastNumber(key));
+    const key = this.#dormant.ceiling(numbersKey(partition, offset))?.key;
+    if (key === undefined || lastNumber(key, 3) !== partition) return undefined;
+    return { offset: lastNumber(key, 2), serial: lastNumber(key) };
+  }
+
+  /** Whether any message must be kept from a group. */
+  get hasCancelled(): boolean {
+    return this.cancelled.count + this.tombstones.size + this.cancellations > 0;
   }
 
   /** Whether an open job of its queue has the key of this one. */
@@ -168,7 +182,7 @@ export class Jobs {
     return isMerged ? job : { ...job, flags: job.flags | JOB_FLAG.TENANT_LISTED };
   }
 
-  /** The key of a job's first waiter or reader. */
+  /** The key of a job's first waiter, reader or former place. */
   firstEdge(tenant: string, kind: string, serial: number): Uint8Array | undefined {
     return this.side.count === 0
       ? undefined
@@ -219,6 +233,7 @@ export class Jobs {
     if (kind === SIDE.SWEEP) addTo(this.sweeps, lastNumber(key, 1), rows);
     if (kind === SIDE.MESSAGE && rows < 0) this.#state.releases += 1;
     if (kind === SIDE.FORMER) this.#placeDormant(placeIn(key), [1, lastNumber(key, 3)], rows);
+    if (kind === SIDE.CANCELLATION) this.cancellations += rows;
     if (kind !== SIDE.TOMBSTONE) return;
     addTo(this.tombstones, lastNumber(key, 2), rows);
     this.#countPlaces(lastNumber(key, 2), rows);

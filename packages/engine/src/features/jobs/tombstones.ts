@@ -3,7 +3,6 @@
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { PlanContext } from '../../state/plan-context.ts';
-import { firstKeys } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import type { Row } from '../../tables/page.ts';
 import { SIDE, WIDE, lastNumber, numbersKey, placeIn, sideKey } from './keys.ts';
@@ -38,9 +37,19 @@ export function tombstoneFrom(state: State, place: JobPlace): Tombstone | undefi
   return { tenant, group, first: lastNumber(row.value), last: lastNumber(row.key) };
 }
 
-export function tombstoneAt(state: State, place: JobPlace): Tombstone | undefined {
+function tombstoneAt(state: State, place: JobPlace): Tombstone | undefined {
   const found = tombstoneFrom(state, place);
   return found !== undefined && found.first <= place.offset ? found : undefined;
+}
+
+/** The owner of a message that has a tombstone, or is about to get one. */
+export function cancelledOwnerAt(state: State, place: JobPlace): Owner | undefined {
+  const jobs = state.feature(Jobs);
+  const tombstone = tombstoneAt(state, place);
+  if (tombstone !== undefined || jobs.cancellations === 0) return tombstone;
+  const [former, queue] = [jobs.dormantFrom(place), state.queues.get(place.queue)];
+  if (former?.offset !== place.offset || queue === undefined) return undefined;
+  return cancellationOf(state, queue.tenant, former.serial);
 }
 
 /** Gives a message a tombstone. */
@@ -82,24 +91,42 @@ export function leavePlaces(context: PlanContext, job: Job, places = job.places)
 
 /** Whether a message outside `byPlace` is that of a job which is cancelled, or still can be. */
 export function mayBeCancelled(state: State, place: JobPlace): boolean {
-  return (state.feature(Jobs).dormantAt(place) ?? tombstoneAt(state, place)) !== undefined;
+  return (state.feature(Jobs).dormantAt(place) ?? cancelledOwnerAt(state, place)) !== undefined;
 }
 
 /** Call it for a copy that no record lists, such as the replay of another group's dead letter. */
 export function noteStrayCopy(context: PlanContext, origin: JobPlace, copy: JobPlace): void {
   const jobs = context.state.feature(Jobs);
   const job = jobs.at(origin) ?? jobs.dormantAt(origin);
-  const tombstone = tombstoneAt(context.state, origin);
+  const owner = cancelledOwnerAt(context.state, origin);
   if (job !== undefined) leavePlaces(context, job, [copy]);
-  else if (tombstone !== undefined) addTombstone(context, tombstone, copy);
+  else if (owner !== undefined) addTombstone(context, owner, copy);
 }
 
-/** Call it when a job has become `cancelled`. */
-export function addFormerTombstones(context: PlanContext, job: Job): void {
-  for (const key of formerKeys(context.state, job)) {
-    addTombstone(context, job, placeIn(key));
-    setSide(context, key);
-  }
+/** Call it when a job has become `cancelled`. It may have any number of former places, so one row stands for all. */
+export function cancelFormerPlaces(context: PlanContext, { tenant, serial, group }: Job): void {
+  const { state } = context;
+  if (state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, serial) === undefined) return;
+  const key = sideKey(tenant, SIDE.CANCELLATION, serial);
+  setSide(context, key, encodeUtf8(group ?? ''), state.nowUs);
+}
+
+/** Gives one former place of a cancelled job its tombstone, or removes the cancellation after the last. */
+export function stepCancellation(context: PlanContext, tenant: string, key: Uint8Array): void {
+  const former = context.state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, lastNumber(key));
+  if (former === undefined) setSide(context, key);
+  else reviewFormerPlace(context, tenant, former);
+}
+
+/** Replaces the row of a former place by a tombstone, or keeps it while a cancellation may need it. */
+export function reviewFormerPlace(context: PlanContext, tenant: string, key: Uint8Array): void {
+  const { state } = context;
+  const [place, serial] = [placeIn(key), lastNumber(key, 3)];
+  const owner = cancellationOf(state, tenant, serial);
+  if (owner !== undefined) addTombstone(context, owner, place);
+  const job = !owner && mayReturn(state, place) && state.feature(Jobs).get(serial);
+  if (job) keepLink(context, key, job);
+  else setSide(context, key);
 }
 
 /** Removes a tombstone that is due, unless it is still needed. */
@@ -115,9 +142,9 @@ function mayReturn(state: State, place: JobPlace): boolean {
   return row !== 0 && (retainedRow(state, place) !== 0 || state.deadLetters.newestOf(row) !== 0);
 }
 
-function formerKeys(state: State, { tenant, serial }: Job): Uint8Array[] {
-  const prefix = sideKey(tenant, SIDE.FORMER, serial);
-  return firstKeys(state.feature(Jobs).side, prefix, Infinity);
+function cancellationOf(state: State, tenant: string, serial: number): Owner | undefined {
+  const row = state.feature(Jobs).side.get(sideKey(tenant, SIDE.CANCELLATION, serial));
+  return row && { tenant, group: decodeUtf8(row.value, 0, row.value.length) || undefined };
 }
 
 function keyOf(tenant: string, { queue, partition }: JobPlace, last: number): Uint8Array {
