@@ -50,7 +50,8 @@ export function addRepair(parent: Command, context: CliContext): void {
       const isHeld = why.inFlight > 0;
       if (action !== 'retry' || isHeld) {
         const held = isHeld ? ' A worker that holds it will lose it.' : '';
-        const question = `${VERBS[action][0]} offset ${offset} of "${partition}" for group "${group}"?`;
+        const head = offset === undefined ? 'the head' : `offset ${offset}`;
+        const question = `${VERBS[action][0]} ${head} of "${partition}" for group "${group}"?`;
         await confirm(context, options, question + held);
       }
       const asked = { action, offset, reason: options.reason };

@@ -5,12 +5,19 @@ import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { Reservations } from '../../messaging/dead-letters/reservations.ts';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
+import { SEARCH_STEP } from '../../messaging/pop/newest-uncancelled.ts';
+import { uncancelledEnd } from '../jobs/cancelled.ts';
 
 /**
  * The offset of the oldest retained message that the group has not settled, or undefined. For a conflating group it
- * is the one that was delivered last under a lease, or else the newest that is not reserved for another group.
+ * is the one that was delivered last under a lease, or else the newest that the group may get.
+ * It is `unknown` behind more cancelled jobs and messages of other groups than one call looks at.
  */
-export function headOffsetOf(state: State, group: GroupState, row: number): number | undefined {
+export function headOffsetOf(
+  state: State,
+  group: GroupState,
+  row: number,
+): number | 'unknown' | undefined {
   const { cursors, partitions, handouts } = state;
   const cursorRow = cursors.find(row, group.number);
   const next = cursorRow === 0 ? seedOfGroup(state, group, row) : cursors.next.get(cursorRow);
@@ -21,14 +28,16 @@ export function headOffsetOf(state: State, group: GroupState, row: number): numb
   const { from } = reservations.openRange(partition, unsettled, group.number);
   const tail = partitions.tail.get(row);
   if (from >= tail) return undefined;
-  const end = reservations.newestEnd(
-    partition,
-    { from, toExclusive: group.conflation ? tail : from + 1 },
-    group.number,
-  );
-  // The search for the group's first message has reached its limit among those of other groups.
-  if (end === from) return undefined;
-  if (!group.conflation) return from;
+  if (!group.conflation)
+    return reservations.foreignRunAt(partition, from, group.number) ? 'unknown' : from;
   const leasedTo = cursorRow === 0 ? 0 : cursors.deliveries.leaseToExclusive.get(cursorRow);
-  return (leasedTo > from ? leasedTo : end) - 1;
+  if (leasedTo > from) return leasedTo - 1;
+  for (let end = tail, left = SEARCH_STEP; end > from; left -= 1) {
+    if (left < 0) return 'unknown';
+    const run = reservations.foreignRunAt(partition, end - 1, group.number);
+    if (run === undefined && uncancelledEnd(state, { group, row }, end - 1, end) === end)
+      return end - 1;
+    end = run?.from ?? end - 1;
+  }
+  return undefined;
 }

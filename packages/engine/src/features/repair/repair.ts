@@ -33,6 +33,13 @@ type Repaired = Pick<Outcome, 'isRevoked' | 'deadLetter'>;
 
 const NOTHING: Repaired = { isRevoked: false, deadLetter: undefined };
 
+const HEAD_UNKNOWN: Refused = {
+  kind: 'refused',
+  code: 'bad_request',
+  message:
+    'too many cancelled jobs or replays for other groups hide the head: let the group pop it, then repair it during that lease',
+};
+
 /** Plans a repair. One that is not `done` changes nothing. */
 export function planRepair(context: PlanContext, command: Command): Outcome | Refused {
   if (command.action === 'dlq' && context.spent.deadLetter) return noNumberLeft('deadLetter');
@@ -46,6 +53,7 @@ export function planRepair(context: PlanContext, command: Command): Outcome | Re
   if (row === 0) return failed('noPartition');
   const offset = headOffsetOf(state, group, row);
   if (offset === undefined) return failed('nothingPending');
+  if (offset === 'unknown') return HEAD_UNKNOWN;
   if ((command.offset ?? offset) !== offset) return { ...failed('headMoved'), offset };
   const target = { queue, group, row, seed: undefined };
   const repair = group.isPopMode ? repairShared : repairOrdered;

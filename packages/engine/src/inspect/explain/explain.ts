@@ -108,10 +108,11 @@ export function* readExplanation(
       .feature(DeliveryNotes)
       .skipped(queue.tenant, { group: group.number, partition: number }, LISTED_OFFSETS_MAX);
   const isTried = cursorRow !== 0 && described.pending > 0;
+  const head = group && headOffsetOf(view.state, group, row);
   return {
     ...described,
     isKnownGroup: group !== undefined,
-    headOffset: group && headOffsetOf(view.state, group, row),
+    headOffset: head === 'unknown' ? undefined : head,
     pause: pauseAt(view.state, { queue, group, row }, view.nowUs),
     lease: cursorRow === 0 ? undefined : leaseOf(view, cursorRow),
     holder: isTried ? holderOf(view, reader, cursorRow) : undefined,

@@ -205,10 +205,21 @@ test('a conflating group gets its newest message behind any number of copies for
       redrive(driver);
     }
   };
+  const repair = (group) =>
+    driver.plan({ kind: 'repair', queue, group, partition: 'Default', action: 'dlq', error: '' });
+  driver.configure(queue);
+  driver.pop({ queue, group: 'repaired', conflation: true });
   driver.push({ queue, data: 'old' });
   failBoth();
   driver.push({ queue, data: 'new' });
   for (let i = 0; i < 150; i += 1) failBoth();
   expect(driver.engine.state.feature(Reservations).table.count).toBeGreaterThan(300);
   expect(drain(driver, 'newest', { conflation: true })).toEqual(['new']);
+  expect(repair('repaired')).toMatchObject({
+    kind: 'refused',
+    message: expect.stringContaining('pop it'),
+  });
+  driver.pop({ queue, group: 'repaired' });
+  repair('repaired');
+  expect(driver.deadLetters()).toMatchObject([{ group: 'repaired', data: 'new' }]);
 });

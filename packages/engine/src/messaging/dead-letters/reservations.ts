@@ -99,21 +99,6 @@ export class Reservations {
     const [run] = this.runsFrom(partition, offset);
     return run !== undefined && run.from <= offset && run.group !== group ? run : undefined;
   }
-
-  /**
-   * The end of the newest message in a range that a group may receive, or `from` if there is none. Behind more than
-   * {@link RUNS_READ_MAX} runs of other groups, it gives the end of the group's oldest messages instead.
-   */
-  newestEnd(partition: number, { from, toExclusive }: OffsetRange, group: number): number {
-    if (this.table.count === 0) return toExclusive;
-    for (let end = toExclusive, left = RUNS_READ_MAX; end > from && left > 0; left -= 1) {
-      const run = this.foreignRunAt(partition, end - 1, group);
-      if (run === undefined) return end;
-      end = run.from;
-    }
-    const open = this.openRange(partition, from, group);
-    return open.from > from ? from : Math.min(toExclusive, open.toExclusive);
-  }
 }
 
 function keyOf(partition: number, toExclusive: number): Uint8Array {
