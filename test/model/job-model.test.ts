@@ -58,6 +58,7 @@ class Run {
           replay: 2,
           crash: 1,
           remove: 1,
+          rewind: 0.5,
         }),
       );
       if (!this.#isPushPaused || !['submit', 'replay'].includes(step)) this[step]();
@@ -221,6 +222,23 @@ class Run {
       job.state = isPurge ? 'purged' : 'removed';
     this.#held = [];
     this.#driver.wait(120);
+  }
+
+  /** Seeks to the start and completes every message. Failed and skipped jobs run again. */
+  rewind(): void {
+    // Who keeps a key would depend on the order of the messages.
+    if (this.#isTaken('k') || this.#held.length > 0) return;
+    this.#plan({ kind: 'seek', ...AT, target: { kind: 'instant', atUs: 1 } });
+    const seen = new Set();
+    for (let count = 1; count > 0;) {
+      const { messages } = this.#driver.pop({ ...AT, batch: 1, autoAck: true });
+      for (const { data } of messages) seen.add(data);
+      count = messages.length;
+    }
+    expect(this.#where((it) => seen.has(it.id) && it.state === 'cancelled')).toEqual([]);
+    const runs = (it) => isUnacked(it) || it.state === 'failed' || it.state === 'removed';
+    for (const job of this.#where((it) => seen.has(it.id) && runs(it)))
+      Object.assign(job, { state: 'completed', attempts: job.attempts + 1, isAutoAcked: true });
   }
 
   #catchUp(): void {

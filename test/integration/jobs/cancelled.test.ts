@@ -63,3 +63,55 @@ test.each(['before', 'after'])('a copy from %s a retry is cancelled with its job
   expect((await post('/jobs/a/cancel')).cancelled).toBe(true);
   expect(await pop('batch=9', 'r')).toMatchObject([{ data: 'b' }]);
 });
+
+test("the replay of a filtered group's copy does not run a cancelled job", async () => {
+  const { submit, pop, ack, get, post } = await start();
+  const audit = 'consumerGroup=audit&where=data != "z"';
+  await pop(audit);
+  await submit('a');
+  await post('/jobs/a/cancel');
+  await ack((await pop(audit))[0], { status: 'dlq' });
+  await post(`/dlq/${(await get('/dlq')).messages[0].id}/replay`, { partition: 'p' });
+  expect(await pop()).toEqual([]);
+});
+
+describe.each(['ordered', 'pop'])('in %s mode, the last lease of a cancelled job', (mode) => {
+  test.each([true, false])('leaves nothing, with pauseOnFailure %s', async (pauseOnFailure) => {
+    const options = { maxExpiries: 1, leaseTime: 1, pauseOnFailure };
+    const { submit, pop, get, post, send, clock } = await start(options, mode);
+    if (mode === 'pop') await send('PUT', `${GROUP}/mode`, { mode, options: { maxDeliveries: 1 } });
+    await submit('a', 'b');
+    await pop('batch=1');
+    await post('/jobs/a/cancel');
+    await clock.advance(5000);
+    expect([await pop(), (await get('/dlq')).messages]).toMatchObject([[{ data: 'b' }], []]);
+  });
+});
+
+describe.each([
+  ['backoff', { backoffMs: [3_600_000] }],
+  ['pause', { pauseOnFailure: true, retryLimit: 0 }],
+])('a cancellation ends the %s that its job has caused', (_, options) => {
+  test.each(['conflation=true', 'batch=9'])('behind the head, with %s', async (query) => {
+    const { submit, pop, ack, post } = await start(options);
+    await submit('a', 'b');
+    await ack((await pop(query)).at(-1), { status: 'failed' });
+    await submit('c');
+    await post('/jobs/c/cancel');
+    expect(await pop(query)).toEqual([]);
+    await post('/jobs/b/cancel');
+    expect(await pop(query)).toMatchObject([{ data: 'a' }]);
+  });
+
+  test('at the place that it had before a retry', async () => {
+    const { submit, pop, ack, post, clock } = await start(options);
+    await submit('a', 'b');
+    await ack((await pop('batch=1'))[0], { status: 'dlq' });
+    await post('/jobs/a/retry');
+    await post(`${GROUP}/seek`, START);
+    await ack((await pop('batch=1'))[0], { status: 'failed' });
+    await post('/jobs/a/cancel');
+    await clock.advance(1000);
+    expect(await pop()).toMatchObject([{ data: 'b' }]);
+  });
+});

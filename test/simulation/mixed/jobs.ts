@@ -11,7 +11,7 @@ import {
 } from '@queen-ts/engine/testing';
 import type { Job } from '@queen-ts/engine/testing';
 import { EFFECT } from '@queen-ts/protocol';
-import type { CursorPutEffect, Effect } from '@queen-ts/protocol';
+import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
 import { jobIdIn } from '@queen-ts/protocol/internal';
 import { GROUP, submit } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
@@ -99,6 +99,7 @@ export class MixedJobs {
       this.#leased(effect);
       this.#moved(effect);
     }
+    if (effect.kind === 'partitionPauseSet') this.#paused(effect);
     if (effect.kind === 'jobSideSet' && splitSideKey(effect.key)[1] === SIDE.SWEEP)
       this.#sweeps[effect.value === undefined ? 'delete' : 'add'](effect.key.join());
     if (effect.kind !== 'jobSet') return;
@@ -186,6 +187,16 @@ export class MixedJobs {
           `${name} gets offset ${offset} of partition ${partition}`,
         );
     }
+  }
+
+  #paused({ partition, group, pause }: EffectOf<'partitionPauseSet'>): void {
+    const { host } = this.#scene;
+    const offset = Number(/^the message at offset (\d+)/.exec(pause?.reason ?? '')?.[1]);
+    if (
+      this.#places.has(`${partition} ${offset}`) &&
+      this.isCancelled(partition, offset, host.ledger.groupName(group))
+    )
+      host.violate('a cancelled job pauses nothing', `offset ${offset} of partition ${partition}`);
   }
 
   /** An ack without a lease has no result. It moves the cursor to just after its message. */

@@ -30,6 +30,8 @@ export class RouteModel {
   readonly #routes = new Map<number, Route>();
   /** The messages that some route was to read, whether or not they match. */
   readonly #read = new Set<MessageFacts>();
+  /** By partition and offset, the replays for one group. */
+  readonly #reserved = new Set<string>();
 
   constructor(host: Host) {
     this.#host = host;
@@ -72,6 +74,11 @@ export class RouteModel {
     if (effect.kind === 'routePut' && this.#host.ledger.isMixed(effect.queue)) this.#put(effect);
     if (effect.kind === 'routeHealth' && effect.stall !== undefined)
       this.#host.count('routeStalled');
+    if (effect.kind === 'reserved') {
+      this.#reserved.add(`${effect.partition} ${effect.offset}`);
+      for (const route of this.#routes.values())
+        route.due = route.due.filter((it) => !this.#isReserved(it));
+    }
     if (effect.kind !== EFFECT.QUEUE_DELETE) return;
     this.#routes.delete(effect.queue);
     const name = this.#host.ledger.liveQueues.find((it) => it.queue === effect.queue)?.name;
@@ -104,6 +111,10 @@ export class RouteModel {
     return undefined;
   }
 
+  #isReserved({ source, offset }: Pick<Match, 'source' | 'offset'>): boolean {
+    return this.#reserved.has(`${source.number} ${offset}`);
+  }
+
   #dueOf(queue: number): Match[] {
     return this.#routes.get(queue)?.due.filter(isRetained) ?? [];
   }
@@ -134,6 +145,7 @@ export class RouteModel {
     place: Omit<Match, 'message' | 'target'>,
   ): void {
     this.#read.add(message);
+    if (this.#isReserved(place)) return;
     const [condition] = JSON.parse(rule.where) as { op: string; value: number }[];
     const [, , kind = Number.NaN, owner] = message.data;
     const matches =

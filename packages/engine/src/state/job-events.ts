@@ -81,3 +81,8 @@ export interface JobEvents {
   /** A route has stored such a copy. */
   copied(owner: JobOfCopy, reader: QueueState, partition: string, offset: number): void;
 }
+
+/** Whether an ack may be that of a job. The error of an encrypted job stays secret after its record is gone. */
+export function mayConcernJobs(queue: QueueState, { errors }: AckReports): boolean {
+  return queue.jobCount > 0 || (errors !== undefined && queue.options.encryptionEnabled);
+}

@@ -3,6 +3,7 @@
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { adoptNext, hasUnadopted } from './adopt.ts';
+import { stepCancellation } from './cancelled.ts';
 import { tellWaiter } from './dependencies.ts';
 import { SIDE, lastNumber, numbersKey, splitSideKey } from './keys.ts';
 import { releaseJob } from './message.ts';
@@ -11,7 +12,7 @@ import { JOB_FLAG, decodeJob, hasFlag, isHeldJob, isOpenState, isWithheld } from
 import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
 import { resumeSweep } from './sweep.ts';
-import { removeJob, reviewFormerPlace, reviewTombstone, stepCancellation } from './tombstones.ts';
+import { removeJob, reviewFormerPlace, reviewTombstone } from './tombstones.ts';
 import { awaitsResult, endJob, giveUpResult, keepLink, setSide, storeJob } from './write.ts';
 
 /** When a job that found no room, or that is set aside, is tried again. */
@@ -48,7 +49,7 @@ function stepSide(context: PlanContext): boolean {
   if (kind === SIDE.ENDED) tellWaiter(context, tenant, row);
   else if (kind === SIDE.TOMBSTONE) reviewTombstone(context, row);
   else if (kind === SIDE.CANCELLATION) stepCancellation(context, tenant, row.key);
-  else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row.key);
+  else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
   else {
     const job = jobs.get(lastNumber(row.value));
     if (job === undefined) setSide(context, row.key);

@@ -43,6 +43,7 @@ import {
   leaseMark,
 } from './record.ts';
 import type { Job } from './record.ts';
+import { reopenFailed, wasSecretJob } from './redelivered.ts';
 import { partitionOfItem } from './secret-commands.ts';
 import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
@@ -61,6 +62,7 @@ import {
 import type { Acked } from './write.ts';
 
 const HIDDEN_ERROR = "The error is encrypted: see the job's record";
+const DROPPED_ERROR = 'The error is not stored: its job is encrypted, and has ended or moved';
 
 export class JobTracker implements JobEvents {
   readonly #context: PlanContext;
@@ -178,6 +180,7 @@ export class JobTracker implements JobEvents {
   }
 
   delivered(at: GroupAt, from: number, toExclusive: number, autoAck: boolean): void {
+    reopenFailed(this.#context, at, from, toExclusive);
     eachJobIn(this.#state, at, [from, toExclusive], (job) => {
       assert(!isWithheld(job), 'a cancelled job is delivered');
       const started = updateJob(this.#context, job, {
@@ -251,12 +254,17 @@ export class JobTracker implements JobEvents {
     if (errors === undefined || (this.#jobs.sealedPlaces.size === 0 && !hasCipher(this.#state)))
       return errors;
     const texts: (string | null)[] = [];
+    const at = this.#ownerOf(cursorRow);
     marks.items.forEach((item, i) => {
-      const job = this.#jobAt(this.#ownerOf(cursorRow), marks.offsets[i]!);
-      texts[item] =
-        errors[item] && job && isSecretJob(this.#state, job) ? HIDDEN_ERROR : errors[item]!;
+      texts[item] = errors[item]! && this.#publicError(at, marks.offsets[i]!, errors[item]);
     });
     return texts;
+  }
+
+  #publicError(at: GroupAt, offset: number, text: string): string {
+    const job = this.#jobAt(at, offset);
+    if (job === undefined) return wasSecretJob(this.#state, at, offset) ? DROPPED_ERROR : text;
+    return isSecretJob(this.#state, job) ? HIDDEN_ERROR : text;
   }
 
   /** Stores the error and progress of an item that does not complete its job. */
@@ -394,7 +402,7 @@ export class JobTracker implements JobEvents {
     const job = this.#jobs.at(origin);
     const { group } = reader.routing!.route!;
     if (job === undefined) return isCopied && mayBeCancelled(state, origin) ? origin : 0;
-    if (group !== undefined && !isJobFor(job, group)) return 0;
+    if (group !== undefined && !isJobFor(job, group)) return isCopied ? origin : 0;
     if (isCopied) return job.state === 'completed' ? 0 : job.serial;
     const name = job.group;
     if (name === undefined || !isOpenState(job.state) || reader.groupByName(name) === undefined)
@@ -413,7 +421,9 @@ export class JobTracker implements JobEvents {
     const place = placeAt(state, rowNamed(state, reader, partition), offset);
     if (typeof owner !== 'number') return noteStrayCopy(this.#context, owner, place);
     const job = this.#jobs.get(owner)!;
-    storeJob(this.#context, job, { ...job, places: [...job.places, place] });
+    // A reading queue may be deleted and created any number of times.
+    const kept = job.places.filter(({ queue }, i) => i === 0 || state.queues.get(queue));
+    storeJob(this.#context, job, { ...job, places: [...kept, place] });
   }
 }
 

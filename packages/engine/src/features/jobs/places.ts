@@ -34,7 +34,7 @@ export function retainedRow(state: State, { partition, offset }: JobPlace): numb
 }
 
 /** The groups that may run a job at a place; none if the message is gone. */
-export function groupsAt(state: State, job: Job, place: JobPlace): GroupAt[] {
+export function groupsAt(state: State, job: Pick<Job, 'group'>, place: JobPlace): GroupAt[] {
   const row = retainedRow(state, place);
   const groups = row === 0 ? [] : state.queueOf(row)!.groups;
   chargeWork(state, groups.length * WORK.CURSOR_VISIT);

@@ -349,9 +349,9 @@ function indexedPlaces(job: Job | undefined): readonly JobPlace[] {
   return isPending(job) || isWithheld(job) || job.state === 'removed' ? job.places : NO_PLACES;
 }
 
-/** A failed job can be retried and then cancelled, and so can one that awaits its result. */
+/** A failed job can run again and then be cancelled, and so can one that awaits its result. */
 function dormantPlaces(job: Job | undefined): readonly JobPlace[] {
-  if (job?.state === 'failed') return job.letter === 0 ? NO_PLACES : job.places;
+  if (job?.state === 'failed') return job.places;
   return job?.state === 'running' && hasFlag(job, JOB_FLAG.ACKED) ? job.places : NO_PLACES;
 }
 

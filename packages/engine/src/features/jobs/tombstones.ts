@@ -53,7 +53,11 @@ export function cancelledOwnerAt(state: State, place: JobPlace): Owner | undefin
 }
 
 /** Gives a message a tombstone. */
-function addTombstone(context: PlanContext, { tenant, group }: Owner, place: JobPlace): void {
+export function addTombstone(
+  context: PlanContext,
+  { tenant, group }: Owner,
+  place: JobPlace,
+): void {
   const { state } = context;
   if (!mayReturn(state, place) || tombstoneAt(state, place) !== undefined) return;
   const [before, after] = [place.offset - 1, place.offset + 1].map((offset) => {
@@ -103,29 +107,12 @@ export function noteStrayCopy(context: PlanContext, origin: JobPlace, copy: JobP
   else if (owner !== undefined) addTombstone(context, owner, copy);
 }
 
-/** Call it when a job has become `cancelled`. It may have any number of former places, so one row stands for all. */
-export function cancelFormerPlaces(context: PlanContext, { tenant, serial, group }: Job): void {
+/** Removes the row of a former place that is due, unless a cancellation needs it or still may. */
+export function reviewFormerPlace(context: PlanContext, tenant: string, { key, value }: Row): void {
   const { state } = context;
-  if (state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, serial) === undefined) return;
-  const key = sideKey(tenant, SIDE.CANCELLATION, serial);
-  setSide(context, key, encodeUtf8(group ?? ''), state.nowUs);
-}
-
-/** Gives one former place of a cancelled job its tombstone, or removes the cancellation after the last. */
-export function stepCancellation(context: PlanContext, tenant: string, key: Uint8Array): void {
-  const former = context.state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, lastNumber(key));
-  if (former === undefined) setSide(context, key);
-  else reviewFormerPlace(context, tenant, former);
-}
-
-/** Replaces the row of a former place by a tombstone, or keeps it while a cancellation may need it. */
-export function reviewFormerPlace(context: PlanContext, tenant: string, key: Uint8Array): void {
-  const { state } = context;
-  const [place, serial] = [placeIn(key), lastNumber(key, 3)];
-  const owner = cancellationOf(state, tenant, serial);
-  if (owner !== undefined) addTombstone(context, owner, place);
-  const job = !owner && mayReturn(state, place) && state.feature(Jobs).get(serial);
-  if (job) keepLink(context, key, job);
+  const job = state.feature(Jobs).get(lastNumber(value));
+  if (cancellationOf(state, tenant, lastNumber(value)) !== undefined) setSide(context, key, value);
+  else if (job !== undefined && mayReturn(state, placeIn(key))) keepLink(context, key, job);
   else setSide(context, key);
 }
 
@@ -142,7 +129,8 @@ function mayReturn(state: State, place: JobPlace): boolean {
   return row !== 0 && (retainedRow(state, place) !== 0 || state.deadLetters.newestOf(row) !== 0);
 }
 
-function cancellationOf(state: State, tenant: string, serial: number): Owner | undefined {
+/** The owner of a cancelled job whose former places have yet to get their tombstones. */
+export function cancellationOf(state: State, tenant: string, serial: number): Owner | undefined {
   const row = state.feature(Jobs).side.get(sideKey(tenant, SIDE.CANCELLATION, serial));
   return row && { tenant, group: decodeUtf8(row.value, 0, row.value.length) || undefined };
 }

@@ -5,6 +5,7 @@
 
 import { ACK_STATUS } from '@queen-ts/protocol';
 import type { AckCommand, CursorPutEffect } from '@queen-ts/protocol';
+import { mayConcernJobs } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { deadLetterCostMax, fileDeadLetter } from '../dead-letters/file.ts';
@@ -55,8 +56,8 @@ interface Mark {
 /** Settles a target and applies the effects. */
 export function settle(context: PlanContext, settling: Settling): SettleResult {
   const unstarted = countUnstarted(context.state, settling.cursorRow, settling.marks.offsets);
-  const result =
-    settling.queue.jobCount === 0 ? moveCursor(context, settling) : moveWithJobs(context, settling);
+  const move = mayConcernJobs(settling.queue, settling.command) ? moveWithJobs : moveCursor;
+  const result = move(context, settling);
   if (result.isReleased) {
     const { cursors, groups } = context.state;
     const { queue, cursorRow } = settling;

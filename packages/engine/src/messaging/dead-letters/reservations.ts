@@ -94,6 +94,11 @@ export class Reservations {
     return { from, toExclusive: Infinity };
   }
 
+  /** Whether a message is reserved for any group. */
+  has(partition: number, offset: number): boolean {
+    return this.table.count > 0 && this.foreignRunAt(partition, offset, 0) !== undefined;
+  }
+
   /** The run that keeps a message from a group. */
   foreignRunAt(partition: number, offset: number, group: number): ReservedRun | undefined {
     const [run] = this.runsFrom(partition, offset);

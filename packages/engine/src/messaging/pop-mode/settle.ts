@@ -15,6 +15,7 @@ import {
 } from '@queen-ts/protocol';
 import type { SettleCommand, SettleOutcome } from '@queen-ts/protocol';
 import { incremented } from '../../state/numbers.ts';
+import { mayConcernJobs } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { backoffOf } from '../ack/backoff.ts';
@@ -91,7 +92,7 @@ function settleItem(context: PlanContext, it: Item): void {
     return;
   }
   outcome.late[item] = isLate ? 1 : 0;
-  if (group.queue.jobCount === 0) return applyStatus(context, it, status, named);
+  if (!mayConcernJobs(group.queue, command)) return applyStatus(context, it, status, named);
   const {
     jobs,
     state: { handouts },

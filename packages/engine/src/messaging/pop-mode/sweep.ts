@@ -85,6 +85,8 @@ function endRow(context: PlanContext, row: number): void {
   // The message may have been delivered again meanwhile.
   if (state.handouts.visibleUs.get(row) > state.nowUs) return;
   if (state.handouts.isClaimed(row) && isAtLimit(state, row, group)) {
+    const at = { group, row: cursors.index.partitionOf(cursorRow) };
+    if (context.jobs.passCancelled(at, state.handouts.offset.get(row)) > 0) return;
     if (spareBatched(context, group, row)) return;
     endMessage(context, row, { group, reason: END_REASON.MAX_DELIVERIES });
   } else endWindow(state, row, group);

@@ -80,7 +80,8 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
   const expired = readCursor(state, cursorRow);
   const cursor = released(expired);
   const { leaseToExclusive, retries = NO_RETRIES } = expired;
-  const logStart = state.partitions.logStart.get(state.cursors.index.partitionOf(cursorRow));
+  const row = state.cursors.index.partitionOf(cursorRow);
+  const logStart = state.partitions.logStart.get(row);
   if (retries.soloLease === 0) {
     // A conflating group was given only the last message of its lease.
     const isSameBatch =
@@ -94,6 +95,9 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
     return;
   }
   const offset = leaseToExclusive - 1;
+  // The next claim passes a cancelled job.
+  if (context.jobs.uncancelledEnd({ group, row }, offset, offset + 1) === offset)
+    return context.emit(cursor);
   const retryCount = failuresAt(cursor, offset);
   const deliveries = expiriesAt(cursor, offset) + retryCount + 1;
   const { keepsDeadLetters, options } = group.queue;

@@ -26,6 +26,7 @@ import { retainingRow, SCAN_BYTES } from '../../state/routing/history.ts';
 import type { Rule } from '../../state/routing/route.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { Route, RouteCipher } from '../../state/routing/routes.ts';
+import { Reservations } from '../dead-letters/reservations.ts';
 import { checkPush, planUnchargedPush } from '../push/push.ts';
 import { Copies } from './copies.ts';
 import { fieldsOf, wantFields } from './scans.ts';
@@ -133,10 +134,16 @@ export class Pass {
     if (producerSub !== kind.producerSub || wasSealed !== kind.isSealed)
       this.#store(progressAt(append, first));
     this.#batchKind = kind;
+    const reserved = state.feature(Reservations);
     for (let ordinal = first; ordinal < append.count && this.#readers.length > 0; ordinal += 1) {
       const isSpent = this.#budget.left <= 0 || !hasRoom(this.#context, this.#batchBytes);
       if (isSpent && this.#hasRead) return this.finish(progressAt(append, ordinal));
       this.#hasRead = true;
+      // A replay for one group is for no route.
+      if (reserved.has(append.partition, block.baseOffset + ordinal)) {
+        this.#budget.left -= MESSAGE_BYTES;
+        continue;
+      }
       if (block.frameSize(ordinal) <= this.#scanBytes) message.moveTo(ordinal);
       else if (!this.#moveToLarge(source, append, ordinal))
         return this.#awaitScan(progressAt(append, ordinal));

@@ -1,0 +1,66 @@
+// A seek can bring back the message of a job that has ended, or has moved to another place.
+
+import { BLOCK_FRAME, splitContent } from '@queen-ts/protocol';
+import {
+  SINCE_VERSION,
+  jobIdIn,
+  jobTransactionId,
+  originalIdOf,
+} from '@queen-ts/protocol/internal';
+import { transactionIdOf } from '../../messaging/dead-letters/record.ts';
+import { storedBlock } from '../../messaging/pop/spans.ts';
+import { openBlock } from '../../messaging/stored-blocks.ts';
+import type { GroupAt } from '../../state/job-events.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { State } from '../../state/state.ts';
+import { placeAt } from './places.ts';
+import { Jobs } from './state.ts';
+import { updateJob } from './write.ts';
+
+/** Opens the jobs of a delivered range again that this group has failed. */
+export function reopenFailed(
+  context: PlanContext,
+  { group, row }: GroupAt,
+  from: number,
+  toExclusive: number,
+): void {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  for (let next = from; next < toExclusive;) {
+    const start = placeAt(state, row, next);
+    const found = jobs.dormantFrom(start);
+    if (found === undefined || found.offset >= toExclusive) return;
+    next = found.offset + 1;
+    if (jobs.stateOf(found.serial) !== 'failed') continue;
+    const job = jobs.get(found.serial)!;
+    const runner = state.groups.get(job.runner);
+    const isOwn = runner === undefined ? job.group === group.name : runner === group;
+    if (
+      isOwn &&
+      job.places.some((it) => it.partition === start.partition && it.offset === found.offset)
+    )
+      updateJob(context, job, { state: 'waiting', letter: 0 });
+  }
+}
+
+/** Whether a message of an encrypted queue was a job of the group. It reads the message, because no record may be left. */
+export function wasSecretJob(state: State, { group, row }: GroupAt, offset: number): boolean {
+  if (!group.queue.options.encryptionEnabled || state.clusterVersion < SINCE_VERSION.jobs)
+    return false;
+  if (state.feature(Jobs).lastSerial === 0 || offset < state.partitions.logStart.get(row))
+    return false;
+  const block = openBlock(state, storedBlock(state.blocks.firstAtOrAfter(row, offset), offset));
+  const ordinal = offset - block.baseOffset;
+  if (!block.hasTransactionId(ordinal)) return false;
+  state.openBlocks.charge(block.frameSize(ordinal));
+  const { bytes, spans } = block.frame(ordinal);
+  const start = spans[BLOCK_FRAME.PAYLOAD_START]!;
+  const { headers } = splitContent(
+    bytes.subarray(start, start + spans[BLOCK_FRAME.PAYLOAD_LENGTH]!),
+  );
+  const original = originalIdOf(headers) ?? transactionIdOf(bytes, spans, block.messageId(ordinal));
+  const id = jobIdIn(original);
+  return (
+    id !== undefined && [group.name, undefined].some((it) => jobTransactionId(id, it) === original)
+  );
+}
