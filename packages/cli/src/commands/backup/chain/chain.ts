@@ -59,7 +59,11 @@ export interface Chain {
 
 /** The names of new files. Their order is that of the log. */
 export const nameOf = {
-  chain: (atMs: number, clusterId: string): string => `${timeText(atMs)}-${clusterId}`,
+  /** It sorts after the chain `previous`, even if that was named by a clock that was ahead. */
+  chain: (atMs: number, clusterId: string, previous?: string): string => {
+    const leastMs = previous === undefined ? 0 : msOf(previous.split('-')[0]!) + 1;
+    return `${timeText(Math.max(atMs, leastMs))}-${clusterId}`;
+  },
   full: (chain: string, index: number, atMs: number): string =>
     `${chain}/full-${indexText(index)}-${timeText(atMs)}`,
   part: (full: string, number: number): string => `${full}.${String(number).padStart(7, '0')}`,

@@ -62,3 +62,15 @@ test.each([
 
   expect((await simulation.openReader()).spanAt().chain.clusterId).toBe(idOf(6));
 });
+
+test('a successor has the newest chain even if the clock of its source was ahead', async () => {
+  const simulation = new BackupSimulation();
+  Object.assign(simulation, { cluster: SOURCE, clockErrorMs: 3_600_000 });
+  await simulation.follow(20_000);
+  Object.assign(simulation, { cluster: PROMOTED, clockErrorMs: 0 });
+  await simulation.follow(20_000);
+
+  expect((await simulation.openReader()).spanAt().chain.clusterId).toBe(PROMOTED.clusterId);
+  simulation.cluster = SOURCE;
+  await expect(simulation.follow(20_000)).rejects.toThrow('is older than');
+});

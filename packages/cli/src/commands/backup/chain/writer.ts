@@ -87,6 +87,7 @@ export class ChainWriter {
   #chain: OpenChain | undefined;
   /** The clusters whose chains the target has had, oldest first. */
   #storedIds: string[] = [];
+  #newestFolder: string | undefined;
   /** The full backup or pruning that runs beside the increments. It never rejects. */
   #task: Promise<void> | undefined;
   #retry = { atMs: 0, pauseMs: 0 };
@@ -134,6 +135,7 @@ export class ChainWriter {
     const chains = await readChains(target);
     this.#storedIds = chains.map((it) => it.clusterId);
     const chain = chains.at(-1);
+    this.#newestFolder = chain?.name;
     if (chain?.end === undefined) return;
     for (const name of chain.sizes.keys()) if (name.endsWith('.partial')) await target.remove(name);
     for (const full of chain.fulls) if (!full.isComplete) this.#abandoned.add(full.name);
@@ -260,7 +262,8 @@ export class ChainWriter {
       this.#noteBrokerTime(atMs);
       if (chain === undefined) {
         requireSuccessor(start, this.#storedIds);
-        const folder = nameOf.chain(atMs, clusterId);
+        const folder = nameOf.chain(atMs, clusterId, this.#newestFolder);
+        this.#newestFolder = folder;
         const endFile = nameOf.end(folder, end);
         chain = { name: folder, clusterId, end, endFile, fullAtMs: undefined };
         await this.#write(endFile, new Uint8Array());
