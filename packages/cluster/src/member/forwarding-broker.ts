@@ -117,6 +117,7 @@ export interface MemberBrokerParts {
 interface Attempts<T> {
   readonly deadlineUs: number;
   readonly kind: Command['kind'] | 'read';
+  readonly isLeasing?: boolean;
   readonly signal?: CancelSignal;
   /**
    * `isLate` says that an attempt has failed, or that the request has waited for a leader.
@@ -328,21 +329,33 @@ export class MemberBroker implements Broker {
     );
     // A retried auto-ack pop is recognised by its request id; a claim is released by its lease id.
     const requestId = options.requestId ?? mintRequestId(this.#parts.rng);
+    const sinceUs = local.replica.committedUs ?? 0;
     try {
       return await this.#attempt({
         deadlineUs,
         kind: 'pop',
+        isLeasing: !command.autoAck,
         signal,
         again: async () => {
           for (const leaseId of attempts.doubt())
             await this.#giveBack(leaseId, deadlineUs + POP_GRACE_US);
         },
-        here: (isLate) =>
-          local.pop(attempts.begin(isLate), { deadlineUs, wait, signal, requestId }),
-        there: async (leader, isLate) => {
+        here: (isLate, isInDoubt) => {
+          const id = isInDoubt && command.autoAck ? { ...requestId, sinceUs } : requestId;
+          const popped = local.pop(attempts.begin(isLate), {
+            deadlineUs,
+            wait,
+            signal,
+            requestId: id,
+          });
+          return id === requestId ? popped : popped.then((it) => knownOutcome(it, 'pop'));
+        },
+        there: async (leader, isLate, isInDoubt) => {
           this.#checkVersion(command, leader);
           const tellsArrival = isLate && this.#takesResendTimes(leader);
-          const call: PopCall = { command: attempts.begin(tellsArrival), wait, requestId };
+          const id =
+            tellsArrival && isInDoubt && command.autoAck ? { ...requestId, sinceUs } : requestId;
+          const call: PopCall = { command: attempts.begin(tellsArrival), wait, requestId: id };
           const request = { kind: CALL.POP, body: call };
           const response = await this.#ask(leader, request, {
             priority: 'pop',
@@ -350,7 +363,7 @@ export class MemberBroker implements Broker {
             signal,
             caller: callerOfAccess(command.access),
           });
-          const value = response.value as Outcome;
+          const value = knownOutcome(response.value as Outcome, 'pop');
           // Even an empty pop may have had an effect: it may have created its queue.
           this.#noteAcknowledged(response.index);
           await this.#catchUp(response.index, deadlineUs);
@@ -470,8 +483,8 @@ export class MemberBroker implements Broker {
         if (local.failure !== undefined) throw failed();
         const failure = attemptFailure(error);
         // A refusal for lack of capacity tells the client that nothing changed, which is false if an earlier attempt
-        // was applied. Pops are exempt, because they release what an earlier attempt claimed.
-        const mayBeApplied = isInDoubt && kind !== 'read' && kind !== 'pop';
+        // was applied. Leasing pops are exempt, because they release what an earlier attempt claimed.
+        const mayBeApplied = isInDoubt && kind !== 'read' && attempts.isLeasing !== true;
         if (mayBeApplied && isStandbyRefusal(failure.error)) throw inDoubtOf(kind);
         if (failure.isFinal && !(mayBeApplied && isLackOfRoom(failure.error))) throw failure.error;
         mayHaveActed = failure.isInDoubt;

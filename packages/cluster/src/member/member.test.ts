@@ -174,16 +174,28 @@ describe('a change of leader', () => {
     'does not plan a resend whose outcome was evicted: follower %i',
     async (position) => {
       const { cluster, pushed, followers, accept } = await pushInDoubt(queueFull, position);
-      const large = new Uint8Array(8 * 1024 * 1024);
-      for (const { local } of followers) {
-        const { mintedRequests, nowUs } = local.replica.engine.state;
-        for (let id = 1; id <= 4; id += 1) mintedRequests.insert([0, 0, 0, id], large, nowUs);
-      }
+      evictOutcomes(followers);
       accept();
       expect(await cluster.finish(pushed, 2_000_000)).toBe('timeout');
       expect(statusOf(await cluster.finish(cluster.push(followers[position]!, 'b')))).toBe(0);
     },
   );
+
+  test.each([0, 1])('nor that of a pop with autoAck: follower %i', async (position) => {
+    const cluster = await TestMembers.start();
+    const { leader, followers } = cluster;
+    await cluster.finish(cluster.push(leader, 'a'));
+    const pops = followers.map(({ local }) =>
+      vi.spyOn(local, 'pop').mockRejectedValue(queueFull()),
+    );
+    const popped = cluster.pop(followers[position]!, { autoAck: true }).catch(codeOf);
+    await cluster.time.pass(700);
+    cluster.isolate(leader);
+    await cluster.time.pass(10_000_000);
+    evictOutcomes(followers);
+    for (const pop of pops) pop.mockRestore();
+    expect(await cluster.finish(popped, 2_000_000)).toBe('timeout');
+  });
 
   test.each([queueFull, storageFull])(
     'never says that nothing was changed by a push that is stored: %o',
@@ -399,3 +411,11 @@ describe('members', () => {
     expect(cluster.member(id).admin.view().isIdentityRefused).toBe(true);
   });
 });
+
+function evictOutcomes(members: readonly Member[]): void {
+  const large = new Uint8Array(8 * 1024 * 1024);
+  for (const { local } of members) {
+    const { mintedRequests, nowUs } = local.replica.engine.state;
+    for (let id = 1; id <= 4; id += 1) mintedRequests.insert([0, 0, 0, id], large, nowUs);
+  }
+}
