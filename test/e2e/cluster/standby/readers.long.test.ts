@@ -97,7 +97,14 @@ test('a wait for a job, and a waiting fetch, leave a source that has handed over
 
   expect.soft(await result).toBe('done');
   expect.soft((await fetched).status).toBe(503);
-  expect.soft((await get(source, `/api/v1/jobs/${later.id}?wait=true`)).status).toBe(503);
+  for (const rest of ['', '?wait=true', '/results'])
+    expect.soft((await get(source, `/api/v1/jobs/${later.id}${rest}`)).status).toBe(503);
+  for (const [path, body] of [
+    ['jobs/read', { ids: [later.id] }],
+    ['fetch', { entries: [{ ...entries[0], offset: 2 }], maxWaitMs: 1000 }],
+    ['fetch', { entries: [{ ...entries[0], offset: 2 }], consistent: true }],
+  ] as const)
+    expect.soft((await source.nodes[0].client.post(`/api/v1/${path}`, body)).status).toBe(503);
   expect((await get(source, `/api/v1/jobs/${job.id}`)).status).toBe(200);
 });
 

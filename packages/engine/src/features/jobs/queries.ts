@@ -11,6 +11,7 @@ import {
 import type { SealedPayload } from '@queen-ts/protocol/internal';
 import { deadLetterId } from '../../messaging/dead-letters/id.ts';
 import type { EngineView, Read } from '../../state/view.ts';
+import { requireNewestGeneration } from '../site/generations.ts';
 import { jobNotFound, visibleJob } from './access.ts';
 import { dependenciesOf } from './dependencies.ts';
 import { numbersKey } from './keys.ts';
@@ -66,8 +67,10 @@ export function jobsOfView({ state }: EngineView): Jobs {
 function requireJob(view: EngineView, id: string): Job {
   jobsOfView(view);
   const job = visibleJob(view.scope, id);
-  if (job === undefined) throw new BrokerError('job_not_found', jobNotFound(id).message);
-  return job;
+  if (job !== undefined) return job;
+  // A job that a standby or a former source lacks may exist at the other site.
+  requireNewestGeneration(view);
+  throw new BrokerError('job_not_found', jobNotFound(id).message);
 }
 
 /** What {@link readJobsById} has found. */
@@ -101,6 +104,7 @@ export function* readJobsById(
     else bytes += found.jobs[found.jobs.push(viewOfJob(view, job)) - 1]!.sizeBytes;
     if (bytes >= JOB_PAGE_BYTES) break;
   }
+  if (found.missing.length > 0) requireNewestGeneration(view);
   return found;
 }
 

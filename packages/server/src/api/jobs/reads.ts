@@ -1,6 +1,5 @@
 // Reads, awaits, lists and counts jobs. Every read sees the writes that were acknowledged before it.
 
-import type { EngineView, Read } from '@queen-ts/engine';
 import type { FoundJobs } from '@queen-ts/engine/internal';
 import {
   openSecret,
@@ -10,7 +9,6 @@ import {
   readJobCounts,
   readJobPage,
   readJobsById,
-  requireNewestGeneration,
 } from '@queen-ts/engine/internal';
 import { BrokerError, QueryError } from '@queen-ts/protocol';
 import { JOB_STATES } from '@queen-ts/protocol/internal';
@@ -82,7 +80,7 @@ async function awaitEnd(
   const signal = outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
   const endUs = clock.monotonicUs() + Math.min(timeoutMs, JOB_WAIT_MS.max) * 1000;
   for (let from: 'leader' | 'node' = 'leader'; ; from = 'node') {
-    const found = await readState(edge, (view) => readEnds(view, ids), from);
+    const found = await readState(edge, (view) => readJobsById(view, ids, true), from);
     const { open } = found;
     const waitUs = endUs - clock.monotonicUs();
     if (open.length < Math.max(1, ids.length) || waitUs <= 0 || signal.aborted) return found;
@@ -95,13 +93,6 @@ async function awaitEnd(
     else if (!(await broker.waitForAppends([{ jobs: open }], { waitUs, signal, caller })))
       return found;
   }
-}
-
-/** A job that a standby or a former source lacks may exist at the other site. */
-function* readEnds(view: EngineView, ids: readonly string[]): Read<FoundJobs> {
-  const found = yield* readJobsById(view, ids, true);
-  if (found.missing.length > 0) requireNewestGeneration(view);
-  return found;
 }
 
 /** `GET /jobs`. */

@@ -205,7 +205,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { results: [RESULT] },
       },
     },
-    errors: [...JOB_READ_ERRORS, 'job_not_found'],
+    errors: [...JOB_READ_ERRORS, 'job_not_found', 'standby'],
     handler: (edge) => (exchange) => showResults(edge, exchange),
   },
   {

@@ -13,9 +13,11 @@ import type {
   ChangedPartition,
   EngineView,
   FetchedEntry,
+  FetchEntry,
   OffsetAtTime,
   Read,
 } from '@queen-ts/engine';
+import { requireNewestGeneration } from '@queen-ts/engine/internal';
 import {
   BrokerError,
   partitionIdText,
@@ -65,7 +67,7 @@ export async function fetchRecords(edge: Edge, exchange: Exchange): Promise<Resp
   for (;;) {
     const fetched = await readState(
       edge,
-      (view) => readRecords(view, entries, FETCH_BYTES_MAX),
+      (view) => readEntries(view, entries, consistent === true || maxWaitMs > 0),
       consistent === true ? 'leader' : 'node',
     );
     const waitUs = endUs - clock.monotonicUs();
@@ -78,6 +80,18 @@ export async function fetchRecords(edge: Edge, exchange: Exchange): Promise<Resp
     const hasMore = await broker.waitForAppends(marks, { waitUs, signal, caller: edge.caller });
     if (!hasMore) return respond(fetched);
   }
+}
+
+/** @param wantsNewest the reader must not learn that its position is out of range if the other site may have it. */
+function* readEntries(
+  view: EngineView,
+  entries: readonly FetchEntry[],
+  wantsNewest: boolean,
+): Read<readonly FetchedEntry[]> {
+  const fetched = yield* readRecords(view, entries, FETCH_BYTES_MAX);
+  if (wantsNewest && fetched.some((it, i) => it.error && entries[i]!.offset > it.highWatermark))
+    requireNewestGeneration(view);
+  return fetched;
 }
 
 function isEnough(fetched: readonly FetchedEntry[], wantedBytes: number): boolean {
