@@ -4,7 +4,7 @@ import type { KafkaConsumerHeartbeat, KafkaGroupOutcome } from '@queen-ts/protoc
 import type { ClientConnection, RequestContext } from '../port/route.ts';
 import { coordinate } from './coordinator.ts';
 
-/** Clients have one member on a connection. Beyond this number, the one silent for longest must repeat its next request. */
+/** Clients have one member on a connection. Beyond this number, members evict each other's tokens. */
 const MEMBERS_MAX = 64;
 
 /** The tokens of one node's connections. */
