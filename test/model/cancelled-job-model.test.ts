@@ -1,8 +1,17 @@
 // A log of plain messages and jobs against a naive model, which never forgets a cancellation. It predicts each delivery
 // of an ordered, a pop-mode and a conflating group, while dead letters are replayed, records expire and the groups seek back.
+// It also predicts each group's count of pending messages, and its head.
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
-import { dump, EngineDriver, jobsCommand, restoredFrom, setMode } from '@queen-ts/engine/testing';
+import { completed, readExplanation } from '@queen-ts/engine';
+import {
+  checkTotals,
+  dump,
+  EngineDriver,
+  jobsCommand,
+  restoredFrom,
+  setMode,
+} from '@queen-ts/engine/testing';
 import { expect, it } from 'vitest';
 import { Dice } from '../simulation/world/dice.ts';
 import { testSeed } from '../support/seeds.ts';
@@ -19,6 +28,9 @@ const STEPS = {
   replay: 2,
   step: 2,
   forget: 1,
+  inspect: 8,
+  popOne: 4,
+  reset: 1,
 };
 
 class Run {
@@ -37,6 +49,7 @@ class Run {
 
   play(steps: number): void {
     for (let i = 0; i < steps; i += 1) this[this.#dice.weighted(Object.entries(STEPS))]();
+    checkTotals(restoredFrom(this.#driver), this.#driver.nowUs);
     expect(dump(restoredFrom(this.#driver))).toEqual(dump(this.#driver.replica));
   }
 
@@ -106,9 +119,7 @@ class Run {
 
   pop(group = this.#dice.pick(GROUPS)): void {
     const conflation = group === 'conflating';
-    const left = this.#log
-      .slice(this.#next[group])
-      .filter((it) => !it.isCancelled || (it.group ?? group) !== group);
+    const left = this.#pending(group).map((offset) => this.#log[offset]);
     const delivered = [];
     for (let hasMore = true; hasMore;) {
       const { messages, isCut } = this.#driver.pop({
@@ -128,6 +139,50 @@ class Run {
     this.#next[group] = this.#log.length;
   }
 
+  /** Takes one message. Its worker acks it, or dies while the job is cancelled. */
+  popOne(group = this.#dice.pick(['ordered', 'pop'])): void {
+    this.#finishDueWork();
+    const [offset] = this.#pending(group);
+    if (offset === undefined) return;
+    const message = this.#log[offset];
+    const autoAck = message.group !== group || this.#dice.chance(0.5);
+    const { messages } = this.#driver.pop({ queue: 'q', group, batch: 1, autoAck });
+    expect(messages).toMatchObject([{ data: message.id }]);
+    if (autoAck) return void (this.#next[group] = offset + 1);
+    this.cancel(message);
+    for (let i = 0; i < 6; i += 1) this.expire();
+    this.inspect();
+    this.pop(group);
+  }
+
+  inspect(): void {
+    const { engine, replica, nowUs } = this.#driver;
+    for (const it of [engine, replica]) checkTotals(it, nowUs);
+    if (this.#log.length === 0) return;
+    this.#finishDueWork();
+    for (const group of GROUPS) {
+      const left = this.#pending(group);
+      const at = { queue: 'q', group, partition: 'Default' };
+      expect(completed(readExplanation(replica.view(nowUs), at)), group).toMatchObject({
+        pending: left.length,
+        ready: left.length,
+        ...(group !== 'conflating' && { headOffset: left[0] }),
+      });
+    }
+  }
+
+  /** Deletes a group's cursors. */
+  reset(group = this.#dice.pick(GROUPS)): void {
+    this.#driver.plan({ kind: 'deleteGroup', queue: 'q', group, withRegistration: false });
+    this.#next[group] = 0;
+  }
+
+  #pending(group: string): number[] {
+    return this.#log
+      .flatMap((it, offset) => (it.isCancelled && (it.group ?? group) === group ? [] : offset))
+      .filter((offset) => offset >= this.#next[group]);
+  }
+
   seek(): void {
     const group = this.#dice.pick(GROUPS);
     this.#driver.plan({ kind: 'seek', queue: 'q', group, target: { kind: 'instant', atUs: 1 } });
@@ -135,8 +190,12 @@ class Run {
   }
 
   expire(): void {
-    const { engine } = this.#driver;
     this.#driver.wait(61);
+    this.#finishDueWork();
+  }
+
+  #finishDueWork(): void {
+    const { engine } = this.#driver;
     while (engine.nextDeadlineUs() <= this.#driver.nowUs)
       this.#driver.cycle(() => engine.planDue());
   }

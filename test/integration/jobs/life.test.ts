@@ -63,7 +63,10 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
     expect(dataOf(messages)).toEqual(['c', 'd']);
     await post('/jobs/d/cancel');
     for (const message of messages) await ack(message, { result: 1 });
-    expect(await states('a b c d')).toBe('cancelled cancelled completed cancelled');
+    expect([await states('a c d'), await states('b')]).toEqual([
+      'cancelled completed cancelled',
+      '',
+    ]);
     expect(dataOf(await pop('batch=9&consumerGroup=audit'))).toEqual(['a', 'b', 'c', 'd']);
   });
 

@@ -67,6 +67,8 @@ export interface JobEvents {
   uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number;
   /** Moves a group past the cancelled jobs at `offset`, which no worker holds. Returns how many there were. */
   passCancelled(at: GroupAt, offset: number): number;
+  /** Cursors of a group that keeps its subscription were deleted. */
+  lostCursors(group: GroupState): void;
   /** The messages from `from` to the new start of the partition at `row` are gone. */
   trimmed(row: number, from: number, cause: TrimCause): void;
   /** The group will not get the queue's messages from before `beforeUs`. Without a group, the queue is deleted. */

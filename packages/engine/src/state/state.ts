@@ -26,7 +26,9 @@ import { OpenBlocks } from './open-blocks.ts';
 import { Partitions } from './partitions.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
 import { Signals } from './signals.ts';
+import { StateBudget } from './state-budget.ts';
 import { Tenants } from './tenancy/tenants.ts';
+import { CancelledCounts } from './totals/cancelled-counts.ts';
 import { Totals } from './totals/totals.ts';
 import type { Feeds } from './routing/feeds.ts';
 
@@ -134,6 +136,7 @@ export class State {
   readonly digest = new Digest();
   /** Must be told before a partition or one of its cursors changes. Derived. */
   readonly totals: Totals = new Totals(this);
+  readonly cancelled: CancelledCounts;
 
   /**
    * Increments whenever stored payloads are released. While it is unchanged, there is nothing new
@@ -213,6 +216,7 @@ export class State {
     this.openBlocks = new OpenBlocks(payload, this.blocks, () => this.identity?.hashKey);
     this.cursors = new Cursors(tableSeed, this.partitions.packed);
     this.handouts = new Handouts(tableSeed);
+    this.cancelled = new CancelledCounts(this.feature(StateBudget));
     this.features = features;
   }
 

@@ -4,6 +4,11 @@ import { assert } from '@queen-ts/base';
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
 import type { Engine } from '../engine.ts';
+import { isCancelledAt } from '../features/jobs/cancelled.ts';
+import { isAhead, placeAt } from '../features/jobs/places.ts';
+import { Jobs } from '../features/jobs/state.ts';
+import { heldUntilUs } from '../features/jobs/unblock.ts';
+import { isCancelledJob } from '../features/jobs/record.ts';
 import { countPartition } from '../inspect/listings/counts.ts';
 import { readGroups } from '../inspect/listings/groups.ts';
 import { readQueueDepth } from '../inspect/listings/queue-depth.ts';
@@ -14,6 +19,7 @@ import type { QueueTotals } from '../inspect/totals/queries.ts';
 import { seedOfGroup } from '../messaging/groups/create.ts';
 import { countUnsettled } from '../messaging/pop-mode/unsettled.ts';
 import type { GroupState, QueueState } from '../state/queue-state.ts';
+import { hasCancelledIn } from '../state/totals/partition-tally.ts';
 import { completed, eachPartition } from '../state/view.ts';
 import type { EngineView } from '../state/view.ts';
 
@@ -38,6 +44,7 @@ export function checkTotals(engine: Engine, nowUs: number): void {
       const rows = rowsOf(view, group.queue);
       const all = rows.map((row) => countSubscribed(view, group, row));
       expectFields(groupTotals, sumOf(all), `totals of ${group.name} in ${queue.name}`);
+      for (const [i, row] of rows.entries()) checkCancelled(view, group, row, all[i]!.pending);
       checkStuck(view, group, all);
       checkCursors(view, group, rows);
       checkDepth(view, queue, group.name);
@@ -97,6 +104,36 @@ function countSubscribed(view: EngineView, group: GroupState, row: number): Coun
   const tail = state.partitions.tail.get(row);
   const from = group.isRegistered ? seedOfGroup(state, group, row) : tail;
   return countedOf(view, row, { pending: tail - from, processing: 0, from });
+}
+
+/** Once the leader has done the work that is due, a cancelled job is pending only under a live lease. */
+function checkCancelled(
+  { state }: EngineView,
+  group: GroupState,
+  row: number,
+  pending: number,
+): void {
+  const { partitions, handouts, cursors } = state;
+  const jobs = state.feature(Jobs);
+  if (!group.isRegistered || !hasCancelledIn(state, row) || jobs.side.nextDeadlineUs <= state.nowUs)
+    return;
+  const at = { group, row };
+  const logStart = partitions.logStart.get(row);
+  let [live, held] = [0, 0];
+  // Hand-outs that retention has overtaken count until a sweep settles them.
+  for (let it = handouts.first(cursors.find(row, group.number)); it !== 0; it = handouts.next(it))
+    held += Number(handouts.offset.get(it) < logStart);
+  for (let offset = logStart; offset < partitions.tail.get(row); offset += 1) {
+    if (!isAhead(state, at, offset)) continue;
+    const job = jobs.at(placeAt(state, row, offset));
+    if (!isCancelledAt(state, at, offset) || (job !== undefined && !isCancelledJob(job))) live += 1;
+    else if (heldUntilUs(state, at, offset) > 0) held += 1;
+  }
+  assert(
+    pending >= live && pending <= live + held,
+    () =>
+      `${group.name} in ${group.queue.name} counts ${pending} pending beside cancelled jobs, not ${live}`,
+  );
 }
 
 function sumOf(counted: readonly Counted[]): Record<string, number> {

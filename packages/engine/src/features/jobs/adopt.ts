@@ -31,6 +31,7 @@ import { plainError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS } from './sweep.ts';
 import { cancelledOwnerAt } from './tombstones.ts';
+import { unblockGroupsLater } from './unblock.ts';
 import { changedJob, storeJob } from './write.ts';
 
 /** An empty partition is removed too, but no sooner than this after its last use. */
@@ -153,6 +154,7 @@ export function adoptJob(context: PlanContext, described: Job, expiresUs = Infin
   if (isOpenState(job.state) || job.state === 'failed')
     job = { ...withEnd(state, job, searched), rowBytes: job.rowBytes };
   storeJob(context, undefined, job, expiresUs);
+  for (const place of job.places) unblockGroupsLater(context, place);
   return job;
 }
 

@@ -6,6 +6,7 @@ import { restoredFrom } from '../../testing/deliveries.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
 import { jobsCommand } from '../../testing/jobs.ts';
+import { SIDE, splitSideKey } from './keys.ts';
 import { Jobs } from './state.ts';
 
 const AT = { queue: 'q', group: 'g' };
@@ -67,16 +68,21 @@ test('every replay of a job is delivered until the job is cancelled, and none af
   }
   replay('a');
   const { side } = driver.replica.state.feature(Jobs);
-  const counts = [side.count];
+  const countPlaces = () =>
+    [...side.rows()].filter(({ key }) =>
+      [SIDE.FORMER, SIDE.CANCELLATION, SIDE.TOMBSTONE].includes(splitSideKey(key)[1]),
+    ).length;
+  const counts = [countPlaces()];
   driver.plan({ kind: 'changeJob', id: 'j', action: 'cancel' });
-  counts.push(side.count);
+  counts.push(countPlaces());
   expect(pop()).toEqual([]);
   driver.cycle(() => driver.engine.planDue());
-  counts.push(side.count);
+  counts.push(countPlaces());
   expect(dump(restoredFrom(driver))).toEqual(dump(driver.replica));
   expect(pop({ group: 'halfway' })).toEqual([]);
   pass(1);
   expect(pop({ group: 'afterwards' })).toEqual([]);
+  pass(0);
   // An entry replaces at most ten rows of former places.
   expect([...counts, side.count]).toEqual([101, 102, 93, 1]);
 });

@@ -1,9 +1,7 @@
 // Keeps cancelled jobs from their groups. A claim ends before one, and the group passes it when it is next.
 // A job that was completed before its ack counts as cancelled for the group that ran it.
 
-import { encodeUtf8 } from '@queen-ts/base';
 import { EFFECT, EXIT } from '@queen-ts/protocol';
-import { endFailurePause, isPausedFor } from '../../messaging/flow-control/failure-pauses.ts';
 import {
   NO_ATTEMPT,
   movedTo,
@@ -11,24 +9,22 @@ import {
   released,
   withRetries,
 } from '../../messaging/groups/cursor-row.ts';
-import { isLeased } from '../../messaging/pop-mode/handout-row.ts';
 import { newCursor } from '../../state/cursors.ts';
 import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
-import { SIDE, jobPlaceKey, jobPlaceOf, lastNumber, placeIn, sideKey } from './keys.ts';
-import { groupsAt, placeAt } from './places.ts';
-import type { Job, JobPlace } from './record.ts';
+import { jobPlaceKey, jobPlaceOf } from './keys.ts';
+import { placeAt } from './places.ts';
 import { concernsGroup, isJobFor } from './record.ts';
 import { Jobs } from './state.ts';
-import { addTombstone, cancellationOf, cancelledOwnerAt, tombstoneFrom } from './tombstones.ts';
-import { setSide } from './write.ts';
+import { cancelledOwnerAt, tombstoneFrom } from './tombstones.ts';
 
 /** Most cancelled jobs that one call looks at. */
 const LOOKED_AT_MAX = 256;
 
-function isCancelledAt(state: State, { group, row }: GroupAt, offset: number): boolean {
+/** Whether a message must be kept from a group. */
+export function isCancelledAt(state: State, { group, row }: GroupAt, offset: number): boolean {
   const jobs = state.feature(Jobs);
   if (!jobs.hasCancelled) return false;
   const place = placeAt(state, row, offset);
@@ -91,54 +87,4 @@ export function passCancelled(context: PlanContext, at: GroupAt, offset: number)
     context.emit({ ...withRetries(moved, { backoffUntilUs: 0 }), ...NO_ATTEMPT });
   }
   return count;
-}
-
-/** Ends the backoff or the pause that a cancelled job has caused, and passes the job if it is next. */
-export function unblockGroup(context: PlanContext, at: GroupAt, offset: number): void {
-  const { state } = context;
-  const { group, row } = at;
-  const cursorRow = state.cursors.find(row, group.number);
-  if (cursorRow === 0 || !isCancelledAt(state, at, offset)) return;
-  const handout = state.handouts.find(cursorRow, offset);
-  const isNext =
-    offset === Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(row));
-  const isFree = group.isPopMode
-    ? handout !== 0 && !isLeased(state, handout)
-    : !state.cursors.isLeased(cursorRow, state.nowUs);
-  if (!isFree) return;
-  if (group.isPopMode || isNext) passCancelled(context, at, offset);
-  else if (isInBackoffFor(state, cursorRow, offset))
-    context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
-  if (isPausedFor(state, at, offset)) endFailurePause(context, group, row);
-}
-
-function isInBackoffFor({ cursors, nowUs }: State, cursorRow: number, offset: number): boolean {
-  const retries = cursors.retries.get(cursorRow);
-  if (retries === undefined || retries.backoffUntilUs <= nowUs) return false;
-  const hasFailed = retries.failedToExclusive > 0 && retries.failedFrom === offset;
-  return hasFailed || (retries.soloExpiries > 0 && retries.soloOffset === offset);
-}
-
-/** Call it when a job has become `cancelled`. It may have any number of former places, so one row stands for those. */
-export function withholdJob(context: PlanContext, job: Job): void {
-  const { state } = context;
-  const { tenant, serial, group = '' } = job;
-  if (state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, serial) !== undefined)
-    setSide(context, sideKey(tenant, SIDE.CANCELLATION, serial), encodeUtf8(group), state.nowUs);
-  for (const place of job.places) unblockGroups(context, job, place);
-}
-
-/** Gives one former place of a cancelled job its tombstone, or removes the cancellation after the last. */
-export function stepCancellation(context: PlanContext, tenant: string, key: Uint8Array): void {
-  const { state } = context;
-  const former = state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, lastNumber(key));
-  setSide(context, former ?? key);
-  if (former === undefined) return;
-  const owner = cancellationOf(state, tenant, lastNumber(key))!;
-  addTombstone(context, owner, placeIn(former));
-  unblockGroups(context, owner, placeIn(former));
-}
-
-function unblockGroups(context: PlanContext, job: Pick<Job, 'group'>, place: JobPlace): void {
-  for (const at of groupsAt(context.state, job, place)) unblockGroup(context, at, place.offset);
 }

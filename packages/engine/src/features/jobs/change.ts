@@ -8,7 +8,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
-import { withholdJob } from './cancelled.ts';
+import { withholdJob } from './unblock.ts';
 import { groupsAt, isAwaited } from './places.ts';
 import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState, leaseMark } from './record.ts';
 import type { Job } from './record.ts';

@@ -3,7 +3,6 @@
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { adoptNext, hasUnadopted } from './adopt.ts';
-import { stepCancellation } from './cancelled.ts';
 import { tellWaiter } from './dependencies.ts';
 import { SIDE, lastNumber, numbersKey, splitSideKey } from './keys.ts';
 import { releaseJob } from './message.ts';
@@ -13,6 +12,7 @@ import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
 import { resumeSweep } from './sweep.ts';
 import { removeJob, reviewFormerPlace, reviewTombstone } from './tombstones.ts';
+import { stepCancellation, stepCursors, stepUnblock } from './unblock.ts';
 import { awaitsResult, endJob, giveUpResult, keepLink, setSide, storeJob } from './write.ts';
 
 /** When a job that found no room, or that is set aside, is tried again. */
@@ -49,6 +49,8 @@ function stepSide(context: PlanContext): boolean {
   if (kind === SIDE.ENDED) tellWaiter(context, tenant, row);
   else if (kind === SIDE.TOMBSTONE) reviewTombstone(context, row);
   else if (kind === SIDE.CANCELLATION) stepCancellation(context, tenant, row.key);
+  else if (kind === SIDE.UNBLOCK) stepUnblock(context, row.key);
+  else if (kind === SIDE.CURSORS) stepCursors(context, row);
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
   else {
     const job = jobs.get(lastNumber(row.value));

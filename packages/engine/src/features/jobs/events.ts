@@ -26,11 +26,12 @@ import type {
   TrimCause,
 } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { QueueState } from '../../state/queue-state.ts';
+import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
+import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { plannedJob } from './access.ts';
 import { hasUnadopted } from './adopt.ts';
-import { passCancelled, unblockGroup, uncancelledEnd } from './cancelled.ts';
+import { passCancelled, uncancelledEnd } from './cancelled.ts';
 import { linkToCopy } from './copies.ts';
 import { eachJobIn, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
@@ -42,13 +43,20 @@ import {
   isWithheld,
   leaseMark,
 } from './record.ts';
-import type { Job } from './record.ts';
+import type { Job, JobPlace } from './record.ts';
 import { reopenFailed, wasSecretJob } from './redelivered.ts';
 import { partitionOfItem } from './secret-commands.ts';
 import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS, sweepJobs } from './sweep.ts';
 import { leavePlaces, mayBeCancelled, noteStrayCopy } from './tombstones.ts';
+import {
+  createCursorsLater,
+  unblockGroup,
+  unblockGroupsLater,
+  unblockLater,
+  unblockNextLater,
+} from './unblock.ts';
 import {
   RESULT_GRACE_US,
   clearFlag,
@@ -82,14 +90,28 @@ export class JobTracker implements JobEvents {
       return undefined;
     if (effect.kind === EFFECT.GROUP_PUT) {
       const queue = this.#state.queues.get(effect.queue)!;
-      return effect.fromUs === 0
-        ? undefined
-        : () => this.abandoned(queue, 'subscription', effect.name);
+      return () => {
+        if (effect.fromUs !== 0) this.abandoned(queue, 'subscription', effect.name);
+        createCursorsLater(this.#context, queue.groupByName(effect.name)!);
+      };
     }
     const group = this.#state.groups.get(effect.group);
     if (!group?.queue.jobCount || group.queue.isDeleted || !('partition' in effect))
       return undefined;
     const at = { group, row: this.#state.partitions.numbers.get(effect.partition) };
+    const updateRecords = this.#observeGroup(at, effect);
+    if (!hasCancelledIn(this.#state, at.row)) return updateRecords;
+    return () => {
+      updateRecords?.();
+      unblockNextLater(this.#context, at);
+      // The lease of a cancelled job may now end sooner.
+      if (effect.kind === EFFECT.HANDOUT_PUT)
+        for (let i = 0; i < effect.count; i += 1)
+          unblockLater(this.#context, at, effect.offset + i);
+    };
+  }
+
+  #observeGroup(at: GroupAt, effect: Effect): (() => void) | undefined {
     if (effect.kind === EFFECT.CURSOR_PUT) return this.#observeCursor(at, effect);
     // An ack has told its job already.
     if (effect.kind === EFFECT.HANDOUT_SETTLE && effect.exit === EXIT.DROPPED)
@@ -99,7 +121,7 @@ export class JobTracker implements JobEvents {
     if (effect.kind !== EFFECT.CURSOR_DELETE && effect.kind !== EFFECT.HANDOUT_RESET)
       return undefined;
     const { cursors, handouts } = this.#state;
-    const cursorRow = cursors.find(at.row, group.number);
+    const cursorRow = cursors.find(at.row, at.group.number);
     const next = cursors.next.get(cursorRow);
     const end = Math.max(
       handouts.fresh(cursorRow, next),
@@ -229,9 +251,11 @@ export class JobTracker implements JobEvents {
     });
     this.#sweep(at, 'conflated', [from, Math.min(heldFrom, next)]);
     this.#sweep(at, 'acked', [Math.max(from, heldFrom), Math.min(next, heldTo || next)], overtaken);
-    if (cursors.hasLease(cursorRow)) return result;
-    this.#giveBack(at, [Math.max(next, heldFrom), heldTo], true);
-    if (next < heldTo) unblockGroup(this.#context, at, next);
+    if (!cursors.hasLease(cursorRow)) {
+      this.#giveBack(at, [Math.max(next, heldFrom), heldTo], true);
+      if (next < heldTo) unblockGroup(this.#context, at, next);
+    }
+    if (hasCancelledIn(this.#state, at.row)) unblockNextLater(this.#context, at);
     return result;
   }
 
@@ -341,7 +365,12 @@ export class JobTracker implements JobEvents {
     const place = placeAt(state, row, state.partitions.tail.get(row) - 1);
     const job = this.#jobs.find(queue.tenant, jobIdIn(letter.transactionId) ?? '');
     if (job === undefined || !isLetterOf(job, letter.number, queue.name, partition))
-      return noteStrayCopy(this.#context, placeAt(state, letter.row, letter.offset), place);
+      noteStrayCopy(this.#context, placeAt(state, letter.row, letter.offset), place);
+    else this.#moveToCopy(job, queue, partition, place);
+    unblockGroupsLater(this.#context, place);
+  }
+
+  #moveToCopy(job: Job, queue: QueueState, partition: string, place: JobPlace): void {
     leavePlaces(this.#context, job);
     // Erasure and grants go by these names, so they follow a message that leaves its partition.
     const name = queue.isReader || queue.isHidden ? undefined : queue.name;
@@ -371,6 +400,10 @@ export class JobTracker implements JobEvents {
     return passCancelled(this.#context, at, offset);
   }
 
+  lostCursors(group: GroupState): void {
+    createCursorsLater(this.#context, group);
+  }
+
   trimmed(row: number, from: number, cause: TrimCause): void {
     const state = this.#state;
     sweepJobs(this.#context, state.queueOf(row)!.tenant, {
@@ -378,6 +411,8 @@ export class JobTracker implements JobEvents {
       from: placeAt(state, row, from),
       toExclusive: state.partitions.logStart.get(row),
     });
+    if (!hasCancelledIn(state, row)) return;
+    for (const group of state.queueOf(row)!.groups) unblockNextLater(this.#context, { group, row });
   }
 
   abandoned(
@@ -419,11 +454,13 @@ export class JobTracker implements JobEvents {
   copied(owner: JobOfCopy, reader: QueueState, partition: string, offset: number): void {
     const state = this.#state;
     const place = placeAt(state, rowNamed(state, reader, partition), offset);
-    if (typeof owner !== 'number') return noteStrayCopy(this.#context, owner, place);
-    const job = this.#jobs.get(owner)!;
-    // A reading queue may be deleted and created any number of times.
-    const kept = job.places.filter(({ queue }, i) => i === 0 || state.queues.get(queue));
-    storeJob(this.#context, job, { ...job, places: [...kept, place] });
+    if (typeof owner === 'number') {
+      const job = this.#jobs.get(owner)!;
+      // A reading queue may be deleted and created any number of times.
+      const kept = job.places.filter(({ queue }, i) => i === 0 || state.queues.get(queue));
+      storeJob(this.#context, job, { ...job, places: [...kept, place] });
+    } else noteStrayCopy(this.#context, owner, place);
+    unblockGroupsLater(this.#context, place);
   }
 }
 

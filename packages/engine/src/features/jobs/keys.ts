@@ -1,8 +1,9 @@
 // The keys of the tables of jobs (docs/internals/format/jobs.md).
 
-import { Slab, hash128 } from '@queen-ts/base';
+import { Slab, decodeUtf8, hash128 } from '@queen-ts/base';
 import type { State } from '../../state/state.ts';
 import { putSerial, serialAt, serialSize, uintAt } from '../../tables/key-numbers.ts';
+import type { Row } from '../../tables/page.ts';
 import { slabKey, splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import type { JobPlace } from './record.ts';
 
@@ -36,6 +37,10 @@ export const SIDE = {
   CANCELLATION: 'x',
   /** Adjacent messages of cancelled jobs, which no record lists. */
   TOMBSTONE: 't',
+  /** A group, and the message of a cancelled job that it may be able to pass. */
+  UNBLOCK: 'u',
+  /** A group that may lack cursors in partitions with cancelled jobs. */
+  CURSORS: 'g',
 } as const;
 
 /** Keys are not kept, and a table copies them. */
@@ -99,4 +104,14 @@ export function hashOfNames(
   const text = slabKey(SLAB, tenant, names);
   hash128(identity!.hashKey, text, 0, text.length, words, 0);
   return [(words[0]! >>> 12) * 2 ** 32 + words[1]!, (words[2]! >>> 12) * 2 ** 32 + words[3]!];
+}
+
+/** The group and the offsets of a `TOMBSTONE` row. */
+export function decodeTombstone({ key, value }: Pick<Row, 'key' | 'value'>): {
+  group: string | undefined;
+  first: number;
+  last: number;
+} {
+  const group = decodeUtf8(value, 0, value.length - WIDE) || undefined;
+  return { group, first: lastNumber(value), last: lastNumber(key) };
 }

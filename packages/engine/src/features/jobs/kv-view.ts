@@ -11,7 +11,7 @@ import type { EngineView, Read } from '../../state/view.ts';
 import { KvState } from '../kv/state.ts';
 import { visibleJob } from './access.ts';
 import { adoptJob, jobOfValue, rowBytesOf, secretsOfValue } from './adopt.ts';
-import { withholdJob } from './cancelled.ts';
+import { withholdJob } from './unblock.ts';
 import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
 import { isUnsettled } from './places.ts';
 import { JOB_READ_UNITS } from './queries.ts';

@@ -8,6 +8,7 @@ import type { JobState } from '@queen-ts/protocol/internal';
 import { firstKeys } from '../../state/scans.ts';
 import { StateBudget } from '../../state/state-budget.ts';
 import type { State } from '../../state/state.ts';
+import { CHANGE } from '../../state/totals/partition-tally.ts';
 import { OrderedTable } from '../../tables/ordered-table.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
@@ -15,6 +16,7 @@ import { addTo } from '../../tables/sums.ts';
 import { KvState } from '../kv/state.ts';
 import {
   SIDE,
+  decodeTombstone,
   hashOfNames,
   jobIdKey,
   jobPlaceKey,
@@ -193,6 +195,8 @@ export class Jobs {
     const serial = lastNumber(key);
     const [old, job] = this.planned ?? [this.get(serial), value && decodeJob(serial, value)];
     this.planned = undefined;
+    for (const place of cancelledPlaces(old)) this.#beforeCount(place);
+    for (const place of cancelledPlaces(job)) this.#beforeCount(place);
     const before = this.#budget.usedBytes;
     if (value === undefined) assert(this.table.delete(key), 'a job to remove does not exist');
     else this.table.set(key, value, dueUs);
@@ -207,6 +211,11 @@ export class Jobs {
 
   setSide({ key, value, dueUs }: EffectOf<'jobSideSet'>): void {
     const { usedBytes, count } = this.side;
+    if (splitSideKey(key)[1] === SIDE.TOMBSTONE) {
+      this.#beforeCount(placeIn(key));
+      this.#countTombstone(this.side.get(key), -1);
+      this.#countTombstone(value && { key, value }, 1);
+    }
     if (value === undefined) this.side.delete(key);
     else this.side.set(key, value, dueUs);
     this.#countSide(key, this.side.usedBytes - usedBytes, this.side.count - count);
@@ -224,7 +233,23 @@ export class Jobs {
   }
 
   loadSide(rows: Uint8Array): void {
-    this.side.load(rows, (row) => this.#countSide(row.key, sizeOf(row), 1));
+    this.side.load(rows, (row) => {
+      this.#countSide(row.key, sizeOf(row), 1);
+      if (splitSideKey(row.key)[1] === SIDE.TOMBSTONE) this.#countTombstone(row, 1);
+    });
+  }
+
+  /** Call it before the cancelled jobs of a partition change. */
+  #beforeCount({ partition }: JobPlace): void {
+    const { partitions, totals } = this.#state;
+    const row = partition === 0 ? 0 : partitions.numbers.get(partition);
+    if (row !== 0) totals.beforeChange(row, CHANGE.CURSOR);
+  }
+
+  #countTombstone(row: Pick<Row, 'key' | 'value'> | undefined, sign: number): void {
+    if (row === undefined) return;
+    const { group = '', first, last } = decodeTombstone(row);
+    this.#state.cancelled.add(placeIn(row.key), group, first, sign * (last - first + 1));
   }
 
   #countSide(key: Uint8Array, bytes: number, rows: number): void {
@@ -266,6 +291,10 @@ export class Jobs {
         ? this.#budget.usedBytes - bytesBefore
         : (job?.rowBytes ?? 0) - (old?.rowBytes ?? 0);
     addTo(this.bytesByTenant, tenant, growth);
+    // Records and tombstones share the rows of these counts, so their bytes belong to no job.
+    const { cancelled } = this.#state;
+    for (const it of cancelledPlaces(old)) cancelled.add(it, old!.group ?? '', it.offset, -1);
+    for (const it of cancelledPlaces(job)) cancelled.add(it, job!.group ?? '', it.offset, 1);
   }
 
   #list(job: Job, from: JobState | undefined, to: JobState | undefined): void {
@@ -347,6 +376,10 @@ export class Jobs {
 function indexedPlaces(job: Job | undefined): readonly JobPlace[] {
   if (job === undefined || (hasFlag(job, JOB_FLAG.ACKED) && !isCancelledJob(job))) return NO_PLACES;
   return isPending(job) || isWithheld(job) || job.state === 'removed' ? job.places : NO_PLACES;
+}
+
+function cancelledPlaces(job: Job | undefined): readonly JobPlace[] {
+  return job !== undefined && isCancelledJob(job) ? job.places : NO_PLACES;
 }
 
 /** A failed job can run again and then be cancelled, and so can one that awaits its result. */

@@ -5,7 +5,7 @@ import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import type { Row } from '../../tables/page.ts';
-import { SIDE, WIDE, lastNumber, numbersKey, placeIn, sideKey } from './keys.ts';
+import { SIDE, decodeTombstone, lastNumber, numbersKey, placeIn, sideKey } from './keys.ts';
 import { retainedRow } from './places.ts';
 import type { Job, JobPlace } from './record.ts';
 import { isCancelledJob } from './record.ts';
@@ -32,9 +32,7 @@ export function tombstoneFrom(state: State, place: JobPlace): Tombstone | undefi
   const prefix = sideKey(tenant, SIDE.TOMBSTONE, place.queue, place.partition);
   const after = place.offset === 0 ? undefined : keyOf(tenant, place, place.offset - 1);
   const [row] = side.rows({ prefix, after });
-  if (row === undefined) return undefined;
-  const group = decodeUtf8(row.value, 0, row.value.length - WIDE) || undefined;
-  return { tenant, group, first: lastNumber(row.value), last: lastNumber(row.key) };
+  return row && { tenant, ...decodeTombstone(row) };
 }
 
 function tombstoneAt(state: State, place: JobPlace): Tombstone | undefined {

@@ -6,12 +6,15 @@ import type { State } from '../../state/state.ts';
 import { Reservations } from '../../messaging/dead-letters/reservations.ts';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { SEARCH_STEP } from '../../messaging/pop/newest-uncancelled.ts';
-import { uncancelledEnd } from '../jobs/cancelled.ts';
+import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
+import { isCancelledAt, uncancelledEnd } from '../jobs/cancelled.ts';
+import { heldUntilUs } from '../jobs/unblock.ts';
 
 /**
  * The offset of the oldest retained message that the group has not settled, or undefined. For a conflating group it
  * is the one that was delivered last under a lease, or else the newest that the group may get.
- * It is `unknown` behind more cancelled jobs and messages of other groups than one call looks at.
+ * It is `unknown` behind more cancelled jobs and messages of other groups than one call looks at, and while the
+ * leader has yet to move the group past a cancelled job.
  */
 export function headOffsetOf(
   state: State,
@@ -28,8 +31,16 @@ export function headOffsetOf(
   const { from } = reservations.openRange(partition, unsettled, group.number);
   const tail = partitions.tail.get(row);
   if (from >= tail) return undefined;
-  if (!group.conflation)
-    return reservations.foreignRunAt(partition, from, group.number) ? 'unknown' : from;
+  if (!group.conflation) {
+    const at = { group, row };
+    const isBeingPassed =
+      hasCancelledIn(state, row) &&
+      isCancelledAt(state, at, from) &&
+      heldUntilUs(state, at, from) === 0;
+    return isBeingPassed || reservations.foreignRunAt(partition, from, group.number)
+      ? 'unknown'
+      : from;
+  }
   const leasedTo = cursorRow === 0 ? 0 : cursors.deliveries.leaseToExclusive.get(cursorRow);
   if (leasedTo > from) return leasedTo - 1;
   for (let end = tail, left = SEARCH_STEP; end > from; left -= 1) {

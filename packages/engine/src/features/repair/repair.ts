@@ -37,7 +37,7 @@ const HEAD_UNKNOWN: Refused = {
   kind: 'refused',
   code: 'bad_request',
   message:
-    'too many cancelled jobs or replays for other groups hide the head: let the group pop it, then repair it during that lease',
+    'cancelled jobs or replays for other groups hide the head: try again, or let the group pop it and repair it during that lease',
 };
 
 /** Plans a repair. One that is not `done` changes nothing. */

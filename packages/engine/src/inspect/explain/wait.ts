@@ -4,7 +4,7 @@
 
 import type { Rate } from '@queen-ts/protocol/internal';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
-import { countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
+import { countUncancelled, countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
 import { windowEndUs } from '../../messaging/pop/claiming.ts';
 import { inFlightOf } from '../../state/flow-controls.ts';
 import { pauseAt } from '../../state/partition-pauses.ts';
@@ -116,7 +116,13 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   const fresh = handouts ? Math.max(from, state.handouts.fresh(cursorRow, from)) : from;
   const visible = visibleFrom(view, queue, row, fresh);
   const hold = handouts ? undefined : cursorHold(view, cursorRow);
-  const ready = hold ? 0 : Math.min(pending, visible.count + (handouts?.ready ?? 0));
+  const freshReady = countUncancelled(
+    view,
+    { row, cursorRow, group },
+    fresh,
+    fresh + visible.count,
+  );
+  const ready = hold ? 0 : Math.min(pending, freshReady + (handouts?.ready ?? 0));
   const pause = pauseAt(state, { queue, group, row }, view.nowUs);
   let wait: Wait | undefined;
   if (pending === 0) wait = idleWait(view, isSeeded ? group : undefined, row);

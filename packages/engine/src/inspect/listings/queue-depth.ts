@@ -1,7 +1,11 @@
 // How much of a queue waits for a group, and how much of it could be claimed now (wire contract §7).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import { countReady, countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
+import {
+  countReady,
+  countUncancelled,
+  countUnsettled,
+} from '../../messaging/pop-mode/unsettled.ts';
 import { windowEndUs } from '../../messaging/pop/claiming.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { EngineView, PageFilter, Read } from '../../state/view.ts';
@@ -126,11 +130,13 @@ function depthFor(
 ): Depth {
   const { state } = view;
   const cursorRow = group === undefined ? 0 : state.cursors.find(row, group.number);
-  const { next, from, pending, processing } = countUnsettled(view, { row, cursorRow, group });
+  const place = { row, cursorRow, group };
+  const { next, from, pending, processing } = countUnsettled(view, place);
   if (group?.isPopMode === true) {
     const fresh = Math.max(from, state.handouts.fresh(cursorRow, next));
     const visible = visibleEnd(view, queue, row, fresh);
-    const ready = countReady(view, cursorRow, group) + Math.max(0, visible - fresh);
+    const ready =
+      countReady(view, cursorRow, group) + countUncancelled(view, place, fresh, visible);
     return { pending, processing, ready };
   }
   const isLeased = cursorRow !== 0 && state.cursors.isLeased(cursorRow, view.nowUs);
@@ -138,7 +144,11 @@ function depthFor(
     return { pending, processing, ready: 0 };
   }
   const visible = visibleEnd(view, queue, row, from);
-  return { pending, processing, ready: Math.min(pending, Math.max(0, visible - from)) };
+  return {
+    pending,
+    processing,
+    ready: Math.min(pending, countUncancelled(view, place, from, visible)),
+  };
 }
 
 /** The first offset that a delay or window holds back. */

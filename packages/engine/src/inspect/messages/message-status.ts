@@ -1,7 +1,9 @@
 // Computes a message's status over all groups (wire contract §10.1).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
+import { isCancelledAt } from '../../features/jobs/cancelled.ts';
 import type { GroupState } from '../../state/queue-state.ts';
+import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { eachDeadLetter } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { unreadFrom } from '../listings/counts.ts';
@@ -70,6 +72,8 @@ interface GroupProgress {
    * lease.
    */
   readonly taken: ReadonlyMap<number, boolean> | undefined;
+  /** Whether the message at an offset is a job that is cancelled for the group. */
+  readonly isCancelled: (offset: number) => boolean;
 }
 
 /** Everything that decides about the statuses of one partition, looked up once. */
@@ -104,6 +108,7 @@ export function* partitionStatus(view: EngineView, partition: number): Read<Part
 function progressOfGroups(view: EngineView, row: number): GroupProgress[] {
   const { cursors, handouts } = view.state;
   const reaches: GroupProgress[] = [];
+  const hasCancelled = hasCancelledIn(view.state, row);
   for (const group of view.state.queueOf(row)?.groups ?? []) {
     const cursor = group.cursors === 0 ? 0 : cursors.find(row, group.number);
     if (cursor === 0) continue;
@@ -114,6 +119,7 @@ function progressOfGroups(view: EngineView, row: number): GroupProgress[] {
       isLeased: cursors.isLeased(cursor, view.nowUs),
       fresh: handouts.fresh(cursor, next),
       taken: handouts.open(cursor) === 0 ? undefined : takenOf(view, group, cursor),
+      isCancelled: (offset) => hasCancelled && isCancelledAt(view.state, { group, row }, offset),
     });
   }
   return reaches;
@@ -143,7 +149,8 @@ export function statusAt(partition: PartitionStatus, offset: number): MessageSta
   return isLeased ? 'processing' : 'pending';
 }
 
-function isSettled({ next, fresh, taken }: GroupProgress, offset: number): boolean {
+function isSettled({ next, fresh, taken, isCancelled }: GroupProgress, offset: number): boolean {
+  if (offset > next && offset >= fresh && isCancelled(offset)) return true;
   return offset < next || (taken !== undefined && offset < fresh && !taken.has(offset));
 }
 

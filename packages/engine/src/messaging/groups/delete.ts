@@ -92,6 +92,7 @@ function deleteRows(
   }
   if (!command.withRegistration) {
     revokeReceipts(context, group, false);
+    context.jobs.lostCursors(group);
     return outcome(deleted, false, undefined);
   }
   // A pop between two steps may have created a cursor in a partition already visited. Start over.

@@ -3,7 +3,7 @@
 
 import type { GroupState } from '../../state/queue-state.ts';
 import { isLost, isSpent, readyUs } from '../../state/readiness.ts';
-import { countPending } from '../../state/totals/partition-tally.ts';
+import { countCancelled, countPending } from '../../state/totals/partition-tally.ts';
 import type { EngineView } from '../../state/view.ts';
 
 /** A group's progress in one partition. */
@@ -37,8 +37,23 @@ export function countUnsettled(
   // After a switch from pop mode, a lease may start beyond settled messages.
   const { leaseFrom, leaseToExclusive } = cursors.deliveries;
   const leasedFrom = open === 0 ? from : Math.max(from, leaseFrom.get(cursorRow));
-  const processing = Math.max(0, leaseToExclusive.get(cursorRow) - leasedFrom);
+  const leasedTo = leaseToExclusive.get(cursorRow);
+  const processing = countUncancelled(view, { row, cursorRow, group }, leasedFrom, leasedTo);
   return { next, from, pending, processing };
+}
+
+/** The length of a range, without the cancelled jobs that `countPending` leaves out. */
+export function countUncancelled(
+  { state }: EngineView,
+  { row, cursorRow, group }: UnsettledPlace,
+  from: number,
+  toExclusive: number,
+): number {
+  const length = Math.max(0, toExclusive - from);
+  if (state.cancelled.isEmpty || cursorRow === 0 || group === undefined) return length;
+  const head = Math.max(state.cursors.next.get(cursorRow), state.partitions.logStart.get(row));
+  const start = Math.max(from, head + 1, state.handouts.fresh(cursorRow, head));
+  return length - countCancelled(state, { group, row }, start, toExclusive);
 }
 
 /**

@@ -159,6 +159,7 @@ function forget(context: PlanContext, queue: QueueState, position: Position): vo
   }
   const partition = state.partitions.number.get(row);
   context.emit({ kind: EFFECT.CURSOR_DELETE, partition, group: group.number });
+  context.jobs.lostCursors(group);
 }
 
 function partitionRowOf(state: State, queue: QueueState, partition: string): number {

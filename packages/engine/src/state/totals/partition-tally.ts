@@ -5,10 +5,12 @@ import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import type { BlockIndex } from '../../tables/block-index.ts';
 import type { Cursors } from '../cursors.ts';
 import type { Handouts } from '../handouts.ts';
+import type { GroupAt } from '../job-events.ts';
 import type { OpenBlocks } from '../open-blocks.ts';
 import type { Partitions } from '../partitions.ts';
 import type { GroupState, QueueState } from '../queue-state.ts';
 import { bucketOf } from './bucket-table.ts';
+import type { CancelledCounts, PartitionId } from './cancelled-counts.ts';
 import { PRECISION } from './oldest-index.ts';
 import type { OldestIndex } from './oldest-index.ts';
 import { QueueTally } from './tallies.ts';
@@ -22,6 +24,7 @@ export interface CountedState {
   readonly handouts: Handouts;
   readonly blocks: BlockIndex;
   readonly openBlocks: OpenBlocks;
+  readonly cancelled: CancelledCounts;
   readonly closedUs: number;
   queueOf(partitionRow: number): QueueState | undefined;
 }
@@ -45,15 +48,42 @@ export interface Changes {
   firstAppendUs: number;
 }
 
-/** Retained messages of a partition that a cursor has not settled; all of them for cursor row 0. */
+/**
+ * Retained messages of a partition that a cursor has not settled; all of them for cursor row 0. Cancelled jobs do not
+ * count, except for the head and hand-outs, which the leader settles as soon as no worker holds them.
+ */
 export function countPending(state: CountedState, row: number, cursorRow: number): number {
   const { cursors, partitions, handouts } = state;
   const next = cursorRow === 0 ? 0 : cursors.next.get(cursorRow);
   const from = Math.max(next, partitions.logStart.get(row));
   const tail = partitions.tail.get(row);
   const open = handouts.open(cursorRow);
-  if (open === 0) return tail - from;
-  return Math.min(tail - from, tail - Math.max(from, handouts.fresh(cursorRow, next)) + open);
+  const fresh = open === 0 ? from : Math.max(from, handouts.fresh(cursorRow, next));
+  const unsettled = Math.min(tail - from, tail - fresh + open);
+  if (state.cancelled.isEmpty || cursorRow === 0) return unsettled;
+  const group = state.groups.get(cursors.index.groupOf(cursorRow))!;
+  return unsettled - countCancelled(state, { group, row }, Math.max(fresh, from + 1));
+}
+
+/** The cancelled jobs of a group in a range, which ends at the tail by default. */
+export function countCancelled(
+  state: CountedState,
+  { group, row }: GroupAt,
+  from: number,
+  toExclusive = state.partitions.tail.get(row),
+): number {
+  if (state.cancelled.isEmpty || from >= toExclusive) return 0;
+  const count = state.cancelled.countIn(idOf(state, row), group.name, from, toExclusive);
+  return Math.min(count, toExclusive - from);
+}
+
+/** Whether a partition has a cancelled job of any group. */
+export function hasCancelledIn(state: CountedState, row: number): boolean {
+  return !state.cancelled.isEmpty && state.cancelled.has(idOf(state, row));
+}
+
+function idOf({ partitions }: CountedState, row: number): PartitionId {
+  return { queue: partitions.queue.get(row), partition: partitions.number.get(row) };
 }
 
 /** Whether the passing of time alone may change which of a cursor's messages are in flight or ready. */

@@ -1,0 +1,170 @@
+// Moves groups past cancelled jobs without waiting for a pop, so that none stays a group's head, its oldest pending
+// message, or the cause of a backoff. A subscribed group gets a cursor wherever one lies ahead, because the totals
+// subtract cancelled jobs by cursor.
+
+import { encodeUtf8 } from '@queen-ts/base';
+import { EFFECT, EXIT } from '@queen-ts/protocol';
+import { passReserved } from '../../messaging/dead-letters/pass-reserved.ts';
+import { endFailurePause, isPausedFor } from '../../messaging/flow-control/failure-pauses.ts';
+import { seedOfGroup } from '../../messaging/groups/create.ts';
+import { readCursor, withRetries } from '../../messaging/groups/cursor-row.ts';
+import { ensureCursor } from '../../messaging/pop-mode/claim.ts';
+import { isLeased } from '../../messaging/pop-mode/handout-row.ts';
+import { unsettledRun } from '../../state/handouts.ts';
+import type { GroupAt } from '../../state/job-events.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { GroupState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
+import { countCancelled, hasCancelledIn } from '../../state/totals/partition-tally.ts';
+import type { Row } from '../../tables/page.ts';
+import { isCancelledAt, passCancelled } from './cancelled.ts';
+import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from './keys.ts';
+import { groupsAt, retainedRow } from './places.ts';
+import type { Job, JobPlace } from './record.ts';
+import { Jobs } from './state.ts';
+import { addTombstone, cancellationOf } from './tombstones.ts';
+import { setSide } from './write.ts';
+
+/** Ends the backoff or the pause that a cancelled job has caused, and passes the job if it is next. */
+export function unblockGroup(context: PlanContext, at: GroupAt, offset: number): void {
+  const { state } = context;
+  const { cursors, handouts } = state;
+  const { group, row } = at;
+  if (!isCancelledAt(state, at, offset)) return;
+  const target = { queue: group.queue, group, row, seed: undefined };
+  const known = cursors.find(row, group.number);
+  if (known === 0 && (!group.isRegistered || offset < seedOfGroup(state, group, row))) return;
+  const cursorRow = known === 0 || group.isPopMode ? ensureCursor(context, target) : known;
+  const isHandedOut = handouts.find(cursorRow, offset) !== 0;
+  const isNext = offset === nextOffsetOf(state, at, cursorRow);
+  const freeUs = heldUntilUs(state, at, offset);
+  if (freeUs > 0) {
+    if (isNext || isHandedOut) unblockLater(context, at, offset, freeUs);
+    return;
+  }
+  if (isNext || (isHandedOut && group.isPopMode)) {
+    passCancelled(context, at, offset);
+    passReserved(context, target);
+  } else {
+    if (isInBackoffFor(state, cursorRow, offset))
+      context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
+    // An ordered group may have inherited hand-outs from pop mode.
+    if (isHandedOut && !cursors.hasLease(cursorRow)) {
+      const message = { partition: state.partitions.number.get(row), group: group.number, offset };
+      context.emit({ kind: EFFECT.HANDOUT_SETTLE, ...message, count: 1, exit: EXIT.ACKED });
+    }
+  }
+  if (isPausedFor(state, at, offset)) endFailurePause(context, group, row);
+}
+
+/** The end of the live lease that keeps a group from passing a message, or 0. */
+export function heldUntilUs(state: State, { group, row }: GroupAt, offset: number): number {
+  const { cursors, handouts, nowUs } = state;
+  const cursorRow = cursors.find(row, group.number);
+  if (cursorRow === 0) return 0;
+  if (cursors.isLeased(cursorRow, nowUs)) return cursors.deliveries.leaseExpiresUs.get(cursorRow);
+  const handout = group.isPopMode ? handouts.find(cursorRow, offset) : 0;
+  return handout !== 0 && isLeased(state, handout) ? handouts.visibleUs.get(handout) : 0;
+}
+
+/** The head of an ordered group, or in pop mode the first message that was never handed out. */
+function nextOffsetOf(state: State, { group, row }: GroupAt, cursorRow: number): number {
+  const { cursors, handouts, partitions } = state;
+  const from = Math.max(cursors.next.get(cursorRow), partitions.logStart.get(row));
+  return group.isPopMode
+    ? Math.max(from, handouts.fresh(cursorRow, from))
+    : unsettledRun(handouts, cursorRow, from).from;
+}
+
+function isInBackoffFor({ cursors, nowUs }: State, cursorRow: number, offset: number): boolean {
+  const retries = cursors.retries.get(cursorRow);
+  if (retries === undefined || retries.backoffUntilUs <= nowUs) return false;
+  const hasFailed = retries.failedToExclusive > 0 && retries.failedFrom === offset;
+  return hasFailed || (retries.soloExpiries > 0 && retries.soloOffset === offset);
+}
+
+/** Schedules {@link unblockGroup}. It moves no cursor, so it is safe in the middle of any command. */
+export function unblockLater(
+  context: PlanContext,
+  at: GroupAt,
+  offset: number,
+  dueUs = context.state.nowUs,
+): void {
+  const { state } = context;
+  const { group, row } = at;
+  if (!hasCancelledIn(state, row) || !isCancelledAt(state, at, offset)) return;
+  const partition = state.partitions.number.get(row);
+  const key = sideKey(group.queue.tenant, SIDE.UNBLOCK, group.number, partition, offset);
+  setSide(context, key, numbersKey(), dueUs);
+}
+
+/** Call it when a group has moved, or messages ahead of it were removed. */
+export function unblockNextLater(context: PlanContext, at: GroupAt): void {
+  const cursorRow = context.state.cursors.find(at.row, at.group.number);
+  if (cursorRow !== 0) unblockLater(context, at, nextOffsetOf(context.state, at, cursorRow));
+}
+
+/** Call it for a new copy or a newly known place, which may be that of a cancelled job. */
+export function unblockGroupsLater(context: PlanContext, place: JobPlace): void {
+  if (!context.state.cancelled.has(place)) return;
+  for (const at of groupsAt(context.state, { group: undefined }, place))
+    unblockLater(context, at, place.offset);
+}
+
+/** Handles an `UNBLOCK` row that is due. */
+export function stepUnblock(context: PlanContext, key: Uint8Array): void {
+  setSide(context, key);
+  const group = context.state.groups.get(lastNumber(key, 2));
+  const [partition, offset] = [lastNumber(key, 1), lastNumber(key)];
+  const row = group && retainedRow(context.state, { queue: group.queue.number, partition, offset });
+  if (row && context.admitsPartition(row)) unblockGroup(context, { group, row }, offset);
+}
+
+/** Schedules the creation of a subscribed group's cursors in the partitions with cancelled jobs, from `from` on. */
+export function createCursorsLater(context: PlanContext, group: GroupState, from = 0): void {
+  const { cancelled, nowUs } = context.state;
+  const { queue } = group;
+  const partition = cancelled.partitionFrom({ queue: queue.number, partition: from });
+  if (partition === undefined || !group.isRegistered || queue.isDeleted) return;
+  setSide(context, sideKey(queue.tenant, SIDE.CURSORS, group.number), numbersKey(partition), nowUs);
+}
+
+/** Handles one partition of a `CURSORS` row. */
+export function stepCursors(context: PlanContext, { key, value }: Row): void {
+  const { state } = context;
+  setSide(context, key);
+  const group = state.groups.get(lastNumber(key));
+  if (!group?.isRegistered || group.queue.isDeleted) return;
+  createCursorsLater(context, group, lastNumber(value) + 1);
+  const row = state.partitions.numbers.get(lastNumber(value));
+  if (row === 0 || state.cursors.find(row, group.number) !== 0 || !context.admitsPartition(row))
+    return;
+  const at = { group, row };
+  const seed = seedOfGroup(state, group, row);
+  if (isCancelledAt(state, at, seed) || countCancelled(state, at, seed) > 0)
+    ensureCursor(context, { ...at, queue: group.queue, seed: undefined });
+}
+
+/** Call it when a job has become `cancelled`. It may have any number of former places, so one row stands for those. */
+export function withholdJob(context: PlanContext, job: Job): void {
+  const { state } = context;
+  const { tenant, serial, group = '' } = job;
+  if (state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, serial) !== undefined)
+    setSide(context, sideKey(tenant, SIDE.CANCELLATION, serial), encodeUtf8(group), state.nowUs);
+  for (const place of job.places) unblockGroups(context, job, place);
+}
+
+/** Gives one former place of a cancelled job its tombstone, or removes the cancellation after the last. */
+export function stepCancellation(context: PlanContext, tenant: string, key: Uint8Array): void {
+  const { state } = context;
+  const former = state.feature(Jobs).firstEdge(tenant, SIDE.FORMER, lastNumber(key));
+  setSide(context, former ?? key);
+  if (former === undefined) return;
+  const owner = cancellationOf(state, tenant, lastNumber(key))!;
+  addTombstone(context, owner, placeIn(former));
+  unblockGroups(context, owner, placeIn(former));
+}
+
+function unblockGroups(context: PlanContext, job: Pick<Job, 'group'>, place: JobPlace): void {
+  for (const at of groupsAt(context.state, job, place)) unblockGroup(context, at, place.offset);
+}
