@@ -20,3 +20,4 @@ export { lastNumber, SIDE, splitSideKey } from './features/jobs/keys.ts';
 export { decodeJob, isHeldJob, isOpenState } from './features/jobs/record.ts';
 export type { Job } from './features/jobs/record.ts';
 export { jobsCommand } from './testing/jobs.ts';
+export { CancelledCounts } from './state/totals/cancelled-counts.ts';

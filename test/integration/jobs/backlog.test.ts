@@ -57,3 +57,82 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
     expect(await depth('late')).toEqual([1, 1]);
   });
 });
+
+describe.each(['ordered', 'pop'])('in %s mode, a new subscription start', (mode) => {
+  test.each([
+    ['applies to a partition that only a cancellation has touched', false, ['old', 'b', 'd']],
+    ['does not apply once the group has read the partition', true, ['d']],
+  ])('%s', async (_, isRead, expected) => {
+    const { submit, post, pop, get, clock } = await start({}, mode);
+    await post('/push', { items: [{ queue: 'q', payload: 'old' }] });
+    await clock.advance(5000);
+    await pop('subscriptionMode=new');
+    await submit('a', 'b', 'c', 'd');
+    for (const id of ['a', 'c']) await post(`/jobs/${id}/cancel`);
+    if (isRead) await pop('batch=1&autoAck=true');
+    await post('/consumer-groups/g/subscription', {
+      subscriptionTimestamp: '2000-01-01T00:00:00Z',
+    });
+    await clock.advance(1);
+    expect((await get('/resources/queues/q/depth?group=g')).pending).toBe(expected.length);
+    const delivered = [];
+    for (let i = 0; i < 3; i += 1) delivered.push(...(await pop('batch=9&autoAck=true')));
+    expect(delivered.map(({ data }) => data)).toEqual(expected);
+  });
+});
+
+describe.each(['batch=9', 'conflation=true'])(
+  'with %s, cancelling the head leaves a later job',
+  (query) => {
+    test('its late ack', async () => {
+      const { submit, pop, post, ack, clock, job } = await start(
+        { leaseTime: 5 },
+        'ordered',
+        {},
+        { 'Queen-Accept-Late': 'true' },
+      );
+      await submit('a', 'b');
+      const messages = await pop(query);
+      await post('/jobs/a/cancel');
+      await clock.advance(5500);
+      await ack(messages.at(-1), { result: 1 });
+      expect([await job('b'), await pop(query)]).toMatchObject([
+        { state: 'completed', result: 1 },
+        [],
+      ]);
+    });
+
+    test('its backoff', async () => {
+      const { submit, pop, post, ack, clock } = await start({ backoffMs: [60_000] });
+      await submit('a', 'b');
+      await ack((await pop(query)).at(-1), { status: 'failed' });
+      await post('/jobs/a/cancel');
+      expect(await pop(query)).toEqual([]);
+      await clock.advance(90_000);
+      expect(await pop(query)).toMatchObject([{ data: 'b', deliveryAttempt: 2 }]);
+    });
+
+    test('its count of deliveries', async () => {
+      const { submit, pop, post, clock } = await start({ leaseTime: 5, maxDeliveries: 2 });
+      await submit('a', 'b', 'c', 'z');
+      const delivered = [];
+      for (const id of ['a', 'b', 'c', 'c', 'c']) {
+        delivered.push(...(await pop(query)));
+        await clock.advance(5500);
+        await post(`/jobs/${id}/cancel`);
+      }
+      expect(delivered.filter(({ data }) => data === 'z')).toHaveLength(2);
+    });
+  },
+);
+
+test('an ordered group leaves out a cancelled job that it has inherited from pop mode', async () => {
+  const { submit, pop, post, send, get, clock } = await start({}, 'pop');
+  await submit('a', 'b');
+  await pop();
+  await send('PUT', `${GROUP}/mode`, { mode: 'ordered', inFlight: 'force' });
+  expect(await pop('batch=1')).toMatchObject([{ data: 'a' }]);
+  await post('/jobs/b/cancel');
+  await clock.advance(400_000);
+  expect(await get('/resources/queues/q/depth?group=g')).toMatchObject({ pending: 1, ready: 1 });
+});

@@ -4,6 +4,7 @@
 import type { Engine } from '@queen-ts/engine';
 import { checkTotals } from '@queen-ts/engine/testing';
 import type { Entry } from '@queen-ts/raft';
+import { TENANT } from '../mixed/scene.ts';
 import type { Facts, Invariant } from './invariant.ts';
 
 /** Entries between two counts. Changes pile up in between, as they do between the reads of a real node. */
@@ -33,4 +34,5 @@ export class RunningTotals implements Invariant {
 
 function count(engine: Engine): void {
   checkTotals(engine, engine.state.nowUs);
+  checkTotals(engine, engine.state.nowUs, TENANT);
 }

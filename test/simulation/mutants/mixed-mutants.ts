@@ -1,7 +1,7 @@
 // Planted bugs of the features that the mixed workload uses.
 
 import { Engine } from '@queen-ts/engine';
-import { History, JobTracker } from '@queen-ts/engine/testing';
+import { CancelledCounts, History, JobTracker } from '@queen-ts/engine/testing';
 import type { Command } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
@@ -45,6 +45,11 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     name: 'job-outlives-message',
     what: 'a job stays open when its message is removed',
     install: () => replaceMethod(JobTracker.prototype, 'trimmed', () => () => {}),
+  },
+  {
+    name: 'cancelled-job-counted',
+    what: 'a cancelled job behind the head counts as pending',
+    install: () => replaceMethod(CancelledCounts.prototype, 'countIn', () => () => 0),
   },
   {
     name: 'job-ignores-dependencies',

@@ -84,6 +84,7 @@ export function Confirm(props: ConfirmProps): ReactNode {
   // A name with a line break or a control character cannot be typed.
   const mustType = typedName !== undefined && !/\p{C}/u.test(typedName);
   const isBlocked = isDisabled || action.isPending || (mustType && typed !== typedName);
+  const dismissal = props.verb.startsWith('Cancel') ? 'Keep' : 'Cancel';
   return (
     <Dialog title={title} onClose={closeAction}>
       <form
@@ -98,7 +99,7 @@ export function Confirm(props: ConfirmProps): ReactNode {
         {action.error && <Failure title={failureTitle(action.error)} error={action.error} />}
         <div className="dialog-actions">
           <button type="button" className="button" onClick={closeAction}>
-            {action.isPending ? (props.isStoppable ? 'Stop' : 'Close') : 'Cancel'}
+            {action.isPending ? (props.isStoppable ? 'Stop' : 'Close') : dismissal}
           </button>
           <button
             className={`button primary ${isDestructive ? 'danger' : ''}`}

@@ -67,6 +67,8 @@ export interface JobEvents {
   uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number;
   /** Moves a group past the cancelled jobs at `offset`, which no worker holds. Returns how many there were. */
   passCancelled(at: GroupAt, offset: number): number;
+  /** Deletes one of the cursors that a group has only because of cancelled jobs. Returns false if it has none. */
+  dropProvisionalCursor(group: GroupState): boolean;
   /** Cursors of a group that keeps its subscription were deleted. */
   lostCursors(group: GroupState): void;
   /** The messages from `from` to the new start of the partition at `row` are gone. */

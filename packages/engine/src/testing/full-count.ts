@@ -1,10 +1,11 @@
 // Checks the running totals against a count of every partition.
 
 import { assert } from '@queen-ts/base';
-import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
+import { DEFAULT_TENANT, QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import { SUBSCRIPTION_START } from '@queen-ts/protocol/internal';
 import type { Engine } from '../engine.ts';
 import { isCancelledAt } from '../features/jobs/cancelled.ts';
+import { SIDE, sideKey } from '../features/jobs/keys.ts';
 import { isAhead, placeAt } from '../features/jobs/places.ts';
 import { Jobs } from '../features/jobs/state.ts';
 import { heldUntilUs } from '../features/jobs/unblock.ts';
@@ -32,9 +33,9 @@ interface Counted {
   readonly oldestUs: number;
 }
 
-/** Throws InvariantError when a total of the default tenant differs from the full count. */
-export function checkTotals(engine: Engine, nowUs: number): void {
-  const view = engine.view(nowUs);
+/** Throws InvariantError when a total of a tenant differs from the full count. */
+export function checkTotals(engine: Engine, nowUs: number, tenant: string = DEFAULT_TENANT): void {
+  const view = engine.view(nowUs).as({ tenant });
   for (const totals of completed(readTotals(view))) {
     const queue = view.queueNamed(totals.queue)!;
     checkQueue(view, totals, queue);
@@ -106,7 +107,7 @@ function countSubscribed(view: EngineView, group: GroupState, row: number): Coun
   return countedOf(view, row, { pending: tail - from, processing: 0, from });
 }
 
-/** Once the leader has done the work that is due, a cancelled job is pending only under a live lease. */
+/** Once the leader has done the work that is due, a cancelled job is pending only because of a lease. */
 function checkCancelled(
   { state }: EngineView,
   group: GroupState,
@@ -119,6 +120,10 @@ function checkCancelled(
     return;
   const at = { group, row };
   const logStart = partitions.logStart.get(row);
+  const awaitsRecheck = (offset: number): boolean =>
+    jobs.side.get(
+      sideKey(group.queue.tenant, SIDE.UNBLOCK, group.number, partitions.number.get(row), offset),
+    ) !== undefined;
   let [live, held] = [0, 0];
   // Hand-outs that retention has overtaken count until a sweep settles them.
   for (let it = handouts.first(cursors.find(row, group.number)); it !== 0; it = handouts.next(it))
@@ -127,7 +132,7 @@ function checkCancelled(
     if (!isAhead(state, at, offset)) continue;
     const job = jobs.at(placeAt(state, row, offset));
     if (!isCancelledAt(state, at, offset) || (job !== undefined && !isCancelledJob(job))) live += 1;
-    else if (heldUntilUs(state, at, offset) > 0) held += 1;
+    else if (heldUntilUs(state, at, offset) > 0 || awaitsRecheck(offset)) held += 1;
   }
   assert(
     pending >= live && pending <= live + held,

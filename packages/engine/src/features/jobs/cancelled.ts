@@ -2,8 +2,10 @@
 // A job that was completed before its ack counts as cancelled for the group that ran it.
 
 import { EFFECT, EXIT } from '@queen-ts/protocol';
+import type { CursorPutEffect } from '@queen-ts/protocol';
 import {
   NO_ATTEMPT,
+  NO_RETRIES,
   movedTo,
   readCursor,
   released,
@@ -82,9 +84,20 @@ export function passCancelled(context: PlanContext, at: GroupAt, offset: number)
       count,
       exit: EXIT.ACKED,
     });
-  else {
-    const moved = released(movedTo(readCursor(state, cursorRow), offset + count));
-    context.emit({ ...withRetries(moved, { backoffUntilUs: 0 }), ...NO_ATTEMPT });
-  }
+  else context.emit(passedTo(readCursor(state, cursorRow), offset + count));
   return count;
+}
+
+/** The messages from `next` on keep their expired lease, which a late ack needs, their attempts and their backoff. */
+function passedTo(cursor: CursorPutEffect, next: number): CursorPutEffect {
+  const moved = movedTo(cursor, next);
+  const { failedToExclusive, soloExpiries, batchExpiries } = moved.retries ?? NO_RETRIES;
+  const hasFailed = failedToExclusive > 0 || soloExpiries > 0;
+  const isLeased = cursor.leaseToExclusive > next;
+  const wasDelivered = cursor.attemptCount > 0 && (isLeased || hasFailed || batchExpiries > 0);
+  const backoffUntilUs = hasFailed ? cursor.retries!.backoffUntilUs : 0;
+  return {
+    ...withRetries(isLeased ? moved : released(moved), { backoffUntilUs }),
+    ...(wasDelivered ? { attemptFrom: next } : NO_ATTEMPT),
+  };
 }

@@ -7,12 +7,13 @@ import { tellWaiter } from './dependencies.ts';
 import { SIDE, lastNumber, numbersKey, splitSideKey } from './keys.ts';
 import { releaseJob } from './message.ts';
 import { isAwaited, isUnsettled } from './places.ts';
+import { reviewProvisional, stepCursors } from './provisional-cursors.ts';
 import { JOB_FLAG, decodeJob, hasFlag, isHeldJob, isOpenState, isWithheld } from './record.ts';
 import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
 import { resumeSweep } from './sweep.ts';
 import { removeJob, reviewFormerPlace, reviewTombstone } from './tombstones.ts';
-import { stepCancellation, stepCursors, stepUnblock } from './unblock.ts';
+import { stepCancellation, stepUnblock } from './unblock.ts';
 import { awaitsResult, endJob, giveUpResult, keepLink, setSide, storeJob } from './write.ts';
 
 /** When a job that found no room, or that is set aside, is tried again. */
@@ -51,6 +52,7 @@ function stepSide(context: PlanContext): boolean {
   else if (kind === SIDE.CANCELLATION) stepCancellation(context, tenant, row.key);
   else if (kind === SIDE.UNBLOCK) stepUnblock(context, row.key);
   else if (kind === SIDE.CURSORS) stepCursors(context, row);
+  else if (kind === SIDE.PROVISIONAL) reviewProvisional(context, row);
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
   else {
     const job = jobs.get(lastNumber(row.value));

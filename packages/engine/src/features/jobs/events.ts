@@ -35,6 +35,12 @@ import { passCancelled, uncancelledEnd } from './cancelled.ts';
 import { linkToCopy } from './copies.ts';
 import { eachJobIn, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
+  clearProvisional,
+  createCursorsLater,
+  dropProvisionalCursor,
+  isProvisional,
+} from './provisional-cursors.ts';
+import {
   JOB_FLAG,
   concernsGroup,
   isJobFor,
@@ -50,13 +56,7 @@ import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from 
 import { Jobs } from './state.ts';
 import { JOB_ENDS, sweepJobs } from './sweep.ts';
 import { leavePlaces, mayBeCancelled, noteStrayCopy } from './tombstones.ts';
-import {
-  createCursorsLater,
-  unblockGroup,
-  unblockGroupsLater,
-  unblockLater,
-  unblockNextLater,
-} from './unblock.ts';
+import { unblockGroup, unblockGroupsLater, unblockLater, unblockNextLater } from './unblock.ts';
 import {
   RESULT_GRACE_US,
   clearFlag,
@@ -100,9 +100,11 @@ export class JobTracker implements JobEvents {
       return undefined;
     const at = { group, row: this.#state.partitions.numbers.get(effect.partition) };
     const updateRecords = this.#observeGroup(at, effect);
-    if (!hasCancelledIn(this.#state, at.row)) return updateRecords;
+    if (!hasCancelledIn(this.#state, at.row) && !isProvisional(this.#state, at))
+      return updateRecords;
     return () => {
       updateRecords?.();
+      clearProvisional(this.#context, at);
       unblockNextLater(this.#context, at);
       // The lease of a cancelled job may now end sooner.
       if (effect.kind === EFFECT.HANDOUT_PUT)
@@ -251,6 +253,7 @@ export class JobTracker implements JobEvents {
     });
     this.#sweep(at, 'conflated', [from, Math.min(heldFrom, next)]);
     this.#sweep(at, 'acked', [Math.max(from, heldFrom), Math.min(next, heldTo || next)], overtaken);
+    clearProvisional(this.#context, at);
     if (!cursors.hasLease(cursorRow)) {
       this.#giveBack(at, [Math.max(next, heldFrom), heldTo], true);
       if (next < heldTo) unblockGroup(this.#context, at, next);
@@ -400,6 +403,10 @@ export class JobTracker implements JobEvents {
     return passCancelled(this.#context, at, offset);
   }
 
+  dropProvisionalCursor(group: GroupState): boolean {
+    return dropProvisionalCursor(this.#context, group);
+  }
+
   lostCursors(group: GroupState): void {
     createCursorsLater(this.#context, group);
   }
@@ -457,7 +464,9 @@ export class JobTracker implements JobEvents {
     if (typeof owner === 'number') {
       const job = this.#jobs.get(owner)!;
       // A reading queue may be deleted and created any number of times.
-      const kept = job.places.filter(({ queue }, i) => i === 0 || state.queues.get(queue));
+      const kept = job.places.filter(
+        ({ queue }, i) => i === 0 || state.queues.get(queue)?.isDeleted === false,
+      );
       storeJob(this.#context, job, { ...job, places: [...kept, place] });
     } else noteStrayCopy(this.#context, owner, place);
     unblockGroupsLater(this.#context, place);

@@ -11,6 +11,7 @@ import { dump } from '../../testing/dump.ts';
 import { jobsCommand } from '../../testing/jobs.ts';
 import { kvUsageOf } from '../kv/usage.ts';
 import { readJob, readJobCounts } from './queries.ts';
+import { Jobs } from './state.ts';
 
 function start(limits = {}, version?: number) {
   const driver = new EngineDriver(limits, version);
@@ -187,3 +188,25 @@ test.each([undefined, 'data.to'])(
     expect(job('done')).toMatchObject({ state: 'erased', result: undefined });
   },
 );
+
+test('a record forgets its copies in deleted queues', () => {
+  const { driver, engine, finish, submit } = start();
+  submit(1, () => ({ id: 'j' }));
+  const counts = [1, 2, 3].map(() => {
+    const route = { from: [{ queue: 'q' }], start: 'all' };
+    driver.plan({
+      kind: 'configure',
+      queue: 'r',
+      mode: 'merge',
+      options: {},
+      queueId: driver.mintId(),
+      route,
+    });
+    driver.cycle(() => engine.planRoutes());
+    const { places } = engine.state.feature(Jobs).find(DEFAULT_TENANT, 'j');
+    driver.plan({ kind: 'deleteQueue', queue: 'r' });
+    finish();
+    return places.length;
+  });
+  expect(counts).toEqual([2, 2, 2]);
+});

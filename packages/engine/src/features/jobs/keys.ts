@@ -41,6 +41,8 @@ export const SIDE = {
   UNBLOCK: 'u',
   /** A group that may lack cursors in partitions with cancelled jobs. */
   CURSORS: 'g',
+  /** A cursor that exists only because of cancelled jobs. */
+  PROVISIONAL: 'p',
 } as const;
 
 /** Keys are not kept, and a table copies them. */

@@ -85,6 +85,8 @@ export class Jobs {
   readonly sealedPlaces = new Map<number, number>();
   readonly sweeps = new Map<number, number>();
   readonly tombstones = new Map<number, number>();
+  /** By group number: its `PROVISIONAL` rows. */
+  readonly provisional = new Map<number, number>();
   /** The jobs of all tenants, by position in `JOB_STATES`. */
   readonly counts = JOB_STATES.map(() => 0);
   /** How many jobs have a sealed message or sealed data. */
@@ -259,8 +261,9 @@ export class Jobs {
     if (kind === SIDE.MESSAGE && rows < 0) this.#state.releases += 1;
     if (kind === SIDE.FORMER) this.#placeDormant(placeIn(key), [1, lastNumber(key, 3)], rows);
     if (kind === SIDE.CANCELLATION) this.cancellations += rows;
-    if (kind !== SIDE.TOMBSTONE) return;
-    addTo(this.tombstones, lastNumber(key, 2), rows);
+    if (kind === SIDE.PROVISIONAL) addTo(this.provisional, lastNumber(key, 1), rows);
+    else if (kind === SIDE.TOMBSTONE) addTo(this.tombstones, lastNumber(key, 2), rows);
+    else return;
     this.#countPlaces(lastNumber(key, 2), rows);
   }
 

@@ -1,6 +1,5 @@
 // Moves groups past cancelled jobs without waiting for a pop, so that none stays a group's head, its oldest pending
-// message, or the cause of a backoff. A subscribed group gets a cursor wherever one lies ahead, because the totals
-// subtract cancelled jobs by cursor.
+// message, or the cause of a backoff.
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { EFFECT, EXIT } from '@queen-ts/protocol';
@@ -13,29 +12,31 @@ import { isLeased } from '../../messaging/pop-mode/handout-row.ts';
 import { unsettledRun } from '../../state/handouts.ts';
 import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
-import { countCancelled, hasCancelledIn } from '../../state/totals/partition-tally.ts';
-import type { Row } from '../../tables/page.ts';
+import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { isCancelledAt, passCancelled } from './cancelled.ts';
 import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from './keys.ts';
 import { groupsAt, retainedRow } from './places.ts';
+import { isProvisional, markProvisional } from './provisional-cursors.ts';
 import type { Job, JobPlace } from './record.ts';
 import { Jobs } from './state.ts';
 import { addTombstone, cancellationOf } from './tombstones.ts';
 import { setSide } from './write.ts';
 
+/** How often a job is checked that a late ack may still settle. */
+const RECHECK_US = 60_000_000;
+
 /** Ends the backoff or the pause that a cancelled job has caused, and passes the job if it is next. */
 export function unblockGroup(context: PlanContext, at: GroupAt, offset: number): void {
   const { state } = context;
-  const { cursors, handouts } = state;
   const { group, row } = at;
   if (!isCancelledAt(state, at, offset)) return;
-  const target = { queue: group.queue, group, row, seed: undefined };
-  const known = cursors.find(row, group.number);
+  const known = state.cursors.find(row, group.number);
   if (known === 0 && (!group.isRegistered || offset < seedOfGroup(state, group, row))) return;
+  const wasProvisional = known === 0 || isProvisional(state, at);
+  const target = { queue: group.queue, group, row, seed: undefined };
   const cursorRow = known === 0 || group.isPopMode ? ensureCursor(context, target) : known;
-  const isHandedOut = handouts.find(cursorRow, offset) !== 0;
+  const isHandedOut = state.handouts.find(cursorRow, offset) !== 0;
   const isNext = offset === nextOffsetOf(state, at, cursorRow);
   const freeUs = heldUntilUs(state, at, offset);
   if (freeUs > 0) {
@@ -44,17 +45,35 @@ export function unblockGroup(context: PlanContext, at: GroupAt, offset: number):
   }
   if (isNext || (isHandedOut && group.isPopMode)) {
     passCancelled(context, at, offset);
-    passReserved(context, target);
+    if (!state.cursors.hasLease(cursorRow)) passReserved(context, target);
   } else {
     if (isInBackoffFor(state, cursorRow, offset))
       context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
-    // An ordered group may have inherited hand-outs from pop mode.
-    if (isHandedOut && !cursors.hasLease(cursorRow)) {
-      const message = { partition: state.partitions.number.get(row), group: group.number, offset };
-      context.emit({ kind: EFFECT.HANDOUT_SETTLE, ...message, count: 1, exit: EXIT.ACKED });
-    }
+    if (isHandedOut) settleInherited(context, at, cursorRow, offset);
   }
   if (isPausedFor(state, at, offset)) endFailurePause(context, group, row);
+  if (wasProvisional) markProvisional(context, at);
+}
+
+/** Settles a hand-out that an ordered group has inherited from pop mode. A lease must not get a gap. */
+function settleInherited(
+  context: PlanContext,
+  at: GroupAt,
+  cursorRow: number,
+  offset: number,
+): void {
+  const { partition, group, leaseToExclusive } = readCursor(context.state, cursorRow);
+  if (offset < leaseToExclusive)
+    unblockLater(context, at, offset, context.state.nowUs + RECHECK_US);
+  else
+    context.emit({
+      kind: EFFECT.HANDOUT_SETTLE,
+      partition,
+      group,
+      offset,
+      count: 1,
+      exit: EXIT.ACKED,
+    });
 }
 
 /** The end of the live lease that keeps a group from passing a message, or 0. */
@@ -118,31 +137,6 @@ export function stepUnblock(context: PlanContext, key: Uint8Array): void {
   const [partition, offset] = [lastNumber(key, 1), lastNumber(key)];
   const row = group && retainedRow(context.state, { queue: group.queue.number, partition, offset });
   if (row && context.admitsPartition(row)) unblockGroup(context, { group, row }, offset);
-}
-
-/** Schedules the creation of a subscribed group's cursors in the partitions with cancelled jobs, from `from` on. */
-export function createCursorsLater(context: PlanContext, group: GroupState, from = 0): void {
-  const { cancelled, nowUs } = context.state;
-  const { queue } = group;
-  const partition = cancelled.partitionFrom({ queue: queue.number, partition: from });
-  if (partition === undefined || !group.isRegistered || queue.isDeleted) return;
-  setSide(context, sideKey(queue.tenant, SIDE.CURSORS, group.number), numbersKey(partition), nowUs);
-}
-
-/** Handles one partition of a `CURSORS` row. */
-export function stepCursors(context: PlanContext, { key, value }: Row): void {
-  const { state } = context;
-  setSide(context, key);
-  const group = state.groups.get(lastNumber(key));
-  if (!group?.isRegistered || group.queue.isDeleted) return;
-  createCursorsLater(context, group, lastNumber(value) + 1);
-  const row = state.partitions.numbers.get(lastNumber(value));
-  if (row === 0 || state.cursors.find(row, group.number) !== 0 || !context.admitsPartition(row))
-    return;
-  const at = { group, row };
-  const seed = seedOfGroup(state, group, row);
-  if (isCancelledAt(state, at, seed) || countCancelled(state, at, seed) > 0)
-    ensureCursor(context, { ...at, queue: group.queue, seed: undefined });
 }
 
 /** Call it when a job has become `cancelled`. It may have any number of former places, so one row stands for those. */

@@ -13,6 +13,8 @@ import { subscriptionStartUs } from './create.ts';
 class Progress {
   readonly queues: Iterator<QueueState, undefined>;
   queuesUpdated = 0;
+  /** The queue whose provisional cursors are being deleted. */
+  unfinished: QueueState | undefined;
 
   constructor(queues: Iterator<QueueState, undefined>) {
     this.queues = queues;
@@ -28,11 +30,16 @@ export function planSubscribe(context: PlanContext, command: SubscribeCommand): 
   const updatedEnd = progress.queuesUpdated + limits.stepRowsMax;
   const costEnd = state.openBlocks.costBytes + STEP_WORK * COST_BYTES_PER_WORK;
   while (progress.queuesUpdated < updatedEnd && state.openBlocks.costBytes < costEnd) {
-    const { done, value: queue } = progress.queues.next();
-    if (done === true) return { kind: 'subscribe', queuesUpdated: progress.queuesUpdated };
+    const queue = progress.unfinished ?? progress.queues.next().value;
+    progress.unfinished = undefined;
+    if (queue === undefined) return { kind: 'subscribe', queuesUpdated: progress.queuesUpdated };
     chargeWork(state, 1);
     const group = queue.groupByName(command.group);
-    if (group?.isRegistered !== true || !scope.has(queue)) continue;
+    if (group?.isRegistered !== true || queue.isDeleted || !scope.has(queue)) continue;
+    if (queue.jobCount > 0 && context.jobs.dropProvisionalCursor(group)) {
+      progress.unfinished = queue;
+      continue;
+    }
     context.emit({
       kind: EFFECT.GROUP_PUT,
       group: group.number,
