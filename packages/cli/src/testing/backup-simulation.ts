@@ -13,6 +13,8 @@ export class BackupSimulation {
   nowMs = 1000;
   /** The cluster that responds. */
   cluster = { clusterId: '00000000-0000-0000-0000-000000000007', term: 1 };
+  /** The bytes of a full backup that follow its manifest. */
+  snapshot: Uint8Array = new Uint8Array();
   /** How far the cluster's wall clock is ahead. */
   clockErrorMs = 0;
   readonly files = new Map<string, Buffer>();
@@ -84,7 +86,7 @@ export class BackupSimulation {
     });
     const head = Buffer.alloc(18, 'QUEENBAK');
     head.writeUInt32BE(manifest.length, 10);
-    return Buffer.concat([head, Buffer.from(manifest)]);
+    return Buffer.concat([head, Buffer.from(manifest), this.snapshot]);
   }
 
   #increment(afterIndex: number): Buffer {

@@ -1,7 +1,6 @@
 // Opens a backup on any member: a snapshot whose checkpoint contains every write acknowledged before
 // the call. One at a time per node, since an open snapshot delays purges.
 
-import { formatUuid } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
 import { isHandedOver, readBackupFilter } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
@@ -42,8 +41,6 @@ export interface OpenBackup extends Pick<OutgoingSnapshot, 'position' | 'next' |
   /** The highest cluster version whose formats the backup may contain. */
   readonly dataVersion: number;
   readonly clusterId?: string;
-  /** The ids of the clusters that this one descends from, oldest first. */
-  readonly ancestors?: readonly string[];
   /** The backup has every write that was acknowledged before this millisecond, and none that began after it. */
   readonly momentMs?: number;
 }
@@ -89,13 +86,11 @@ export class BackupSource {
       if (!isCurrent) throw rebuilding();
       if (hold !== undefined && isHandedOver(settings.site)) throw backupHandedOver();
       const clusterId = clusterIdOf(engine);
-      const ancestors = (settings.site?.ancestors ?? []).map((it) => formatUuid(it.clusterId));
       snapshot = await this.#snapshotFrom(appliedIndex, filter);
       const momentUs = Math.max(startUs, this.#lastDateUs(startIndex, snapshot.position.index));
       return {
         ...this.#backupOf(snapshot, end),
         clusterId,
-        ancestors,
         momentMs: Math.floor(momentUs / 1000),
       };
     } catch (error) {

@@ -197,8 +197,6 @@ test('a continuous backup leaves a source that has handed over, and claims no la
   const [old, promoted] = await spans();
   expect(Date.parse(old.until)).toBeLessThanOrEqual(switchedMs);
   expect(promoted.clusterId).not.toBe(old.clusterId);
-  const manifest = async () => (await get(standby, '/api/v1/system/backup')).text;
-  await expect.poll(manifest, { timeout: WAIT_MS }).toContain(`"ancestors":["${old.clusterId}"]`);
 
   await standby.nodes[0].kill();
   const empty = await Site.plan(1);

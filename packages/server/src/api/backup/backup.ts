@@ -2,6 +2,7 @@
 
 import { onStandby } from '@queen-ts/cluster/internal';
 import { BrokerError, DEFAULT_TENANT, QueryError } from '@queen-ts/protocol';
+import { hash } from 'node:crypto';
 import type { ServerResponse } from 'node:http';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
@@ -66,7 +67,7 @@ export function backupOpener(
       index,
       term,
       clusterId: backup.clusterId,
-      ancestors: backup.ancestors,
+      lineage: hash('sha256', `backup lineage ${edge.broker.hashKey.join()}`),
       lastWriteMs: backup.momentMs,
     };
     const disconnect = outgoing && ((): void => void outgoing.destroy());

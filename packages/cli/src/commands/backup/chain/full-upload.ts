@@ -11,13 +11,13 @@ import type { BackupTarget } from './target.ts';
 const PART_BYTES = 16 * 1024 * 1024;
 
 /** The places of the manifest and of its length in a backup. */
-const MANIFEST = { LENGTH_AT: 10, AT: 18 } as const;
+export const MANIFEST = { LENGTH_AT: 10, AT: 18 } as const;
 
 /** Where a full backup stands in the history of its cluster. */
 export interface FullStart extends ChainEnd {
   readonly clusterId: string;
-  /** The ids of the clusters that it is known to descend from. */
-  readonly ancestors: readonly string[];
+  /** Absent up to release 0.4.0. */
+  readonly lineage?: string | undefined;
 }
 
 /** What an upload works with. */
@@ -66,27 +66,12 @@ function startOf(bytes: Buffer): FullStart | undefined {
   const end =
     bytes.length < MANIFEST.AT ? Infinity : MANIFEST.AT + bytes.readUInt32BE(MANIFEST.LENGTH_AT);
   if (bytes.length < end) return undefined;
-  const {
-    clusterId,
-    ancestors = [],
-    index,
-    term,
-    startedAt,
-    lastWriteMs,
-  } = JSON.parse(bytes.toString('utf8', MANIFEST.AT, end)) as Omit<FullStart, 'ancestors'> & {
-    ancestors?: string[];
-    startedAt: string;
-    lastWriteMs: number;
-  };
+  const { clusterId, lineage, index, term, startedAt, lastWriteMs } = JSON.parse(
+    bytes.toString('utf8', MANIFEST.AT, end),
+  ) as FullStart & { startedAt: string; lastWriteMs: number };
   if (!/^[0-9a-f-]{36}$/.test(clusterId))
     throw new CliError(
       'this member has no continuous backup: upgrade it, or use `queen-ts backup create`',
     );
-  return {
-    clusterId,
-    ancestors,
-    index,
-    term,
-    untilMs: Math.max(Date.parse(startedAt), lastWriteMs),
-  };
+  return { clusterId, lineage, index, term, untilMs: Math.max(Date.parse(startedAt), lastWriteMs) };
 }

@@ -117,7 +117,7 @@ export class ChainReader {
     for (const chain of this.#chains) {
       const fulls = chain.fulls.filter((it) => it.isComplete && isNew(it));
       const logs = chain.logs.filter(isNew);
-      for (const full of fulls) for await (const _ of this.#parts(full));
+      for (const full of fulls) for await (const _ of this.parts(full));
       for await (const _ of this.#increments(chain, logs));
       for (const { name } of [...fulls, ...logs]) this.#checked.add(name);
     }
@@ -130,7 +130,7 @@ export class ChainReader {
     // Even the first moment needs increments: release 0.3.0 named a full backup after a later write than its last.
     const all = logsOf(span, this.faults);
     const logs = all.slice(0, all.findIndex(({ untilMs }) => untilMs >= atMs) + 1 || all.length);
-    for await (const part of this.#parts(full)) yield* [lengthOf(part.length), part];
+    for await (const part of this.parts(full)) yield* [lengthOf(part.length), part];
     if (this.faults.has(full.name)) return;
     yield lengthOf(0);
     let { index } = full;
@@ -152,7 +152,8 @@ export class ChainReader {
     );
   }
 
-  async *#parts(full: Full): AsyncGenerator<Buffer> {
+  /** Yields the checked parts of a full backup. */
+  async *parts(full: Full): AsyncGenerator<Buffer> {
     const { name } = full;
     for (const [number, digest] of (await this.#digestsOf(full)).entries()) {
       const file = nameOf.part(name, number);

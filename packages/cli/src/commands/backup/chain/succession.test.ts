@@ -2,14 +2,15 @@
 
 import { expect, test } from 'vitest';
 import { BackupSimulation } from '../../../testing/backup-simulation.ts';
+import { lengthOf } from './pieces.ts';
 
 const idOf = (number: number) => `00000000-0000-0000-0000-00000000000${number}`;
-const cluster = (number: number, term: number, ancestors?: number[]) => ({
+const cluster = (number: number, term: number, lineage = 'ours') => ({
   clusterId: idOf(number),
   term,
-  ...(ancestors && { ancestors: ancestors.map(idOf) }),
+  lineage,
 });
-const [SOURCE, PROMOTED] = [cluster(3, 1), cluster(5, 1_000_001, [3])];
+const [SOURCE, PROMOTED] = [cluster(3, 1), cluster(5, 1_000_001)];
 
 async function afterPromotion() {
   const simulation = new BackupSimulation();
@@ -22,10 +23,9 @@ async function afterPromotion() {
 
 test.each([
   ['the old source', SOURCE, 'is older than'],
-  ['an earlier restore', cluster(4, 1_000_001, [3]), 'is older than'],
-  ['an empty cluster', cluster(6, 1, []), 'does not descend from'],
-  ['an empty cluster of an earlier release', cluster(6, 1), 'does not descend from'],
-  ['a restore of other data', cluster(6, 1_000_001, [1]), 'does not descend from'],
+  ['an earlier restore', cluster(4, 1_000_001), 'is older than'],
+  ['an empty cluster', cluster(6, 1, 'other'), 'does not descend from'],
+  ['a restore of other data', cluster(6, 1_000_001, 'other'), 'does not descend from'],
 ])('%s is refused, and no file changes', async (_, other, message) => {
   const simulation = await afterPromotion();
   const files = new Map(simulation.files);
@@ -38,22 +38,21 @@ test.each([
 
 test('a running backup ends when its address leads to an empty cluster, and later goes on without a gap', async () => {
   const simulation = new BackupSimulation();
-  const original = simulation.cluster;
+  simulation.cluster = SOURCE;
   const show = (line: string) => {
-    if (line.startsWith('stored up to')) simulation.cluster = cluster(9, 1, []);
+    if (line.startsWith('stored up to')) simulation.cluster = cluster(9, 1, 'other');
   };
   await expect(simulation.follow(60_000, { show })).rejects.toThrow('does not descend from');
 
-  simulation.cluster = original;
+  simulation.cluster = SOURCE;
   await simulation.follow(20_000);
 
   expect((await simulation.openReader()).spans()).toMatchObject([{ untilMs: simulation.nowMs }]);
 });
 
 test.each([
-  ['a successor', cluster(6, 2_000_001, [3, 5])],
-  ['a restore from the older chain', cluster(6, 1_000_001, [3])],
-  ['a restore below cluster version 6', cluster(6, 2_000_001, [])],
+  ['a successor', cluster(6, 2_000_001)],
+  ['a restore from the older chain', cluster(6, 1_000_001)],
 ])('%s starts a new chain', async (_, successor) => {
   const simulation = await afterPromotion();
   simulation.cluster = successor;
@@ -73,4 +72,32 @@ test('a successor has the newest chain even if the clock of its source was ahead
   expect((await simulation.openReader()).spanAt().chain.clusterId).toBe(PROMOTED.clusterId);
   simulation.cluster = SOURCE;
   await expect(simulation.follow(20_000)).rejects.toThrow('is older than');
+});
+
+test('clusters of release 0.4.0 are judged by the key in their checkpoints, even if it spans pieces', async () => {
+  const simulation = new BackupSimulation();
+  const follow = (number: number, key: string) => {
+    const id = Buffer.alloc(16).fill(number, 12, 13);
+    const state = [...Buffer.alloc(50), 1, 1, ...id, ...Buffer.alloc(16, key)];
+    simulation.snapshot = Buffer.from(state.flatMap((it) => [...lengthOf(6), 0, 0, 0, 0, 3, it]));
+    simulation.cluster = { clusterId: idOf(number), term: number * 1_000_000 };
+    return simulation.follow(20_000);
+  };
+  await follow(3, 'ours');
+
+  await expect(follow(4, 'other')).rejects.toThrow('does not descend from');
+  await follow(5, 'ours');
+
+  expect((await simulation.openReader()).spanAt().chain.clusterId).toBe(idOf(5));
+});
+
+test('a damaged full backup lets no other cluster in', async () => {
+  const simulation = await afterPromotion();
+  const parts = [...simulation.files.keys()].filter((it) => it.endsWith('.0000000'));
+  simulation.cluster = cluster(6, 1_000_001, 'other');
+
+  for (const message of ['does not descend from', 'its origin is unknown']) {
+    simulation.files.set(parts.pop()!, Buffer.from('damaged'));
+    await expect(simulation.follow(20_000)).rejects.toThrow(message);
+  }
 });

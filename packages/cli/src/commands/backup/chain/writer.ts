@@ -13,7 +13,7 @@ import { mergeIncrements } from './merge.ts';
 import { digestOf, headerOf } from './pieces.ts';
 import type { Increment } from './pieces.ts';
 import { expiredFiles, spansOf } from './spans.ts';
-import { requireSuccessor, WrongCluster } from './succession.ts';
+import { Succession, WrongCluster } from './succession.ts';
 import { AccessEnded } from './target.ts';
 import type { BackupTarget } from './target.ts';
 
@@ -83,10 +83,9 @@ export class ChainWriter {
   readonly #clock: WriterClock;
   /** The name under which the members keep the entries that this target lacks. */
   readonly #hold: string;
+  readonly #succession: Succession;
   readonly #failed = new AbortController();
   #chain: OpenChain | undefined;
-  /** The clusters whose chains the target has had, oldest first. */
-  #storedIds: string[] = [];
   #newestFolder: string | undefined;
   /** The full backup or pruning that runs beside the increments. It never rejects. */
   #task: Promise<void> | undefined;
@@ -110,6 +109,7 @@ export class ChainWriter {
 
   constructor(options: ChainWriterOptions, clock: WriterClock = SYSTEM_CLOCK) {
     this.#clock = clock;
+    this.#succession = new Succession(options.target);
     this.#hold = `backup-${digestOf(Buffer.from(options.target.name)).slice(0, 8)}`;
     this.#options = { ...options, signal: AbortSignal.any([options.signal, this.#failed.signal]) };
   }
@@ -132,9 +132,7 @@ export class ChainWriter {
 
   async #resume(): Promise<void> {
     const { target, say } = this.#options;
-    const chains = await readChains(target);
-    this.#storedIds = chains.map((it) => it.clusterId);
-    const chain = chains.at(-1);
+    const chain = (await readChains(target)).at(-1);
     this.#newestFolder = chain?.name;
     if (chain?.end === undefined) return;
     for (const name of chain.sizes.keys()) if (name.endsWith('.partial')) await target.remove(name);
@@ -254,21 +252,21 @@ export class ChainWriter {
     // A member sends one backup at a time, and none while it repairs a segment.
     const attempt = this.#fullAttempts++;
     const source = attempt === 0 ? admin : members[attempt % members.length]!;
+    await this.#succession.probe(() => source.backup({ bytesPerSecond, signal }));
     let [chain, atMs] = [this.#chain, 0];
     let name: string | undefined;
     const onStart = async (start: FullStart): Promise<string> => {
-      const { clusterId, ancestors: _, ...end } = start;
+      const { clusterId, lineage: _, ...end } = start;
       atMs = end.untilMs;
       this.#noteBrokerTime(atMs);
       if (chain === undefined) {
-        requireSuccessor(start, this.#storedIds);
+        await this.#succession.require(start);
         const folder = nameOf.chain(atMs, clusterId, this.#newestFolder);
         this.#newestFolder = folder;
         const endFile = nameOf.end(folder, end);
         chain = { name: folder, clusterId, end, endFile, fullAtMs: undefined };
         await this.#write(endFile, new Uint8Array());
         [this.#chain, this.#hasStored] = [chain, true];
-        if (this.#storedIds.at(-1) !== clusterId) this.#storedIds.push(clusterId);
       }
       if (chain.clusterId !== clusterId)
         throw new CliError('the members belong to different clusters');
