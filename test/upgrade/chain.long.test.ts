@@ -7,8 +7,9 @@ import { BackupSimulation, folderTarget, mergeIncrements } from '@queen-ts/cli/t
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { cli } from '../e2e/cluster/backup/operator.ts';
 import { makeDataDir } from '../support/broker-process.ts';
+import { expectUpgraded } from './frozen/corrections.ts';
 import { clockAt, Deployment } from './frozen/deployment.ts';
-import { expectResponses, expectTopics, readRecording } from './frozen/recording.ts';
+import { expectTopics, readRecording } from './frozen/recording.ts';
 import { unpack } from './frozen/tar.ts';
 import { expectAborted } from './frozen/version-4.ts';
 import { clusterVersionOf, RELEASES } from './releases.ts';
@@ -84,7 +85,7 @@ describe.each(WITH_CHAIN)('the continuous backup of %s', (commit) => {
       ...flags,
     );
     await deployment.start(clockAt(moment.atMs + 60_000), true);
-    await expectResponses(deployment.nodes[0]!.client, moment.reads);
+    await expectUpgraded(deployment.nodes[0]!.client, moment.reads);
     await expectTopics(deployment, moment.topics);
     for (const open of moment.transactions)
       await expectAborted(await deployment.connectKafka(), open);

@@ -8,6 +8,7 @@ import type { HttpClient } from '../support/http-client.ts';
 import type { Message } from '../support/wire.ts';
 import { readContents, send } from './frozen/contents.ts';
 import type { Fetched, Read } from './frozen/contents.ts';
+import { expectUpgraded } from './frozen/corrections.ts';
 import { clockAt, Deployment, SIZES } from './frozen/deployment.ts';
 import { expectResponses, expectTopics, readRecording } from './frozen/recording.ts';
 import { expectTransaction } from './frozen/version-4.ts';
@@ -49,7 +50,7 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
     it('has every queue, option, message, cursor and dead letter on every node', async () => {
       for (const node of deployment.nodes) {
         expect((await logStatus(node)).firstLogIndex).toBeGreaterThan(1);
-        await expectResponses(node.client, reads);
+        await expectUpgraded(node.client, reads);
       }
       await expectTopics(deployment, topics);
     });
@@ -133,7 +134,7 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
   });
 
   async function expectWhole(deployment: Deployment): Promise<void> {
-    await Promise.all(deployment.nodes.map(({ client }) => expectResponses(client, reads)));
+    await Promise.all(deployment.nodes.map(({ client }) => expectUpgraded(client, reads)));
     await expectTopics(deployment, topics);
   }
 

@@ -2,8 +2,9 @@
 // `frozen.long.test.ts` does the same for every release, goes on to change that data, and opens the clusters and backups.
 
 import { it, onTestFinished } from 'vitest';
+import { expectUpgraded } from './frozen/corrections.ts';
 import { clockAt, Deployment } from './frozen/deployment.ts';
-import { expectResponses, readRecording } from './frozen/recording.ts';
+import { readRecording } from './frozen/recording.ts';
 import { RELEASES } from './releases.ts';
 
 it.each(RELEASES.slice(-1))(
@@ -14,6 +15,6 @@ it.each(RELEASES.slice(-1))(
     onTestFinished(() => deployment.dispose());
     await deployment.unpack(`${path}.tar.gz`);
     await deployment.start(clockAt(frozenAtMs));
-    await expectResponses(deployment.nodes[0]!.client, reads);
+    await expectUpgraded(deployment.nodes[0]!.client, reads);
   },
 );
