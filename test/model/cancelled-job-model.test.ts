@@ -206,7 +206,7 @@ class Run {
   }
 }
 
-it('no group gets a job that was cancelled for it', { timeout: 600_000 }, () => {
+it('no group gets a job that was cancelled for it', () => {
   for (let i = 0; i < (isLongSuite() ? caseCount(200) : 5); i += 1) {
     const seed = testSeed() + i;
     try {

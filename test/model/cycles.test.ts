@@ -79,28 +79,24 @@ function linkMessages(dice: Dice, driver: EngineDriver): number {
   return stored;
 }
 
-it(
-  'failures and links come to an end, however routes and notices were configured',
-  { timeout: 600_000 },
-  () => {
-    const codes = new Set<string>();
-    let links = 0;
-    for (let i = 0; i < (isLongSuite() ? caseCount(400) : 40); i += 1) {
-      const dice = new Dice(testSeed() + i, 1);
-      const driver = new EngineDriver();
-      driver.checksRows = false;
-      for (let left = dice.between(10, 40); left > 0; left -= 1) {
-        const outcome = driver.plan(anyChange(dice, driver));
-        if (outcome.kind === 'refused') codes.add(outcome.code);
-        if (dice.chance(0.5)) driver.cycle(() => driver.engine.planRoutes());
-      }
-      // This also creates the deleted queues again.
-      driver.push(QUEUES.map((queue) => ({ queue, data: { n: 1, retryCount: 0 } })));
-      for (let round = 0; failMessages(driver); round += 1)
-        expect(round, `seed ${testSeed() + i}`).toBeLessThan(3 * QUEUES.length);
-      links += linkMessages(dice, driver);
+it('failures and links come to an end, however routes and notices were configured', () => {
+  const codes = new Set<string>();
+  let links = 0;
+  for (let i = 0; i < (isLongSuite() ? caseCount(400) : 40); i += 1) {
+    const dice = new Dice(testSeed() + i, 1);
+    const driver = new EngineDriver();
+    driver.checksRows = false;
+    for (let left = dice.between(10, 40); left > 0; left -= 1) {
+      const outcome = driver.plan(anyChange(dice, driver));
+      if (outcome.kind === 'refused') codes.add(outcome.code);
+      if (dice.chance(0.5)) driver.cycle(() => driver.engine.planRoutes());
     }
-    expect(links).toBeGreaterThan(0);
-    expect(codes).toContain('route_loop');
-  },
-);
+    // This also creates the deleted queues again.
+    driver.push(QUEUES.map((queue) => ({ queue, data: { n: 1, retryCount: 0 } })));
+    for (let round = 0; failMessages(driver); round += 1)
+      expect(round, `seed ${testSeed() + i}`).toBeLessThan(3 * QUEUES.length);
+    links += linkMessages(dice, driver);
+  }
+  expect(links).toBeGreaterThan(0);
+  expect(codes).toContain('route_loop');
+});

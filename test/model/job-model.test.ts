@@ -294,7 +294,7 @@ function textOf({ id, state, attempts, key, result, resultDueUs, resultLost }): 
   return [id, state, attempts, ...marks.filter(Boolean)].join(' ');
 }
 
-it('jobs do what the model does', { timeout: 600_000 }, () => {
+it('jobs do what the model does', () => {
   for (let i = 0; i < (isLongSuite() ? caseCount(1000) : 20); i += 1) {
     const seed = testSeed() + i;
     try {

@@ -107,19 +107,15 @@ it('links, grants and watchers violate nothing on any member', async () => {
   expect(expected.filter((name) => total(name) === 0)).toEqual([]);
 });
 
-it(
-  'a standby takes over, and its readers continue or are told @slow',
-  { timeout: 900_000 },
-  async () => {
-    const total = await runSeeds([...SITE_SEEDS, ...range(RANGES.sites)], 'sites');
-    const readers = ['feed', 'watch', 'kafka'].flatMap((it) => [`${it}Continued`, `${it}WentBack`]);
-    const expected = [
-      'siteSwitched',
-      'sitePromoted',
-      'promotionRepeated',
-      'writeLostWithSite',
-      'mirrorBeyondFork',
-    ];
-    expect([...expected, ...readers].filter((name) => total(name) === 0)).toEqual([]);
-  },
-);
+it('a standby takes over, and its readers continue or are told @slow', async () => {
+  const total = await runSeeds([...SITE_SEEDS, ...range(RANGES.sites)], 'sites');
+  const readers = ['feed', 'watch', 'kafka'].flatMap((it) => [`${it}Continued`, `${it}WentBack`]);
+  const expected = [
+    'siteSwitched',
+    'sitePromoted',
+    'promotionRepeated',
+    'writeLostWithSite',
+    'mirrorBeyondFork',
+  ];
+  expect([...expected, ...readers].filter((name) => total(name) === 0)).toEqual([]);
+});

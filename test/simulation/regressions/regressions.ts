@@ -157,4 +157,10 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'liveness',
     what: 'one simulated worker drained 205 messages, one for each pop, on a slow network',
   },
+  {
+    seed: 20_375,
+    profile: 'current',
+    property: 'totals equal a full count',
+    what: 'the full count did not find a deleted filtered group that had dead letters',
+  },
 ];

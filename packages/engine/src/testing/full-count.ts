@@ -41,7 +41,7 @@ export function checkTotals(engine: Engine, nowUs: number, tenant: string = DEFA
     checkQueue(view, totals, queue);
     checkDepth(view, queue, undefined);
     for (const groupTotals of totals.groups) {
-      const group = queue.queueOfGroup(groupTotals.group).groupByName(groupTotals.group)!;
+      const group = listedGroup(queue, groupTotals.group);
       const rows = rowsOf(view, group.queue);
       const all = rows.map((row) => countSubscribed(view, group, row));
       expectFields(groupTotals, sumOf(all), `totals of ${group.name} in ${queue.name}`);
@@ -53,13 +53,24 @@ export function checkTotals(engine: Engine, nowUs: number, tenant: string = DEFA
   }
 }
 
+function isReading(group: GroupState): boolean {
+  return group.isRegistered || group.cursors > 0;
+}
+
+/** A deleted group is listed while it has dead letters. A filtered one keeps its hidden queue for them. */
+function listedGroup(queue: QueueState, name: string): GroupState {
+  const current = queue.queueOfGroup(name).groupByName(name);
+  if (current !== undefined && (isReading(current) || current.deadLetters > 0)) return current;
+  return queue.retiredQueueOf(name)!.groupByName(name)!;
+}
+
 /** With many partitions and a group that does not read from the start, the counts may be a lower bound. */
 function checkQueue(view: EngineView, totals: QueueTotals, queue: QueueState): void {
   const what = `totals of ${queue.name}`;
-  const groups = totals.groups.map(({ group }) => queue.queueOfGroup(group).groupByName(group)!);
+  const groups = totals.groups.map(({ group }) => listedGroup(queue, group));
   // A filtered group has a queue of its own. The largest backlog counts, and the oldest message of any.
   const isRead = (it: QueueState): boolean =>
-    !queue.routing?.readers.length || groups.some((group) => group.queue === it);
+    !queue.routing?.readers.length || it.groups.some(isReading);
   const backlogs = (expectsNoWorker(view, queue) ? [] : queue.withHidden.filter(isRead)).map((it) =>
     rowsOf(view, it).map((row) => countedOf(view, row, countPartition(view, it, row))),
   );
