@@ -154,3 +154,18 @@ test.each(['audit', undefined])(
     expect(await job.cancel()).toBe(true);
   },
 );
+
+test.each([2500, 9000])('an error of %i characters keeps the frames of its stack', async (size) => {
+  const { queue, clock } = await scene(0, { retryLimit: 0 });
+  const job = await queue().submit(1);
+  void queue()
+    .each()
+    .consume(function render() {
+      throw new Error('x'.repeat(size));
+    });
+  await clock.advance(1000);
+  expect(await job.status()).toMatchObject({
+    error: expect.stringMatching(/^x{2500,}$/),
+    errorStack: expect.stringMatching(/at .*render/),
+  });
+});

@@ -17,6 +17,10 @@ export const DELAY_MS_MAX = 604_800_000;
 /** The broker keeps no more of an error text. */
 const TEXT_LENGTH_MAX = 4096;
 
+/** In a text that is too long: what the message leaves to the stack, and how much of a message the stack repeats. */
+const STACK_ROOM = 1024;
+const REPEAT_LENGTH_MAX = 100;
+
 /** Errors that are described for one failure: causes may form a cycle. */
 const ERRORS_MAX = 8;
 
@@ -126,9 +130,15 @@ export function stackOf(error: unknown): string {
 
 /** The `error` of an ack. A lone surrogate, also one left by the cut, would make the broker refuse the ack. */
 export function errorText(error: unknown): string {
-  const stack = stackOf(error);
-  const text = describeError(error) + (stack === '' ? '' : STACK_MARK + stack);
-  return text.slice(0, TEXT_LENGTH_MAX).toWellFormed();
+  const message = describeError(error);
+  let stack = stackOf(error);
+  // A stack repeats the messages, which would leave no room for its frames.
+  for (const text of chainOf(error).map(messageOf))
+    if (text.length > REPEAT_LENGTH_MAX && message.length + stack.length > TEXT_LENGTH_MAX)
+      stack = stack.replace(text, () => `${text.slice(0, REPEAT_LENGTH_MAX)}…`);
+  const tail = stack === '' ? '' : STACK_MARK + stack;
+  const head = message.slice(0, TEXT_LENGTH_MAX - Math.min(tail.length, STACK_ROOM));
+  return (head + tail).slice(0, TEXT_LENGTH_MAX).toWellFormed();
 }
 
 /** Older brokers show the whole text of an ack as `errorMessage`. */
