@@ -83,3 +83,19 @@ test('large integers in results and progress are kept, or reported', async () =>
   void queen.queue('quotes').respond(() => new JsonText(text));
   expect(await run('request quotes 1')).toMatchObject({ code: 0, out: `${text}\n` });
 });
+
+test('a retry that an open job with the same key prevents names that cause', async () => {
+  const { queen, run } = await startCli();
+  const { id } = await queen.queue('q').submit(1, { key: 'may' });
+  await queen.ack(await queen.queue('q').pop(), 'dlq');
+  await queen.queue('q').submit(2, { key: 'may' });
+  expect(await run(`job retry ${id}`)).toMatchObject({
+    code: 4,
+    error: expect.stringContaining('an open job has its key'),
+  });
+});
+
+test('the name of a route is no job', async () => {
+  const { run } = await startCli();
+  expect((await run('job get counts --payload')).error).toContain('there is no job');
+});

@@ -138,7 +138,9 @@ function addChanges(job: Command, context: CliContext): void {
     );
 }
 
-function whyNoRetry({ state }: JobStatus): string {
+function whyNoRetry({ state, key }: JobStatus): string {
+  if (state === 'failed' && key !== undefined)
+    return 'the job was not retried: an open job has its key, or it has no dead letter to replay';
   return state === 'failed'
     ? 'the job has no dead letter to replay: submit it again'
     : `the job is ${state}, and only a failed one can be retried`;

@@ -47,7 +47,8 @@ export class JobHandle<Result = unknown> {
     const { jobRoutes } = this.#parts.consumers;
     let status: JobStatus | undefined;
     if (this.#fanOutKey !== undefined) status = await readFanOut(this.#parts, this.#fanOutKey);
-    else if (options.payload)
+    // `/jobs/counts` is another route, and no job has that id.
+    else if (options.payload && this.id !== 'counts')
       status = await jobRoutes.send<JobStatus>(api`/jobs/${this.id}?payload=true`);
     else status = await jobRoutes.read(this.id);
     if (status === undefined) throw jobNotFound(this.id);

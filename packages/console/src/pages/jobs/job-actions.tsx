@@ -14,7 +14,7 @@ const KINDS = [
     done: 'Retried',
     appliesTo: (state: JobState) => state === 'failed',
     effect: 'A retried job goes to the end of its partition, and runs again.',
-    obstacle: 'had no dead letter to replay',
+    obstacle: 'had no dead letter to replay, or had the key of an open job',
   },
   {
     method: 'cancel',
