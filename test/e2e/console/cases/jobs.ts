@@ -88,4 +88,35 @@ export function jobCases(scene: () => Scene): void {
     await confirm(await openDialog(page, 'Cancel 1 job'), 'Cancel 1 job', first.id);
     expect(await queen.countJobs()).toMatchObject({ waiting: 1, cancelled: 1, failed: 1 });
   });
+
+  test('keeps the state of selected jobs current when they leave the filter', async () => {
+    const claims = { role: 'read-write', tenant: 'selected-jobs' };
+    const queen = scene().connect(claims);
+    for (const n of [1, 2]) await queen.queue('q').submit(n, { partition: n });
+    const page = await scene().open(`${at('jobs')}?state=waiting`, { token: tokenOf(claims) });
+    await page.getByLabel('Select this page').click();
+    await queen.ack(await queen.queue('q').partition('1').pop(), true, { result: 'done' });
+    await expectText(rowsOf(page, 'Jobs'), /waiting .* completed "done"/);
+    await button(page, 'Cancel 1 job').waitFor();
+  });
+
+  test('keeps a row with long names low, and names a key that prevents a retry', async () => {
+    const claims = { role: 'read-write', tenant: 'long-jobs' };
+    const [queen, name] = [scene().connect(claims), 'monthly-statements-'.repeat(8)];
+    const submit = () => queen.queue(name).submit(1, { partition: name, key: 'may' });
+    await submit();
+    await queen.ack(await queen.queue(name).pop(), 'dlq');
+    await submit();
+    const page = await scene().open(at('jobs'), { token: tokenOf(claims) });
+    for (const width of [1366, 390]) {
+      await page.setViewportSize({ width, height: 800 });
+      expect((await rowsOf(page, 'Jobs').first().boundingBox())!.height).toBeLessThan(100);
+      expect(
+        await page.locator('.table-scroll').evaluate((it) => it.scrollWidth - it.clientWidth),
+      ).toBe(0);
+    }
+    const dialog = await openDialog(page, 'Retry job');
+    await button(dialog, 'Retry job').click();
+    await expectText(dialog, 'the key of an open job');
+  });
 }

@@ -1,14 +1,17 @@
 // A page of jobs, of which the person can select some.
 
 import type { JobStatus } from '@queen-ts/client';
+import { keepPreviousData, useQuery } from '@tanstack/react-query';
 import { useState } from 'react';
 import type { ReactNode } from 'react';
 import { useAccess } from '../../app/access.ts';
 import { links } from '../../app/links.ts';
+import { withVisibleControls } from '../../text/format.ts';
 import { Table } from '../../ui/table.tsx';
 import type { Column } from '../../ui/table.tsx';
 import { Count, NameLink, None, RelativeTime } from '../../ui/values.tsx';
 import { JobActions } from './job-actions.tsx';
+import { findJob } from './job-drawer.tsx';
 import { durationOf, JobLink, State, Summary } from './job-values.tsx';
 
 /** While jobs are selected, no row comes or goes: new jobs would push the selected ones off the page. */
@@ -19,10 +22,18 @@ export function JobTable(props: {
   const canWrite = useAccess().can('write');
   const [ids, setIds] = useState<readonly string[]>([]);
   const [held, setHeld] = useState(props.rows);
+  const gone =
+    ids.length === 0 ? [] : held.filter((job) => !props.rows.some(({ id }) => id === job.id));
+  const { data: found = [] } = useQuery({
+    queryKey: ['held-jobs', gone.map(({ id }) => id)],
+    queryFn: () => Promise.all(gone.map(({ id }) => findJob(id))),
+    placeholderData: keepPreviousData,
+  });
+  const current = [...props.rows, ...found];
   const rows =
     ids.length === 0
       ? props.rows
-      : held.map((job) => props.rows.find(({ id }) => id === job.id) ?? job);
+      : held.map((job) => current.find((it) => it?.id === job.id) ?? job);
   const select = (chosen: readonly string[]): void => {
     setHeld(rows);
     setIds(chosen);
@@ -84,7 +95,7 @@ function Name({ job: { id, queue, partition } }: { readonly job: JobStatus }): R
   return (
     <>
       <JobLink id={id} />
-      <small className="line">
+      <small title={withVisibleControls(partition ? `${queue} / ${partition}` : queue)}>
         <NameLink href={partition ? links.jobs({ queue }) : links.queue(queue)}>{queue}</NameLink>
         {partition && (
           <>
