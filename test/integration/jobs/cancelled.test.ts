@@ -1,7 +1,7 @@
 // The ways in which the message of a cancelled job could come back.
 
 import { describe, expect, test } from 'vitest';
-import { GROUP, start } from './over-http.ts';
+import { GROUP, ackOf, start } from './over-http.ts';
 
 const START = { timestamp: '2000-01-01T00:00:00Z' };
 
@@ -115,3 +115,41 @@ describe.each([
     expect(await pop()).toMatchObject([{ data: 'b' }]);
   });
 });
+
+test.each([
+  ['b', 'completed dlq completed', 'completed cancelled completed', ''],
+  ['b', 'completed failed completed', 'completed cancelled completed', ''],
+  ['a', 'retry completed completed', 'cancelled completed completed', ''],
+  ['a', 'dlq dlq dlq', 'cancelled failed failed', ''],
+  ['a', 'dlq - completed', 'cancelled completed completed', ''],
+  ['b', '- dlq completed', 'completed cancelled completed', ''],
+  ['a', 'failed failed failed', 'cancelled waiting waiting', ''],
+  ['a', 'failed completed -', 'cancelled completed waiting', 'c'],
+  ['a', 'retry - completed', 'cancelled waiting waiting', 'bc'],
+  ['b', '- failed completed', 'waiting cancelled waiting', 'a'],
+])('with %s cancelled, the ack "%s" counts for the other jobs', async (id, acks, ends, again) => {
+  const { submit, pop, post, states } = await start({ backoffMs: [60_000] });
+  await submit('a', 'b', 'c');
+  const messages = await pop();
+  await post(`/jobs/${id}/cancel`);
+  const acknowledgments = acks
+    .split(' ')
+    .flatMap((status, i) =>
+      status === '-' ? [] : ackOf(messages[i], { status, consumerGroup: undefined }),
+    );
+  expect((await post('/ack/batch', { consumerGroup: 'g', acknowledgments })).status).toBe(200);
+  expect(await states('a b c')).toBe(ends);
+  expect((await pop()).map(({ data }) => data).join('')).toBe(again);
+});
+
+test.each(['conflation=true', 'batch=9'])(
+  'with %s, the delay in the ack of a cancelled job holds back no earlier message',
+  async (query) => {
+    const { submit, pop, ack, post } = await start();
+    await submit('a', 'b');
+    const messages = await pop(query);
+    await post('/jobs/b/cancel');
+    expect((await ack(messages.at(-1), { status: 'failed', delayMs: 60_000 })).status).toBe(200);
+    expect(await pop(query)).toMatchObject([{ data: 'a' }]);
+  },
+);

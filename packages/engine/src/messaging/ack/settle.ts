@@ -29,6 +29,10 @@ export interface Marks {
   readonly items: readonly number[];
   /** The command's statuses. */
   readonly statuses: Uint8Array;
+  /** The signals for cancelled jobs: by offset, whether the status was `dlq`. */
+  readonly cancelled?: ReadonlyMap<number, boolean>;
+  /** With `cancelled`, the highest offset. */
+  readonly last?: number;
 }
 
 /** What settling did. */
@@ -83,7 +87,10 @@ function moveWithJobs(context: PlanContext, settling: Settling): SettleResult {
   return context.jobs.settling(settling, () => moveCursor(context, shown));
 }
 
-/** A cancelled job does not fail. It is given back instead, and its group then passes it. */
+/**
+ * A cancelled job does not fail. If later items follow, settling continues after it. Otherwise it is given back, and
+ * its group then passes it.
+ */
 function withoutCancelledFailures(
   { state, jobs }: PlanContext,
   { marks, cursorRow }: Settling,
@@ -95,15 +102,17 @@ function withoutCancelledFailures(
     row: index.partitionOf(cursorRow),
   };
   let statuses: Uint8Array | undefined;
+  const cancelled = new Map<number, boolean>();
   for (const [i, item] of marks.items.entries()) {
     const offset = marks.offsets[i]!;
-    if (
-      marks.statuses[item] !== ACK_STATUS.COMPLETED &&
-      jobs.uncancelledEnd(at, offset, offset + 1) === offset
-    )
-      (statuses ??= new Uint8Array(marks.statuses))[item] = ACK_STATUS.RETRY;
+    const status = marks.statuses[item];
+    if (status === ACK_STATUS.COMPLETED || jobs.uncancelledEnd(at, offset, offset + 1) > offset)
+      continue;
+    (statuses ??= new Uint8Array(marks.statuses))[item] = ACK_STATUS.RETRY;
+    cancelled.set(offset, status === ACK_STATUS.DLQ);
   }
-  return statuses === undefined ? marks : { ...marks, statuses };
+  if (statuses === undefined) return marks;
+  return { ...marks, statuses, cancelled, last: marks.offsets.reduce((a, b) => Math.max(a, b)) };
 }
 
 function moveCursor(context: PlanContext, settling: Settling): SettleResult {
@@ -117,7 +126,11 @@ function moveCursor(context: PlanContext, settling: Settling): SettleResult {
   const { status } = strongestAt(marks, head);
   const isFailed = status === ACK_STATUS.FAILED;
   const isRetried = status === ACK_STATUS.RETRY || (isFailed && !failures.givesUp(head));
-  if (isRetried && head >= logStartOf(context, settling)) {
+  const logStart = logStartOf(context, settling);
+  // Only `dlq` completes the earlier messages that no item names.
+  const wasDlq = head === marks.last ? undefined : marks.cancelled?.get(head);
+  const isPassed = wasDlq === true || (wasDlq === false && head <= Math.max(moved.next, logStart));
+  if (isRetried && head >= logStart && !isPassed) {
     redeliver(context, settling, { cursor: released(moved), offset: head, failures });
     return { isReleased: true, deadLettered: 0 };
   }
@@ -166,7 +179,7 @@ function passHead(
   const { marks } = settling;
   const { cursor, failures } = at;
   const { partition, group } = cursor;
-  const completedTo = nextBelow(marks, 0, Infinity);
+  let completedTo = nextBelow(marks, 0, Infinity);
   const logStart = logStartOf(context, settling);
   const textOf = errorTexts(settling);
   let deadLettered = 0;
@@ -177,7 +190,10 @@ function passHead(
     // A message that no item names is skipped only if a later one was completed.
     if (marked > offset && offset >= completedTo) break;
     offset = marked;
-    if (offset < logStart) {
+    const wasDlq = offset === marks.last ? undefined : marks.cancelled?.get(offset);
+    // The worker may expect the messages after a retry to come again, so only those that it names are settled.
+    if (wasDlq === false) completedTo = 0;
+    if (offset < logStart || wasDlq !== undefined) {
       offset += 1;
       continue;
     }
@@ -218,7 +234,10 @@ function redeliver(
     status === ACK_STATUS.FAILED &&
     failures.isLast(offset) &&
     pauseAfterFailure(context, { ...cursor, offset }, 'failed');
-  const delayMs = isPaused ? 0 : (settling.command.delaysMs?.[item] ?? -1);
+  const delayMs =
+    isPaused || settling.marks.cancelled?.has(offset)
+      ? 0
+      : (settling.command.delaysMs?.[item] ?? -1);
   if (delayMs >= 0) {
     const backoffUntilUs = delayMs === 0 ? 0 : state.nowUs + delayMs * US_PER_MS;
     cursor = withRetries(cursor, { backoffUntilUs });
