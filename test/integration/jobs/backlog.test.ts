@@ -136,3 +136,23 @@ test('an ordered group leaves out a cancelled job that it has inherited from pop
   await clock.advance(400_000);
   expect(await get('/resources/queues/q/depth?group=g')).toMatchObject({ pending: 1, ready: 1 });
 });
+
+test.each(['ordered', 'pop'])(
+  'in %s mode, a cancellation completes no message from before the subscription',
+  async (mode) => {
+    const options = { retentionEnabled: true, completedRetentionSeconds: 1 };
+    const { submit, post, pop, get, clock } = await start(options, mode);
+    await post('/push', { items: [{ queue: 'q', payload: 'old' }] });
+    await clock.advance(5000);
+    await pop('subscriptionMode=new');
+    await submit('a', { id: 'b', partition: 'p' });
+    for (const id of ['a', 'b']) await post(`/jobs/${id}/cancel`);
+    const retained = async () => {
+      for (let i = 0; i < 3; i += 1) await clock.advance(60_000);
+      return (await get('/messages?queue=q')).messages.length;
+    };
+    expect(await retained()).toBe(2);
+    await pop('consumerGroup=audit&subscriptionMode=all&batch=9&autoAck=true');
+    expect(await retained()).toBe(0);
+  },
+);

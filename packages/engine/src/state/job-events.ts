@@ -67,6 +67,8 @@ export interface JobEvents {
   uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number;
   /** Moves a group past the cancelled jobs at `offset`, which no worker holds. Returns how many there were. */
   passCancelled(at: GroupAt, offset: number): number;
+  /** Whether only cancellations have created and moved a cursor. */
+  isProvisional(at: GroupAt): boolean;
   /** Deletes one of the cursors that a group has only because of cancelled jobs. Returns false if it has none. */
   dropProvisionalCursor(group: GroupState): boolean;
   /** Cursors of a group that keeps its subscription were deleted. */

@@ -403,6 +403,10 @@ export class JobTracker implements JobEvents {
     return passCancelled(this.#context, at, offset);
   }
 
+  isProvisional(at: GroupAt): boolean {
+    return isProvisional(this.#state, at);
+  }
+
   dropProvisionalCursor(group: GroupState): boolean {
     return dropProvisionalCursor(this.#context, group);
   }

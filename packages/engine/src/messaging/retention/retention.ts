@@ -58,7 +58,7 @@ function trimPartitions(context: PlanContext, budget: number): boolean {
       if (!context.admitsPartition(row)) return true;
       const isCold = state.blocks.isCold(row, 0);
       const cutoffs = isCold ? roundedCutoffsOf(queue, state.nowUs) : cutoffsOf(queue, state.nowUs);
-      if (!isCold || 'isAll' in ruleOf(state, queue, row, cutoffs))
+      if (!isCold || 'isAll' in ruleOf(context, queue, row, cutoffs))
         return trimPartition(context, queue, row, cutoffs);
       cold.sweep.partitions.add(state.partitions.number.get(row));
       return true;
@@ -84,7 +84,7 @@ function trimCold(context: PlanContext, isSpent: () => boolean): boolean {
     state.openBlocks.charge(COLD_VISIT_COST_BYTES);
     if (queue !== undefined && context.admitsPartition(row)) {
       const cutoffs = roundedCutoffsOf(queue, state.nowUs);
-      const rule = ruleOf(state, queue, row, cutoffs);
+      const rule = ruleOf(context, queue, row, cutoffs);
       const prefetch = (): boolean =>
         'isAll' in rule || state.blocks.prefetch(row, 0, prefetchEndOf(rule));
       // The cost makes the leader take the next step soon.
@@ -110,7 +110,7 @@ export function trimPartition(
   cutoffs: Cutoffs & { readonly cause?: TrimCause },
 ): boolean {
   const { state } = context;
-  const { left, leftBytes, through, isAll } = removalOf(state, queue, row, cutoffs);
+  const { left, leftBytes, through, isAll } = removalOf(context, queue, row, cutoffs);
   if (left === undefined) return isAll;
   // An erasure removes everything, and is meant to keep its messages from the readers too.
   if (queue.routing !== undefined && cutoffs.anyUs < Infinity)
@@ -192,13 +192,18 @@ interface Rule extends Cutoffs {
 }
 
 /** Returns the removal if the partition's row decides it, and otherwise the rule for its appends. */
-function ruleOf(state: State, queue: QueueState, row: number, cutoffs: Cutoffs): Removal | Rule {
-  const { blocks, partitions } = state;
+function ruleOf(
+  context: PlanContext,
+  queue: QueueState,
+  row: number,
+  cutoffs: Cutoffs,
+): Removal | Rule {
+  const { blocks, partitions } = context.state;
   const oldestUs = blocks.tails.oldestUs(row);
   const logStart = partitions.logStart.get(row);
   if (oldestUs === 0 || oldestUs >= Math.max(cutoffs.anyUs, cutoffs.completedUs)) return NOTHING;
   const { completedTo, subscribedUs } =
-    cutoffs.completedUs > 0 ? progressOf(state, queue, row) : NO_PROGRESS;
+    cutoffs.completedUs > 0 ? progressOf(context, queue, row) : NO_PROGRESS;
   const completedUs = Math.min(cutoffs.completedUs, subscribedUs);
   // Decide this without looking up the oldest block, which may need a read from the log.
   if (oldestUs >= cutoffs.anyUs && (completedTo <= logStart || oldestUs >= completedUs))
@@ -216,9 +221,14 @@ function ruleOf(state: State, queue: QueueState, row: number, cutoffs: Cutoffs):
   return { anyUs: cutoffs.anyUs, completedUs, completedTo };
 }
 
-function removalOf(state: State, queue: QueueState, row: number, cutoffs: Cutoffs): Removal {
-  const { blocks, partitions, openBlocks } = state;
-  const rule = ruleOf(state, queue, row, cutoffs);
+function removalOf(
+  context: PlanContext,
+  queue: QueueState,
+  row: number,
+  cutoffs: Cutoffs,
+): Removal {
+  const { blocks, partitions, openBlocks } = context.state;
+  const rule = ruleOf(context, queue, row, cutoffs);
   if ('isAll' in rule) return rule;
   const { completedUs, completedTo } = rule;
   const costEnd = openBlocks.costBytes + COST_BYTES_PER_VISIT;
@@ -257,13 +267,19 @@ interface Progress {
 
 const NO_PROGRESS: Progress = { completedTo: 0, subscribedUs: 0 };
 
-function progressOf(state: State, queue: QueueState, row: number): Progress {
+function progressOf(context: PlanContext, queue: QueueState, row: number): Progress {
+  const { state } = context;
   chargeWork(state, queue.groups.length * WORK.CURSOR_VISIT);
   let lowest = Infinity;
   let subscribedUs = Infinity;
   for (const group of queue.groups) {
     const cursorRow = state.cursors.find(row, group.number);
-    if (cursorRow !== 0) lowest = Math.min(lowest, state.cursors.next.get(cursorRow));
+    // A cursor that only a cancellation has created completes nothing from before the subscription.
+    const isUnused =
+      queue.jobCount > 0 &&
+      state.blocks.tails.oldestUs(row) < group.fromUs &&
+      context.jobs.isProvisional({ group, row });
+    if (cursorRow !== 0 && !isUnused) lowest = Math.min(lowest, state.cursors.next.get(cursorRow));
     else if (group.isRegistered) subscribedUs = Math.min(subscribedUs, group.fromUs);
   }
   // Readers count as a group, unless the oldest message is from before their start. The cutoffs hold back what they have yet to read.
