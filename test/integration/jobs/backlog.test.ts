@@ -156,3 +156,15 @@ test.each(['ordered', 'pop'])(
     expect(await retained()).toBe(0);
   },
 );
+
+test('in pop mode, an ack just after a purge leaves no purged message pending', async () => {
+  const { submit, pop, post, get, clock } = await start({}, 'pop');
+  await submit('a', 'b');
+  const [{ receipt }] = await pop();
+  await post('/resources/queues/q/purge', {});
+  await post('/ack', { receipt });
+  await submit('c');
+  await pop('autoAck=true');
+  await clock.advance(5000);
+  expect(await get('/resources/queues/q/depth?group=g')).toMatchObject({ pending: 0 });
+});

@@ -6,7 +6,7 @@ import { EXIT } from '@queen-ts/protocol';
 import type { HandoutPutEffect, HandoutResetEffect, HandoutSettleEffect } from '@queen-ts/protocol';
 import { groupByNumber, partitionRowByNumber } from '../../state/invariants.ts';
 import type { GroupState } from '../../state/queue-state.ts';
-import { arm, countLeased, noteHandout } from '../../state/readiness.ts';
+import { arm, countLeased, noteHandout, noteLost } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { CHANGE } from '../../state/totals/partition-tally.ts';
 
@@ -67,6 +67,8 @@ export function applyHandoutSettle(state: State, effect: HandoutSettleEffect): v
   }
   moveCursor(state, cursorRow, Math.max(fresh, toExclusive));
   if (exit !== EXIT.ACKED) {
+    // Removed messages reach the sweep one at a time, and an ack may settle one before it does.
+    noteLost(state, cursorRow);
     group.noteExit({ partition: effect.partition, from, toExclusive, exit });
   }
   partitions.activeUs.set(partitionRow, state.nowUs);

@@ -3,7 +3,7 @@
 
 import { EFFECT, END_REASON } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
-import { endWindow, isAtLimit, isLost, noteLost, startWalk } from '../../state/readiness.ts';
+import { endWindow, isAtLimit, isLost, startWalk } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 import { appendNotices } from '../dead-letters/notices.ts';
 import { sweepExpiries } from '../pop/expiries.ts';
@@ -77,11 +77,7 @@ function endRow(context: PlanContext, row: number): void {
     state.spent.push(row);
     return;
   }
-  if (isLost(state, row)) {
-    settleLost(context, row);
-    noteLost(state, cursorRow);
-    return;
-  }
+  if (isLost(state, row)) return settleLost(context, row);
   // The message may have been delivered again meanwhile.
   if (state.handouts.visibleUs.get(row) > state.nowUs) return;
   if (state.handouts.isClaimed(row) && isAtLimit(state, row, group)) {
