@@ -5,6 +5,7 @@
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { completed, readExplanation } from '@queen-ts/engine';
 import {
+  ackCommand,
   checkTotals,
   dump,
   EngineDriver,
@@ -31,6 +32,8 @@ const STEPS = {
   inspect: 8,
   popOne: 4,
   reset: 1,
+  delay: 3,
+  failBatch: 3,
 };
 
 class Run {
@@ -153,6 +156,45 @@ class Run {
     for (let i = 0; i < 6; i += 1) this.expire();
     this.inspect();
     this.pop(group);
+  }
+
+  /** A retry delays one message of a batch, and then any of them is cancelled. Only that message holds the group back. */
+  delay(group = 'ordered'): void {
+    const [driver, batch] = [this.#driver, this.#lease(group)];
+    if (batch.length === 0) return;
+    const { item, offset } = this.#dice.pick(batch);
+    const command = ackCommand([{ ...item, status: 'retry' }], { group, hashKey: driver.hashKey });
+    driver.plan({ ...command, delaysMs: Float64Array.of(600_000) });
+    this.cancel(this.#log[this.#dice.pick(batch).offset]);
+    this.#finishDueWork();
+    if (this.#pending(group).includes(offset)) {
+      expect(driver.pop({ queue: 'q', group }).messages).toEqual([]);
+      driver.wait(601);
+    }
+    this.pop(group);
+  }
+
+  /** A job of a batch is cancelled, and its worker fails it and completes the others. None of them comes again. */
+  failBatch(group = 'ordered'): void {
+    const batch = this.#lease(group);
+    if (batch.length === 0) return;
+    this.cancel(this.#log[this.#dice.pick(batch).offset]);
+    const [left, status] = [this.#pending(group), this.#dice.pick(['failed', 'retry', 'dlq'])];
+    this.#driver.ack(
+      batch.map(({ item, offset }) => (left.includes(offset) ? item : { ...item, status })),
+      group,
+    );
+    this.#next[group] = batch.at(-1).offset + 1;
+    this.pop(group);
+  }
+
+  #lease(group: string) {
+    this.#finishDueWork();
+    const offsets = this.#pending(group);
+    return this.#driver.pop({ queue: 'q', group, batch: 3 }).messages.map((it, i) => {
+      expect(it.data).toBe(this.#log[offsets[i]].id);
+      return { item: { ...it, partition: it.partitionNumber }, offset: offsets[i] };
+    });
   }
 
   inspect(): void {

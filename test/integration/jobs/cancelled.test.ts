@@ -153,3 +153,19 @@ test.each(['conflation=true', 'batch=9'])(
     expect(await pop(query)).toMatchObject([{ data: 'a' }]);
   },
 );
+
+test.each([
+  ['batch=9', 'b', 'a'],
+  ['batch=9', 'a', ''],
+  ['conflation=true', 'b', 'a'],
+  ['conflation=true', 'a', ''],
+])('with %s, the delay of a retry of b follows b when %s is cancelled', async (query, id, next) => {
+  const { submit, pop, ack, post, clock } = await start();
+  const popped = async () => (await pop(query)).map(({ data }) => data).join('');
+  await submit('a', 'b');
+  await ack((await pop(query)).at(-1), { status: 'retry', delayMs: 60_000 });
+  await post(`/jobs/${id}/cancel`);
+  expect(await popped()).toBe(next);
+  await clock.advance(61_000);
+  expect(await popped()).toBe(id === 'a' ? 'b' : '');
+});

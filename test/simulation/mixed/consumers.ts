@@ -107,7 +107,10 @@ function* settle(
   const reports = items.map(({ id, value }) =>
     /^(queen-job|dlq):/.test(id) ? { result: String(value) } : null,
   );
-  const ack = ackCommand(items, { group, hashKey: host.hashKey() });
+  const ack = {
+    ...ackCommand(items, { group, hashKey: host.hashKey() }),
+    ...(status === 'retry' && { delaysMs: new Float64Array(items.length).fill(200) }),
+  };
   if (items.length > 0) yield* submit(reports.some(Boolean) ? { ...ack, reports } : ack, access);
 }
 

@@ -57,6 +57,8 @@ export interface JobEvents {
   ackedLate(command: AckCommand, items: LateItems): void;
   /** Refuses acks whose reports cannot be stored. */
   refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined;
+  /** A `retry` ack of the message at `offset` holds back an ordered cursor until `untilUs`. */
+  delayed(cursorRow: number, offset: number, untilUs: number): void;
   /** Call it before the group passes the message. `letter` is the number of its dead letter, or 0. */
   gaveUp(message: GroupMessage, error: string, letter: number): void;
   /** A dead letter's copy is now the newest message of a partition. */

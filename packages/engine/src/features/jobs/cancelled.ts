@@ -19,6 +19,7 @@ import { WORK, chargeWork } from '../../state/work.ts';
 import { jobPlaceKey, jobPlaceOf } from './keys.ts';
 import { placeAt } from './places.ts';
 import { concernsGroup, isJobFor } from './record.ts';
+import { delayedOffsetOf } from './retry-delays.ts';
 import { Jobs } from './state.ts';
 import { cancelledOwnerAt, tombstoneFrom } from './tombstones.ts';
 
@@ -84,18 +85,30 @@ export function passCancelled(context: PlanContext, at: GroupAt, offset: number)
       count,
       exit: EXIT.ACKED,
     });
-  else context.emit(passedTo(readCursor(state, cursorRow), offset + count));
+  else {
+    const delayed = delayedOffsetOf(state, at, cursorRow);
+    context.emit(passedTo(readCursor(state, cursorRow), offset + count, delayed));
+  }
   return count;
 }
 
-/** The messages from `next` on keep their expired lease, which a late ack needs, their attempts and their backoff. */
-function passedTo(cursor: CursorPutEffect, next: number): CursorPutEffect {
+/**
+ * The messages from `next` on keep their expired lease, which a late ack needs, their attempts and their backoff.
+ * @param delayed the offset whose `retry` ack has set the backoff, if one has.
+ */
+function passedTo(
+  cursor: CursorPutEffect,
+  next: number,
+  delayed: number | undefined,
+): CursorPutEffect {
   const moved = movedTo(cursor, next);
   const { failedToExclusive, soloExpiries, batchExpiries } = moved.retries ?? NO_RETRIES;
   const hasFailed = failedToExclusive > 0 || soloExpiries > 0;
   const isLeased = cursor.leaseToExclusive > next;
-  const wasDelivered = cursor.attemptCount > 0 && (isLeased || hasFailed || batchExpiries > 0);
-  const backoffUntilUs = hasFailed ? cursor.retries!.backoffUntilUs : 0;
+  const keepsBackoff = delayed === undefined ? hasFailed : delayed >= next;
+  const wasDelivered =
+    cursor.attemptCount > 0 && (isLeased || hasFailed || keepsBackoff || batchExpiries > 0);
+  const backoffUntilUs = keepsBackoff ? cursor.retries!.backoffUntilUs : 0;
   return {
     ...withRetries(isLeased ? moved : released(moved), { backoffUntilUs }),
     ...(wasDelivered ? { attemptFrom: next } : NO_ATTEMPT),

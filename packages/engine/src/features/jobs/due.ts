@@ -53,6 +53,7 @@ function stepSide(context: PlanContext): boolean {
   else if (kind === SIDE.UNBLOCK) stepUnblock(context, row.key);
   else if (kind === SIDE.CURSORS) stepCursors(context, row);
   else if (kind === SIDE.PROVISIONAL) reviewProvisional(context, row);
+  else if (kind === SIDE.RETRY_DELAY) setSide(context, row.key);
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
   else {
     const job = jobs.get(lastNumber(row.value));

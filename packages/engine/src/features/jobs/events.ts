@@ -51,6 +51,7 @@ import {
 } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
 import { reopenFailed, wasSecretJob } from './redelivered.ts';
+import { noteRetryDelay } from './retry-delays.ts';
 import { partitionOfItem } from './secret-commands.ts';
 import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
@@ -345,6 +346,10 @@ export class JobTracker implements JobEvents {
     }
     if (bytes === 0) return undefined;
     return refuseCost(this.#context, { bytes, work: 0 }) ?? refuseJobGrowth(this.#context, bytes);
+  }
+
+  delayed(cursorRow: number, offset: number, untilUs: number): void {
+    noteRetryDelay(this.#context, this.#ownerOf(cursorRow), offset, untilUs);
   }
 
   gaveUp({ partition, group, offset }: GroupMessage, error: string, letter: number): void {

@@ -43,6 +43,8 @@ export const SIDE = {
   CURSORS: 'g',
   /** A cursor that exists only because of cancelled jobs. */
   PROVISIONAL: 'p',
+  /** A cursor, and the message that a `retry` ack has delayed. */
+  RETRY_DELAY: 'b',
 } as const;
 
 /** Keys are not kept, and a table copies them. */

@@ -19,6 +19,7 @@ import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from './keys.ts';
 import { groupsAt, retainedRow } from './places.ts';
 import { isProvisional, markProvisional } from './provisional-cursors.ts';
 import type { Job, JobPlace } from './record.ts';
+import { delayedOffsetOf } from './retry-delays.ts';
 import { Jobs } from './state.ts';
 import { addTombstone, cancellationOf } from './tombstones.ts';
 import { setSide } from './write.ts';
@@ -47,7 +48,7 @@ export function unblockGroup(context: PlanContext, at: GroupAt, offset: number):
     passCancelled(context, at, offset);
     if (!state.cursors.hasLease(cursorRow)) passReserved(context, target);
   } else {
-    if (isInBackoffFor(state, cursorRow, offset))
+    if (isInBackoffFor(state, at, cursorRow, offset))
       context.emit(withRetries(readCursor(state, cursorRow), { backoffUntilUs: 0 }));
     if (isHandedOut) settleInherited(context, at, cursorRow, offset);
   }
@@ -95,9 +96,11 @@ function nextOffsetOf(state: State, { group, row }: GroupAt, cursorRow: number):
     : unsettledRun(handouts, cursorRow, from).from;
 }
 
-function isInBackoffFor({ cursors, nowUs }: State, cursorRow: number, offset: number): boolean {
-  const retries = cursors.retries.get(cursorRow);
-  if (retries === undefined || retries.backoffUntilUs <= nowUs) return false;
+function isInBackoffFor(state: State, at: GroupAt, cursorRow: number, offset: number): boolean {
+  const retries = state.cursors.retries.get(cursorRow);
+  if (retries === undefined || retries.backoffUntilUs <= state.nowUs) return false;
+  const delayed = delayedOffsetOf(state, at, cursorRow);
+  if (delayed !== undefined) return delayed === offset;
   const hasFailed = retries.failedToExclusive > 0 && retries.failedFrom === offset;
   return hasFailed || (retries.soloExpiries > 0 && retries.soloOffset === offset);
 }

@@ -241,6 +241,8 @@ function redeliver(
   if (delayMs >= 0) {
     const backoffUntilUs = delayMs === 0 ? 0 : state.nowUs + delayMs * US_PER_MS;
     cursor = withRetries(cursor, { backoffUntilUs });
+    if (delayMs > 0 && status === ACK_STATUS.RETRY && settling.queue.jobCount > 0)
+      context.jobs.delayed(settling.cursorRow, offset, backoffUntilUs);
   }
   context.emit(cursor);
   const text = errorTexts(settling)(item);

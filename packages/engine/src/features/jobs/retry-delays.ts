@@ -1,0 +1,31 @@
+// A cursor records which message has failed, but not which one a `retry` ack has delayed. In a queue with jobs a
+// side row does, so that a cancellation ends only the delay of its own job.
+
+import type { GroupAt } from '../../state/job-events.ts';
+import type { PlanContext } from '../../state/plan-context.ts';
+import type { State } from '../../state/state.ts';
+import { SIDE, lastNumber, numbersKey, sideKey } from './keys.ts';
+import { Jobs } from './state.ts';
+import { setSide } from './write.ts';
+
+/** See `JobEvents.delayed`. */
+export function noteRetryDelay(
+  context: PlanContext,
+  at: GroupAt,
+  offset: number,
+  untilUs: number,
+): void {
+  setSide(context, keyOf(context.state, at), numbersKey(untilUs, offset), untilUs);
+}
+
+/** The offset whose `retry` ack has set the cursor's current backoff, if one has. */
+export function delayedOffsetOf(state: State, at: GroupAt, cursorRow: number): number | undefined {
+  const untilUs = state.cursors.backoffUntilUs(cursorRow);
+  if (untilUs <= state.nowUs) return undefined;
+  const value = state.feature(Jobs).side.get(keyOf(state, at))?.value;
+  return value !== undefined && lastNumber(value, 1) === untilUs ? lastNumber(value) : undefined;
+}
+
+function keyOf({ partitions }: State, { group, row }: GroupAt): Uint8Array {
+  return sideKey(group.queue.tenant, SIDE.RETRY_DELAY, group.number, partitions.number.get(row));
+}
