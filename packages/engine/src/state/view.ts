@@ -152,6 +152,18 @@ export function partitionRow(view: EngineView, queue: QueueState, name: Uint8Arr
   return view.state.partitions.names.find(queue.number, name, 0, name.length);
 }
 
+/** Row of the partition of a queue that has the name of the partition at `row`, or 0. */
+export function sameNameRow({ state }: EngineView, queue: QueueState, row: number): number {
+  const { names } = state.partitions;
+  if (state.partitions.queue.get(row) === queue.number) return row;
+  return names.find(
+    queue.number,
+    names.nameChunk(row),
+    names.nameStart(row),
+    names.nameLength(row),
+  );
+}
+
 /**
  * Yields the rows of a partition's dead letters, newest first. A row is valid until the read
  * yields, which the caller must do when it gets undefined. The walk ends if its current row was

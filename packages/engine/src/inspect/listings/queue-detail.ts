@@ -2,10 +2,10 @@
 
 import type { Id128, QueueOptions } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
-import { eachDeadLetter } from '../../state/view.ts';
+import { eachDeadLetter, sameNameRow } from '../../state/view.ts';
 import type { EngineView, PageFilter, Read } from '../../state/view.ts';
-import { countQueue } from '../totals/backlog.ts';
-import { CountsSum, countPartition } from './counts.ts';
+import { countQueue, countWithFiltered } from '../totals/backlog.ts';
+import { CountsSum } from './counts.ts';
 import type { MessageCounts } from './counts.ts';
 import { pageByName } from './name-page.ts';
 import { countUnread, routeViewOf } from '../routing/route-view.ts';
@@ -85,7 +85,7 @@ export function* readPartitionViews(
 ): Read<PartitionView[]> {
   const partitions: PartitionView[] = [];
   for (const number of numbers) {
-    const deadLetter = yield* countDeadLetters(view, number);
+    const deadLetter = yield* countDeadLetters(view, queue, number);
     const partition = viewOf(view, queue, number, deadLetter);
     if (partition !== undefined) partitions.push(partition);
     if (view.spend(16 + queue.groups.length * 4)) yield;
@@ -119,12 +119,18 @@ export function* readQueueSizes(
   return sizes;
 }
 
-/** Dead letters of one partition. */
-function* countDeadLetters(view: EngineView, partition: number): Read<number> {
+/** Dead letters of one partition, with those of filtered groups. */
+function* countDeadLetters(view: EngineView, queue: QueueState, partition: number): Read<number> {
+  const { numbers, number } = view.state.partitions;
   let count = 0;
-  for (const letter of eachDeadLetter(view, partition)) {
-    if (letter === undefined) yield;
-    else count += 1;
+  for (const owner of queue.withHidden) {
+    const source = numbers.get(partition);
+    const row = source === 0 || owner.deadLetters === 0 ? 0 : sameNameRow(view, owner, source);
+    if (row === 0) continue;
+    for (const letter of eachDeadLetter(view, number.get(row))) {
+      if (letter === undefined) yield;
+      else count += 1;
+    }
   }
   return count;
 }
@@ -138,7 +144,7 @@ function viewOf(
   const { partitions, blocks } = view.state;
   const row = partitions.numbers.get(number);
   if (row === 0) return undefined;
-  const counts = countPartition(view, queue, row);
+  const counts = countWithFiltered(view, queue, row);
   const sum = new CountsSum();
   sum.add(counts);
   const { tails } = blocks;

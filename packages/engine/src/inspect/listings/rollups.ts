@@ -5,6 +5,7 @@ import { eachPartition, lagSeconds, visibleQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import {
   countQueue,
+  countWithFiltered,
   knownCounts,
   expectsNoWorker,
   isOnlyWatched,
@@ -12,7 +13,7 @@ import {
 } from '../totals/backlog.ts';
 import { knownLagSeconds } from '../totals/lag.ts';
 import { readQueueLag } from '../totals/queries.ts';
-import { CountsSum, countPartition } from './counts.ts';
+import { CountsSum } from './counts.ts';
 import type { MessageCounts } from './counts.ts';
 
 /** Counts of the queues with one label. */
@@ -86,7 +87,7 @@ export function* readOverview(view: EngineView): Read<Overview> {
   for (const queue of yield* visibleQueues(view)) {
     queues += 1;
     partitions += queue.partitions.count;
-    deadLetters += queue.deadLetters;
+    deadLetters += queue.allDeadLetters;
     namespaces.add(queue.options.namespace);
     tasks.add(queue.options.task);
     const counts = expectsNoWorker(view, queue)
@@ -148,7 +149,7 @@ export function* readBusiestPartitions(
   );
   for (const queue of queues) {
     yield* eachPartition(view, queue, (row) => {
-      const { pending } = countPartition(view, queue, row);
+      const { pending } = countWithFiltered(view, queue, row);
       top.offer({ number: partitions.number.get(row), pending });
     });
     if (view.spend(4)) yield;
@@ -167,13 +168,13 @@ function busyOf(view: EngineView, number: number): BusyPartition | undefined {
   const row = partitions.numbers.get(number);
   const queue = row === 0 ? undefined : view.state.queueOf(row);
   if (queue === undefined) return undefined;
-  const { pending, processing, from } = countPartition(view, queue, row);
+  const { pending, processing, from, row: oldest } = countWithFiltered(view, queue, row);
   return {
     queue: queue.name,
     number,
     partition: partitions.names.nameText(row),
     pending,
     processing,
-    lagSeconds: pending === 0 ? undefined : lagSeconds(view, row, from),
+    lagSeconds: pending === 0 ? undefined : lagSeconds(view, oldest, from),
   };
 }

@@ -53,8 +53,8 @@ export function* readLinkSources(
   return found;
 }
 
-/** Undefined if the message has been removed meanwhile. */
-function* blockAt(
+/** Loads the block of a message; undefined if the message has been removed meanwhile. */
+export function* blockAt(
   view: EngineView,
   partition: number,
   offset: number,

@@ -67,7 +67,7 @@ export function* readMessages(view: EngineView, filter: MessageFilter): Read<Mes
   const messages: ListedMessage[] = [];
   // Messages appended while this read is suspended are later than this bound.
   let toUs = Math.min(filter.toUsExclusive, Math.max(view.nowUs, state.nowUs) + 1);
-  const page = { skip: filter.offset, messages, limit: filter.limit };
+  const page: Page = { skip: filter.offset, messages, limit: filter.limit, statuses: new Map() };
   let lengthUs = WINDOW_US_MIN;
   while (toUs > filter.fromUs && messages.length < filter.limit) {
     const fromUs = Math.max(filter.fromUs, toUs - lengthUs);
@@ -156,6 +156,8 @@ interface Page {
   skip: number;
   readonly messages: ListedMessage[];
   readonly limit: number;
+  /** The partitions that were looked up, by number. */
+  readonly statuses: Map<number, PartitionStatus>;
 }
 
 /** Adds the messages of a block that belong to the page, newest first. */
@@ -166,7 +168,11 @@ function* addMessages(
   page: Page,
 ): Read<void> {
   const { partitions, blocks } = view.state;
-  const status = yield* partitionStatus(view, block.partition);
+  const status =
+    page.statuses.get(block.partition) ?? (yield* partitionStatus(view, block.partition));
+  // Skipped messages are not bounded by the size of the page.
+  if (page.statuses.size > page.limit) page.statuses.clear();
+  page.statuses.set(block.partition, status);
   const row = partitions.numbers.get(block.partition);
   const queue = row === 0 ? undefined : view.state.queueOf(row);
   const record = row === 0 ? undefined : blocks.firstAtOrAfter(row, block.baseOffset);
@@ -176,38 +182,34 @@ function* addMessages(
   for (let first = record.count - 1; first >= 0; first -= 1) {
     const offset = block.baseOffset + first;
     if (offset < logStart || page.messages.length === page.limit) return;
-    const own = statusAt(status, offset);
-    if (filter.status !== undefined && own !== filter.status) continue;
+    if (filter.status !== undefined && statusAt(status, offset) !== filter.status) continue;
     if (page.skip > 0) page.skip -= 1;
     else {
       const span = spanOf(record, first, 1);
-      page.messages.push(listedMessage(view, queue, row, { offset, span, status: own }));
+      page.messages.push(listedMessage(view, queue, status, { offset, span }));
     }
   }
   if (view.spend(record.count * 8)) yield;
 }
 
-/** The row of a message in the partition `row`. */
+/** The row of a message in a partition that exists. */
 export function listedMessage(
   view: EngineView,
   queue: QueueState,
-  row: number,
-  message: Pick<ListedMessage, 'offset' | 'span' | 'status'>,
+  status: PartitionStatus,
+  message: Pick<ListedMessage, 'offset' | 'span'>,
 ): ListedMessage {
   const { partitions } = view.state;
   const { namespace, task, priority } = queue.options;
-  const groups = groupsAt(view, row, message.offset);
+  const groups = groupsAt(status, message.offset);
   const named = groups.filter((group) => group.name !== QUEUE_MODE_GROUP);
   const queueMode = groups.find((group) => group.name === QUEUE_MODE_GROUP);
-  const [notes, partition] = [view.state.feature(DeliveryNotes), partitions.number.get(row)];
-  const isSkipped = (name: string): boolean =>
-    notes.isSkipped(
-      queue.tenant,
-      { group: queue.groupByName(name)!.number, partition },
-      message.offset,
-    );
-  const skippedBy = groups.flatMap(({ name, isConsumed }) =>
-    isConsumed && isSkipped(name) ? name : [],
+  const [notes, partition] = [view.state.feature(DeliveryNotes), status.number];
+  const skippedBy = status.groups.flatMap(({ group }, i) =>
+    groups[i]!.isConsumed &&
+    notes.isSkipped(queue.tenant, { group: group.number, partition }, message.offset)
+      ? group.name
+      : [],
   );
   return {
     ...(skippedBy.length > 0 && { skippedBy }),
@@ -215,9 +217,10 @@ export function listedMessage(
     namespace,
     task,
     priority,
-    partition: partitions.names.nameText(row),
-    partitionNumber: partitions.number.get(row),
+    partition: partitions.names.nameText(partitions.numbers.get(partition)),
+    partitionNumber: partition,
     ...message,
+    status: statusAt(status, message.offset),
     totalGroups: named.length,
     consumedBy: named.filter((group) => group.isConsumed).length,
     leaseExpiresUs: queueMode?.leaseExpiresUs,
@@ -238,6 +241,7 @@ function* readReaders(
     for (const group of queue.groups) {
       if (isRead(group)) names.add(group.name);
     }
+    for (const name of queue.routing?.filtered.keys() ?? []) names.add(name);
     if (view.spend(4 + queue.groups.length * 4)) yield;
   }
   const hasQueueMode = names.delete(QUEUE_MODE_GROUP);

@@ -1,12 +1,22 @@
 // Computes a message's status over all groups (wire contract §10.1).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import { isCancelledAt } from '../../features/jobs/cancelled.ts';
-import type { GroupState } from '../../state/queue-state.ts';
-import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
-import { eachDeadLetter } from '../../state/view.ts';
+import { readDeadLetterMessageId } from '../../messaging/dead-letters/record.ts';
+import type { QueueState } from '../../state/queue-state.ts';
+import type { State } from '../../state/state.ts';
+import { eachDeadLetter, sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { unreadFrom } from '../listings/counts.ts';
+import { findOriginals, readCopy } from '../routing/find-originals.ts';
+import type { Copy } from '../routing/find-originals.ts';
+import { countedQueues } from '../totals/backlog.ts';
+import {
+  firstUnrouted,
+  isSettled,
+  progressOfFiltered,
+  progressOfGroups,
+} from './group-progress.ts';
+import type { GroupProgress } from './group-progress.ts';
 
 /** The statuses of a message, in order of precedence. */
 export const MESSAGE_STATUSES = ['dead_letter', 'completed', 'processing', 'pending'] as const;
@@ -24,151 +34,116 @@ export interface MessageGroup {
   readonly leaseExpiresUs: number | undefined;
 }
 
-/** The groups of a partition with a cursor, as seen from the message at an offset. */
-export function groupsAt(view: EngineView, row: number, offset: number): MessageGroup[] {
-  const { cursors, handouts } = view.state;
-  const groups: MessageGroup[] = [];
-  for (const group of view.state.queueOf(row)?.groups ?? []) {
-    const cursor = group.cursors === 0 ? 0 : cursors.find(row, group.number);
-    if (cursor === 0) continue;
-    const next = cursors.next.get(cursor);
-    const handout = handouts.open(cursor) === 0 ? 0 : handouts.find(cursor, offset);
-    const isLeased = cursors.isLeased(cursor, view.nowUs);
-    groups.push({
-      name: group.name,
-      committed: next - 1,
-      isConsumed: next > offset || (handout === 0 && offset < handouts.fresh(cursor, next)),
-      leaseExpiresUs: isLeased
-        ? cursors.deliveries.leaseExpiresUs.get(cursor)
-        : leaseEndOf(view, group, handout),
-    });
-  }
-  return groups;
-}
-
-/** End of the visibility timeout of a hand-out that a worker holds; otherwise undefined. */
-function leaseEndOf(
-  { state, nowUs }: EngineView,
-  group: GroupState,
-  handout: number,
-): number | undefined {
-  // No worker holds the hand-outs that an ordered group inherited from pop mode.
-  if (handout === 0 || !group.isPopMode || !state.handouts.isClaimed(handout)) return undefined;
-  const endUs = state.handouts.visibleUs.get(handout);
-  return endUs > nowUs ? endUs : undefined;
-}
-
-/** What a group has settled and leased in a partition. */
-interface GroupProgress {
-  readonly name: string;
-  /** Messages below are settled. */
-  readonly next: number;
-  /** Whether it has a lease in the partition, which counts for all of it. */
-  readonly isLeased: boolean;
-  /** Messages from `next` up to this offset are settled, except those in `taken`. */
-  readonly fresh: number;
-  /**
-   * The hand-outs by offset, and whether a worker holds each. In pop mode every message has its own
-   * lease.
-   */
-  readonly taken: ReadonlyMap<number, boolean> | undefined;
-  /** Whether the message at an offset is a job that is cancelled for the group. */
-  readonly isCancelled: (offset: number) => boolean;
-}
-
 /** Everything that decides about the statuses of one partition, looked up once. */
 export interface PartitionStatus {
+  readonly state: State;
+  readonly number: number;
+  /** The groups with a cursor, and the filtered groups. */
   readonly groups: readonly GroupProgress[];
   /** The groups that decide whether a message is completed. */
   readonly deciding: readonly GroupProgress[];
-  /** From this offset on, a registered group without a cursor here has yet to read the messages. */
+  /** From this offset on, a reader that is not among those groups has yet to read the messages. */
   readonly unreadFrom: number;
-  /** Number of the newest dead letter by offset; undefined when there are none. */
-  readonly deadLetters: ReadonlyMap<number, number> | undefined;
+  /** Number of the newest dead letter by offset. */
+  readonly deadLetters: ReadonlyMap<number, number>;
 }
 
 /**
  * Collects what {@link statusAt} needs. Named groups decide if there are any, otherwise queue mode
- * does. A lease counts for the whole partition.
+ * does. Filtered groups always decide, and reading queues do if no group reads the queue.
  */
-export function* partitionStatus(view: EngineView, partition: number): Read<PartitionStatus> {
-  const deadLetters = yield* deadLettersOf(view, partition);
-  const row = view.state.partitions.numbers.get(partition);
-  const groups = row === 0 ? [] : progressOfGroups(view, row);
-  const named = groups.filter((group) => group.name !== QUEUE_MODE_GROUP);
-  const queue = row === 0 ? undefined : view.state.queueOf(row);
+export function* partitionStatus(view: EngineView, number: number): Read<PartitionStatus> {
+  const { state } = view;
+  const queue = state.queueOf(state.partitions.numbers.get(number));
+  const filtered: GroupProgress[] = [];
+  for (const hidden of queue?.routing?.filtered.values() ?? []) {
+    const progress = yield* progressOfFiltered(view, number, hidden);
+    if (progress !== undefined) filtered.push(progress);
+    if (view.spend(8)) yield;
+  }
+  const deadLetters = new Map<number, number>();
+  for (const it of queue?.withHidden ?? []) yield* addDeadLetters(view, number, it, deadLetters);
+  const row = state.partitions.numbers.get(number);
+  const own = progressOfGroups(view, row);
+  const named = own.filter(({ group }) => group.name !== QUEUE_MODE_GROUP);
   return {
-    groups,
-    deciding: named.length > 0 ? named : groups,
-    unreadFrom: queue === undefined ? 0 : unreadFrom(view.state, queue, row),
+    state,
+    number,
+    groups: [...own, ...filtered],
+    deciding: [...(named.length > 0 ? named : own), ...filtered],
+    unreadFrom: queue === undefined || row === 0 ? 0 : readEnd(state, queue, row, own.length > 0),
     deadLetters,
   };
 }
 
-function progressOfGroups(view: EngineView, row: number): GroupProgress[] {
-  const { cursors, handouts } = view.state;
-  const reaches: GroupProgress[] = [];
-  const hasCancelled = hasCancelledIn(view.state, row);
-  for (const group of view.state.queueOf(row)?.groups ?? []) {
-    const cursor = group.cursors === 0 ? 0 : cursors.find(row, group.number);
-    if (cursor === 0) continue;
-    const next = cursors.next.get(cursor);
-    reaches.push({
-      name: group.name,
-      next,
-      isLeased: cursors.isLeased(cursor, view.nowUs),
-      fresh: handouts.fresh(cursor, next),
-      taken: handouts.open(cursor) === 0 ? undefined : takenOf(view, group, cursor),
-      isCancelled: (offset) => hasCancelled && isCancelledAt(view.state, { group, row }, offset),
-    });
-  }
-  return reaches;
+function readEnd(state: State, queue: QueueState, row: number, hasCursor: boolean): number {
+  const counted = countedQueues(queue);
+  if (counted.includes(queue)) return hasCursor ? unreadFrom(state, queue, row) : 0;
+  if (counted.length > 0) return Infinity;
+  return Math.min(...queue.routing!.readers.map((route) => firstUnrouted(state, route, row)));
 }
 
-function takenOf(
-  view: EngineView,
-  group: GroupState,
-  cursor: number,
-): ReadonlyMap<number, boolean> {
-  const { handouts } = view.state;
-  view.charge(handouts.open(cursor) * 2);
-  const taken = new Map<number, boolean>();
-  for (let it = handouts.first(cursor); it !== 0; it = handouts.next(it)) {
-    taken.set(handouts.offset.get(it), leaseEndOf(view, group, it) !== undefined);
-  }
-  return taken;
-}
-
-/** Status of the message at an offset of that partition. */
+/** Status of the message at an offset of that partition. A lease counts for the whole partition. */
 export function statusAt(partition: PartitionStatus, offset: number): MessageStatus {
-  const { groups, deciding, deadLetters } = partition;
-  if (deadLetters?.has(offset) === true) return 'dead_letter';
-  const isRead = deciding.length > 0 && offset < partition.unreadFrom;
-  if (isRead && deciding.every((group) => isSettled(group, offset))) return 'completed';
-  const isLeased = groups.some((group) => group.isLeased || group.taken?.get(offset) === true);
-  return isLeased ? 'processing' : 'pending';
+  const { state, groups, deciding } = partition;
+  if (partition.deadLetters.has(offset)) return 'dead_letter';
+  const row = state.partitions.numbers.get(partition.number);
+  if (offset < partition.unreadFrom && deciding.every((it) => isSettled(state, row, it, offset)))
+    return 'completed';
+  return groups.some((it) => leaseEndAt(it, offset) !== undefined) ? 'processing' : 'pending';
 }
 
-function isSettled({ next, fresh, taken, isCancelled }: GroupProgress, offset: number): boolean {
-  if (offset > next && offset >= fresh && isCancelled(offset)) return true;
-  return offset < next || (taken !== undefined && offset < fresh && !taken.has(offset));
+/** The groups of a partition, as seen from the message at an offset. */
+export function groupsAt({ groups }: PartitionStatus, offset: number): MessageGroup[] {
+  return groups.map((it) => ({
+    name: it.group.name,
+    committed: it.next - 1,
+    isConsumed: offset < it.next || (offset < it.fresh && !it.taken.has(offset)),
+    leaseExpiresUs: leaseEndAt(it, offset),
+  }));
 }
 
-function* deadLettersOf(
+function leaseEndAt({ leaseExpiresUs, taken }: GroupProgress, offset: number): number | undefined {
+  return leaseExpiresUs ?? taken.get(offset);
+}
+
+/** Adds the dead letters that `owner`, which is the partition's queue or a hidden one, has of its messages. */
+function* addDeadLetters(
   view: EngineView,
   partition: number,
-): Read<ReadonlyMap<number, number> | undefined> {
-  const { deadLetters } = view.state;
-  let numbers: Map<number, number> | undefined;
-  for (const letter of eachDeadLetter(view, partition)) {
-    if (letter === undefined) {
-      yield;
-      continue;
-    }
-    numbers ??= new Map();
-    const offset = deadLetters.offset.get(letter);
-    // They come newest first.
-    if (!numbers.has(offset)) numbers.set(offset, deadLetters.number.get(letter));
+  owner: QueueState,
+  byOffset: Map<number, number>,
+): Read<void> {
+  const { state } = view;
+  const { deadLetters, partitions } = state;
+  const source = partitions.numbers.get(partition);
+  const row = source === 0 || owner.deadLetters === 0 ? 0 : sameNameRow(view, owner, source);
+  if (row === 0) return;
+  const number = partitions.number.get(row);
+  const letters: { readonly number: number; readonly offset: number }[] = [];
+  for (const it of eachDeadLetter(view, number)) {
+    if (it === undefined) yield;
+    else letters.push({ number: deadLetters.number.get(it), offset: deadLetters.offset.get(it) });
   }
-  return numbers;
+  let offsets: readonly (number | undefined)[] = letters.map(({ offset }) => offset);
+  if (number !== partition) {
+    const copies: (Copy | undefined)[] = [];
+    for (const it of letters)
+      copies.push((yield* readCopy(view, number, it.offset)) ?? filedCopy(state, it.number));
+    offsets = yield* findOriginals(view, partition, copies);
+  }
+  for (const [i, offset] of offsets.entries()) {
+    if (offset !== undefined)
+      byOffset.set(offset, Math.max(letters[i]!.number, byOffset.get(offset) ?? 0));
+  }
+}
+
+/** A dead letter outlives its message. */
+function filedCopy(state: State, number: number): Copy | undefined {
+  const row = state.deadLetters.numbers.get(number);
+  if (row === 0) return undefined;
+  return {
+    id: readDeadLetterMessageId(state, row),
+    createdUs: state.deadLetters.failedUs.get(row),
+  };
 }

@@ -85,7 +85,7 @@ export function* lookUpMessage(
   if (queue === undefined || record === undefined || record.baseOffset > offset) {
     return undefined;
   }
-  const groups = groupsAt(view, row, offset);
+  const groups = groupsAt(partition, offset);
   return {
     queue: queue.name,
     options: queue.options,
@@ -99,7 +99,7 @@ export function* lookUpMessage(
       hasQueueMode: groups.some((group) => group.name === QUEUE_MODE_GROUP),
       namedGroups: groups.filter((group) => group.name !== QUEUE_MODE_GROUP).length,
     },
-    failure: failureOf(state, partition.deadLetters?.get(offset)),
+    failure: failureOf(state, partition.deadLetters.get(offset)),
   };
 }
 

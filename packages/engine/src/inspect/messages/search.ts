@@ -8,9 +8,11 @@ import { spanOf } from '../../messaging/pop/spans.ts';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import { BLOCK_READ_UNITS, partitionRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
+import { hasOriginal } from '../routing/find-originals.ts';
 import { listedMessage } from './message-list.ts';
 import type { ListedMessage } from './message-list.ts';
-import { partitionStatus, statusAt } from './message-status.ts';
+import { partitionStatus } from './message-status.ts';
+import type { PartitionStatus } from './message-status.ts';
 import { hasSoughtId, rememberedOffset, soughtMessageId } from './messages.ts';
 import type { SoughtMessageId } from './messages.ts';
 
@@ -84,6 +86,7 @@ class SearchStep {
   #unitsLeft = STEP_UNITS;
   #scanned = 0;
   #skipped = 0;
+  #status: PartitionStatus | undefined;
 
   constructor(view: EngineView, search: MessageSearch) {
     const { sought, position } = search;
@@ -231,13 +234,19 @@ class SearchStep {
   *#add(offset: number): Read<void> {
     const view = this.#view;
     const { fromUs, toUs } = this.#search;
-    const status = statusAt(yield* partitionStatus(view, this.#partition), offset);
+    if (yield* hasOriginal(view, this.#partition, offset)) {
+      // A filtered group's copy is no result, so `limit` does not bound the searches for originals.
+      this.#unitsLeft -= STEP_UNITS / 256;
+      return;
+    }
+    if (this.#status?.number !== this.#partition)
+      this.#status = yield* partitionStatus(view, this.#partition);
     const row = this.#wantedRow();
     const record = row === 0 ? undefined : view.state.blocks.firstAtOrAfter(row, offset);
     if (record === undefined || record.baseOffset > offset) return;
     if (record.createdUs < fromUs || record.createdUs > toUs) return;
     const span = spanOf(record, offset - record.baseOffset, 1);
     const queue = view.state.queueOf(row)!;
-    this.#messages.push(listedMessage(view, queue, row, { offset, span, status }));
+    this.#messages.push(listedMessage(view, queue, this.#status, { offset, span }));
   }
 }

@@ -8,8 +8,10 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { bitOf, BUCKET_SIZE, firstOrdinal } from '../../state/totals/bucket-table.ts';
 import { isTimed } from '../../state/totals/partition-tally.ts';
 import type { Unread } from '../../state/totals/tallies.ts';
+import { sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { countByCursors, countPartition } from '../listings/counts.ts';
+import type { PartitionCounts } from '../listings/counts.ts';
 import { flushTotals, resume } from './flush.ts';
 import { BUCKET_UNITS, groupsWithUnread, unreadLag } from './lag.ts';
 
@@ -49,6 +51,27 @@ export function countedQueues(queue: QueueState): QueueState[] {
   return queue.withHidden.filter(({ groups }) =>
     groups.some((it) => it.isRegistered || it.cursors > 0),
   );
+}
+
+/** Counts a partition as {@link countQueue} counts its queue. `row` is where the largest backlog is. */
+export function countWithFiltered(
+  view: EngineView,
+  queue: QueueState,
+  row: number,
+): PartitionCounts & { readonly row: number } {
+  const own = { ...countPartition(view, queue, row), row };
+  if (queue.routing === undefined) return own;
+  const counted = countedQueues(queue);
+  let most = counted.includes(queue) ? own : undefined;
+  for (const hidden of counted.filter((it) => it !== queue)) {
+    const copies = sameNameRow(view, hidden, row);
+    view.charge(8);
+    if (copies === 0) continue;
+    const counts = countPartition(view, hidden, copies);
+    if (most === undefined || counts.pending > most.pending)
+      most = { ...counts, total: own.total, row: copies };
+  }
+  return most ?? { ...own, pending: 0, processing: 0 };
 }
 
 /** Whether the totals leave a queue's backlog out: only Kafka clients or watches are meant to read it. */

@@ -72,6 +72,11 @@ export function readDeadLetter(state: State, row: number): DeadLetterRecord {
   };
 }
 
+/** Reads the message id of a row. */
+export function readDeadLetterMessageId(state: State, row: number): Id128 {
+  return openRecord(state, row).messageId(0);
+}
+
 /** Reads the error text of a row, and not its payload. */
 export function readDeadLetterError(state: State, row: number): string {
   return readTail(state, row).error;

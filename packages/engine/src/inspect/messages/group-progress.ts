@@ -1,0 +1,163 @@
+// What the readers of a partition have settled, in the offsets of that partition.
+
+import { isCancelledAt } from '../../features/jobs/cancelled.ts';
+import { Reservations } from '../../messaging/dead-letters/reservations.ts';
+import { seedOfGroup } from '../../messaging/groups/create.ts';
+import type { GroupState, QueueState } from '../../state/queue-state.ts';
+import { firstBlockFrom } from '../../state/routing/history.ts';
+import { isBehind } from '../../state/routing/routes.ts';
+import type { Route } from '../../state/routing/routes.ts';
+import type { State } from '../../state/state.ts';
+import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
+import { sameNameRow } from '../../state/view.ts';
+import type { EngineView, Read } from '../../state/view.ts';
+import { findOriginals, readCopy } from '../routing/find-originals.ts';
+import type { Copy } from '../routing/find-originals.ts';
+
+/** What a group has settled and leased in a partition. */
+export interface GroupProgress {
+  readonly group: GroupState;
+  /** Messages below are settled. */
+  readonly next: number;
+  /** End of its lease in the partition, which counts for all of it; undefined without one. */
+  readonly leaseExpiresUs: number | undefined;
+  /** Messages from `next` up to this offset are settled, except those in `taken`. */
+  readonly fresh: number;
+  /**
+   * The hand-outs by offset, and the end of the lease of each that a worker holds. In pop mode every message has its own
+   * lease.
+   */
+  readonly taken: ReadonlyMap<number, number | undefined>;
+  /** Whether some of its messages may be cancelled jobs. */
+  readonly hasCancelled: boolean;
+}
+
+const NONE_TAKEN: GroupProgress['taken'] = new Map();
+
+/** The groups of a queue that have a cursor in a partition. */
+export function progressOfGroups(view: EngineView, row: number): GroupProgress[] {
+  const { state } = view;
+  return (state.queueOf(row)?.groups ?? []).flatMap((group) => {
+    const cursor = group.cursors === 0 ? 0 : state.cursors.find(row, group.number);
+    return cursor === 0 ? [] : progressOf(view, group, row, cursor);
+  });
+}
+
+/** A filtered group has passed every message before its first match that it has not settled. */
+export function* progressOfFiltered(
+  view: EngineView,
+  partition: number,
+  hidden: QueueState,
+): Read<GroupProgress | undefined> {
+  const { state } = view;
+  const { partitions, cursors } = state;
+  const source = partitions.numbers.get(partition);
+  const route = hidden.routing!.route!;
+  const group = hidden.groupByName(route.group!);
+  if (source === 0 || group === undefined) return undefined;
+  const unrouted = firstUnrouted(state, route, source);
+  const row = sameNameRow(view, hidden, source);
+  if (row === 0) return startingAt(group, unrouted);
+  const cursor = cursors.find(row, group.number);
+  const own =
+    cursor === 0
+      ? startingAt(group, seedOfGroup(state, group, row))
+      : progressOf(view, group, row, cursor);
+  const number = partitions.number.get(row);
+  const head = firstCopy(
+    state,
+    number,
+    Math.max(own.next, own.fresh, partitions.logStart.get(row)),
+  );
+  const hasHead = head < partitions.tail.get(row);
+  const offsets = [...own.taken.keys()].filter((it) => firstCopy(state, number, it) === it);
+  const copies: (Copy | undefined)[] = [];
+  for (const offset of hasHead ? [...offsets, head] : offsets)
+    copies.push(yield* readCopy(view, number, offset));
+  const originals = yield* findOriginals(view, partition, copies);
+  // An original that is gone was older than all retained messages.
+  const fresh = hasHead ? (originals.at(-1) ?? 0) : unrouted;
+  const taken = new Map<number, number | undefined>();
+  let next = fresh;
+  for (const [i, offset] of offsets.entries()) {
+    const original = originals[i];
+    if (original === undefined) continue;
+    taken.set(original, own.taken.get(offset));
+    next = Math.min(next, original);
+  }
+  return { ...own, next, fresh, taken };
+}
+
+/** The first offset of a source's partition that a route has not read. */
+export function firstUnrouted(state: State, route: Route, row: number): number {
+  const { position } = route;
+  const block = isBehind(route) ? firstBlockFrom(state, row, position) : undefined;
+  if (block === undefined) return state.partitions.tail.get(row);
+  const isBegun = block.entryIndex === position.entry && block.blockStart === position.start;
+  return block.baseOffset + (isBegun ? position.ordinal : 0);
+}
+
+/** Whether a group has settled a message, or will not get it because it is a cancelled job. */
+export function isSettled(
+  state: State,
+  row: number,
+  { group, next, fresh, taken, hasCancelled }: GroupProgress,
+  offset: number,
+): boolean {
+  if (offset < next || (offset < fresh && !taken.has(offset))) return true;
+  return (
+    hasCancelled && offset > next && offset >= fresh && isCancelledAt(state, { group, row }, offset)
+  );
+}
+
+function startingAt(group: GroupState, next: number): GroupProgress {
+  return {
+    group,
+    next,
+    fresh: next,
+    leaseExpiresUs: undefined,
+    taken: NONE_TAKEN,
+    hasCancelled: false,
+  };
+}
+
+function progressOf(
+  view: EngineView,
+  group: GroupState,
+  row: number,
+  cursor: number,
+): GroupProgress {
+  const { cursors, handouts } = view.state;
+  const next = cursors.next.get(cursor);
+  const isLeased = cursors.isLeased(cursor, view.nowUs);
+  return {
+    group,
+    next,
+    leaseExpiresUs: isLeased ? cursors.deliveries.leaseExpiresUs.get(cursor) : undefined,
+    fresh: handouts.fresh(cursor, next),
+    taken: handouts.open(cursor) === 0 ? NONE_TAKEN : takenOf(view, group, cursor),
+    hasCancelled: hasCancelledIn(view.state, row),
+  };
+}
+
+function takenOf(view: EngineView, group: GroupState, cursor: number): GroupProgress['taken'] {
+  const { handouts } = view.state;
+  view.charge(handouts.open(cursor) * 2);
+  const taken = new Map<number, number | undefined>();
+  for (let it = handouts.first(cursor); it !== 0; it = handouts.next(it)) {
+    const endUs = handouts.visibleUs.get(it);
+    // No worker holds the hand-outs that an ordered group inherited from pop mode.
+    const isHeld = group.isPopMode && handouts.isClaimed(it) && endUs > view.nowUs;
+    taken.set(handouts.offset.get(it), isHeld ? endUs : undefined);
+  }
+  return taken;
+}
+
+/** Skips the dead letters that were replayed to the group alone, because they have no original. */
+function firstCopy(state: State, partition: number, offset: number): number {
+  for (const run of state.feature(Reservations).runsFrom(partition, offset)) {
+    if (run.from > offset) break;
+    offset = run.toExclusive;
+  }
+  return offset;
+}

@@ -1,0 +1,110 @@
+// Finds the originals of a filtered group's copies. A copy has the id of its original, but not its offset.
+
+import { uuidTimeMs } from '@queen-ts/base';
+import type { BlockRecord, Id128 } from '@queen-ts/protocol';
+import { openBlock } from '../../messaging/stored-blocks.ts';
+import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';
+import { BLOCK_READ_UNITS, sameNameRow } from '../../state/view.ts';
+import type { EngineView, Read } from '../../state/view.ts';
+import { blockAt } from '../messages/link-sources.ts';
+
+/** The most messages that are compared without a pause. */
+const STEP_MESSAGES = 1024;
+
+/** A message of a hidden queue. */
+export interface Copy {
+  readonly id: Id128;
+  /** When it was made, or any later time. */
+  readonly createdUs: number;
+}
+
+/** Reads a message of a hidden queue; undefined if it has been removed. */
+export function* readCopy(
+  view: EngineView,
+  partition: number,
+  offset: number,
+): Read<Copy | undefined> {
+  if (view.spend(BLOCK_READ_UNITS)) yield;
+  const record = yield* blockAt(view, partition, offset);
+  return record && { id: idsOf(view, record)(offset), createdUs: record.createdUs };
+}
+
+/** The offset of each copy's original in a partition; undefined for one that the partition does not retain. */
+export function* findOriginals(
+  view: EngineView,
+  partition: number,
+  copies: readonly (Copy | undefined)[],
+): Read<(number | undefined)[]> {
+  const keys = copies.map((it) => it?.id.join() ?? '');
+  const search = new Search(view, partition, keys);
+  let latestUs = 0;
+  for (const [i, copy] of copies.entries()) {
+    if (copy === undefined) continue;
+    const idMs = uuidTimeMs(copy.id, 0);
+    // A route that has caught up copies at once. Otherwise the time in the id is usually near the original's.
+    for (const us of [copy.createdUs, view.state.calendar.logUs((idMs ?? 0) * 1000)]) {
+      if (!search.found.has(keys[i]!)) yield* search.scan(us - STAMP_SLACK_US, us, [keys[i]!]);
+    }
+    if (!search.found.has(keys[i]!)) latestUs = Math.max(latestUs, copy.createdUs);
+    if (view.spend(8)) yield;
+  }
+  if (latestUs > 0) yield* search.scan(0, latestUs, keys);
+  return keys.map((key) => search.found.get(key));
+}
+
+/** Whether a message is a filtered group's copy of one that its queue retains. */
+export function* hasOriginal(view: EngineView, partition: number, offset: number): Read<boolean> {
+  const { partitions } = view.state;
+  const row = partitions.numbers.get(partition);
+  const queue = view.state.queueOf(row);
+  const source = queue?.isHidden === true ? sameNameRow(view, queue.base, row) : 0;
+  if (source === 0 || source === row) return false;
+  const number = partitions.number.get(source);
+  const [original] = yield* findOriginals(view, number, [yield* readCopy(view, partition, offset)]);
+  return original !== undefined;
+}
+
+class Search {
+  readonly found = new Map<string, number>();
+  readonly #view: EngineView;
+  readonly #partition: number;
+  readonly #sought: ReadonlySet<string>;
+
+  constructor(view: EngineView, partition: number, keys: readonly string[]) {
+    this.#view = view;
+    this.#partition = partition;
+    this.#sought = new Set(keys);
+  }
+
+  /** Compares the messages of a range of time, newest first, until all of `keys` are found. */
+  *scan(fromUs: number, toUs: number, keys: readonly string[]): Read<void> {
+    const view = this.#view;
+    const from = this.#offsetAt(fromUs);
+    let offset = this.#offsetAt(toUs + STAMP_SLACK_US) - 1;
+    const open = new Set(keys.filter((key) => key !== '' && !this.found.has(key)));
+    while (offset >= from && open.size > 0) {
+      if (view.spend(BLOCK_READ_UNITS)) yield;
+      const record = yield* blockAt(view, this.#partition, offset);
+      if (record === undefined) return;
+      const idAt = idsOf(view, record);
+      const first = Math.max(from, record.baseOffset, offset + 1 - STEP_MESSAGES);
+      view.charge(offset + 1 - first);
+      for (; offset >= first; offset -= 1) {
+        const key = idAt(offset).join();
+        if (this.#sought.has(key) && !this.found.has(key)) this.found.set(key, offset);
+        open.delete(key);
+      }
+    }
+  }
+
+  #offsetAt(us: number): number {
+    const { blocks, partitions } = this.#view.state;
+    const row = partitions.numbers.get(this.#partition);
+    return row === 0 ? 0 : (blocks.firstSince(row, us)?.baseOffset ?? partitions.tail.get(row));
+  }
+}
+
+function idsOf({ state }: EngineView, record: BlockRecord): (offset: number) => Id128 {
+  const block = openBlock(state, record);
+  return (offset) => block.messageId(offset - record.baseOffset);
+}

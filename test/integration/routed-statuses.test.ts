@@ -1,0 +1,141 @@
+// What the listings of messages and partitions show for a queue that filtered groups or reading queues read.
+
+import { describe, expect, test } from 'vitest';
+import { GROUP, start } from './jobs/over-http.ts';
+
+const LETTERS = { pending: '.', processing: 'p', completed: 'c', dead_letter: 'D' };
+
+/** The group `g` gets the numbers above 9 of the partition `p`. */
+async function setUp(mode = 'ordered', options = {}) {
+  const calls = await start(options);
+  const { get, post, send } = calls;
+  const filter = (more = {}) =>
+    post('/consumer-groups/g/subscription', {
+      queue: 'q',
+      where: 'data > 9',
+      start: 'now',
+      ...more,
+    });
+  const push = (...numbers) =>
+    post('/push', { items: numbers.map((payload) => ({ queue: 'q', partition: 'p', payload })) });
+  const list = async (query = '') => (await get(`/messages?queue=q${query}`)).messages.toReversed();
+  return {
+    ...calls,
+    push,
+    list,
+    pop: (batch = 1) => calls.pop(`where=data > 9&batch=${batch}`),
+    popPlain: calls.pop,
+    statuses: async () => (await list()).map(({ status }) => LETTERS[status]).join(''),
+    row: async () => (await get('/resources/queues/q')).partitions[0].stats,
+    subscribe: async (more = {}) => {
+      expect(await filter(more)).toMatchObject({ status: 200 });
+      if (mode === 'pop') await send('PUT', `${GROUP}/mode`, { mode, options: { backoffMs: [0] } });
+    },
+  };
+}
+
+describe.each(['ordered', 'pop'])('a filtered group in %s mode', (mode) => {
+  test('has completed the messages before its first pending match', async () => {
+    const { subscribe, push, pop, ack, statuses, row, list, get } = await setUp(mode);
+    await subscribe();
+    await push(1, 10, 2);
+    await push(11, 3);
+    expect([await statuses(), await row()]).toMatchObject(['c....', { pending: 2, total: 5 }]);
+    await ack((await pop())[0]);
+    expect([await statuses(), await row()]).toMatchObject(['ccc..', { pending: 1, completed: 4 }]);
+    expect((await get('/resources/partitions?queue=q')).partitions).toMatchObject([{ pending: 1 }]);
+    expect(await list('&status=pending')).toHaveLength(2);
+    const [held] = await pop();
+    expect(await statuses()).toBe(mode === 'pop' ? 'cccpc' : 'cccpp');
+    expect(await row()).toMatchObject({ processing: 1 });
+    await ack(held);
+    expect([await statuses(), await row()]).toMatchObject(['ccccc', { pending: 0, completed: 5 }]);
+    const [{ partitionId, transactionId, busStatus }] = await list();
+    expect(busStatus).toEqual({ consumedBy: 1, totalGroups: 1 });
+    expect(await get(`/messages/${partitionId}/${transactionId}`)).toMatchObject({
+      consumerGroups: [{ name: 'g', consumed: true }],
+    });
+  });
+
+  test('is placed in a history that it has copied much later', async () => {
+    const { subscribe, push, pop, ack, statuses, clock } = await setUp(mode);
+    for (const number of [10, 1, 11, 12]) {
+      await push(number);
+      await clock.advance(5000);
+    }
+    await subscribe({ start: 'all' });
+    await clock.advance(1000);
+    await ack((await pop())[0]);
+    expect(await statuses()).toBe('cc..');
+  });
+
+  test('shows its dead letters, and a replay to it alone moves nothing back', async () => {
+    const { subscribe, push, pop, ack, statuses, row, get, post } = await setUp(mode);
+    await subscribe();
+    await push(1, 10, 2);
+    await ack((await pop())[0], { status: 'dlq' });
+    expect([await statuses(), await row()]).toMatchObject(['cDc', { deadLetter: 1, completed: 2 }]);
+    expect((await get('/resources/overview')).messages.deadLetter).toBe(1);
+    await post(`/dlq/${(await get('/dlq')).messages[0].id}/replay`, { onlyFailedGroup: true });
+    await push(3, 11);
+    expect([await statuses(), await row()]).toMatchObject(['cccc.', { pending: 2, deadLetter: 0 }]);
+  });
+
+  test('has no cancelled job pending', async () => {
+    const { subscribe, submit, post, statuses, row } = await setUp(mode);
+    await subscribe();
+    await submit(...['a', 'b', 'c'].map((id) => ({ id, partition: 'p', payload: 10 })));
+    await post('/jobs/b/cancel');
+    expect([await statuses(), await row()]).toMatchObject(['.c.', { pending: 2 }]);
+    await post('/jobs/a/cancel');
+    expect([await statuses(), await row()]).toMatchObject(['cc.', { pending: 1 }]);
+  });
+});
+
+test('in pop mode, a filtered group completes its matches in any order', async () => {
+  const { subscribe, push, pop, ack, statuses } = await setUp('pop');
+  await subscribe();
+  await push(10, 1, 11, 12, 13);
+  await ack((await pop(3))[1]);
+  expect(await statuses()).toBe('pccp.');
+});
+
+test('the slower of a plain and a filtered group decides', async () => {
+  const { subscribe, push, pop, popPlain, ack, statuses, row } = await setUp();
+  await subscribe();
+  await push(10, 11, 1);
+  await popPlain('consumerGroup=plain&subscriptionMode=all&autoAck=true&batch=2');
+  expect([await statuses(), await row()]).toMatchObject(['...', { pending: 2 }]);
+  for (const message of await pop(2)) await ack(message);
+  expect([await statuses(), await row()]).toMatchObject(['cc.', { pending: 1 }]);
+});
+
+test('a match is pending after retention has removed its original', async () => {
+  const { subscribe, push, statuses, row, clock, get } = await setUp('ordered', {
+    completedRetentionSeconds: 10,
+    retentionEnabled: true,
+  });
+  await subscribe();
+  await push(10);
+  await clock.advance(120_000);
+  await push(11);
+  expect((await get('/resources/queues/q')).totals.pending).toBe(2);
+  expect((await get('/find/messages?queue=q&text=10')).messages).toMatchObject([{ data: 10 }]);
+  expect([await statuses(), await row()]).toMatchObject(['.', { pending: 2 }]);
+});
+
+test('what only a reading queue reads is completed once it is copied', async () => {
+  const { post, push, statuses, row } = await setUp();
+  await post('/configure', { queue: 'r', options: { from: 'q' } });
+  await push(1, 2);
+  expect([await statuses(), await row()]).toMatchObject(['cc', { pending: 0, completed: 2 }]);
+});
+
+test('a search finds a match once', async () => {
+  const { subscribe, push, list, get } = await setUp();
+  await subscribe();
+  await push(10);
+  const [{ transactionId }] = await list();
+  const found = await get(`/find/messages?queue=q&transactionId=${transactionId}`);
+  expect(found.messages).toMatchObject([{ status: 'pending' }]);
+});
