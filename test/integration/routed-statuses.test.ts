@@ -139,3 +139,14 @@ test('a search finds a match once', async () => {
   const found = await get(`/find/messages?queue=q&transactionId=${transactionId}`);
   expect(found.messages).toMatchObject([{ status: 'pending' }]);
 });
+
+test("a filtered group's partitions are those of its matches", async () => {
+  const { subscribe, push, pop, ack, get } = await setUp();
+  await subscribe();
+  await push(1, 10, 11, 2);
+  await ack((await pop())[0]);
+  for (const query of ['', '?name=p', '?sort=lag'])
+    expect((await get(`${GROUP}/partitions${query}`)).partitions).toMatchObject([
+      { partition: 'p', pending: 1, tail: 2 },
+    ]);
+});

@@ -58,7 +58,7 @@ export function* readGroupPartitions(
   view: EngineView,
   filter: PartitionFilter & { readonly group: string; readonly isByLag: boolean },
 ): Read<PartitionPage<GroupPartition> | undefined> {
-  const queue = view.queueNamed(filter.queue);
+  const queue = view.queueNamed(filter.queue, filter.group);
   if (queue === undefined) return undefined;
   const reader = yield* readReader(view, queue, filter.group);
   const { group } = reader;
