@@ -1,6 +1,7 @@
 // What the listings of messages and partitions show for a queue that filtered groups or reading queues read.
 
-import { describe, expect, test } from 'vitest';
+import { BlockReader } from '@queen-ts/protocol';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { GROUP, start } from './jobs/over-http.ts';
 
 const LETTERS = { pending: '.', processing: 'p', completed: 'c', dead_letter: 'D' };
@@ -149,4 +150,18 @@ test("a filtered group's partitions are those of its matches", async () => {
     expect((await get(`${GROUP}/partitions${query}`)).partitions).toMatchObject([
       { partition: 'p', pending: 1, tail: 2 },
     ]);
+});
+
+test("the work to place a filtered group's dead letters is linear in their number", async () => {
+  const count = 100;
+  const { subscribe, push, pop, ack, statuses } = await setUp();
+  await subscribe();
+  for (let i = 0; i < count; i += 1) {
+    await push(10);
+    await ack((await pop())[0], { status: 'dlq' });
+  }
+  const idReads = vi.spyOn(BlockReader.prototype, 'messageId');
+  onTestFinished(() => idReads.mockRestore());
+  expect(await statuses()).toBe('D'.repeat(count));
+  expect(idReads.mock.calls.length).toBeLessThan(10 * count);
 });

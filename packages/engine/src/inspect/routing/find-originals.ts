@@ -37,17 +37,24 @@ export function* findOriginals(
 ): Read<(number | undefined)[]> {
   const keys = copies.map((it) => it?.id.join() ?? '');
   const search = new Search(view, partition, keys);
-  let latestUs = 0;
-  for (const [i, copy] of copies.entries()) {
-    if (copy === undefined) continue;
-    const idMs = uuidTimeMs(copy.id, 0);
-    // A route that has caught up copies at once. Otherwise the time in the id is usually near the original's.
-    for (const us of [copy.createdUs, view.state.calendar.logUs((idMs ?? 0) * 1000)]) {
-      if (!search.found.has(keys[i]!)) yield* search.scan(us - STAMP_SLACK_US, us, [keys[i]!]);
+  const sought = copies.flatMap((it, i) => (it === undefined ? [] : { ...it, key: keys[i]! }));
+  // A route that has caught up copies at once. Otherwise the time in the id is usually near the original's.
+  for (const timeOf of [
+    ({ createdUs }: Copy) => createdUs,
+    ({ id }: Copy) => view.state.calendar.logUs((uuidTimeMs(id, 0) ?? 0) * 1000),
+  ]) {
+    // The ranges overlap. Taken newest first, each goes on where the one before has stopped.
+    const ranges = sought.map((it) => ({ key: it.key, us: timeOf(it) }));
+    let below = Infinity;
+    for (const { key, us } of ranges.sort((a, b) => b.us - a.us)) {
+      if (!search.found.has(key)) below = yield* search.scan(us - STAMP_SLACK_US, us, [key], below);
+      if (view.spend(8)) yield;
     }
-    if (!search.found.has(keys[i]!)) latestUs = Math.max(latestUs, copy.createdUs);
-    if (view.spend(8)) yield;
   }
+  const latestUs = sought.reduce(
+    (us, it) => (search.found.has(it.key) ? us : Math.max(us, it.createdUs)),
+    0,
+  );
   if (latestUs > 0) yield* search.scan(0, latestUs, keys);
   return keys.map((key) => search.found.get(key));
 }
@@ -76,16 +83,19 @@ class Search {
     this.#sought = new Set(keys);
   }
 
-  /** Compares the messages of a range of time, newest first, until all of `keys` are found. */
-  *scan(fromUs: number, toUs: number, keys: readonly string[]): Read<void> {
+  /**
+   * Compares the messages of a range of time that lie below an offset, newest first, until all of `keys` are found.
+   * Returns the offset below which it has compared none.
+   */
+  *scan(fromUs: number, toUs: number, keys: readonly string[], below = Infinity): Read<number> {
     const view = this.#view;
     const from = this.#offsetAt(fromUs);
-    let offset = this.#offsetAt(toUs + STAMP_SLACK_US) - 1;
+    let offset = Math.min(below, this.#offsetAt(toUs + STAMP_SLACK_US)) - 1;
     const open = new Set(keys.filter((key) => key !== '' && !this.found.has(key)));
     while (offset >= from && open.size > 0) {
       if (view.spend(BLOCK_READ_UNITS)) yield;
       const record = yield* blockAt(view, this.#partition, offset);
-      if (record === undefined) return;
+      if (record === undefined) break;
       const idAt = idsOf(view, record);
       const first = Math.max(from, record.baseOffset, offset + 1 - STEP_MESSAGES);
       view.charge(offset + 1 - first);
@@ -95,6 +105,7 @@ class Search {
         open.delete(key);
       }
     }
+    return offset + 1;
   }
 
   #offsetAt(us: number): number {
