@@ -165,3 +165,19 @@ test("the work to place a filtered group's dead letters is linear in their numbe
   expect(await statuses()).toBe('D'.repeat(count));
   expect(idReads.mock.calls.length).toBeLessThan(10 * count);
 });
+
+test.each(['plain', 'filtered'])(
+  'beside another group, the lease of a %s group counts in the row and in the totals',
+  async (holder) => {
+    const { subscribe, push, pop, popPlain, row, get } = await setUp();
+    await subscribe();
+    await popPlain('consumerGroup=plain');
+    await push(10, 11);
+    await (holder === 'plain' ? popPlain('consumerGroup=plain&batch=2') : pop(2));
+    const counts = { pending: 2, processing: 2 };
+    expect([await row(), (await get('/resources/queues/q')).totals]).toMatchObject([
+      counts,
+      counts,
+    ]);
+  },
+);

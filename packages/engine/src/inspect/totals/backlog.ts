@@ -36,12 +36,15 @@ export const UNREAD_VISITS_MAX = 64;
 /** Counts a queue by the slowest group of each partition, as `countPartition` does. */
 export function* countQueue(view: EngineView, queue: QueueState): Read<BacklogInFlight> {
   let most = NO_BACKLOG;
+  let processing = 0;
   let isLowerBound = false;
   for (const it of countedQueues(queue)) {
     const counts = yield* countOwn(view, it);
     if (counts.pending >= most.pending) most = counts;
+    processing += counts.processing;
     isLowerBound ||= counts.pendingIsLowerBound === true;
   }
+  most = { ...most, processing: Math.min(most.pending, processing) };
   return isLowerBound ? { ...most, pendingIsLowerBound: true } : most;
 }
 
@@ -63,15 +66,18 @@ export function countWithFiltered(
   if (queue.routing === undefined) return own;
   const counted = countedQueues(queue);
   let most = counted.includes(queue) ? own : undefined;
+  let processing = most?.processing ?? 0;
   for (const hidden of counted.filter((it) => it !== queue)) {
     const copies = sameNameRow(view, hidden, row);
     view.charge(8);
     if (copies === 0) continue;
     const counts = countPartition(view, hidden, copies);
+    processing += counts.processing;
     if (most === undefined || counts.pending > most.pending)
       most = { ...counts, total: own.total, row: copies };
   }
-  return most ?? { ...own, pending: 0, processing: 0 };
+  most ??= { ...own, pending: 0 };
+  return { ...most, processing: Math.min(most.pending, processing) };
 }
 
 /** Whether the totals leave a queue's backlog out: only Kafka clients or watches are meant to read it. */
