@@ -181,3 +181,14 @@ test.each(['plain', 'filtered'])(
     ]);
   },
 );
+
+test.each([
+  ['/consumer-groups/g/subscription', { queue: 'q', where: 'data > 9', start: 'now' }],
+  ['/configure', { queue: 'r', options: { from: 'q' } }],
+])('what a stalled route from %s has not read is pending in the row', async (path, body) => {
+  const { post, get } = await start({}, 'ordered', { QUEEN_MAX_PARTITIONS: 1 });
+  await post(path, body);
+  await post('/push', { items: [10, 11].map((payload) => ({ queue: 'q', payload })) });
+  const { partitions } = await get('/resources/queues/q');
+  expect(partitions).toMatchObject([{ stats: { pending: 2, completed: 0 } }]);
+});
