@@ -189,6 +189,7 @@ test.each([
   const { post, get } = await start({}, 'ordered', { QUEEN_MAX_PARTITIONS: 1 });
   await post(path, body);
   await post('/push', { items: [10, 11].map((payload) => ({ queue: 'q', payload })) });
-  const { partitions } = await get('/resources/queues/q');
+  const { partitions, totals } = await get('/resources/queues/q');
   expect(partitions).toMatchObject([{ stats: { pending: 2, completed: 0 } }]);
+  expect(totals.pendingIsLowerBound).toBe(true);
 });

@@ -77,7 +77,9 @@ function checkQueue(view: EngineView, totals: QueueTotals, queue: QueueState): v
   const pendingOf = (backlog: readonly Counted[]): number => sum(backlog, (it) => it.pending);
   const counted = backlogs.reduce((a, b) => (pendingOf(b) >= pendingOf(a) ? b : a), []);
   const full = sumOf(counted);
-  full['oldestUs'] = sumOf(backlogs.flat())['oldestUs']!;
+  const all = sumOf(backlogs.flat());
+  full['oldestUs'] = all['oldestUs']!;
+  full['inFlight'] = Math.min(full['pending']!, all['inFlight']!);
   const named = groups.filter(({ name }) => name !== QUEUE_MODE_GROUP);
   const isFromStart = named.every((it) => it.isRegistered && it.mode === SUBSCRIPTION_START.ALL);
   if (isFromStart || counted.length <= UNREAD_VISITS_MAX) return expectFields(totals, full, what);

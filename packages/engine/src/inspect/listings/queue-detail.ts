@@ -4,8 +4,8 @@ import type { Id128, QueueOptions } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import { eachDeadLetter, sameNameRow } from '../../state/view.ts';
 import type { EngineView, PageFilter, Read } from '../../state/view.ts';
-import { firstUnrouted } from '../messages/group-progress.ts';
-import { countedQueues, countQueue, countWithFiltered } from '../totals/backlog.ts';
+import { routedEnd } from '../messages/group-progress.ts';
+import { countQueue, countWithFiltered } from '../totals/backlog.ts';
 import { CountsSum } from './counts.ts';
 import type { MessageCounts } from './counts.ts';
 import { pageByName } from './name-page.ts';
@@ -136,14 +136,6 @@ function* countDeadLetters(view: EngineView, queue: QueueState, partition: numbe
   return count;
 }
 
-/** The messages that a filtered group has yet to read or, if no group reads the queue, a reading queue. */
-function countUnrouted({ state }: EngineView, queue: QueueState, row: number): number {
-  const hasGroups = countedQueues(queue).length > 0;
-  const routes = (queue.routing?.readers ?? []).filter((it) => it.queue.isHidden || !hasGroups);
-  const tail = state.partitions.tail.get(row);
-  return tail - Math.min(tail, ...routes.map((route) => firstUnrouted(state, route, row)));
-}
-
 function viewOf(
   view: EngineView,
   queue: QueueState,
@@ -155,7 +147,10 @@ function viewOf(
   if (row === 0) return undefined;
   const counts = countWithFiltered(view, queue, row);
   const sum = new CountsSum();
-  const unrouted = Math.min(counts.total, countUnrouted(view, queue, row));
+  const unrouted = Math.min(
+    counts.total,
+    partitions.tail.get(row) - routedEnd(view.state, queue, row),
+  );
   sum.add({ ...counts, pending: Math.max(counts.pending, unrouted) });
   const { tails } = blocks;
   return {

@@ -13,6 +13,7 @@ import { sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { findOriginals, readCopy } from '../routing/find-originals.ts';
 import type { Copy } from '../routing/find-originals.ts';
+import { countedRoutes } from '../totals/backlog.ts';
 
 /** What a group has settled and leased in a partition. */
 export interface GroupProgress {
@@ -88,8 +89,13 @@ export function* progressOfFiltered(
   return { ...own, next, fresh, taken };
 }
 
-/** The first offset of a source's partition that a route has not read. */
-export function firstUnrouted(state: State, route: Route, row: number): number {
+/** The first offset of a partition that one of the counted routes has not read; its tail if there is none. */
+export function routedEnd(state: State, queue: QueueState, row: number): number {
+  const ends = countedRoutes(queue).map((route) => firstUnrouted(state, route, row));
+  return Math.min(state.partitions.tail.get(row), ...ends);
+}
+
+function firstUnrouted(state: State, route: Route, row: number): number {
   const { position } = route;
   const block = isBehind(route) ? firstBlockFrom(state, row, position) : undefined;
   if (block === undefined) return state.partitions.tail.get(row);

@@ -10,12 +10,7 @@ import { unreadFrom } from '../listings/counts.ts';
 import { findOriginals, readCopy } from '../routing/find-originals.ts';
 import type { Copy } from '../routing/find-originals.ts';
 import { countedQueues } from '../totals/backlog.ts';
-import {
-  firstUnrouted,
-  isSettled,
-  progressOfFiltered,
-  progressOfGroups,
-} from './group-progress.ts';
+import { isSettled, progressOfFiltered, progressOfGroups, routedEnd } from './group-progress.ts';
 import type { GroupProgress } from './group-progress.ts';
 
 /** The statuses of a message, in order of precedence. */
@@ -77,10 +72,8 @@ export function* partitionStatus(view: EngineView, number: number): Read<Partiti
 }
 
 function readEnd(state: State, queue: QueueState, row: number, hasCursor: boolean): number {
-  const counted = countedQueues(queue);
-  if (counted.includes(queue)) return hasCursor ? unreadFrom(state, queue, row) : 0;
-  if (counted.length > 0) return Infinity;
-  return Math.min(...queue.routing!.readers.map((route) => firstUnrouted(state, route, row)));
+  if (!countedQueues(queue).includes(queue)) return routedEnd(state, queue, row);
+  return hasCursor ? unreadFrom(state, queue, row) : 0;
 }
 
 /** Status of the message at an offset of that partition. A lease counts for the whole partition. */

@@ -5,6 +5,8 @@ import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import { countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
 import { isKafkaOnly } from '../../features/kafka-groups/commits.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
+import { isBehind } from '../../state/routing/routes.ts';
+import type { Route } from '../../state/routing/routes.ts';
 import { bitOf, BUCKET_SIZE, firstOrdinal } from '../../state/totals/bucket-table.ts';
 import { isTimed } from '../../state/totals/partition-tally.ts';
 import type { Unread } from '../../state/totals/tallies.ts';
@@ -37,7 +39,7 @@ export const UNREAD_VISITS_MAX = 64;
 export function* countQueue(view: EngineView, queue: QueueState): Read<BacklogInFlight> {
   let most = NO_BACKLOG;
   let processing = 0;
-  let isLowerBound = false;
+  let isLowerBound = countedRoutes(queue).some(isBehind);
   for (const it of countedQueues(queue)) {
     const counts = yield* countOwn(view, it);
     if (counts.pending >= most.pending) most = counts;
@@ -54,6 +56,12 @@ export function countedQueues(queue: QueueState): QueueState[] {
   return queue.withHidden.filter(({ groups }) =>
     groups.some((it) => it.isRegistered || it.cursors > 0),
   );
+}
+
+/** The routes whose unread messages are pending: those of filtered groups or, if no group reads the queue, all. */
+export function countedRoutes(queue: QueueState): Route[] {
+  const hasGroups = countedQueues(queue).length > 0;
+  return (queue.routing?.readers ?? []).filter((it) => it.queue.isHidden || !hasGroups);
 }
 
 /** Counts a partition as {@link countQueue} counts its queue. `row` is where the largest backlog is. */
