@@ -5,7 +5,8 @@ import { SeededRng } from '@queen-ts/base';
 import { reservePort } from '@queen-ts/base/testing';
 import { Postgres } from '@queen-ts/bench/postgres';
 import { positiveNumber, readToolOptions, wholeNumber } from '@queen-ts/bench/tool-options';
-import { cp, rm, rmdir, writeFile } from 'node:fs/promises';
+import { cp, rm, rmdir, statfs, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { makeDataDir } from '../../../support/broker-process.ts';
@@ -94,6 +95,15 @@ const expiring: Shape = {
   encoding: 'hex',
   keptSeconds,
 };
+
+// Three members, a standby, two chains of the continuous backup and a full one must stay below the disk's high watermark.
+const neededBytes = 10 * kept.hashBytes * kept.rate * seconds;
+const { bavail, bsize } = await statfs(tmpdir());
+if (bavail * bsize < neededBytes) {
+  const [needed, free] = [neededBytes, bavail * bsize].map((bytes) => Math.round(bytes / 1e9));
+  say(`this run needs ${needed} GB in ${tmpdir()}, which has ${free}: lower --rate or --minutes`);
+  process.exit(1);
+}
 
 say(`seed ${seed}: the choices repeat, the timing does not`);
 const rng = new SeededRng(seed);
