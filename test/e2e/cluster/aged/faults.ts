@@ -81,7 +81,14 @@ async function stayAway(cluster: MemberCluster): Promise<Happening> {
   await until('a cut of the log', async () => (await ofLeader()).firstLogIndex > lastLogIndex + 1);
   const { committedIndex } = await ofLeader();
   await away.start();
-  await until('the catch-up', async () => (await logStatus(away)).appliedIndex >= committedIndex);
+  await until('the catch-up', async () => {
+    const { appliedIndex } = await logStatus(away);
+    if (appliedIndex >= committedIndex) return true;
+    // A timeout reports this error, with the progress of the snapshot.
+    const { client } = cluster.member(await cluster.electedLeader());
+    const { text } = await client.request('GET', '/api/v1/system/raft/membership');
+    throw new Error(`entry ${appliedIndex} of ${committedIndex} is applied; members: ${text}`);
+  });
   await until('the entries after the snapshot', () => away.healthy().then(() => true));
   const snapshots = await metricOf(away, 'queen_raft_snapshots_total{outcome="installed"}');
   const evidence = `member ${away.id} missed entries ${lastLogIndex} to ${committedIndex}; snapshots: ${snapshots}`;
