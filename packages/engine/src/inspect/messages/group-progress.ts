@@ -4,7 +4,7 @@ import { isCancelledAt } from '../../features/jobs/cancelled.ts';
 import { Reservations } from '../../messaging/dead-letters/reservations.ts';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
-import { firstBlockFrom } from '../../state/routing/history.ts';
+import { firstBlockFrom, offsetFrom } from '../../state/routing/history.ts';
 import { isBehind } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
@@ -98,9 +98,7 @@ export function routedEnd(state: State, queue: QueueState, row: number): number 
 function firstUnrouted(state: State, route: Route, row: number): number {
   const { position } = route;
   const block = isBehind(route) ? firstBlockFrom(state, row, position) : undefined;
-  if (block === undefined) return state.partitions.tail.get(row);
-  const isBegun = block.entryIndex === position.entry && block.blockStart === position.start;
-  return block.baseOffset + (isBegun ? position.ordinal : 0);
+  return block === undefined ? state.partitions.tail.get(row) : offsetFrom(block, position);
 }
 
 /** Whether a group has settled a message, or will not get it because it is a cancelled job. */

@@ -6,7 +6,7 @@ import type { LogPosition } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { comparePositions } from '../../state/routing/append-list.ts';
-import { firstBlockFrom } from '../../state/routing/history.ts';
+import { firstBlockFrom, offsetFrom } from '../../state/routing/history.ts';
 import { Removals } from '../../state/routing/removals.ts';
 import { isBehind } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
@@ -51,8 +51,7 @@ function unreadCount(
   if (comparePositions(position, journal.end) >= 0) return 0;
   if (position.entry === 0) return queue.retainedMessages;
   const unread = (row: number, first: BlockRecord, end: number): number => {
-    const isBegun = first.entryIndex === position.entry && first.blockStart === position.start;
-    const start = Math.max(logStart.get(row), first.baseOffset + (isBegun ? position.ordinal : 0));
+    const start = Math.max(logStart.get(row), offsetFrom(first, position));
     return Math.max(0, end - start);
   };
   let count = 0;

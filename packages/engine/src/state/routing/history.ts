@@ -383,3 +383,9 @@ export class History {
     return stored !== undefined && this.#wait.mustWait(stored, prefetch);
   }
 }
+
+/** The first offset at or after a position, in a block that is not before it. */
+export function offsetFrom(block: BlockRecord, position: LogPosition): number {
+  const isBegun = block.entryIndex === position.entry && block.blockStart === position.start;
+  return block.baseOffset + (isBegun ? position.ordinal : 0);
+}
