@@ -5,7 +5,7 @@ import type { NodeId, OutgoingSnapshot, SnapshotStore } from '@queen-ts/raft';
 import { expect, it, vi } from 'vitest';
 import { ManualTime } from '../testing/manual-scheduler.ts';
 import { LOG_LIMITS_DEFAULT } from './limits.ts';
-import { encodeSnapshotResponse } from './snapshot-calls.ts';
+import { decodeSnapshotCall, encodeSnapshotResponse } from './snapshot-calls.ts';
 import { SnapshotSender } from './snapshot-sender.ts';
 import type { SnapshotReport, SnapshotRequester } from './snapshot-sender.ts';
 
@@ -74,6 +74,46 @@ it('repeats the final call, and so learns soon that the peer has restarted', asy
   sender.send(REQUEST);
   await time.pass(1_000_000);
   expect(reports).toEqual([{ to: 2, outcome: 'failed', index: 0 }]);
+});
+
+/** Begins to send 16 pieces of 1 MiB. Each read and each piece's round trip takes the given time. */
+function sendPieces(readUs: number, roundTripUs: number, status: 'go' | 'invalid' = 'go') {
+  const wait = (us: number) => new Promise<void>((resolve) => fixture.time.after(us, resolve));
+  const events: string[] = [];
+  const piece = new Uint8Array(2 ** 20);
+  const next = async () => {
+    await wait(readUs);
+    return events.push('read') <= 16 ? piece : undefined;
+  };
+  const close = async () => void events.push('close');
+  const fixture = senderOf({ next, close }, undefined, 0, async (_to, bytes) => {
+    const call = decodeSnapshotCall(bytes);
+    if (call.kind !== 'piece')
+      return encodeSnapshotResponse({ status: call.kind === 'offer' ? 'go' : 'done', next: 0 });
+    await wait(roundTripUs);
+    return encodeSnapshotResponse({ status, next: call.number + 1 });
+  });
+  fixture.sender.send(REQUEST);
+  return { ...fixture, events };
+}
+
+it.each([
+  ['the rate limit', 5000, 10_000, 15_625],
+  ['the reads', 200_000, 100_000, 200_000],
+  ['the round trips', 100_000, 200_000, 200_000],
+])('sends at the pace of its slowest step: %s', async (_, readUs, roundTripUs, pieceUs) => {
+  const { time, reports } = sendPieces(readUs, roundTripUs);
+  await time.pass(readUs + 15 * pieceUs);
+  expect(reports).toEqual([]);
+  await time.pass(2 * pieceUs);
+  expect(reports).toEqual([{ to: 2, outcome: 'finished', index: 9 }]);
+});
+
+it('closes the snapshot of a rejected piece only when no read is running', async () => {
+  const { time, reports, events } = sendPieces(200_000, 1000, 'invalid');
+  await time.pass(1_000_000);
+  expect(reports).toEqual([{ to: 2, outcome: 'failed', index: 0 }]);
+  expect(events).toEqual(['read', 'read', 'close']);
 });
 
 it('tells the owner when a snapshot cannot be closed', async () => {

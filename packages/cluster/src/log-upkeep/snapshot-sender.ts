@@ -224,11 +224,18 @@ export class SnapshotSender {
     snapshot: OutgoingSnapshot,
     name: number,
   ): Promise<number | undefined> {
-    const { limits } = this.#parts;
+    const { clock, limits } = this.#parts;
     let [number, sentBytes] = [0, 0];
-    for (let bytes = await snapshot.next(); bytes !== undefined; bytes = await snapshot.next()) {
+    let bytes = await snapshot.next();
+    while (bytes !== undefined) {
+      const dueUs = clock.monotonicUs() + (bytes.length * 1_000_000) / limits.sendBytesPerSecond;
       const call = { kind: 'piece', transfer: name, number, bytes } as const;
-      const response = await this.#ask(transfer, call, limits.pieceUs);
+      // Each wait takes a turn of the event loop, which is long on a busy leader. So the next read overlaps the call.
+      const asked = this.#ask(transfer, call, limits.pieceUs);
+      const read = snapshot.next();
+      // A failure closes the snapshot, which must not happen during a read.
+      await Promise.allSettled([read, asked]);
+      const [nextBytes, response] = await Promise.all([read, asked]);
       this.#parts.pacer?.noteStep('catch_up');
       number += 1;
       sentBytes += bytes.length;
@@ -238,10 +245,9 @@ export class SnapshotSender {
         expectedBytes: Math.max(sentBytes, snapshot.expectedBytes ?? 0),
       };
       if (response.status !== 'go' || response.next !== number) return undefined;
-      await this.#sleep(
-        transfer,
-        Math.ceil((bytes.length * 1_000_000) / limits.sendBytesPerSecond),
-      );
+      const restUs = Math.ceil(dueUs - clock.monotonicUs());
+      if (restUs > 0) await this.#sleep(transfer, restUs);
+      bytes = nextBytes;
     }
     const finish = { kind: 'finish', transfer: name } as const;
     const finished = await this.#ask(transfer, finish, limits.finishUs);
