@@ -82,6 +82,29 @@ describe.each(['ordered', 'pop'])('a filtered group in %s mode', (mode) => {
     expect([await statuses(), await row()]).toMatchObject(['cccc.', { pending: 2, deadLetter: 0 }]);
   });
 
+  test.each(['now', 'all'])(
+    'that starts with %s tells apart the two rows of a message that two routes have brought',
+    async (from) => {
+      const { subscribe, post, pop, ack, statuses, clock } = await setUp(mode);
+      await post('/configure', { queue: 'a', options: {} });
+      await post('/configure', { queue: 'b', options: { from: 'a' } });
+      await post('/configure', { queue: 'q', options: { from: ['a', 'b'] } });
+      if (from === 'now') await subscribe();
+      for (const payload of [10, 1, 11]) {
+        await post('/push', { items: [{ queue: 'a', partition: 'p', payload }] });
+        await clock.advance(5000);
+      }
+      if (from === 'all') await subscribe({ start: from });
+      await clock.advance(1000);
+      const seen = [await statuses()];
+      for (const status of ['dlq', 'completed', 'completed', 'dlq']) {
+        await ack((await pop())[0], { status });
+        seen.push(await statuses());
+      }
+      expect(seen).toEqual(['......', 'D.....', 'Dccc..', 'Dcccc.', 'DccccD']);
+    },
+  );
+
   test('has no cancelled job pending', async () => {
     const { subscribe, submit, post, statuses, row } = await setUp(mode);
     await subscribe();
@@ -123,6 +146,30 @@ test('a match is pending after retention has removed its original', async () => 
   expect((await get('/resources/queues/q')).totals.pending).toBe(2);
   expect((await get('/find/messages?queue=q&text=10')).messages).toMatchObject([{ data: 10 }]);
   expect([await statuses(), await row()]).toMatchObject(['.', { pending: 2 }]);
+});
+
+test('a search names the group of each copy that has outlived its original', async () => {
+  const { subscribe, push, pop, post, clock, get } = await setUp('ordered', {
+    completedRetentionSeconds: 10,
+    retentionEnabled: true,
+  });
+  await subscribe();
+  await post('/consumer-groups/h/subscription', { queue: 'q', where: 'data > 1', start: 'now' });
+  await push(10);
+  await clock.advance(120_000);
+  await pop();
+  expect((await get('/find/messages?queue=q&text=10')).messages).toMatchObject([
+    { filteredGroup: 'g', status: 'processing' },
+    { filteredGroup: 'h', status: 'pending' },
+  ]);
+});
+
+test('a match that a repair has skipped names its filtered group', async () => {
+  const { subscribe, push, post, list } = await setUp();
+  await subscribe();
+  await push(1, 10, 11);
+  await post(`${GROUP}/partitions/p/repair`, { action: 'skip' });
+  expect((await list()).map(({ skippedBy }) => skippedBy)).toEqual([undefined, ['g'], undefined]);
 });
 
 test('what only a reading queue reads is completed once it is copied', async () => {

@@ -16,7 +16,11 @@ import { CONTENT_COLUMNS, PLACE_COLUMNS, shortTime } from './message-columns.ts'
 
 const COLUMNS: readonly Column<FoundMessage>[] = [
   { header: 'TIME', value: (message) => shortTime(message.createdAt) },
-  { header: 'QUEUE', value: (message) => message.queue },
+  {
+    header: 'QUEUE',
+    value: ({ queue, filteredGroup }) =>
+      filteredGroup === undefined ? queue : `${queue} (copy for ${filteredGroup})`,
+  },
   ...PLACE_COLUMNS,
   {
     header: 'STATUS',

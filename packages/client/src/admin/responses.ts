@@ -1541,6 +1541,11 @@ export type FoundMessageFields = {
   status: 'pending' | 'processing' | 'completed' | 'dead_letter';
   /** The groups for which a repair has skipped it in the last 90 days. */
   skippedBy?: string[];
+  /**
+   * Set if a search has found this group's copy of a removed message. The offset and status are the
+   * copy's.
+   */
+  filteredGroup?: string;
   busStatus: { consumedBy: number; totalGroups: number };
   queuePath: string;
   namespace: string;

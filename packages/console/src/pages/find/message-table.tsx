@@ -33,9 +33,14 @@ const COLUMNS: readonly Column<FoundMessage>[] = [
   {
     header: 'Offset',
     kind: 'number',
-    cell: ({ queue, partition, offset }) => (
-      <a href={links.partition(queue, partition, { to: offset, message: offset })}>{offset}</a>
-    ),
+    cell: ({ queue, partition, offset, filteredGroup }) =>
+      filteredGroup === undefined ? (
+        <a href={links.partition(queue, partition, { to: offset, message: offset })}>{offset}</a>
+      ) : (
+        <span className="muted" title={`The copy for the filtered group ${filteredGroup}`}>
+          Copy
+        </span>
+      ),
   },
   { header: 'Pushed', isOptional: true, cell: ({ createdAt }) => <Time value={createdAt} /> },
   {

@@ -2,17 +2,16 @@
 
 import { isCancelledAt } from '../../features/jobs/cancelled.ts';
 import { Reservations } from '../../messaging/dead-letters/reservations.ts';
+import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
-import { firstBlockFrom, offsetFrom } from '../../state/routing/history.ts';
-import { isBehind } from '../../state/routing/routes.ts';
-import type { Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { findOriginals, readCopy } from '../routing/find-originals.ts';
 import type { Copy } from '../routing/find-originals.ts';
+import { firstUnrouted } from '../routing/route-offset.ts';
 import { countedRoutes } from '../totals/backlog.ts';
 
 /** What a group has settled and leased in a partition. */
@@ -31,6 +30,8 @@ export interface GroupProgress {
   readonly taken: ReadonlyMap<number, number | undefined>;
   /** Whether some of its messages may be cancelled jobs. */
   readonly hasCancelled: boolean;
+  /** For a filtered group: the originals of the copies that repairs have skipped. */
+  readonly skipped?: ReadonlySet<number | undefined>;
 }
 
 const NONE_TAKEN: GroupProgress['taken'] = new Map();
@@ -72,10 +73,12 @@ export function* progressOfFiltered(
   );
   const hasHead = head < partitions.tail.get(row);
   const offsets = [...own.taken.keys()].filter((it) => firstCopy(state, number, it) === it);
+  const place = { group: group.number, partition: number };
+  const skips = state.feature(DeliveryNotes).skipped(hidden.tenant, place, Infinity);
   const copies: (Copy | undefined)[] = [];
-  for (const offset of hasHead ? [...offsets, head] : offsets)
+  for (const offset of [...offsets, ...skips, ...(hasHead ? [head] : [])])
     copies.push(yield* readCopy(view, number, offset));
-  const originals = yield* findOriginals(view, partition, copies);
+  const originals = yield* findOriginals(view, { source: partition, hidden: number }, copies);
   // An original that is gone was older than all retained messages.
   const fresh = hasHead ? (originals.at(-1) ?? 0) : unrouted;
   const taken = new Map<number, number | undefined>();
@@ -86,19 +89,14 @@ export function* progressOfFiltered(
     taken.set(original, own.taken.get(offset));
     next = Math.min(next, original);
   }
-  return { ...own, next, fresh, taken };
+  const skipped = new Set(originals.slice(offsets.length, offsets.length + skips.length));
+  return { ...own, next, fresh, taken, skipped };
 }
 
 /** The first offset of a partition that one of the counted routes has not read; its tail if there is none. */
 export function routedEnd(state: State, queue: QueueState, row: number): number {
   const ends = countedRoutes(queue).map((route) => firstUnrouted(state, route, row));
   return Math.min(state.partitions.tail.get(row), ...ends);
-}
-
-function firstUnrouted(state: State, route: Route, row: number): number {
-  const { position } = route;
-  const block = isBehind(route) ? firstBlockFrom(state, row, position) : undefined;
-  return block === undefined ? state.partitions.tail.get(row) : offsetFrom(block, position);
 }
 
 /** Whether a group has settled a message, or will not get it because it is a cancelled job. */

@@ -46,6 +46,8 @@ export interface ListedMessage {
   readonly consumedBy: number;
   /** The groups for which a repair has skipped it, if any. */
   readonly skippedBy?: readonly string[];
+  /** Set if the message is that group's copy. */
+  readonly filteredGroup?: string;
   /** End of a live lease of queue mode in the partition; undefined without one. */
   readonly leaseExpiresUs: number | undefined;
 }
@@ -205,14 +207,16 @@ export function listedMessage(
   const named = groups.filter((group) => group.name !== QUEUE_MODE_GROUP);
   const queueMode = groups.find((group) => group.name === QUEUE_MODE_GROUP);
   const [notes, partition] = [view.state.feature(DeliveryNotes), status.number];
-  const skippedBy = status.groups.flatMap(({ group }, i) =>
+  const skippedBy = status.groups.flatMap(({ group, skipped }, i) =>
     groups[i]!.isConsumed &&
-    notes.isSkipped(queue.tenant, { group: group.number, partition }, message.offset)
+    (skipped?.has(message.offset) ??
+      notes.isSkipped(queue.tenant, { group: group.number, partition }, message.offset))
       ? group.name
       : [],
   );
   return {
     ...(skippedBy.length > 0 && { skippedBy }),
+    ...(queue.isHidden && { filteredGroup: queue.routing!.route!.group! }),
     queue: queue.name,
     namespace,
     task,

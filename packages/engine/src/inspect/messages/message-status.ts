@@ -123,7 +123,7 @@ function* addDeadLetters(
     const copies: (Copy | undefined)[] = [];
     for (const it of letters)
       copies.push((yield* readCopy(view, number, it.offset)) ?? filedCopy(state, it.number));
-    offsets = yield* findOriginals(view, partition, copies);
+    offsets = yield* findOriginals(view, { source: partition, hidden: number }, copies);
   }
   for (const [i, offset] of offsets.entries()) {
     if (offset !== undefined)
@@ -137,6 +137,7 @@ function filedCopy(state: State, number: number): Copy | undefined {
   if (row === 0) return undefined;
   return {
     id: readDeadLetterMessageId(state, row),
+    offset: state.deadLetters.offset.get(row),
     createdUs: state.deadLetters.failedUs.get(row),
   };
 }

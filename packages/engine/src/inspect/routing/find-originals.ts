@@ -1,19 +1,19 @@
 // Finds the originals of a filtered group's copies. A copy has the id of its original, but not its offset.
 
 import { uuidTimeMs } from '@queen-ts/base';
-import type { BlockRecord, Id128 } from '@queen-ts/protocol';
+import type { Id128 } from '@queen-ts/protocol';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';
 import { BLOCK_READ_UNITS, sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { blockAt } from '../messages/link-sources.ts';
-
-/** The most messages that are compared without a pause. */
-const STEP_MESSAGES = 1024;
+import { eachId } from './message-ids.ts';
+import { mayHoldRepeats, pairRepeats } from './repeated-originals.ts';
 
 /** A message of a hidden queue. */
 export interface Copy {
   readonly id: Id128;
+  readonly offset: number;
   /** When it was made, or any later time. */
   readonly createdUs: number;
 }
@@ -26,11 +26,29 @@ export function* readCopy(
 ): Read<Copy | undefined> {
   if (view.spend(BLOCK_READ_UNITS)) yield;
   const record = yield* blockAt(view, partition, offset);
-  return record && { id: idsOf(view, record)(offset), createdUs: record.createdUs };
+  if (record === undefined) return undefined;
+  const id = openBlock(view.state, record).messageId(offset - record.baseOffset);
+  return { id, offset, createdUs: record.createdUs };
 }
 
-/** The offset of each copy's original in a partition; undefined for one that the partition does not retain. */
+/** The offset of each copy's original in the source partition; undefined for one that it does not retain. */
 export function* findOriginals(
+  view: EngineView,
+  partitions: { readonly source: number; readonly hidden: number },
+  copies: readonly (Copy | undefined)[],
+): Read<(number | undefined)[]> {
+  const { state } = view;
+  const queue = state.queueOf(state.partitions.numbers.get(partitions.source));
+  if (queue === undefined || !mayHoldRepeats(state, queue))
+    return yield* findByTime(view, partitions.source, copies);
+  const sought = new Map<number, string>();
+  for (const it of copies) if (it !== undefined) sought.set(it.offset, it.id.join());
+  const originals = yield* pairRepeats(view, partitions, sought);
+  return copies.map((it) => it && originals.get(it.offset));
+}
+
+/** Finds a message with each copy's id, beginning at the times where it is likely. */
+function* findByTime(
   view: EngineView,
   partition: number,
   copies: readonly (Copy | undefined)[],
@@ -67,7 +85,7 @@ export function* hasOriginal(view: EngineView, partition: number, offset: number
   const source = queue?.isHidden === true ? sameNameRow(view, queue.base, row) : 0;
   if (source === 0 || source === row) return false;
   const number = partitions.number.get(source);
-  const [original] = yield* findOriginals(view, number, [yield* readCopy(view, partition, offset)]);
+  const [original] = yield* findByTime(view, number, [yield* readCopy(view, partition, offset)]);
   return original !== undefined;
 }
 
@@ -88,24 +106,17 @@ class Search {
    * Returns the offset below which it has compared none.
    */
   *scan(fromUs: number, toUs: number, keys: readonly string[], below = Infinity): Read<number> {
-    const view = this.#view;
-    const from = this.#offsetAt(fromUs);
-    let offset = Math.min(below, this.#offsetAt(toUs + STAMP_SLACK_US)) - 1;
     const open = new Set(keys.filter((key) => key !== '' && !this.found.has(key)));
-    while (offset >= from && open.size > 0) {
-      if (view.spend(BLOCK_READ_UNITS)) yield;
-      const record = yield* blockAt(view, this.#partition, offset);
-      if (record === undefined) break;
-      const idAt = idsOf(view, record);
-      const first = Math.max(from, record.baseOffset, offset + 1 - STEP_MESSAGES);
-      view.charge(offset + 1 - first);
-      for (; offset >= first; offset -= 1) {
-        const key = idAt(offset).join();
-        if (this.#sought.has(key) && !this.found.has(key)) this.found.set(key, offset);
-        open.delete(key);
-      }
-    }
-    return offset + 1;
+    const range = {
+      partition: this.#partition,
+      from: this.#offsetAt(fromUs),
+      below: Math.min(below, this.#offsetAt(toUs + STAMP_SLACK_US)),
+      isDone: () => open.size === 0,
+    };
+    return yield* eachId(this.#view, range, (key, offset) => {
+      if (this.#sought.has(key) && !this.found.has(key)) this.found.set(key, offset);
+      open.delete(key);
+    });
   }
 
   #offsetAt(us: number): number {
@@ -113,9 +124,4 @@ class Search {
     const row = partitions.numbers.get(this.#partition);
     return row === 0 ? 0 : (blocks.firstSince(row, us)?.baseOffset ?? partitions.tail.get(row));
   }
-}
-
-function idsOf({ state }: EngineView, record: BlockRecord): (offset: number) => Id128 {
-  const block = openBlock(state, record);
-  return (offset) => block.messageId(offset - record.baseOffset);
 }

@@ -29,6 +29,7 @@ export interface MessageRow {
   readonly totalGroups: number;
   readonly consumedBy: number;
   readonly skippedBy?: readonly string[];
+  readonly filteredGroup?: string;
   readonly leaseExpiresUs: number | undefined;
 }
 
@@ -110,6 +111,7 @@ function* renderMessageRow(
     status: row.status,
     queueStatus: row.status,
     ...(row.skippedBy && { skippedBy: row.skippedBy }),
+    ...(row.filteredGroup !== undefined && { filteredGroup: row.filteredGroup }),
     busStatus: { consumedBy: row.consumedBy, totalGroups: row.totalGroups },
     queuePath: queuePath(row),
     namespace: row.namespace,

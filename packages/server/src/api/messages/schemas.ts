@@ -54,6 +54,12 @@ export const MessageRow = z.object({
     .array(z.string())
     .optional()
     .describe('The groups for which a repair has skipped it in the last 90 days.'),
+  filteredGroup: z
+    .string()
+    .optional()
+    .describe(
+      "Set if a search has found this group's copy of a removed message. The offset and status are the copy's.",
+    ),
   busStatus: z.object({ consumedBy: Count, totalGroups: Count }),
   queuePath: z.string(),
   namespace: z.string(),

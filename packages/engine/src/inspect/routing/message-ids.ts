@@ -1,0 +1,38 @@
+// Reads the ids of a partition's messages.
+
+import { openBlock } from '../../messaging/stored-blocks.ts';
+import { BLOCK_READ_UNITS } from '../../state/view.ts';
+import type { EngineView, Read } from '../../state/view.ts';
+import { blockAt } from '../messages/link-sources.ts';
+
+/** The most messages that are visited without a pause. */
+const STEP_MESSAGES = 1024;
+
+/** The offsets from `from` up to, but not including, `below`. */
+interface IdRange {
+  readonly partition: number;
+  readonly from: number;
+  readonly below: number;
+  /** Is asked between steps, and ends the read early. */
+  readonly isDone?: () => boolean;
+}
+
+/** Visits messages newest first, with their ids as keys. Returns the offset below which it has visited none. */
+export function* eachId(
+  view: EngineView,
+  { partition, from, below, isDone }: IdRange,
+  visit: (key: string, offset: number, entryIndex: number) => void,
+): Read<number> {
+  let offset = below - 1;
+  while (offset >= from && isDone?.() !== true) {
+    if (view.spend(BLOCK_READ_UNITS)) yield;
+    const record = yield* blockAt(view, partition, offset);
+    if (record === undefined) break;
+    const block = openBlock(view.state, record);
+    const first = Math.max(from, record.baseOffset, offset + 1 - STEP_MESSAGES);
+    view.charge(offset + 1 - first);
+    for (; offset >= first; offset -= 1)
+      visit(block.messageId(offset - record.baseOffset).join(), offset, record.entryIndex);
+  }
+  return offset + 1;
+}
