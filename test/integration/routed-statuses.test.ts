@@ -172,6 +172,21 @@ test('a match that a repair has skipped names its filtered group', async () => {
   expect((await list()).map(({ skippedBy }) => skippedBy)).toEqual([undefined, ['g'], undefined]);
 });
 
+test('behind two routes, a dead letter keeps its row when its group copies the history again', async () => {
+  const { subscribe, post, send, pop, ack, statuses, clock } = await setUp();
+  await post('/configure', { queue: 'a', options: {} });
+  await post('/configure', { queue: 'b', options: { from: 'a', where: 'data > 99' } });
+  await post('/configure', { queue: 'q', options: { from: ['a', 'b'] } });
+  await subscribe();
+  await post('/push', { items: [10, 11].map((payload) => ({ queue: 'a', payload })) });
+  await ack((await pop())[0], { status: 'dlq' });
+  await send('DELETE', GROUP);
+  await clock.advance(2000);
+  await subscribe({ start: 'all' });
+  await clock.advance(2000);
+  expect(await statuses()).toBe('D.');
+});
+
 test('what only a reading queue reads is completed once it is copied', async () => {
   const { post, push, statuses, row } = await setUp();
   await post('/configure', { queue: 'r', options: { from: 'q' } });

@@ -17,6 +17,16 @@ test('messages are found by id and by text, and a search is resumed at its curso
   expect((await queen.find.newest('q', { limit: 2 })).map((it) => it.offset)).toEqual([2, 1]);
 });
 
+test('a message that only a filtered group has is shown as its copy', async () => {
+  const { queen, run, json } = await startCli();
+  await queen.queue('q').send(10);
+  await queen.ack(await queen.queue('q').group('g').where('data > 9').pop(), 'dlq');
+  await run('dlq edit q --offset 0 --only-failed-group 11');
+  expect(await json('find text 11')).toMatchObject([{ queue: 'q', filteredGroup: 'g' }]);
+  expect((await run('find text 11')).out).toContain('q (copy for g)');
+  expect((await run('find text 10')).out).not.toContain('copy for');
+});
+
 test('an aborted search resolves with a cursor that loses nothing', async () => {
   const { queen } = await startCli();
   await queen.queue('q').send(1, { transactionId: 't' });

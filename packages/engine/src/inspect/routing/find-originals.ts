@@ -41,8 +41,8 @@ export function* findOriginals(
   const queue = state.queueOf(state.partitions.numbers.get(partitions.source));
   if (queue === undefined || !mayHoldRepeats(state, queue))
     return yield* findByTime(view, partitions.source, copies);
-  const sought = new Map<number, string>();
-  for (const it of copies) if (it !== undefined) sought.set(it.offset, it.id.join());
+  const sought = new Map<number, Copy>();
+  for (const it of copies) if (it !== undefined) sought.set(it.offset, it);
   const originals = yield* pairRepeats(view, partitions, sought);
   return copies.map((it) => it && originals.get(it.offset));
 }

@@ -1,5 +1,6 @@
 // Reads the ids of a partition's messages.
 
+import type { BlockRecord } from '@queen-ts/protocol';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -21,7 +22,7 @@ interface IdRange {
 export function* eachId(
   view: EngineView,
   { partition, from, below, isDone }: IdRange,
-  visit: (key: string, offset: number, entryIndex: number) => void,
+  visit: (key: string, offset: number, record: BlockRecord) => void,
 ): Read<number> {
   let offset = below - 1;
   while (offset >= from && isDone?.() !== true) {
@@ -32,7 +33,7 @@ export function* eachId(
     const first = Math.max(from, record.baseOffset, offset + 1 - STEP_MESSAGES);
     view.charge(offset + 1 - first);
     for (; offset >= first; offset -= 1)
-      visit(block.messageId(offset - record.baseOffset).join(), offset, record.entryIndex);
+      visit(block.messageId(offset - record.baseOffset).join(), offset, record);
   }
   return offset + 1;
 }

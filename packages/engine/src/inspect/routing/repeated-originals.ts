@@ -1,6 +1,7 @@
 // Finds originals in a queue that can get one message along two routes. An id then has several originals and several
 // copies, which are paired in order, from the newest on.
 
+import type { Id128 } from '@queen-ts/protocol';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -23,12 +24,12 @@ export function mayHoldRepeats(state: State, queue: QueueState): boolean {
 
 /**
  * Maps the offsets of copies to those of their originals. It reads both partitions back to the oldest of them.
- * @param sought the id of each copy, by its offset.
+ * @param sought the copies by offset. A removed one has the time of its dead letter.
  */
 export function* pairRepeats(
   view: EngineView,
   { source, hidden }: { readonly source: number; readonly hidden: number },
-  sought: ReadonlyMap<number, string>,
+  sought: ReadonlyMap<number, { readonly id: Id128; readonly createdUs: number }>,
 ): Read<Map<number, number>> {
   const { state } = view;
   const { numbers, tail } = state.partitions;
@@ -39,23 +40,31 @@ export function* pairRepeats(
   // Both ends are taken before the first pause, because the route goes on.
   const [sourceEnd, below] = [firstUnrouted(state, route, sourceRow), tail.get(row)];
   const offsets = [...sought.keys()].sort((a, b) => b - a);
-  const unpaired = new Map<string, { offset: number; entryIndex: number }[]>();
-  for (const key of sought.values()) unpaired.set(key, []);
+  const unpaired = new Map<string, { offset: number; entryIndex: number; createdUs: number }[]>();
+  for (const { id } of sought.values()) unpaired.set(id.join(), []);
   const retainedFrom = yield* eachId(
     view,
     { partition: hidden, from: offsets.at(-1) ?? below, below },
-    (key, offset, entryIndex) => unpaired.get(key)?.push({ offset, entryIndex }),
+    (key, offset, { entryIndex, createdUs }) =>
+      unpaired.get(key)?.push({ offset, entryIndex, createdUs }),
   );
-  for (const offset of offsets.filter((it) => it < retainedFrom))
-    unpaired.get(sought.get(offset)!)!.push({ offset, entryIndex: Infinity });
+  for (const offset of offsets.filter((it) => it < retainedFrom)) {
+    const { id, createdUs } = sought.get(offset)!;
+    unpaired.get(id.join())!.push({ offset, entryIndex: Infinity, createdUs });
+  }
   const isDone = (): boolean => originals.size === sought.size;
   const range = { partition: source, from: 0, below: sourceEnd, isDone };
-  yield* eachId(view, range, (key, offset, entryIndex) => {
+  yield* eachId(view, range, (key, offset, { entryIndex, createdUs }) => {
     const copies = unpaired.get(key);
     // A message that is newer than the copy was left out by a later filter.
     if (copies?.[0] === undefined || copies[0].entryIndex < entryIndex) return;
     const copy = copies.shift()!;
     if (sought.has(copy.offset)) originals.set(copy.offset, offset);
+    // A group that was deleted and created again may have copied the original of its dead letter a second time.
+    const older = copies[0];
+    if (older === undefined || older.offset >= retainedFrom || copy.offset < retainedFrom) return;
+    if (createdUs <= older.createdUs && older.createdUs < copy.createdUs)
+      originals.set(copies.shift()!.offset, offset);
   });
   return originals;
 }
