@@ -187,6 +187,64 @@ test('behind two routes, a dead letter keeps its row when its group copies the h
   expect(await statuses()).toBe('D.');
 });
 
+test.each([
+  ['now', 0],
+  ['now', 5000],
+  ['all', 0],
+  ['all', 5000],
+])('a group that starts with %s tells apart repeated links, %i ms apart', async (from, gapMs) => {
+  const { subscribe, post, pop, ack, statuses, clock } = await setUp('ordered', {
+    dedupWindowSeconds: 0,
+  });
+  await post('/push', {
+    items: [0, 1].map((i) => ({ queue: 'a', payload: 10, transactionId: `t${i}` })),
+  });
+  if (from === 'now') await subscribe();
+  for (const offset of [0, 1, 0]) {
+    await clock.advance(gapMs);
+    const origin = { queue: 'a', partition: 'Default', offset, transactionId: `t${offset}` };
+    await post('/transaction', { operations: [{ type: 'link', queue: 'q', from: origin }] });
+  }
+  if (from === 'all') await subscribe({ start: from });
+  await clock.advance(1000);
+  for (const expected of ['...', 'c..', 'cc.']) {
+    expect(await statuses()).toBe(expected);
+    await ack((await pop())[0]);
+  }
+});
+
+test('a group tells apart the rows of a source that was read twice', async () => {
+  const { subscribe, post, pop, ack, statuses, clock } = await setUp();
+  await post('/push', { items: [10, 11].map((payload) => ({ queue: 'a', payload })) });
+  for (const options of [
+    { from: 'a', start: 'all' },
+    { from: null },
+    { from: 'a', start: 'all' },
+  ]) {
+    await post('/configure', { queue: 'q', options });
+    await clock.advance(5000);
+  }
+  await subscribe({ start: 'all' });
+  await clock.advance(1000);
+  for (const status of ['dlq', 'completed', 'completed']) await ack((await pop())[0], { status });
+  expect(await statuses()).toBe('Dcc.');
+});
+
+test('in a reading queue, the work to place a filtered group does not grow with its backlog', async () => {
+  const { subscribe, post, list, clock } = await setUp();
+  await post('/configure', { queue: 'a', options: {} });
+  await post('/configure', { queue: 'q', options: { from: 'a' } });
+  await subscribe();
+  for (const length of [1, 1000]) {
+    await post('/push', { items: Array.from({ length }, () => ({ queue: 'a', payload: 10 })) });
+    await clock.advance(5000);
+  }
+  const idReads = vi.spyOn(BlockReader.prototype, 'messageId');
+  onTestFinished(() => idReads.mockRestore());
+  expect(await list('&limit=1')).toMatchObject([{ status: 'pending' }]);
+  expect(idReads.mock.calls.length).toBeLessThan(20);
+});
+
 test('what only a reading queue reads is completed once it is copied', async () => {
   const { post, push, statuses, row } = await setUp();
   await post('/configure', { queue: 'r', options: { from: 'q' } });

@@ -1542,8 +1542,8 @@ export type FoundMessageFields = {
   /** The groups for which a repair has skipped it in the last 90 days. */
   skippedBy?: string[];
   /**
-   * Set if a search has found this group's copy of a removed message. The offset and status are the
-   * copy's.
+   * Set if a search has found a message that only this group has. The offset and status are the group's
+   * own.
    */
   filteredGroup?: string;
   busStatus: { consumedBy: number; totalGroups: number };

@@ -9,8 +9,9 @@ import type { State } from '../../state/state.ts';
 import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { findOriginals, readCopy } from '../routing/find-originals.ts';
-import type { Copy } from '../routing/find-originals.ts';
+import { findOriginals } from '../routing/find-originals.ts';
+import { readCopy } from '../routing/message-ids.ts';
+import type { Copy } from '../routing/message-ids.ts';
 import { firstUnrouted } from '../routing/route-offset.ts';
 import { countedRoutes } from '../totals/backlog.ts';
 

@@ -1,46 +1,25 @@
 // Finds the originals of a filtered group's copies. A copy has the id of its original, but not its offset.
 
 import { uuidTimeMs } from '@queen-ts/base';
-import type { Id128 } from '@queen-ts/protocol';
-import { openBlock } from '../../messaging/stored-blocks.ts';
 import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';
-import { BLOCK_READ_UNITS, sameNameRow } from '../../state/view.ts';
+import { sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { blockAt } from '../messages/link-sources.ts';
-import { eachId } from './message-ids.ts';
-import { mayHoldRepeats, pairRepeats } from './repeated-originals.ts';
-
-/** A message of a hidden queue. */
-export interface Copy {
-  readonly id: Id128;
-  readonly offset: number;
-  /** When it was made, or any later time. */
-  readonly createdUs: number;
-}
-
-/** Reads a message of a hidden queue; undefined if it has been removed. */
-export function* readCopy(
-  view: EngineView,
-  partition: number,
-  offset: number,
-): Read<Copy | undefined> {
-  if (view.spend(BLOCK_READ_UNITS)) yield;
-  const record = yield* blockAt(view, partition, offset);
-  if (record === undefined) return undefined;
-  const id = openBlock(view.state, record).messageId(offset - record.baseOffset);
-  return { id, offset, createdUs: record.createdUs };
-}
+import { eachId, offsetAt, readCopy } from './message-ids.ts';
+import type { Copy, PartitionPair } from './message-ids.ts';
+import { hasTwoPaths, mayBeRepeats, pairRepeats } from './repeated-originals.ts';
 
 /** The offset of each copy's original in the source partition; undefined for one that it does not retain. */
 export function* findOriginals(
   view: EngineView,
-  partitions: { readonly source: number; readonly hidden: number },
+  partitions: PartitionPair,
   copies: readonly (Copy | undefined)[],
 ): Read<(number | undefined)[]> {
   const { state } = view;
   const queue = state.queueOf(state.partitions.numbers.get(partitions.source));
-  if (queue === undefined || !mayHoldRepeats(state, queue))
-    return yield* findByTime(view, partitions.source, copies);
+  if (queue === undefined || !hasTwoPaths(state, queue)) {
+    const found = yield* findByTime(view, partitions.source, copies);
+    if (!(yield* mayBeRepeats(view, partitions, copies, found))) return found;
+  }
   const sought = new Map<number, Copy>();
   for (const it of copies) if (it !== undefined) sought.set(it.offset, it);
   const originals = yield* pairRepeats(view, partitions, sought);
@@ -109,19 +88,13 @@ class Search {
     const open = new Set(keys.filter((key) => key !== '' && !this.found.has(key)));
     const range = {
       partition: this.#partition,
-      from: this.#offsetAt(fromUs),
-      below: Math.min(below, this.#offsetAt(toUs + STAMP_SLACK_US)),
+      from: offsetAt(this.#view, this.#partition, fromUs),
+      below: Math.min(below, offsetAt(this.#view, this.#partition, toUs + STAMP_SLACK_US)),
       isDone: () => open.size === 0,
     };
     return yield* eachId(this.#view, range, (key, offset) => {
       if (this.#sought.has(key) && !this.found.has(key)) this.found.set(key, offset);
       open.delete(key);
     });
-  }
-
-  #offsetAt(us: number): number {
-    const { blocks, partitions } = this.#view.state;
-    const row = partitions.numbers.get(this.#partition);
-    return row === 0 ? 0 : (blocks.firstSince(row, us)?.baseOffset ?? partitions.tail.get(row));
   }
 }

@@ -1,6 +1,6 @@
 // Reads the ids of a partition's messages.
 
-import type { BlockRecord } from '@queen-ts/protocol';
+import type { BlockRecord, Id128 } from '@queen-ts/protocol';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -8,6 +8,40 @@ import { blockAt } from '../messages/link-sources.ts';
 
 /** The most messages that are visited without a pause. */
 const STEP_MESSAGES = 1024;
+
+/** The numbers of a partition, and of the one that holds a filtered group's copies of its messages. */
+export interface PartitionPair {
+  readonly source: number;
+  readonly hidden: number;
+}
+
+/** A message of a hidden queue. */
+export interface Copy {
+  readonly id: Id128;
+  readonly offset: number;
+  /** When it was made, or any later time. */
+  readonly createdUs: number;
+}
+
+/** Reads a message of a hidden queue; undefined if it has been removed. */
+export function* readCopy(
+  view: EngineView,
+  partition: number,
+  offset: number,
+): Read<Copy | undefined> {
+  if (view.spend(BLOCK_READ_UNITS)) yield;
+  const record = yield* blockAt(view, partition, offset);
+  if (record === undefined) return undefined;
+  const id = openBlock(view.state, record).messageId(offset - record.baseOffset);
+  return { id, offset, createdUs: record.createdUs };
+}
+
+/** The first offset that was appended at or after a time. */
+export function offsetAt({ state }: EngineView, partition: number, us: number): number {
+  const { blocks, partitions } = state;
+  const row = partitions.numbers.get(partition);
+  return row === 0 ? 0 : (blocks.firstSince(row, us)?.baseOffset ?? partitions.tail.get(row));
+}
 
 /** The offsets from `from` up to, but not including, `below`. */
 interface IdRange {

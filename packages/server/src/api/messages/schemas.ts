@@ -58,7 +58,7 @@ export const MessageRow = z.object({
     .string()
     .optional()
     .describe(
-      "Set if a search has found this group's copy of a removed message. The offset and status are the copy's.",
+      "Set if a search has found a message that only this group has. The offset and status are the group's own.",
     ),
   busStatus: z.object({ consumedBy: Count, totalGroups: Count }),
   queuePath: z.string(),
