@@ -22,9 +22,10 @@ interface StoreParts {
 /** Opens the store. Another member always has a copy of a damaged segment, so a failure of the store is a violation. */
 export function openStore({ disk, user, world, records, drop }: StoreParts): Promise<SegmentStore> {
   const files = disk.segments.open((operation) => disk.beforeFileOperation(user, operation));
+  const { limits, othersPollUs = limits.pollUs } = world.profile.store!;
   return SegmentStore.open({
     files,
-    limits: world.profile.store!.limits,
+    limits: disk.nodeId === 1 ? limits : { ...limits, pollUs: othersPollUs },
     repairs: repairsOf(world, disk),
     jobs: inlineRunner(
       () => ({ files, records }),

@@ -21,12 +21,14 @@ const AIMS: Partial<Record<number, (profile: Profile, seed: number) => Profile>>
 };
 
 /** Segments are damaged often, and the scrub finds that soon, so that many repairs meet a bad page of messages. */
-function damagedSegments(profile: Profile): Profile {
+function damagedSegments(profile: Profile, seed: number): Profile {
   const limits = { ...profile.store!.limits, scrubUs: 200_000, pageBytes: 4096, directoryRows: 16 };
+  // Repairs then meet members that have the entries in their logs only.
+  const lateMoves = seed % 2 === 1 && { othersPollUs: profile.safetyUs / 2 };
   return {
     ...profile,
     disk: { ...profile.disk, crashRate: 0 },
-    store: { ...profile.store!, limits, damageEveryUs: profile.safetyUs / 60 },
+    store: { ...profile.store!, limits, ...lateMoves, damageEveryUs: profile.safetyUs / 60 },
     faultWeights: [['transfer', 1]],
   };
 }

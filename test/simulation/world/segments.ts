@@ -8,6 +8,8 @@ import type { Profile } from './profile.ts';
 /** The message store of a run, and its faults. */
 export interface StoreProfile {
   readonly limits: StoreLimits;
+  /** Replaces the poll interval of all nodes but the first, which then moves entries to segments long before them. */
+  readonly othersPollUs?: number;
   /** Until this time the cluster stays at version 3. Then the store starts, and converts the archive. */
   readonly upgradeAtUs: number;
   /** Chance that the sender of a snapshot dies at a packet of its segments, and the same for the receiver. */
