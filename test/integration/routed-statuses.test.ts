@@ -1,14 +1,14 @@
 // What the listings of messages and partitions show for a queue that filtered groups or reading queues read.
 
-import { BlockReader } from '@queen-ts/protocol';
+import { BlockReader, CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { GROUP, start } from './jobs/over-http.ts';
 
 const LETTERS = { pending: '.', processing: 'p', completed: 'c', dead_letter: 'D' };
 
 /** The group `g` gets the numbers above 9 of the partition `p`. */
-async function setUp(mode = 'ordered', options = {}) {
-  const calls = await start(options);
+async function setUp(mode = 'ordered', options = {}, version = CLUSTER_VERSION_MAX) {
+  const calls = await start(options, 'ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: version });
   const { get, post, send } = calls;
   const filter = (more = {}) =>
     post('/consumer-groups/g/subscription', {
@@ -26,6 +26,17 @@ async function setUp(mode = 'ordered', options = {}) {
     list,
     pop: (batch = 1) => calls.pop(`where=data > 9&batch=${batch}`),
     popPlain: calls.pop,
+    /** Links the message at an offset to another queue and back, so that its partition has its id twice. */
+    linkBack: async (offset) => {
+      const { transactionId } = (await list())[offset];
+      for (const [queue, origin] of [
+        ['other', { queue: 'q', offset }],
+        ['q', { queue: 'other', offset: 0 }],
+      ]) {
+        const from = { ...origin, partition: 'p', transactionId };
+        await post('/transaction', { operations: [{ type: 'link', queue, partition: 'p', from }] });
+      }
+    },
     statuses: async () => (await list()).map(({ status }) => LETTERS[status]).join(''),
     row: async () => (await get('/resources/queues/q')).partitions[0].stats,
     subscribe: async (more = {}) => {
@@ -81,29 +92,6 @@ describe.each(['ordered', 'pop'])('a filtered group in %s mode', (mode) => {
     await push(3, 11);
     expect([await statuses(), await row()]).toMatchObject(['cccc.', { pending: 2, deadLetter: 0 }]);
   });
-
-  test.each(['now', 'all'])(
-    'that starts with %s tells apart the two rows of a message that two routes have brought',
-    async (from) => {
-      const { subscribe, post, pop, ack, statuses, clock } = await setUp(mode);
-      await post('/configure', { queue: 'a', options: {} });
-      await post('/configure', { queue: 'b', options: { from: 'a' } });
-      await post('/configure', { queue: 'q', options: { from: ['a', 'b'] } });
-      if (from === 'now') await subscribe();
-      for (const payload of [10, 1, 11]) {
-        await post('/push', { items: [{ queue: 'a', partition: 'p', payload }] });
-        await clock.advance(5000);
-      }
-      if (from === 'all') await subscribe({ start: from });
-      await clock.advance(1000);
-      const seen = [await statuses()];
-      for (const status of ['dlq', 'completed', 'completed', 'dlq']) {
-        await ack((await pop())[0], { status });
-        seen.push(await statuses());
-      }
-      expect(seen).toEqual(['......', 'D.....', 'Dccc..', 'Dcccc.', 'DccccD']);
-    },
-  );
 
   test('has no cancelled job pending', async () => {
     const { subscribe, submit, post, statuses, row } = await setUp(mode);
@@ -172,78 +160,155 @@ test('a match that a repair has skipped names its filtered group', async () => {
   expect((await list()).map(({ skippedBy }) => skippedBy)).toEqual([undefined, ['g'], undefined]);
 });
 
-test('behind two routes, a dead letter keeps its row when its group copies the history again', async () => {
-  const { subscribe, post, send, pop, ack, statuses, clock } = await setUp();
-  await post('/configure', { queue: 'a', options: {} });
-  await post('/configure', { queue: 'b', options: { from: 'a', where: 'data > 99' } });
-  await post('/configure', { queue: 'q', options: { from: ['a', 'b'] } });
-  await subscribe();
-  await post('/push', { items: [10, 11].map((payload) => ({ queue: 'a', payload })) });
-  await ack((await pop())[0], { status: 'dlq' });
-  await send('DELETE', GROUP);
-  await clock.advance(2000);
-  await subscribe({ start: 'all' });
-  await clock.advance(2000);
-  expect(await statuses()).toBe('D.');
-});
+// Before version 6, a copy lacks the offset of its original.
+describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (version) => {
+  test.each([
+    ['ordered', 'now'],
+    ['ordered', 'all'],
+    ['pop', 'now'],
+    ['pop', 'all'],
+  ])(
+    'a group in %s mode that starts with %s tells apart the two rows of a message that two routes have brought',
+    async (mode, from) => {
+      const { subscribe, post, pop, ack, statuses, clock } = await setUp(mode, {}, version);
+      await post('/configure', { queue: 'a', options: {} });
+      await post('/configure', { queue: 'b', options: { from: 'a' } });
+      await post('/configure', { queue: 'q', options: { from: ['a', 'b'] } });
+      if (from === 'now') await subscribe();
+      for (const payload of [10, 1, 11]) {
+        await post('/push', { items: [{ queue: 'a', partition: 'p', payload }] });
+        await clock.advance(5000);
+      }
+      if (from === 'all') await subscribe({ start: from });
+      await clock.advance(1000);
+      const seen = [await statuses()];
+      for (const status of ['dlq', 'completed', 'completed', 'dlq']) {
+        await ack((await pop())[0], { status });
+        seen.push(await statuses());
+      }
+      expect(seen).toEqual(['......', 'D.....', 'Dccc..', 'Dcccc.', 'DccccD']);
+    },
+  );
 
-test.each([
-  ['now', 0],
-  ['now', 5000],
-  ['all', 0],
-  ['all', 5000],
-])('a group that starts with %s tells apart repeated links, %i ms apart', async (from, gapMs) => {
-  const { subscribe, post, pop, ack, statuses, clock } = await setUp('ordered', {
-    dedupWindowSeconds: 0,
+  test('behind two routes, a dead letter keeps its row when its group copies the history again', async () => {
+    const { subscribe, post, send, pop, ack, statuses, clock } = await setUp(
+      'ordered',
+      {},
+      version,
+    );
+    await post('/configure', { queue: 'a', options: {} });
+    await post('/configure', { queue: 'b', options: { from: 'a', where: 'data > 99' } });
+    await post('/configure', { queue: 'q', options: { from: ['a', 'b'] } });
+    await subscribe();
+    await post('/push', { items: [10, 11].map((payload) => ({ queue: 'a', payload })) });
+    await ack((await pop())[0], { status: 'dlq' });
+    await send('DELETE', GROUP);
+    await clock.advance(2000);
+    await subscribe({ start: 'all' });
+    await clock.advance(2000);
+    expect(await statuses()).toBe('D.');
   });
-  await post('/push', {
-    items: [0, 1].map((i) => ({ queue: 'a', payload: 10, transactionId: `t${i}` })),
+
+  test.each([
+    ['now', 0],
+    ['now', 5000],
+    ['all', 0],
+    ['all', 5000],
+  ])('a group that starts with %s tells apart repeated links, %i ms apart', async (from, gapMs) => {
+    const { subscribe, post, pop, ack, statuses, clock } = await setUp(
+      'ordered',
+      {
+        dedupWindowSeconds: 0,
+      },
+      version,
+    );
+    await post('/push', {
+      items: [0, 1].map((i) => ({ queue: 'a', payload: 10, transactionId: `t${i}` })),
+    });
+    if (from === 'now') await subscribe();
+    for (const offset of [0, 1, 0]) {
+      await clock.advance(gapMs);
+      const origin = { queue: 'a', partition: 'Default', offset, transactionId: `t${offset}` };
+      await post('/transaction', { operations: [{ type: 'link', queue: 'q', from: origin }] });
+    }
+    if (from === 'all') await subscribe({ start: from });
+    await clock.advance(1000);
+    for (const expected of ['...', 'c..', 'cc.']) {
+      expect(await statuses()).toBe(expected);
+      await ack((await pop())[0]);
+    }
   });
-  if (from === 'now') await subscribe();
-  for (const offset of [0, 1, 0]) {
-    await clock.advance(gapMs);
-    const origin = { queue: 'a', partition: 'Default', offset, transactionId: `t${offset}` };
-    await post('/transaction', { operations: [{ type: 'link', queue: 'q', from: origin }] });
-  }
-  if (from === 'all') await subscribe({ start: from });
-  await clock.advance(1000);
-  for (const expected of ['...', 'c..', 'cc.']) {
-    expect(await statuses()).toBe(expected);
-    await ack((await pop())[0]);
-  }
+
+  test('a group tells apart the rows of a source that was read twice', async () => {
+    const { subscribe, post, pop, ack, statuses, clock } = await setUp('ordered', {}, version);
+    await post('/push', { items: [10, 11].map((payload) => ({ queue: 'a', payload })) });
+    for (const options of [
+      { from: 'a', start: 'all' },
+      { from: null },
+      { from: 'a', start: 'all' },
+    ]) {
+      await post('/configure', { queue: 'q', options });
+      await clock.advance(5000);
+    }
+    await subscribe({ start: 'all' });
+    await clock.advance(1000);
+    for (const status of ['dlq', 'completed', 'completed']) await ack((await pop())[0], { status });
+    expect(await statuses()).toBe('Dcc.');
+  });
+
+  test('a group that copies late tells a message from a link back to it', async () => {
+    const calls = await setUp('ordered', { dedupWindowSeconds: 0 }, version);
+    const { subscribe, push, linkBack, pop, ack, statuses, clock } = calls;
+    await push(10, 11);
+    await clock.advance(5000);
+    await linkBack(0);
+    await clock.advance(5000);
+    await subscribe({ start: 'all' });
+    await clock.advance(1000);
+    for (const expected of ['...', 'c..', 'cc.']) {
+      expect(await statuses()).toBe(expected);
+      await ack((await pop())[0]);
+    }
+  });
+
+  test('a dead letter keeps its row when its copy is removed and its id returns', async () => {
+    const options = {
+      dedupWindowSeconds: 0,
+      completedRetentionSeconds: 10,
+      retentionEnabled: true,
+    };
+    const calls = await setUp('ordered', options, version);
+    const { subscribe, push, linkBack, pop, popPlain, ack, statuses, clock } = calls;
+    await subscribe();
+    await popPlain('consumerGroup=plain&subscriptionMode=all');
+    await push(1, 10);
+    await ack((await pop())[0], { status: 'dlq' });
+    await clock.advance(120_000);
+    await linkBack(1);
+    await clock.advance(1000);
+    expect(await statuses()).toBe('.D.');
+  });
 });
 
-test('a group tells apart the rows of a source that was read twice', async () => {
-  const { subscribe, post, pop, ack, statuses, clock } = await setUp();
-  await post('/push', { items: [10, 11].map((payload) => ({ queue: 'a', payload })) });
-  for (const options of [
-    { from: 'a', start: 'all' },
-    { from: null },
-    { from: 'a', start: 'all' },
-  ]) {
-    await post('/configure', { queue: 'q', options });
+test.each(['now', 'all'])(
+  'in a reading queue, the work to place a group that starts with %s does not grow with its backlog',
+  async (from) => {
+    const { subscribe, post, list, clock } = await setUp();
+    await post('/configure', { queue: 'a', options: {} });
+    await post('/configure', { queue: 'q', options: { from: 'a' } });
+    if (from === 'now') await subscribe();
+    for (const length of [1, 1000]) {
+      await post('/push', { items: Array.from({ length }, () => ({ queue: 'a', payload: 10 })) });
+      await clock.advance(5000);
+    }
+    if (from === 'all') await subscribe({ start: from });
     await clock.advance(5000);
-  }
-  await subscribe({ start: 'all' });
-  await clock.advance(1000);
-  for (const status of ['dlq', 'completed', 'completed']) await ack((await pop())[0], { status });
-  expect(await statuses()).toBe('Dcc.');
-});
-
-test('in a reading queue, the work to place a filtered group does not grow with its backlog', async () => {
-  const { subscribe, post, list, clock } = await setUp();
-  await post('/configure', { queue: 'a', options: {} });
-  await post('/configure', { queue: 'q', options: { from: 'a' } });
-  await subscribe();
-  for (const length of [1, 1000]) {
-    await post('/push', { items: Array.from({ length }, () => ({ queue: 'a', payload: 10 })) });
-    await clock.advance(5000);
-  }
-  const idReads = vi.spyOn(BlockReader.prototype, 'messageId');
-  onTestFinished(() => idReads.mockRestore());
-  expect(await list('&limit=1')).toMatchObject([{ status: 'pending' }]);
-  expect(idReads.mock.calls.length).toBeLessThan(20);
-});
+    const idReads = vi.spyOn(BlockReader.prototype, 'messageId');
+    onTestFinished(() => idReads.mockRestore());
+    expect(await list('&limit=1')).toMatchObject([{ status: 'pending' }]);
+    expect(idReads.mock.calls.length).toBeLessThan(20);
+  },
+);
 
 test('what only a reading queue reads is completed once it is copied', async () => {
   const { post, push, statuses, row } = await setUp();
@@ -272,19 +337,22 @@ test("a filtered group's partitions are those of its matches", async () => {
     ]);
 });
 
-test("the work to place a filtered group's dead letters is linear in their number", async () => {
-  const count = 100;
-  const { subscribe, push, pop, ack, statuses } = await setUp();
-  await subscribe();
-  for (let i = 0; i < count; i += 1) {
-    await push(10);
-    await ack((await pop())[0], { status: 'dlq' });
-  }
-  const idReads = vi.spyOn(BlockReader.prototype, 'messageId');
-  onTestFinished(() => idReads.mockRestore());
-  expect(await statuses()).toBe('D'.repeat(count));
-  expect(idReads.mock.calls.length).toBeLessThan(10 * count);
-});
+test.each([5, CLUSTER_VERSION_MAX])(
+  "at cluster version %i, the work to place a filtered group's dead letters is linear in their number",
+  async (version) => {
+    const count = 100;
+    const { subscribe, push, pop, ack, statuses } = await setUp('ordered', {}, version);
+    await subscribe();
+    for (let i = 0; i < count; i += 1) {
+      await push(10);
+      await ack((await pop())[0], { status: 'dlq' });
+    }
+    const idReads = vi.spyOn(BlockReader.prototype, 'messageId');
+    onTestFinished(() => idReads.mockRestore());
+    expect(await statuses()).toBe('D'.repeat(count));
+    expect(idReads.mock.calls.length).toBeLessThan(10 * count);
+  },
+);
 
 test.each(['plain', 'filtered'])(
   'beside another group, the lease of a %s group counts in the row and in the totals',

@@ -17,6 +17,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'commit-without-offsets': [149, 'Kafka transactions are atomic'],
   'complete-to-tail': [20291, 'I1 nothing acknowledged is lost'],
   'condition-ignored': [221, 'a conditional append is stored once'],
+  'copy-misplaces-original': [221, 'as its original'],
   'history-skips-block': [20296, 'copie'],
   'narrowing-lost': [221, 'a narrowed caller'],
   'confirm-fenced-commit': [149, 'a commit of the old generation'],

@@ -14,6 +14,7 @@ export { laneRecords, recordsOf } from './testing/lanes.ts';
 export type { LaneRecord } from './testing/lanes.ts';
 export { renew, setMode, setModeCommand, settle, settleCommand } from './testing/pop-mode.ts';
 export { FEATURES } from './features.ts';
+export { Copies } from './messaging/routing/copies.ts';
 export { History } from './state/routing/history.ts';
 export { JobTracker } from './features/jobs/events.ts';
 export { lastNumber, SIDE, splitSideKey } from './features/jobs/keys.ts';

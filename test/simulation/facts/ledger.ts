@@ -39,6 +39,8 @@ export interface MessageFacts {
   readonly transactionId: string;
   /** Ascends in commit order. */
   readonly position: number;
+  /** For a filtered group's copy. */
+  readonly originalOffset: number | undefined;
   /** See `Scene.item`. Empty for a dead-letter notice. */
   readonly data: readonly [
     value?: number,
@@ -296,7 +298,8 @@ export function messagesOf(effect: AppendEffect, entry: Entry): MessageFacts[] {
     const data = JSON.parse(text(start + headersSizeAt(bytes, start, size), start + size));
     const transactionId = txnSize === MINTED_TXN ? id : text(txnStart, txnStart + txnSize);
     const position = entry.index * 2 ** 20 + blockStart + i;
-    return { id, transactionId, position, data: Array.isArray(data) ? (data as []) : [] };
+    const facts = { id, transactionId, position, originalOffset: block.originalOffset(i) };
+    return { ...facts, data: Array.isArray(data) ? (data as []) : [] };
   });
   MESSAGES.set(effect, messages);
   return messages;

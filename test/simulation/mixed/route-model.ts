@@ -17,6 +17,8 @@ interface Match {
 }
 
 interface Route {
+  /** Whether it belongs to a filtered group. */
+  readonly isFiltered: boolean;
   /** The rules for new messages. */
   rules: readonly Rule[];
   /** The deleted sources. */
@@ -101,10 +103,12 @@ export class RouteModel {
   /** Each copy must be the oldest match that is due in its partition. Returns what is wrong. */
   copied(target: PartitionFacts, messages: readonly MessageFacts[]): string | undefined {
     const route = this.#routes.get(target.queueNumber)!;
-    for (const { id, data } of messages) {
+    for (const { id, data, originalOffset } of messages) {
       const match = this.#dueOf(target.queueNumber).find((it) => it.target === target.name);
       if (match?.message.id !== id)
         return `copies message ${data[0]} to ${target.queue}/${target.name}, where it is not due next`;
+      if (originalOffset !== (route.isFiltered ? match.offset : undefined))
+        return `copies offset ${match.offset} to ${target.queue}/${target.name}, and names offset ${originalOffset} as its original`;
       route.due = route.due.filter((it) => it !== match);
       this.#host.count(match.isHistory ? 'historyCopied' : 'matchCopied');
     }
@@ -119,8 +123,9 @@ export class RouteModel {
     return this.#routes.get(queue)?.due.filter(isRetained) ?? [];
   }
 
-  #put({ queue, rules: all, awaited = [] }: EffectOf<'routePut'>): void {
-    const route = this.#routes.get(queue) ?? { rules: [], awaited: [], due: [] };
+  #put({ queue, group, rules: all, awaited = [] }: EffectOf<'routePut'>): void {
+    const isFiltered = group !== undefined;
+    const route = this.#routes.get(queue) ?? { isFiltered, rules: [], awaited: [], due: [] };
     this.#routes.set(queue, route);
     const rules = all.filter(({ until }) => until === undefined);
     route.awaited = awaited;

@@ -1,7 +1,7 @@
 // Planted bugs of the features that the mixed workload uses.
 
 import { Engine } from '@queen-ts/engine';
-import { CancelledCounts, History, JobTracker } from '@queen-ts/engine/testing';
+import { CancelledCounts, Copies, History, JobTracker } from '@queen-ts/engine/testing';
 import type { Command } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
@@ -67,6 +67,17 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
       replaceMethod(History.prototype, 'rankAt', (rankAt) => {
         return function (this: History, position) {
           return Math.max(1, rankAt.call(this, position));
+        };
+      }),
+  },
+  {
+    name: 'copy-misplaces-original',
+    what: "a filtered group's copies all name the first offset of their batch as their original",
+    install: () =>
+      replaceMethod(Copies.prototype, 'toPush', (toPush) => {
+        return function (this: Copies, queue, hashKey) {
+          const push = toPush.call(this, queue, hashKey);
+          return { ...push, originalOffsets: push.originalOffsets?.map((_, __, all) => all[0]!) };
         };
       }),
   },

@@ -8,7 +8,7 @@ import { ByteReader, parseUuid } from '@queen-ts/base';
 import { completed, Engine, ENGINE_LIMITS_DEFAULT, EngineRestorer } from '@queen-ts/engine';
 import { readLinkSources } from '@queen-ts/engine/internal';
 import { dump, findLinked, MemoryPayloads, pushCommand } from '@queen-ts/engine/testing';
-import { EFFECT, EntryHeadReader, FEATURE_KINDS } from '@queen-ts/protocol';
+import { BlockReader, EFFECT, EntryHeadReader, FEATURE_KINDS } from '@queen-ts/protocol';
 import { KAFKA_ROWS, StoredMessages } from '@queen-ts/protocol/internal';
 import { describe, expect, it } from 'vitest';
 import { parseHistory } from './history-file.ts';
@@ -81,6 +81,30 @@ it('the keys of links, which no dump shows, are found in a checkpoint and in the
       expect(findLinked(view.state, view.queueNamed(queue), query, id)).toBe(offset);
     }
   }
+});
+
+it("the offsets of a filtered group's originals, which no dump shows, are read from its copies and dead letters", () => {
+  const history = readHistory('cluster-version-6-original-offsets.history');
+  const options = optionsFor(history);
+  const engine = new Engine(options);
+  for (const entry of history.entries) engine.apply(entry);
+  const { state } = engine;
+  const row = engine.view(0).queueNamed('filtered').queueOfGroup('g').partitions.row(0);
+  const copies = [0, 1, 2].map((offset) => {
+    const record = state.blocks.firstAtOrAfter(row, offset);
+    return new BlockReader(options.payloads, record).originalOffset(offset - record.baseOffset);
+  });
+  expect(copies).toEqual([1, 3, 4]);
+  const letters = history.entries.flatMap(({ index, head }) => {
+    const [reader, found] = [new EntryHeadReader(head), []];
+    for (let it = reader.next(); it !== undefined; it = reader.next()) {
+      if (it.kind !== EFFECT.DEAD_LETTER_PUT) continue;
+      const address = { entryIndex: index, blockStart: it.recordStart, blockSize: it.blockSize };
+      found.push(new BlockReader(options.payloads, address).originalOffset(0));
+    }
+    return found;
+  });
+  expect(letters.filter((it) => it !== undefined)).toEqual([1]);
 });
 
 it('the ownership rows of Kafka members, which a dump shows as bytes, keep their fields', () => {

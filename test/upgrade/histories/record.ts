@@ -44,6 +44,7 @@ driver.deleteQueue('unread');
 driver.configure('watched', { preset: 'live' });
 driver.push({ queue: 'watched' });
 route();
+copyMatches();
 changeKeys();
 appendConditionally();
 linkMessages('linked-before');
@@ -183,6 +184,19 @@ function route(): void {
   driver.plan({ kind: 'setFilter', queue: 'routed', group: 'g', where: where('>'), start: 'all' });
   driver.push({ queue: 'routed', data: { n: 1, to: 'late' } });
   read('>=');
+}
+
+/** A filtered group with a block of two copies, a single copy, and a dead letter. */
+function copyMatches(): void {
+  const where = JSON.stringify([{ field: 'data', op: '>', value: 9 }]);
+  const at = { queue: 'filtered', group: 'g' };
+  driver.configure(at.queue);
+  driver.plan({ kind: 'setFilter', ...at, where, start: 'now' });
+  for (const values of [[1, 10, 2, 11], [12]]) {
+    driver.push(values.map((data) => ({ queue: at.queue, data })));
+    driver.cycle(() => driver.engine.planRoutes());
+  }
+  driver.ack(acksOf(driver.pop({ ...at, batch: 1 }), ['dlq']), at.group);
 }
 
 /** A reading queue with one source that has returned and one that has not, and their deleted filtered groups. */

@@ -12,6 +12,7 @@ import {
   BLOCK_HEADER_SIZE,
   BLOCK_KEY_SIZE,
   BLOCK_MESSAGE_ID_SIZE,
+  BLOCK_ORIGINAL_OFFSET_SIZE,
   BLOCK_TRACE_ID_SIZE,
 } from './block.ts';
 
@@ -20,11 +21,12 @@ export function copyMessage(writer: ByteWriter, block: BlockReader, ordinal: num
   const { bytes, spans } = block.frame(ordinal);
   const sub = block.producerSub === null ? new Uint8Array(0) : encodeUtf8(block.producerSub);
   const traceId = block.traceId(ordinal);
+  const originalOffset = block.originalOffset(ordinal);
   const hasKey = block.hasTransactionId(ordinal);
   const start = writer.length;
   writer.u8(BLOCK_FORMAT_VERSION);
   writer.u8(
-    (block.flags & BLOCK_FLAG.ENCRYPTED) |
+    (block.flags & (BLOCK_FLAG.ENCRYPTED | BLOCK_FLAG.HAS_ORIGINAL_OFFSETS)) |
       (hasKey ? 0 : BLOCK_FLAG.ALL_MINTED) |
       (traceId === undefined ? 0 : BLOCK_FLAG.HAS_TRACE_IDS),
   );
@@ -44,6 +46,7 @@ export function copyMessage(writer: ByteWriter, block: BlockReader, ordinal: num
   writer.u32(spans[BLOCK_FRAME.TXN_LENGTH]!);
   writer.u32(spans[BLOCK_FRAME.PAYLOAD_LENGTH]!);
   if (traceId !== undefined) writeId(writer, traceId);
+  if (originalOffset !== undefined) writer.uint53(originalOffset);
   writer.raw(sub);
   writer.raw(bytes);
   return writer.length - start;
@@ -52,7 +55,8 @@ export function copyMessage(writer: ByteWriter, block: BlockReader, ordinal: num
 /** An upper bound on what {@link copyMessage} returns. A UTF-16 code unit takes at most three bytes. */
 export function copySizeMax(block: BlockReader, ordinal: number): number {
   const fixedSize = BLOCK_HEADER_SIZE + BLOCK_KEY_SIZE + BLOCK_FRAME_SIZE + BLOCK_TRACE_ID_SIZE;
-  return fixedSize + 3 * (block.producerSub?.length ?? 0) + block.frameSize(ordinal);
+  const offsetSize = block.flags & BLOCK_FLAG.HAS_ORIGINAL_OFFSETS ? BLOCK_ORIGINAL_OFFSET_SIZE : 0;
+  return fixedSize + offsetSize + 3 * (block.producerSub?.length ?? 0) + block.frameSize(ordinal);
 }
 
 function writeId(writer: ByteWriter, id: Id128): void {

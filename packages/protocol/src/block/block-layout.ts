@@ -11,6 +11,7 @@ import {
   BLOCK_HEADER_SIZE,
   BLOCK_KEY_SIZE,
   BLOCK_MESSAGE_ID_SIZE,
+  BLOCK_ORIGINAL_OFFSET_SIZE,
   BLOCK_SIZE_MIN,
   BLOCK_TRACE_ID_SIZE,
   FULL_HEADER,
@@ -21,7 +22,11 @@ import {
 } from './block.ts';
 import { f64At, u16At, u32At } from './little-endian.ts';
 
-const SINGLE_FLAGS = BLOCK_FLAG.ALL_MINTED | BLOCK_FLAG.ENCRYPTED | BLOCK_FLAG.HAS_CLIENT_IDS;
+const SINGLE_FLAGS =
+  BLOCK_FLAG.ALL_MINTED |
+  BLOCK_FLAG.ENCRYPTED |
+  BLOCK_FLAG.HAS_CLIENT_IDS |
+  BLOCK_FLAG.HAS_ORIGINAL_OFFSETS;
 const FULL_FLAGS = SINGLE_FLAGS | BLOCK_FLAG.HAS_TRACE_IDS;
 
 /** The header of one block at a time. Positions refer to the bytes that were given to {@link read}. */
@@ -72,6 +77,8 @@ export class BlockLayout {
     }
     if (this.isSingle) this.#readSingle(bytes, start);
     else this.#readFull(bytes, start);
+    if (this.flags & BLOCK_FLAG.HAS_ORIGINAL_OFFSETS)
+      this.subStart += this.count * BLOCK_ORIGINAL_OFFSET_SIZE;
     this.framesStart = this.subStart + u16At(bytes, start + 2);
     if (this.count < 1) return 'holds no message';
     if (!Number.isSafeInteger(this.baseOffset) || !Number.isSafeInteger(this.createdUs)) {
@@ -110,6 +117,12 @@ export class BlockLayout {
         bytes[from + 3]!;
     }
     if (this.#messageIdStride === 0) out[at + 3]! += ordinal;
+  }
+
+  /** The offset of the message that a filtered group has copied, if the block has it. */
+  originalOffset(bytes: Uint8Array, ordinal: number): number | undefined {
+    if ((this.flags & BLOCK_FLAG.HAS_ORIGINAL_OFFSETS) === 0) return undefined;
+    return f64At(bytes, this.subStart - (this.count - ordinal) * BLOCK_ORIGINAL_OFFSET_SIZE);
   }
 
   /**

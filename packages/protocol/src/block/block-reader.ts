@@ -185,6 +185,11 @@ export class BlockReader {
     return id.every((word) => word === 0) ? undefined : id;
   }
 
+  /** For a filtered group's copy from cluster version 6 on: the offset of its original. */
+  originalOffset(ordinal: number): number | undefined {
+    return this.#layout.originalOffset(this.#tables, ordinal);
+  }
+
   /** Size of a message's frame in bytes: its transaction id and its payload. */
   frameSize(ordinal: number): number {
     return this.#layout.frameSize(this.#tables, ordinal);

@@ -24,6 +24,7 @@ import {
   BLOCK_HEADER_SIZE,
   BLOCK_KEY_SIZE,
   BLOCK_MESSAGE_ID_SIZE,
+  BLOCK_ORIGINAL_OFFSET_SIZE,
   BLOCK_TRACE_ID_SIZE,
   FULL_HEADER,
   SINGLE_BLOCK_FORMAT_VERSION,
@@ -104,6 +105,7 @@ export function writeBlock(writer: ByteWriter, source: BlockSource): number {
   }
   if (!isSingle) at = writeTables(writer, at, source, flags);
   if (!isSingle && flags & BLOCK_FLAG.HAS_CLIENT_IDS) at = writeMessageIds(view, at, source);
+  if (flags & BLOCK_FLAG.HAS_ORIGINAL_OFFSETS) at = writeOriginalOffsets(view, at, source);
   const end = writeContent(bytes, at, source);
   if (end !== start + size) assert(false, `a block of ${size} bytes took ${end - start}`);
   return size;
@@ -139,7 +141,8 @@ function measure(source: BlockSource): number {
     varintSize(payloadBytes) + (flags & BLOCK_FLAG.ALL_MINTED ? 0 : varintSize(txnBytes));
   const place = varintSize(source.partitionNumber) + varintSize(source.baseOffset);
   const headerSize = SINGLE_HEADER.VARINTS + frameSizes + place + varintSize(linksSize);
-  return headerSize + linksSize + txnBytes + contentBytes;
+  const offsetSize = flags & BLOCK_FLAG.HAS_ORIGINAL_OFFSETS ? BLOCK_ORIGINAL_OFFSET_SIZE : 0;
+  return headerSize + linksSize + offsetSize + txnBytes + contentBytes;
 }
 
 function measurePrebuilt(
@@ -153,7 +156,7 @@ function measurePrebuilt(
 
 /** Returns the size of a full block without its header and links. */
 export function blockBodySize(source: BlockItems): number {
-  const { clientIds, itemColumns, producerSub } = source.command;
+  const { clientIds, itemColumns, originalOffsets, producerSub } = source.command;
   const count = source.toExclusive - source.from;
   assert(count >= 1, 'a block needs a message');
   let txnBytes = 0;
@@ -172,12 +175,15 @@ export function blockBodySize(source: BlockItems): number {
   shape.flags =
     (isAllMinted ? BLOCK_FLAG.ALL_MINTED : 0) |
     (hasTraceIds ? BLOCK_FLAG.HAS_TRACE_IDS : 0) |
-    (clientIds === undefined ? 0 : BLOCK_FLAG.HAS_CLIENT_IDS);
+    (clientIds === undefined ? 0 : BLOCK_FLAG.HAS_CLIENT_IDS) |
+    (originalOffsets === undefined ? 0 : BLOCK_FLAG.HAS_ORIGINAL_OFFSETS);
   shape.txnBytes = txnBytes;
   shape.payloadBytes = payloadBytes;
   const keySize = isAllMinted ? 0 : BLOCK_KEY_SIZE;
   const idSize = clientIds === undefined ? 0 : BLOCK_MESSAGE_ID_SIZE;
-  const perMessage = BLOCK_FRAME_SIZE + keySize + idSize + (hasTraceIds ? BLOCK_TRACE_ID_SIZE : 0);
+  const traceIdSize = hasTraceIds ? BLOCK_TRACE_ID_SIZE : 0;
+  const offsetSize = originalOffsets === undefined ? 0 : BLOCK_ORIGINAL_OFFSET_SIZE;
+  const perMessage = BLOCK_FRAME_SIZE + keySize + idSize + traceIdSize + offsetSize;
   return count * perMessage + shape.sub.length + txnBytes + payloadBytes;
 }
 
@@ -300,6 +306,16 @@ function writeMessageIds(view: DataView, start: number, source: BlockSource): nu
     const from = isOwn ? position * ID_WORDS : 0;
     for (let word = 0; word < ID_WORDS; word++) view.setUint32(at + word * 4, words[from + word]!);
     at += BLOCK_MESSAGE_ID_SIZE;
+  }
+  return at;
+}
+
+function writeOriginalOffsets(view: DataView, start: number, source: BlockItems): number {
+  const offsets = source.command.originalOffsets!;
+  let at = start;
+  for (let i = source.from; i < source.toExclusive; i++) {
+    view.setFloat64(at, offsets[source.positions[i]!]!, true);
+    at += BLOCK_ORIGINAL_OFFSET_SIZE;
   }
   return at;
 }

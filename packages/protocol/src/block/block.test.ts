@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { MINTED_TXN, PUSH_ITEM } from '../commands/commands.ts';
 import type { PushCommand } from '../commands/commands.ts';
 import type { Id128 } from '../commands/ids.ts';
+import { copyMessage, copySizeMax } from './block-copy.ts';
 import { BLOCK_FRAME, BlockReader, payloadOf } from './block-reader.ts';
 import type { BlockFrames } from './block-reader.ts';
 import { blockSize, writeBlock } from './block-writer.ts';
@@ -235,6 +236,33 @@ describe('append blocks', () => {
       expect(itemsOf(block, first, count)).toEqual(items.slice(first, first + count));
     }
   });
+
+  it.each([
+    [1, true],
+    [1, false],
+    [4, true],
+  ])(
+    'keep the offsets of %i originals, also in a copy (single layout allowed: %s)',
+    (count, allowsSingle) => {
+      const items = MIXED.slice(0, count);
+      const originalOffsets = [2 ** 48 - 1, 0, 7, 2 ** 32].slice(0, count);
+      const command = { ...commandOf(items, 'sub'), clientIds: new Uint32Array(4 * count).fill(7) };
+      expect(
+        reader(written(sourceOf(command, { allowsSingle }))).originalOffset(0),
+      ).toBeUndefined();
+      const block = reader(written(sourceOf({ ...command, originalOffsets }, { allowsSingle })));
+      block.hashKey = Uint32Array.of(1, 2, 3, 4);
+      expect(itemsOf(block, 0, count)).toEqual(items);
+      for (const [i, offset] of originalOffsets.entries()) {
+        const writer = new ByteWriter();
+        expect(copyMessage(writer, block, i)).toBeLessThanOrEqual(copySizeMax(block, i));
+        const copy = reader(writer.written());
+        expect([block.originalOffset(i), copy.originalOffset(0)]).toEqual([offset, offset]);
+        expect([copy.producerSub, copy.messageId(0)]).toEqual(['sub', [7, 7, 7, 7]]);
+        expect(itemsOf(copy, 0, 1)).toEqual([items[i]]);
+      }
+    },
+  );
 
   it('carry trace ids where a flag says so', () => {
     const plain = written(sourceOf(commandOf([{ txn: undefined, payload: '1' }], null)));

@@ -51,6 +51,8 @@ export const BLOCK_FLAG = {
   ENCRYPTED: 4,
   /** Each message has its own id, because a client chose some. From cluster version 2 on. */
   HAS_CLIENT_IDS: 8,
+  /** Each message is a filtered group's copy, and has the offset of its original. From cluster version 6 on. */
+  HAS_ORIGINAL_OFFSETS: 16,
 } as const;
 
 /** Size of one key in bytes. */
@@ -61,6 +63,9 @@ export const BLOCK_TRACE_ID_SIZE = 16;
 
 /** Size of one message id in bytes. */
 export const BLOCK_MESSAGE_ID_SIZE = 16;
+
+/** Size of one original's offset in bytes. */
+export const BLOCK_ORIGINAL_OFFSET_SIZE = 8;
 
 /** Size of one frame-table row in bytes. */
 export const BLOCK_FRAME_SIZE = 8;

@@ -146,6 +146,8 @@ export interface PushCommand {
   readonly prebuilt?: readonly PrebuiltBody[] | undefined;
   /** Set if the leader has built it, and no client. Only such a push may go to a queue that reads others. */
   readonly madeBy?: 'engine' | 'route';
+  /** For the copies of a filtered group, one number per item: the offset of its original. Needs cluster version 6. */
+  readonly originalOffsets?: readonly number[] | undefined;
   /** Set for a dead letter that returns to its own partition. */
   readonly isReturn?: boolean;
 }

@@ -1,7 +1,10 @@
 // Computes a message's status over all groups (wire contract §10.1).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import { readDeadLetterMessageId } from '../../messaging/dead-letters/record.ts';
+import {
+  readDeadLetterMessageId,
+  readDeadLetterOriginalOffset,
+} from '../../messaging/dead-letters/record.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { eachDeadLetter, sameNameRow } from '../../state/view.ts';
@@ -139,6 +142,7 @@ function filedCopy(state: State, number: number): Copy | undefined {
   return {
     id: readDeadLetterMessageId(state, row),
     offset: state.deadLetters.offset.get(row),
+    originalOffset: readDeadLetterOriginalOffset(state, row),
     createdUs: state.deadLetters.failedUs.get(row),
   };
 }

@@ -1,12 +1,14 @@
-// Finds the originals of a filtered group's copies. A copy has the id of its original, but not its offset.
+// Finds the originals of a filtered group's copies. A copy has the offset of its original. One from before cluster
+// version 6 has only the id, which may occur several times in a partition.
 
-import { uuidTimeMs } from '@queen-ts/base';
+import { idsEqual } from '@queen-ts/base';
 import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';
 import { sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { eachId, offsetAt, readCopy } from './message-ids.ts';
+import { findByTime } from './id-search.ts';
+import { readCopy } from './message-ids.ts';
 import type { Copy, PartitionPair } from './message-ids.ts';
-import { hasTwoPaths, mayBeRepeats, pairRepeats } from './repeated-originals.ts';
+import { pairRepeats } from './repeated-originals.ts';
 
 /** The offset of each copy's original in the source partition; undefined for one that it does not retain. */
 export function* findOriginals(
@@ -14,46 +16,15 @@ export function* findOriginals(
   partitions: PartitionPair,
   copies: readonly (Copy | undefined)[],
 ): Read<(number | undefined)[]> {
-  const { state } = view;
-  const queue = state.queueOf(state.partitions.numbers.get(partitions.source));
-  if (queue === undefined || !hasTwoPaths(state, queue)) {
-    const found = yield* findByTime(view, partitions.source, copies);
-    if (!(yield* mayBeRepeats(view, partitions, copies, found))) return found;
+  const found = yield* findCandidates(view, partitions.source, copies);
+  const uncertain = new Map<number, Copy>();
+  for (const [i, copy] of copies.entries()) {
+    if (found[i] !== undefined && copy!.originalOffset === undefined)
+      uncertain.set(copy!.offset, copy!);
   }
-  const sought = new Map<number, Copy>();
-  for (const it of copies) if (it !== undefined) sought.set(it.offset, it);
-  const originals = yield* pairRepeats(view, partitions, sought);
-  return copies.map((it) => it && originals.get(it.offset));
-}
-
-/** Finds a message with each copy's id, beginning at the times where it is likely. */
-function* findByTime(
-  view: EngineView,
-  partition: number,
-  copies: readonly (Copy | undefined)[],
-): Read<(number | undefined)[]> {
-  const keys = copies.map((it) => it?.id.join() ?? '');
-  const search = new Search(view, partition, keys);
-  const sought = copies.flatMap((it, i) => (it === undefined ? [] : { ...it, key: keys[i]! }));
-  // A route that has caught up copies at once. Otherwise the time in the id is usually near the original's.
-  for (const timeOf of [
-    ({ createdUs }: Copy) => createdUs,
-    ({ id }: Copy) => view.state.calendar.logUs((uuidTimeMs(id, 0) ?? 0) * 1000),
-  ]) {
-    // The ranges overlap. Taken newest first, each goes on where the one before has stopped.
-    const ranges = sought.map((it) => ({ key: it.key, us: timeOf(it) }));
-    let below = Infinity;
-    for (const { key, us } of ranges.sort((a, b) => b.us - a.us)) {
-      if (!search.found.has(key)) below = yield* search.scan(us - STAMP_SLACK_US, us, [key], below);
-      if (view.spend(8)) yield;
-    }
-  }
-  const latestUs = sought.reduce(
-    (us, it) => (search.found.has(it.key) ? us : Math.max(us, it.createdUs)),
-    0,
-  );
-  if (latestUs > 0) yield* search.scan(0, latestUs, keys);
-  return keys.map((key) => search.found.get(key));
+  if (uncertain.size === 0) return found;
+  const paired = yield* pairRepeats(view, partitions, uncertain);
+  return copies.map((it, i) => (it && uncertain.has(it.offset) ? paired.get(it.offset) : found[i]));
 }
 
 /** Whether a message is a filtered group's copy of one that its queue retains. */
@@ -64,37 +35,24 @@ export function* hasOriginal(view: EngineView, partition: number, offset: number
   const source = queue?.isHidden === true ? sameNameRow(view, queue.base, row) : 0;
   if (source === 0 || source === row) return false;
   const number = partitions.number.get(source);
-  const [original] = yield* findByTime(view, number, [yield* readCopy(view, partition, offset)]);
-  return original !== undefined;
+  const [found] = yield* findCandidates(view, number, [yield* readCopy(view, partition, offset)]);
+  return found !== undefined;
 }
 
-class Search {
-  readonly found = new Map<string, number>();
-  readonly #view: EngineView;
-  readonly #partition: number;
-  readonly #sought: ReadonlySet<string>;
-
-  constructor(view: EngineView, partition: number, keys: readonly string[]) {
-    this.#view = view;
-    this.#partition = partition;
-    this.#sought = new Set(keys);
+/** The offset of each copy's original or, for a copy without that offset, of any message with its id. */
+function* findCandidates(
+  view: EngineView,
+  partition: number,
+  copies: readonly (Copy | undefined)[],
+): Read<(number | undefined)[]> {
+  const withoutOffset = copies.map((it) => (it?.originalOffset === undefined ? it : undefined));
+  const found = yield* findByTime(view, partition, withoutOffset);
+  for (const [i, copy] of copies.entries()) {
+    if (copy?.originalOffset === undefined) continue;
+    const there = yield* readCopy(view, partition, copy.originalOffset);
+    // A partition that was cleaned up and created again has other messages at its offsets.
+    if (there && idsEqual(there.id, copy.id) && there.createdUs <= copy.createdUs + STAMP_SLACK_US)
+      found[i] = there.offset;
   }
-
-  /**
-   * Compares the messages of a range of time that lie below an offset, newest first, until all of `keys` are found.
-   * Returns the offset below which it has compared none.
-   */
-  *scan(fromUs: number, toUs: number, keys: readonly string[], below = Infinity): Read<number> {
-    const open = new Set(keys.filter((key) => key !== '' && !this.found.has(key)));
-    const range = {
-      partition: this.#partition,
-      from: offsetAt(this.#view, this.#partition, fromUs),
-      below: Math.min(below, offsetAt(this.#view, this.#partition, toUs + STAMP_SLACK_US)),
-      isDone: () => open.size === 0,
-    };
-    return yield* eachId(this.#view, range, (key, offset) => {
-      if (this.#sought.has(key) && !this.found.has(key)) this.found.set(key, offset);
-      open.delete(key);
-    });
-  }
+  return found;
 }

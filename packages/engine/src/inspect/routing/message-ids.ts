@@ -19,11 +19,13 @@ export interface PartitionPair {
 export interface Copy {
   readonly id: Id128;
   readonly offset: number;
+  /** Undefined if it was made before cluster version 6. */
+  readonly originalOffset: number | undefined;
   /** When it was made, or any later time. */
   readonly createdUs: number;
 }
 
-/** Reads a message of a hidden queue; undefined if it has been removed. */
+/** Reads a copy, or a message that may be its original; undefined if it has been removed. */
 export function* readCopy(
   view: EngineView,
   partition: number,
@@ -32,8 +34,9 @@ export function* readCopy(
   if (view.spend(BLOCK_READ_UNITS)) yield;
   const record = yield* blockAt(view, partition, offset);
   if (record === undefined) return undefined;
-  const id = openBlock(view.state, record).messageId(offset - record.baseOffset);
-  return { id, offset, createdUs: record.createdUs };
+  const [block, ordinal] = [openBlock(view.state, record), offset - record.baseOffset];
+  const originalOffset = block.originalOffset(ordinal);
+  return { id: block.messageId(ordinal), offset, originalOffset, createdUs: record.createdUs };
 }
 
 /** The first offset that was appended at or after a time. */

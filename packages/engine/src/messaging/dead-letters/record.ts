@@ -77,6 +77,11 @@ export function readDeadLetterMessageId(state: State, row: number): Id128 {
   return openRecord(state, row).messageId(0);
 }
 
+/** Reads the offset of the original, if the message of a row is a filtered group's copy that has it. */
+export function readDeadLetterOriginalOffset(state: State, row: number): number | undefined {
+  return openRecord(state, row).originalOffset(0);
+}
+
 /** Reads the error text of a row, and not its payload. */
 export function readDeadLetterError(state: State, row: number): string {
   return readTail(state, row).error;

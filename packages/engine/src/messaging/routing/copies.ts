@@ -23,12 +23,15 @@ export class Copies {
   readonly #items: number[] = [];
   readonly #ids: number[] = [];
   readonly #traceIds: number[] = [];
+  readonly #originalOffsets: number[] | undefined;
   /** The positions of the items, by the name of their partition. */
   readonly #partitions = new Map<string, number[]>();
   readonly #producerSub: string | null;
   readonly #sealing: number;
 
-  constructor(producerSub: string | null, sealing: number) {
+  /** @param keepsOffsets whether each copy stores the offset of its original. */
+  constructor(producerSub: string | null, sealing: number, keepsOffsets: boolean) {
+    this.#originalOffsets = keepsOffsets ? [] : undefined;
     this.#producerSub = producerSub;
     this.#sealing = sealing;
   }
@@ -54,6 +57,7 @@ export class Copies {
     block.writeMessageId(ordinal, ID, 0);
     this.#ids.push(ID[0]!, ID[1]!, ID[2]!, ID[3]!);
     this.#traceIds.push(...(block.traceId(ordinal) ?? NO_TRACE));
+    this.#originalOffsets?.push(block.baseOffset + ordinal);
     const positions = this.#partitions.get(partition);
     if (positions === undefined) this.#partitions.set(partition, [this.count]);
     else positions.push(this.count);
@@ -100,6 +104,7 @@ export class Copies {
       traceIds: new Uint32Array(this.#traceIds),
       sealings: Uint8Array.of(this.#sealing),
       hasHeaders: true,
+      originalOffsets: this.#originalOffsets,
       madeBy: 'route',
     };
   }

@@ -11,7 +11,12 @@ import {
   SEALING,
 } from '@queen-ts/protocol';
 import type { PayloadReader } from '@queen-ts/protocol';
-import { Candidate, isPlaceholder, PayloadFields } from '@queen-ts/protocol/internal';
+import {
+  Candidate,
+  isPlaceholder,
+  PayloadFields,
+  SINCE_VERSION,
+} from '@queen-ts/protocol/internal';
 import type { LogPosition } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
@@ -267,11 +272,12 @@ export class Pass {
     const plain = mustSeal ? message.payload : undefined;
     const payload = plain && this.#cipher!.seal(plain, message.bindingIn(queue.name, partition));
     const sealing = wasSealed || mustSeal ? SEALING.SEALED : SEALING.WAIVED;
-    (reader.copies ??= new Copies(message.block.producerSub, sealing)).add(
-      message,
-      partition,
-      payload,
+    reader.copies ??= new Copies(
+      message.block.producerSub,
+      sealing,
+      queue.isHidden && this.#context.state.clusterVersion >= SINCE_VERSION.originalOffsets,
     );
+    reader.copies.add(message, partition, payload);
     const bytes = MESSAGE_BYTES + message.block.frameSize(message.ordinal);
     this.#batchBytes += bytes;
     this.#budget.left -= bytes + (mustSeal ? SEAL_BYTES : 0);

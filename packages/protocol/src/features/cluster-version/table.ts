@@ -76,6 +76,7 @@ export const SINCE_VERSION = {
   longSteps: 6,
   jobs: 6,
   kafkaConsumerProtocol: 6,
+  originalOffsets: 6,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */
