@@ -10,6 +10,7 @@ const LETTERS = { pending: '.', processing: 'p', completed: 'c', dead_letter: 'D
 async function setUp(mode = 'ordered', options = {}, version = CLUSTER_VERSION_MAX) {
   const calls = await start(options, 'ordered', { QUEEN_RAFT_MAX_CLUSTER_VERSION: version });
   const { get, post, send } = calls;
+  expect(await get('/capabilities')).toMatchObject({ clusterVersion: version });
   const filter = (more = {}) =>
     post('/consumer-groups/g/subscription', {
       queue: 'q',
@@ -269,6 +270,20 @@ describe.each([5, CLUSTER_VERSION_MAX])('repeated ids at cluster version %i', (v
       expect(await statuses()).toBe(expected);
       await ack((await pop())[0]);
     }
+  });
+
+  test('a dead letter keeps its row when its id has returned and its group is deleted', async () => {
+    const calls = await setUp('ordered', { dedupWindowSeconds: 0 }, version);
+    const { subscribe, push, linkBack, pop, ack, statuses, clock, send } = calls;
+    await subscribe();
+    await push(11);
+    await clock.advance(1500);
+    await linkBack(0);
+    await clock.advance(1500);
+    await ack((await pop())[0], { status: 'dlq' });
+    await send('DELETE', GROUP);
+    await clock.advance(1500);
+    expect(await statuses()).toBe('D.');
   });
 
   test('a dead letter keeps its row when its copy is removed and its id returns', async () => {

@@ -40,7 +40,7 @@ const MARK_BYTES = 32;
  */
 const QUEUE_EFFECT_BYTES = 192;
 
-/** Upper bound on a block's overhead per message, excluding the transaction id and payload. */
+/** Upper bound on a block's overhead per message of a client's push, excluding the transaction id and payload. */
 export const MESSAGE_BYTES =
   BLOCK_FRAME_SIZE + BLOCK_KEY_SIZE + BLOCK_TRACE_ID_SIZE + BLOCK_MESSAGE_ID_SIZE;
 

@@ -1,17 +1,14 @@
 // Computes a message's status over all groups (wire contract §10.1).
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import {
-  readDeadLetterMessageId,
-  readDeadLetterOriginalOffset,
-} from '../../messaging/dead-letters/record.ts';
+import { openRecord } from '../../messaging/dead-letters/record.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { eachDeadLetter, sameNameRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { unreadFrom } from '../listings/counts.ts';
 import { findOriginals } from '../routing/find-originals.ts';
-import { readCopy } from '../routing/message-ids.ts';
+import { copyIn, readCopy } from '../routing/message-ids.ts';
 import type { Copy } from '../routing/message-ids.ts';
 import { countedQueues } from '../totals/backlog.ts';
 import { isSettled, progressOfFiltered, progressOfGroups, routedEnd } from './group-progress.ts';
@@ -138,11 +135,5 @@ function* addDeadLetters(
 /** A dead letter outlives its message. */
 function filedCopy(state: State, number: number): Copy | undefined {
   const row = state.deadLetters.numbers.get(number);
-  if (row === 0) return undefined;
-  return {
-    id: readDeadLetterMessageId(state, row),
-    offset: state.deadLetters.offset.get(row),
-    originalOffset: readDeadLetterOriginalOffset(state, row),
-    createdUs: state.deadLetters.failedUs.get(row),
-  };
+  return row === 0 ? undefined : copyIn(openRecord(state, row), 0);
 }

@@ -1,6 +1,6 @@
 // Reads the ids of a partition's messages.
 
-import type { BlockRecord, Id128 } from '@queen-ts/protocol';
+import type { BlockReader, BlockRecord, Id128 } from '@queen-ts/protocol';
 import { openBlock } from '../../messaging/stored-blocks.ts';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -21,7 +21,6 @@ export interface Copy {
   readonly offset: number;
   /** Undefined if it was made before cluster version 6. */
   readonly originalOffset: number | undefined;
-  /** When it was made, or any later time. */
   readonly createdUs: number;
 }
 
@@ -33,10 +32,16 @@ export function* readCopy(
 ): Read<Copy | undefined> {
   if (view.spend(BLOCK_READ_UNITS)) yield;
   const record = yield* blockAt(view, partition, offset);
-  if (record === undefined) return undefined;
-  const [block, ordinal] = [openBlock(view.state, record), offset - record.baseOffset];
-  const originalOffset = block.originalOffset(ordinal);
-  return { id: block.messageId(ordinal), offset, originalOffset, createdUs: record.createdUs };
+  return record && copyIn(openBlock(view.state, record), offset - record.baseOffset);
+}
+
+export function copyIn(block: BlockReader, ordinal: number): Copy {
+  return {
+    id: block.messageId(ordinal),
+    offset: block.baseOffset + ordinal,
+    originalOffset: block.originalOffset(ordinal),
+    createdUs: block.createdUs,
+  };
 }
 
 /** The first offset that was appended at or after a time. */

@@ -9,7 +9,7 @@ import { firstUnrouted } from './route-offset.ts';
 
 /**
  * Maps the offsets of copies to those of their originals. It reads both partitions back to the oldest of them.
- * @param sought the copies by offset. A removed one has the time of its dead letter.
+ * @param sought the copies by offset. Removed ones are read from their dead letters.
  */
 export function* pairRepeats(
   view: EngineView,
@@ -50,7 +50,7 @@ export function* pairRepeats(
     // A group that was deleted and created again may have copied the original of its dead letter a second time.
     const older = copies[0];
     if (older === undefined || older.offset >= retainedFrom || copy.offset < retainedFrom) return;
-    if (createdUs <= older.createdUs && older.createdUs < copy.createdUs)
+    if (createdUs <= older.createdUs + STAMP_SLACK_US && older.createdUs < copy.createdUs)
       originals.set(copies.shift()!.offset, offset);
   });
   return originals;

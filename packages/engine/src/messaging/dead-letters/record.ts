@@ -72,16 +72,6 @@ export function readDeadLetter(state: State, row: number): DeadLetterRecord {
   };
 }
 
-/** Reads the message id of a row. */
-export function readDeadLetterMessageId(state: State, row: number): Id128 {
-  return openRecord(state, row).messageId(0);
-}
-
-/** Reads the offset of the original, if the message of a row is a filtered group's copy that has it. */
-export function readDeadLetterOriginalOffset(state: State, row: number): number | undefined {
-  return openRecord(state, row).originalOffset(0);
-}
-
 /** Reads the error text of a row, and not its payload. */
 export function readDeadLetterError(state: State, row: number): string {
   return readTail(state, row).error;
@@ -141,7 +131,8 @@ export function hasTransactionId(state: State, row: number, sought: SoughtId): b
   return sought.messageId !== undefined && idsEqual(block.messageId(0), sought.messageId);
 }
 
-function openRecord(state: State, row: number): BlockReader {
+/** Opens the block of a row. It has the offset and the time of the message, and not those of the dead letter. */
+export function openRecord(state: State, row: number): BlockReader {
   const { deadLetters, payload } = state;
   const entryIndex = deadLetters.entryIndex.get(row);
   const blockStart = deadLetters.recordStart.get(row);

@@ -130,6 +130,7 @@ function openInMemory(config: Config, store: SteppedLog, runtime: MemberRuntime)
     ...options,
     incarnation,
     hardState,
+    clusterVersionMax: config.clusterVersionMax,
     checkpoints: new MemoryCheckpointStore((index) => store.term(index)),
     openLog: () => store.open({ incarnation, onFailure: runtime.onFailure }),
     limits: { ...options.limits, ...EXACT_LIMITS, ...CHECKPOINT_LIMITS },
