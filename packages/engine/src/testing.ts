@@ -15,6 +15,7 @@ export type { LaneRecord } from './testing/lanes.ts';
 export { renew, setMode, setModeCommand, settle, settleCommand } from './testing/pop-mode.ts';
 export { FEATURES } from './features.ts';
 export { Copies } from './messaging/routing/copies.ts';
+export { ErasureMarks } from './state/erasure-marks.ts';
 export { History } from './state/routing/history.ts';
 export { JobTracker } from './features/jobs/events.ts';
 export { lastNumber, SIDE, splitSideKey } from './features/jobs/keys.ts';

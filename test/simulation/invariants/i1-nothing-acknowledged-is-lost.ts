@@ -5,6 +5,10 @@ import { ROW, RowList } from '@queen-ts/base/internal';
 import { liveRanges } from '@queen-ts/engine';
 import type { Engine } from '@queen-ts/engine';
 import { collectRows } from '@queen-ts/engine/internal';
+import { ErasureMarks } from '@queen-ts/engine/testing';
+import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
+import type { AppendEffect } from '@queen-ts/protocol';
+import { splitAppends } from '@queen-ts/protocol/internal';
 import type { Entry, Membership, Message } from '@queen-ts/raft';
 import { isMajority } from '../facts/memberships.ts';
 import type { Process } from '../nodes/process.ts';
@@ -125,7 +129,7 @@ export class NothingAcknowledgedIsLost implements Invariant {
       : `node ${node.id} has purged bytes ${missing.from} to ${missing.toExclusive} of entry ${entry.index}, which are in use`;
   }
 
-  /** The segments must return every byte that the archive would have kept. */
+  /** The segments must return every byte that the archive would have kept, except those of erased entities. */
   #missingMoved(node: SimNode, entry: Entry, state: Engine['state']): string | undefined {
     const { index, payload } = entry;
     const rows = new RowList();
@@ -140,6 +144,8 @@ export class NothingAcknowledgedIsLost implements Invariant {
         return `node ${node.id} has no segment with series ${stream} of entry ${index}`;
       found.set(bytes, from);
     }
+    for (const { blockStart, blockSize } of erasedBlocks(state, entry))
+      found.set(payload.subarray(blockStart, blockStart + blockSize), blockStart);
     const wrong = liveRanges(state, entry).find(
       ({ from, toExclusive }) =>
         Buffer.compare(found.subarray(from, toExclusive), payload.subarray(from, toExclusive)) !==
@@ -166,4 +172,14 @@ export class NothingAcknowledgedIsLost implements Invariant {
     }
     return undefined;
   }
+}
+
+/** The blocks of an entry that were erased in a topic. A lane still points to them, but no file may keep them. */
+function erasedBlocks(state: Engine['state'], { head }: Entry): AppendEffect[] {
+  const marks = state.feature(ErasureMarks);
+  const [reader, blocks] = [new EntryHeadReader(head), [] as AppendEffect[]];
+  for (let effect = reader.next(); effect !== undefined; effect = reader.next()) {
+    if (effect.kind === EFFECT.APPENDS) blocks.push(...splitAppends(effect));
+  }
+  return blocks.filter(({ partition }) => marks.hasPartition(partition));
 }

@@ -163,4 +163,10 @@ export const REGRESSIONS: readonly Regression[] = [
     property: 'totals equal a full count',
     what: 'the full count did not find a deleted filtered group that had dead letters',
   },
+  {
+    seed: 20_580,
+    profile: 'current',
+    property: 'I1 nothing acknowledged is lost',
+    what: 'the check wanted segments to keep the messages of an entity that was erased in a topic',
+  },
 ];
