@@ -1,6 +1,8 @@
 // What the Kafka port costs beside HTTP, what a topic adds to a push, and how Kafka's own tools rate this broker
 // and Apache Kafka.
 
+import { existsSync } from 'node:fs';
+import { join } from 'node:path';
 import { reservePort } from '@queen-ts/base/testing';
 import { KafkaConnection } from '../kafka/connection.ts';
 import { idleTurn, JOIN_TIME, joinTurn } from '../kafka/groups.ts';
@@ -49,7 +51,7 @@ interface Setup {
 
 const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
   keyless: async (run, { seconds, workers }) => {
-    await ownTurns(run, seconds, async (stage) => ({
+    await kafkaTurns(run, seconds, async (stage) => ({
       'batch push': await overHttp({ stage, workers }, prebuiltPushes(BATCH, LANES)),
       'keyless produce': await overKafka({ stage, workers }, LANES, keylessProduces(LANES)),
     }));
@@ -57,7 +59,7 @@ const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
   },
   fetch: async (run, { seconds, workers }) => {
     const lanes = FETCHED_LANES;
-    await ownTurns(run, seconds, async (stage) => ({
+    await kafkaTurns(run, seconds, async (stage) => ({
       'HTTP fetch': await overHttp(
         { stage, workers },
         httpFetches(lanes),
@@ -73,7 +75,7 @@ const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
     run.ratio(CPU, ['Kafka fetch', 'HTTP fetch'], atMost(1.5));
   },
   keyed: async (run, { seconds, workers }) => {
-    await ownTurns(run, seconds, async (stage) => ({
+    await kafkaTurns(run, seconds, async (stage) => ({
       'entity push': await overHttp({ stage, workers }, entityPushes()),
       'keyed produce': await overKafka({ stage, workers }, LANES, keyedProduces(LANES)),
     }));
@@ -84,10 +86,13 @@ const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
       const [plain, atomic] = [`${load} idempotent`, `${load} transactions`];
       const step = (isTransactional: boolean) =>
         thousands(LANES, { isKeyed: load === 'keyed', isTransactional });
-      await ownTurns(run, seconds, async (stage) => ({
-        [plain]: await overKafka({ stage, workers }, LANES, step(false)),
-        [atomic]: await overKafka({ stage, workers }, LANES, step(true)),
-      }));
+      await run.turns({ seconds }, async (stage) => {
+        if (!stage.isOwnBuild) return {};
+        return {
+          [plain]: await overKafka({ stage, workers }, LANES, step(false)),
+          [atomic]: await overKafka({ stage, workers }, LANES, step(true)),
+        };
+      });
       run.ratio(CPU, [atomic, plain], atMost(1.5));
     }
   },
@@ -97,7 +102,7 @@ const PARTS: Record<string, (run: Run, sizes: Sizes) => Promise<void>> = {
       const [plain, topic] = [`${load} to a plain queue`, `${load} to a topic`];
       await run.turns({ seconds }, async (stage) => {
         const turns: Turns = { [plain]: await overHttp({ stage, workers }, pushes()) };
-        if (!stage.isOwnBuild) return turns;
+        if (!hasKafkaPort(stage)) return turns;
         const node = await startTopic({ stage, workers }, LANES);
         return { ...turns, [topic]: await cpuTurn(node, () => stage.connect(node), pushes()) };
       });
@@ -143,13 +148,18 @@ export const benchmark = defineBenchmark({
   },
 });
 
-/** The build of `--against` may have no Kafka port, so it takes no part. */
-function ownTurns(
+/** The releases before 0.2.0 have none. */
+function hasKafkaPort(stage: Stage): boolean {
+  return existsSync(join(stage.checkout, 'packages/kafka'));
+}
+
+/** The build of `--against` takes part if it has a Kafka port. */
+function kafkaTurns(
   run: Run,
   seconds: number,
   start: (stage: Stage) => Promise<Turns>,
 ): Promise<void> {
-  return run.turns({ seconds }, async (stage) => (stage.isOwnBuild ? start(stage) : {}));
+  return run.turns({ seconds }, async (stage) => (hasKafkaPort(stage) ? start(stage) : {}));
 }
 
 /** The same turn for this broker and for Apache Kafka; none without Java. */
