@@ -25,8 +25,13 @@ function logOf(sizes, { hasSegments = true, isCompressible = true } = {}) {
   const puts = [];
   const packer = new Packer({ isEnabled: () => true, isSealed: () => false, blocksOf });
   packer.pushEntry(puts, encodeRecord(entry, 0).header, entry, hasSegments);
-  const getSync = (key) => puts.find((it) => Buffer.compare(it.key, key) === 0)?.value;
-  return { blocks, puts, payload: entry.payload, reader: new RecordReader({ getSync }, 'log') };
+  const reads = [];
+  const getSync = (key) => {
+    reads.push(Buffer.from(key).toString('hex'));
+    return puts.find((it) => Buffer.compare(it.key, key) === 0)?.value;
+  };
+  const reader = new RecordReader({ getSync }, 'log');
+  return { blocks, puts, reads, payload: entry.payload, reader };
 }
 
 /** Moves some blocks, and checks that the segment's pages hold them and nothing else. Returns the bytes that it decoded. */
@@ -64,7 +69,8 @@ function move({ reader, payload }, blocks, family = 1) {
     expect(Buffer.compare(piece, payload.subarray(from, from + length))).toBe(0);
     pages.add(at);
   }
-  const moved = Buffer.concat(blocks.map((it) => payload.subarray(it.from, it.toExclusive)));
+  const sorted = blocks.toSorted((a, b) => a.from - b.from);
+  const moved = Buffer.concat(sorted.map((it) => payload.subarray(it.from, it.toExclusive)));
   expect(Buffer.concat([...pages].map(pageAt)).equals(moved)).toBe(true);
   return decodedBytes;
 }
@@ -119,6 +125,13 @@ it('decompresses all slices into the same memory', () => {
   const source = sourceRecordsOf(reader);
   const reads = blocks.map(({ from }) => source.payload({ index: 1, from, toExclusive: from + 1 }));
   expect(new Set(reads.map(({ buffer }) => buffer)).size).toBe(1);
+});
+
+it('reads each slice once, although the rows of a topic are in the order of its lanes', () => {
+  const log = logOf(Array.from({ length: 96 }, () => 2000));
+  const byLane = Object.groupBy(log.blocks, (_, i) => i % 16);
+  move(log, Object.values(byLane).flat());
+  expect(log.reads).toEqual([...new Set(log.reads)]);
 });
 
 it('copies no damaged frame', () => {

@@ -35,8 +35,13 @@ export function* buildSegments(
   const { limits } = options;
   const rows = new RowList(options.rows);
   const pieces = new Pieces(rows, inputs, limits);
-  yield* pieces.read();
-  for (const [family, { members, bytes }] of familiesOf(rows, limits.moveBytes * OWN_FILE_SHARE)) {
+  const order = sortByAddress(
+    rows,
+    Array.from({ length: rows.count }, (_, row) => row),
+  );
+  yield* pieces.read(order);
+  const families = familiesOf(rows, order, limits.moveBytes * OWN_FILE_SHARE);
+  for (const [family, { members, bytes }] of families) {
     const sorted = sortRows(rows, members);
     const salt = (options.salt + family) >>> 0;
     const writer = new SegmentWriter({
@@ -57,10 +62,15 @@ export function* buildSegments(
   pieces.release();
 }
 
-/** Sorts by address, which the rows nearly are, and then by series with a stable radix sort. */
+/** Sorts in place. Most rows are in that order already, but a topic's are in the order of its lanes. */
+function sortByAddress(rows: RowList, members: number[]): number[] {
+  if (isInAddressOrder(rows, members)) return members;
+  return members.sort((a, b) => compareAddresses(rows, a, b));
+}
+
+/** Sorts by address, and then by series with a stable radix sort. */
 function sortRows(rows: RowList, members: number[]): Uint32Array {
-  if (!isInAddressOrder(rows, members)) members.sort((a, b) => compareAddresses(rows, a, b));
-  let sorted: Uint32Array = new Uint32Array(members);
+  let sorted: Uint32Array = new Uint32Array(sortByAddress(rows, members));
   const series = new Float64Array(rows.count);
   const most = copySeries(rows, sorted, series);
   for (let unit = 1; unit <= most; unit *= RADIX) sorted = sortByDigit(sorted, series, 1 / unit);
@@ -104,10 +114,13 @@ interface Family {
   bytes: number;
 }
 
-function familiesOf(rows: RowList, ownBytesMin: number): Map<number, Family> {
+function familiesOf(
+  rows: RowList,
+  order: readonly number[],
+  ownBytesMin: number,
+): Map<number, Family> {
   const families = new Map<number, Family>();
-  for (let row = 0; row < rows.count; row += 1)
-    addMember(families, rows.get(row, ROW.FAMILY), rows, row);
+  for (const row of order) addMember(families, rows.get(row, ROW.FAMILY), rows, row);
   for (const [name, { members, bytes }] of families) {
     if (name <= FAMILY.SMALL_QUEUES || bytes >= ownBytesMin) continue;
     families.delete(name);

@@ -45,8 +45,11 @@ export class Pieces {
     this.#pieceBytes = PIECE_PAGES_MAX * pageBytes;
   }
 
-  /** Reads the pieces, in steps. */
-  *read(): Generator<undefined> {
+  /**
+   * Reads the pieces, in steps.
+   * @param order all rows by address, so that each slice of the log is decompressed once.
+   */
+  *read(order: readonly number[]): Generator<undefined> {
     const { records, spare = { bytes: this.#bytes } } = this.#inputs;
     const rows = this.#rows;
     for (
@@ -55,7 +58,7 @@ export class Pieces {
       row = this.#readParts(records, row)
     )
       yield;
-    const { ranges, size } = this.#place();
+    const { ranges, size } = this.#place(order);
     if (spare.bytes.length < size || spare.bytes.length > 4 * size)
       spare.bytes = new Uint8Array(Buffer.allocUnsafeSlow(size + (size >> 3)).buffer);
     this.#bytes = spare.bytes;
@@ -116,11 +119,11 @@ export class Pieces {
   }
 
   /** Gives the other pieces their places, or -Infinity if they need none. Returns the entry, start and end of each run of adjacent ones. */
-  #place(): { readonly ranges: readonly number[]; readonly size: number } {
+  #place(order: readonly number[]): { readonly ranges: readonly number[]; readonly size: number } {
     const rows = this.#rows;
     const ranges: number[] = [];
     let size = 0;
-    for (let row = 0; row < rows.count; row += 1) {
+    for (const row of order) {
       const length = rows.get(row, ROW.LENGTH);
       rows.set(row, ROW.PLACE, size);
       if (length === 0 || (length >= LARGE_BLOCK_BYTES && this.#partsByRow.has(row))) continue;
