@@ -38,7 +38,7 @@ import { storeLimitsOf } from '../node/disk/store-limits.ts';
 import { keyIdsOf, sealedBytesFinder } from '../security/encryption/sealed-bytes.ts';
 import type { NodeTls } from '../security/tls/node-tls.ts';
 import type { TransportSettings } from '../threads/peer-messages.ts';
-import { keepCodeOfNewThreads } from '../system/tune-runtime.ts';
+import { keepCodeOfNewThreads, shrinkHeapOfNewThreads } from '../system/tune-runtime.ts';
 import { addBallast } from '../threads/ballast.ts';
 import { CheckpointThread, wantsCheckpointThread } from '../threads/checkpoint-thread.ts';
 import { PeerThread } from '../threads/peer-thread.ts';
@@ -55,6 +55,9 @@ import { routeCiphers } from '../security/encryption/route-cipher.ts';
 
 /** The store's thread collects its garbage whenever its buffers have grown by this much. */
 const STORE_GARBAGE_BYTES = 64 * 1024 * 1024;
+
+/** The share of the budgets under a memory limit of 592 MiB. */
+const SMALLEST_SHARE = 1 / 8;
 
 const DAY_US = 86_400_000_000;
 
@@ -122,6 +125,8 @@ export async function openMember(config: Config, parts: MemberParts): Promise<Me
   const startStoreThread = (): ReturnType<typeof startThread> => {
     // The thread pauses between moves, and frees its memory by exiting.
     keepCodeOfNewThreads();
+    // The smallest containers run close to the size at which the core thread forces collections (ADR 0053).
+    if (config.memoryShare <= SMALLEST_SHARE) shrinkHeapOfNewThreads();
     return startThread('store', { growthBytes });
   };
   const messages = {

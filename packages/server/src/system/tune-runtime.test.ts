@@ -43,3 +43,24 @@ it('keeps the hidden class of tick objects through many ticks and collections @s
   const states = stdout.match(/(?<=DefineKeyedOwnPropertyInLiteral )[A-Z]+/g);
   expect(new Set(states)).toEqual(new Set(['MONOMORPHIC']));
 });
+
+it('shrinks the young generation of later threads alone', () => {
+  const program = `
+    import { shrinkHeapOfNewThreads } from ${JSON.stringify(import.meta.resolve('./tune-runtime.ts'))};
+    import { once } from 'node:events';
+    import { getHeapStatistics } from 'node:v8';
+    import { Worker } from 'node:worker_threads';
+    const code = 'worker_threads.parentPort.postMessage(v8.getHeapStatistics().heap_size_limit)';
+    const imports = 'import v8 from "node:v8"; import worker_threads from "node:worker_threads";';
+    const limits = async () => [
+      getHeapStatistics().heap_size_limit,
+      ...(await once(new Worker(imports + code, { eval: true }), 'message')),
+    ];
+    const before = await limits();
+    shrinkHeapOfNewThreads();
+    console.log((await limits()).map((it, i) => (it - before[i]) / 2 ** 20).join());`;
+  const flags = ['--conditions=source', '--max-semi-space-size=8', '--input-type=module'];
+  const { stdout } = spawnSync(process.execPath, [...flags, '-e', program], { encoding: 'utf8' });
+  // V8 counts a semi-space three times in the limit.
+  expect(stdout).toBe('0,-18\n');
+});

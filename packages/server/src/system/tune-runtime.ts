@@ -24,6 +24,11 @@ export function keepCodeOfNewThreads(): void {
   setFlagsFromString('--no-memory-reducer');
 }
 
+/** Threads that start from now on get a young generation of 4 MiB instead of 16. A worker's `resourceLimits` would lose to the node's flag. */
+export function shrinkHeapOfNewThreads(): void {
+  setFlagsFromString('--max-semi-space-size=2');
+}
+
 /** Tunes a thread that serves HTTP. */
 export function tuneHttpThread(): void {
   provideAllocator((size) => Buffer.allocUnsafeSlow(size).buffer);
