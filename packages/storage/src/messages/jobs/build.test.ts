@@ -127,12 +127,15 @@ it('decompresses all slices into the same memory', () => {
   expect(new Set(reads.map(({ buffer }) => buffer)).size).toBe(1);
 });
 
-it('reads each slice once, although the rows of a topic are in the order of its lanes', () => {
-  const log = logOf(Array.from({ length: 96 }, () => 2000));
-  const byLane = Object.groupBy(log.blocks, (_, i) => i % 16);
-  move(log, Object.values(byLane).flat());
-  expect(log.reads).toEqual([...new Set(log.reads)]);
-});
+it.each([2000, 9000])(
+  'reads each slice once, although the rows of a topic are in the order of its lanes: blocks of %i bytes',
+  (size) => {
+    const log = logOf(Array.from({ length: 96 }, () => size));
+    const byLane = Object.groupBy(log.blocks, (_, i) => i % 16);
+    move(log, Object.values(byLane).flat());
+    expect(log.reads).toEqual([...new Set(log.reads)]);
+  },
+);
 
 it('copies no damaged frame', () => {
   const log = logOf([30_000, 30_000]);

@@ -51,11 +51,10 @@ export class Pieces {
    */
   *read(order: readonly number[]): Generator<undefined> {
     const { records, spare = { bytes: this.#bytes } } = this.#inputs;
-    const rows = this.#rows;
     for (
-      let row = this.#readParts(records, 0);
-      row < rows.count;
-      row = this.#readParts(records, row)
+      let next = this.#readParts(records, order, 0);
+      next < order.length;
+      next = this.#readParts(records, order, next)
     )
       yield;
     const { ranges, size } = this.#place(order);
@@ -97,11 +96,12 @@ export class Pieces {
     this.#bytes = new Uint8Array(0);
   }
 
-  /** Reads the large blocks of one step from row `first` on. Returns the row after them. */
-  #readParts(records: SourceRecords, first: number): number {
+  /** Reads the large blocks of one step from `order[first]` on. Returns the position after them. */
+  #readParts(records: SourceRecords, order: readonly number[], first: number): number {
     const rows = this.#rows;
-    let row = first;
-    for (let left = STEP_BYTES; row < rows.count && left > 0; row += 1) {
+    let next = first;
+    for (let left = STEP_BYTES; next < order.length && left > 0; next += 1) {
+      const row = order[next]!;
       const length = rows.get(row, ROW.LENGTH);
       if (length < LARGE_BLOCK_BYTES) continue;
       const from = rows.get(row, ROW.FROM);
@@ -115,7 +115,7 @@ export class Pieces {
       else if (length > BUFFERED_BYTES_MAX) this.#partsByRow.set(row, []);
       left -= storedBytes;
     }
-    return row;
+    return next;
   }
 
   /** Gives the other pieces their places, or -Infinity if they need none. Returns the entry, start and end of each run of adjacent ones. */
