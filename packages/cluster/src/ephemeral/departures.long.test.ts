@@ -5,7 +5,14 @@ import { describe, expect, test } from 'vitest';
 import { CALL } from '../transport/calls/peer-calls.ts';
 import { encodeValue } from '../transport/calls/peer-values.ts';
 import type { Member } from '../member/member.ts';
-import { ALL, Cluster, PARTITIONS, partitionsOf, placeAt } from '../testing/ephemeral-cluster.ts';
+import {
+  ALL,
+  Cluster,
+  delayed,
+  PARTITIONS,
+  partitionsOf,
+  placeAt,
+} from '../testing/ephemeral-cluster.ts';
 import type { TestMembers } from '../testing/test-members.ts';
 import type { PeerRequest } from '../transport/transport.ts';
 import type { EphemeralCall } from './calls.ts';
@@ -72,6 +79,56 @@ describe('a member that stops in order', () => {
     await members.finish(leaving.handOverEphemeral(), 2 * memberTtlUs);
     const member = leaving.local.raftStatus.id;
     expect(members.losses).toContainEqual({ member, messageCount });
+  });
+
+  test('takes no push when its view is renewed after the handover', async () => {
+    const cluster = await Cluster.start();
+    const { members } = cluster;
+    const leaving = members.followers[0]!;
+    const { self, partition } = placeAt(leaving);
+    const { ownership, local } = leaving.ephemeral.queues;
+    // The member stalls until its view has expired, and the leader hears late that it leaves.
+    delayed(members, leaving, (_, { op }) => (op === 'leave' ? { beforeUs: memberTtlUs } : {}));
+    const endStall = delayed(members, members.leader, (to) =>
+      to === self ? { beforeUs: memberTtlUs } : {},
+    );
+    await members.time.pass(0.9 * memberTtlUs);
+    endStall();
+    expect(ownership.members).toEqual([]);
+    await members.finish(leaving.handOverEphemeral(), 10_000);
+    ownership.learn(ownership.view, members.time.monotonicUs());
+    expect(ownership.members).toContain(self);
+
+    await expect(
+      members.finish(cluster.push(leaving, partition, 'late'), 3_000_000),
+    ).rejects.toMatchObject({
+      code: 'owner_moved',
+    });
+    expect(local.store.messageCount).toBe(0);
+  });
+
+  test('takes over no messages after the handover, so their sender keeps them', async () => {
+    const cluster = await Cluster.start();
+    const { members } = cluster;
+    const [leaving, sender] = members.followers as [Member, Member];
+    const { partition } = placeAt(leaving);
+    const { local, ownership } = sender.ephemeral.queues;
+    // The sender holds a message of the leaving member's partition, and its transfer is slow.
+    const endDelay = delayed(members, sender, (_, { op }) =>
+      op === 'adopt' ? { beforeUs: 500_000 } : {},
+    );
+    const body = new TextEncoder().encode('"late"');
+    local.push({ queue: 'q', partition, body, spans: Uint32Array.of(0, body.length) });
+    for (const listener of ownership.onChange) listener(ownership.members);
+    await members.time.pass(1000);
+    endDelay();
+    await members.finish(leaving.handOverEphemeral(), 400_000);
+    // The member still responds, but its own calls would be cut short by the end of the process.
+    delayed(members, leaving, () => ({ beforeUs: 60_000_000 }));
+    await members.time.pass(2_000_000);
+
+    expect(await cluster.drain(sender)).toMatchObject([{ partition, payload: 'late' }]);
+    expect(members.losses).toEqual([]);
   });
 
   /** A follower that hands over while the answers of the other one do not come through. */

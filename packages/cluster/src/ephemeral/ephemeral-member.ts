@@ -145,13 +145,15 @@ export class EphemeralMember {
       // Without a leader no owner is known, so the local messages wait for the next leader.
       if (!ownership.members.includes(self)) {
         // Messages in transit are not in the store, and return to it if their transfer fails.
-        if (held.store.messageCount === 0 && !this.#mover.isMoving) return;
+        if (held.store.messageCount === 0 && !this.#mover.isMoving) break;
         void this.#mover.move();
       }
       if (local.leaderId !== 0) ledUs = clock.monotonicUs();
       if (clock.monotonicUs() - ledUs > limits.memberTtlUs) break;
       await this.#pause(LEAVE_POLL_US);
     }
+    // A node on its own has no successor, and serves its clients to the end.
+    peers.hasLeft = !isAlone;
     await this.#mover.stop();
     const { messageCount } = held.store;
     if (messageCount > 0) this.#lost(self, messageCount);

@@ -46,6 +46,8 @@ const NEVER: CancelSignal = {
 export class EphemeralPeers {
   /** Whether this node is shutting down; reported to the leader. */
   isLeaving = false;
+  /** Whether the handover at shutdown has ended. The node then refuses messages, whatever a late view says. */
+  hasLeft = false;
   /** The newest term that this node knows. */
   term: () => number = () => 0;
   /** Called when another member is about to stop. */
@@ -207,6 +209,7 @@ export class EphemeralPeers {
   #push(push: EphemeralPush, requestId: RequestId | undefined): boolean | Promise<boolean> {
     const { local, repeats } = this.#parts;
     if (repeats.hasPush(requestId)) return true;
+    if (this.hasLeft) throw this.#moved();
     this.#refuseForeign(push);
     const gate = this.pushGate(push);
     if (gate !== undefined) return gate.then(() => this.#push(push, requestId));
@@ -225,6 +228,7 @@ export class EphemeralPeers {
 
   #adopt(shipments: readonly Shipment[]): number {
     const { local, ownership, self } = this.#parts;
+    if (this.hasLeft) throw this.#moved();
     let lost = 0;
     for (const shipment of shipments) lost += local.adopt(shipment);
     // The sender's view or this node's is outdated, so the messages may have to move again.

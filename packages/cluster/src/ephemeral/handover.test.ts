@@ -74,13 +74,14 @@ test('during a long transfer a push is refused, and changes nothing', async () =
 });
 
 test('a member that becomes an owner again gets the messages and keys of the meantime first', async () => {
-  const { cluster, members, leaving, push, consume, leave } = await start('follower');
-  await leave();
+  const { cluster, members, leaving, push, consume } = await start('follower');
+  const { peers, ownership } = leaving.ephemeral.queues;
+  peers.isLeaving = true;
+  while (ownership.members.length > 2) await members.time.pass(10_000);
   await members.time.pass(100_000);
   await members.finish(push('a', KEY), 10_000);
   for (const member of cluster.all)
     delayed(members, member, (_, { op }) => (op === 'adopt' ? { beforeUs: 300_000 } : {}));
-  const { peers, ownership } = leaving.ephemeral.queues;
   peers.isLeaving = false;
   while (ownership.members.length < 3) await members.time.pass(10_000);
   const later = [push('a', KEY), push('b')];

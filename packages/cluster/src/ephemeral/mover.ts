@@ -64,11 +64,9 @@ export class Mover {
    * Moves the messages that other members own; resolves when none are left, or after {@link stop}.
    */
   move(): Promise<void> {
+    if (this.#isStopped) return this.ended;
     this.#isAsked = true;
-    this.#run ??= this.#moveAll().finally(() => {
-      this.#run = undefined;
-    });
-    return this.#run;
+    return (this.#run ??= this.#moveAll());
   }
 
   /** Whether messages may be in transit. They are then in no store, and return on failure. */
@@ -93,15 +91,20 @@ export class Mover {
   }
 
   async #moveAll(): Promise<void> {
-    while (this.#isAsked && !this.#isStopped) {
-      this.#isAsked = false;
-      const [isDone] = await Promise.all([
-        this.#pass(),
-        ...this.#newOwners().map((id) => this.#sendKeys(id)),
-      ]);
-      if (isDone) continue;
-      this.#isAsked = true;
-      await this.#pause(RETRY_US);
+    try {
+      while (this.#isAsked && !this.#isStopped) {
+        this.#isAsked = false;
+        const [isDone] = await Promise.all([
+          this.#pass(),
+          ...this.#newOwners().map((id) => this.#sendKeys(id)),
+        ]);
+        if (isDone) continue;
+        this.#isAsked = true;
+        await this.#pause(RETRY_US);
+      }
+    } finally {
+      // This runs together with the last check of `#isAsked`, so that no call of `move` falls between them.
+      this.#run = undefined;
     }
   }
 
