@@ -4,7 +4,7 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as pause } from 'node:timers/promises';
 import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFailed } from 'vitest';
 import { logStatus, untilPurged } from '../e2e/cluster/harness/log-start.ts';
 import { MemberCluster } from '../e2e/cluster/harness/member-cluster.ts';
 import { messageId, pushBody, readFramedPop } from '../support/binary-forms.ts';
@@ -114,6 +114,12 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
     'is upgraded without losing, repeating or reordering a message',
     { timeout: UPGRADE_DEADLINE_MS },
     async () => {
+      onTestFailed(() => {
+        for (const id of cluster.members) {
+          const lines = cluster.member(id).log.match(/^.*ephemeral messages are lost.*$/gm) ?? [];
+          console.error(`losses that member ${id} reported:`, lines);
+        }
+      });
       const workload = new Workload(traffic);
       await cluster.lead(3);
       await workload.start(cluster.member(3).client);

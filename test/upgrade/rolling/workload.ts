@@ -26,7 +26,8 @@ export class Workload {
   readonly #audited: Counts = { 'by-id': 0, 'by-key': 0 };
   readonly #relayed: Counts = { 'by-id': 0, 'by-key': 0 };
   readonly #worked = new Set<string>();
-  readonly #ephemeralOutstanding = new Set<number>();
+  /** When each ephemeral message that no pop has returned was pushed. */
+  readonly #ephemeralOutstanding = new Map<number, string>();
   #ephemeralCount = 0;
   #ephemeralPops = 0;
   #isProducing = true;
@@ -64,9 +65,11 @@ export class Workload {
         audit: total(this.#pushed) - total(this.#audited),
         relay: total(this.#pushed) - total(this.#relayed),
         workers: total(this.#pushed) - this.#worked.size,
-        ephemeral: this.#ephemeralOutstanding.size,
       };
-      return Object.entries(behind).flatMap(([who, count]) => (count ? `${who}: ${count}` : []));
+      return [
+        ...Object.entries(behind).flatMap(([who, count]) => (count ? `${who}: ${count}` : [])),
+        ...[...this.#ephemeralOutstanding].map(([n, time]) => `ephemeral ${n}, pushed at ${time}`),
+      ];
     });
     await this.#traffic.stop();
   }
@@ -163,7 +166,7 @@ export class Workload {
   /** Ephemeral queues deliver at least once as long as members shut down gracefully. */
   async #pushEphemeral(): Promise<void> {
     const n = this.#ephemeralCount++;
-    this.#ephemeralOutstanding.add(n);
+    this.#ephemeralOutstanding.set(n, new Date().toISOString());
     const body = { queue: 'live', partition: `p-${n % 7}`, messages: [{ payload: n }] };
     await this.#traffic.insist({ kind: 'ephemeral push', path: '/api/v1/ephemeral/push', body });
   }
