@@ -133,23 +133,28 @@ export class EphemeralMember {
    */
   async handOver(): Promise<void> {
     const { local, clock, transport, limits } = this.#parts;
-    const { peers, ownership, local: held } = this.queues;
+    const { peers, ownership, repeats, local: held } = this.queues;
     const self = local.raftStatus.id;
-    let ledUs = clock.monotonicUs();
+    // This counts pauses instead of elapsed time, because a stalled process could not hear of a leader.
+    let leaderlessUs = 0;
     const deadlineUs = clock.monotonicUs() + HAND_OVER_US;
     peers.isLeaving = true;
     this.#mover.endBy(deadlineUs);
-    const isAlone = transport === undefined || votersOf(local.raftStatus.membership).length < 2;
+    const voters = votersOf(local.raftStatus.membership);
+    const isAlone = transport === undefined || voters.length < 2;
     for (let polls = 0; !isAlone && clock.monotonicUs() < deadlineUs; polls += 1) {
       if (polls % LEAVE_CALL_POLLS === 0) this.#announceLeave(deadlineUs);
       // Without a leader no owner is known, so the local messages wait for the next leader.
       if (!ownership.members.includes(self)) {
+        // A voter whose view has expired needs the next one to learn who gets the keys of its pushes.
+        const owesKeys =
+          ownership.members.length === 0 && voters.includes(self) && !repeats.isEmpty;
         // Messages in transit are not in the store, and return to it if their transfer fails.
-        if (held.store.messageCount === 0 && !this.#mover.isMoving) break;
+        if (held.store.messageCount === 0 && !this.#mover.isMoving && !owesKeys) break;
         void this.#mover.move();
       }
-      if (local.leaderId !== 0) ledUs = clock.monotonicUs();
-      if (clock.monotonicUs() - ledUs > limits.memberTtlUs) break;
+      leaderlessUs = local.leaderId === 0 ? leaderlessUs + LEAVE_POLL_US : 0;
+      if (leaderlessUs > limits.memberTtlUs) break;
       await this.#pause(LEAVE_POLL_US);
     }
     // A node on its own has no successor, and serves its clients to the end.

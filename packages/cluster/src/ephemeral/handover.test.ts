@@ -112,3 +112,77 @@ test('a large partition gets the time that a slow network needs', async () => {
   await members.time.pass(16_000_000);
   expect([await consume(), members.losses]).toEqual(['abc', []]);
 });
+
+describe('a transfer that is refused', () => {
+  /** A member that holds messages of another's partition, while that one refuses them. */
+  async function startRefusing() {
+    const { cluster, members, leaving: owner, staying: sender } = await start('follower');
+    const { partition } = placeAt(owner);
+    const { local, ownership } = sender.ephemeral.queues;
+    const { peers } = owner.ephemeral.queues;
+    const misplace = (payload: string) => {
+      peers.hasLeft = true;
+      const body = new TextEncoder().encode(JSON.stringify(payload));
+      local.push({ queue: 'q', partition, body, spans: Uint32Array.of(0, body.length) });
+      for (const listener of ownership.onChange) listener(ownership.members);
+      return members.time.pass(100_000);
+    };
+    return { cluster, members, sender, peers, misplace };
+  }
+
+  test('is retried, even if one failed long ago and was not needed again', async () => {
+    const { cluster, members, sender, peers, misplace } = await startRefusing();
+    await misplace('a');
+    sender.ephemeral.queues.local.store.reset('q');
+    await members.time.pass(40_000_000);
+    await misplace('b');
+    peers.hasLeft = false;
+    await members.time.pass(1_000_000);
+    expect(await cluster.drain(sender)).toMatchObject([{ payload: 'b' }]);
+    expect(members.losses).toEqual([]);
+  });
+
+  test('is retried after a pause, also when it is large', async () => {
+    const { members, sender, misplace } = await startRefusing();
+    let transfers = 0;
+    delayed(members, sender, (_, { op }) => {
+      if (op === 'adopt') transfers += 1;
+      return {};
+    });
+    await misplace('a'.repeat(600_000));
+    expect(transfers).toBe(1);
+  });
+});
+
+test('a member whose view has expired hands its keys over, even if it holds no messages', async () => {
+  const { members, leaving, push, consume, leave } = await start('follower');
+  const { local, ownership } = leaving.ephemeral.queues;
+  await members.finish(push('a', KEY), 10_000);
+  local.store.reset('q');
+  const endDelay = delayed(members, members.leader, (to) =>
+    to === leaving.local.raftStatus.id ? { beforeUs: 3_200_000 } : {},
+  );
+  while (ownership.members.length > 0) await members.time.pass(10_000);
+  endDelay();
+  await leave();
+  await members.time.pass(2_000_000);
+  await members.finish(push('a', KEY), 3_000_000);
+  expect(await consume()).toBe('');
+});
+
+test.each(['leader', 'follower'])(
+  'a %s that stalls while the leader changes still hands over',
+  async (role) => {
+    const { members, leaving, push, consume } = await start(role);
+    await members.finish(push('a'), 10_000);
+    const successor = members.followers[1]!.local.raftStatus.id;
+    const deadlineUs = members.time.monotonicUs() + 10_000_000;
+    members.leader.admin.transfer(successor, deadlineUs).catch(() => {});
+    while (leaving.local.leaderId !== 0) await members.time.pass(50);
+    const done = leaving.handOverEphemeral();
+    members.time.stall(4_200_000);
+    await members.finish(done, 6_000_000);
+    expect(members.losses).toEqual([]);
+    expect(await consume()).toBe('a');
+  },
+);

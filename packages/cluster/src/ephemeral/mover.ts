@@ -132,20 +132,22 @@ export class Mover {
   /** Visits every partition once. Returns false when a transfer must be retried. */
   async #pass(): Promise<boolean> {
     const loads = new Map<NodeId, Shipment[]>();
-    let isDone = true;
+    // These owners get nothing more in this pass. Their messages return to the store, where it would find them again.
+    const failed = new Set<NodeId>();
     let visited = 0;
     for (const place of this.#places()) {
       visited += 1;
       if (visited % PARTITIONS_A_TURN === 0) await this.#pause(0);
       if (this.#isStopped) break;
       const owner = this.#parts.ownership.ownerOf(place);
-      if (owner === undefined || owner === this.#parts.self) continue;
+      if (owner === undefined || owner === this.#parts.self || failed.has(owner)) continue;
       const load = loads.get(owner) ?? [];
       loads.set(owner, load);
-      isDone = (await this.#load(place, owner, load)) && isDone;
+      if (!(await this.#load(place, owner, load))) failed.add(owner);
     }
-    for (const [owner, load] of loads) isDone = (await this.#send(owner, load)) && isDone;
-    return isDone;
+    for (const [owner, load] of loads) if (!(await this.#send(owner, load))) failed.add(owner);
+    if (failed.size === 0) this.#failingSinceUs = undefined;
+    return failed.size === 0;
   }
 
   /** Drains a partition into `load`, and sends the load whenever it fills a request. */

@@ -28,6 +28,11 @@ export class RepeatedWrites {
     this.#clock = clock;
   }
 
+  /** Whether no write is remembered. */
+  get isEmpty(): boolean {
+    return this.#results.count + this.#adopted.count === 0;
+  }
+
   /** The result of the first write with this id; undefined when there was none. */
   find(id: RequestId | undefined): Uint8Array | undefined {
     if (id === undefined) return undefined;
