@@ -117,7 +117,9 @@ describe.each(RELEASES)('a live cluster of %s', (commit) => {
       onTestFailed(() => {
         for (const id of cluster.members) {
           const lines = cluster.member(id).log.match(/^.*ephemeral messages are lost.*$/gm) ?? [];
-          console.error(`losses that member ${id} reported:`, lines);
+          process.stderr.write(
+            `member ${id} reported ${lines.length} losses\n${lines.join('\n')}\n`,
+          );
         }
       });
       const workload = new Workload(traffic);
