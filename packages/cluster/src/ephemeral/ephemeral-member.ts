@@ -135,7 +135,7 @@ export class EphemeralMember {
     const { local, clock, transport, limits } = this.#parts;
     const { peers, ownership, repeats, local: held } = this.queues;
     const self = local.raftStatus.id;
-    // This counts pauses instead of elapsed time, because a stalled process could not hear of a leader.
+    // The sum of the pauses, not the elapsed time: a process cannot learn of a new leader while it is stalled.
     let leaderlessUs = 0;
     const deadlineUs = clock.monotonicUs() + HAND_OVER_US;
     peers.isLeaving = true;

@@ -132,7 +132,7 @@ export class Mover {
   /** Visits every partition once. Returns false when a transfer must be retried. */
   async #pass(): Promise<boolean> {
     const loads = new Map<NodeId, Shipment[]>();
-    // These owners get nothing more in this pass. Their messages return to the store, where it would find them again.
+    // A failed transfer returns its messages to the store, so the pass skips that owner instead of sending them again at once.
     const failed = new Set<NodeId>();
     let visited = 0;
     for (const place of this.#places()) {
