@@ -25,7 +25,7 @@ const PARTITIONS_A_TURN = 500;
 const RESPONSE_US = 5_000_000;
 const RETRY_US = 250_000;
 
-/** Once transfers have failed for this long (µs), their messages are dropped. */
+/** Once transfers have failed for this long (µs), their messages are dropped. An expired view restarts the count. */
 const GIVE_UP_US = 30_000_000;
 
 /** Dependencies of a {@link Mover}. */
