@@ -6,7 +6,7 @@ import { storedRecord } from '../../records/stored-record.ts';
 import type { ProtocolFeature } from '../feature.ts';
 
 /** The newest cluster version that this build supports. The first release is version 1. */
-export const CLUSTER_VERSION_MAX = 6;
+export const CLUSTER_VERSION_MAX = 7;
 
 /** Raises the version. The first effect of its entry, or the second after the genesis. */
 const RAISED = storedRecord('clusterVersion', { version: field.uint });
