@@ -1,8 +1,9 @@
 // Pops and acks of many partitions: one effect for the common case, and the general code for the rest. Cluster
 // version 2 has only the general code, so it tells what the results must be.
 
-import { EFFECT, EntryHeadReader } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MAX, EFFECT, EntryHeadReader } from '@queen-ts/protocol';
 import { describe, expect, test, vi } from 'vitest';
+import { NUMBER_END } from '../../state/numbers.ts';
 import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
 
@@ -76,6 +77,18 @@ describe.each([true, false])('with client ids: %s', (hasIds) => {
     expect(rows).toHaveLength(PARTITIONS);
     expect(rows).toEqual(expected);
   });
+});
+
+test('the scattered items of a partition are decided together when its number exceeds 32 bits', () => {
+  const [short, wide] = [1, NUMBER_END].map((numberMin) => {
+    const driver = filled({ version: CLUSTER_VERSION_MAX, limits: { numberMin } });
+    const items = itemsOf(popAll(driver));
+    const verdicts = driver.ack([...items, { ...items[2], status: 'failed' }]);
+    return { partition: items[2].partition, verdicts, effects: cursorEffects(driver) };
+  });
+  expect(wide.partition).toBeGreaterThanOrEqual(2 ** 32);
+  expect(wide.effects[0]).toEqual([EFFECT.CURSORS_COMPLETE, PARTITIONS - 1]);
+  expect(wide.verdicts).toEqual(short.verdicts);
 });
 
 test('a pop that commits on delivery is one effect', () => {

@@ -131,15 +131,17 @@ function scatteredPartitions(
 ): Set<number> | undefined {
   if (itemCount < 3) return undefined;
   const size = 4 << (31 - Math.clz32(itemCount));
+  // A slot holds 1 + the position of an item, because a partition number may exceed 32 bits.
   const seen = context.items(size).fill(0, 0, size);
   let scattered: Set<number> | undefined;
   for (let item = 0; item < itemCount; item += 1) {
     const partition = partitions[item]!;
     if (item > 0 && partition === partitions[item - 1]) continue;
     let slot = mix32(partition ^ context.state.tableSeed) & (size - 1);
-    while (seen[slot] !== 0 && seen[slot] !== partition) slot = (slot + 1) & (size - 1);
+    while (seen[slot] !== 0 && partitions[seen[slot]! - 1] !== partition)
+      slot = (slot + 1) & (size - 1);
     if (seen[slot] !== 0) (scattered ??= new Set()).add(partition);
-    seen[slot] = partition;
+    seen[slot] = item + 1;
   }
   return scattered;
 }
