@@ -2,8 +2,9 @@
 
 import { deepStrictEqual, ok } from 'node:assert/strict';
 import { formatUuid } from '@queen-ts/base';
-import { PUSH_STATUS, ZERO_ID } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MAX, PUSH_STATUS, ZERO_ID } from '@queen-ts/protocol';
 import type { Claim, Id128, Outcome, OutcomeOf, PopCommand } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { AckLeasesCommand } from '@queen-ts/protocol/internal';
 import { modelAck } from './ack.ts';
 import type { ModelAckVerdict } from './ack.ts';
@@ -84,8 +85,8 @@ export class SequenceRun {
   constructor(sequence: Sequence) {
     this.#sequence = sequence;
     const limits = sequence.isTight ? TIGHT_LIMITS : {};
-    const { clusterVersion, numbersLeft } = sequence;
-    const isOld = numbersLeft !== undefined && (clusterVersion ?? 5) >= 5;
+    const { clusterVersion = CLUSTER_VERSION_MAX, numbersLeft } = sequence;
+    const isOld = numbersLeft !== undefined && clusterVersion >= SINCE_VERSION.wideNumbers;
     const numberMin = isOld ? 2 ** 32 - 2 ** 24 - numbersLeft : 1;
     this.#replicas = new Replicas({ ...LIMITS, ...limits, numberMin }, clusterVersion);
     this.#rows = new LogRows(this.#replicas.payloads);
@@ -206,7 +207,7 @@ export class SequenceRun {
     while (!leader.planCleanup({ budget, idleUs }));
     const isRemoved = (number: number | undefined): boolean =>
       number !== undefined && leader.partitionName(number) === undefined;
-    const keepsOffsets = leader.clusterVersion >= 6;
+    const keepsOffsets = leader.clusterVersion >= SINCE_VERSION.keptOffsets;
     modelCleanup(this.#model, { nowUs: this.#nowUs, idleUs, keepsOffsets, isRemoved });
     this.#compareListing();
     this.#close();
@@ -286,8 +287,8 @@ export class SequenceRun {
     const described = describeCommand(command, this.#model);
     this.trace.push(described);
     const { leader } = this.#replicas;
-    if (leader.clusterVersion < 3) conflateOlderLeases(this.#model);
-    const mayUseLease = command.kind === 'ack' && leader.clusterVersion >= 3;
+    if (leader.clusterVersion < SINCE_VERSION.leaseAcks) conflateOlderLeases(this.#model);
+    const mayUseLease = command.kind === 'ack' && leader.clusterVersion >= SINCE_VERSION.leaseAcks;
     const byLease = mayUseLease ? asLeaseAck(this.#model, command, this.#nowUs) : undefined;
     if (mayUseLease && byLease !== undefined) return this.#planByLease(command, byLease);
     const packed = packCommand(command, HASH_KEY);
@@ -435,7 +436,7 @@ export class SequenceRun {
       const read = messages.map(({ offset, payload }) => ({ offset, payload }));
       this.#delivered.push({ claim, expected: read });
     });
-    if (this.#replicas.leader.clusterVersion >= 4)
+    if (this.#replicas.leader.clusterVersion >= SINCE_VERSION.attempts)
       deepStrictEqual(
         outcome.attempts?.[0]?.expiriesLeft,
         expected.claims[0]?.expiriesLeft,
