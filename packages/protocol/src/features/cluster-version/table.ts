@@ -77,6 +77,7 @@ export const SINCE_VERSION = {
   jobs: 6,
   kafkaConsumerProtocol: 6,
   originalOffsets: 6,
+  ephemeralTransfers: 7,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */
