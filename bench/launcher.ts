@@ -14,9 +14,6 @@ export const BROKER_NODE_FLAGS = [
   '--no-allocation-site-pretenuring',
 ];
 
-/** Further flags, separated by spaces. `vitest.config.ts` sets them. */
-const TEST_NODE_FLAGS = process.env['QUEEN_TEST_NODE_FLAGS']?.match(/\S+/g) ?? [];
-
 /** The settings of every broker, unless its owner overrides them. */
 export const BROKER_ENVIRONMENT = {
   QUEEN_BIND_ADDR: '127.0.0.1',
@@ -58,7 +55,9 @@ export function launchBroker(launch: Launch): ChildProcess {
   const { entry, args = [], environment, preload, cgroup, stdio } = launch;
   if (!existsSync(entry)) throw new Error(`${entry} is missing: run "npm run setup" to build it`);
   const preloads = preload === undefined ? [] : ['--import', preload];
-  const flags = [...BROKER_NODE_FLAGS, ...TEST_NODE_FLAGS];
+  // `vitest.config.ts` sets them.
+  const testFlags = process.env['QUEEN_TEST_NODE_FLAGS']?.match(/\S+/g) ?? [];
+  const flags = [...BROKER_NODE_FLAGS, ...testFlags];
   const command = [process.execPath, ...flags, ...preloads, entry, ...args];
   if (cgroup !== undefined)
     command.unshift('sh', '-c', 'echo $$ > "$0/cgroup.procs" && exec "$@"', cgroup);

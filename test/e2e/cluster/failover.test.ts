@@ -1,6 +1,7 @@
-// Three real processes as one cluster, whose leader is killed.
+// Three real processes as one cluster, whose leader is killed. Unlike those of other tests, they have the V8 flags of production.
 
-import { expect, onTestFinished, test } from 'vitest';
+import { BROKER_NODE_FLAGS } from '@queen-ts/bench/launcher';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { MemberCluster } from './harness/member-cluster.ts';
 import {
   expectExactly,
@@ -12,6 +13,8 @@ import {
 import { SteadyPushes } from './harness/steady-pushes.ts';
 
 test('three members lose nothing acknowledged when their leader is killed under pushes', async () => {
+  vi.stubEnv('QUEEN_TEST_NODE_FLAGS', '');
+  onTestFinished(() => void vi.unstubAllEnvs());
   const cluster = await MemberCluster.found({ size: 3 });
   onTestFinished(() => cluster.dispose());
   const leader = await cluster.electedLeader();
@@ -29,4 +32,8 @@ test('three members lose nothing acknowledged when their leader is killed under 
   }
   // A client of the member that stays need not know that a leader died.
   expect([...pushes.refusals]).toEqual([]);
+  for (const id of cluster.members) {
+    const flags = cluster.member(id).child.spawnargs.filter((it) => /^--(?!import$)/.test(it));
+    expect(flags).toEqual(BROKER_NODE_FLAGS);
+  }
 });
