@@ -1,4 +1,4 @@
-// The current SDK against a cluster of each release, which has no list of capabilities, and through its upgrade.
+// The current SDK against a cluster of each release, and through its upgrade. Only from 0.5.0 on does a release list its capabilities.
 // A delay or a condition is honoured or refused, and never ignored.
 
 import { Queen } from '@queen-ts/client';
@@ -35,7 +35,7 @@ export async function checkCapabilities(cluster: MemberCluster, version: number)
   ];
   const queen = connect();
   await queen.queue(QUEUE).create();
-  expect(await queen.admin.hasCapability('kv')).toBeUndefined();
+  expect(await queen.admin.hasCapability('kv')).toBe(version >= 6 ? true : undefined);
   const history = await Array.fromAsync(queen.queue(QUEUE).partition('p').history()).catch(
     ({ code }) => code,
   );

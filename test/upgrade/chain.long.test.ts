@@ -3,6 +3,7 @@
 import { createHash } from 'node:crypto';
 import { rm } from 'node:fs/promises';
 import { gunzipSync } from 'node:zlib';
+import { ByteWriter } from '@queen-ts/base';
 import { BackupSimulation, folderTarget, mergeIncrements } from '@queen-ts/cli/testing';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { cli } from '../e2e/cluster/backup/operator.ts';
@@ -35,10 +36,9 @@ async function continued(archive: string): Promise<string> {
         lastIndex: after + 1,
         untilMs: last.untilMs + 60_000,
       };
-      const bytes = Buffer.concat([
-        Buffer.from(`${JSON.stringify(header)}\n`),
-        Buffer.of(1, last.lastTerm, 0, 0, 0),
-      ]);
+      const entry = new ByteWriter();
+      for (const field of [1, last.lastTerm, 0, 0, 0]) entry.varint(field);
+      const bytes = Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), entry.copy()]);
       yield* [bytes, createHash('sha256').update(bytes).digest()];
     },
   };
@@ -85,7 +85,7 @@ describe.each(WITH_CHAIN)('the continuous backup of %s', (commit) => {
       ...flags,
     );
     await deployment.start(clockAt(moment.atMs + 60_000), true);
-    await expectUpgraded(deployment.nodes[0]!.client, moment.reads);
+    await expectUpgraded(deployment.nodes[0]!.client, commit, moment.reads);
     await expectTopics(deployment, moment.topics);
     for (const open of moment.transactions)
       await expectAborted(await deployment.connectKafka(), open);

@@ -17,6 +17,8 @@ import { clusterVersionOf, RELEASES } from './releases.ts';
 
 const TEN_YEARS_MS = 3650 * 86_400_000;
 const EXPIRING = /\.(purged\/purged|crashing\/a|reports\/(completed|failed))$/;
+const EXPIRING_FROM_VERSION_6 =
+  /\.(reports\/cancelled|(tasks|sealed)\/purged|emptied\/plain|(live|expired)\/Default)$/;
 const CASES = RELEASES.flatMap((commit) => SIZES.map(([name, size]) => ({ commit, name, size })));
 
 describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
@@ -50,7 +52,7 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
     it('has every queue, option, message, cursor and dead letter on every node', async () => {
       for (const node of deployment.nodes) {
         expect((await logStatus(node)).firstLogIndex).toBeGreaterThan(1);
-        await expectUpgraded(node.client, reads);
+        await expectUpgraded(node.client, commit, reads);
       }
       await expectTopics(deployment, topics);
     });
@@ -134,7 +136,7 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
   });
 
   async function expectWhole(deployment: Deployment): Promise<void> {
-    await Promise.all(deployment.nodes.map(({ client }) => expectUpgraded(client, reads)));
+    await Promise.all(deployment.nodes.map(({ client }) => expectUpgraded(client, commit, reads)));
     await expectTopics(deployment, topics);
   }
 
@@ -179,7 +181,10 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
     await deployment.unpack(`${path}.tar.gz`);
     await deployment.start(clockAt(frozenAtMs + TEN_YEARS_MS));
     const { client } = deployment.nodes[0]!;
-    await expectResponses(client, fetches.map(withoutExpiring));
+    await expectResponses(
+      client,
+      fetches.map((fetch) => withoutExpiring(fetch, commit)),
+    );
     for (const { namespace, leased } of clients) {
       const query = { consumerGroup: 'billing', batch: leased.length };
       const batch = await client.popPartition(`${namespace}.orders`, 'a', query);
@@ -188,10 +193,13 @@ describe.each(CASES)('the $name data of $commit', ({ commit, name, size }) => {
   });
 });
 
-/** Leaves out the partitions that time empties or removes: a purged one, and settled messages under the preset `jobs`. */
-function withoutExpiring(fetch: Read): Read {
+/** Leaves out the partitions that time empties or removes: the empty ones, and those that a preset retains for a limited time. */
+function withoutExpiring(fetch: Read, commit: string): Read {
+  const patterns = [EXPIRING, ...(clusterVersionOf(commit) >= 6 ? [EXPIRING_FROM_VERSION_6] : [])];
   const kept = ({ entries }) => ({
-    entries: entries.filter(({ queue, partition }) => !EXPIRING.test(`${queue}/${partition}`)),
+    entries: entries.filter(
+      ({ queue, partition }) => !patterns.some((it) => it.test(`${queue}/${partition}`)),
+    ),
   });
   return { ...fetch, body: kept(fetch.body), response: kept(fetch.response) };
 }

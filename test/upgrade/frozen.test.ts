@@ -15,6 +15,6 @@ it.each(RELEASES.slice(-1))(
     onTestFinished(() => deployment.dispose());
     await deployment.unpack(`${path}.tar.gz`);
     await deployment.start(clockAt(frozenAtMs));
-    await expectUpgraded(deployment.nodes[0]!.client, reads);
+    await expectUpgraded(deployment.nodes[0]!.client, release, reads);
   },
 );

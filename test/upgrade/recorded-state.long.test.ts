@@ -1,8 +1,7 @@
-// The current build goes on with the routes, presets, conditional appends, jobs and keys that a release recorded:
-// from its data directories, from its backups, and on its standby.
+// The current build goes on with the routes, presets, conditional appends, jobs, keys and Kafka groups that a release
+// recorded: from its data directories, from its backups, and on its standby.
 
 import { rm } from 'node:fs/promises';
-import { Queen } from '@queen-ts/client';
 import { JWT_ENV, sign } from '@queen-ts/server/testing';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { cli } from '../e2e/cluster/backup/operator.ts';
@@ -13,33 +12,40 @@ import type { HttpClient } from '../support/http-client.ts';
 import { buildRelease } from './build-release.ts';
 import { send, write } from './frozen/contents.ts';
 import { clockAt, Deployment, SIZES } from './frozen/deployment.ts';
+import type { Recording } from './frozen/freeze.ts';
 import { expectResponses, readRecording } from './frozen/recording.ts';
 import { SOURCE_SETTINGS, standbySettings, untilCopied } from './frozen/standby.ts';
 import { unpack } from './frozen/tar.ts';
 import { HOUR_SECONDS, setQuota } from './frozen/version-5.ts';
 import type { Version5State } from './frozen/version-5.ts';
+import {
+  connect,
+  expectAfterCleanup,
+  expectLater,
+  expectRightAfter,
+  statusesOf,
+} from './frozen/version-6/checks.ts';
+import { expectCut } from './frozen/version-6/generations.ts';
+import { expectGroups } from './frozen/version-6/kafka-groups.ts';
 import { clusterVersionOf, RELEASES } from './releases.ts';
 
 const BUILD_DEADLINE_MS = 600_000;
+const FORTY_DAYS_MS = 40 * 86_400_000;
 const POLL = { timeout: 60_000 };
 
-/** A standby refuses this route until it is promoted. */
-const isOfLock = ({ path }) => path === '/api/v1/locks';
+/** A standby refuses a read of locks, and one of jobs that names a fan-out, until it is promoted. */
+const needsPromotion = ({ path }) => ['/api/v1/locks', '/api/v1/jobs/read'].includes(path);
+const isOfJobs = ({ path }) => path.startsWith('/api/v1/jobs');
 
 describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of %s', (commit) => {
-  const {
-    path,
-    frozenAtMs,
-    reads,
-    version5 = [],
-    moments = [],
-  } = readRecording(commit, 'single-node');
+  const single = readRecording(commit, 'single-node');
+  const { path, frozenAtMs, reads, moments = [], cuts = [] } = single;
 
   it.each(SIZES)('goes on from its %s directories', async (name, size) => {
     const recording = readRecording(commit, name);
     const deployment = await create(size);
     await deployment.unpack(`${recording.path}.tar.gz`);
-    await expectToGoOn(deployment, recording.version5!, recording.frozenAtMs);
+    await expectToGoOn(deployment, recording, recording.frozenAtMs);
   });
 
   it(
@@ -57,7 +63,7 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
       await untilCopied(standby, source);
       await expectResponses(
         client,
-        reads.filter((read) => !isOfLock(read)),
+        reads.filter((read) => !needsPromotion(read)),
       );
 
       await source.kill();
@@ -70,9 +76,9 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
       await promote(standby);
       const { messages } = await eventually('a pop', () => client.pop('after-upgrade'));
       expect(messages).toMatchObject([{ data: 6 }]);
-      await expectResponses(client, reads.filter(isOfLock));
+      await expectResponses(client, reads.filter(needsPromotion));
       await standby.kill();
-      await expectToGoOn(standby, version5, frozenAtMs + 300_000);
+      await expectToGoOn(standby, single, frozenAtMs + 300_000);
     },
   );
 
@@ -90,13 +96,24 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
         copied.filter((read) => read.path === '/api/v1/fetch'),
       );
     }
-    await expectRoutes(standby.nodes[0]!.client, cluster.version5!.at(-1)!);
+    const { client } = standby.nodes[0]!;
+    await expectRoutes(client, cluster.version5!.at(-1)!);
+    for (const cut of cluster.cuts ?? []) await expectCut(client, cut);
+    await expectResponses(client, cluster.reads.filter(isOfJobs));
   });
+
+  if (clusterVersionOf(commit) >= 6)
+    it('goes on at a standby that the release has promoted', async () => {
+      const deployment = await create(1);
+      await deployment.unpack(`${path}.promoted.tar.gz`);
+      await expectToGoOn(deployment, single, frozenAtMs + 60_000);
+      await expectCut(deployment.nodes[0]!.client, cuts[1]!);
+    });
 
   it('goes on after its backup is restored', async () => {
     const deployment = await create(1);
     await deployment.restore(`${path}.backup`);
-    await expectToGoOn(deployment, version5, frozenAtMs + 60_000);
+    await expectToGoOn(deployment, single, frozenAtMs + 60_000);
   });
 
   it('goes on after its continuous backup is restored', async () => {
@@ -105,7 +122,7 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
     await unpack(`${path}.chain.tar.gz`, folder);
     await deployment.restore(folder);
     const last = moments.at(-1)!;
-    await expectToGoOn(deployment, last.version5!, last.atMs + 60_000);
+    await expectToGoOn(deployment, { ...last, cuts }, last.atMs + 60_000);
   });
 });
 
@@ -120,27 +137,36 @@ async function promote({ nodes }: Deployment): Promise<void> {
   await repeated(() => cli('standby', 'promote', '--yes', '--url', urls));
 }
 
-/** Starts the nodes at `nowMs` with authentication, crashes them, and starts them without it after all waits have ended. */
+/**
+ * Starts the nodes at `nowMs` with authentication, crashes them, and starts them without it after all waits have ended.
+ * The state of version 6 also needs a start with a Kafka port, and one after idle partitions are due.
+ */
 async function expectToGoOn(
   deployment: Deployment,
-  states: readonly Version5State[],
+  { version5 = [], version6 = [], cuts = [] }: Pick<Recording, 'version5' | 'version6' | 'cuts'>,
   nowMs: number,
 ): Promise<void> {
   const { client } = deployment.nodes[0]!;
-  expect(states.length).toBeGreaterThanOrEqual(2);
-  const each = (...checks) =>
+  expect(version5.length).toBeGreaterThanOrEqual(2);
+  const each = (states, ...checks) =>
     Promise.all(states.flatMap((state) => checks.map((check) => check(client, state))));
+  if (version6.length > 0) {
+    await deployment.start(clockAt(nowMs), true);
+    for (const { groups } of version6) await expectGroups(await deployment.connectKafka(), groups);
+    await deployment.kill();
+  }
   await deployment.start({ ...clockAt(nowMs), ...JWT_ENV });
-  await each(expectKeys, expectStalledRoute, expectWaits, expectConditions);
+  await each(version5, expectKeys, expectStalledRoute, expectWaits, expectConditions);
+  await each(version6, expectRightAfter);
   await deployment.kill();
   await deployment.start(clockAt(nowMs + 2 * HOUR_SECONDS * 1000));
-  await each(expectRoutes, expectPresets, expectJobs);
-}
-
-function connect({ url }: HttpClient, bearerToken?: string): Queen {
-  const queen = new Queen({ url, bearerToken, handleSignals: false });
-  onTestFinished(() => queen.close());
-  return queen;
+  await each(version5, expectRoutes, expectPresets, expectJobs);
+  if (version6.length === 0) return;
+  await each(version6, expectLater);
+  await expectCut(client, cuts[0]!);
+  await deployment.kill();
+  await deployment.start({ ...clockAt(nowMs + FORTY_DAYS_MS), RETENTION_INTERVAL: '100' });
+  await each(version6, expectAfterCleanup);
 }
 
 /** The payloads that a group gets, up to and including the first for which `isLast` holds. */
@@ -285,12 +311,4 @@ async function expectJobs(client: HttpClient, { namespace, jobs }: Version5State
     failed: { state: 'failed' },
     purged: { state: 'purged' },
   });
-}
-
-async function statusesOf(queen: Queen, jobs: Version5State['jobs']) {
-  const statuses = Object.entries(jobs).map(async ([name, id]) => [
-    name,
-    await queen.job(id).status(),
-  ]);
-  return Object.fromEntries(await Promise.all(statuses));
 }

@@ -9,11 +9,17 @@ export const RELEASES: readonly string[] = [
   '42eedf68',
   '5d8992bc',
   '2ec976d2',
+  '10a2a7fc',
 ];
 
 /** The cluster version of a release: each has one more than the last. */
 export function clusterVersionOf(release: string): number {
   return RELEASES.indexOf(release) + 1;
+}
+
+/** The release that has a cluster version. */
+export function releaseWith(clusterVersion: number): string {
+  return RELEASES[clusterVersion - 1]!;
 }
 
 /** Root of the current checkout. */

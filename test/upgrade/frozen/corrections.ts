@@ -3,6 +3,7 @@
 
 import { expect } from 'vitest';
 import type { HttpClient } from '../../support/http-client.ts';
+import { clusterVersionOf } from '../releases.ts';
 import { send } from './contents.ts';
 import type { Read } from './contents.ts';
 import { expectResponses } from './recording.ts';
@@ -13,7 +14,12 @@ const PROVISIONAL_ROW_BYTES = 38;
 const POSITIONS = '/api/v1/consumer-groups/positions';
 
 /** Like `expectResponses`, for a node that raises the cluster version. */
-export async function expectUpgraded(client: HttpClient, recorded: readonly Read[]): Promise<void> {
+export async function expectUpgraded(
+  client: HttpClient,
+  release: string,
+  recorded: readonly Read[],
+): Promise<void> {
+  if (clusterVersionOf(release) !== 5) return expectResponses(client, recorded);
   const reads = structuredClone(recorded);
   for (const read of reads) passCancelledJobs(read);
   for (const read of reads.filter(isOfJobPositions))

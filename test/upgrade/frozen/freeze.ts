@@ -24,6 +24,12 @@ import { populateTransaction, populateVersion4 } from './version-4.ts';
 import type { OpenTransaction } from './version-4.ts';
 import { populateAuthenticated, populateVersion5 } from './version-5.ts';
 import type { Version5State } from './version-5.ts';
+import { cutOff, descend, promoteAlone } from './version-6/generations.ts';
+import type { Cut } from './version-6/generations.ts';
+import { populateTenantJobs } from './version-6/jobs.ts';
+import { GROUP_SETTINGS } from './version-6/kafka-groups.ts';
+import { populateVersion6 } from './version-6/populate.ts';
+import type { Version6State } from './version-6/populate.ts';
 
 const DEADLINE_MS = 120_000;
 const FREQUENT_CHECKPOINTS = {
@@ -43,13 +49,17 @@ export interface Recording {
   readonly transactions?: readonly OpenTransaction[];
   /** From cluster version 5 on. */
   readonly version5?: readonly Version5State[];
+  /** From cluster version 6 on. */
+  readonly version6?: readonly Version6State[];
+  /** Where the nodes left their former source, and where their standby left them. From cluster version 6 on. */
+  readonly cuts?: readonly Cut[];
   /** The moments of the continuous backup, oldest first. For a single node, from cluster version 4 on. */
   readonly moments?: readonly (Stored & { readonly atMs: number })[];
 }
 
 /** What a node held at one moment. */
 type Stored = Required<Pick<Recording, 'reads' | 'topics' | 'transactions'>> &
-  Pick<Recording, 'version5'>;
+  Pick<Recording, 'version5' | 'version6'>;
 
 /** What is recorded. */
 interface Subject {
@@ -62,7 +72,8 @@ interface Subject {
 /**
  * Writes the data directories to `<path>.tar.gz`. A single node also writes a backup to `<path>.backup` and a
  * continuous backup to `<path>.chain.tar.gz`, if its release has them. From cluster version 5 on, the directories of a
- * standby of the same size go to `<path>.standby.tar.gz`. It lacks the source's last push.
+ * standby of the same size go to `<path>.standby.tar.gz`. It lacks the source's last pushes. From version 6 on, the
+ * release promotes a single node's standby too, which goes to `<path>.promoted.tar.gz`.
  */
 export async function freeze(
   { checkout, size, clusterVersion }: Subject,
@@ -77,18 +88,29 @@ export async function freeze(
     const topics: KafkaState[] = [];
     const transactions: OpenTransaction[] = [];
     const version5: Version5State[] = [];
+    const version6: Version6State[] = [];
+    const cuts: Cut[] = [];
     const hasKafka = clusterVersion >= 3;
     let settings: Record<string, string> = { ...FREQUENT_CHECKPOINTS, ...SOURCE_SETTINGS };
     const restart = async (more = {}): Promise<void> => {
       await deployment.kill();
-      await deployment.start({ ...settings, ...more }, hasKafka);
+      await deployment.start(
+        { ...settings, ...(clusterVersion >= 6 && GROUP_SETTINGS), ...more },
+        hasKafka,
+      );
     };
     const fill = async (namespace: string): Promise<ClientState> => {
       if (clusterVersion >= 5) {
         const place = { checkout, client, namespace };
         await restart(JWT_ENV);
         const secrets = await populateAuthenticated(place);
+        const tenantJob = clusterVersion >= 6 && (await populateTenantJobs(place));
         await restart();
+        if (tenantJob) {
+          const { reads, ...held } = await populateVersion6(place, await deployment.connectKafka());
+          features.push(...reads);
+          version6.push({ ...held, tenantJob });
+        }
         const { jobs, reads } = await populateVersion5(place);
         features.push(...reads);
         version5.push({ namespace, jobs, secrets });
@@ -116,8 +138,10 @@ export async function freeze(
         topics: [...topics],
         transactions: [...transactions],
         version5: [...version5],
+        version6: [...version6],
       };
     };
+    if (clusterVersion >= 6) cuts.push(await descend(deployment, checkout));
     await restart();
     if (clusterVersion >= 2) await untilStateIsServed(client);
     const checkpointed = await fill('checkpoint');
@@ -128,7 +152,8 @@ export async function freeze(
     await standby?.start(standbySettings(deployment));
     const clients = [checkpointed, await fill('tail')];
     if (standby !== undefined) {
-      await untilCopied(standby, deployment);
+      if (clusterVersion >= 6) cuts.push(await cutOff(standby, deployment, 'second-cut'));
+      else await untilCopied(standby, deployment);
       await standby.kill();
       await standby.pack(`${path}.standby.tar.gz`);
       await client.push([{ queue: 'archived', partition: 'not-yet-on-the-standby', payload: 5 }]);
@@ -138,8 +163,13 @@ export async function freeze(
     const stored = await read();
     await deployment.kill();
     await deployment.pack(`${path}.tar.gz`);
-    const recording = { frozenAtMs: Date.now(), clients, ...stored };
+    const recording = { frozenAtMs: Date.now(), clients, cuts, ...stored };
     if (clusterVersion < 2 || size > 1) return recording;
+
+    if (clusterVersion >= 6) {
+      await promoteAlone(standby!, deployment);
+      await standby!.pack(`${path}.promoted.tar.gz`);
+    }
 
     // After packing, because a backup takes a checkpoint.
     await restart();

@@ -1,5 +1,5 @@
 // The state that came with cluster version 5, written through the release's own SDK: routes, links, presets,
-// conditional appends, jobs and keys. `version-5.long.test.ts` goes on from it.
+// conditional appends, jobs and keys. `recorded-state.long.test.ts` goes on from it.
 
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
@@ -37,7 +37,7 @@ export interface Version5State {
 }
 
 /** A running node of the release, and the name under which the state is stored. */
-interface Place {
+export interface Place {
   readonly checkout: string;
   readonly client: HttpClient;
   readonly namespace: string;
@@ -166,7 +166,7 @@ async function presets({ client, namespace }: Place): Promise<void> {
 }
 
 async function jobs(place: Place, queen: Sdk.Queen): Promise<Version5State['jobs']> {
-  const { checkout, client, namespace } = place;
+  const { client, namespace } = place;
   const [queue, purged] = [`${namespace}.reports`, `${namespace}.purged`];
   const ids: Record<string, string> = {};
   const submit = async (state: string, name = queue): Promise<void> => {
@@ -175,6 +175,25 @@ async function jobs(place: Place, queen: Sdk.Queen): Promise<Version5State['jobs
   const waits = { leaseTime: HOUR_SECONDS, backoffMs: [HOUR_SECONDS * 1000] };
   await client.configure(queue, { preset: 'jobs', ...waits });
   for (const state of ['completed', 'retrying', 'running']) await submit(state);
+  await runWorker(place, queen, queue, ids);
+  for (const state of ['waiting', 'cancelled', 'failed']) await submit(state);
+  assert.ok(await queen.job(ids['cancelled']!).cancel());
+
+  // Nobody looks at these two after their end, so their records still say `waiting`.
+  const { messages } = (await client.popPartition(queue, 'failed', { consumerGroup: 'render' }))!;
+  await client.ack([{ ...messages[0]!, status: 'dlq' }], 'render');
+  await submit('purged', purged);
+  await queen.admin.purgeQueue(purged);
+  return ids;
+}
+
+/** Runs the release's worker until it has reported on the jobs `completed`, `retrying` and `running`, and kills it. */
+export async function runWorker(
+  { checkout, client }: Place,
+  queen: Sdk.Queen,
+  queue: string,
+  ids: Version5State['jobs'],
+): Promise<void> {
   const args = ['--input-type=module', '-e', WORKER, sdkOf(checkout), client.url, queue];
   const worker = spawn(process.execPath, args, { stdio: 'ignore' });
   const exit = once(worker, 'exit');
@@ -187,22 +206,14 @@ async function jobs(place: Place, queen: Sdk.Queen): Promise<Version5State['jobs
     worker.kill('SIGKILL');
     await exit;
   }
-  for (const state of ['waiting', 'cancelled', 'failed']) await submit(state);
-  assert.ok(await queen.job(ids['cancelled']!).cancel());
-
-  // Nobody looks at these two after their end, so their records still say `waiting`.
-  const { messages } = (await client.popPartition(queue, 'failed', { consumerGroup: 'render' }))!;
-  await client.ack([{ ...messages[0]!, status: 'dlq' }], 'render');
-  await submit('purged', purged);
-  await queen.admin.purgeQueue(purged);
-  return ids;
 }
 
 function sdkOf(checkout: string): string {
   return pathToFileURL(join(checkout, 'packages/client/dist/index.js')).href;
 }
 
-async function connect(
+/** A client of the SDK in `checkout`. */
+export async function connect(
   { checkout, client }: Place,
   bearerToken?: string,
 ): Promise<Sdk.Queen & AsyncDisposable> {

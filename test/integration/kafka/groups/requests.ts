@@ -28,6 +28,7 @@ export async function createTopic(
 /** A consumer of one topic. It remembers the member id and the generation of its last join. */
 export class GroupMember {
   client: RawClient;
+  sessionTimeoutMs = 60_000;
   readonly topic: string;
   readonly claim: {
     groupId: string;
@@ -51,7 +52,7 @@ export class GroupMember {
   async join(version = JOIN_GROUP.versionMax) {
     const metadata = new ByteWriter();
     encode(metadata, SUBSCRIPTION, { topics: [this.topic] }, FIXED);
-    const timeouts = { sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 60_000 };
+    const timeouts = { sessionTimeoutMs: this.sessionTimeoutMs, rebalanceTimeoutMs: 60_000 };
     const protocols = [{ name: 'range', metadata: metadata.copy() }];
     for (;;) {
       const body = { ...this.claim, ...timeouts, protocolType: 'consumer', protocols };
