@@ -27,7 +27,7 @@ import {
 } from './frozen/version-6/checks.ts';
 import { expectCut } from './frozen/version-6/generations.ts';
 import { expectGroups } from './frozen/version-6/kafka-groups.ts';
-import { clusterVersionOf, RELEASES } from './releases.ts';
+import { BUILT_RELEASES, clusterVersionOf, RELEASES } from './releases.ts';
 
 const BUILD_DEADLINE_MS = 600_000;
 const FORTY_DAYS_MS = 40 * 86_400_000;
@@ -48,39 +48,40 @@ describe.each(RELEASES.filter((it) => clusterVersionOf(it) >= 5))('the state of 
     await expectToGoOn(deployment, recording, recording.frozenAtMs);
   });
 
-  it(
-    'goes on at a standby that is upgraded before its source, and then promoted',
-    { timeout: BUILD_DEADLINE_MS },
-    async () => {
-      const [source, standby] = [await create(1, await buildRelease(commit)), await create(1)];
-      const { client } = standby.nodes[0]!;
-      await source.unpack(`${path}.tar.gz`);
-      await standby.unpack(`${path}.standby.tar.gz`);
-      const clock = clockAt(frozenAtMs);
-      standby.nodes[0]!.settings = standbySettings(source);
-      await source.start({ ...clock, ...SOURCE_SETTINGS });
-      await standby.start(clock);
-      await untilCopied(standby, source);
-      await expectResponses(
-        client,
-        reads.filter((read) => !needsPromotion(read)),
-      );
+  if (BUILT_RELEASES.includes(commit))
+    it(
+      'goes on at a standby that is upgraded before its source, and then promoted',
+      { timeout: BUILD_DEADLINE_MS },
+      async () => {
+        const [source, standby] = [await create(1, await buildRelease(commit)), await create(1)];
+        const { client } = standby.nodes[0]!;
+        await source.unpack(`${path}.tar.gz`);
+        await standby.unpack(`${path}.standby.tar.gz`);
+        const clock = clockAt(frozenAtMs);
+        standby.nodes[0]!.settings = standbySettings(source);
+        await source.start({ ...clock, ...SOURCE_SETTINGS });
+        await standby.start(clock);
+        await untilCopied(standby, source);
+        await expectResponses(
+          client,
+          reads.filter((read) => !needsPromotion(read)),
+        );
 
-      await source.kill();
-      source.nodes[0]!.checkout = undefined;
-      await source.start({ ...clock, ...SOURCE_SETTINGS });
-      await source.nodes[0]!.client.push([{ queue: 'after-upgrade', payload: 6 }]);
-      await untilCopied(standby, source);
+        await source.kill();
+        source.nodes[0]!.checkout = undefined;
+        await source.start({ ...clock, ...SOURCE_SETTINGS });
+        await source.nodes[0]!.client.push([{ queue: 'after-upgrade', payload: 6 }]);
+        await untilCopied(standby, source);
 
-      await source.kill();
-      await promote(standby);
-      const { messages } = await eventually('a pop', () => client.pop('after-upgrade'));
-      expect(messages).toMatchObject([{ data: 6 }]);
-      await expectResponses(client, reads.filter(needsPromotion));
-      await standby.kill();
-      await expectToGoOn(standby, single, frozenAtMs + 300_000);
-    },
-  );
+        await source.kill();
+        await promote(standby);
+        const { messages } = await eventually('a pop', () => client.pop('after-upgrade'));
+        expect(messages).toMatchObject([{ data: 6 }]);
+        await expectResponses(client, reads.filter(needsPromotion));
+        await standby.kill();
+        await expectToGoOn(standby, single, frozenAtMs + 300_000);
+      },
+    );
 
   it('is on a standby of three nodes that is promoted without its source', async () => {
     const cluster = readRecording(commit, 'cluster');

@@ -9,14 +9,14 @@ import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../support/eventually.ts';
 import { useBroker } from '../support/use-broker.ts';
 import { buildRelease } from './build-release.ts';
-import { RELEASES } from './releases.ts';
+import { BUILT_RELEASES, clusterVersionOf } from './releases.ts';
 
 const BUILD_DEADLINE_MS = 600_000;
 
 const broker = useBroker();
 
 // The first release had neither.
-describe.each(RELEASES.slice(1))('%s', (commit) => {
+describe.each(BUILT_RELEASES.filter((it) => clusterVersionOf(it) > 1))('%s', (commit) => {
   let checkout: string;
 
   beforeAll(async () => {

@@ -12,6 +12,10 @@ export const RELEASES: readonly string[] = [
   '10a2a7fc',
 ];
 
+/** The releases whose programs the tests build and run. `.ci/run` chooses the last one alone. */
+export const BUILT_RELEASES =
+  process.env['QUEEN_TEST_RELEASES'] === 'last' ? RELEASES.slice(-1) : RELEASES;
+
 /** The cluster version of a release: each has one more than the last. */
 export function clusterVersionOf(release: string): number {
   return RELEASES.indexOf(release) + 1;

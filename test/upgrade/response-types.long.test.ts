@@ -8,7 +8,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { RESPONSE_TYPES } from '../repository/openapi/response-types.ts';
 import { makeDataDir } from '../support/broker-process.ts';
 import { buildRelease } from './build-release.ts';
-import { clusterVersionOf, CURRENT, recordingsOf, RELEASES } from './releases.ts';
+import { BUILT_RELEASES, clusterVersionOf, CURRENT, recordingsOf } from './releases.ts';
 
 /** Hand-written types that contain generated ones. */
 const DERIVED = [
@@ -33,7 +33,7 @@ const WITHOUT = `type Without<T, Values> = T extends object
   : Exclude<T, Values>;`;
 
 // The first release had no SDK.
-it.each(RELEASES.slice(1))(
+it.each(BUILT_RELEASES.filter((it) => clusterVersionOf(it) > 1))(
   'assigns every response type to that of %s, and back',
   async (commit) => {
     const surface = JSON.parse(readFileSync(join(recordingsOf(commit), 'surface.json'), 'utf8'));

@@ -11,7 +11,7 @@ import { messageId, pushBody, readFramedPop } from '../support/binary-forms.ts';
 import { eventually } from '../support/eventually.ts';
 import { metric } from './metric.ts';
 import { buildRelease } from './build-release.ts';
-import { clusterVersionOf, CURRENT, RELEASES } from './releases.ts';
+import { BUILT_RELEASES, clusterVersionOf, CURRENT } from './releases.ts';
 import { Traffic } from './rolling/traffic.ts';
 import { Workload } from './rolling/workload.ts';
 
@@ -24,7 +24,7 @@ const ENVIRONMENT = {
   QUEEN_RAFT_PURGE_HOLD_S: '0',
 };
 
-describe.each(RELEASES)('a live cluster of %s', (commit) => {
+describe.each(BUILT_RELEASES)('a live cluster of %s', (commit) => {
   let released: string;
   let cluster: MemberCluster;
   let traffic: Traffic;

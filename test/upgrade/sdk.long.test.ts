@@ -11,7 +11,7 @@ import { eventually } from '../support/eventually.ts';
 import { buildRelease } from './build-release.ts';
 import { checkCapabilities } from './capabilities.ts';
 import { metric } from './metric.ts';
-import { clusterVersionOf, CURRENT, RELEASES } from './releases.ts';
+import { BUILT_RELEASES, clusterVersionOf, CURRENT, RELEASES } from './releases.ts';
 
 const DEADLINE_MS = 600_000;
 const PARTITIONS = 500;
@@ -38,7 +38,7 @@ function recordResponses() {
   return (pattern: RegExp) => [...seen].some((line) => pattern.test(line));
 }
 
-it.each(RELEASES)(
+it.each(BUILT_RELEASES)(
   'loses, repeats and reorders nothing, and no delay or condition is ignored, from %s on',
   async (commit) => {
     const checkout = await buildRelease(commit);

@@ -7,16 +7,18 @@ import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { eventually } from '../../../support/eventually.ts';
 import { buildRelease } from '../../../upgrade/build-release.ts';
-import { RELEASES } from '../../../upgrade/releases.ts';
+import { BUILT_RELEASES, clusterVersionOf } from '../../../upgrade/releases.ts';
 import { JOIN, MembershipRoutes } from '../harness/membership.ts';
 import { findPlaces, memberAt } from '../harness/places.ts';
 import { cli, dieAtStep, pushSome, refusalOf, stored } from './operator.ts';
 
-/** Lets the first release pass the version check, so that only the cluster id keeps it out. */
-const HELD = { QUEEN_RAFT_MAX_CLUSTER_VERSION: '1' };
+const RELEASE = BUILT_RELEASES[0]!;
+
+/** Lets the release pass the version check, so that only the cluster id keeps it out. */
+const HELD = { QUEEN_RAFT_MAX_CLUSTER_VERSION: String(clusterVersionOf(RELEASE)) };
 
 it('makes the survivor a cluster that old members cannot join, and that grows', async () => {
-  const released = await buildRelease(RELEASES[0]!);
+  const released = await buildRelease(RELEASE);
   const places = await findPlaces(3);
   const members = places.map((place) => memberAt(place, places, { QUEEN_RAFT_ELECTION_MS: '500' }));
   onTestFinished(async () => void (await Promise.all(members.map((it) => it.dispose()))));
@@ -37,8 +39,11 @@ it('makes the survivor a cluster that old members cannot join, and that grows', 
   expect((await readFile(join(dir, 'vote'))).equals(vote)).toBe(true);
 
   const request = { operation: 'recover', dir, isConfirmed: true };
-  expect(await dieAtStep(request, 1)).toBe(true);
-  expect(await refusalOf(survivor)).toContain('identity.json');
+  // Opening a directory may take steps before the recovery begins.
+  for (let step = 1; existsSync(join(dir, 'identity.json')); step++)
+    expect(await dieAtStep(request, step)).toBe(true);
+  const knowsRecovery = clusterVersionOf(RELEASE) > 1;
+  expect(await refusalOf(survivor)).toContain(knowsRecovery ? 'was interrupted' : 'identity.json');
   survivor.checkout = undefined;
   expect(await refusalOf(survivor)).toContain('`queen-ts recover` was interrupted');
   // Each run goes on from what the one before has left.
