@@ -10,7 +10,7 @@ import type { Entry } from '@queen-ts/raft';
 import { HandoutFacts } from '../simulation/facts/handouts.ts';
 import { Ledger } from '../simulation/facts/ledger.ts';
 import { GivingUp } from '../simulation/invariants/giving-up.ts';
-import type { Host, MixedEvent, Request, Script } from '../simulation/mixed/scene.ts';
+import type { Host, Request, Script } from '../simulation/mixed/scene.ts';
 import { MixedWorkload, PROGRESS } from '../simulation/mixed/workload.ts';
 import { replaceMethod } from '../simulation/mutants/mutant.ts';
 import { Dice } from '../simulation/world/dice.ts';
@@ -35,7 +35,7 @@ export class MixedRun implements Host {
   readonly ledger = new Ledger();
   readonly handouts = new HandoutFacts();
   readonly dice: Dice;
-  readonly events = new Set<MixedEvent>();
+  readonly events = new Set<string>();
   readonly #trace: unknown[][] = [];
   readonly #seed: number;
   readonly #replicas: Replicas;
@@ -67,7 +67,7 @@ export class MixedRun implements Host {
     return this.#nowUs;
   }
 
-  count(event: MixedEvent): void {
+  count(event: string): void {
     this.events.add(event);
   }
 

@@ -11,9 +11,11 @@ import { KafkaClients } from './clients/kafka/kafka-clients.ts';
 import { KvClients } from './clients/kv-clients.ts';
 import { LaneClient } from './clients/lane-client.ts';
 import { MixedClients } from './clients/mixed-clients.ts';
+import { NeighbourClients } from './clients/neighbour-clients.ts';
 import { Sharer } from './clients/sharer.ts';
 import { playLastingFault } from './faults/lasting-fault.ts';
 import { Nemesis } from './faults/nemesis.ts';
+import { enforcing } from './invariants/unenforced.ts';
 import { Cluster } from './nodes/cluster.ts';
 import type { Mutant } from './mutants/mutant.ts';
 import { NO_DISK_BUGS } from './nodes/disk-bugs.ts';
@@ -34,6 +36,8 @@ export interface RunOptions {
   readonly mutant?: Mutant | undefined;
   /** Settings, or the name of a profile. The default is the mutant's profile, or else `current`. */
   readonly profile?: Profile | ProfileName | undefined;
+  /** Names from `UNENFORCED` that this run enforces. */
+  readonly enforce?: readonly string[] | undefined;
 }
 
 /** What a run came to. */
@@ -68,7 +72,8 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   await Promise.resolve();
   const { seed, mutant } = options;
   const chosen = options.profile ?? mutant?.profile ?? 'current';
-  const profile = typeof chosen === 'string' ? PROFILES[chosen](seed) : chosen;
+  const settings = typeof chosen === 'string' ? PROFILES[chosen](seed) : chosen;
+  const profile = enforcing(settings, options.enforce ?? []);
   const world = new World({ seed, profile, isTraced: options.isTraced ?? false });
   // Only these runs load the server and the command line.
   const playSites = profile.sites && (await import('./sites/play.ts')).playSites;
@@ -112,6 +117,7 @@ class Run {
   readonly #routes: RouteClient | undefined;
   readonly #entities: EntityClients | undefined;
   readonly #mixed: MixedClients | undefined;
+  readonly #neighbours: NeighbourClients | undefined;
   readonly #kafka: KafkaClients | undefined;
   readonly #kv: KvClients | undefined;
   readonly #stream: StreamRunners | undefined;
@@ -121,7 +127,7 @@ class Run {
   constructor(world: World, cluster: Cluster) {
     this.#world = world;
     this.#cluster = cluster;
-    const { features } = world.profile;
+    const { features, neighbours } = world.profile;
     const { clients, readers } = world.profile.workload;
     for (let number = 0; number < clients + readers; number += 1) {
       const role = number < clients ? 'any' : 'reader';
@@ -135,6 +141,7 @@ class Run {
     this.#routes = features.routes ? new RouteClient(cluster) : undefined;
     this.#entities = features.entities ? new EntityClients(cluster, this) : undefined;
     this.#mixed = features.mixed ? new MixedClients(cluster) : undefined;
+    this.#neighbours = neighbours && new NeighbourClients(cluster, neighbours);
     this.#topics = features.topics ? new LaneClient(cluster, this) : undefined;
     this.#kafka = features.kafka ? new KafkaClients(cluster, this) : undefined;
     this.#kv = features.kv ? new KvClients(cluster) : undefined;
@@ -165,6 +172,7 @@ class Run {
       this.#routes,
       this.#entities,
       this.#mixed,
+      this.#neighbours,
     ];
     for (const client of others) client?.start();
     if (lastingFault !== undefined) {
@@ -190,13 +198,14 @@ class Run {
 
   /** Every client finishes its work. */
   async #settle(): Promise<void> {
-    const mixed = this.#mixed;
-    if (mixed !== undefined)
+    for (const scripts of [this.#mixed, this.#neighbours]) {
+      if (scripts === undefined) continue;
       await this.#until(
-        () => mixed.goal,
+        () => scripts.goal,
         DRAIN_US,
-        () => mixed.isDone,
+        () => scripts.isDone,
       );
+    }
     if (this.#kafka !== undefined) {
       await this.#until('the Kafka clients settle', DRAIN_US, () => this.#kafka!.isDone);
       this.#kafka.judge();

@@ -14,8 +14,11 @@ export const LEGACY_SEED = 221;
 /** Runs of the profile `sites`. In the first three, a mirror has sent a reader back without a reason. */
 export const SITE_SEEDS = [6, 30, 37, 2, 20_332];
 
+/** Runs of the profile `neighbours` in which release 0.5.0 harms the quiet user, passes a limit or loses a job. */
+export const NEIGHBOUR_SEEDS = [4, 16, 30, 37, 38, 43, 45];
+
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
-export const RANGES = { current: 500, legacy: 50, sites: 100 } as const;
+export const RANGES = { current: 500, legacy: 50, sites: 100, neighbours: 60 } as const;
 
 /** Consecutive seeds. */
 export function seedRange(count: number, first = testSeed(DEFAULT_SEED)): number[] {
@@ -24,6 +27,11 @@ export function seedRange(count: number, first = testSeed(DEFAULT_SEED)): number
 
 /** The seeds of a profile that CI runs: the short ones, and the first tenth of the range. */
 export function ciSeeds(profile: keyof typeof RANGES): number[] {
-  const short = { current: SHORT_SEEDS, legacy: [LEGACY_SEED], sites: SITE_SEEDS }[profile];
+  const short = {
+    current: SHORT_SEEDS,
+    legacy: [LEGACY_SEED],
+    sites: SITE_SEEDS,
+    neighbours: NEIGHBOUR_SEEDS,
+  }[profile];
   return [...short, ...seedRange(RANGES[profile] / 10, DEFAULT_SEED)];
 }

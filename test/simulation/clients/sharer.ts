@@ -173,7 +173,7 @@ export class Sharer {
 }
 
 /** Receipts of everything that a pop delivered. */
-function receiptsOf({ claims }: PopOutcome): (readonly number[])[] {
+export function receiptsOf({ claims }: PopOutcome): (readonly number[])[] {
   return claims.flatMap(({ partitionNumber, spans, handouts }) => {
     const offsets = spans.flatMap(({ baseOffset, first, count }) =>
       Array.from({ length: count }, (_, i) => baseOffset + first + i),

@@ -3,7 +3,7 @@
 
 import type { LaneRead, LaneRequest } from '@queen-ts/engine/internal';
 import type { LaneRecord } from '@queen-ts/engine/testing';
-import type { Effect, PopCommand } from '@queen-ts/protocol';
+import type { Command, Effect, Outcome, PopCommand } from '@queen-ts/protocol';
 import type { AckOutcome, PopOutcome, PushOutcome, TimerResult } from '@queen-ts/protocol';
 import type { CheckpointMeta, Entry, Message } from '@queen-ts/raft';
 import type { CommittedLog } from '../facts/committed-log.ts';
@@ -154,8 +154,21 @@ export interface Invariant {
   /** A caller with the grants of one entity got an outcome. */
   narrowed?(isGranted: boolean, isDenied: boolean): string | undefined;
   watched?(page: WatchedEvents): string | undefined;
+  /** A request of the quiet user has ended. */
+  quietAnswered?(request: QuietRequest): string | undefined;
+  /** A worker with short results got an outcome for its pop or its ack. */
+  backlogWorked?(outcome: Outcome): string | undefined;
   /** Faults are over, everything was drained, all nodes agree. */
   finished?(): string | undefined;
+}
+
+/** A request of the quiet user. */
+export interface QuietRequest {
+  readonly command: Command;
+  /** Undefined if the response was lost. */
+  readonly outcome: Outcome | undefined;
+  /** The entries that were committed while it was open; 0 if the leader has changed. */
+  readonly entries: number;
 }
 
 /** The result of a link. */

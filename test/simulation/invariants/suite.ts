@@ -3,6 +3,7 @@
 
 import { textOf } from '../world/escapes.ts';
 import type { World } from '../world/world.ts';
+import { Backlog } from './backlog.ts';
 import { ElectionSafety } from './election-safety.ts';
 import { EntrySize } from './entry-size.ts';
 import { GivingUp } from './giving-up.ts';
@@ -25,6 +26,8 @@ import { LogMatching } from './log-matching.ts';
 import { MemberChanges } from './member-changes.ts';
 import { PopMode } from './pop-mode.ts';
 import { QueueTiming } from './queue-timing.ts';
+import { QuietAdmission } from './quiet-admission.ts';
+import { QuietRequests } from './quiet-requests.ts';
 import { Grants, Links, Watches } from './entities.ts';
 import { RoutesCopyOnce } from './routes.ts';
 import { RunningTotals } from './running-totals.ts';
@@ -77,6 +80,9 @@ export class InvariantSuite {
       new RunningTotals(facts),
       new StorageErrors(),
       new Responses(facts),
+      new QuietRequests(),
+      new QuietAdmission(),
+      new Backlog(),
     ];
   }
 

@@ -58,7 +58,7 @@ export interface Host {
   hashKey(): Uint32Array;
   /** The date, as clients know it. */
   nowUs(): number;
-  count(event: MixedEvent): void;
+  count(event: MixedEvent | 'budgetFilled'): void;
   violate(property: string, message: string): void;
 }
 

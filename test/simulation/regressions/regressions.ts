@@ -84,12 +84,12 @@ export const REGRESSIONS: readonly Regression[] = [
   },
   {
     seed: 797062900,
-    property: 'entries fit a log record',
+    property: 'entries and peer messages fit their limits',
     what: 'a pop filed dead letters beyond their limit',
   },
   {
     seed: 747918263,
-    property: 'entries fit a log record',
+    property: 'entries and peer messages fit their limits',
     what: 'the sweep of expired leases filed dead letters beyond their limit',
   },
   {

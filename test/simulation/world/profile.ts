@@ -105,6 +105,16 @@ export interface WorkloadProfile {
   readonly abandonRate: number;
 }
 
+/** A noisy user beside a quiet one. In the same tenant, they have separate queues. */
+export interface NeighboursProfile {
+  readonly noisyTenant: string;
+  readonly quietTenant: string;
+  /** The requests that the noisy user has open at once. */
+  readonly noisyClients: number;
+  /** The properties whose violations do not end the run. */
+  readonly unenforced: readonly string[];
+}
+
 /** Everything that a run depends on besides its luck. */
 export interface Profile {
   /** How many found the cluster. */
@@ -141,6 +151,7 @@ export interface Profile {
   };
   /** How a standby takes over, and how many nodes it has. */
   readonly sites?: { readonly change: 'switch' | 'siteLost' | 'linkLost'; readonly nodes: number };
+  readonly neighbours?: NeighboursProfile;
   readonly safetyUs: number;
   /** Mean time between faults. */
   readonly faultEveryUs: number;

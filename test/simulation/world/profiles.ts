@@ -1,7 +1,10 @@
 // The named profiles, which `--profile` chooses from. Each turns a seed into the settings of a run.
 
 import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
+import { UNENFORCED } from '../invariants/unenforced.ts';
+import { SCALED_BROKER_LIMITS, SCALED_ENGINE_LIMITS } from '../neighbours/scale.ts';
 import { Dice } from './dice.ts';
 import { featuresOf } from './features.ts';
 import { withAge } from './old-age.ts';
@@ -12,6 +15,7 @@ import { withSegments } from './segments.ts';
 
 const AGE_STREAM = 72;
 const STORE_STREAM = 73;
+const NEIGHBOURS_STREAM = 74;
 
 const MIXED_SAFETY_US_MIN = 6_000_000;
 
@@ -22,6 +26,7 @@ export const PROFILES = {
   entities,
   impatient,
   legacy,
+  neighbours,
   recorded,
   routes,
   sites,
@@ -85,6 +90,52 @@ function routes(seed: number): Profile {
     ...profile,
     features: { timers: true, routes: true },
     routePauseUs: profile.safetyUs / 20,
+  };
+}
+
+/** A noisy user beside a quiet one, on a good network. In half of the seeds, leaders change and nodes crash. */
+function neighbours(seed: number): Profile {
+  const profile = usual(seed);
+  const dice = new Dice(seed, NEIGHBOURS_STREAM);
+  const noisyTenant = dice.pick([DEFAULT_TENANT, DEFAULT_TENANT, 'noisy']);
+  const safetyUs = 3_000_000;
+  return {
+    ...profile,
+    neighbours: {
+      noisyTenant,
+      quietTenant: dice.pick(['quiet', noisyTenant]),
+      noisyClients: dice.pick([2, 4, 4, 64]),
+      unenforced: Object.values(UNENFORCED).map(({ property }) => property),
+    },
+    nodes: 3,
+    spares: 0,
+    electionMs: 500,
+    heartbeatMs: 100,
+    features: {},
+    workload: { ...profile.workload, clients: 0, readers: 0, queues: 0 },
+    network: { ...profile.network, latencyUs: 500, jitterUs: 500, dropRate: 0, stragglerRate: 0 },
+    disk: { syncUs: 4000, jitterUs: 1000, crashRate: 0 },
+    limits: SCALED_BROKER_LIMITS,
+    engineLimits: {
+      ...SCALED_ENGINE_LIMITS,
+      ...(dice.chance(0.25) && { partitionsMax: 100 }),
+    },
+    logLimits: LOG_LIMITS_DEFAULT,
+    store: {
+      limits: { ...STORE_LIMITS_DEFAULT, moveBytes: 1024 * 1024 },
+      upgradeAtUs: 0,
+      packetCrashRate: 0,
+      damageEveryUs: undefined,
+    },
+    foundsInPeace: true,
+    safetyUs,
+    faultEveryUs: dice.pick([safetyUs / 3, 100 * safetyUs]),
+    faultWeights: [
+      ['crash', 1],
+      ['crashLeader', 1],
+      ['transfer', 2],
+    ],
+    restartUsMax: 200_000,
   };
 }
 
