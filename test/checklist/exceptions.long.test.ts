@@ -153,7 +153,7 @@ test('an exception in a command of the Kafka port costs that command', async () 
 });
 
 const JOBS = [
-  ...FEATURES.flatMap(({ deadlines }) => deadlines?.job ?? []),
+  ...new Set(FEATURES.flatMap(({ background = [] }) => background.map(({ job }) => job))),
   'queue removal',
   'retention',
   'topic cleanup',

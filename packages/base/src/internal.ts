@@ -46,3 +46,4 @@ export type { RingMemory } from './shared-ring.ts';
 export type { DamagedRange, Placeholder, Remains } from './message-store/salvage.ts';
 export { PACED_STEP_US, Pacer } from './pacer.ts';
 export type { PacedTask, TaskName } from './pacer.ts';
+export { Turns } from './turns.ts';

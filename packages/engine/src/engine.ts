@@ -47,6 +47,7 @@ import {
 import { planCleanup, planRetention } from './messaging/retention/retention.ts';
 import { planLaneCleanup } from './messaging/topic-cleanup/cleaner.ts';
 import { planKeyCleanup } from './messaging/topic-cleanup/key-sweep.ts';
+import { Scheduler } from './state/background/scheduler.ts';
 import { DigestHistory } from './state/digest-history.ts';
 import { drainSignals } from './state/drain-signals.ts';
 import { EntryPayloads, finished } from './state/entry-payloads.ts';
@@ -68,6 +69,7 @@ import { Routes } from './state/routing/routes.ts';
 /** The state of all queues, and the rules that change it. */
 export class Engine {
   readonly #features = new FeatureSet(FEATURES);
+  readonly #scheduler = new Scheduler(FEATURES.flatMap(({ background }) => background ?? []));
   readonly #state: State;
   readonly #context: PlanContext;
   readonly #payloads: EntryPayloads;
@@ -166,6 +168,7 @@ export class Engine {
       dateUs: cycle.dateUs,
       firstPartition: this.#state.nextPartition,
     });
+    this.#context.startStep();
     this.#payloads.openPlanned(cycle.index, this.#context.payload);
     this.#state.openBlocks.startCycle();
     this.#state.blocks.waits.reset(cycle.clock);
@@ -214,7 +217,7 @@ export class Engine {
 
   /** Size of the open cycle's entry so far, in bytes. */
   get cycleEntryBytes(): number {
-    return this.#context.head.sizeBytes + this.#context.payload.length;
+    return this.#context.entryBytes;
   }
 
   /**
@@ -233,7 +236,7 @@ export class Engine {
   plan(command: Command, request?: RequestId): Outcome {
     this.#assertOpen();
     if (this.#context.subjects.length > 0) this.#context.subjects.length = 0;
-    if (request === undefined) return planCommand(this.#context, command);
+    if (request === undefined) return this.#planCommand(command);
     const { head } = this.#context;
     const repeated = recall(this.#state, command, request);
     if (repeated !== undefined) return repeated;
@@ -245,7 +248,7 @@ export class Engine {
       if (refusal !== undefined) return refusal;
     }
     const effectsBefore = head.effectCount;
-    const outcome = planCommand(this.#context, command);
+    const outcome = this.#planCommand(command);
     if (head.effectCount === effectsBefore && !hasBegun) return outcome;
     if ('next' in outcome && outcome.next !== undefined) this.#begun.add(request);
     else this.#remember(request, outcome, command);
@@ -276,8 +279,7 @@ export class Engine {
    * fewer than the budget means that nothing is left to do.
    */
   planHousekeeping(budget: number): number {
-    this.#assertOpen();
-    return planHousekeeping(this.#context, budget);
+    return this.#step((context) => planHousekeeping(context, budget));
   }
 
   /**
@@ -285,8 +287,7 @@ export class Engine {
    * it allows. Inside a cycle. Returns whether the pass over all of them is complete.
    */
   planRetention(budget: number): boolean {
-    this.#assertOpen();
-    return planRetention(this.#context, budget);
+    return this.#step((context) => planRetention(context, budget));
   }
 
   /**
@@ -295,14 +296,13 @@ export class Engine {
    * all of them is complete.
    */
   planCleanup(limits: { readonly budget: number; readonly idleUs: number }): boolean {
-    this.#assertOpen();
-    return planCleanup(this.#context, limits);
+    return this.#step((context) => planCleanup(context, limits));
   }
 
   /** As {@link planRetention}, for one of the two passes that free what Kafka's rules remove from topics. */
   planTopicCleanup(pass: 'lanes' | 'keys', budget: number): boolean {
-    this.#assertOpen();
-    return (pass === 'lanes' ? planLaneCleanup : planKeyCleanup)(this.#context, budget);
+    const plan = pass === 'lanes' ? planLaneCleanup : planKeyCleanup;
+    return this.#step((context) => plan(context, budget));
   }
 
   /** Whether {@link planSweep} should run a few times a second. */
@@ -315,25 +315,23 @@ export class Engine {
    * Returns false when it stopped at its work limit and should be called again at once.
    */
   planSweep(): boolean {
-    this.#assertOpen();
-    return planSweep(this.#context);
+    return this.#step(planSweep);
   }
 
   /** When {@link planDue} has work next, in microseconds of log time; Infinity when it has none. */
   nextDeadlineUs(): number {
-    return this.#features.nextDeadlineUs(this.#state);
+    return this.#scheduler.nextUs(this.#state);
   }
 
-  /** Does one bounded step for each feature whose deadline has passed. Inside a cycle. */
+  /** Does a bounded part of the background work that is due, in turns by tenant and queue. Inside a cycle. */
   planDue(): void {
-    this.#assertOpen();
-    this.#features.planDue(this.#context);
+    this.#step(() => this.#scheduler.run(this.#context));
   }
 
   /** Copies a bounded number of messages to the queues that read them. Inside a cycle. */
   planRoutes(): void {
     if (this.#routes.due.size + this.#routes.resumable.size > 0)
-      this.#context.quarantine.run(ROUTING_JOB, () => planRouting(this.#context));
+      this.#context.quarantine.run(ROUTING_JOB, () => this.#step(planRouting));
   }
 
   /** Keys of receipts, newest first. */
@@ -503,6 +501,22 @@ export class Engine {
     this.#isFrozen = true;
     const onRelease = (): void => void (this.#isFrozen = false);
     return new FrozenState(this.#state, onRelease, this.#context.limits.checkpointPieceBytesMax);
+  }
+
+  #planCommand(command: Command): Outcome {
+    this.#context.startStep();
+    const outcome = planCommand(this.#context, command);
+    this.#context.checkStepBytes();
+    return outcome;
+  }
+
+  /** Runs a step of background work within the limit in bytes that a command has. */
+  #step<T>(plan: (context: PlanContext) => T): T {
+    this.#assertOpen();
+    this.#context.startStep();
+    const result = plan(this.#context);
+    this.#context.checkStepBytes();
+    return result;
   }
 
   #remember(request: RequestId, outcome: Outcome, command: Command): void {

@@ -19,6 +19,7 @@ export { ErasureMarks } from './state/erasure-marks.ts';
 export { History } from './state/routing/history.ts';
 export { JobTracker } from './features/jobs/events.ts';
 export { lastNumber, SIDE, splitSideKey } from './features/jobs/keys.ts';
+export { patched } from './features/jobs/patch.ts';
 export { decodeJob, isHeldJob, isOpenState } from './features/jobs/record.ts';
 export type { Job } from './features/jobs/record.ts';
 export { jobsCommand } from './testing/jobs.ts';

@@ -2,6 +2,7 @@
 
 import {
   decodeJob,
+  patched,
   isHeldJob,
   isOpenState,
   jobsCommand,
@@ -102,9 +103,12 @@ export class MixedJobs {
     if (effect.kind === 'partitionPauseSet') this.#paused(effect);
     if (effect.kind === 'jobSideSet' && splitSideKey(effect.key)[1] === SIDE.SWEEP)
       this.#sweeps[effect.value === undefined ? 'delete' : 'add'](effect.key.join());
-    if (effect.kind !== 'jobSet') return;
+    if (effect.kind !== 'jobSet' && effect.kind !== 'jobPatch') return;
     const serial = lastNumber(effect.key);
-    const job = effect.value && decodeJob(serial, effect.value);
+    const job =
+      effect.kind === 'jobPatch'
+        ? patched(this.#records.get(serial)!, effect)
+        : effect.value && decodeJob(serial, effect.value);
     if (job === undefined || job.state === 'erased') this.#scene.deliveredCopies.delete(serial);
     if (job === undefined) return void this.#records.delete(serial);
     const problem = this.#problemOfChange(this.#records.get(serial), job, nowUs);

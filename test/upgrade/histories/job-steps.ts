@@ -47,6 +47,15 @@ export function fillJobs(driver: EngineDriver): void {
     driver.pop({ queue: 'bare' }).messages.map((it) => ({ ...it, partition: it.partitionNumber })),
   );
   cancelAfterReplay(driver);
+  changeLargeRecord(driver);
+}
+
+function changeLargeRecord(driver: EngineDriver): void {
+  plan(driver, jobsCommand([{ queue: 'large', id: 'large' }], driver.mintId()));
+  const { lease: leaseId } = driver.pop({ queue: 'large' });
+  const progress = JSON.stringify('x'.repeat(600));
+  plan(driver, { kind: 'changeJob', id: 'large', action: 'progress', leaseId, progress });
+  plan(driver, { kind: 'changeJob', id: 'large', action: 'cancel' });
 }
 
 /** Leaves a cancellation whose former place has no tombstone yet. */

@@ -7,16 +7,23 @@ const alarm = vi.hoisted(() => ({ atUs: Infinity, isBlocked: false, calls: [] })
 
 vi.mock('../../../engine/src/features.ts', async (original) => {
   const { EFFECT } = await import('@queen-ts/protocol');
-  const deadlines = {
+  const work = {
     nextUs: () => alarm.atUs,
-    planDue(context) {
+    planItem(context) {
       alarm.calls.push(context.state.nowUs);
-      if (alarm.isBlocked) return;
+      if (alarm.isBlocked) return 'blocked';
       alarm.atUs = Infinity;
       context.emit({ kind: EFFECT.EPHEMERAL_QUEUE, name: 'rang', options: '{}' });
+      return 'paused';
     },
   };
-  const feature = { commands: {}, effects: {}, checkpoint: () => [], dump: () => [], deadlines };
+  const feature = {
+    commands: {},
+    effects: {},
+    checkpoint: () => [],
+    dump: () => [],
+    background: [work],
+  };
   return { FEATURES: [...(await original()).FEATURES, feature] };
 });
 
@@ -41,10 +48,12 @@ test('a deadline between two ticks is planned on time and committed', async () =
   expect(node.broker.status().commitIndex).toBe(commitIndex + 1);
 });
 
-test('a feature that is due and blocked does not keep the leader busy', async () => {
+test('a feature that is due and blocked is tried after growing pauses', async () => {
   const node = await leaderWithAlarm(1000, true);
-  await node.time.pass(950_000);
-  expect(alarm.calls).toHaveLength(10);
+  await node.time.pass(2_400_000);
+  expect(alarm.calls.map((us) => (us - alarm.calls[0]) / 1000)).toEqual([
+    0, 100, 300, 700, 1500, 2300,
+  ]);
 });
 
 test('a deadline months ahead sets no timer that Node would overflow', async () => {

@@ -75,14 +75,18 @@ vi.mock('../features.ts', async (original) => {
     checkpoint: rows,
     dump: (state) => rows(state).map((row) => `reminder ${JSON.stringify(row)}`),
     digest: (state) => rows(state).length,
-    deadlines: {
-      nextUs: (state) => Math.min(...rows(state).map(({ dueUs }) => dueUs)),
-      planDue(context) {
-        if (context.isDiskFull) return;
-        const due = rows(context.state).filter(({ dueUs }) => dueUs <= context.state.nowUs);
-        for (const { name } of due) context.emit({ kind: 'reminderFired', name });
+    background: [
+      {
+        nextUs: (state) => Math.min(...rows(state).map(({ dueUs }) => dueUs)),
+        planItem(context) {
+          if (context.isDiskFull) return 'blocked';
+          const due = rows(context.state).find(({ dueUs }) => dueUs <= context.state.nowUs);
+          if (due === undefined) return 'idle';
+          context.emit({ kind: 'reminderFired', name: due.name });
+          return 'planned';
+        },
       },
-    },
+    ],
   };
   return { FEATURES: [...(await original()).FEATURES, reminders] };
 });

@@ -3,7 +3,7 @@
 import { assert, InvariantError } from '@queen-ts/base';
 import { FEATURE_KINDS } from '@queen-ts/protocol';
 import type { Command, Effect, Outcome } from '@queen-ts/protocol';
-import type { EffectHandler, EngineFeature, FeatureData, FeatureDeadlines } from './feature.ts';
+import type { EffectHandler, EngineFeature, FeatureData } from './feature.ts';
 import type {
   BytesKind,
   FrozenEffects,
@@ -15,11 +15,6 @@ import type {
 import type { FeaturePlanner, PlanContext } from './plan-context.ts';
 import type { QueueState } from './queue-state.ts';
 import type { FeatureHooks, State } from './state.ts';
-
-/**
- * How long to skip a feature that was due but emitted nothing, so that the leader does not spin.
- */
-const BLOCKED_PAUSE_US = 100_000;
 
 type Planner = (context: PlanContext, command: Command) => Outcome;
 type RiderPlanner = (context: PlanContext, command: { readonly kind: string }) => RiderDecision;
@@ -33,7 +28,6 @@ export class FeatureSet implements FeatureHooks, FeaturePlanner {
   readonly #digests: readonly ((state: State) => number)[];
   readonly #data: readonly FeatureData[];
   readonly #entryEndHooks: readonly ((state: State) => void)[];
-  readonly #timed: readonly { readonly deadlines: FeatureDeadlines; notBeforeUs: number }[];
 
   /** Throws InvariantError when a command or effect of the protocol's features has no handler, or two. */
   constructor(features: readonly EngineFeature[]) {
@@ -53,9 +47,6 @@ export class FeatureSet implements FeatureHooks, FeaturePlanner {
     this.#digests = features.flatMap(({ digest }) => digest ?? []);
     this.#data = features.flatMap(({ data }) => data ?? []);
     this.#entryEndHooks = features.flatMap(({ entryEnded }) => entryEnded ?? []);
-    this.#timed = features.flatMap(({ deadlines }) =>
-      deadlines === undefined ? [] : { deadlines, notBeforeUs: 0 },
-    );
   }
 
   plan(context: PlanContext, command: Command): Outcome {
@@ -138,44 +129,10 @@ export class FeatureSet implements FeatureHooks, FeaturePlanner {
     }
   }
 
-  /** When {@link planDue} has work next, in microseconds of log time; Infinity when it has none. */
-  nextDeadlineUs(state: State): number {
-    let nextUs = Infinity;
-    for (const { deadlines, notBeforeUs } of this.#timed) {
-      nextUs = Math.min(nextUs, Math.max(dueUsOf(deadlines, state), notBeforeUs));
-    }
-    return nextUs;
-  }
-
-  /** Lets each feature whose deadline has passed do one bounded step. */
-  planDue(context: PlanContext): void {
-    const { state } = context;
-    const { nowUs } = state;
-    for (const timed of this.#timed) {
-      const { deadlines } = timed;
-      if (timed.notBeforeUs > nowUs || dueUsOf(deadlines, state) > nowUs) continue;
-      const effectCount = context.head.effectCount;
-      const hasProgressed = context.quarantine.run(deadlines.job, () => {
-        if (deadlines.nextUs(state) <= nowUs) deadlines.planDue(context);
-        return context.head.effectCount > effectCount || deadlines.nextUs(state) > nowUs;
-      });
-      if (hasProgressed !== true) timed.notBeforeUs = nowUs + BLOCKED_PAUSE_US;
-    }
-  }
-
   #handler({ kind }: Effect): EffectHandler<Effect> {
     const handler = this.#handlers.get(String(kind));
     if (handler === undefined) throw new InvariantError(`no feature handles effect ${kind}`);
     return handler;
-  }
-}
-
-/** A job that cannot tell its deadline counts as due, so that it throws inside a cycle, where it is set aside. */
-function dueUsOf(deadlines: FeatureDeadlines, state: State): number {
-  try {
-    return deadlines.nextUs(state);
-  } catch {
-    return 0;
   }
 }
 

@@ -2,6 +2,7 @@
 // which every hook reaches through `state.feature(TheClass)`.
 
 import type { Command, CommandOf, Effect, EffectOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import type { BackgroundWork } from './background/work.ts';
 import type {
   FrozenEffects,
   LiveRange,
@@ -31,19 +32,6 @@ export interface EffectHandler<E> {
     ((state: State, effect: E, entryIndex: number) => readonly LiveRange[]) | null;
 }
 
-/** Work that the leader does at a given time, whether or not a request waits. */
-export interface FeatureDeadlines {
-  /** The name of this work in the log and in `doctor`, if it fails. */
-  readonly job: string;
-  /** The earliest deadline in microseconds of log time, or Infinity. Called very often: keep it O(1). */
-  readonly nextUs: (state: State) => number;
-  /**
-   * Emits a bounded number of effects for deadlines up to `context.state.nowUs`. It is called again in
-   * the next cycle while more is due, or after a pause if it emitted nothing.
-   */
-  readonly planDue: (context: PlanContext) => void;
-}
-
 /** Messages that a feature holds for a queue, outside its partitions. */
 export interface QueueMessages {
   readonly count: (state: State, queue: QueueState) => number;
@@ -60,7 +48,7 @@ export interface FeatureData {
   readonly removeTenant: ((context: PlanContext, tenant: string) => boolean) | null;
   /** What a purge or a deletion of a queue removes first. */
   readonly messages: QueueMessages | null;
-  /** Called on every node when a queue is deleted. It must do little: leave large removals to a deadline. */
+  /** Called on every node when a queue is deleted. It must do little: leave large removals to background work. */
   readonly queueDeleted: ((state: State, queue: QueueState) => void) | null;
   /** Called on every node when a partition is removed. `partition` is the wire number. */
   readonly partitionRemoved: ((state: State, partition: number) => void) | null;
@@ -95,10 +83,11 @@ export interface EngineFeature {
    * while the feature is unused, so that the digest equals that of older nodes.
    */
   readonly digest?: (state: State) => number;
-  readonly deadlines?: FeatureDeadlines;
+  /** What the leader does at a given time, whether or not a request waits. */
+  readonly background?: readonly BackgroundWork[];
   /** Null only if the feature stores nothing for a tenant, queue or partition. */
   readonly data: FeatureData | null;
-  /** Whether its deadlines can create queues. A tenant's deletion then removes its data before the queues, not after. */
+  /** Whether its background work can create queues. A tenant's deletion then removes its data before the queues, not after. */
   readonly createsQueues?: true;
   /** Whether the cleanup of idle partitions must skip this partition. */
   readonly keepsPartition?: (state: State, partition: number) => boolean;

@@ -45,6 +45,11 @@ export type JobOfCopy = number | Readonly<Record<'queue' | 'partition' | 'offset
 export interface JobEvents {
   /** Sees an effect before it is applied, and returns what to do afterwards. This finds every skip and release. */
   observe(effect: Effect): (() => void) | undefined;
+  /**
+   * Where a pop must end a range, because delivering a job writes its record. Subtracts those bytes from `room`. The
+   * record that uses the room up is included.
+   */
+  fittingEnd(at: GroupAt, from: number, toExclusive: number, room: { bytes: number }): number;
   /** Call it after the effect of a lease, and before that of an `autoAck`. */
   delivered(at: GroupAt, from: number, toExclusive: number, autoAck: boolean): void;
   /** Runs `move`, which settles the batch. */

@@ -1,7 +1,7 @@
 // The context of planning: the state it reads, the entry it writes, and scratch memory. An effect
 // is written and applied in one step, so the state always reflects the entry so far.
 
-import { assert, ByteWriter, Slab } from '@queen-ts/base';
+import { assert, InvariantError, ByteWriter, Slab } from '@queen-ts/base';
 import { BLOCK_LINKS_SIZE_MAX, EntryWriter } from '@queen-ts/protocol';
 import type {
   Access,
@@ -183,6 +183,9 @@ export class PlanContext {
   readonly #applyEffect: PlanDependencies['applyEffect'];
   readonly #defaultScope: Scope;
   #scope: Scope | undefined = undefined;
+  /** The size of the entry when the current command or step of background work began. */
+  #stepStartBytes = 0;
+  #copiedBytes = 0;
   #items = new Uint32Array(SCRATCH_ITEMS_MIN);
 
   constructor(state: State, limits: EngineLimits, dependencies: PlanDependencies) {
@@ -196,6 +199,49 @@ export class PlanContext {
     this.matcher = new IdMatcher(state.tableSeed);
     this.#defaultScope = new Scope(state, undefined);
     this.jobs = dependencies.jobsOf(this);
+  }
+
+  /** The size of the open cycle's entry so far. */
+  get entryBytes(): number {
+    return this.head.sizeBytes + this.payload.length;
+  }
+
+  /** Begins a command or a step of background work, which may add `commandBytesMax` to the entry. */
+  startStep(): void {
+    this.#stepStartBytes = this.entryBytes;
+    this.#copiedBytes = 0;
+  }
+
+  /** What the step has added to the entry, and the bytes that applying its effects copies beyond that. */
+  get stepBytes(): number {
+    return this.entryBytes - this.#stepStartBytes + this.#copiedBytes;
+  }
+
+  /** Counts the bytes that an effect makes every node copy, although they are not in the entry. */
+  noteCopy(sizeBytes: number): void {
+    this.#copiedBytes += sizeBytes;
+  }
+
+  /** What the step may still spend on items that could also be left for later. */
+  get roomBytes(): number {
+    return this.limits.commandBytesMax / 8 - this.stepBytes;
+  }
+
+  /**
+   * Whether the step may begin another such item. While it may, an item with the largest message still fits.
+   * @param pendingBytes what the step has collected, but not written yet.
+   */
+  hasRoom(pendingBytes = 0): boolean {
+    return pendingBytes < this.roomBytes;
+  }
+
+  /** Throws InvariantError if the step has passed its limit. The leader then drops the cycle, and proposes nothing of it. */
+  checkStepBytes(): void {
+    const bytes = this.entryBytes - this.#stepStartBytes;
+    if (bytes > this.limits.commandBytesMax)
+      throw new InvariantError(
+        `one step adds ${bytes} bytes to an entry, and the limit is ${this.limits.commandBytesMax}`,
+      );
   }
 
   /** Whether a dead letter that can be put off may be filed now: it needs disk space and a number. */
@@ -243,6 +289,7 @@ export class PlanContext {
   emit(effect: Effect): void {
     this.writesBegun += 1;
     this.head.effect(effect);
+    this.checkStepBytes();
     this.activity?.noteEffect(this.state, effect);
     const updateJobs = this.state.jobCount === 0 ? undefined : this.jobs.observe(effect);
     this.#applyEffect(this.state, effect);

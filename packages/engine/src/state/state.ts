@@ -2,6 +2,7 @@
 // `readiness.ts` change it. What `readiness.ts` keeps (rings, wheels, signals) is derived and never
 // in the digest.
 
+import { Turns } from '@queen-ts/base/internal';
 import type { Effect, Id128, ReceiptKey } from '@queen-ts/protocol';
 import { Calendar } from '@queen-ts/protocol/internal';
 import { BlockIndex } from '../tables/block-index.ts';
@@ -158,6 +159,8 @@ export class State {
 
   /** Deleted queues whose partitions are not all removed, oldest first. */
   readonly deletedQueues: QueueState[] = [];
+  /** The same queues, in the order in which they lose partitions. Derived. */
+  readonly deletedTurns = new Turns<QueueState>(({ tenant }) => tenant);
 
   /** Ends of leases by lease row, and the number of cursors that hold those leases. */
   readonly leaseEnds = new TimingWheel();

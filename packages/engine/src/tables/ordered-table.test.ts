@@ -56,6 +56,21 @@ describe('OrderedTable', () => {
       expect(table.countOf(encodeUtf8(prefix))).toBe(prefixed.length);
       const nowUs = 2 ** 50 + 150;
       const due = sorted().filter(({ deadlineUs }) => deadlineUs <= nowUs);
+      const all = sorted();
+      for (let i = 0; i < 200; i += 1) {
+        const [from, to] = [0, 1].map(() => `k${randomBelow(rng, 1000)}`).toSorted();
+        const atUs = 2 ** 50 + randomBelow(rng, 60);
+        const later = all.filter((it) => it.deadlineUs <= atUs && text(it.key) >= from);
+        const [earliest] = later
+          .filter(({ key }) => text(key) < to)
+          .toSorted((a, b) => a.deadlineUs - b.deadlineUs);
+        const found = [
+          table.nextDue(atUs, encodeUtf8(from)),
+          table.firstDueIn(atUs, encodeUtf8(from), encodeUtf8(to)),
+        ];
+        const keysOf = (rows) => rows.map((it) => it && text(it.key));
+        expect(keysOf(found)).toEqual(keysOf([later[0], earliest]));
+      }
       for (const row of due.toSorted((a, b) => a.deadlineUs - b.deadlineUs)) {
         const first = table.firstDue(nowUs)!;
         if (line(first) !== line(row)) expect.fail(`${text(first.key)} for ${text(row.key)}`);

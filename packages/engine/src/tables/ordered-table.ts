@@ -57,7 +57,7 @@ export class OrderedTable {
 
   /** The earliest deadline in microseconds, or Infinity. */
   get nextDeadlineUs(): number {
-    return this.#deadlines.first?.deadlineUs ?? Infinity;
+    return this.#deadlines.deadlineUs;
   }
 
   get(key: Uint8Array): Row | undefined {
@@ -71,8 +71,7 @@ export class OrderedTable {
     const index = this.#pageOf(key);
     const page = this.#pages[index];
     if (page === undefined) return undefined;
-    const found = page.search(key);
-    const position = found < 0 ? ~found : found;
+    const position = page.lowerBound(key);
     return position < page.count ? page.row(position) : this.#pages[index + 1]?.row(0);
   }
 
@@ -85,8 +84,36 @@ export class OrderedTable {
 
   /** The row with the earliest deadline, if that is at or before `nowUs`; of several, the first by key. */
   firstDue(nowUs: number): Row | undefined {
+    if (this.#count === 0 || this.nextDeadlineUs > nowUs) return undefined;
     const page = this.#deadlines.first;
-    return page === undefined || page.deadlineUs > nowUs ? undefined : page.row(page.earliest());
+    return earliestOf(page, 0, page.count);
+  }
+
+  /** As {@link firstDue}, among the rows with keys in [from, toExclusive). */
+  firstDueIn(nowUs: number, from: Uint8Array, toExclusive: Uint8Array): Row | undefined {
+    const first = this.firstDue(nowUs);
+    if (first === undefined) return undefined;
+    if (compareBytes(from, first.key) <= 0 && compareBytes(first.key, toExclusive) < 0)
+      return first;
+    const [low, high] = [this.#pages[this.#pageOf(from)]!, this.#pages[this.#pageOf(toExclusive)]!];
+    const [start, end] = [low.lowerBound(from), high.lowerBound(toExclusive)];
+    let row = earliestOf(low, start, low === high ? end : low.count);
+    if (low !== high) {
+      const inner = this.#deadlines.earliestBetween(low, high);
+      row = earlier(row, inner && earliestOf(inner, 0, inner.count));
+      row = earlier(row, earliestOf(high, 0, end));
+    }
+    return row !== undefined && row.deadlineUs <= nowUs ? row : undefined;
+  }
+
+  /** The first row by key, from `from` on, whose deadline is at or before `nowUs`. */
+  nextDue(nowUs: number, from: Uint8Array): Row | undefined {
+    if (this.#count === 0 || this.nextDeadlineUs > nowUs) return undefined;
+    const page = this.#pages[this.#pageOf(from)]!;
+    const position = page.nextDue(page.lowerBound(from), nowUs);
+    if (position >= 0) return page.row(position);
+    const next = this.#deadlines.nextDue(from, nowUs);
+    return next?.row(next.nextDue(0, nowUs));
   }
 
   /** Walks rows in key order. The table must not be written meanwhile: resume with `after` instead. */
@@ -111,8 +138,7 @@ export class OrderedTable {
     let count = 0;
     for (let index = this.#pageOf(prefix); index < this.#pages.length; index += 1) {
       const page = this.#pages[index]!;
-      const found = page.search(prefix);
-      let position = found < 0 ? ~found : found;
+      let position = page.lowerBound(prefix);
       const matches = (at: number): boolean =>
         equalBytes(page.row(at).key, 0, prefix, 0, prefix.length);
       if (position < page.count && !matches(page.count - 1)) {
@@ -164,7 +190,7 @@ export class OrderedTable {
       if (page.count === 1) return this.#insertBeside(index + ~position, row);
       const upper = page.split();
       this.#deadlines.update(page);
-      this.#deadlines.update(this.#addPage(index + 1, upper));
+      this.#addPage(index + 1, upper);
     }
   }
 
@@ -213,7 +239,7 @@ export class OrderedTable {
     if (last !== undefined && page.compareFirst(last.row(last.count - 1).key) <= 0) {
       throw new CodecError('the pages of a table are out of order');
     }
-    this.#pages.push(page);
+    this.#addPage(this.#pages.length, page);
     this.#changed(page, page.count, usedBytesOf(page));
     for (let i = 0; visit !== undefined && i < page.count; i += 1) visit(page.row(i));
   }
@@ -258,12 +284,15 @@ export class OrderedTable {
   }
 
   #addPage(index: number, page: Page): Page {
+    this.#deadlines.insert(page, index === 0 ? undefined : this.#pages[index - 1]);
     this.#pages.splice(index, 0, page);
     return page;
   }
 
   #removePage(index: number): void {
-    this.#pages.splice(index, 1)[0]!.dispose();
+    const page = this.#pages.splice(index, 1)[0]!;
+    this.#deadlines.remove(page);
+    page.dispose();
   }
 
   #mergeAround(index: number): void {
@@ -276,10 +305,9 @@ export class OrderedTable {
     const next = this.#pages[index + 1];
     if (page === undefined || next === undefined || page.size + next.size > MERGED_BYTES_MAX)
       return;
-    this.#deadlines.remove(next);
     page.merge(next);
-    this.#removePage(index + 1);
     this.#deadlines.update(page);
+    this.#removePage(index + 1);
   }
 
   #changed(page: Page, rows: number, bytes: number): void {
@@ -288,6 +316,18 @@ export class OrderedTable {
     this.#usedBytes += bytes;
     this.#budget.usedBytes += bytes;
   }
+}
+
+function earliestOf(page: Page, from: number, toExclusive: number): Row | undefined {
+  const position = page.earliestIn(from, toExclusive);
+  return position < 0 ? undefined : page.row(position);
+}
+
+/** Of two rows with the same deadline, the left one. */
+function earlier(left: Row | undefined, right: Row | undefined): Row | undefined {
+  return left === undefined || (right !== undefined && right.deadlineUs < left.deadlineUs)
+    ? right
+    : left;
 }
 
 function usedBytesOf({ size, count }: Page): number {

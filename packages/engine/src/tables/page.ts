@@ -65,8 +65,12 @@ export class Page implements SlotOwner {
   count = 0;
   /** The earliest deadline of its rows, or Infinity. */
   deadlineUs = Infinity;
-  /** Its place in the table's `DeadlineOrder`, or -1. */
-  heapPosition = -1;
+  /** Its place in the table's `DeadlineOrder`, and the earliest deadline of its subtree there. */
+  parent: Page | undefined = undefined;
+  left: Page | undefined = undefined;
+  right: Page | undefined = undefined;
+  priority = 0;
+  subtreeUs = Infinity;
   /** The snapshot that still needs the page as it is, and its place there. */
   snapshot: Snapshot | undefined = undefined;
   snapshotPosition = 0;
@@ -140,11 +144,31 @@ export class Page implements SlotOwner {
     return this.#startOf(position + 1) - this.#offsetOf(position);
   }
 
-  /** The position of the first row with the earliest deadline. */
-  earliest(): number {
-    let position = 0;
-    while (this.#deadlineOf(position) !== this.deadlineUs) position += 1;
-    return position;
+  /** The position of the first row with the earliest deadline in [from, toExclusive), or -1 if none has a deadline. */
+  earliestIn(from: number, toExclusive: number): number {
+    let [found, earliestUs] = [-1, Infinity];
+    for (let position = from; position < toExclusive; position += 1) {
+      const deadlineUs = this.#deadlineOf(position);
+      if (deadlineUs === this.deadlineUs && deadlineUs !== Infinity) return position;
+      if (deadlineUs >= earliestUs) continue;
+      found = position;
+      earliestUs = deadlineUs;
+    }
+    return found;
+  }
+
+  /** The position of the first row from `from` on whose deadline is at or before `nowUs`, or -1. */
+  nextDue(from: number, nowUs: number): number {
+    if (this.deadlineUs > nowUs) return -1;
+    for (let position = from; position < this.count; position += 1)
+      if (this.#deadlineOf(position) <= nowUs) return position;
+    return -1;
+  }
+
+  /** The position of the first row whose key is not below `key`; `count` if there is none. */
+  lowerBound(key: Uint8Array): number {
+    const found = this.search(key);
+    return found < 0 ? ~found : found;
   }
 
   /** Inserts a row before `position`. */

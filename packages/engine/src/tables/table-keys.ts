@@ -48,6 +48,13 @@ function buildKey(
   return key;
 }
 
+/** The bounds of the keys that start with `prefix`, whose first byte must be below 0xff. They share no memory with it. */
+export function prefixRange(prefix: Uint8Array): { from: Uint8Array; toExclusive: Uint8Array } {
+  const toExclusive = prefix.slice(0, prefix.findLastIndex((byte) => byte < 0xff) + 1);
+  toExclusive[toExclusive.length - 1]! += 1;
+  return { from: prefix.slice(), toExclusive };
+}
+
 /** The tenant and the `partCount` parts of a key whose parts are text. */
 export function splitTableKey(key: Uint8Array, partCount: number): [string, ...string[]] {
   const texts: string[] = [];

@@ -4,7 +4,7 @@ import { ErasureMarks } from '../../state/erasure-marks.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import { removingRows } from '../../state/tenancy/remove-rows.ts';
-import { checkMarks } from './marks.ts';
+import { MARK_EXPIRY } from './marks.ts';
 import { planErase } from './plan.ts';
 import { ErasedSubjects, eraseDueResults } from './results.ts';
 
@@ -41,11 +41,7 @@ export const ERASURE: EngineFeature = {
     }
   },
   digest: (state) => state.feature(ErasureMarks).table.usedBytes,
-  deadlines: {
-    job: 'erasure mark expiry',
-    nextUs: (state) => state.feature(ErasureMarks).table.nextDeadlineUs,
-    planDue: checkMarks,
-  },
+  background: [MARK_EXPIRY],
   data: {
     stateBytes: null,
     otherBytes: null,

@@ -1,5 +1,6 @@
 // Sets the marks of an erasure in a topic, and removes them once its lanes retain nothing older.
 
+import { dueRows } from '../../state/background/due-rows.ts';
 import {
   decodeMark,
   encodeMark,
@@ -11,9 +12,6 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 
 const CHECK_EVERY_US = 6 * 3_600_000_000;
-
-/** Marks that one step checks. Each visits the lanes of its topic. */
-const CHECKED_MAX = 256;
 
 /** Hides the records that a topic has so far under a partition name, whose blocks have these partition numbers. */
 export function markErased(
@@ -40,13 +38,14 @@ export function markErased(
   }
 }
 
-/** Checks a bounded number of the marks that are due. */
-export function checkMarks(context: PlanContext): void {
-  const { lanes, nowUs } = context.state;
-  for (let left = CHECKED_MAX; left > 0; left -= 1) {
-    const due = context.state.feature(ErasureMarks).table.firstDue(nowUs);
-    if (due === undefined) return;
-    const [key, value] = [due.key.slice(), due.value.slice()];
+/** Removes the marks that are due and hide nothing any more. Each check visits the lanes of its topic. */
+export const MARK_EXPIRY = dueRows({
+  job: 'erasure mark expiry',
+  table: (state) => state.feature(ErasureMarks).table,
+  turns: null,
+  itemsMax: 256,
+  plan(context, { key, value }) {
+    const { lanes, nowUs } = context.state;
     const { queue, atUs, entryIndex } = decodeMark(value);
     const isNeeded = lanes
       .rowsOf(queue)
@@ -58,5 +57,5 @@ export function checkMarks(context: PlanContext): void {
     if (isNeeded)
       context.emit({ kind: 'erasureMarkPut', key, value, checkUs: nowUs + CHECK_EVERY_US });
     else context.emit({ kind: 'erasureMarkRemove', key });
-  }
-}
+  },
+});

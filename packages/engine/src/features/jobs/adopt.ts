@@ -106,11 +106,16 @@ export function hasUnadopted(state: State): boolean {
   return state.feature(KvState).unadopted.size > 0 && state.clusterVersion >= SINCE_VERSION.jobs;
 }
 
-/** Looks at the next row. Returns false when none is left. */
-export function adoptNext(context: PlanContext): boolean {
-  if (!hasUnadopted(context.state)) return false;
+/** Whether a tenant has such rows. */
+export function hasUnadoptedOf(state: State, tenant: string): boolean {
+  return hasUnadopted(state) && state.feature(KvState).unadopted.has(tenant);
+}
+
+/** Looks at a tenant's next row. Returns false when none is left. */
+export function adoptNext(context: PlanContext, tenant: string): boolean {
+  if (!hasUnadoptedOf(context.state, tenant)) return false;
   const { unadopted, table } = context.state.feature(KvState);
-  const [tenant, after] = unadopted.entries().next().value!;
+  const after = unadopted.get(tenant);
   const [row] = table.rows({ prefix: tableKey(tenant, JOBS_NAMESPACE, ''), after });
   if (row === undefined) return unadopted.delete(tenant);
   unadopted.set(tenant, row.key.slice());

@@ -84,7 +84,7 @@ test('every replay of a job is delivered until the job is cancelled, and none af
   expect(pop({ group: 'afterwards' })).toEqual([]);
   pass(0);
   // An entry replaces at most ten rows of former places.
-  expect([...counts, side.count]).toEqual([101, 102, 93, 1]);
+  expect([...counts, side.count]).toEqual([101, 102, 94, 1]);
 });
 
 function start(limits = {}) {

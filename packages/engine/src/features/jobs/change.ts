@@ -10,19 +10,20 @@ import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
 import { withholdJob } from './unblock.ts';
 import { groupsAt, isAwaited } from './places.ts';
-import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState, leaseMark } from './record.ts';
+import {
+  JOB_FLAG,
+  awaitsResult,
+  hasFlag,
+  isHeldJob,
+  isJobFor,
+  isOpenState,
+  leaseMark,
+} from './record.ts';
 import type { Job } from './record.ts';
 import { LEADER_LACKS_KEY, lacksKeyFor } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { isInLease } from './sweep.ts';
-import {
-  awaitsResult,
-  completionOf,
-  lacksResult,
-  refuseJobGrowth,
-  storeProgress,
-  updateJob,
-} from './write.ts';
+import { completionOf, lacksResult, refuseJobGrowth, storeProgress, updateJob } from './write.ts';
 
 type Change = CommandOf<'changeJob'>;
 

@@ -46,7 +46,7 @@ export function dependenciesOf(state: State, job: Job): Dependency[] | undefined
   return JSON.parse(decodeUtf8(value, 0, value.length)!) as Dependency[];
 }
 
-/** Tells one waiter of the job that a note names, or removes the note. */
+/** Tells one waiter of the job that a note names, and removes the note after the last. */
 export function tellWaiter(context: PlanContext, tenant: string, note: Row): void {
   const jobs = context.state.feature(Jobs);
   const serial = lastNumber(note.key);
@@ -57,6 +57,8 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
     return setSide(context, stale ?? note.key);
   }
   setSide(context, edge);
+  if (ended !== undefined && jobs.firstEdge(tenant, SIDE.WAITER, serial) === undefined)
+    setSide(context, note.key);
   const waiter = jobs.get(lastNumber(edge));
   if (waiter === undefined || !isHeldJob(waiter)) return;
   if (ended !== 'completed')

@@ -1,53 +1,117 @@
-// The leader's background work on jobs: sweeps, dependents, delays and expiry, a bounded part of each in a cycle.
+// The leader's background work on jobs: delays, dependents, sweeps and expiry.
 
+import {
+  byQueue,
+  byTenant,
+  dueRows,
+  dueTenantsOf,
+  nextDueKey,
+} from '../../state/background/due-rows.ts';
+import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { firstKeys } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
+import { COST_BYTES_PER_WORK, WORK, chargeWork } from '../../state/work.ts';
+import type { Row } from '../../tables/page.ts';
+import { prefixRange } from '../../tables/table-keys.ts';
+import { KvState } from '../kv/state.ts';
 import { adoptNext, hasUnadopted } from './adopt.ts';
 import { tellWaiter } from './dependencies.ts';
-import { SIDE, lastNumber, numbersKey, splitSideKey } from './keys.ts';
+import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './keys.ts';
 import { releaseJob } from './message.ts';
-import { isAwaited, isUnsettled } from './places.ts';
+import { isAwaited, isUnsettled, rowNamed } from './places.ts';
 import { reviewProvisional, stepCursors } from './provisional-cursors.ts';
-import { JOB_FLAG, decodeJob, hasFlag, isHeldJob, isOpenState, isWithheld } from './record.ts';
+import {
+  JOB_FLAG,
+  awaitsResult,
+  decodeJob,
+  hasFlag,
+  isHeldJob,
+  isOpenState,
+  isWithheld,
+} from './record.ts';
 import type { Job } from './record.ts';
 import { Jobs } from './state.ts';
 import { resumeSweep } from './sweep.ts';
 import { removeJob, reviewFormerPlace, reviewTombstone } from './tombstones.ts';
 import { stepCancellation, stepUnblock } from './unblock.ts';
-import { awaitsResult, endJob, giveUpResult, keepLink, setSide, storeJob } from './write.ts';
+import { endJob, giveUpResult, keepLink, setSide, storeJob } from './write.ts';
 
-/** When a job that found no room, or that is set aside, is tried again. */
-const RETRY_US = 1_000_000;
-
-/** When a record that is still needed is checked again, at the earliest. */
+/** When a record that is still needed, or that is set aside, is checked again, at the earliest. */
 const RECHECK_US = 60_000_000;
 
-const STEP_COST_BYTES = 2 * 1024 * 1024;
+/** The cost of one search for a blocked job that can go on, which covers 256 partitions. */
+const BLOCKED_COST_BYTES = 256 * WORK.ROW * COST_BYTES_PER_WORK;
 
-export function nextJobDeadlineUs(state: State): number {
-  const { table, side, parked } = state.feature(Jobs);
-  return hasUnadopted(state) || (parked.count > 0 && !state.maintenance.pushPaused)
-    ? 0
-    : Math.min(table.nextDeadlineUs, side.nextDeadlineUs);
-}
+/** The side rows whose first number is a queue or a group. */
+const OF_QUEUE = new Set([SIDE.SWEEP, SIDE.UNBLOCK, SIDE.CURSORS].map((it) => it.charCodeAt(0)));
 
-export function planDueJobs(context: PlanContext): void {
-  const { state, limits } = context;
-  for (const step of [adoptNext, stepSide, stepRecord]) {
-    const costEnd = state.openBlocks.costBytes + STEP_COST_BYTES;
-    let left = limits.stepRowsMax;
-    while (left > 0 && state.openBlocks.costBytes < costEnd && step(context)) left -= 1;
-  }
-}
+const JOB = 'job upkeep';
 
-function stepSide(context: PlanContext): boolean {
-  const jobs = context.state.feature(Jobs);
-  const due = jobs.side.firstDue(context.state.nowUs);
-  if (due === undefined) return false;
-  const row = { ...due, key: due.key.slice(), value: due.value.slice() };
-  const [tenant, kind] = splitSideKey(row.key);
-  if (kind === SIDE.SWEEP) return resumeSweep(context, row);
-  if (kind === SIDE.ENDED) tellWaiter(context, tenant, row);
+/**
+ * The last two kinds find every due row of their tables. The kinds before them give each queue its turn at those rows
+ * that someone waits for.
+ */
+export const JOB_UPKEEP: readonly BackgroundWork[] = [
+  {
+    job: JOB,
+    nextUs: (state) => (hasUnadopted(state) ? 0 : Infinity),
+    dueTenants: (state) => state.feature(KvState).unadopted.keys(),
+    planItem: (context, { tenant }) => (adoptNext(context, tenant) ? 'planned' : 'idle'),
+  },
+  dueRows({
+    job: JOB,
+    table: (state) => state.feature(Jobs).turns.ended.table,
+    turns: byQueue,
+    plan(context, row, tenant) {
+      const key = sideKey(tenant, SIDE.ENDED, lastNumber(row.key));
+      const value = context.state.feature(Jobs).side.get(key)!.value.slice();
+      tellWaiter(context, tenant, { ...row, key, value });
+    },
+  }),
+  {
+    job: JOB,
+    nextUs: (state) =>
+      state.maintenance.pushPaused
+        ? Infinity
+        : state.feature(Jobs).turns.blocked.table.nextDeadlineUs,
+    dueTenants: (state) => dueTenantsOf(state.feature(Jobs).turns.blocked.table, () => state.nowUs),
+    planItem: retryBlocked,
+  },
+  dueRows({
+    job: JOB,
+    table: (state) => state.feature(Jobs).turns.due.table,
+    turns: byQueue,
+    isHeld: (state) => state.maintenance.pushPaused,
+    plan: (context, { key }) =>
+      context.isDiskFull
+        ? 'blocked'
+        : planRecord(context, context.state.feature(Jobs).get(lastNumber(key))!),
+  }),
+  dueRows({
+    job: JOB,
+    table: (state) => state.feature(Jobs).side,
+    turns: (key) => byQueue(key) + (OF_QUEUE.has(key[byTenant(key)]!) ? WIDE : 0),
+    plan: planSide,
+  }),
+  dueRows({
+    job: JOB,
+    table: (state) => state.feature(Jobs).table,
+    turns: null,
+    plan(context, { key, value }) {
+      const jobs = context.state.feature(Jobs);
+      const job = decodeJob(lastNumber(key), value);
+      // A `PARKED` job has no deadline in this table, and may be due before this one.
+      const first = isHeldJob(job) && mayStore(context) ? jobs.turns.firstOfQueue(job) : job.serial;
+      planRecord(context, first === job.serial ? job : jobs.get(first)!);
+    },
+  }),
+];
+
+function planSide(context: PlanContext, row: Row, tenant: string): void {
+  const [, kind] = splitSideKey(row.key);
+  if (kind === SIDE.SWEEP) resumeSweep(context, row);
+  else if (kind === SIDE.ENDED) tellWaiter(context, tenant, row);
   else if (kind === SIDE.TOMBSTONE) reviewTombstone(context, row);
   else if (kind === SIDE.CANCELLATION) stepCancellation(context, tenant, row.key);
   else if (kind === SIDE.UNBLOCK) stepUnblock(context, row.key);
@@ -56,33 +120,81 @@ function stepSide(context: PlanContext): boolean {
   else if (kind === SIDE.RETRY_DELAY) setSide(context, row.key);
   else if (kind === SIDE.FORMER) reviewFormerPlace(context, tenant, row);
   else {
-    const job = jobs.get(lastNumber(row.value));
-    if (job === undefined) setSide(context, row.key);
-    else keepLink(context, row.key, job, row.value);
+    const linked = context.state.feature(Jobs).get(lastNumber(row.value));
+    if (linked === undefined) setSide(context, row.key);
+    else keepLink(context, row.key, linked, row.value);
   }
+}
+
+function planRecord(context: PlanContext, job: Job): void {
+  if (setsAside(context, job)) return;
+  if (isHeldJob(job)) releaseInOrder(context, job);
+  else if (awaitsResult(job)) giveUpResult(context, job);
+  else if (isOpenState(job.state) && job.places.length > 0) reviewOpen(context, job);
+  else expire(context, job);
+}
+
+/** Puts a job off if planning it has failed before. */
+function setsAside(context: PlanContext, job: Job): boolean {
+  if (context.quarantine.admits({ tenant: job.tenant, name: job.queue }, () => job.id))
+    return false;
+  const flags = job.flags & ~JOB_FLAG.PARKED;
+  storeJob(context, job, { ...job, flags }, context.state.nowUs + RECHECK_US);
   return true;
 }
 
-function stepRecord(context: PlanContext): boolean {
-  const { state, quarantine } = context;
-  const { table, parked } = state.feature(Jobs);
-  const mayStore = !context.isDiskFull && !state.maintenance.pushPaused;
-  const oldest = mayStore && parked.count > 0 ? parked.ceiling(numbersKey(0)) : undefined;
-  const due = oldest ? table.get(numbersKey(lastNumber(oldest.key))) : table.firstDue(state.nowUs);
-  if (due === undefined) return false;
-  const job = decodeJob(lastNumber(due.key), due.value);
-  const putOff = (untilUs: number, flag = 0): void =>
-    storeJob(context, job, { ...job, flags: (job.flags & ~JOB_FLAG.PARKED) | flag }, untilUs);
-  if (!quarantine.admits({ tenant: job.tenant, name: job.queue }, () => job.id))
-    putOff(state.nowUs + RECHECK_US);
-  else if (isHeldJob(job)) {
-    if (!mayStore) putOff(Infinity, JOB_FLAG.PARKED);
-    // Jobs that are put off in one period become due together, and so keep the order of their serials.
-    else if (!releaseJob(context, job)) putOff(state.nowUs - (state.nowUs % RETRY_US) + RETRY_US);
-  } else if (awaitsResult(job)) giveUpResult(context, job);
-  else if (isOpenState(job.state) && job.places.length > 0) reviewOpen(context, job);
-  else expire(context, job);
-  return true;
+/** Releases a due job, or first an earlier one of its partition. A job that must wait is written only once. */
+function releaseInOrder(context: PlanContext, job: Job): void {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  const { turns } = jobs;
+  if (!mayStore(context)) return park(context, job);
+  const { table } = turns.blocked;
+  const [blocked] = table.count === 0 ? [] : firstKeys(table, turns.blockedPrefix(job), 1);
+  if (tryRelease(context, blocked === undefined ? job : jobs.get(lastNumber(blocked))!)) return;
+  park(context, job);
+  turns.block(job);
+}
+
+function mayStore({ isDiskFull, state }: PlanContext): boolean {
+  return !isDiskFull && !state.maintenance.pushPaused;
+}
+
+function park(context: PlanContext, job: Job): void {
+  if (!hasFlag(job, JOB_FLAG.PARKED))
+    storeJob(context, job, { ...job, flags: job.flags | JOB_FLAG.PARKED }, Infinity);
+}
+
+/** Returns false if the job is still due. */
+function tryRelease(context: PlanContext, job: Job): boolean {
+  const { state } = context;
+  if (setsAside(context, job)) return true;
+  const queue = state.queues.get(job.places[0]!.queue);
+  const lacksPartition =
+    context.partitionRoom === 0 &&
+    queue?.isDeleted === false &&
+    rowNamed(state, queue, job.partition) === 0;
+  return !lacksPartition && releaseJob(context, job);
+}
+
+/** Tries the first blocked job of the tenant's next partitions. */
+function retryBlocked(context: PlanContext, task: Task): Progress {
+  const { state } = context;
+  const jobs = state.feature(Jobs);
+  const { table } = jobs.turns.blocked;
+  if (!mayStore(context)) return 'blocked';
+  const costEnd = state.openBlocks.costBytes + BLOCKED_COST_BYTES;
+  for (let first = 0; state.openBlocks.costBytes < costEnd;) {
+    const key = nextDueKey(table, state.nowUs, task);
+    if (key === undefined) return 'idle';
+    const serial = lastNumber(key);
+    if (serial === first) break;
+    first ||= serial;
+    task.keys = prefixRange(key.subarray(0, byQueue(key) + WIDE));
+    chargeWork(state, WORK.ROW);
+    if (tryRelease(context, jobs.get(serial)!)) return 'planned';
+  }
+  return 'blocked';
 }
 
 /** A result stays while a dependent may run, and a cancellation while a group has yet to pass its message. */

@@ -33,7 +33,7 @@ import { plannedJob } from './access.ts';
 import { hasUnadopted } from './adopt.ts';
 import { passCancelled, uncancelledEnd } from './cancelled.ts';
 import { linkToCopy } from './copies.ts';
-import { eachJobIn, isAwaited, placeAt, rowNamed } from './places.ts';
+import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
   clearProvisional,
   createCursorsLater,
@@ -92,7 +92,9 @@ export class JobTracker implements JobEvents {
     if (effect.kind === EFFECT.GROUP_PUT) {
       const queue = this.#state.queues.get(effect.queue)!;
       return () => {
-        if (effect.fromUs !== 0) this.abandoned(queue, 'subscription', effect.name);
+        // A job that names no group does not end because one group starts after it.
+        if (effect.fromUs !== 0 && this.#jobs.namesGroup(queue.number, effect.name))
+          this.abandoned(queue, 'subscription', effect.name);
         createCursorsLater(this.#context, queue.groupByName(effect.name)!);
       };
     }
@@ -202,6 +204,10 @@ export class JobTracker implements JobEvents {
       group: groups.get(cursors.index.groupOf(cursorRow))!,
       row: cursors.index.partitionOf(cursorRow),
     };
+  }
+
+  fittingEnd(at: GroupAt, from: number, toExclusive: number, room: { bytes: number }): number {
+    return fittingEnd(this.#state, at.row, [from, toExclusive], room);
   }
 
   delivered(at: GroupAt, from: number, toExclusive: number, autoAck: boolean): void {

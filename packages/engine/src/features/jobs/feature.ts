@@ -7,7 +7,7 @@ import { frozenRows } from '../../state/frozen-rows.ts';
 import type { State } from '../../state/state.ts';
 import { planJobs, prepareJobs } from './admit.ts';
 import { planChangeJob } from './change.ts';
-import { nextJobDeadlineUs, planDueJobs } from './due.ts';
+import { JOB_UPKEEP } from './due.ts';
 import { lastNumber } from './keys.ts';
 import { decodeJob } from './record.ts';
 import { HELD_JOBS, removeTenantJobs } from './removal.ts';
@@ -19,6 +19,7 @@ export const JOBS: EngineFeature = {
   riders: { jobs: prepareJobs },
   effects: {
     jobSet: { apply: (state, effect) => state.feature(Jobs).set(effect), livePayload: null },
+    jobPatch: { apply: (state, effect) => state.feature(Jobs).patch(effect), livePayload: null },
     jobSideSet: {
       apply: (state, effect) => state.feature(Jobs).setSide(effect),
       livePayload: null,
@@ -39,7 +40,7 @@ export const JOBS: EngineFeature = {
     const { table, side } = state.feature(Jobs);
     return table.usedBytes + side.usedBytes;
   },
-  deadlines: { job: 'job upkeep', nextUs: nextJobDeadlineUs, planDue: planDueJobs },
+  background: JOB_UPKEEP,
   data: {
     stateBytes: (state, tenant) => state.feature(Jobs).bytesByTenant.get(tenant),
     otherBytes: null,

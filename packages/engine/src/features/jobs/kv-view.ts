@@ -15,13 +15,19 @@ import { withholdJob } from './unblock.ts';
 import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
 import { isUnsettled } from './places.ts';
 import { JOB_READ_UNITS } from './queries.ts';
-import { JOB_FLAG, hasFlag, hasSealedData, isHeldJob, isOpenState } from './record.ts';
+import {
+  JOB_FLAG,
+  awaitsResult,
+  hasFlag,
+  hasSealedData,
+  isHeldJob,
+  isOpenState,
+} from './record.ts';
 import type { Job } from './record.ts';
 import { lacksKeyFor, openJobError, openSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import {
   WITHOUT_RESULT,
-  awaitsResult,
   changedJob,
   jobExpiryUs,
   lacksResult,

@@ -6,10 +6,16 @@ import type { GroupAt } from '../../state/job-events.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
-import { jobPlaceKey, jobPlaceOf, lastNumber } from './keys.ts';
+import { jobPlaceKey, jobPlaceOf, lastNumber, numbersKey } from './keys.ts';
 import type { Job, JobPlace } from './record.ts';
 import { concernsGroup, isJobFor } from './record.ts';
 import { Jobs } from './state.ts';
+
+/** A delivery writes a record up to three times: to open it again, to start it and to complete it. */
+const DELIVERY_WRITES = 3;
+
+/** What such a write takes beside the record. */
+const WRITE_BYTES = 64;
 
 /** The place of an offset in the partition at `row`. */
 export function placeAt({ partitions }: State, row: number, offset: number): JobPlace {
@@ -73,6 +79,36 @@ export function isUnsettled(state: State, job: Job): boolean {
     const row = place.queue === group?.queue.number ? retainedRow(state, place) : 0;
     return row !== 0 && isAhead(state, { group: group!, row }, place.offset);
   });
+}
+
+/** See `JobEvents.fittingEnd`. */
+export function fittingEnd(
+  state: State,
+  row: number,
+  [from, toExclusive]: readonly [number, number],
+  room: { bytes: number },
+): number {
+  const jobs = state.feature(Jobs);
+  const bytesMax = (toExclusive - from) * DELIVERY_WRITES * (WRITE_BYTES + jobs.largestBytes);
+  if (bytesMax < room.bytes / 2) {
+    room.bytes -= bytesMax;
+    return toExclusive;
+  }
+  for (let offset = from; ;) {
+    const start = placeAt(state, row, offset);
+    const open = jobs.byPlace.ceiling(jobPlaceKey(start));
+    const place = open && jobPlaceOf(open.key);
+    const dormant = jobs.dormantFrom(start);
+    const next =
+      place?.partition === start.partition && place.offset <= (dormant?.offset ?? Infinity)
+        ? { offset: place.offset, serial: lastNumber(open!.value) }
+        : dormant;
+    if (next === undefined || next.offset >= toExclusive) return toExclusive;
+    const size = jobs.table.get(numbersKey(next.serial))?.value.length ?? 0;
+    room.bytes -= DELIVERY_WRITES * (WRITE_BYTES + size);
+    offset = next.offset + 1;
+    if (room.bytes <= 0) return offset;
+  }
 }
 
 /** Visits the jobs of a group in a range that one pop has delivered. `visit` may change them. */

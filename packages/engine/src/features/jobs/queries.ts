@@ -17,11 +17,11 @@ import { dependenciesOf } from './dependencies.ts';
 import { numbersKey } from './keys.ts';
 import { heldMessage } from './message.ts';
 import { retainedRow } from './places.ts';
-import { JOB_FLAG, hasFlag, isHeldJob, isPending, isResultLost } from './record.ts';
+import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isPending, isResultLost } from './record.ts';
 import type { Job } from './record.ts';
 import type { JobTally } from './state.ts';
 import { Jobs } from './state.ts';
-import { JOB_BYTES, awaitsResult } from './write.ts';
+import { JOB_BYTES } from './write.ts';
 
 /** The work of finding and decoding a record. */
 export const JOB_READ_UNITS = 48;

@@ -30,7 +30,7 @@ export const JOB_FLAG = {
   RESULT_DUE: 128,
   /** It was completed before its ack, and its `runner` has yet to pass its message. */
   UNACKED: 256,
-  /** It is held and became due while no message could be stored. */
+  /** It is held and became due while its message could not be stored. */
   PARKED: 512,
 } as const;
 
@@ -172,6 +172,11 @@ export function isPending(job: Pick<Job, 'state' | 'flags'> | undefined): boolea
   return job?.state === 'completed'
     ? (job.flags & JOB_FLAG.RESULT_DUE) !== 0
     : isOpenState(job?.state);
+}
+
+/** Whether its message is acked, and its waits go on for its result. */
+export function awaitsResult(job: Job): boolean {
+  return hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.RESULT_DUE) && isPending(job);
 }
 
 /** Whether its worker has acked it, and has then not sent its result in time. */

@@ -6,7 +6,7 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { firstKeys } from '../../state/scans.ts';
 import { serialSize } from '../../tables/key-numbers.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { adoptNext, hasUnadopted } from './adopt.ts';
+import { adoptNext, hasUnadoptedOf } from './adopt.ts';
 import { copyKey } from './copies.ts';
 import { hashOfNames, jobPlaceKey, lastNumber, numbersKey } from './keys.ts';
 import { Jobs } from './state.ts';
@@ -39,8 +39,8 @@ export const HELD_JOBS: QueueMessages = {
 /** Erases some jobs of a partition, whether or not they have ended. Returns whether none is left. */
 export function eraseJobs(context: PlanContext, queue: string, partition: string): boolean {
   const { state, scope, limits } = context;
-  for (let left = limits.stepRowsMax; left > 0 && adoptNext(context);) left -= 8;
-  if (hasUnadopted(state)) return false;
+  for (let left = limits.stepRowsMax; left > 0 && adoptNext(context, scope.tenant);) left -= 8;
+  if (hasUnadoptedOf(state, scope.tenant)) return false;
   const jobs = state.feature(Jobs);
   const tally = jobs.tenants.get(scope.tenant)?.queues.get(queue);
   if (tally === undefined) return true;

@@ -26,19 +26,21 @@ import {
   sideKey,
   splitSideKey,
 } from './keys.ts';
+import { patched } from './patch.ts';
 import {
   JOB_FLAG,
   decodeJob,
   decodeJobHead,
+  encodeJob,
   hasFlag,
   hasSealedData,
   isCancelledJob,
-  isHeldJob,
   isOpenState,
   isPending,
   isWithheld,
 } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
+import { JobTurns } from './turns.ts';
 
 /** While a tenant has fewer queues with jobs, its listings merge those of its queues. That saves an index. */
 const MERGED_QUEUES_MAX = 32;
@@ -77,14 +79,15 @@ export class Jobs {
   readonly byEntity: OrderedTable;
   /** (hash of the queue and key, hash of the partition's name, serial) of open jobs. */
   readonly byKey: OrderedTable;
-  /** (time at which it became due, serial) of the `PARKED` jobs. */
-  readonly parked: OrderedTable;
+  readonly turns: JobTurns;
   readonly tenants = new Map<string, TenantJobs>();
   readonly bytesByTenant = new Map<string, number>();
   /** By queue number: its rows in `byPlace` that are of sealed jobs, its unfinished sweeps, and its tombstones. */
   readonly sealedPlaces = new Map<number, number>();
   readonly sweeps = new Map<number, number>();
   readonly tombstones = new Map<number, number>();
+  /** By queue number and group: its rows in `byPlace` that are of jobs for that group. */
+  readonly #namedGroups = new Map<number, Map<string, number>>();
   /** By group number: its `PROVISIONAL` rows. */
   readonly provisional = new Map<number, number>();
   /** The jobs of all tenants, by position in `JOB_STATES`. */
@@ -94,6 +97,8 @@ export class Jobs {
   /** The number of `CANCELLATION` rows. */
   cancellations = 0;
   lastSerial = 0;
+  /** No record has been larger since this state was loaded. */
+  largestBytes = 0;
   /** Told of each job that ends or is removed, while clients wait. It must not change the state. */
   onEnded: ((serial: number) => void) | undefined = undefined;
   /** The leader's decoded records before and after the effect that it emits next. */
@@ -113,7 +118,7 @@ export class Jobs {
     this.#dormant = new OrderedTable(this.#budget);
     this.byState = JOB_STATES.map(() => new OrderedTable(this.#budget));
     this.byEntity = new OrderedTable(this.#budget);
-    this.parked = new OrderedTable(this.#budget);
+    this.turns = new JobTurns(state);
     this.byKey = new OrderedTable(this.#budget);
   }
 
@@ -166,6 +171,11 @@ export class Jobs {
     return { offset: lastNumber(key, 2), serial: lastNumber(key) };
   }
 
+  /** Whether an open job in a queue names this group. */
+  namesGroup(queue: number, group: string): boolean {
+    return this.#namedGroups.get(queue)?.has(group) === true;
+  }
+
   /** Whether any message must be kept from a group. */
   get hasCancelled(): boolean {
     return this.cancelled.count + this.tombstones.size + this.cancellations > 0;
@@ -203,12 +213,22 @@ export class Jobs {
     if (value === undefined) assert(this.table.delete(key), 'a job to remove does not exist');
     else this.table.set(key, value, dueUs);
     this.#index(old, job, before);
+    this.turns.update(old, job, dueUs);
+    this.largestBytes = Math.max(this.largestBytes, value?.length ?? 0);
     if (job === undefined || job.state === 'erased') this.#state.releases += 1;
     if (!isPending(job)) this.onEnded?.(serial);
     if (job === undefined) return;
     const kv = this.#state.feature(KvState);
     kv.lastVersion = Math.max(kv.lastVersion, job.version);
     this.lastSerial = Math.max(this.lastSerial, serial);
+  }
+
+  patch(effect: EffectOf<'jobPatch'>): void {
+    const old = this.planned?.[0] ?? this.get(lastNumber(effect.key));
+    assert(old !== undefined, 'a job to change does not exist');
+    const job = patched(old, effect);
+    this.planned = [old, job];
+    this.set({ kind: 'jobSet', key: effect.key, value: encodeJob(job), dueUs: effect.dueUs });
   }
 
   setSide({ key, value, dueUs }: EffectOf<'jobSideSet'>): void {
@@ -220,23 +240,22 @@ export class Jobs {
     }
     if (value === undefined) this.side.delete(key);
     else this.side.set(key, value, dueUs);
-    this.#countSide(key, this.side.usedBytes - usedBytes, this.side.count - count);
+    this.#countSide(key, this.side.usedBytes - usedBytes, this.side.count - count, value && dueUs);
   }
 
   /** Loads a page of a checkpoint. */
   load(rows: Uint8Array): void {
     this.table.load(rows, (row) => {
-      this.#index(
-        undefined,
-        decodeJob(lastNumber(row.key), row.value),
-        this.#budget.usedBytes - sizeOf(row),
-      );
+      const job = decodeJob(lastNumber(row.key), row.value);
+      this.#index(undefined, job, this.#budget.usedBytes - sizeOf(row));
+      this.turns.update(undefined, job, row.deadlineUs);
+      this.largestBytes = Math.max(this.largestBytes, row.value.length);
     });
   }
 
   loadSide(rows: Uint8Array): void {
     this.side.load(rows, (row) => {
-      this.#countSide(row.key, sizeOf(row), 1);
+      this.#countSide(row.key, sizeOf(row), 1, row.deadlineUs);
       if (splitSideKey(row.key)[1] === SIDE.TOMBSTONE) this.#countTombstone(row, 1);
     });
   }
@@ -254,10 +273,14 @@ export class Jobs {
     this.#state.cancelled.add(placeIn(row.key), group, first, sign * (last - first + 1));
   }
 
-  #countSide(key: Uint8Array, bytes: number, rows: number): void {
+  #countSide(key: Uint8Array, bytes: number, rows: number, dueUs?: number): void {
     const [tenant, kind] = splitSideKey(key);
     addTo(this.bytesByTenant, tenant, bytes);
     if (kind === SIDE.SWEEP) addTo(this.sweeps, lastNumber(key, 1), rows);
+    if (kind === SIDE.ENDED) {
+      const serial = lastNumber(key);
+      this.turns.setEnded(tenant, serial, (dueUs && this.get(serial)?.queue) || '', dueUs);
+    }
     if (kind === SIDE.MESSAGE && rows < 0) this.#state.releases += 1;
     if (kind === SIDE.FORMER) this.#placeDormant(placeIn(key), [1, lastNumber(key, 3)], rows);
     if (kind === SIDE.CANCELLATION) this.cancellations += rows;
@@ -281,8 +304,6 @@ export class Jobs {
       this.#list(job, undefined, job.state);
     } else if (old?.state !== job?.state) this.#list(either, old?.state, job?.state);
     this.sealedCount += Number(isSealed(job)) - Number(isSealed(old));
-    if (isParked(old)) toggle(this.parked, parkedKey(old!), -1);
-    if (isParked(job)) toggle(this.parked, parkedKey(job!), 1);
     if (!hasSamePlaces(old, job)) {
       if (old !== undefined) this.#place(old, -1);
       if (job !== undefined) this.#place(job, 1);
@@ -359,8 +380,16 @@ export class Jobs {
       toggle(this.byPlace, key, change, numbersKey(job.serial));
       if (isWithheld(job)) toggle(this.cancelled, key, change);
       if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealedPlaces, place.queue, change);
+      if (job.group !== undefined) this.#countGroup(place.queue, job.group, change);
       this.#countPlaces(place.queue, change);
     }
+  }
+
+  #countGroup(queue: number, group: string, change: number): void {
+    const groups = this.#namedGroups.get(queue) ?? new Map<string, number>();
+    if (groups.size === 0) this.#namedGroups.set(queue, groups);
+    addTo(groups, group, change);
+    if (groups.size === 0) this.#namedGroups.delete(queue);
   }
 
   #placeDormant(place: JobPlace, rest: readonly number[], change: number): void {
@@ -395,17 +424,9 @@ function isSealed(job: Job | undefined): boolean {
   return job !== undefined && (hasFlag(job, JOB_FLAG.SEALED) || hasSealedData(job));
 }
 
-function isParked(job: Job | undefined): boolean {
-  return job !== undefined && hasFlag(job, JOB_FLAG.PARKED) && isHeldJob(job);
-}
-
-function parkedKey({ dueUs, updatedUs, serial }: Job): Uint8Array {
-  return numbersKey(dueUs || updatedUs, serial);
-}
-
 function hasSamePlaces(old: Job | undefined, job: Job | undefined): boolean {
   if (old === undefined || job === undefined || old.flags !== job.flags) return false;
-  if (isWithheld(old) !== isWithheld(job)) return false;
+  if (old.group !== job.group || isWithheld(old) !== isWithheld(job)) return false;
   const [before, after] = [indexedPlaces(old), indexedPlaces(job)];
   return (
     before.length === after.length &&

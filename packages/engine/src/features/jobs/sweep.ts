@@ -5,6 +5,7 @@ import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { JobState } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
+import { chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
 import { BEYOND, SIDE, jobPlaceKey, jobPlaceOf, lastNumber, sideKey } from './keys.ts';
 import { isAwaited, isUnsettled, retainedRow } from './places.ts';
@@ -41,7 +42,7 @@ interface Sweep extends Acked {
   readonly beforeUs?: number;
 }
 
-/** The jobs that sweeps have visited in the cycle at `nowUs`. Not replicated. */
+/** The jobs that the sweeps of commands have visited in the cycle at `nowUs`. Not replicated. */
 class Swept {
   nowUs = 0;
   count = 0;
@@ -54,8 +55,10 @@ export function sweepJobs(context: PlanContext, tenant: string, sweep: Sweep): v
   const { side, sweeps } = state.feature(Jobs);
   const { queue } = sweep.from;
   const isBehind = sweeps.has(queue);
+  const swept = state.feature(Swept);
+  if (swept.nowUs !== state.nowUs) Object.assign(swept, { nowUs: state.nowUs, count: 0 });
   const countMax = limits.stepRowsMax * (sweep.cause === 'acked' ? ACK_STEPS : 1);
-  const rest = advance(context, sweep, isBehind ? 0 : countMax);
+  const rest = advance(context, sweep, swept, isBehind ? 0 : countMax);
   if (rest === undefined) return;
   const turn = isBehind
     ? lastNumber(side.floor(sideKey(tenant, SIDE.SWEEP, queue, BEYOND))!.key) + 1
@@ -63,19 +66,22 @@ export function sweepJobs(context: PlanContext, tenant: string, sweep: Sweep): v
   setSide(context, sideKey(tenant, SIDE.SWEEP, queue, turn), rest, state.nowUs);
 }
 
-/** Goes on with a stored sweep. Returns false if the cycle has no room for the rest of it. */
-export function resumeSweep(context: PlanContext, { key, value, deadlineUs }: Row): boolean {
+/** Goes on with a stored sweep. */
+export function resumeSweep(context: PlanContext, { key, value, deadlineUs }: Row): void {
   const sweep = JSON.parse(decodeUtf8(value, 0, value.length)!) as Sweep;
-  const rest = advance(context, sweep, 2 * context.limits.stepRowsMax);
-  setSide(context, key, rest, deadlineUs);
-  return rest === undefined;
+  const countMax = Math.ceil(context.limits.stepRowsMax / 8);
+  setSide(context, key, advance(context, sweep, { count: 0 }, countMax), deadlineUs);
 }
 
 /** Returns the stored form of what is left, if anything is. */
-function advance(context: PlanContext, sweep: Sweep, countMax: number): Uint8Array | undefined {
+function advance(
+  context: PlanContext,
+  sweep: Sweep,
+  swept: { count: number },
+  countMax: number,
+): Uint8Array | undefined {
   const { state } = context;
-  const [jobs, swept] = [state.feature(Jobs), state.feature(Swept)];
-  if (swept.nowUs !== state.nowUs) Object.assign(swept, { nowUs: state.nowUs, count: 0 });
+  const jobs = state.feature(Jobs);
   const { toExclusive } = sweep;
   for (let { from } = sweep; ;) {
     const row = jobs.byPlace.ceiling(jobPlaceKey(from));
@@ -86,9 +92,11 @@ function advance(context: PlanContext, sweep: Sweep, countMax: number): Uint8Arr
       (place.partition !== from.partition || place.offset >= toExclusive)
     )
       return undefined;
-    if (swept.count >= countMax) return encodeUtf8(JSON.stringify({ ...sweep, from: place }));
+    if (swept.count >= countMax || !context.hasRoom())
+      return encodeUtf8(JSON.stringify({ ...sweep, from: place }));
     // Judging a job visits the groups of its queue.
     swept.count += 1 + ((state.queues.get(place.queue)?.groups.length ?? 0) >> 5);
+    chargeWork(state, 1);
     const job = jobs.get(lastNumber(row!.value))!;
     // An earlier sweep may have skipped a job that a seek had brought back.
     const isConcerned =

@@ -2,6 +2,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { Refused } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { JobReport, JobState } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
@@ -9,8 +10,10 @@ import { WORK, chargeWork } from '../../state/work.ts';
 import { KvState } from '../kv/state.ts';
 import { refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { SIDE, numbersKey, sideKey } from './keys.ts';
+import { PATCHED_BYTES_MIN, patchOf } from './patch.ts';
 import {
   JOB_FLAG,
+  awaitsResult,
   encodeJob,
   hasFlag,
   isHeldJob,
@@ -53,11 +56,6 @@ export function jobExpiryUs(job: Job): number {
   return job.updatedUs + seconds * US_PER_SECOND;
 }
 
-/** Whether its message is acked, and its waits go on for its result. */
-export function awaitsResult(job: Job): boolean {
-  return hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.RESULT_DUE) && isPending(job);
-}
-
 function deadlineOf(job: Job): number {
   if (isHeldJob(job)) return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
   return awaitsResult(job) ? job.updatedUs + RESULT_WAIT_US : jobExpiryUs(job);
@@ -75,12 +73,17 @@ export function storeJob(
   const value = job && encodeJob(job);
   chargeWork(state, JOB_WORK + (value?.length ?? 0) * WORK.BYTE);
   state.feature(Jobs).planned = [old, job];
-  context.emit({
-    kind: 'jobSet',
-    key: numbersKey(serial),
-    value,
-    dueUs: dueUs === Infinity ? undefined : dueUs,
-  });
+  const key = numbersKey(serial);
+  if (dueUs === Infinity) dueUs = undefined;
+  if (
+    old &&
+    value &&
+    value.length >= PATCHED_BYTES_MIN &&
+    state.clusterVersion >= SINCE_VERSION.jobPatches
+  ) {
+    context.noteCopy(value.length);
+    context.emit({ kind: 'jobPatch', key, dueUs, ...patchOf(old, job) });
+  } else context.emit({ kind: 'jobSet', key, value, dueUs });
   if (old === undefined) return;
   if (isHeldJob(old) && !(job && isHeldJob(job)))
     setSide(context, sideKey(tenant, SIDE.MESSAGE, serial));

@@ -1,6 +1,8 @@
 // What the leader does for Kafka groups without a request: it ends sessions and rebalances, and removes
 // expired groups, the commits of deleted topics, and the groups of a deleted tenant.
 
+import { byTenant, dueRows } from '../../state/background/due-rows.ts';
+import type { BackgroundWork } from '../../state/background/work.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
@@ -20,35 +22,47 @@ const CHECK_US = 500_000;
  */
 const CHECK_GAP_US_MAX = 2_000_000;
 
-/** The work of one call of {@link planDue}. */
-const DUE_WORK = STEP_WORK / 8;
+/** The work of one step of a tenant's deletion. */
+const DELETION_WORK = STEP_WORK / 8;
 
-/** When {@link planDue} has work next. */
-export function nextDeadlineUs(state: State): number {
-  const { table, sessions, checkedUs } = state.feature(KafkaGroups);
-  if (sessions.count === 0) return table.nextDeadlineUs;
-  return Math.min(table.nextDeadlineUs, sessions.nextDeadlineUs, checkedUs + CHECK_US);
-}
+const JOB = 'Kafka group timeouts';
 
-/** Handles deadlines until its work is used up. */
-export function planDue(context: PlanContext): void {
-  const { state } = context;
+/** The deadlines of groups, those of sessions, and the regular check. */
+export const GROUP_UPKEEP: readonly BackgroundWork[] = [
+  ...(['table', 'sessions'] as const).map((name) =>
+    dueRows({
+      job: JOB,
+      table: (state) => state.feature(KafkaGroups)[name],
+      turns: byTenant,
+      plan(context, { key }) {
+        noteCheck(context.state);
+        chargeWork(context.state, planDeadline(context, key));
+      },
+    }),
+  ),
+  {
+    job: JOB,
+    nextUs(state) {
+      const { sessions, checkedUs } = state.feature(KafkaGroups);
+      return sessions.count === 0 ? Infinity : checkedUs + CHECK_US;
+    },
+    planItem({ state }) {
+      noteCheck(state);
+      return 'idle';
+    },
+  },
+];
+
+function noteCheck(state: State): void {
   const groups = state.feature(KafkaGroups);
   if (state.nowUs - groups.checkedUs > CHECK_GAP_US_MAX) groups.checksSinceUs = state.nowUs;
   groups.checkedUs = state.nowUs;
-  let work = 0;
-  while (work < DUE_WORK) {
-    const row = groups.table.firstDue(state.nowUs) ?? groups.sessions.firstDue(state.nowUs);
-    if (row === undefined) break;
-    work += planDeadline(context, row.key.slice());
-  }
-  chargeWork(state, work);
 }
 
 /** Removes a bounded part of a tenant's groups, members included. True when nothing is left. */
 export function deleteKafkaGroupsOf(context: PlanContext, tenant: string): boolean {
   const { table, bytesByTenant } = context.state.feature(KafkaGroups);
-  for (let work = 0; work < DUE_WORK && bytesByTenant.has(tenant);) {
+  for (let work = 0; work < DELETION_WORK && bytesByTenant.has(tenant);) {
     const [key] = firstKeys(table, tableKey(tenant, ROW.GROUP, ''), 1);
     if (key === undefined) {
       // Without groups there are no commits, and only the marks of deleted topics are left.

@@ -15,7 +15,7 @@ import {
   removeGroup,
 } from './commits.ts';
 import { planConsumerHeartbeat, planMatches } from './consumer-heartbeat.ts';
-import { deleteKafkaGroupsOf, nextDeadlineUs, planDue } from './deadlines.ts';
+import { deleteKafkaGroupsOf, GROUP_UPKEEP } from './deadlines.ts';
 import { planHeartbeat, planJoin, planLeave, planSync } from './membership.ts';
 import { outcomeOf, PlannedGroup } from './planned-group.ts';
 import { KafkaGroups, ROW } from './state.ts';
@@ -52,7 +52,7 @@ export const KAFKA_GROUPS: EngineFeature = {
     }).sort();
   },
   digest: (state) => state.feature(KafkaGroups).table.usedBytes,
-  deadlines: { job: 'Kafka group timeouts', nextUs: nextDeadlineUs, planDue },
+  background: GROUP_UPKEEP,
   lowestCommit,
   data: {
     stateBytes: (state, tenant) => state.feature(KafkaGroups).bytesByTenant.get(tenant),

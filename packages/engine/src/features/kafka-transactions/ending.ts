@@ -1,5 +1,6 @@
 // Ends transactions. The result is replicated with the first step, so any leader can plan the others.
 
+import { byTenant, dueRows } from '../../state/background/due-rows.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { COST_BYTES_PER_WORK, STEP_WORK } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
@@ -46,17 +47,24 @@ export function nextProducer(context: PlanContext, current: Producer | undefined
 }
 
 /** Aborts transactions that timed out, continues those that are ending, and removes unused ids. */
-export function planDue(context: PlanContext): void {
-  const { state } = context;
-  const { table } = state.feature(KafkaTransactions);
-  advanceAll(context, () => table.firstDue(state.nowUs)?.key);
-}
+export const TRANSACTION_UPKEEP = dueRows({
+  job: 'Kafka transactions',
+  table: (state) => state.feature(KafkaTransactions).table,
+  turns: byTenant,
+  plan: (context, { key }) => advanceAt(context, key),
+});
 
 /** Drops a bounded part of a tenant's transactions. True when nothing is left. */
 export function deleteTransactionsOf(context: PlanContext, tenant: string): boolean {
   const { table, rowBytes } = context.state.feature(KafkaTransactions);
   const prefix = tableKey(tenant, ROW.TRANSACTION, '');
-  advanceAll(context, () => table.rows({ prefix }).next().value?.key);
+  const { openBlocks } = context.state;
+  const costEnd = openBlocks.costBytes + STEP_COST_BYTES / 8;
+  while (openBlocks.costBytes < costEnd) {
+    const [row] = table.rows({ prefix });
+    if (row === undefined) break;
+    advanceAt(context, row.key);
+  }
   return !rowBytes.has(tenant);
 }
 
@@ -86,13 +94,9 @@ export function fenceTransactions({ state }: Pick<PlanContext, 'state'>): void {
   for (const row of fenced) transactions.put(row);
 }
 
-function advanceAll(context: PlanContext, nextKey: () => Uint8Array | undefined): void {
-  const { openBlocks } = context.state;
-  const costEnd = openBlocks.costBytes + STEP_COST_BYTES / 8;
-  for (let key = nextKey(); key && openBlocks.costBytes < costEnd; key = nextKey()) {
-    const [tenant, , id] = splitTableKey(key, 2);
-    context.within({ access: { tenant } }, () => advance(findTransaction(context, id!)!));
-  }
+function advanceAt(context: PlanContext, key: Uint8Array): void {
+  const [tenant, , id] = splitTableKey(key, 2);
+  context.within({ access: { tenant } }, () => advance(findTransaction(context, id!)!));
 }
 
 function advance(transaction: PlannedTransaction): void {

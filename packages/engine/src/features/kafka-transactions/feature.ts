@@ -6,7 +6,7 @@ import type { EngineFeature } from '../../state/feature.ts';
 import type { LiveRange } from '../../state/feature-types.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import type { State } from '../../state/state.ts';
-import { deleteTransactionsOf, planDue } from './ending.ts';
+import { deleteTransactionsOf, TRANSACTION_UPKEEP } from './ending.ts';
 import { planKafkaTransaction } from './plan.ts';
 import { batchOf, KafkaTransactions, rangeOf } from './state.ts';
 
@@ -49,11 +49,7 @@ export const KAFKA_TRANSACTIONS: EngineFeature = {
     }).sort();
   },
   digest: (state) => state.feature(KafkaTransactions).table.usedBytes,
-  deadlines: {
-    job: 'Kafka transactions',
-    nextUs: (state) => state.feature(KafkaTransactions).table.nextDeadlineUs,
-    planDue,
-  },
+  background: [TRANSACTION_UPKEEP],
   // What is staged for a deleted topic goes when its transaction ends.
   data: {
     stateBytes: (state, tenant) => state.feature(KafkaTransactions).rowBytes.get(tenant),

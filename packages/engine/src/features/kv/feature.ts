@@ -1,15 +1,15 @@
 // KV as an engine feature.
 
 import type { Effect } from '@queen-ts/protocol';
+import { byQueue, dueRows } from '../../state/background/due-rows.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import type { FrozenEffects } from '../../state/feature-types.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { removingRows } from '../../state/tenancy/remove-rows.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
 import { planKv, prepareKv } from './plan.ts';
-import { KvRows } from './rows.ts';
+import { expireRow } from './rows.ts';
 import { kvRowOf, KvState } from './state.ts';
 
 /** Expired rows are invisible, so their removal can wait and share an entry. */
@@ -48,11 +48,15 @@ export const KV: EngineFeature = {
     const { table, lastVersion } = state.feature(KvState);
     return lastVersion + table.usedBytes;
   },
-  deadlines: {
-    job: 'KV expiry',
-    nextUs: (state) => state.feature(KvState).table.nextDeadlineUs + SWEEP_DELAY_US,
-    planDue: removeExpired,
-  },
+  background: [
+    dueRows({
+      job: 'KV expiry',
+      table: (state) => state.feature(KvState).table,
+      turns: byQueue,
+      delayUs: SWEEP_DELAY_US,
+      plan: (context, { key }) => expireRow(context, key),
+    }),
+  ],
   data: {
     stateBytes: (state, tenant) => state.feature(KvState).bytesByTenant.get(tenant),
     otherBytes: null,
@@ -62,16 +66,6 @@ export const KV: EngineFeature = {
     partitionRemoved: null,
   },
 };
-
-function removeExpired(context: PlanContext): void {
-  const { state, limits } = context;
-  const rows = new KvRows(context);
-  for (let left = limits.stepRowsMax; left > 0; left -= 1) {
-    const row = state.feature(KvState).table.firstDue(state.nowUs);
-    if (row === undefined) return;
-    rows.expire(row.key.slice());
-  }
-}
 
 function checkpoint(state: State): FrozenEffects {
   const { table, lastVersion: version } = state.feature(KvState);

@@ -189,7 +189,12 @@ export class KvRows extends KvReader {
 
   /** Removes a row whose time has passed. */
   expire(key: Uint8Array): void {
-    this.#context.emit({ kind: 'kvDelete', key });
-    this.#kv.expiredCount += 1;
+    expireRow(this.#context, key);
   }
+}
+
+/** Removes a row that has expired. */
+export function expireRow(context: PlanContext, key: Uint8Array): void {
+  context.emit({ kind: 'kvDelete', key });
+  context.state.feature(KvState).expiredCount += 1;
 }

@@ -1,9 +1,10 @@
 // Kafka producers as an engine feature: their commands, effects, checkpoint and expiry.
 
 import { decodeUtf8 } from '@queen-ts/base';
+import { byTenant, dueRows } from '../../state/background/due-rows.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
-import { deleteProducersOf, planInitProducer, removeDue } from './lifetime.ts';
+import { deleteProducersOf, planInitProducer, REMOVED_MAX, removeProducer } from './lifetime.ts';
 import { planProduce } from './produce.ts';
 import { Producers } from './state.ts';
 
@@ -47,11 +48,15 @@ export const PRODUCERS: EngineFeature = {
     }
   },
   digest: (state) => state.feature(Producers).table.usedBytes,
-  deadlines: {
-    job: 'producer expiry',
-    nextUs: (state) => state.feature(Producers).table.nextDeadlineUs + SWEEP_DELAY_US,
-    planDue: (context) => removeDue(context, context.state.nowUs),
-  },
+  background: [
+    dueRows({
+      job: 'producer expiry',
+      table: (state) => state.feature(Producers).table,
+      turns: byTenant,
+      delayUs: SWEEP_DELAY_US,
+      plan: (context, row) => (removeProducer(context, row) > REMOVED_MAX ? 'paused' : 'planned'),
+    }),
+  ],
   data: {
     stateBytes: null,
     otherBytes: (state, tenant) => state.feature(Producers).bytesOf(tenant),

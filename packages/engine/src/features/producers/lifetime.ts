@@ -26,7 +26,7 @@ const STATE_SHARE = 8;
 const BATCH_GROWTH_BYTES_MAX = 1024;
 
 /** Rows removed in one step. */
-const REMOVED_MAX = 512;
+export const REMOVED_MAX = 512;
 
 const COMPLETE = Uint8Array.of(0);
 const MAY_HAVE_EXPIRED = Uint8Array.of(1);
@@ -74,24 +74,28 @@ export function roomFor({ state, scope, limits }: PlanContext): number {
 /** Removes some producers early, the longest silent first, if that many batches might not fit. */
 export function makeRoom(context: PlanContext, batchCount: number): void {
   if (roomFor(context) >= batchCount * BATCH_GROWTH_BYTES_MAX) return;
-  removeDue(context, context.state.nowUs + SILENCE_US - SHORT_SILENCE_US);
-}
-
-/** Removes a bounded number of rows of the producers that expire up to `dueUs`. */
-export function removeDue(context: PlanContext, dueUs: number): void {
   const { table } = context.state.feature(Producers);
   for (let left = REMOVED_MAX; left > 0;) {
-    const row = table.firstDue(dueUs);
+    const row = table.firstDue(context.state.nowUs + SILENCE_US - SHORT_SILENCE_US);
     if (row === undefined) return;
-    const expiresUs = row.deadlineUs;
-    const [key, ...laneKeys] = firstKeys(table, row.key, left + 1);
-    for (const laneKey of laneKeys) context.emit({ kind: 'producerRowRemove', key: laneKey });
-    chargeWork(context.state, (laneKeys.length + 1) * WORK.ROW);
-    left -= laneKeys.length + 1;
-    // The producer's own row stays while it may have others, since it has their deadline.
-    if (left >= 0) context.emit({ kind: 'producerRowRemove', key: key! });
-    else context.emit({ kind: 'producerRowPut', key: key!, value: MAY_HAVE_EXPIRED, expiresUs });
+    left -= removeProducer(context, row, left);
   }
+}
+
+/** Removes a producer, or about `rowsMax` of its rows. Returns how many rows it has changed. */
+export function removeProducer(context: PlanContext, row: Row, rowsMax = REMOVED_MAX): number {
+  const expiresUs = row.deadlineUs;
+  const [key, ...laneKeys] = firstKeys(
+    context.state.feature(Producers).table,
+    row.key,
+    rowsMax + 1,
+  );
+  for (const laneKey of laneKeys) context.emit({ kind: 'producerRowRemove', key: laneKey });
+  chargeWork(context.state, (laneKeys.length + 1) * WORK.ROW);
+  // The producer's own row stays while it may have others, since it has their deadline.
+  if (laneKeys.length < rowsMax) context.emit({ kind: 'producerRowRemove', key: key! });
+  else context.emit({ kind: 'producerRowPut', key: key!, value: MAY_HAVE_EXPIRED, expiresUs });
+  return laneKeys.length + 1;
 }
 
 /** Removes a bounded number of a tenant's rows; true when none is left. */

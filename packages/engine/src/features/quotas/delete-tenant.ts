@@ -30,7 +30,7 @@ export function planDeleteTenant(
     return { kind: 'deleteTenant', ...counts, next: queueEnd };
   };
   // Backpressure: removing a queue from `deletedQueues` costs time in proportion to its length.
-  if (state.deletedQueues.length > limits.stepRowsMax) {
+  if (state.deletedTurns.of(tenant).size > limits.stepRowsMax) {
     planHousekeeping(context, limits.stepRowsMax);
     return unfinished();
   }
@@ -50,7 +50,7 @@ export function planDeleteTenant(
     }
     for (const it of deleted) context.jobs.abandoned(it, 'queueDeleted');
   }
-  if (state.deletedQueues.some((queue) => queue.tenant === tenant && queue.number < queueEnd)) {
+  if ([...state.deletedTurns.of(tenant)].some(({ number }) => number < queueEnd)) {
     planHousekeeping(context, limits.stepRowsMax);
     return unfinished();
   }

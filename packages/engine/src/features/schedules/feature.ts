@@ -7,7 +7,7 @@ import { frozenRows } from '../../state/frozen-rows.ts';
 import type { State } from '../../state/state.ts';
 import { removingRows } from '../../state/tenancy/remove-rows.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
-import { fireDueSchedules, nextScheduleUs } from './fire.ts';
+import { SCHEDULE_FIRING } from './fire.ts';
 import { planSchedule } from './plan.ts';
 import { decodeSchedule, Schedules } from './state.ts';
 
@@ -45,7 +45,7 @@ export const SCHEDULES: EngineFeature = {
   },
   dump: dumpSchedules,
   digest: (state) => state.feature(Schedules).table.usedBytes,
-  deadlines: { job: 'schedule firing', nextUs: nextScheduleUs, planDue: fireDueSchedules },
+  background: SCHEDULE_FIRING,
   createsQueues: true,
   data: {
     stateBytes: (state, tenant) => state.feature(Schedules).usage.get(tenant)?.bytes,

@@ -10,12 +10,15 @@ import type {
   ScheduleProgress,
   ScheduleRow,
 } from '@queen-ts/protocol/internal';
+import { byQueue, dueRowOf, dueTenantsOf } from '../../state/background/due-rows.ts';
+import { indexedKey } from '../../state/background/turn-index.ts';
+import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';
 import { planAdmittedPush } from '../../messaging/push/push.ts';
 import { derivedId, singlePush } from '../../messaging/push/single-push.ts';
 import { refuseOverQueueLimit } from '../../messaging/queues/create.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
-import { chargeWork, COST_BYTES_PER_WORK, partitionWork, WORK } from '../../state/work.ts';
+import { chargeWork, partitionWork, WORK } from '../../state/work.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
 import { refuseDemandOverQuota } from '../quotas/enforce.ts';
 import { backoffUs, isHeld, mayFire } from '../timers/fire.ts';
@@ -27,42 +30,60 @@ import { decodeSchedule, Schedules } from './state.ts';
 /** A schedule that is later than this has had an outage, and its `missed` policy applies. A failover is shorter. */
 const OUTAGE_MS = 60_000;
 
-/** The work of one planning cycle, so that requests are served between cycles. */
-const CYCLE_WORK = 14_000;
+/** The most runs in one cycle. */
+const RUNS_MAX = 256;
 
 /** The work of a run, besides its search, its partition and its bytes. */
 const RUN_WORK = 50;
 
-/** When the leader has work next, in log time. */
-export function nextScheduleUs(state: State): number {
-  const { table } = state.feature(Schedules);
-  if (table.count === 0) return Infinity;
-  if (needsAlignment(state)) return state.nowUs;
-  return isHeld(state) ? Infinity : state.calendar.logUs(table.nextDeadlineUs);
-}
+const JOB = 'schedule firing';
 
-/** Fires the schedules that have been due for longest, one occurrence at a time. */
-export function fireDueSchedules(context: PlanContext): void {
+/** Adjusts the schedules to a corrected clock, and fires those that are due, one occurrence at a time. */
+export const SCHEDULE_FIRING: readonly BackgroundWork[] = [
+  {
+    job: JOB,
+    nextUs: (state) =>
+      state.feature(Schedules).table.count > 0 && needsAlignment(state) ? state.nowUs : Infinity,
+    planItem(context) {
+      if (!needsAlignment(context.state)) return 'idle';
+      alignToClock(context);
+      return 'paused';
+    },
+  },
+  {
+    job: JOB,
+    itemsMax: RUNS_MAX,
+    nextUs(state) {
+      const { nextDeadlineUs } = state.feature(Schedules).table;
+      return nextDeadlineUs === Infinity || isHeld(state)
+        ? Infinity
+        : state.calendar.logUs(nextDeadlineUs);
+    },
+    dueTenants: (state) =>
+      dueTenantsOf(state.feature(Schedules).turns.table, () => state.calendar.dateUs(state.nowUs)),
+    planItem: fireNext,
+  },
+];
+
+function fireNext(context: PlanContext, task: Task): Progress {
   const { state } = context;
-  if (needsAlignment(state)) alignToClock(context);
-  if (!mayFire(context)) return;
-  const { table } = state.feature(Schedules);
+  if (!mayFire(context)) return 'blocked';
+  const { table, turns } = state.feature(Schedules);
   const dateUs = state.calendar.dateUs(state.nowUs);
-  const costEnd = state.openBlocks.costBytes + CYCLE_WORK * COST_BYTES_PER_WORK;
-  while (state.openBlocks.costBytes < costEnd) {
-    const due = table.firstDue(dateUs);
-    if (due === undefined) return;
-    chargeWork(state, RUN_WORK + 8 * due.value.length * WORK.BYTE);
-    const key = due.key.slice();
-    const [tenant, name = ''] = splitTableKey(key, 1);
-    const row = decodeSchedule(due);
-    const progress = context.quarantine.admits({ tenant, name: row.definition.queue }, name)
-      ? context.within({ access: { tenant } }, () => fire(context, name, row))
-      : failed(state, row.progress, 'internal');
-    // A schedule that catches up goes behind the others that are due, so that it cannot starve them.
-    const dueUs = Math.max(progress.dueUs, dateUs);
-    context.emit({ kind: 'scheduleProgress', key, progress: { ...progress, dueUs } });
-  }
+  const indexed = dueRowOf(turns.table, dateUs, task, byQueue);
+  if (indexed === undefined) return 'idle';
+  const key = indexedKey(indexed.key).slice();
+  const due = table.get(key)!;
+  chargeWork(state, RUN_WORK + 8 * due.value.length * WORK.BYTE);
+  const [tenant, name = ''] = splitTableKey(key, 1);
+  const row = decodeSchedule(due);
+  const progress = context.quarantine.admits({ tenant, name: row.definition.queue }, name)
+    ? context.within({ access: { tenant } }, () => fire(context, name, row))
+    : failed(state, row.progress, 'internal');
+  // A schedule that catches up goes behind the others that are due, so that it cannot starve them.
+  const dueUs = Math.max(progress.dueUs, dateUs);
+  context.emit({ kind: 'scheduleProgress', key, progress: { ...progress, dueUs } });
+  return 'planned';
 }
 
 /** Fires or skips a schedule's due occurrence, and returns the schedule's new progress. */

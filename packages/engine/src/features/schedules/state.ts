@@ -5,6 +5,7 @@ import { assert, ByteReader, ByteWriter } from '@queen-ts/base';
 import type { EffectOf } from '@queen-ts/protocol';
 import { MISSED_POLICIES } from '@queen-ts/protocol/internal';
 import type { ScheduleRow } from '@queen-ts/protocol/internal';
+import { TurnIndex } from '../../state/background/turn-index.ts';
 import type { State } from '../../state/state.ts';
 import { StateBudget } from '../../state/state-budget.ts';
 import { OrderedTable } from '../../tables/ordered-table.ts';
@@ -23,6 +24,7 @@ export type NextCronMs = (cron: string, timezone: string, afterMs: number) => nu
 /** The schedules of all tenants. */
 export class Schedules {
   readonly table: OrderedTable;
+  readonly turns = new TurnIndex();
   /** Derived from the rows; without tenants that have none. */
   readonly usage = new Map<string, { count: number; bytes: number }>();
   /** Derived from the rows. */
@@ -74,6 +76,8 @@ export class Schedules {
 
   #count({ key, value, deadlineUs }: Row, sign: 1 | -1): void {
     const [tenant] = splitTableKey(key, 1);
+    const { queue } = decodeSchedule({ key, value, deadlineUs }).definition;
+    this.turns.set({ tenant, queue }, key, sign > 0 ? deadlineUs : Infinity);
     const usage = this.usage.get(tenant) ?? { count: 0, bytes: 0 };
     usage.count += sign;
     usage.bytes += sign * (ROW_OVERHEAD_BYTES + key.length + value.length);

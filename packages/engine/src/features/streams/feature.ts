@@ -1,10 +1,12 @@
 // Streams as an engine feature.
 
+import { dueRows } from '../../state/background/due-rows.ts';
+import { chargeWork, WORK } from '../../state/work.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import { planClaimStream } from './claim.ts';
 import { planStreamCycle } from './cycle.ts';
-import { deleteStreamsOf, planDeleteStream, planRegisterStream, sweepStreams } from './registry.ts';
+import { deleteStreamsOf, planDeleteStream, planRegisterStream, sweepMarker } from './registry.ts';
 import { Streams } from './state.ts';
 
 /** Queries, their state, and cycles. */
@@ -44,11 +46,18 @@ export const STREAMS: EngineFeature = {
     }
   },
   digest: (state) => state.feature(Streams).table.usedBytes,
-  deadlines: {
-    job: 'stream state expiry',
-    nextUs: (state) => state.feature(Streams).table.nextDeadlineUs,
-    planDue: sweepStreams,
-  },
+  background: [
+    dueRows({
+      job: 'stream state expiry',
+      table: (state) => state.feature(Streams).table,
+      turns: null,
+      plan(context, { key }) {
+        const rows = sweepMarker(context, key, context.limits.stepRowsMax);
+        chargeWork(context.state, rows * WORK.ROW);
+        return rows === context.limits.stepRowsMax ? 'paused' : 'planned';
+      },
+    }),
+  ],
   data: {
     stateBytes: (state, tenant) => {
       const { usage, overhead } = state.feature(Streams);

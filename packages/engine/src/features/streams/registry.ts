@@ -87,30 +87,35 @@ export function deleteStreamsOf(context: PlanContext, tenant: string): boolean {
   }
   if (keys.length === context.limits.stepRowsMax) return false;
   // Orphaned rows no longer name a tenant, so all of them must be swept.
-  sweepStreams(context);
-  return table.firstDue(context.state.nowUs) === undefined;
+  return sweepStreams(context);
 }
 
-/** Removes a bounded number of the rows that belong to no query or partition any more. */
-export function sweepStreams(context: PlanContext): void {
-  const { state, limits } = context;
-  const { table } = state.feature(Streams);
-  for (let rowsLeft = limits.stepRowsMax; rowsLeft > 0; rowsLeft -= 1) {
-    const marker = table.firstDue(state.nowUs)?.key.slice();
-    if (marker === undefined) return;
-    const [first] = firstKeys(table, marker.subarray(1), 1);
-    if (first === undefined) {
-      context.emit({ kind: 'streamSwept', key: marker });
-      continue;
-    }
-    const place = placeOf(first);
-    const prefix = statePrefix(place);
-    const ops = firstKeys(table, prefix, rowsLeft).map((key) => {
-      return { key: textOf(key, prefix.length), value: undefined };
-    });
-    context.emit({ kind: 'streamState', ...place, version: state.nowUs, ops });
-    rowsLeft -= ops.length;
+/** Removes a bounded number of the rows that belong to no query or partition any more; true when none is left. */
+export function sweepStreams(context: PlanContext): boolean {
+  const { table } = context.state.feature(Streams);
+  for (let left = context.limits.stepRowsMax; ;) {
+    const marker = table.firstDue(context.state.nowUs)?.key.slice();
+    if (marker === undefined || left <= 0) return marker === undefined;
+    left -= 1 + sweepMarker(context, marker, left);
   }
+}
+
+/** Removes up to `rowsMax` rows that belong to no query or partition any more, or their marker. Returns how many. */
+export function sweepMarker(context: PlanContext, marker: Uint8Array, rowsMax: number): number {
+  const { state } = context;
+  const { table } = state.feature(Streams);
+  const [first] = firstKeys(table, marker.subarray(1), 1);
+  if (first === undefined) {
+    context.emit({ kind: 'streamSwept', key: marker });
+    return 0;
+  }
+  const place = placeOf(first);
+  const prefix = statePrefix(place);
+  const ops = firstKeys(table, prefix, rowsMax).map((key) => {
+    return { key: textOf(key, prefix.length), value: undefined };
+  });
+  context.emit({ kind: 'streamState', ...place, version: state.nowUs, ops });
+  return ops.length;
 }
 
 /** The place of a state row or of a summary. */

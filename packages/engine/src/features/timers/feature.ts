@@ -8,7 +8,7 @@ import { frozenRows } from '../../state/frozen-rows.ts';
 import type { State } from '../../state/state.ts';
 import { removingRows } from '../../state/tenancy/remove-rows.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
-import { fireDue, nextFireUs } from './fire.ts';
+import { TIMER_FIRING } from './fire.ts';
 import { planFireTimer } from './fire-now.ts';
 import { planTimers, prepareTimers } from './plan.ts';
 import { DELAYED_MESSAGES } from './remove-delayed.ts';
@@ -28,7 +28,7 @@ export const TIMERS: EngineFeature = {
     frozenRows(state.feature(Timers).table, (rows) => ({ kind: 'timerRows', rows })),
   dump: dumpTimers,
   digest: (state) => state.feature(Timers).table.count,
-  deadlines: { job: 'timer firing', nextUs: nextFireUs, planDue: fireDue },
+  background: TIMER_FIRING,
   createsQueues: true,
   data: {
     stateBytes: (state, tenant) => state.feature(Timers).usage.get(tenant)?.rowBytes,

@@ -4,6 +4,8 @@
 import { joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { EffectOf } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { dueRows } from '../../state/background/due-rows.ts';
+import type { BackgroundWork, Progress } from '../../state/background/work.ts';
 import { planUnchargedPush } from '../../messaging/push/push.ts';
 import { singlePush } from '../../messaging/push/single-push.ts';
 import { refuseAnotherQueue } from '../../messaging/queues/create.ts';
@@ -18,12 +20,15 @@ import { dropsForPurge } from './remove-delayed.ts';
 import { decodeRow, Timers } from './state.ts';
 import type { TimerRow } from './state.ts';
 
-/** Limits per planning cycle, so that requests are served between cycles. */
+/** The most timers that fire in one cycle. */
 const FIRE_COUNT_MAX = 256;
-const FIRE_BYTES_MAX = 4 * 1024 * 1024;
 
 const BACKOFF_US_MIN = 1_000_000;
 const BACKOFF_US_MAX = 60_000_000;
+
+/** When more timers than this wait for room, their retries are spread out to one in {@link RETRY_GAP_US} on average. */
+const SPREAD_COUNT_MIN = 16_384;
+const RETRY_GAP_US = 4000;
 
 /** The errors that stop every timer of a partition. Any other concerns one timer, which must not hold up the rest. */
 const NO_ROOM = new Set([
@@ -34,37 +39,58 @@ const NO_ROOM = new Set([
   'feature_gated',
 ]);
 
-/** When the next timer is due; Infinity while none is pending or an operator has paused firing. */
-export function nextFireUs(state: State): number {
-  return isHeld(state) ? Infinity : state.feature(Timers).table.nextDeadlineUs;
-}
-
 /** Whether a due timer may fire in this cycle. Firing copies its payload, so a full disk stops it. */
 export function mayFire({ state, isDiskFull }: PlanContext): boolean {
   return !isDiskFull && !isHeld(state);
 }
 
-/** Fires the timers that have been due for longest. */
-export function fireDue(context: PlanContext): void {
-  if (!mayFire(context)) return;
-  const { state } = context;
-  const timers = state.feature(Timers);
-  const costEnd = state.openBlocks.costBytes + FIRE_BYTES_MAX;
-  let bytes = 0;
-  for (let count = 0; count < FIRE_COUNT_MAX && bytes < FIRE_BYTES_MAX; count += 1) {
-    const due = timers.table.firstDue(state.nowUs);
-    if (due === undefined) return;
-    const tried = fireInOrder(context, decodeRow(due));
-    bytes += tried.headSize + tried.payloadSize;
-    if (state.openBlocks.costBytes >= costEnd) return;
+const JOB = 'timer firing';
+
+/** Fires the timers that are due, and those whose retries were spread out once there is room for them. */
+export const TIMER_FIRING: readonly BackgroundWork[] = [
+  dueRows({
+    job: JOB,
+    table: (state) => state.feature(Timers).table,
+    turns: (key) => key.lastIndexOf(0) + 1,
+    itemsMax: FIRE_COUNT_MAX,
+    isHeld,
+    plan(context, row) {
+      if (!mayFire(context)) return 'blocked';
+      const timers = context.state.feature(Timers);
+      const { waitingCount } = timers;
+      fireInOrder(context, decodeRow(row));
+      if (timers.waitingCount < waitingCount && waitingCount > SPREAD_COUNT_MIN)
+        timers.retryCredit += 1;
+      return 'planned';
+    },
+  }),
+  {
+    job: JOB,
+    itemsMax: FIRE_COUNT_MAX,
+    nextUs: (state) => (state.feature(Timers).retryCredit > 0 && !isHeld(state) ? 0 : Infinity),
+    planItem: retryWaiting,
+  },
+];
+
+/** Tries the first timer of the next partition that is waited for. This goes on while most attempts succeed. */
+function retryWaiting(context: PlanContext): Progress {
+  const timers = context.state.feature(Timers);
+  if (!mayFire(context)) return 'blocked';
+  const row = timers.retryCredit > 0 ? timers.nextWaiting() : undefined;
+  if (row === undefined) {
+    timers.retryCredit = 0;
+    return 'idle';
   }
+  timers.retryCredit += fireInOrder(context, row) ? 1 : -1;
+  return 'planned';
 }
 
-/** Tries a due timer, or first an earlier one that waits for the same partition. Returns the one that it tried. */
-function fireInOrder(context: PlanContext, due: TimerRow): TimerRow {
+/** Tries a due timer, or first an earlier one that waits for the same partition. Returns whether that one is gone. */
+function fireInOrder(context: PlanContext, due: TimerRow): boolean {
   const { state } = context;
   const timers = state.feature(Timers);
-  const head = timers.hasWaiting && isAdmitted(context, due) ? readHead(state, due) : undefined;
+  const head =
+    timers.waitingCount > 0 && isAdmitted(context, due) ? readHead(state, due) : undefined;
   const row = (head && waitingBefore(state, due.key, head)) ?? due;
   const { tenant, queue } = timers.ownerOf(row.key);
   const error = isAdmitted(context, row)
@@ -76,7 +102,7 @@ function fireInOrder(context: PlanContext, due: TimerRow): TimerRow {
     : 'internal';
   if (error === undefined) context.emit({ kind: 'timerDelete', key: row.key });
   else context.emit(postponed(state, NO_ROOM.has(error) ? due : row, error, head));
-  return row;
+  return error === undefined;
 }
 
 function isAdmitted({ state, quarantine }: PlanContext, { key }: TimerRow): boolean {
@@ -91,7 +117,9 @@ export function waitingBefore(
   head: TimerHead,
 ): TimerRow | undefined {
   const timers = state.feature(Timers);
-  return timers.hasWaiting ? timers.waitingBefore(sortKeyOf(state, key, head), key) : undefined;
+  return timers.waitingCount > 0
+    ? timers.waitingBefore(sortKeyOf(state, key, head), key)
+    : undefined;
 }
 
 /**
@@ -142,10 +170,19 @@ export function postponed(
   return {
     ...row,
     kind: 'timerPut',
-    dueUs: state.nowUs + backoffUs(row.attempts),
+    dueUs: state.nowUs + backoffUs(row.attempts) + (keepsOrder ? spreadUs(state, row) : 0),
     attempts: row.attempts + 1,
     lastError,
   };
+}
+
+/** A further wait, so that very many timers without room do not keep the leader busy. */
+function spreadUs(state: State, { key }: TimerRow): number {
+  const timers = state.feature(Timers);
+  const { tenant, queue } = timers.ownerOf(key);
+  const own = timers.usage.get(tenant)?.queues.get(queue)?.count ?? 0;
+  if (Math.min(own, timers.waitingCount) <= SPREAD_COUNT_MIN) return 0;
+  return (timers.fires.failed % own) * 2 * RETRY_GAP_US;
 }
 
 /** How long to wait after a failed attempt that followed `attempts` others. */

@@ -9,6 +9,10 @@ import { addressOf } from './key.ts';
 export const PARTITION_DIGITS = 16;
 
 const TIME_DIGITS = 14;
+
+/** The length of a sort key. */
+export const SORT_KEY_DIGITS = PARTITION_DIGITS + TIME_DIGITS;
+
 const HASH = new Uint32Array(HASH_WORDS);
 
 /** The sort key of the timer whose row has `key`. */

@@ -12,9 +12,9 @@ import { equalBytes } from '../../tables/bytes.ts';
 import { compareBytes, OrderedTable } from '../../tables/ordered-table.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
-import { tableKey } from '../../tables/table-keys.ts';
+import { prefixRange, tableKey } from '../../tables/table-keys.ts';
 import { addressOf, delayedKey } from './key.ts';
-import { PARTITION_DIGITS, splitError, waitingKey } from './order.ts';
+import { PARTITION_DIGITS, SORT_KEY_DIGITS, splitError, waitingKey } from './order.ts';
 
 /** A row, decoded. It shares no memory with the table. */
 export type TimerRow = Omit<EffectOf<'timerPut'>, 'kind'>;
@@ -55,12 +55,16 @@ export interface FireCounts {
 export class Timers {
   readonly table: OrderedTable;
   readonly fires: FireCounts = { appended: 0, duplicate: 0, failed: 0 };
+  /** How many more waiting timers may fail before the leader stops trying them early. Not replicated. */
+  retryCredit = 0;
   /** Derived from the rows: the timer key of a delayed push, by tenant, queue and deduplication key. */
   readonly #index: OrderedTable;
   /** Derived from the rows: the {@link waitingKey} of each timer that waits for its partition. */
   readonly #waiting: OrderedTable;
   /** Usage by tenant, derived from the rows. Tenants and queues without timers have no entry. */
   readonly #usage = new Map<string, TenantUsage>();
+  /** Where {@link nextWaiting} goes on. */
+  #waitingFrom: Uint8Array = new Uint8Array(0);
   #queueCount = 0;
   readonly #value = new ByteWriter({ capacity: 64 });
   /** Caches the owner of the last key. Adjacent keys usually share it, so it is seldom decoded. */
@@ -82,9 +86,18 @@ export class Timers {
     return this.#queueCount;
   }
 
-  /** Whether any timer waits for its partition. */
-  get hasWaiting(): boolean {
-    return this.#waiting.count > 0;
+  /** How many timers wait for their partition. */
+  get waitingCount(): number {
+    return this.#waiting.count;
+  }
+
+  /** The first waiting timer of each partition in turn; undefined when none waits. */
+  nextWaiting(): TimerRow | undefined {
+    const row =
+      this.#waiting.ceiling(this.#waitingFrom) ?? this.#waiting.ceiling(new Uint8Array(0));
+    if (row === undefined) return undefined;
+    this.#waitingFrom = prefixRange(row.key.subarray(0, PARTITION_DIGITS)).toExclusive;
+    return this.get(row.key.slice(SORT_KEY_DIGITS));
   }
 
   /** The first timer that waits for the same partition, if it comes before the given one. */

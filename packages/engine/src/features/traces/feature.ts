@@ -2,6 +2,7 @@
 
 import { decodeUtf8, formatUuid, utf8Size } from '@queen-ts/base';
 import type { CommandOf, Effect, OutcomeFor, Refused } from '@queen-ts/protocol';
+import { byTenant, dueRows } from '../../state/background/due-rows.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -52,11 +53,16 @@ export const TRACES: EngineFeature = {
     }
   },
   digest: (state) => state.feature(Traces).sequence + state.feature(Traces).table.usedBytes,
-  deadlines: {
-    job: 'trace expiry',
-    nextUs: (state) => state.feature(Traces).table.nextDeadlineUs + SWEEP_DELAY_US,
-    planDue: removeExpired,
-  },
+  background: [
+    dueRows({
+      job: 'trace expiry',
+      table: (state) => state.feature(Traces).table,
+      turns: byTenant,
+      delayUs: SWEEP_DELAY_US,
+      itemsMax: REMOVED_MAX,
+      plan: (context, { key }) => context.emit({ kind: 'traceRemove', key }),
+    }),
+  ],
   data: {
     stateBytes: (state, tenant) => state.feature(Traces).bytesByTenant.get(tenant),
     otherBytes: null,
@@ -122,13 +128,4 @@ function refuseOverShare(
     `traces may take ${bytesMax} bytes, a quarter of the state's memory budget, and one tenant only its share of that: ` +
     'lower QUEEN_RAFT_TRACE_RETENTION_S, or raise QUEEN_STATE_MAX_BYTES';
   return { kind: 'refused', code: 'state_full', message };
-}
-
-function removeExpired(context: PlanContext): void {
-  const { state } = context;
-  for (let left = REMOVED_MAX; left > 0; left -= 1) {
-    const row = state.feature(Traces).table.firstDue(state.nowUs);
-    if (row === undefined) return;
-    context.emit({ kind: 'traceRemove', key: row.key.slice() });
-  }
 }

@@ -1,10 +1,10 @@
 // Delivery notes as an engine feature: their effects, checkpoint and expiry.
 
 import { decodeUtf8 } from '@queen-ts/base';
+import { byTenant, dueRows } from '../../state/background/due-rows.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import { removingRows } from '../../state/tenancy/remove-rows.ts';
-import { removeExpiredNotes } from './plan.ts';
 import { DeliveryNotes } from './state.ts';
 
 /** Expired notes wait this long, so that their removals share an entry. */
@@ -36,11 +36,15 @@ export const DELIVERY_NOTES: EngineFeature = {
     }
   },
   digest: (state) => state.feature(DeliveryNotes).table.usedBytes,
-  deadlines: {
-    job: 'delivery note expiry',
-    nextUs: (state) => state.feature(DeliveryNotes).table.nextDeadlineUs + SWEEP_DELAY_US,
-    planDue: removeExpiredNotes,
-  },
+  background: [
+    dueRows({
+      job: 'delivery note expiry',
+      table: (state) => state.feature(DeliveryNotes).table,
+      turns: byTenant,
+      delayUs: SWEEP_DELAY_US,
+      plan: (context, { key }) => context.emit({ kind: 'noteRemove', key }),
+    }),
+  ],
   data: {
     stateBytes: null,
     otherBytes: (state, tenant) => state.feature(DeliveryNotes).bytesOf(tenant),

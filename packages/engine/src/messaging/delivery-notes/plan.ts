@@ -27,9 +27,6 @@ const ERROR_KEPT_US = 7 * 24 * HOUR_US;
 
 const SKIP_KEPT_US = 90 * 24 * HOUR_US;
 
-/** Rows removed in one step. */
-const REMOVED_MAX = 512;
-
 /** Records why the message at `offset` is delivered again. `cursor` is its row after the ack. */
 export function noteError(
   context: PlanContext,
@@ -81,16 +78,6 @@ export function noteWorker(
 export function keepWorker(context: PlanContext, worker: number, untilUs: number): void {
   const workerName = context.state.feature(DeliveryNotes).workerName(context.scope.tenant, worker);
   if (workerName !== undefined) noteWorker(context, { worker, workerName }, untilUs);
-}
-
-/** Removes a bounded number of notes whose deadline has come. */
-export function removeExpiredNotes(context: PlanContext): void {
-  const { state } = context;
-  for (let left = REMOVED_MAX; left > 0; left -= 1) {
-    const row = state.feature(DeliveryNotes).table.firstDue(state.nowUs);
-    if (row === undefined) return;
-    context.emit({ kind: 'noteRemove', key: row.key.slice() });
-  }
 }
 
 /** Writes a row. Returns false when it does not fit. */

@@ -1,12 +1,13 @@
 // Flow control as an engine feature: its commands, effects and checkpoint.
 
 import type { Effect, EffectOf } from '@queen-ts/protocol';
+import { dueRows } from '../../state/background/due-rows.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import { groupByNumber, queueByNumber } from '../../state/invariants.ts';
 import { startWalk, wakeGroup } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
-import { isSameRate, planSetLimits, planSetPause, removeFullBuckets } from './plan.ts';
+import { isSameRate, planSetLimits, planSetPause } from './plan.ts';
 
 /** Refilled token buckets are removed after this delay, so that their removals share an entry. */
 const SWEEP_DELAY_US = 10_000_000;
@@ -37,11 +38,15 @@ export const FLOW_CONTROL: EngineFeature = {
     }
   },
   digest: ({ flow }) => flow.queuePauses.size + flow.groups.size + flow.buckets.table.count,
-  deadlines: {
-    job: 'rate limit expiry',
-    nextUs: ({ flow }) => flow.buckets.table.nextDeadlineUs + SWEEP_DELAY_US,
-    planDue: removeFullBuckets,
-  },
+  background: [
+    dueRows({
+      job: 'rate limit expiry',
+      table: ({ flow }) => flow.buckets.table,
+      turns: null,
+      delayUs: SWEEP_DELAY_US,
+      plan: (context, { key }) => context.emit({ kind: 'bucketRemove', key }),
+    }),
+  ],
   data: {
     stateBytes: null,
     otherBytes: null,

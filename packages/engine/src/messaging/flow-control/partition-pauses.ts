@@ -3,6 +3,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import type { CommandOf, EffectOf, OutcomeFor, Refused } from '@queen-ts/protocol';
+import { byTenant, dueRows } from '../../state/background/due-rows.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { pauseEndUs } from '../../state/flow-controls.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
@@ -32,11 +33,15 @@ export const PARTITION_PAUSES: EngineFeature = {
       yield `paused ${JSON.stringify(decodePause(row))}`;
   },
   digest: (state) => state.feature(PartitionPauses).table.usedBytes,
-  deadlines: {
-    job: 'partition pause expiry',
-    nextUs: (state) => state.feature(PartitionPauses).table.nextDeadlineUs,
-    planDue: endDuePauses,
-  },
+  background: [
+    dueRows({
+      job: 'partition pause expiry',
+      table: (state) => state.feature(PartitionPauses).table,
+      turns: byTenant,
+      plan: (context, row) =>
+        context.emit({ kind: 'partitionPauseSet', ...decodePause(row), pause: undefined }),
+    }),
+  ],
   keepsPartition: (state, partition) =>
     state.feature(PartitionPauses).anyGroupOf(partition) !== undefined,
   data: {
@@ -86,13 +91,4 @@ function applyPause(state: State, effect: EffectOf<'partitionPauseSet'>): void {
   const group = state.groups.get(effect.group);
   if (group?.queue.isDeleted === false)
     arm(state, group, state.partitions.numbers.get(effect.partition));
-}
-
-function endDuePauses(context: PlanContext): void {
-  const { state, limits } = context;
-  for (let left = limits.stepRowsMax; left > 0; left -= 1) {
-    const row = state.feature(PartitionPauses).table.firstDue(state.nowUs);
-    if (row === undefined) return;
-    context.emit({ kind: 'partitionPauseSet', ...decodePause(row), pause: undefined });
-  }
 }

@@ -10,9 +10,6 @@ import { ensureKnown, isCrowded, tooManyGroups } from '../groups/create.ts';
 
 const US_PER_MS = 1000;
 
-/** Buckets removed in one step. */
-const REMOVED_MAX = 1024;
-
 type Result = OutcomeFor<'setPause'>['result'];
 
 /** Plans a pause or its end. A pause never shortens one that is in force, so a worker cannot undo an operator's. */
@@ -105,14 +102,4 @@ export function clearControl(context: PlanContext, group: GroupState): void {
     pause: undefined,
     limits: NO_LIMITS,
   });
-}
-
-/** Removes a bounded number of full buckets. */
-export function removeFullBuckets(context: PlanContext): void {
-  const { flow, nowUs } = context.state;
-  for (let left = REMOVED_MAX; left > 0; left -= 1) {
-    const row = flow.buckets.table.firstDue(nowUs);
-    if (row === undefined) return;
-    context.emit({ kind: 'bucketRemove', key: row.key.slice() });
-  }
 }

@@ -48,6 +48,7 @@ export function applyPartitionDelete(state: State, effect: PartitionDeleteEffect
   if (!queue.isDeleted || queue.partitions.count > 0) return;
   const position = state.deletedQueues.indexOf(queue);
   if (position >= 0) state.deletedQueues.splice(position, 1);
+  state.deletedTurns.delete(queue);
   forgetQueue(state, queue);
 }
 

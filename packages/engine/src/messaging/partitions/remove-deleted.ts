@@ -10,6 +10,9 @@ import type { RowBudget } from '../pop-mode/forget.ts';
 /** Work limit of one call, in the cost bytes that `OpenBlocks` counts. */
 const COST_BYTES_MAX = 4 * 1024 * 1024;
 
+/** The partitions that a queue loses in one turn. */
+const TURN_PARTITIONS = 64;
+
 /**
  * Up to this many dead letters in a queue are removed with their partitions, without separate
  * effects.
@@ -25,16 +28,18 @@ export function planHousekeeping(context: PlanContext, budget: number): number {
   const { state } = context;
   const handouts = { left: context.limits.stepRowsMax };
   const costEnd = state.openBlocks.costBytes + COST_BYTES_MAX;
+  const turns = state.deletedTurns.take((it) => context.quarantine.admits(it, 'partitions'));
+  let queue: QueueState | undefined;
   for (let steps = 0; steps < budget; steps += 1) {
-    const queue = state.deletedQueues.find((it) => context.quarantine.admits(it, 'partitions'));
+    if (steps % TURN_PARTITIONS === 0 || queue!.partitions.count === 0) queue = turns.next().value;
     if (queue === undefined) return steps;
-    if (state.openBlocks.costBytes >= costEnd) return budget;
     const row = queue.partitions.last();
     if (!clearDeadLetters(context, { queue, row })) return budget;
     chargeWork(state, partitionWork(queue));
     if (!clearPartition(context, { queue, row }, handouts)) return budget;
     const partition = state.partitions.number.get(row);
     context.emit({ kind: EFFECT.PARTITION_DELETE, partition });
+    if (state.openBlocks.costBytes >= costEnd) return budget;
   }
   return budget;
 }

@@ -90,6 +90,7 @@ export function claimShared(
   if (ready.length + freshCount === 0) return blocked(target, room.reason);
   const offsets = ready.map((it) => state.handouts.offset.get(it));
   for (let i = 0; i < freshCount; i += 1) offsets.push(freshFrom + i);
+  const isShortened = target.queue.jobCount > 0 && keepFitting(context, target, offsets);
   const taken = take(context, claiming, row, offsets);
   for (const it of ready.slice(taken.offsets.length)) state.handouts.noteReady(it);
   if (holdsForeignKey(state, claiming.command, row, taken.spans)) {
@@ -100,10 +101,11 @@ export function claimShared(
     return 'empty';
   }
   claimTaken(context, claiming, { target, cursorRow }, taken);
+  if (isShortened || !context.hasRoom()) claiming.bytesLeft = 0;
   // Mark the partition as ready again if this claim may have left messages for another worker.
   const freshTo = freshFrom + freshCount;
   const isAtGap = freshCount > 0 && freshEnd(context, target, freshFrom, freshTo + 1) === freshTo;
-  if (claiming.messagesLeft === 0 || taken.isCut || isAtGap) arm(state, group, row);
+  if (claiming.messagesLeft === 0 || taken.isCut || isShortened || isAtGap) arm(state, group, row);
   return undefined;
 }
 
@@ -116,6 +118,17 @@ function freshEnd(
 ): number {
   const end = Math.min(toExclusive, unreservedEnd(state, target, from));
   return target.queue.jobCount === 0 ? end : jobs.uncancelledEnd(target, from, end);
+}
+
+/** Drops the last offsets if the entry has no room for their jobs' records. Returns whether it did. */
+function keepFitting(context: PlanContext, target: ClaimTarget, offsets: number[]): boolean {
+  const room = { bytes: context.roomBytes };
+  let kept = 0;
+  for (const { from, count } of runsOf(offsets, () => true)) {
+    kept += context.jobs.fittingEnd(target, from, from + count, room) - from;
+    if (room.bytes <= 0) break;
+  }
+  return offsets.splice(kept).length > 0;
 }
 
 /** Settles the cancelled jobs among `ready`, and returns their number. If there are any, it gives the others back. */

@@ -128,7 +128,11 @@ function claimOrdered(
   const isSolo = !claiming.command.autoAck && mustBeAlone(group, cursor, from);
   if (isSolo && !reserveSolo(state, claiming, target)) return 'empty';
   const visible = rest === undefined ? end : Math.min(end, rest.toExclusive);
-  const taken = takeWithinBudget(context, claiming, row, from, visible);
+  const wanted = Math.min(visible, from + claiming.messagesLeft);
+  const fitting = hasJobs
+    ? jobs.fittingEnd(target, from, wanted, { bytes: context.roomBytes })
+    : wanted;
+  const taken = takeWithinBudget(context, claiming, row, from, fitting);
   const { toExclusive } = taken;
   if (holdsForeignKey(state, claiming.command, row, taken.spans)) {
     return leaveForeign(state, claiming, target);
@@ -140,6 +144,7 @@ function claimOrdered(
   if (claiming.command.autoAck) passReserved(context, target);
   else if (hasJobs) jobs.delivered(target, from, toExclusive, false);
   recordClaim(state, claiming, { queue: target.queue, row, from, end: visible, attempt }, taken);
+  if (!context.hasRoom()) claiming.bytesLeft = 0;
   return undefined;
 }
 

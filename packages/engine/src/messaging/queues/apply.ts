@@ -70,8 +70,10 @@ export function applyQueueDelete(state: State, effect: QueueDeleteEffect): void 
     group.clearReady();
     state.draining.delete(group);
   }
-  if (queue.partitions.count > 0) state.deletedQueues.push(queue);
-  else forgetQueue(state, queue);
+  if (queue.partitions.count > 0) {
+    state.deletedQueues.push(queue);
+    state.deletedTurns.add(queue);
+  } else forgetQueue(state, queue);
 }
 
 /** Removes a deleted queue that has no partitions left, with its groups. */

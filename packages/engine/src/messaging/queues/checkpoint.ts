@@ -151,7 +151,10 @@ export class QueueReader {
       const found = JSON.stringify(sumsOf(queue));
       assert(found === stored, () => `queue ${queue.number} has ${found} where ${stored} was`);
     }
-    for (const queue of this.#deleted) this.#state.deletedQueues.push(queue);
+    for (const queue of this.#deleted) {
+      this.#state.deletedQueues.push(queue);
+      this.#state.deletedTurns.add(queue);
+    }
   }
 }
 

@@ -35,6 +35,9 @@ const COLD_VISIT_COST_BYTES = 4096;
 const COLD_CALLS = 1024;
 const COLD_VISITS_MIN = 64;
 
+/** How often the small queues are visited while large ones prolong a pass. */
+const REVISIT_US = 5_000_000;
+
 /** The cost of visiting an append whose location is in memory. */
 const BLOCK_COST_BYTES = 256;
 
@@ -64,6 +67,7 @@ function trimPartitions(context: PlanContext, budget: number): boolean {
       return true;
     },
     isSpent,
+    revisitUs: REVISIT_US,
   });
   if (!cold.isOnlyRest) return false;
   cold.visitsPerCall ||= Math.max(COLD_VISITS_MIN, cold.sweep.partitions.size / COLD_CALLS);

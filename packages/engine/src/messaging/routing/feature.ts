@@ -69,19 +69,24 @@ export const ROUTING: EngineFeature = {
     for (const { key } of state.feature(DeletedQueues).table.rows())
       yield `deleted queue ${key.join()}`;
   },
-  deadlines: {
-    job: ROUTING_JOB,
-    nextUs(state) {
-      const { due, notBeforeUs, unused, resumable } = state.feature(Routes);
-      if (unused.size + resumable.size > 0) return 0;
-      return due.size === 0 ? Infinity : notBeforeUs;
+  background: [
+    {
+      job: ROUTING_JOB,
+      nextUs(state) {
+        const { due, notBeforeUs, unused, resumable } = state.feature(Routes);
+        if (unused.size + resumable.size > 0) return 0;
+        return due.size === 0 ? Infinity : notBeforeUs;
+      },
+      // The step gives turns to the routes of each tenant by itself, because it also runs after the pushes of a cycle.
+      planItem(context) {
+        const { effectCount } = context.head;
+        const [unused] = context.state.feature(Routes).unused;
+        if (unused !== undefined) context.emit({ kind: EFFECT.QUEUE_DELETE, queue: unused.number });
+        planRouting(context);
+        return context.head.effectCount > effectCount ? 'paused' : 'idle';
+      },
     },
-    planDue(context) {
-      const [unused] = context.state.feature(Routes).unused;
-      if (unused !== undefined) context.emit({ kind: EFFECT.QUEUE_DELETE, queue: unused.number });
-      planRouting(context);
-    },
-  },
+  ],
   data: {
     stateBytes: null,
     otherBytes: null,

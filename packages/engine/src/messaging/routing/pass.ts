@@ -57,14 +57,6 @@ export interface Budget {
   left: number;
 }
 
-/**
- * Whether the entry can take more copies. Below this size, a copy of the largest message still fits what one command may
- * add. `pendingBytes` are collected, but not stored yet.
- */
-export function hasRoom({ head, payload, limits }: PlanContext, pendingBytes = 0): boolean {
-  return head.sizeBytes + payload.length + pendingBytes < limits.commandBytesMax / 8;
-}
-
 /** Where a pass stands. */
 interface Progress {
   readonly position: LogPosition;
@@ -141,7 +133,7 @@ export class Pass {
     this.#batchKind = kind;
     const reserved = state.feature(Reservations);
     for (let ordinal = first; ordinal < append.count && this.#readers.length > 0; ordinal += 1) {
-      const isSpent = this.#budget.left <= 0 || !hasRoom(this.#context, this.#batchBytes);
+      const isSpent = this.#budget.left <= 0 || !this.#context.hasRoom(this.#batchBytes);
       if (isSpent && this.#hasRead) return this.finish(progressAt(append, ordinal));
       this.#hasRead = true;
       // A replay for one group is for no route.

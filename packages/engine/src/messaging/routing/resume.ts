@@ -5,7 +5,6 @@ import { STAMP_SLACK_US } from '../../state/routing/append-list.ts';
 import { currentRules, Routes } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import { updateReader } from './inheritance.ts';
-import { hasRoom } from './pass.ts';
 import { planRoutes } from './router.ts';
 import { putRoute } from './rules.ts';
 
@@ -13,7 +12,7 @@ import { putRoute } from './rules.ts';
 export function planRouting(context: PlanContext): void {
   const { resumable } = context.state.feature(Routes);
   for (const route of resumable) {
-    if (!hasRoom(context)) return;
+    if (!context.hasRoom()) return;
     resume(context, route);
     resumable.delete(route);
   }

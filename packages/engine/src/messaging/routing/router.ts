@@ -13,7 +13,7 @@ import type { HistorySource } from '../../state/routing/history.ts';
 import { endOf, Routes } from '../../state/routing/routes.ts';
 import type { Backlog, Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
-import { hasRoom, Pass, progressAt } from './pass.ts';
+import { Pass, progressAt } from './pass.ts';
 import type { Budget } from './pass.ts';
 import { stepScan } from './scans.ts';
 
@@ -59,10 +59,10 @@ export function planRoutes(context: PlanContext): void {
   const paused = new Set<Route>();
   passBacklogOn(context);
   stepScan(context);
-  // A set's iterator also visits what is added meanwhile, such as the readers of a reader.
-  for (const route of routes.due) {
-    if (budget.left <= 0 || !hasRoom(context)) break;
-    if (route.retryUs > nowUs || routes.waiting.has(route) || paused.has(route)) continue;
+  const isReady = (it: Route): boolean =>
+    it.retryUs <= nowUs && !routes.waiting.has(it) && !paused.has(it);
+  // This also visits what is added meanwhile, such as the readers of a reader.
+  for (const route of context.hasRoom() ? routes.due.take(isReady) : []) {
     const together = route.sources[0]!.routing!.readers.filter((it) =>
       isAlongside(it, route, nowUs),
     );
@@ -72,6 +72,7 @@ export function planRoutes(context: PlanContext): void {
       if (!hasRead) paused.add(it);
       else if (routes.due.delete(it)) routes.due.add(it);
     }
+    if (budget.left <= 0 || !context.hasRoom()) break;
   }
   routes.lastStep = { entryIndex, payloadBytes: context.payload.length };
   let nextUs = Infinity;
@@ -169,7 +170,7 @@ function historyFor(context: PlanContext, together: readonly Route[]): History |
 }
 
 /**
- * Once no route needs the stretch, begins that of the route that has waited longest. A stalled route keeps its stretch until
+ * Once no route needs the stretch, begins that of the route whose turn it is. A stalled route keeps its stretch until
  * it has tried it once, or two of them would replace each other's unfinished ones forever.
  */
 function passBacklogOn({ state, limits }: PlanContext): void {
@@ -181,7 +182,7 @@ function passBacklogOn({ state, limits }: PlanContext): void {
   for (const it of users) waiting.delete(it);
   if (users.some((it) => (it.stall === undefined || !backlog!.isTried) && !isInJournals(state, it)))
     return;
-  for (const route of waiting) {
+  for (const route of waiting.take()) {
     waiting.delete(route);
     if (!due.has(route)) continue;
     const { sources, position: from, floorUs } = route;

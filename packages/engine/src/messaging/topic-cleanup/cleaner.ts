@@ -1,6 +1,7 @@
 // The leader's pass over the lanes that frees what Kafka's rules remove (ADR 0075). Partitions are trimmed before
 // the lane drops the blocks that name them, so a step that is cut short is simply repeated.
 
+import { dueRows } from '../../state/background/due-rows.ts';
 import type { PlanContext, TombstoneSearch } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
@@ -40,15 +41,13 @@ export function planLaneCleanup(context: PlanContext, budget: number): boolean {
   return !isBehind;
 }
 
-/** Removes a bounded number of the tombstones that are due. */
-export function expireTombstones(context: PlanContext): void {
-  const { lanes, nowUs } = context.state;
-  for (const isSpent = startStep(context.state); !isSpent();) {
-    const row = lanes.survivors.table.firstDue(nowUs);
-    if (row === undefined) return;
-    removeSurvivor(context, decodeSurvivor(row));
-  }
-}
+/** Removes the tombstones that are due. */
+export const TOMBSTONE_EXPIRY = dueRows({
+  job: 'tombstone expiry',
+  table: ({ lanes }) => lanes.survivors.table,
+  turns: null,
+  plan: (context, row) => (removeSurvivor(context, decodeSurvivor(row)) ? 'planned' : 'paused'),
+});
 
 function cleanLane(context: PlanContext, queue: QueueState, row: number): Progress {
   const { lanes } = context.state;

@@ -8,7 +8,7 @@ import { queueByNumber } from '../../state/invariants.ts';
 import type { State } from '../../state/state.ts';
 import { decodeSurvivor, hashKeyOf, isPlaceRow } from '../../state/survivors.ts';
 import type { Survivor } from '../../state/survivors.ts';
-import { expireTombstones } from './cleaner.ts';
+import { TOMBSTONE_EXPIRY } from './cleaner.ts';
 
 /** It comes after the lanes, whose rows its checkpoint needs. Survivors count and go with their lanes. */
 export const COMPACTION: EngineFeature = {
@@ -26,11 +26,7 @@ export const COMPACTION: EngineFeature = {
     }
   },
   digest: ({ lanes }) => lanes.survivors.table.usedBytes,
-  deadlines: {
-    job: 'tombstone expiry',
-    nextUs: ({ lanes }) => lanes.survivors.table.nextDeadlineUs,
-    planDue: expireTombstones,
-  },
+  background: [TOMBSTONE_EXPIRY],
   data: null,
 };
 

@@ -1,5 +1,6 @@
 // A queue's part in routing. `Q` is the state of a queue, which refers to this file.
 
+import type { Turns } from '@queen-ts/base/internal';
 import type { BlockRecord, EffectOf } from '@queen-ts/protocol';
 import type { Filter, LogPosition, RouteRule } from '@queen-ts/protocol/internal';
 import type { AppendJournal } from './append-list.ts';
@@ -54,10 +55,10 @@ export class Routing<Q> {
   retiredFrom: Q | undefined = undefined;
   /** Undefined without readers. */
   journal: AppendJournal | undefined = undefined;
-  readonly #due: Set<RouteOf<Q>>;
+  readonly #due: Turns<RouteOf<Q>>;
 
   /** @param due the routes that have messages to read. */
-  constructor(due: Set<RouteOf<Q>>) {
+  constructor(due: Turns<RouteOf<Q>>) {
     this.#due = due;
   }
 

@@ -1,5 +1,6 @@
 // The routes of all queues.
 
+import { Turns } from '@queen-ts/base/internal';
 import { tenantKey } from '@queen-ts/protocol';
 import type { BlockReader, PayloadOpener } from '@queen-ts/protocol';
 import type { LogPosition, PayloadFields, RouteRule } from '@queen-ts/protocol/internal';
@@ -37,13 +38,13 @@ export class Routes {
   /** By tenant. A tenant without routes has no entry. */
   readonly byTenant = new Map<string, Set<Route>>();
   /** The routes with messages to read, in the order of their turns. Derived. */
-  readonly due = new Set<Route>();
+  readonly due = new Turns(tenantOf);
   /** The leader does not route before this time, unless a push has just been planned. Derived. */
   notBeforeUs = 0;
   /** Derived. */
   backlog: Backlog | undefined = undefined;
   /** The routes that wait for a backlog of their own, in the order of their turns. Derived. */
-  readonly waiting = new Set<Route>();
+  readonly waiting = new Turns(tenantOf);
   /** About how many entries fit into a route's next stretch. Derived. */
   readonly spans = new WeakMap<Route, number | undefined>();
   /** For a route's position within a block. Derived. */
@@ -82,6 +83,10 @@ export class Routes {
     const routes = [...this.byTenant.values()].flatMap((it) => [...it]);
     return routes.sort((a, b) => a.queue.number - b.queue.number);
   }
+}
+
+function tenantOf({ queue }: Route): string {
+  return queue.tenant;
 }
 
 /** The position after the newest append to any source of a route. */

@@ -78,6 +78,7 @@ export const SINCE_VERSION = {
   kafkaConsumerProtocol: 6,
   originalOffsets: 6,
   ephemeralTransfers: 7,
+  jobPatches: 7,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

@@ -92,6 +92,8 @@ export const JOBS = {
   effects: [
     storedRecord('jobSet', ROW),
     storedRecord('jobSideSet', ROW),
+    // As `jobSet`, but the fields whose bits are in `kept` keep their value.
+    storedRecord('jobPatch', { ...ROW, value: field.bytes, kept: field.uint }),
     // Only checkpoints have these: the highest serial so far, and a page of each table.
     storedRecord('jobSerial', { serial: field.uint }),
     storedRecord('jobRows', { rows: field.bytes }),

@@ -1,0 +1,85 @@
+// The jobs that someone waits for the leader to act on, by tenant and queue. All of it is derived.
+
+import { TurnIndex } from '../../state/background/turn-index.ts';
+import type { State } from '../../state/state.ts';
+import { OrderedTable } from '../../tables/ordered-table.ts';
+import { prefixRange, splitTableKey, tableKey } from '../../tables/table-keys.ts';
+import { hashOfNames, lastNumber, numbersKey } from './keys.ts';
+import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob } from './record.ts';
+import type { Job } from './record.ts';
+
+export class JobTurns {
+  /** By serial: the held jobs that will become due, and the jobs that await their result. */
+  readonly due = new TurnIndex();
+  /** By (hash of the partition's name, due time, serial): the `PARKED` jobs that this leader has found no room for. */
+  readonly blocked = new TurnIndex();
+  /** By serial: the `ENDED` rows, under the queue of the job that has ended. */
+  readonly ended = new TurnIndex();
+  /** By serial: the owner in {@link ended}, which outlasts the job's record. */
+  readonly #endedOwners = new OrderedTable({ usedBytes: 0 });
+  readonly #state: State;
+
+  constructor(state: State) {
+    this.#state = state;
+  }
+
+  /** Follows the change of a record, whose row now has `deadlineUs`. */
+  update(old: Job | undefined, job: Job | undefined, deadlineUs = Infinity): void {
+    if (old !== undefined && isUrgent(old)) {
+      this.due.set(old, numbersKey(old.serial), Infinity);
+      if (isParked(old)) this.blocked.set(old, this.#blockedKey(old), Infinity);
+    }
+    if (job !== undefined && isUrgent(job))
+      this.due.set(job, numbersKey(job.serial), isParked(job) ? dueUsOf(job) : deadlineUs);
+  }
+
+  /** The serial of the job in {@link due} that has the earliest deadline in the queue of `job`, which must be there. */
+  firstOfQueue({ tenant, queue }: Job): number {
+    const { from, toExclusive } = prefixRange(tableKey(tenant, queue, ''));
+    return lastNumber(this.due.table.firstDueIn(Infinity, from, toExclusive)!.key);
+  }
+
+  /** Moves a `PARKED` job from {@link due} to {@link blocked}. */
+  block(job: Job): void {
+    this.due.set(job, numbersKey(job.serial), Infinity);
+    this.blocked.set(job, this.#blockedKey(job), 1);
+  }
+
+  /** The prefix of the rows in {@link blocked} that wait for a job's partition. */
+  blockedPrefix(job: Job): Uint8Array {
+    return tableKey(job.tenant, job.queue, numbersKey(this.#entityOf(job)));
+  }
+
+  /** Follows the change of an `ENDED` row. Infinity stands for its removal. */
+  setEnded(tenant: string, serial: number, queue: string, deadlineUs = Infinity): void {
+    const key = numbersKey(serial);
+    const old = this.#endedOwners.get(key)?.value;
+    if (old !== undefined) {
+      this.ended.set({ tenant, queue: splitTableKey(old, 1)[1]! }, key, Infinity);
+      this.#endedOwners.delete(key);
+    }
+    if (deadlineUs === Infinity) return;
+    this.ended.set({ tenant, queue }, key, deadlineUs);
+    this.#endedOwners.set(key, tableKey(tenant, queue));
+  }
+
+  #blockedKey(job: Job): Uint8Array {
+    return numbersKey(this.#entityOf(job), dueUsOf(job), job.serial);
+  }
+
+  #entityOf({ tenant, partition }: Job): number {
+    return hashOfNames(this.#state, tenant, partition)[0];
+  }
+}
+
+function isUrgent(job: Job): boolean {
+  return isHeldJob(job) || awaitsResult(job);
+}
+
+function isParked(job: Job): boolean {
+  return hasFlag(job, JOB_FLAG.PARKED) && isHeldJob(job);
+}
+
+function dueUsOf({ dueUs, updatedUs }: Job): number {
+  return dueUs || updatedUs;
+}

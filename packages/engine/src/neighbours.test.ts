@@ -1,0 +1,316 @@
+// One tenant or queue has a burst of background work or of large records, and the others are not held up.
+
+import { encodeUtf8 } from '@queen-ts/base';
+import { DEFAULT_TENANT, SEALING } from '@queen-ts/protocol';
+import { readWhere } from '@queen-ts/protocol/internal';
+import { describe, expect, test } from 'vitest';
+import { Jobs } from './features/jobs/state.ts';
+import { Timers } from './features/timers/state.ts';
+import { dump, EngineDriver, jobsCommand, pushCommand, restoredFrom, setMode } from './testing.ts';
+
+const OTHER = 'aaaaaaaa-0000-4000-8000-000000000001';
+const NOISY = { tenant: DEFAULT_TENANT, queue: 'noisy' };
+const range = (length) => Array.from({ length }, (_, i) => i);
+
+function start(limits = {}, version?) {
+  const driver = new EngineDriver(limits, version);
+  driver.checksRows = false;
+  const { engine } = driver;
+  const plan = ({ tenant }, command) =>
+    driver.plan({ ...command, access: tenant === DEFAULT_TENANT ? undefined : { tenant } });
+  const step = () => driver.cycle(() => engine.planDue());
+  const queueOf = ({ tenant, queue }) => engine.state.tenants.queuesOf(tenant).get(queue);
+  return {
+    driver,
+    engine,
+    plan,
+    step,
+    queueOf,
+    stored: (who) => queueOf(who)?.retainedMessages ?? 0,
+    submit: (who, items) => {
+      for (let i = 0; i < items.length; i += 1000) {
+        const part = items.slice(i, i + 1000).map((it) => ({ queue: who.queue, ...it }));
+        expect(plan(who, jobsCommand(part, driver.mintId(1000))).refused).toEqual([]);
+      }
+    },
+    push: (who, items) => {
+      const ids = { idBase: driver.mintId(items.length), hashKey: driver.hashKey };
+      plan(
+        who,
+        pushCommand(
+          items.map((it) => ({ queue: who.queue, ...it })),
+          ids,
+        ),
+      );
+    },
+    configure: (who, fields) =>
+      plan(who, {
+        kind: 'configure',
+        queue: who.queue,
+        mode: 'merge',
+        options: {},
+        queueId: driver.mintId(),
+        ...fields,
+      }),
+    setTimers: (who, count, partitionOf = () => 'p') => {
+      const message = {
+        headers: new Uint8Array(0),
+        payload: encodeUtf8('1'),
+        sealing: SEALING.NONE,
+      };
+      for (let from = 0; from < count; from += 1000) {
+        const operations = range(Math.min(1000, count - from)).map((i) => ({
+          op: 'schedule',
+          queue: who.queue,
+          timerKey: `k${from + i}`,
+          partition: partitionOf(from + i),
+          delayUs: 1e6,
+          ...message,
+        }));
+        plan(who, { kind: 'timers', operations, idBase: driver.mintId(1000), producerSub: null });
+      }
+    },
+    /** Does all work at its time. Returns the entries that this took. */
+    pass: (seconds) => {
+      const [endUs, before] = [driver.nowUs + seconds * 1e6, driver.entries.length];
+      while (engine.nextDeadlineUs() <= endUs) {
+        driver.nowUs = Math.max(driver.nowUs, engine.nextDeadlineUs());
+        step();
+      }
+      driver.nowUs = Math.max(driver.nowUs, endUs);
+      return driver.entries.slice(before);
+    },
+  };
+}
+
+/** Each makes `count` messages of a queue due within a second. */
+const BURSTS = {
+  timers: ({ setTimers }, who, count) => setTimers(who, count),
+  'delayed jobs': ({ submit }, who, count) =>
+    submit(
+      who,
+      range(count).map(() => ({ delayMs: 1000 })),
+    ),
+  'dependent jobs'({ submit, plan }, who, count) {
+    const first = { ...who, queue: `${who.queue}-first` };
+    const ids = range(count).map((i) => `${who.queue}-${i}`);
+    submit(
+      first,
+      ids.map((id) => ({ id })),
+    );
+    submit(
+      who,
+      ids.map((id) => ({ dependsOn: [id] })),
+    );
+    plan(who, {
+      ...POP,
+      scope: { kind: 'queue', queue: first.queue },
+      batch: count,
+      autoAck: true,
+    });
+  },
+};
+
+const POP = {
+  kind: 'pop',
+  group: 'g',
+  partitions: 0,
+  leaseId: [1, 2, 3, 4],
+  subscription: { mode: 'all' },
+};
+
+describe.each([
+  ['tenant', { tenant: OTHER, queue: 'quiet' }],
+  ['queue', { tenant: DEFAULT_TENANT, queue: 'quiet' }],
+])('another %s', (_, quiet) => {
+  const kinds = Object.keys(BURSTS);
+  test.each(kinds.flatMap((a) => kinds.map((b) => [a, b])))(
+    'gets its %s within three entries beside a burst of %s',
+    (own, burst) => {
+      const scene = start({ stepRowsMax: 64 });
+      BURSTS[burst](scene, NOISY, 1000);
+      BURSTS[own](scene, quiet, 1);
+      scene.driver.wait(1);
+      for (let i = 0; i < 3; i += 1) scene.step();
+      expect([scene.stored(quiet), scene.stored(NOISY) < 1000]).toEqual([1, true]);
+      scene.pass(1);
+      expect(scene.stored(NOISY)).toBe(1000);
+    },
+  );
+
+  test('gets its dependent job beside a sweep', () => {
+    const scene = start({ stepRowsMax: 64 });
+    scene.submit(
+      NOISY,
+      range(2000).map(() => ({})),
+    );
+    scene.plan(NOISY, { kind: 'deleteQueue', queue: NOISY.queue });
+    BURSTS['dependent jobs'](scene, quiet, 1);
+    scene.step();
+    scene.step();
+    expect([scene.stored(quiet), scene.engine.state.feature(Jobs).sweeps.size]).toEqual([1, 1]);
+  });
+
+  test('has its deleted queue removed beside a large one', () => {
+    const { driver, engine, plan, push } = start();
+    push(
+      NOISY,
+      range(1000).map((i) => ({ partition: `p${i}` })),
+    );
+    push(quiet, [{}]);
+    for (const who of [NOISY, quiet]) plan(who, { kind: 'deleteQueue', queue: who.queue });
+    driver.cycle(() => engine.planHousekeeping(100));
+    expect(engine.state.deletedQueues.map(({ name }) => name)).toEqual(['noisy']);
+  });
+
+  test('has its retention applied again and again during the pass of a large queue', () => {
+    const { driver, engine, configure, push, stored } = start();
+    for (const who of [NOISY, quiet]) configure(who, { options: { maxWaitTimeSeconds: 1 } });
+    push(
+      NOISY,
+      range(1000).map((i) => ({ partition: `p${i}` })),
+    );
+    const step = () => driver.cycle(() => engine.planRetention(10));
+    for (let round = 0; round < 3; round += 1) {
+      push(quiet, [{}]);
+      driver.wait(6);
+      expect([range(4).map(step), stored(quiet)]).toEqual([[false, false, false, false], 0]);
+    }
+    while (!step());
+    expect(stored(NOISY)).toBe(0);
+  });
+});
+
+test("another tenant's route does not wait for each of many routes", () => {
+  const { driver, engine, configure, push, stored } = start({ commandBytesMax: 64 * 1024 });
+  const route = (who) => {
+    const from = [{ queue: who.queue, where: JSON.stringify(readWhere(null)) }];
+    configure(who, {});
+    configure({ ...who, queue: `${who.queue}-copy` }, { route: { from, start: 'all' } });
+  };
+  const sources = [
+    ...range(50).map((i) => ({ ...NOISY, queue: `n${i}` })),
+    { tenant: OTHER, queue: 'quiet' },
+  ];
+  for (const who of sources) route(who);
+  for (const who of sources)
+    push(
+      who,
+      range(20).map(() => ({ data: 'x'.repeat(who.tenant === OTHER ? 1 : 1000) })),
+    );
+  for (let i = 0; i < 4; i += 1) driver.cycle(() => engine.planRoutes());
+  expect(stored({ tenant: OTHER, queue: 'quiet-copy' })).toBe(20);
+});
+
+test('a new group starts no sweep unless a job names it', () => {
+  const { driver, engine, submit } = start({ stepRowsMax: 10 });
+  submit(
+    NOISY,
+    range(100).map((i) => ({ group: i < 50 ? null : 'named' })),
+  );
+  driver.wait(5);
+  const sweepsAfter = (group) => {
+    driver.pop({ queue: NOISY.queue, group, subscription: { mode: 'new' } });
+    return engine.state.feature(Jobs).sweeps.size;
+  };
+  expect([sweepsAfter('other'), sweepsAfter('named')]).toEqual([0, 1]);
+});
+
+describe('at the limit of partitions', () => {
+  test('due jobs are written once, others pass them, and they start in order when there is room', () => {
+    const { driver, engine, plan, push, submit, pass, stored } = start({ partitionsMax: 4 });
+    submit(
+      NOISY,
+      range(300).map((i) => ({ partition: `p${i % 2}`, payload: i, delayMs: 1000 })),
+    );
+    push(
+      { ...NOISY, queue: 'filler' },
+      range(3).map((i) => ({ partition: `p${i}` })),
+    );
+    push(NOISY, [{ partition: 'known' }]);
+    pass(2);
+    expect(pass(60)).toEqual([]);
+    submit(NOISY, [{ partition: 'known', delayMs: 1000 }]);
+    pass(1.1);
+    expect(stored(NOISY)).toBe(2);
+    expect(dump(restoredFrom(driver))).toEqual(dump(engine));
+    plan(NOISY, { kind: 'deleteQueue', queue: 'filler' });
+    driver.cycle(() => engine.planHousekeeping(10));
+    submit(NOISY, [{ partition: 'p0', payload: 300, delayMs: 1 }]);
+    pass(1);
+    const { messages } = driver.pop({ queue: NOISY.queue, partition: 'p0', batch: 999 });
+    expect(messages.map(({ data }) => data)).toEqual(range(151).map((i) => 2 * i));
+    expect(stored(NOISY)).toBe(303);
+  });
+
+  test('very many timers are retried seldom, and fire soon after there is room @slow', () => {
+    const { driver, engine, push, setTimers, pass, stored } = start({ partitionsMax: 1 });
+    const { fires } = engine.state.feature(Timers);
+    setTimers(NOISY, 30_000);
+    push({ ...NOISY, queue: 'filler' }, [{}]);
+    pass(10);
+    const before = fires.failed;
+    pass(10);
+    expect(fires.failed - before).toBeLessThan(5000);
+    driver.deleteQueue('filler');
+    driver.cycle(() => engine.planHousekeeping(10));
+    pass(2);
+    expect(stored(NOISY)).toBe(30_000);
+  });
+});
+
+describe.each([6, undefined])('large job records at cluster version %s', (version) => {
+  const COMMAND_BYTES = 1024 * 1024;
+
+  function startLarge() {
+    const scene = start({ commandBytesMax: COMMAND_BYTES }, version);
+    const value = JSON.stringify({
+      state: 'waiting',
+      queue: 'q',
+      partition: 'p',
+      ttlSeconds: 600,
+      keepSeconds: 600,
+      more: 'x'.repeat(50_000),
+    });
+    for (const i of range(100)) {
+      scene.driver.push({ queue: 'q', partition: 'p', id: `queen-job:j${i}` });
+      const put = {
+        op: 'put',
+        ns: 'queen-jobs',
+        key: `j${i}`,
+        value,
+        ttlSeconds: 600,
+        required: false,
+      };
+      scene.driver.plan({ kind: 'kv', ops: [put] });
+    }
+    return { ...scene, counts: scene.engine.state.feature(Jobs).counts };
+  }
+
+  test.each(['ordered', 'pop mode'])('shorten a pop: %s', (mode) => {
+    const { driver, engine, counts } = startLarge();
+    if (mode === 'pop mode') setMode(driver, { group: 'g' });
+    const sizes = [];
+    while (sizes.at(-1) !== 0)
+      sizes.push(driver.pop({ queue: 'q', group: 'g', batch: 100, autoAck: true }).messages.length);
+    expect([sizes[0] < 100, sizes.reduce((a, b) => a + b), counts[2]]).toEqual([true, 100, 100]);
+    expect(dump(driver.replica)).toEqual(dump(engine));
+  });
+
+  test('are swept over several entries', () => {
+    const { driver, engine, pass, counts } = startLarge();
+    driver.deleteQueue('q');
+    expect([pass(1).length > 10, counts[0]]).toEqual([true, 0]);
+    expect(dump(driver.replica)).toEqual(dump(engine));
+  });
+});
+
+test('a step that passes the limit in bytes throws before its entry is finished', () => {
+  const { driver, engine, submit } = start({ commandBytesMax: 64 * 1024 });
+  submit(NOISY, [{ delayMs: 1000, payload: 'x'.repeat(30_000) }]);
+  Object.assign(driver.limits, { commandBytesMax: 16 * 1024 });
+  driver.wait(1);
+  expect(() => driver.cycle(() => engine.planDue())).toThrow(
+    /adds \d+ bytes to an entry, and the limit is 16384/,
+  );
+});
