@@ -23,6 +23,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   jobs: () => import('./benchmarks/jobs.ts'),
   kafka: () => import('./benchmarks/kafka.ts'),
   latency: () => import('./benchmarks/latency.ts'),
+  neighbours: () => import('./benchmarks/neighbours.ts'),
   outbox: () => import('./benchmarks/outbox.ts'),
   parked: () => import('./benchmarks/parked.ts'),
   watchers: () => import('./benchmarks/watchers.ts'),

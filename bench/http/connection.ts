@@ -26,6 +26,8 @@ export interface ConnectionOptions {
   /** After this long without a response, the request counts as unanswered. */
   readonly timeoutMs?: number;
   readonly token?: string | null;
+  /** Sent as `x-queen-tenant`. */
+  readonly tenant?: string | undefined;
 }
 
 /** Whether a status is 2xx. */
@@ -50,7 +52,8 @@ export class HttpConnection {
     this.#member = position % urls.length;
     this.#timeoutMs = timeoutMs;
     const authorization = token === null ? '' : `Authorization: Bearer ${token}\r\n`;
-    this.#headers = `Host: ${new URL(urls[this.#member]!).host}\r\n${authorization}`;
+    const tenant = options.tenant === undefined ? '' : `x-queen-tenant: ${options.tenant}\r\n`;
+    this.#headers = `Host: ${new URL(urls[this.#member]!).host}\r\n${authorization}${tenant}`;
   }
 
   /** Returns the head of a request, for {@link send}. */
