@@ -48,6 +48,26 @@ export class Turns<T> implements Iterable<T> {
     this.#size = 0;
   }
 
+  /** Removes and returns the item whose turn it is. */
+  shift(): T | undefined {
+    const { value } = this.#byOwner.entries().next();
+    if (value === undefined) return undefined;
+    const [owner, items] = value;
+    const item = items.values().next().value!;
+    items.delete(item);
+    this.#size -= 1;
+    if (items.size === 0 || this.#byOwner.size > 1) this.#byOwner.delete(owner);
+    if (items.size > 0) this.#byOwner.set(owner, items);
+    return item;
+  }
+
+  /** Removes and returns all items. */
+  drain(): T[] {
+    const items = [...this];
+    this.clear();
+    return items;
+  }
+
   /** Every item once, without using up a turn. */
   *[Symbol.iterator](): Generator<T, void, undefined> {
     for (const items of this.#byOwner.values()) yield* items;

@@ -4,6 +4,7 @@
 import type { Outcome, SeekCommand } from '@queen-ts/protocol';
 import { describe, expect, it } from 'vitest';
 import { expectKind, TestNode } from '../testing/test-node.ts';
+import { LongCommands } from './long-commands.ts';
 
 /** More than the engine moves in one step, so that two steps leave something for a third. */
 const PARTITIONS = 2500;
@@ -33,6 +34,20 @@ function codeOf(response: Promise<Outcome>): Promise<unknown> {
     (error: { code?: string }) => error.code,
   );
 }
+
+it('callers take turns at their steps, however many commands each has', () => {
+  const long = new LongCommands(256);
+  const unfinished = { kind: 'seek', next: 1, updated: 0 };
+  for (const caller of [...Array(100).fill('noisy'), 'quiet'])
+    long.keep({ caller, command: SEEK }, unfinished);
+  const callers = [];
+  long.advance(
+    (_, { caller }) => callers.push(caller) && unfinished,
+    () => {},
+    () => false,
+  );
+  expect(callers).toEqual(['noisy', 'quiet', ...Array(6).fill('noisy')]);
+});
 
 describe('a seek over many partitions', () => {
   it('is answered once, with the sum of its steps, each an entry', async () => {

@@ -3,8 +3,7 @@
 // response after the last step. Committed steps stay durable: if leadership ends in between, the
 // response is `outcome_unknown`, and repeating the command completes it.
 
-import { Fifo } from '@queen-ts/base';
-import { Shares } from '@queen-ts/base/internal';
+import { Shares, Turns } from '@queen-ts/base/internal';
 import { mayBeLong, nextStep } from '@queen-ts/protocol';
 import type { Command, Outcome } from '@queen-ts/protocol';
 import { inDoubt, tooManyLongCommands } from '../broker/refusals.ts';
@@ -19,9 +18,9 @@ interface LongCommand {
   readonly command: Command;
 }
 
-/** A round-robin queue of commands that wait for their next step. */
+/** The commands that wait for their next step. Callers take turns, and so do the commands of one caller. */
 export class LongCommands {
-  readonly #waiting = new Fifo<LongCommand>();
+  readonly #waiting = new Turns<LongCommand>(({ request }) => request.caller);
   readonly #max: number;
   readonly #shares: Shares;
 
@@ -57,10 +56,14 @@ export class LongCommands {
     settle: (request: Request, outcome: Outcome) => void,
     isEnough: () => boolean,
   ): void {
-    const count = Math.min(STEPS_PER_CYCLE, this.#waiting.size);
-    for (let i = 0; i < count && !isEnough(); i += 1) {
-      const next = this.#waiting.shift();
+    if (this.#waiting.size === 0) return;
+    const stepped = new Set<Request>();
+    const turns = this.#waiting.take(({ request }) => !stepped.has(request));
+    while (stepped.size < STEPS_PER_CYCLE && !isEnough()) {
+      const next = turns.next().value;
       if (next === undefined) return;
+      this.#waiting.delete(next);
+      stepped.add(next.request);
       this.#shares.giveBack(next.request.caller);
       // The client is gone and would not receive what the pop claims.
       if (next.command.kind === 'pop' && next.request.state === 'finished') continue;
@@ -72,12 +75,10 @@ export class LongCommands {
 
   /** Fails the requests whose deadline has passed. Their commands still run to completion. */
   expire(nowUs: number): void {
-    if (this.#waiting.size === 0) return;
-    this.#waiting.retain(({ request }) => {
+    for (const { request } of this.#waiting) {
       const isOver = request.state !== 'finished' && request.deadlineUs <= nowUs;
       if (isOver) request.fail(inDoubt(request));
-      return true;
-    });
+    }
   }
 
   /** Removes and returns every request, abandoning its remaining steps. */
@@ -94,7 +95,7 @@ export class LongCommands {
     if (request.state !== 'finished') request.state = 'planned';
     request.hasBegun = true;
     this.#shares.take(request.caller);
-    this.#waiting.push({ request, command: next });
+    this.#waiting.add({ request, command: next });
     return true;
   }
 }

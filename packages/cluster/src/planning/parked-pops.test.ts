@@ -34,6 +34,22 @@ describe('ParkedPops', () => {
     expect(parked.size).toBe(0);
   });
 
+  it.each([{ tenant: 'acme' }, {}])(
+    'tries a neighbour second, however many lists are due before it: %o',
+    (owner) => {
+      const parked = new ParkedPops();
+      for (let i = 0; i < 1000; i += 1)
+        parked.park(
+          waitingPop({ scope: { kind: 'partition', queue: 'noisy', partition: `p${i}` } }),
+        );
+      const quiet = waitingPop({ scope: { kind: 'queue', queue: 'quiet' }, ...owner });
+      parked.park(quiet);
+      parked.notify({ ...appended('noisy'), partitions: () => 'all' });
+      const tried = wake(parked, { ...appended('quiet'), ...owner }, 0);
+      expect([tried.indexOf(quiet), parked.hasDueLists]).toEqual([1, true]);
+    },
+  );
+
   it('leaves pops of other queues, groups and partitions alone', () => {
     const parked = new ParkedPops();
     parked.park(waitingPop({ scope: { kind: 'queue', queue: 'other' } }));

@@ -2,12 +2,15 @@
 // wait list, oldest first. An append or a freed lease marks the affected lists as due, and only those
 // are retried. Parking, cancelling or expiring a pop never scans the other pops.
 
-import { assert, DeadlineHeap, Fifo } from '@queen-ts/base';
-import { BusyMap, Shares } from '@queen-ts/base/internal';
+import { assert, DeadlineHeap } from '@queen-ts/base';
+import { BusyMap, Shares, Turns } from '@queen-ts/base/internal';
 import type { Access, PopCommand } from '@queen-ts/protocol';
-import { accessKey, isGranted, tenantKey } from '@queen-ts/protocol';
+import { accessKey, DEFAULT_TENANT, isGranted, tenantKey } from '@queen-ts/protocol';
 import type { PopRequest } from '../broker/request.ts';
 import type { PoppedQueue } from '../telemetry/consumers.ts';
+
+/** The most lists that one call of `wake` tries. An attempt that finds nothing is not charged to the cycle. */
+const WOKEN_MAX = 512;
 
 /** Labels of a queue, as a discovery pop matches them. */
 export interface QueueLabels {
@@ -46,11 +49,12 @@ interface WaitList {
   readonly access: Access | undefined;
   oldest: Slot | undefined;
   newest: Slot | undefined;
-  isDue: boolean;
 }
 
 /** The lists of one group on one queue, or on one pair of labels. */
 interface GroupWaiters {
+  /** Undefined for the default tenant. */
+  readonly tenant: string | undefined;
   /** The number of pops in all these lists. */
   count: number;
   anyPartition: WaitList | undefined;
@@ -68,7 +72,8 @@ export class ParkedPops {
   readonly #byLabels: WaiterIndex = new Map();
   readonly #slots = new BusyMap<PopRequest, Slot>();
   readonly #deadlines = new DeadlineHeap<Slot>();
-  readonly #due = new Fifo<WaitList>();
+  /** Tenants take turns. In the default tenant, the groups of each queue do. */
+  readonly #due = new Turns<WaitList>(({ waiters }) => waiters.tenant ?? waiters);
   readonly #shares: Shares;
 
   /** @param max the most pops that may be parked at once. */
@@ -152,7 +157,7 @@ export class ParkedPops {
 
   /** Removes and returns every pop, in arrival order. */
   drain(): PopRequest[] {
-    this.#due.drain();
+    this.#due.clear();
     return this.expire(Infinity);
   }
 
@@ -183,9 +188,8 @@ export class ParkedPops {
    * nothing is left to claim there. Once `isEnough` holds, the remaining lists stay due.
    */
   wake(attempt: (pop: PopRequest) => boolean, isEnough: () => boolean): void {
-    for (let count = this.#due.size; count > 0 && !isEnough(); count -= 1) {
+    for (let count = Math.min(this.#due.size, WOKEN_MAX); count > 0 && !isEnough(); count -= 1) {
       const list = this.#due.shift()!;
-      list.isDue = false;
       for (let slot = list.oldest; slot !== undefined && attempt(slot.pop); slot = list.oldest) {
         this.remove(slot.pop);
         if (isEnough()) return this.#markDue(list);
@@ -223,9 +227,7 @@ export class ParkedPops {
   }
 
   #markDue(list: WaitList | undefined): void {
-    if (list?.oldest === undefined || list.isDue) return;
-    list.isDue = true;
-    this.#due.push(list);
+    if (list?.oldest !== undefined) this.#due.add(list);
   }
 
   #listOf(command: PopCommand): WaitList {
@@ -233,6 +235,7 @@ export class ParkedPops {
     const [index, key] = this.#placeOf(command);
     const groups = index.get(key) ?? new Map<string, GroupWaiters>();
     const waiters = groups.get(group) ?? {
+      tenant: access?.tenant === DEFAULT_TENANT ? undefined : access?.tenant,
       count: 0,
       anyPartition: undefined,
       pinned: undefined,
@@ -273,7 +276,7 @@ export class ParkedPops {
 }
 
 function newList(waiters: GroupWaiters, partition: string | undefined, access?: Access): WaitList {
-  return { waiters, partition, access, oldest: undefined, newest: undefined, isDue: false };
+  return { waiters, partition, access, oldest: undefined, newest: undefined };
 }
 
 function labelKey(namespace: string, task: string): string {

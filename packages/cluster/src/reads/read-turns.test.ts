@@ -44,6 +44,15 @@ function codeOf(response: Promise<unknown>): Promise<unknown> {
 }
 
 describe('turns of reads', () => {
+  it('go to callers, however many reads each has', async () => {
+    const { time, log, turns, read } = setUp();
+    for (const name of ['a', 'b', 'c'])
+      void turns.run(read(name, 2), { ...RULES, caller: 'noisy' });
+    void turns.run(read('quiet', 2), { ...RULES, caller: 'quiet' });
+    await time.pass(1);
+    expect(log.slice(1, 5)).toEqual(['a1', 'quiet1', 'b1', 'quiet2']);
+  });
+
   it('start with the next turn of the event loop, never at once', async () => {
     const { time, log, turns, read } = setUp();
     const response = turns.run(read('a', 2), RULES);

@@ -1,9 +1,8 @@
 // Runs reads of the state in round-robin slices, within a time budget per turn of the event loop,
 // so that neither one long read nor many reads hold up planning.
 
-import { Fifo } from '@queen-ts/base';
 import type { Clock } from '@queen-ts/base';
-import { Shares } from '@queen-ts/base/internal';
+import { Shares, Turns } from '@queen-ts/base/internal';
 import type { Caller } from '@queen-ts/base/internal';
 import type { Read } from '@queen-ts/engine';
 import { readLate, tooManyReads } from '../broker/refusals.ts';
@@ -36,10 +35,10 @@ interface Running {
   fail(error: Error): void;
 }
 
-/** Reads in progress, in the order of their last slices. */
+/** Reads in progress. Callers take turns, and so do the reads of one caller. */
 export class ReadTurns {
   readonly #parts: ReadTurnParts;
-  readonly #running = new Fifo<Running>();
+  readonly #running = new Turns<Running>(({ caller }) => caller);
   readonly #shares: Shares;
   #isScheduled = false;
   #closed: Error | undefined;
@@ -65,7 +64,7 @@ export class ReadTurns {
       if (slice.done === true) resolve(slice.value);
       return slice.done === true;
     };
-    this.#running.push({ caller, step, fail: reject, pause: rules.pause });
+    this.#running.add({ caller, step, fail: reject, pause: rules.pause });
     this.#schedule();
     return promise;
   }
@@ -98,9 +97,9 @@ export class ReadTurns {
   }
 
   #resume(read: Running, pause: Promise<void> | undefined): void {
-    if (pause === undefined) return this.#running.push(read);
+    if (pause === undefined) return this.#running.add(read);
     void pause.then(() => {
-      this.#running.push(read);
+      this.#running.add(read);
       this.#schedule();
     });
   }

@@ -10,6 +10,7 @@ export function waitingPop(options: {
   readonly scope: PopScope;
   readonly group?: string;
   readonly deadlineUs?: number;
+  readonly tenant?: string;
 }): PopRequest {
   const command: PopCommand = {
     kind: 'pop',
@@ -22,6 +23,7 @@ export function waitingPop(options: {
     leaseSeconds: 0,
     subscription: { mode: 'all' },
     conflation: undefined,
+    ...(options.tenant !== undefined && { access: { tenant: options.tenant } }),
   };
   ticket += 1;
   const deadlineUs = options.deadlineUs ?? 1_000_000;

@@ -11,8 +11,8 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { firstKeys } from '../../state/scans.ts';
 import { chargeWork, partitionWork, WORK } from '../../state/work.ts';
 import { eraseJobs, eraseJobsOfCopies } from '../jobs/removal.ts';
-import { sweepStreams } from '../streams/registry.ts';
-import { Streams } from '../streams/state.ts';
+import { removeState } from '../streams/registry.ts';
+import { partitionPrefix, Streams } from '../streams/state.ts';
 import { delayedKey } from '../timers/key.ts';
 import { readHead } from '../timers/record.ts';
 import { decodeRow, Timers } from '../timers/state.ts';
@@ -59,7 +59,8 @@ function step(context: PlanContext, command: Command, from: Progress): Progress 
   const partitions = removed === 0 ? command.inTraces : [removed, ...command.inTraces];
   const traced = removeTraces(context, partitions, from.traced);
   const streams = context.state.feature(Streams);
-  if (streams.hasState(removed)) sweepStreams(context);
+  if (streams.hasState(removed))
+    removeState(context, partitionPrefix(removed), context.limits.stepRowsMax);
   const isDone = traced === partitions.length && !streams.hasState(removed);
   if (isDone) planResultErasure(context, command.queue, command.partition);
   return isDone ? undefined : { after: undefined, removed, traced };

@@ -87,12 +87,6 @@ export function deleteStreamsOf(context: PlanContext, tenant: string): boolean {
   }
   if (keys.length === context.limits.stepRowsMax) return false;
   // Orphaned rows no longer name a tenant, so all of them must be swept.
-  return sweepStreams(context);
-}
-
-/** Removes a bounded number of the rows that belong to no query or partition any more; true when none is left. */
-export function sweepStreams(context: PlanContext): boolean {
-  const { table } = context.state.feature(Streams);
   for (let left = context.limits.stepRowsMax; ;) {
     const marker = table.firstDue(context.state.nowUs)?.key.slice();
     if (marker === undefined || left <= 0) return marker === undefined;
@@ -102,13 +96,21 @@ export function sweepStreams(context: PlanContext): boolean {
 
 /** Removes up to `rowsMax` rows that belong to no query or partition any more, or their marker. Returns how many. */
 export function sweepMarker(context: PlanContext, marker: Uint8Array, rowsMax: number): number {
+  const count = removeState(context, marker.subarray(1), rowsMax);
+  if (count === undefined) context.emit({ kind: 'streamSwept', key: marker });
+  return count ?? 0;
+}
+
+/** Removes up to `rowsMax` rows of the first query and partition under a prefix. Undefined if there is none. */
+export function removeState(
+  context: PlanContext,
+  under: Uint8Array,
+  rowsMax: number,
+): number | undefined {
   const { state } = context;
   const { table } = state.feature(Streams);
-  const [first] = firstKeys(table, marker.subarray(1), 1);
-  if (first === undefined) {
-    context.emit({ kind: 'streamSwept', key: marker });
-    return 0;
-  }
+  const [first] = firstKeys(table, under, 1);
+  if (first === undefined) return undefined;
   const place = placeOf(first);
   const prefix = statePrefix(place);
   const ops = firstKeys(table, prefix, rowsMax).map((key) => {

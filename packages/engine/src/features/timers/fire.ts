@@ -167,22 +167,24 @@ export function postponed(
   const lastError = keepsOrder
     ? `${error} ${sortKeyOf(state, row.key, head ?? readHead(state, row))}`
     : error;
+  const retryUs = state.nowUs + backoffUs(row.attempts);
   return {
     ...row,
     kind: 'timerPut',
-    dueUs: state.nowUs + backoffUs(row.attempts) + (keepsOrder ? spreadUs(state, row) : 0),
+    dueUs: keepsOrder ? spread(state, row, retryUs) : retryUs,
     attempts: row.attempts + 1,
     lastError,
   };
 }
 
-/** A further wait, so that very many timers without room do not keep the leader busy. */
-function spreadUs(state: State, { key }: TimerRow): number {
+/** Delays a retry, so that very many timers without room do not keep the leader busy. Those of one second share an entry. */
+function spread(state: State, { key }: TimerRow, retryUs: number): number {
   const timers = state.feature(Timers);
   const { tenant, queue } = timers.ownerOf(key);
   const own = timers.usage.get(tenant)?.queues.get(queue)?.count ?? 0;
-  if (Math.min(own, timers.waitingCount) <= SPREAD_COUNT_MIN) return 0;
-  return (timers.fires.failed % own) * 2 * RETRY_GAP_US;
+  if (Math.min(own, timers.waitingCount) <= SPREAD_COUNT_MIN) return retryUs;
+  const laterUs = retryUs + (timers.fires.failed % own) * 2 * RETRY_GAP_US;
+  return Math.ceil(laterUs / BACKOFF_US_MIN) * BACKOFF_US_MIN;
 }
 
 /** How long to wait after a failed attempt that followed `attempts` others. */
