@@ -16,7 +16,7 @@ import { PartitionBatchReader } from './messaging/partitions/checkpoint-batches.
 import { PartitionReader } from './legacy/checkpoint-1/index.ts';
 import { HandoutReader, readKeys, readMode } from './messaging/pop-mode/checkpoint.ts';
 import { DedupReader } from './messaging/push/checkpoint-dedup.ts';
-import { runOf } from './messaging/push/checkpoint-runs.ts';
+import { attachRun } from './messaging/push/checkpoint-runs.ts';
 import { QueueReader } from './messaging/queues/checkpoint.ts';
 import { readRequests } from './messaging/requests/checkpoint.ts';
 import { NO_ROWS, RECORD, ROW_COUNT_NAMES } from './state/checkpoint-format.ts';
@@ -43,7 +43,7 @@ export class EngineRestorer {
 
   /** Takes over an attachment of the checkpoint, unless it throws. */
   attach(attachment: Attachment): void {
-    this.#engine.state.dedup.addRun(runOf(attachment));
+    attachRun(this.#engine.state.dedup, attachment);
   }
 
   /** Takes the next piece; its bytes are copied. Work is proportional to its size. */
@@ -90,9 +90,8 @@ export class EngineRestorer {
       const kind = reader.u8();
       if (this.#isComplete) throw new CodecError(`record ${kind} after the end`);
       // Runs that were attachments come before the first record of the state.
-      if (kind === RECORD.DEDUP_RUN) this.#dedup.run(reader);
-      else if (kind === RECORD.DEDUP_BLOCK) this.#dedup.block(reader);
-      else if (this.#records === undefined) this.#begin(reader, kind);
+      if (this.#dedup.read(reader, kind)) continue;
+      if (this.#records === undefined) this.#begin(reader, kind);
       else if (kind === RECORD.END) this.#end(this.#records);
       else this.#records.read(reader, kind, piece);
     }
@@ -167,10 +166,6 @@ class RecordReader {
       case RECORD.DEAD_LETTER:
         counts.deadLetters += 1;
         return readDeadLetter(reader, this.#state);
-      case RECORD.DEDUP_SLICES:
-        return this.#dedup.slices(reader);
-      case RECORD.DEDUP_SEGMENT:
-        return this.#dedup.segment(reader);
       case RECORD.REQUESTS:
         counts.recentRequests += readRequests(reader, this.#state);
         return;
@@ -195,6 +190,7 @@ class RecordReader {
     this.#queues.finish();
     this.#dedup.finish();
     const { dedup, lanes, queues, nowUs } = this.#state;
+    dedup.loadedUs = nowUs;
     if (dedup.count > 0)
       for (const topic of lanes.writtenTopics()) queues.get(topic)!.newestIdUs = nowUs;
     for (const name of ROW_COUNT_NAMES) {

@@ -15,6 +15,7 @@ import { hasHandouts, writeHandouts, writeKeys } from '../messaging/pop-mode/che
 import {
   liveSlices,
   writeDedupBlock,
+  writeDedupClass,
   writeDedupRun,
   writeDedupSegment,
   writeDedupSlices,
@@ -30,6 +31,7 @@ import {
 } from '../state/checkpoint-format.ts';
 import type { RowCounts } from '../state/checkpoint-format.ts';
 import type { FrozenEffects } from '../state/feature-types.ts';
+import type { FrozenIdClass } from '../state/remembered-ids.ts';
 import type { State } from '../state/state.ts';
 import { writeRowBatch } from '../tables/row-batch.ts';
 import type { RowBatch } from '../tables/row-batch.ts';
@@ -61,7 +63,7 @@ export class FrozenState {
   readonly #handouts: ReturnType<State['handouts']['freeze']>;
   readonly #blocks: ReturnType<State['blocks']['tails']['freeze']>;
   readonly #deadLetters: ReturnType<State['deadLetters']['freeze']>;
-  readonly #dedup: ReturnType<State['dedup']['freeze']>;
+  readonly #dedup: readonly FrozenIdClass[];
   readonly #requests: ReturnType<typeof freezeRequests>;
   readonly #features: readonly FrozenEffects[];
   readonly #onRelease: () => void;
@@ -96,7 +98,9 @@ export class FrozenState {
   takeAttachments(): AttachmentSource[] {
     this.#hasAttachments = this.#clusterVersion >= SINCE_VERSION.attachments;
     return this.#hasAttachments
-      ? this.#dedup.runs.filter(({ isSealed }) => isSealed).map(attachmentOf)
+      ? this.#dedup.flatMap(({ number, ids }) =>
+          ids.runs.filter(({ isSealed }) => isSealed).map((run) => attachmentOf(run, number)),
+        )
       : [];
   }
 
@@ -150,7 +154,7 @@ export class FrozenState {
     const usesBatches = this.#clusterVersion >= SINCE_VERSION.checkpointBatches;
     yield* usesBatches ? this.#batchPieces(writer, links) : this.#rowPieces(writer, links);
     yield* this.#deadLetterPieces(writer);
-    yield* this.#dedupPieces(writer);
+    for (const idClass of this.#dedup) yield* this.#dedupPieces(writer, idClass);
     yield* this.#requestPieces(writer);
     yield* this.#featurePieces(writer);
     writer.u8(RECORD.END);
@@ -271,15 +275,20 @@ export class FrozenState {
     }
   }
 
-  *#dedupPieces(writer: ByteWriter): Generator<Uint8Array> {
-    const isLive = liveSlices(this.#dedup);
-    writeDedupSlices(writer, this.#dedup);
-    for (const segment of this.#dedup.segments()) {
+  *#dedupPieces(
+    writer: ByteWriter,
+    { number, movedUs, ids }: FrozenIdClass,
+  ): Generator<Uint8Array> {
+    const isLive = liveSlices(ids);
+    writeDedupClass(writer, number, movedUs);
+    writeDedupSlices(writer, ids);
+    for (const segment of ids.segments()) {
       writeDedupSegment(writer, segment, isLive);
       if (writer.length >= PIECE_BYTES) yield takePiece(writer);
     }
-    for (const frozen of this.#dedup.runs) {
+    for (const frozen of ids.runs) {
       if (this.#hasAttachments && frozen.isSealed) continue;
+      writeDedupClass(writer, number);
       writeDedupRun(writer, frozen);
       for (let block = 0; block < frozen.blockCount; block += 1) {
         writeDedupBlock(writer, frozen.run, block);

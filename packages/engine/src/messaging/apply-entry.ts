@@ -5,7 +5,6 @@ import { assert } from '@queen-ts/base';
 import { EntryHeadReader } from '@queen-ts/protocol';
 import type { DigestHistory } from '../state/digest-history.ts';
 import type { EntryParts, EntryPayloads } from '../state/entry-payloads.ts';
-import { forgetIds } from '../state/id-memory.ts';
 import { widenNumbers } from '../state/numbers.ts';
 import { advanceTimers } from '../state/readiness.ts';
 import type { State } from '../state/state.ts';
@@ -68,7 +67,7 @@ export function startEntry(
   state.entryIndex = index;
   state.nowUs = nowUs;
   advanceTimers(state, nowUs, entry.timers);
-  forgetIds(state);
+  state.dedup.expire(state.nowUs);
   state.totals.flushWaiting();
   state.mintedRequests.forget(nowUs);
   state.clientRequests.forget(nowUs);

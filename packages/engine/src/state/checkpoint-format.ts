@@ -43,6 +43,7 @@ export const RECORD = {
   PARTITION_BATCH: 20,
   CURSOR_BATCH: 21,
   PART: 22,
+  DEDUP_CLASS: 23,
 } as const;
 
 /** Row counts by kind. The first record declares them, and the reader verifies them. */

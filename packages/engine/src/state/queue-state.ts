@@ -72,6 +72,8 @@ export class QueueState {
   newestEntry = 0;
   /** No client's transaction id was remembered for it after this time. Derived, and later after a restore. */
   newestIdUs = 0;
+  /** Its class in `RememberedIds`, which follows from {@link rememberUs}. */
+  idClass = 0;
   /**
    * The queue's running totals; undefined until a partition has had a message or a cursor. Derived.
    */

@@ -7,9 +7,7 @@ import type { Effect, Id128, ReceiptKey } from '@queen-ts/protocol';
 import { Calendar } from '@queen-ts/protocol/internal';
 import { BlockIndex } from '../tables/block-index.ts';
 import type { BlockCacheSizes } from '../tables/block-index.ts';
-import { DedupIndex } from '../tables/dedup-index.ts';
 import type { DedupMemory } from '../tables/dedup-index.ts';
-import { MaxCounter } from '../tables/max-counter.ts';
 import { ReadyRing } from '../tables/ready-ring.ts';
 import { RecentRequests } from '../tables/recent-requests.ts';
 import { TimingWheel } from '../tables/timing-wheel.ts';
@@ -26,15 +24,13 @@ import { Lanes } from './lanes.ts';
 import { OpenBlocks } from './open-blocks.ts';
 import { Partitions } from './partitions.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
+import { RememberedIds } from './remembered-ids.ts';
 import { Signals } from './signals.ts';
 import { StateBudget } from './state-budget.ts';
 import { Tenants } from './tenancy/tenants.ts';
 import { CancelledCounts } from './totals/cancelled-counts.ts';
 import { Totals } from './totals/totals.ts';
 import type { Feeds } from './routing/feeds.ts';
-
-/** Length of a dedup time slice, and so the most by which an id outlives its window. */
-const DEDUP_SLICE_US = 60_000_000;
 
 /**
  * How long request outcomes are remembered, and their memory limit. A client's idempotency key is
@@ -127,7 +123,7 @@ export class State {
   readonly blocks: BlockIndex;
   readonly lanes: Lanes;
   readonly openBlocks: OpenBlocks;
-  readonly dedup: DedupIndex;
+  readonly dedup: RememberedIds;
   readonly flow = new FlowControls();
   readonly deadLetters = new DeadLetters();
   readonly deadLetterExpiry = new DeadLetterExpiry(this.deadLetters);
@@ -183,12 +179,6 @@ export class State {
   readonly spent = new ReadyRing();
   readonly draining = new Set<GroupState>();
   readonly signals = new Signals();
-  /**
-   * The id retention times of the live queues, in microseconds, and the time of the next expiry
-   * check.
-   */
-  readonly idMemory = new MaxCounter();
-  forgetAtUs = 0;
   /** Scratch for one 128-bit value. */
   readonly words = new Uint32Array(4);
   /** Whether signals are recorded. True on the leader, which drains them. */
@@ -212,7 +202,7 @@ export class State {
   ) {
     this.payload = payload;
     this.tableSeed = tableSeed;
-    this.dedup = new DedupIndex({ sliceUs: DEDUP_SLICE_US, ...dedupMemory });
+    this.dedup = new RememberedIds(dedupMemory);
     this.partitions = new Partitions(tableSeed);
     this.blocks = new BlockIndex(payload, this.partitions, blockCache);
     this.lanes = new Lanes(payload, blockCache);

@@ -13,6 +13,7 @@ import { assert } from '@queen-ts/base';
 import { U48_MAX } from './chunked-columns.ts';
 import type { DedupRun, FrozenRun, RunSlice } from './dedup-run.ts';
 import { DedupRuns } from './dedup-runs.ts';
+import type { KeptSpan } from './dedup-runs.ts';
 import {
   DEDUP_SLOT_SIZE,
   DEDUP_SLOTS_MIN,
@@ -56,6 +57,8 @@ export interface DedupOptions extends DedupMemory {
   readonly sliceUs: number;
   /** Most entries in a slice; default 2^20. */
   readonly sliceEntriesMax?: number;
+  /** How many indexes share `memoryBytesMax` now; default 1. */
+  readonly sharers?: () => number;
   /** Replaces the tag's two words for tests; default spreads all bits of the arguments. */
   readonly mix?: (value: number) => number;
 }
@@ -110,7 +113,7 @@ export class DedupIndex {
   #isFrozen = false;
   readonly #sweepInserts: number;
   #insertsToSweep: number;
-  readonly #memoryBytesMax: number;
+  readonly #memoryBytesMax: () => number;
   readonly #runIdsMin: number;
   readonly #runs: DedupRuns;
   /** The tag that was made last. */
@@ -126,12 +129,15 @@ export class DedupIndex {
   #candidateCount = 0;
   /** Receives what {@link prefetch} loads, so that the compiler keeps the loads. */
   prefetched = 0;
+  /** No id was created after this time. */
+  newestUs = 0;
 
   constructor(options: DedupOptions) {
     const { sliceUs, sliceEntriesMax = 2 ** 20 } = options;
     this.#slices = new SliceLedger({ sliceUs, entriesMax: sliceEntriesMax });
     this.#mix = options.mix ?? mix32;
-    this.#memoryBytesMax = options.memoryBytesMax ?? Infinity;
+    const { memoryBytesMax = Infinity, sharers } = options;
+    this.#memoryBytesMax = () => memoryBytesMax / (sharers?.() ?? 1);
     this.#runs = new DedupRuns(options.spillFiles ?? memorySpillFiles, this.#memoryBytesMax);
     this.#runIdsMin = options.runIdsMin ?? Infinity;
     this.#sweepInserts = options.sweepInserts ?? SWEEP_INSERTS;
@@ -148,6 +154,11 @@ export class DedupIndex {
     return this.#runs.count;
   }
 
+  /** Whether it holds nothing, not even forgotten ids. */
+  get isEmpty(): boolean {
+    return this.#slices.stored + this.#runs.count === 0 && this.#run === undefined;
+  }
+
   /** Slices that are remembered. */
   get sliceCount(): number {
     return this.#slices.count;
@@ -160,7 +171,7 @@ export class DedupIndex {
 
   /** Whether the table is larger than it becomes while spilling keeps up. */
   get isFarOverBudget(): boolean {
-    return this.#slotCount * DEDUP_SLOT_SIZE > 1.125 * this.#memoryBytesMax;
+    return this.#slotCount * DEDUP_SLOT_SIZE > 1.125 * this.#memoryBytesMax();
   }
 
   /**
@@ -185,6 +196,7 @@ export class DedupIndex {
     }
     segment.add(tag, offset, number);
     this.#slices.add(number);
+    if (createdUs > this.newestUs) this.newestUs = createdUs;
     this.#insertsToSweep -= 1;
     if (this.#insertsToSweep === 0) this.#sweepSometimes(createdUs);
   }
@@ -239,15 +251,27 @@ export class DedupIndex {
     return this.#candidates[position] as number;
   }
 
-  /** Forgets every slice in which all ids were created before `us`, and frees some memory. */
-  forgetBefore(us: number): void {
-    this.#slices.forgetBefore(us);
+  /**
+   * Forgets every slice in which all ids were created before `us`, and frees some memory.
+   * @param kept spans of creation times that must stay. In the table, all later ids stay with them.
+   */
+  forgetBefore(us: number, kept: readonly KeptSpan[] = []): void {
+    this.#slices.forgetBefore(Math.min(us, ...kept.map(({ sinceUs }) => sinceUs)));
     // Nothing is left in the table, so nothing is left to spill.
     if (this.#run !== undefined && this.#slices.isEmpty) this.#endRun(this.#run);
-    this.#runs.forgetBefore(us, this.#run);
+    this.#runs.forgetBefore(us, kept, this.#run);
     if (this.#isFrozen) return;
     for (let i = 0; i < SWEEP_SEGMENTS_MAX && this.#slices.forgotten > 0; i += 1)
       this.#sweepSegment();
+  }
+
+  /** Does some steps of spilling, which an index without inserts needs when its share of the memory has shrunk. */
+  spillExcess(): void {
+    for (let i = 0; i < SWEEP_SEGMENTS_MAX; i += 1) {
+      const isOver = this.#slices.stored > this.#slices.forgotten && this.isFarOverBudget;
+      if (this.#run === undefined && !isOver) return;
+      this.#sweepSometimes(this.newestUs);
+    }
   }
 
   /** Returns a snapshot of the index. It shares the segments, and copies none. */
@@ -281,6 +305,7 @@ export class DedupIndex {
   restoreSlices(slices: DedupSlices): void {
     assert(this.#slices.stored === 0 && this.#depth === 0, 'restore over a used dedup index');
     this.#slices.restore(slices);
+    this.#noteSlices(slices.live);
     while (this.#depth < slices.depth) this.#doubleDirectory();
   }
 
@@ -315,12 +340,18 @@ export class DedupIndex {
 
   /** Adds a run for about `count` ids of these slices; its blocks follow. */
   restoreRun(slices: readonly RunSlice[], count: number): DedupRun {
+    this.#noteSlices(slices);
     return this.#runs.begin(slices, count);
   }
 
   /** Adds a complete run. */
   addRun(run: DedupRun): void {
+    this.#noteSlices(run.slices);
     this.#runs.add(run).seal();
+  }
+
+  #noteSlices(slices: readonly RunSlice[]): void {
+    this.newestUs = Math.max(this.newestUs, ...slices.map(({ lastUs }) => lastUs));
   }
 
   #tagOf(partition: number, words: ArrayLike<number>, at: number): Readonly<DedupTag> {
@@ -484,10 +515,8 @@ export class DedupIndex {
   #isTooLarge(): boolean {
     const count = this.#slices.stored - this.#slices.forgotten;
     if (count >= this.#runIdsMin && count >= this.#runs.count * RUN_SHARE_MIN) return true;
-    const tableBytesMax = Math.max(
-      this.#memoryBytesMax - this.#runs.bytes,
-      this.#memoryBytesMax / 4,
-    );
+    const bytesMax = this.#memoryBytesMax();
+    const tableBytesMax = Math.max(bytesMax - this.#runs.bytes, bytesMax / 4);
     return this.#slotCount * DEDUP_SLOT_SIZE > tableBytesMax;
   }
 

@@ -9,15 +9,24 @@ import type { SpillFiles } from './dedup-spill.ts';
 /** The bits of a filter for each id: while all filters take less than a quarter of the memory, and beyond that. */
 const FILTER_BITS = { AMPLE: 24, SCARCE: 10 } as const;
 
+/** The times of consecutive slices overlap by less than this. */
+const OVERLAP_US = 60_000_000;
+
+/** Creation times of ids; both bounds are inclusive. */
+export interface KeptSpan {
+  readonly sinceUs: number;
+  readonly untilUs: number;
+}
+
 /** Runs, of which at most the last one is being written. */
 export class DedupRuns {
   readonly #files: SpillFiles;
-  readonly #memoryBytesMax: number;
+  readonly #memoryBytesMax: () => number;
   #runs: DedupRun[] = [];
   /** Runs that a frozen index reads. */
   #frozen: DedupRun[] = [];
 
-  constructor(files: SpillFiles, memoryBytesMax: number) {
+  constructor(files: SpillFiles, memoryBytesMax: () => number) {
     this.#memoryBytesMax = memoryBytesMax;
     this.#files = files;
   }
@@ -38,7 +47,7 @@ export class DedupRuns {
 
   /** Adds an empty run for about `count` ids of these slices. */
   begin(slices: readonly RunSlice[], count: number): DedupRun {
-    const isAmple = this.bytes + (count * FILTER_BITS.AMPLE) / 8 < this.#memoryBytesMax / 4;
+    const isAmple = this.bytes + (count * FILTER_BITS.AMPLE) / 8 < this.#memoryBytesMax() / 4;
     const filter = newFilter(count * (isAmple ? FILTER_BITS.AMPLE : FILTER_BITS.SCARCE));
     return this.add(new DedupRun(this.#files(), slices, filter));
   }
@@ -60,9 +69,23 @@ export class DedupRuns {
     for (const run of this.#runs) run.find(tag, sinceUs, found);
   }
 
-  /** Drops the runs whose ids were all created before `us`, except the one that is being written. */
-  forgetBefore(us: number, writing: DedupRun | undefined): void {
-    const isKept = (run: DedupRun): boolean => run.lastUs >= us || run === writing;
+  /** Drops the runs whose ids were all created before `us`, except those that reach into `kept` and the one being written. */
+  forgetBefore(us: number, kept: readonly KeptSpan[], writing: DedupRun | undefined): void {
+    // A run knows only the end of each slice. So a span reaches to the end of the first slice that ends after it.
+    const ends =
+      kept.length === 0
+        ? []
+        : this.#runs.flatMap(({ slices }) => slices.map(({ lastUs }) => lastUs));
+    const spans = kept.map(({ sinceUs, untilUs }) => ({
+      sinceUs,
+      endUs:
+        ends.reduce((first, it) => (it > untilUs ? Math.min(first, it) : first), Infinity) +
+        OVERLAP_US,
+    }));
+    const reaches = ({ lastUs }: RunSlice): boolean =>
+      spans.some(({ sinceUs, endUs }) => lastUs >= sinceUs && lastUs <= endUs);
+    const isKept = (run: DedupRun): boolean =>
+      run.lastUs >= us || run === writing || run.slices.some(reaches);
     if (this.#runs.every(isKept)) return;
     for (const run of this.#runs) if (!isKept(run)) run.close();
     this.#runs = this.#runs.filter(isKept);

@@ -5,6 +5,7 @@ import { InvariantError } from '@queen-ts/base';
 import { BLOCK_FLAG, BlockReader, ID_WORDS, payloadOf } from '@queen-ts/protocol';
 import { BlockLayout, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { AppendsEffect } from '@queen-ts/protocol/internal';
+import type { DedupIndex } from '../../tables/dedup-index.ts';
 import { partitionRowByNumber } from '../../state/invariants.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { noteAppend } from '../../state/readiness.ts';
@@ -20,6 +21,8 @@ const BLOCK = emptyBlock();
 const LAYOUT = new BlockLayout();
 const KEYS = {
   count: 0,
+  /** The index that they go into. */
+  index: undefined as DedupIndex | undefined,
   words: new Uint32Array(KEYS_MAX * ID_WORDS),
   partitions: new Float64Array(KEYS_MAX),
   offsets: new Float64Array(KEYS_MAX),
@@ -37,7 +40,8 @@ export function applyAppends(state: State, effect: AppendsEffect): void {
   BLOCK.entryIndex = state.entryIndex;
   BLOCK.blockStart = effect.blockStart;
   for (let from = 0; from < rows.length;) from = appendToQueue(state, effect, rows, from);
-  rememberKeys(state);
+  rememberKeys();
+  KEYS.index = undefined;
 }
 
 /** Applies the rows from `from` on that belong to one queue, and returns their end. */
@@ -63,7 +67,7 @@ function appendToQueue(
     readLayout(state, effect.partitions[i]!);
     appendBlock(state, queue, rows[i]!);
     if (queue.dedupUs > 0 && (LAYOUT.flags & BLOCK_FLAG.ALL_MINTED) === 0) {
-      collectKeys(state);
+      collectKeys(state, state.dedup.indexOf(queue, state.clusterVersion));
       queue.newestIdUs = state.nowUs;
     }
     if (isListed) listBlock(state, queue, effect.partitions[i]!);
@@ -118,7 +122,9 @@ function appendBlock(state: State, queue: QueueState, row: number): void {
 }
 
 /** Adds the keys of `BLOCK` to `KEYS`. The leader reads them from the block too, as every replica does. */
-function collectKeys(state: State): void {
+function collectKeys(state: State, index: DedupIndex): void {
+  if (index !== KEYS.index) rememberKeys();
+  KEYS.index = index;
   const { bytes } = state.payload;
   const hashKey = state.identity?.hashKey;
   const mayHaveLinks =
@@ -127,12 +133,12 @@ function collectKeys(state: State): void {
   const block = mayHaveLinks ? new BlockReader(payloadOf(bytes), BLOCK) : undefined;
   if (block !== undefined) block.hashKey = hashKey;
   for (let ordinal = 0; ordinal < BLOCK.count; ordinal += 1) {
-    if (KEYS.count === KEYS_MAX) rememberKeys(state);
+    if (KEYS.count === KEYS_MAX) rememberKeys();
     const { count: i, words } = KEYS;
     const at = i * ID_WORDS;
     LAYOUT.writeKey(bytes, ordinal, hashKey, words, at);
     const isMinted = (words[at]! | words[at + 1]! | words[at + 2]! | words[at + 3]!) === 0;
-    if (isMinted || (block !== undefined && rememberLink(state, block, ordinal))) continue;
+    if (isMinted || (block !== undefined && rememberLink(index, block, ordinal))) continue;
     KEYS.partitions[i] = LAYOUT.partitionNumber;
     KEYS.offsets[i] = BLOCK.baseOffset + ordinal;
     KEYS.createdUs[i] = BLOCK.createdUs;
@@ -141,12 +147,12 @@ function collectKeys(state: State): void {
 }
 
 /** Moves `KEYS` into the index. */
-function rememberKeys({ dedup }: State): void {
-  const { count, words, partitions, offsets, createdUs } = KEYS;
+function rememberKeys(): void {
+  const { index, count, words, partitions, offsets, createdUs } = KEYS;
   // The first insert has nothing to overlap with.
-  for (let i = 1; i < count; i += 1) dedup.prefetch(partitions[i]!, words, i * ID_WORDS);
+  for (let i = 1; i < count; i += 1) index!.prefetch(partitions[i]!, words, i * ID_WORDS);
   for (let i = 0; i < count; i += 1) {
-    dedup.insert(partitions[i]!, words, i * ID_WORDS, offsets[i]!, createdUs[i]!);
+    index!.insert(partitions[i]!, words, i * ID_WORDS, offsets[i]!, createdUs[i]!);
   }
   KEYS.count = 0;
 }

@@ -1,9 +1,11 @@
-// The checkpoint records of the deduplication index: its slices, one record for each segment in memory, and
+// The checkpoint records of the deduplication indexes. Each has its slices, one record for each segment in memory, and
 // then each spilled run with its blocks. An entry takes 15 bytes in segments and in blocks.
 
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { RECORD } from '../../state/checkpoint-format.ts';
+import { CLASS_COUNT, SHARED_CLASS } from '../../state/remembered-ids.ts';
+import type { RememberedIds } from '../../state/remembered-ids.ts';
 import type { DedupIndex, DedupSlices } from '../../tables/dedup-index.ts';
 import { SLICES } from '../../tables/dedup-run.ts';
 import type { DedupRun, FrozenRun, RunSlice } from '../../tables/dedup-run.ts';
@@ -15,6 +17,27 @@ const U32_RANGE = 2 ** 32;
 
 /** Largest directory depth. */
 const DEPTH_MAX = 16;
+
+/** Writes the class of the next record of slices or of a run. The shared class is the default, and needs none. */
+export function writeDedupClass(
+  writer: ByteWriter,
+  number: number,
+  movedUs: readonly number[] = [],
+): void {
+  if (number === SHARED_CLASS) return;
+  writer.u8(RECORD.DEDUP_CLASS);
+  writer.u8(number);
+  writer.u8(movedUs.length);
+  for (const us of movedUs) writer.varint(us);
+}
+
+/** Reads the fields of a class after the kind byte, and returns its number. */
+export function readDedupClass(reader: ByteReader, ids: RememberedIds): number {
+  const [number, count] = [reader.u8(), reader.u8()];
+  if (number >= CLASS_COUNT || count > CLASS_COUNT) throw new CodecError(`dedup class ${number}`);
+  for (let i = 0; i < count; i += 1) ids.classes[number]!.movedUs[i] = reader.varint();
+  return number;
+}
 
 /** Writes the slices. */
 export function writeDedupSlices(writer: ByteWriter, slices: DedupSlices): void {
@@ -85,8 +108,43 @@ export function liveSlices(slices: DedupSlices): Uint8Array {
   return isLive;
 }
 
-/** Reads the ids into an empty index. */
+/** Reads the ids of all classes. */
 export class DedupReader {
+  readonly #ids: RememberedIds;
+  readonly #readers: IndexReader[] = [];
+  /** The class of the next slices or run, and the reader of the last. */
+  #nextClass = SHARED_CLASS;
+  #current: IndexReader | undefined = undefined;
+
+  constructor(ids: RememberedIds) {
+    this.#ids = ids;
+  }
+
+  /** Reads the fields of a record after its kind byte. Returns false if it is of another kind. */
+  read(reader: ByteReader, kind: number): boolean {
+    if (kind === RECORD.DEDUP_CLASS) this.#nextClass = readDedupClass(reader, this.#ids);
+    else if (kind === RECORD.DEDUP_SLICES) this.#begin().slices(reader);
+    else if (kind === RECORD.DEDUP_RUN) this.#begin().run(reader);
+    else if (kind === RECORD.DEDUP_SEGMENT) (this.#current ?? this.#begin()).segment(reader);
+    else if (kind === RECORD.DEDUP_BLOCK) (this.#current ?? this.#begin()).block(reader);
+    else return false;
+    return true;
+  }
+
+  /** Checks that every index is complete. */
+  finish(): void {
+    this.#readers.forEach((it) => it.finish());
+  }
+
+  #begin(): IndexReader {
+    const number = this.#nextClass;
+    this.#nextClass = SHARED_CLASS;
+    return (this.#current = this.#readers[number] ??= new IndexReader(this.#ids.use(number)));
+  }
+}
+
+/** Reads the ids of one class into its empty index. */
+class IndexReader {
   readonly #dedup: DedupIndex;
   #directorySize = 0;
   #position = 0;

@@ -4,24 +4,33 @@
 import { assert, ByteReader, ByteWriter } from '@queen-ts/base';
 import type { Attachment, AttachmentSource } from '@queen-ts/base/internal';
 import { RECORD, STORED_PIECE_BYTES_MAX, takePiece } from '../../state/checkpoint-format.ts';
+import { SHARED_CLASS } from '../../state/remembered-ids.ts';
+import type { RememberedIds } from '../../state/remembered-ids.ts';
 import { DedupRun } from '../../tables/dedup-run.ts';
 import type { FrozenRun } from '../../tables/dedup-run.ts';
-import { readDedupRun, writeDedupBlock, writeDedupRun } from './checkpoint-dedup.ts';
+import {
+  readDedupClass,
+  readDedupRun,
+  writeDedupBlock,
+  writeDedupClass,
+  writeDedupRun,
+} from './checkpoint-dedup.ts';
 
 /** Offers a sealed run to a checkpoint's writer. */
-export function attachmentOf(frozen: FrozenRun): AttachmentSource {
+export function attachmentOf(frozen: FrozenRun, idClass: number): AttachmentSource {
   const { run, blockCount } = frozen;
   return {
     stored: run.attachment,
     statePieceCount: 1 + blockCount,
-    pieces: () => piecesOf(frozen),
+    pieces: () => piecesOf(frozen, idClass),
     adopt: (attachment) => run.moveTo(attachment),
   };
 }
 
-function* piecesOf(frozen: FrozenRun): Generator<Uint8Array> {
+function* piecesOf(frozen: FrozenRun, idClass: number): Generator<Uint8Array> {
   const { run, blockCount } = frozen;
   const writer = new ByteWriter({ capacity: 4096 });
+  writeDedupClass(writer, idClass);
   writeDedupRun(writer, frozen);
   yield takePiece(writer);
   for (let block = 0; block < blockCount; block += 1) {
@@ -39,14 +48,19 @@ function* piecesOf(frozen: FrozenRun): Generator<Uint8Array> {
   yield takePiece(writer);
 }
 
-/** Opens the run in an attachment. */
-export function runOf(attachment: Attachment): DedupRun {
+/** Opens the run in an attachment, and adds it to its class. */
+export function attachRun(ids: RememberedIds, attachment: Attachment): void {
   const last = attachment.pieceCount - 1;
   const [record, list] = [
     new ByteReader(attachment.read(0)),
     new ByteReader(attachment.read(last)),
   ];
-  assert(record.u8() === RECORD.DEDUP_RUN, 'an attachment that is no run');
+  const first = record.u8();
+  const idClass = first === RECORD.DEDUP_CLASS ? readDedupClass(record, ids) : SHARED_CLASS;
+  assert(
+    (idClass === SHARED_CLASS ? first : record.u8()) === RECORD.DEDUP_RUN,
+    'an attachment that is no run',
+  );
   const { count, slices } = readDedupRun(record);
   const run = new DedupRun(attachment, slices, new Int32Array(list.varint()));
   while (list.remaining > 0) run.list(list.u16(), list.varint());
@@ -58,5 +72,5 @@ export function runOf(attachment: Attachment): DedupRun {
     at += part.length;
   }
   assert(run.count === count && at === filter.length, () => `an incomplete run of ${count} ids`);
-  return run;
+  ids.use(idClass).addRun(run);
 }

@@ -5,6 +5,7 @@ import { decodeUtf8 } from '@queen-ts/base';
 import { headersSizeAt, ID_WORDS } from '@queen-ts/protocol';
 import type { BlockReader } from '@queen-ts/protocol';
 import { HEADERS_PREFIX_SIZE, LINK_HEADER, SINCE_VERSION } from '@queen-ts/protocol/internal';
+import type { DedupIndex } from '../../tables/dedup-index.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { storedBlock } from '../pop/spans.ts';
@@ -18,7 +19,7 @@ const SHARED = { COUNT: 4, US: 60_000_000 } as const;
 const HASH = new Uint32Array(ID_WORDS);
 
 /** Remembers a message with a transaction id if it is a link, and returns whether it is. */
-export function rememberLink({ dedup }: State, block: BlockReader, ordinal: number): boolean {
+export function rememberLink(dedup: DedupIndex, block: BlockReader, ordinal: number): boolean {
   block.seek(ordinal);
   const { bytes, payloadStart: start, payloadLength, partitionNumber, createdUs } = block;
   const size = headersSizeAt(bytes, start, payloadLength);
@@ -47,7 +48,7 @@ export function findLinked(
   const { partitions, blocks, dedup } = state;
   const sinceUs = state.nowUs - queue.dedupUs + 1;
   const offsetsOf = (key: Uint32Array): number[] => {
-    const length = dedup.find(partitions.number.get(row), key, 0, sinceUs);
+    const length = dedup.find(partitions.number.get(row), key, 0, sinceUs, queue);
     return Array.from({ length }, (_, i) => dedup.candidate(i));
   };
   const own = offsetsOf(linkKey(words, at, messageId));

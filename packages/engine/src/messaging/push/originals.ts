@@ -30,7 +30,7 @@ export function findOriginal(
   const { partitions, blocks, dedup } = state;
   // An original exactly as old as the window is outside of it.
   const sinceUs = state.nowUs - queue.dedupUs + 1;
-  const count = dedup.find(partitions.number.get(partitionRow), words, at, sinceUs);
+  const count = dedup.find(partitions.number.get(partitionRow), words, at, sinceUs, queue);
   for (let i = 0; i < count; i += 1) {
     const offset = dedup.candidate(i);
     if (offset < partitions.logStart.get(partitionRow)) {
@@ -64,7 +64,7 @@ export function rememberedBelow(
   const { partitions, blocks, dedup } = state;
   const { partitionRow, words, at } = query;
   const sinceUs = state.nowUs - queue.rememberUs + 1;
-  const count = dedup.find(partitions.number.get(partitionRow), words, at, sinceUs);
+  const count = dedup.find(partitions.number.get(partitionRow), words, at, sinceUs, queue);
   for (let i = 0; i < count; i += 1) {
     const offset = dedup.candidate(i);
     if (offset >= toExclusive) return -1;

@@ -22,9 +22,9 @@ export function applyQueuePut(state: State, effect: QueuePutEffect): void {
       unwatchQueue(known);
       state.labels.remove(known);
     }
-    state.idMemory.remove(known.rememberUs);
-    state.tenants.setOptions(known, effect.options);
-    state.idMemory.add(known.rememberUs);
+    state.dedup.changeQueue(known, state.nowUs, () =>
+      state.tenants.setOptions(known, effect.options),
+    );
     if (isRelabelled) state.labels.add(known);
     state.deadLetterExpiry.schedule(known);
     const waitsOtherwise = waited !== waitsOf(known);
@@ -53,7 +53,7 @@ function waitsOf({ delayUs, windowUs, windowMaxUs }: QueueState): string {
 export function publishQueue(state: State, queue: QueueState): void {
   state.tenants.add(queue);
   state.labels.add(queue);
-  state.idMemory.add(queue.rememberUs);
+  state.dedup.addQueue(queue);
 }
 
 /** Hides a queue and frees its name. */
@@ -64,7 +64,7 @@ export function applyQueueDelete(state: State, effect: QueueDeleteEffect): void 
   state.features.queueDeleted(state, queue);
   state.tenants.remove(queue);
   state.labels.remove(queue);
-  state.idMemory.remove(queue.rememberUs);
+  state.dedup.removeQueue(queue);
   unwatchQueue(queue);
   for (const group of queue.groups) {
     group.clearReady();

@@ -79,6 +79,7 @@ export const SINCE_VERSION = {
   originalOffsets: 6,
   ephemeralTransfers: 7,
   jobPatches: 7,
+  idClasses: 7,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */
