@@ -63,6 +63,10 @@ export class MixedRun implements Host {
     return HASH_KEY;
   }
 
+  clusterVersion(): number {
+    return this.#replicas.leader.clusterVersion;
+  }
+
   nowUs(): number {
     return this.#nowUs;
   }

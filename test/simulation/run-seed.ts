@@ -1,20 +1,24 @@
 // One run: found the cluster, let clients work under faults, heal, and demand that everything comes to
 // a good end. Equal seeds give equal runs.
 
+import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
 import { StreamRunners } from './clients/stream-runners.ts';
 import { TimerClient } from './clients/timer-client.ts';
 import type { CheckCounts } from './invariants/suite.ts';
 import { Client } from './clients/client.ts';
 import { Drain } from './clients/drain.ts';
 import { EntityClients } from './clients/entity-clients.ts';
+import { JobRowClients } from './clients/job-row-clients.ts';
 import { KafkaClients } from './clients/kafka/kafka-clients.ts';
 import { KvClients } from './clients/kv-clients.ts';
 import { LaneClient } from './clients/lane-client.ts';
 import { MixedClients } from './clients/mixed-clients.ts';
 import { NeighbourClients } from './clients/neighbour-clients.ts';
 import { Sharer } from './clients/sharer.ts';
+import { Values } from './facts/message-value.ts';
 import { playLastingFault } from './faults/lasting-fault.ts';
 import { Nemesis } from './faults/nemesis.ts';
+import { scheduleUpgrade } from './faults/rolling-upgrade.ts';
 import { enforcing } from './invariants/unenforced.ts';
 import { Cluster } from './nodes/cluster.ts';
 import type { Mutant } from './mutants/mutant.ts';
@@ -83,7 +87,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
     await containEscapes(world, async () => {
       cluster = new Cluster(world, { ...NO_DISK_BUGS, ...mutant?.disk });
       if (playSites === undefined) await new Run(world, cluster).play();
-      else await playSites(cluster, (standby) => new Run(standby.world, standby).finish());
+      else await playSites(cluster, (site, values) => new Run(site.world, site, values));
     });
   } finally {
     takeOut?.();
@@ -118,16 +122,18 @@ class Run {
   readonly #entities: EntityClients | undefined;
   readonly #mixed: MixedClients | undefined;
   readonly #neighbours: NeighbourClients | undefined;
+  readonly #jobRows: JobRowClients | undefined;
   readonly #kafka: KafkaClients | undefined;
   readonly #kv: KvClients | undefined;
   readonly #stream: StreamRunners | undefined;
   readonly #topics: LaneClient | undefined;
-  #value = 0;
+  readonly #values: Values;
 
-  constructor(world: World, cluster: Cluster) {
+  constructor(world: World, cluster: Cluster, values = new Values()) {
+    this.#values = values;
     this.#world = world;
     this.#cluster = cluster;
-    const { features, neighbours } = world.profile;
+    const { features, neighbours, upgrade } = world.profile;
     const { clients, readers } = world.profile.workload;
     for (let number = 0; number < clients + readers; number += 1) {
       const role = number < clients ? 'any' : 'reader';
@@ -142,6 +148,7 @@ class Run {
     this.#entities = features.entities ? new EntityClients(cluster, this) : undefined;
     this.#mixed = features.mixed ? new MixedClients(cluster) : undefined;
     this.#neighbours = neighbours && new NeighbourClients(cluster, neighbours);
+    this.#jobRows = upgrade && new JobRowClients(cluster);
     this.#topics = features.topics ? new LaneClient(cluster, this) : undefined;
     this.#kafka = features.kafka ? new KafkaClients(cluster, this) : undefined;
     this.#kv = features.kv ? new KvClients(cluster) : undefined;
@@ -149,21 +156,20 @@ class Run {
   }
 
   nextValue(): number {
-    this.#value += 1;
-    return this.#value;
+    return this.#values.nextValue();
   }
 
-  async play(): Promise<void> {
-    const world = this.#world;
-    const { foundsInPeace, safetyUs, lastingFault } = world.profile;
-    const cluster = this.#cluster;
-    cluster.start();
-    if (foundsInPeace) await this.#until('the cluster is founded', FOUNDING_US, this.#isFounded);
-    const nemesis = new Nemesis(cluster);
-    if (lastingFault === undefined) nemesis.start();
-    for (const client of this.#clients) client.start();
-    for (const sharer of this.#sharers) sharer.start();
-    const others = [
+  /** Starts all clients but the ordinary ones. */
+  startFeatures(): void {
+    for (const client of [...this.#sharers, ...this.#others]) client?.start();
+  }
+
+  stopFeatures(): void {
+    for (const client of [...this.#sharers, ...this.#others]) client?.stop();
+  }
+
+  get #others() {
+    return [
       this.#timers,
       this.#topics,
       this.#kv,
@@ -173,19 +179,35 @@ class Run {
       this.#entities,
       this.#mixed,
       this.#neighbours,
+      this.#jobRows,
     ];
-    for (const client of others) client?.start();
+  }
+
+  async play(): Promise<void> {
+    const world = this.#world;
+    const { foundsInPeace, safetyUs, lastingFault, upgrade } = world.profile;
+    const cluster = this.#cluster;
+    cluster.start();
+    scheduleUpgrade(cluster);
+    if (foundsInPeace) await this.#until('the cluster is founded', FOUNDING_US, this.#isFounded);
+    const nemesis = new Nemesis(cluster);
+    if (lastingFault === undefined) nemesis.start();
+    for (const client of this.#clients) client.start();
+    this.startFeatures();
     if (lastingFault !== undefined) {
       await playLastingFault(cluster);
       nemesis.start();
     }
     await cluster.run(world.time.nowUs + safetyUs);
     if (world.violation !== undefined) return;
-    for (const client of others) client?.stop();
+    if (upgrade !== undefined && this.#isUpgraded()) world.count('upgradedUnderFaults');
+    for (const client of this.#others) client?.stop();
     nemesis.heal();
     await this.#recover();
     for (const sharer of this.#sharers) sharer.stop();
     nemesis.restore();
+    if (upgrade)
+      await this.#until('the cluster has the newest version', DRAIN_US, this.#isUpgraded);
     await this.finish();
   }
 
@@ -198,7 +220,7 @@ class Run {
 
   /** Every client finishes its work. */
   async #settle(): Promise<void> {
-    for (const scripts of [this.#mixed, this.#neighbours]) {
+    for (const scripts of [this.#mixed, this.#neighbours, this.#jobRows]) {
       if (scripts === undefined) continue;
       await this.#until(
         () => scripts.goal,
@@ -231,6 +253,9 @@ class Run {
   }
 
   readonly #isFounded = (): boolean => this.#cluster.isFounded;
+
+  readonly #isUpgraded = (): boolean =>
+    this.#cluster.observer.committed.engine.clusterVersion === CLUSTER_VERSION_MAX;
 
   /** A leader is elected and takes what the clients still have to say. */
   async #recover(): Promise<void> {

@@ -2,13 +2,13 @@
 
 import { caseCount, isLongSuite } from '@queen-ts/base/testing';
 import { Engine } from '@queen-ts/engine';
-import { QUEUE_OPTION_NAMES } from '@queen-ts/protocol';
-import { commandKinds } from '@queen-ts/protocol/internal';
+import { CLUSTER_VERSION_MAX, QUEUE_OPTION_NAMES } from '@queen-ts/protocol';
+import { commandKinds, SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { expect, it, onTestFinished } from 'vitest';
 import { MIXED_EVENTS } from './mixed/scene.ts';
 import { replaceMethod } from './mutants/mutant.ts';
 import { runSeeds } from './runner/run-seeds.ts';
-import { LEGACY_SEED, RANGES, seedRange, SHORT_SEEDS, SITE_SEEDS } from './seeds.ts';
+import { LEGACY_SEED, RANGES, seedRange, SHORT_SEEDS, SITE_SEEDS, UPGRADE_SEEDS } from './seeds.ts';
 import { PROFILES } from './world/profiles.ts';
 
 /** The long suite adds a range of consecutive seeds. */
@@ -81,6 +81,22 @@ it('clusters that are held at version 3 violate nothing, and use only the archiv
   expect(total('readFromSegment') + total('prefixDropped')).toBe(0);
 });
 
+it.for([
+  ['the last release', CLUSTER_VERSION_MAX - 1, ['jobCompleted']],
+  ['the last release without jobs', SINCE_VERSION.jobs - 1, ['jobsAdopted']],
+] as const)(
+  'clusters are upgraded from %s under faults @slow',
+  { timeout: 3_600_000 },
+  async ([, from, events]) => {
+    const seeds = [...UPGRADE_SEEDS, ...range(RANGES.upgrade)].filter(
+      (seed) => PROFILES.upgrade(seed).upgrade!.from === from,
+    );
+    const total = await runSeeds(seeds, 'upgrade');
+    const expected = ['upgradedUnderFaults', 'matchCopied', ...events];
+    expect(expected.filter((name) => total(name) === 0)).toEqual([]);
+  },
+);
+
 it('clusters make progress beside a killed, paused or slow member @slow', async () => {
   const seeds = Array.from({ length: 16 }, (_, i) => i + 1);
   const total = await runSeeds(seeds, 'degraded');
@@ -108,7 +124,7 @@ it('links, grants and watchers violate nothing on any member', async () => {
 });
 
 it('a standby takes over, and its readers continue or are told @slow', async () => {
-  const total = await runSeeds([...SITE_SEEDS, ...range(RANGES.sites)], 'sites');
+  const total = await runSeeds(SITE_SEEDS, 'plainSites');
   const readers = ['feed', 'watch', 'kafka'].flatMap((it) => [`${it}Continued`, `${it}WentBack`]);
   const expected = [
     'siteSwitched',
@@ -119,3 +135,19 @@ it('a standby takes over, and its readers continue or are told @slow', async () 
   ];
   expect([...expected, ...readers].filter((name) => total(name) === 0)).toEqual([]);
 });
+
+it(
+  'a standby takes over from a source with features in use @slow',
+  { timeout: 3_600_000 },
+  async () => {
+    const total = await runSeeds([2, 3, 5, 7, ...range(RANGES.sites)], 'sites');
+    const expected = [
+      'siteSwitched',
+      'sitePromoted',
+      'matchCopied',
+      'kafkaBatchRepeated',
+      'guardPassed',
+    ];
+    expect(expected.filter((name) => total(name) === 0)).toEqual([]);
+  },
+);

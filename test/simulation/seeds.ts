@@ -11,14 +11,23 @@ export const SHORT_SEEDS = [11, 124, 149, 167, 219, 221, 222, 337];
 /** The one short run of the profile `legacy`. */
 export const LEGACY_SEED = 221;
 
-/** Runs of the profile `sites`. In the first three, a mirror has sent a reader back without a reason. */
+/** Runs of two sites. With the profile `plainSites`, a mirror has sent a reader back without a reason in the first three. */
 export const SITE_SEEDS = [6, 30, 37, 2, 20_332];
 
 /** Runs of the profile `neighbours` in which release 0.5.0 harms the quiet user, passes a limit or loses a job. */
 export const NEIGHBOUR_SEEDS = [4, 16, 30, 37, 38, 43, 45];
 
+/** Runs of the profile `upgrade`: two from the last release, and two from the last one without jobs. */
+export const UPGRADE_SEEDS = [1, 2, 6, 9];
+
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
-export const RANGES = { current: 500, legacy: 50, sites: 100, neighbours: 60 } as const;
+export const RANGES = {
+  current: 500,
+  legacy: 50,
+  sites: 100,
+  neighbours: 60,
+  upgrade: 100,
+} as const;
 
 /** Consecutive seeds. */
 export function seedRange(count: number, first = testSeed(DEFAULT_SEED)): number[] {
@@ -32,6 +41,7 @@ export function ciSeeds(profile: keyof typeof RANGES): number[] {
     legacy: [LEGACY_SEED],
     sites: SITE_SEEDS,
     neighbours: NEIGHBOUR_SEEDS,
+    upgrade: UPGRADE_SEEDS,
   }[profile];
   return [...short, ...seedRange(RANGES[profile] / 10, DEFAULT_SEED)];
 }

@@ -23,4 +23,5 @@ export { patched } from './features/jobs/patch.ts';
 export { decodeJob, isHeldJob, isOpenState } from './features/jobs/record.ts';
 export type { Job } from './features/jobs/record.ts';
 export { jobsCommand } from './testing/jobs.ts';
+export { splitTableKey } from './tables/table-keys.ts';
 export { CancelledCounts } from './state/totals/cancelled-counts.ts';

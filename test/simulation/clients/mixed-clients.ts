@@ -27,7 +27,7 @@ export class MixedClients {
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
     this.#runner = new ScriptRunner(cluster, 1930);
-    this.#workload = new MixedWorkload(this.#runner);
+    this.#workload = new MixedWorkload(this.#runner, cluster.world.profile.sites === undefined);
     cluster.observer.suite.add({
       name: 'the checks of the mixed workload',
       taken: (): undefined => {

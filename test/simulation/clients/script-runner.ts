@@ -36,6 +36,10 @@ export class ScriptRunner implements Host {
     return this.#cluster.observer.committed.engine.identity!.hashKey;
   }
 
+  clusterVersion(): number {
+    return this.#cluster.observer.committed.engine.clusterVersion;
+  }
+
   nowUs(): number {
     const { profile, time } = this.#cluster.world;
     return EPOCH_US + (profile.lateUs ?? 0) + time.nowUs;
@@ -54,14 +58,17 @@ export class ScriptRunner implements Host {
     const next = script.next(response);
     if (next.done === true) return done();
     const request = next.value;
-    const { nodes, world, leader } = this.#cluster;
+    const { nodes, world, leader, observer } = this.#cluster;
     const isAnyNode = 'read' in request && this.dice.chance(0.5);
+    const { commands, committed } = observer;
+    const ended = 'command' in request && commands.sent(request.command, committed.lastIndex);
     let opened: unknown;
     this.#port.send({
       nodeId: ((!isAnyNode && leader) || this.dice.pick(nodes)).id,
       waitUs: world.isPeaceful ? 5_000_000 : 2000 * world.profile.electionMs,
       submit: (broker, deadlineUs) => send(broker, request, deadlineUs),
       answered: ({ broker }, result) => {
+        if (ended) ended(committed.lastIndex);
         opened = request.open ? request.open(result as never, broker!) : result;
         world.trace.add(() =>
           'command' in request ? `mixed ${JSON.stringify(result).slice(0, 200)}` : 'mixed read',

@@ -1,5 +1,7 @@
 // What clients know: which messages were acknowledged to them, and which they received.
 
+import { CommandFacts } from './commands.ts';
+
 /** A push and the ack that may only happen together with it. */
 export interface Tie {
   readonly values: readonly number[];
@@ -24,6 +26,8 @@ export class History {
 
   /** Transactions by each value that they push. */
   readonly ties = new Map<number, Tie>();
+
+  readonly commands = new CommandFacts();
 
   /** A client asks for a transaction. */
   tie(tie: Tie): void {

@@ -3,6 +3,15 @@
 
 const ZERO = 0x30;
 
+/** Gives each message of a run its value. */
+export class Values {
+  #value = 0;
+
+  nextValue(): number {
+    return (this.#value += 1);
+  }
+}
+
 /** The payload of the message with this value. */
 export function payloadWith(value: number, fillingBytes: number): unknown {
   return [value, 'x'.repeat(fillingBytes)];

@@ -9,6 +9,7 @@ import { InvariantSuite } from '../invariants/suite.ts';
 import type { Process, PeerCall } from '../nodes/process.ts';
 import type { NodeWatch, SimNode } from '../nodes/sim-node.ts';
 import type { World } from '../world/world.ts';
+import type { CommandFacts } from './commands.ts';
 import { CommittedLog } from './committed-log.ts';
 import { HandoutFacts } from './handouts.ts';
 import { History } from './history.ts';
@@ -86,6 +87,10 @@ export class Observer implements NodeWatch, Facts {
 
   get ties(): ReadonlyMap<number, Tie> {
     return this.history.ties;
+  }
+
+  get commands(): CommandFacts {
+    return this.history.commands;
   }
 
   get isLogTimeKnown(): boolean {

@@ -6,6 +6,7 @@ import type { LaneRecord } from '@queen-ts/engine/testing';
 import type { Command, Effect, Outcome, PopCommand } from '@queen-ts/protocol';
 import type { AckOutcome, PopOutcome, PushOutcome, TimerResult } from '@queen-ts/protocol';
 import type { CheckpointMeta, Entry, Message } from '@queen-ts/raft';
+import type { CommandFacts } from '../facts/commands.ts';
 import type { CommittedLog } from '../facts/committed-log.ts';
 import type { HandoutFacts } from '../facts/handouts.ts';
 import type { Tie } from '../facts/history.ts';
@@ -32,6 +33,7 @@ export interface Facts {
   readonly groups: ReadonlyMap<string, readonly string[]>;
   /** When the pop set out that a lease was minted for, by the lease's id as text. */
   readonly askedForLeaseUs: ReadonlyMap<string, number>;
+  readonly commands: CommandFacts;
   readonly leaders: Leaders;
   /** Whether every leader could know how the log's time goes on. */
   readonly isLogTimeKnown: boolean;

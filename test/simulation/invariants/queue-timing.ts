@@ -1,4 +1,5 @@
-// Nothing is delivered or removed before the options of its queue allow it, whichever node leads.
+// Nothing is delivered or removed before the options of its queue allow it, whichever node leads, unless a
+// command asks for it.
 
 import { EFFECT } from '@queen-ts/protocol';
 import type {
@@ -7,70 +8,84 @@ import type {
   Effect,
   LogStartEffect,
 } from '@queen-ts/protocol';
+import type { CommandKind } from '../facts/commands.ts';
 import { leaseText } from '../facts/ledger.ts';
 import type { Facts, Invariant } from './invariant.ts';
 
 const SECOND_US = 1_000_000;
+
+/** The commands that end a backoff, remove messages, and remove dead letters. */
+const RETRIES = ['retryGroup', 'repair', 'seek', 'subscribe', 'setMode', 'deleteGroup'] as const;
+const REMOVALS = ['purgeQueue', 'erase', 'deleteGroup', 'deleteTenant'] as const;
+const LETTER_REMOVALS = [
+  ...REMOVALS,
+  'replayDeadLetter',
+  'redrive',
+  'discard',
+  'deleteDeadLetters',
+  'purgeDeadLetters',
+] as const;
+
+interface At {
+  readonly index: number;
+  readonly nowUs: number;
+}
 
 /** Watches backoffs, windows and retention. */
 export class QueueTiming implements Invariant {
   readonly name = 'backoffs, windows and retention keep their time';
   readonly #facts: Facts;
   readonly #letters = new Map<number, DeadLetterPutEffect>();
-  /** Registered groups, by queue number. */
-  readonly #subscribers = new Map<number, Set<string>>();
-  /** End of the backoff that the options demand, by partition and group. */
-  readonly #backoffs = new Map<string, number>();
+  /** The end of the backoff that the options demand and the entry that began it, by partition and group. */
+  readonly #backoffs = new Map<string, { readonly endUs: number; readonly index: number }>();
 
   constructor(facts: Facts) {
     this.#facts = facts;
   }
 
-  effect(effect: Effect, at: { index: number; nowUs: number }): string | undefined {
-    // The mixed workload ends backoffs and removes messages by command, and has its own check of retention.
-    const partition = 'partition' in effect ? (effect.partition as number) : 0;
-    if (this.#facts.ledger.partition(partition)?.isMixed === true) return undefined;
-    const problem = this.#problemOf(effect, at.nowUs);
+  effect(effect: Effect, at: At): string | undefined {
+    const problem = this.#problemOf(effect, at);
     return problem && `entry ${at.index} ${problem}`;
   }
 
-  #problemOf(effect: Effect, nowUs: number): string | undefined {
-    if (effect.kind === EFFECT.CURSOR_PUT) return this.#cursor(effect, nowUs);
-    if (effect.kind === EFFECT.LOG_START) return this.#retention(effect);
-    if (effect.kind === EFFECT.GROUP_PUT && effect.registered) {
-      const groups = this.#subscribers.get(effect.queue) ?? new Set();
-      this.#subscribers.set(effect.queue, groups.add(effect.name));
-    }
+  #problemOf(effect: Effect, at: At): string | undefined {
+    if (effect.kind === EFFECT.CURSOR_PUT) return this.#cursor(effect, at);
+    if (effect.kind === EFFECT.LOG_START) return this.#retention(effect, at);
     if (effect.kind === EFFECT.DEAD_LETTER_PUT) this.#letters.set(effect.deadLetter, effect);
     if (effect.kind !== EFFECT.DEAD_LETTER_DELETE) return undefined;
-    // Only the mixed workload deletes dead letters by command.
-    const letter = this.#letters.get(effect.deadLetter);
-    if (letter === undefined) return undefined;
-    const { partition, failedUs } = letter;
+    const { partition, failedUs } = this.#letters.get(effect.deadLetter)!;
     const { dlqRetentionSeconds = Infinity } = this.#facts.ledger.optionsOf(partition);
-    const isOld = nowUs - failedUs >= dlqRetentionSeconds * SECOND_US;
-    return isOld
+    const ageUs = at.nowUs - failedUs;
+    return ageUs >= dlqRetentionSeconds * SECOND_US ||
+      this.#isRequested(LETTER_REMOVALS, partition, at)
       ? undefined
-      : `removes dead letter ${effect.deadLetter} after ${nowUs - failedUs} us`;
+      : `removes dead letter ${effect.deadLetter} after ${ageUs} us`;
   }
 
-  #cursor(effect: CursorPutEffect, nowUs: number): string | undefined {
-    const { ledger } = this.#facts;
+  #isRequested(kinds: readonly CommandKind[], partition: number, { index }: At): boolean {
+    const { queue, isDeleted } = this.#facts.ledger.partition(partition)!;
+    return isDeleted || this.#facts.commands.has(kinds, queue, index);
+  }
+
+  #cursor(effect: CursorPutEffect, { index, nowUs }: At): string | undefined {
+    const { ledger, commands } = this.#facts;
     const key = `${effect.partition} ${effect.group}`;
-    const before = ledger
-      .partition(effect.partition)
-      ?.cursors.get(ledger.groupName(effect.group))?.latest;
+    const { queue, cursors } = ledger.partition(effect.partition)!;
+    const before = cursors.get(ledger.groupName(effect.group))?.latest;
     if (effect.leaseToExclusive === 0) {
       if (effect.next !== before?.next) this.#backoffs.delete(key);
       const isFailure = effect.retryCount > (before?.retryCount ?? 0);
-      const { backoffMs = [] } = ledger.optionsOf(effect.partition);
+      const { backoffMs = [], backoffJitterPercent = 0 } = ledger.optionsOf(effect.partition);
       const waitMs = backoffMs[effect.retryCount - 1] ?? backoffMs.at(-1) ?? 0;
-      if (isFailure) this.#backoffs.set(key, nowUs + waitMs * 1000);
+      const endUs = nowUs + waitMs * (100 - backoffJitterPercent) * 10;
+      if (isFailure) this.#backoffs.set(key, { endUs, index });
       return undefined;
     }
     if (before !== undefined && leaseText(before.leaseId) === leaseText(effect.leaseId))
       return undefined;
-    const earlyUs = Math.max(this.#backoffs.get(key) ?? 0, this.#windowEndUs(effect)) - nowUs;
+    const backoff = this.#backoffs.get(key);
+    const isWaiting = backoff && !commands.has(RETRIES, queue, index, backoff.index);
+    const earlyUs = Math.max(isWaiting ? backoff.endUs : 0, this.#windowEndUs(effect)) - nowUs;
     return earlyUs > 0
       ? `leases partition ${effect.partition} ${earlyUs} us before its backoff or window ends`
       : undefined;
@@ -87,15 +102,24 @@ export class QueueTiming implements Invariant {
     );
   }
 
-  #retention(effect: LogStartEffect): string | undefined {
-    const { ledger } = this.#facts;
-    if (ledger.optionsOf(effect.partition).retentionSeconds > 0) return undefined;
-    const { queueNumber, cursors } = ledger.partition(effect.partition)!;
-    const groups = [...(this.#subscribers.get(queueNumber) ?? []), ...cursors.keys()];
-    const behind = groups.find((group) => (cursors.get(group)?.latest.next ?? 0) < effect.offset);
+  #retention(effect: LogStartEffect, at: At): string | undefined {
+    const { ledger, handouts } = this.#facts;
+    const { retentionSeconds, maxWaitTimeSeconds, kafkaCleanup } = ledger.optionsOf(
+      effect.partition,
+    );
+    if (retentionSeconds > 0 || maxWaitTimeSeconds > 0 || kafkaCleanup === true) return undefined;
+    if (this.#isRequested(REMOVALS, effect.partition, at)) return undefined;
+    const { queueNumber, cursors, createdUs } = ledger.partition(effect.partition)!;
+    const last = effect.offset - 1;
+    const behind = ledger.groupsOf(queueNumber).find(({ group, name, registered, fromUs }) => {
+      // In pop mode, no cursor effect says how far a group is.
+      if (handouts.of(group, effect.partition).settled.has(last)) return false;
+      const next = cursors.get(name)?.latest.next;
+      return next === undefined ? registered && fromUs <= createdUs[last]! : next <= last;
+    });
     return (
       behind &&
-      `removes messages of partition ${effect.partition} as completed that group ${behind} has not reached`
+      `removes messages of partition ${effect.partition} as completed that group ${behind.name} has not reached`
     );
   }
 }

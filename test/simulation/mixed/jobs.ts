@@ -14,7 +14,7 @@ import type { Job } from '@queen-ts/engine/testing';
 import { EFFECT } from '@queen-ts/protocol';
 import type { CursorPutEffect, Effect, EffectOf } from '@queen-ts/protocol';
 import { jobIdIn } from '@queen-ts/protocol/internal';
-import { GROUP, submit } from './scene.ts';
+import { GROUP, submit, TENANT } from './scene.ts';
 import type { Scene, Script } from './scene.ts';
 
 /** The jobs of one run. */
@@ -105,10 +105,13 @@ export class MixedJobs {
       this.#sweeps[effect.value === undefined ? 'delete' : 'add'](effect.key.join());
     if (effect.kind !== 'jobSet' && effect.kind !== 'jobPatch') return;
     const serial = lastNumber(effect.key);
+    // The jobs of other tenants have no record here.
+    if (effect.kind === 'jobPatch' && !this.#records.has(serial)) return;
     const job =
       effect.kind === 'jobPatch'
         ? patched(this.#records.get(serial)!, effect)
         : effect.value && decodeJob(serial, effect.value);
+    if (job !== undefined && job.tenant !== TENANT) return;
     if (job === undefined || job.state === 'erased') this.#scene.deliveredCopies.delete(serial);
     if (job === undefined) return void this.#records.delete(serial);
     const problem = this.#problemOfChange(this.#records.get(serial), job, nowUs);

@@ -56,6 +56,7 @@ export interface Host {
   readonly handouts: HandoutFacts;
   readonly dice: Dice;
   hashKey(): Uint32Array;
+  clusterVersion(): number;
   /** The date, as clients know it. */
   nowUs(): number;
   count(event: MixedEvent | 'budgetFilled'): void;
@@ -99,10 +100,11 @@ export class Scene {
   /** The leases of suspects that were said to have expiries left, with their queue's options before the pop. */
   readonly spared = new Map<string, object | undefined>();
   readonly #ids: UuidMinter;
-  /** Other clients count from 1. */
-  #value = 1_000_000;
+  #value: number;
 
-  constructor(host: Host) {
+  /** @param firstValue starts the values of its messages. Other clients count from 1. */
+  constructor(host: Host, firstValue = 1_000_000) {
+    this.#value = firstValue;
     this.host = host;
     this.dice = host.dice;
     const now = (): number => host.nowUs();

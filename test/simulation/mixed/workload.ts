@@ -23,7 +23,8 @@ export class MixedWorkload {
   readonly #scripts: (readonly [(scene: Scene) => Script, number])[];
   #hasBegun = false;
 
-  constructor(host: Host) {
+  /** @param administers allows the commands that concern the whole cluster, such as its fence. */
+  constructor(host: Host, administers = true) {
     const { dice } = host;
     const scene = (this.#scene = new Scene(host));
     this.checks = new MixedChecks(scene);
@@ -48,9 +49,8 @@ export class MixedWorkload {
       [operator.control, 1.5],
       [operator.moveGroup, 1.5],
       [operator.useFeature, 1.5],
-      [stopBriefly, 0.5],
-      [administer, 0.5],
     ];
+    if (administers) optional.push([stopBriefly, 0.5], [administer, 0.5]);
     const favourite = dice.pick([dice.pick(optional)[0], dice.pick(optional)[0], work]);
     this.#scripts = [
       [push, 8],

@@ -1,10 +1,10 @@
-// What the quiet and the noisy user share: a way to submit jobs and to work on them, which tells the invariants.
+// The requests of a user in any tenant and queue. Its submits of jobs are told to their invariant.
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { ackCommand, jobsCommand, popCommand, settleCommand } from '@queen-ts/engine/testing';
 import type { PopFields } from '@queen-ts/engine/testing';
 import { SEALING } from '@queen-ts/protocol';
-import type { Access, Command, Outcome, PopOutcome } from '@queen-ts/protocol';
+import type { Access, AckCommand, Command, Outcome, PopOutcome } from '@queen-ts/protocol';
 import { JOBS_NAMESPACE, jobIdIn, jobTransactionId } from '@queen-ts/protocol/internal';
 import { receiptsOf } from '../clients/sharer.ts';
 import type { SubmitsRun } from '../invariants/submits-run.ts';
@@ -27,20 +27,21 @@ export interface JobItem extends Item {
   readonly dependsOn?: readonly string[];
 }
 
-const TTL_SECONDS = 600;
+const TTL_SECONDS_MIN = 600;
 
 /** The requests of one tenant, queue or token. Its jobs are for the group `work`. */
 export class User {
   readonly scene: Scene;
   readonly tenant: string;
   readonly submits: SubmitsRun;
-  readonly #keepSeconds: number;
+  readonly #terms: { group: string; ttlSeconds: number; keepSeconds: number };
 
   constructor(scene: Scene, submits: SubmitsRun, tenant: string, keepSeconds: number) {
     this.scene = scene;
     this.submits = submits;
     this.tenant = tenant;
-    this.#keepSeconds = keepSeconds;
+    const ttlSeconds = Math.max(TTL_SECONDS_MIN, keepSeconds);
+    this.#terms = { group: GROUP.work, ttlSeconds, keepSeconds };
   }
 
   send(command: Command, access: Access = { tenant: this.tenant }): Script<Outcome | undefined> {
@@ -57,8 +58,7 @@ export class User {
     items: readonly JobItem[],
     access?: Access,
   ): Script<{ outcome: Outcome | undefined; ids: string[] }> {
-    const terms = { group: GROUP.work, ttlSeconds: TTL_SECONDS, keepSeconds: this.#keepSeconds };
-    const jobs = items.map(({ data, ...item }) => ({ ...item, ...terms, payload: data }));
+    const jobs = items.map(({ data, ...item }) => ({ ...item, ...this.#terms, payload: data }));
     const acknowledge = this.submits.submitting(this.tenant, items);
     const outcome = yield* this.send(jobsCommand(jobs, this.scene.mint(jobs.length)), access);
     if (outcome?.kind !== 'jobs') return { outcome, ids: [] };
@@ -74,20 +74,8 @@ export class User {
   /** Submits jobs as the SDK of release 0.4.0 does: a KV row and a message in one transaction. */
   *submitJobRows(items: readonly Item[], extraBytes: number): Script<Outcome | undefined> {
     const { scene } = this;
-    const ops = items.map(({ id, queue, partition }) => {
-      const record = {
-        state: 'waiting',
-        queue,
-        partition,
-        group: GROUP.work,
-        ttlSeconds: TTL_SECONDS,
-        keepSeconds: this.#keepSeconds,
-        note: 'x'.repeat(extraBytes),
-      };
-      const value = JSON.stringify(record);
-      const row = { ns: JOBS_NAMESPACE, key: id, value, ttlSeconds: TTL_SECONDS };
-      return { op: 'put', ...row, expect: 0, required: true } as const;
-    });
+    const fields = { state: 'waiting', note: 'x'.repeat(extraBytes) };
+    const ops = items.map((item) => ({ ...this.#putRow(item, fields), expect: 0, required: true }));
     const acknowledge = this.submits.submitting(this.tenant, items);
     const outcome = yield* this.send({
       kind: 'transaction',
@@ -98,6 +86,24 @@ export class User {
     });
     if (outcome?.kind === 'transaction') acknowledge(items.map(({ id }) => id));
     return outcome;
+  }
+
+  /** Acks what a pop has delivered and completes these jobs' rows in one transaction, as that SDK does. */
+  completeJobRows(pop: PopOutcome, items: readonly Item[]): Script<Outcome | undefined> {
+    const ops = items.map((item) => this.#putRow(item, { state: 'completed', result: 1 }));
+    return this.send({
+      kind: 'transaction',
+      transactionId: this.scene.mint(),
+      acks: [this.#ack(pop)],
+      push: undefined,
+      riders: [{ kind: 'kv', ops }],
+    });
+  }
+
+  #putRow({ id, queue, partition }: Item, fields: object) {
+    const value = JSON.stringify({ queue, partition, ...this.#terms, ...fields });
+    const row = { ns: JOBS_NAMESPACE, key: id, value, ttlSeconds: this.#terms.ttlSeconds };
+    return { op: 'put', ...row, expect: undefined, required: false } as const;
   }
 
   setTimers(items: readonly Item[], delayUs: number, access?: Access): Script<Outcome | undefined> {
@@ -156,15 +162,14 @@ export class User {
 
   /** Completes what a pop has delivered, in either mode. Each job gets the result, if there is one. */
   complete(pop: PopOutcome, result: string | undefined): Script<Outcome | undefined> {
-    const { group, leaseId: lease } = pop;
-    const messages = this.messagesOf(pop);
     const receipts = receiptsOf(pop).map((receipt) => ({ receipt }));
-    const items = messages.map((it) => ({ ...it, lease }));
-    const command =
-      receipts.length > 0
-        ? settleCommand(receipts, group)
-        : ackCommand(items, { group, hashKey: this.scene.host.hashKey() });
-    const reports = messages.map(({ job }) => (job && result ? { result } : null));
+    const command = receipts.length > 0 ? settleCommand(receipts, pop.group) : this.#ack(pop);
+    const reports = this.messagesOf(pop).map(({ job }) => (job && result ? { result } : null));
     return this.send(reports.some(Boolean) ? { ...command, reports } : command);
+  }
+
+  #ack(pop: PopOutcome): AckCommand {
+    const items = this.messagesOf(pop).map((it) => ({ ...it, lease: pop.leaseId }));
+    return ackCommand(items, { group: pop.group, hashKey: this.scene.host.hashKey() });
   }
 }

@@ -4,10 +4,9 @@
 import { parseUuid } from '@queen-ts/base';
 import { openBroker } from '@queen-ts/cluster';
 import type { BrokerOptions, ClusterOptions, NodeBroker, Scheduler } from '@queen-ts/cluster';
-import { CLUSTER_VERSION_MAX } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Entry, LogStore, Message, NodeId } from '@queen-ts/raft';
 import type { Standby } from '@queen-ts/server/internal';
+import { supportedVersion } from '../faults/rolling-upgrade.ts';
 import type { World } from '../world/world.ts';
 import { SimCheckpointStore } from './checkpoints.ts';
 import { DiskError } from './disk-error.ts';
@@ -156,6 +155,7 @@ export class Process implements StoreUser, Scheduler {
           ownTerm: disk.mirrorFile.ownTerm ?? Infinity,
         },
         ...this.#dataVersion(),
+        clusterVersionMax: world.profile.upgrade && supportedVersion(world, id),
         checkpoints,
         snapshots: this.snapshots,
         openLog: async (onEntry, from) => {
@@ -192,7 +192,6 @@ export class Process implements StoreUser, Scheduler {
   #clusterOptions(): ClusterOptions {
     const { host } = this;
     const { world, id, voters, clock } = host;
-    const upgradeAtUs = world.profile.store?.upgradeAtUs ?? 0;
     return {
       voters,
       send: (messages) => host.send(this, messages),
@@ -215,8 +214,7 @@ export class Process implements StoreUser, Scheduler {
         return response;
       },
       peerVersions: {
-        supportedVersion: () =>
-          world.time.nowUs < upgradeAtUs ? SINCE_VERSION.segments - 1 : CLUSTER_VERSION_MAX,
+        supportedVersion: (peer) => supportedVersion(world, peer),
         requireVersion: () => {},
       },
     };

@@ -4,8 +4,10 @@
 import { formatUuid, UuidMinter } from '@queen-ts/base';
 import { pushCommand } from '@queen-ts/engine/testing';
 import { Client } from '../clients/client.ts';
-import { payloadWith } from '../facts/message-value.ts';
+import { ScriptRunner } from '../clients/script-runner.ts';
+import { payloadWith, Values } from '../facts/message-value.ts';
 import { Nemesis } from '../faults/nemesis.ts';
+import { TENANT, insist } from '../mixed/scene.ts';
 import { Cluster } from '../nodes/cluster.ts';
 import { NO_DISK_BUGS } from '../nodes/disk-bugs.ts';
 import { NOTHING_ESCAPES, textOf } from '../world/escapes.ts';
@@ -22,21 +24,38 @@ const THINK_US = 100_000;
 const WAIT_US = 300_000;
 const GOAL_US = 60_000_000;
 
-/** @param finish drains the promoted cluster, and checks it as any other. */
+/** The clients of one site's features. */
+interface SiteClients {
+  startFeatures(): void;
+  stopFeatures(): void;
+  /** Drains the cluster, and checks it as any other. */
+  finish(): Promise<void>;
+}
+
 export async function playSites(
   source: Cluster,
-  finish: (standby: Cluster) => Promise<void>,
+  clientsOf: (site: Cluster, values: Values) => SiteClients,
 ): Promise<void> {
   const { seed, profile } = source.world;
+  // The other clients check a history that is all their own, which a standby does not have.
+  const {
+    popMode = false,
+    timers = false,
+    routes = false,
+    awkwardNames = false,
+  } = profile.features;
+  const features = { popMode, timers, routes, awkwardNames };
   const world = new World({
     seed: (seed + 2 ** 30) >>> 0,
-    profile: { ...profile, nodes: profile.sites!.nodes },
+    profile: { ...profile, features, nodes: profile.sites!.nodes },
     isTraced: false,
     source: source.world,
   });
   const standby = new Cluster(world, NO_DISK_BUGS, source);
-  await new SitesRun(new Site(source), new Site(standby)).play();
-  if (world.violation === undefined) await finish(standby);
+  const values = new Values();
+  const clients = [clientsOf(source, values), clientsOf(standby, values)] as const;
+  await new SitesRun(new Site(source), new Site(standby), values).play(clients);
+  if (world.violation === undefined) await clients[1].finish();
 }
 
 class SitesRun {
@@ -47,10 +66,11 @@ class SitesRun {
   readonly #isSwitch: boolean;
   /** By value, the latest wall clock of its site when its push was acknowledged. */
   readonly #acknowledgedUs = new Map<number, number>();
-  #value = 0;
+  readonly #values: Values;
   #phase: 'before' | 'moving' | 'moved' | 'ending' = 'before';
 
-  constructor(source: Site, standby: Site) {
+  constructor(source: Site, standby: Site, values: Values) {
+    this.#values = values;
     this.#source = source;
     this.#standby = standby;
     this.#world = source.cluster.world;
@@ -58,21 +78,18 @@ class SitesRun {
     this.#isSwitch = this.#world.profile.sites!.change === 'switch';
   }
 
-  nextValue(): number {
-    return (this.#value += 1);
-  }
-
-  async play(): Promise<void> {
+  async play(features: readonly [source: SiteClients, standby: SiteClients]): Promise<void> {
     const [source, standby] = [this.#source.cluster, this.#standby.cluster];
     const { safetyUs } = this.#world.profile;
     const { dice } = this.#source;
     const nemeses = [new Nemesis(source), new Nemesis(standby)] as const;
     const clients = [source, standby].map(
-      (it, number) => new Client(it, this, { number, role: 'any', isEntityLoad: false }),
+      (it, number) => new Client(it, this.#values, { number, role: 'any', isEntityLoad: false }),
     );
     source.start();
     await this.#until('the topic exists', this.#spawn(this.#createTopic()));
     clients[0]!.start();
+    features[0].startFeatures();
     const haveWritten = this.#spawn(this.#write(this.#source), this.#write(this.#standby));
     const haveRead = this.#spawn(
       ...Object.keys(READERS).flatMap((kind) =>
@@ -91,10 +108,12 @@ class SitesRun {
     );
     const hasChanged = this.#spawn(...operators);
     clients[1]!.start();
+    features[1].startFeatures();
     await this.#pass(safetyUs / 2);
     for (const nemesis of nemeses.slice(this.#isSwitch ? 0 : 1)) nemesis.heal();
     await this.#until('the standby is promoted', hasChanged);
     this.#phase = 'moved';
+    features[0].stopFeatures();
     this.#link.cutIds.clear();
     nemeses[0].heal();
     await this.#until(
@@ -102,6 +121,12 @@ class SitesRun {
       () => source.observer.committed.engine.site.fence !== undefined,
     );
     await this.#replaceHalted(nemeses[1]);
+    // A quota of the mixed workload may keep its timers from firing.
+    const lift = insist({ kind: 'setQuota', tenant: TENANT, quota: undefined });
+    const lifted = new Promise<void>((done) => new ScriptRunner(standby, 2400).run(lift, done));
+    await this.#until('the quota is lifted', this.#spawn(lifted));
+    await this.#pass(5 * THINK_US);
+    features[1].stopFeatures();
     this.#phase = 'ending';
     for (const client of clients) client.retryOnly();
     await this.#until('every reader reaches the end', () => haveRead() && !clients[1]!.isBusy);
@@ -172,7 +197,7 @@ class SitesRun {
     const ids = new UuidMinter(nodes[0]!.clock, site.dice);
     while (this.#phase !== 'ending') {
       await site.pause(site.dice.below(THINK_US));
-      const value = this.nextValue();
+      const value = this.#values.nextValue();
       const items = [{ ...PLACE, data: payloadWith(value, 8) }];
       await site
         .ask(site.leaderId, WAIT_US, async (broker, deadlineUs) => {

@@ -151,6 +151,8 @@ export interface Profile {
   };
   /** How a standby takes over, and how many nodes it has. */
   readonly sites?: { readonly change: 'switch' | 'siteLost' | 'linkLost'; readonly nodes: number };
+  /** The cluster version of the first release, and by node the time at which it restarts with the newest. */
+  readonly upgrade?: { readonly from: number; readonly atUs: readonly number[] };
   readonly neighbours?: NeighboursProfile;
   readonly safetyUs: number;
   /** Mean time between faults. */

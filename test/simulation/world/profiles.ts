@@ -1,12 +1,14 @@
 // The named profiles, which `--profile` chooses from. Each turns a seed into the settings of a run.
 
 import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
-import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import { CLUSTER_VERSION_MAX, DEFAULT_TENANT } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
 import { UNENFORCED } from '../invariants/unenforced.ts';
 import { SCALED_BROKER_LIMITS, SCALED_ENGINE_LIMITS } from '../neighbours/scale.ts';
 import { Dice } from './dice.ts';
 import { featuresOf } from './features.ts';
+import type { Features } from './features.ts';
 import { withAge } from './old-age.ts';
 import { MEMBER_FAULT_KINDS, themedProfile } from './profile.ts';
 import type { Profile } from './profile.ts';
@@ -16,6 +18,7 @@ import { withSegments } from './segments.ts';
 const AGE_STREAM = 72;
 const STORE_STREAM = 73;
 const NEIGHBOURS_STREAM = 74;
+const UPGRADE_STREAM = 75;
 
 const MIXED_SAFETY_US_MIN = 6_000_000;
 
@@ -27,9 +30,11 @@ export const PROFILES = {
   impatient,
   legacy,
   neighbours,
+  plainSites,
   recorded,
   routes,
   sites,
+  upgrade,
 } as const;
 export type ProfileName = keyof typeof PROFILES;
 
@@ -38,9 +43,9 @@ function current(seed: number): Profile {
   return withRareFaults(usual(seed), seed);
 }
 
-function usual(seed: number): Profile {
+function usual(seed: number, always: Features = {}): Profile {
   const profile = withAge(themedProfile(seed), new Dice(seed, AGE_STREAM));
-  const features = featuresOf(seed, profile.engineLimits);
+  const features = { ...featuresOf(seed, profile.engineLimits), ...always };
   // Retention's timer also runs the compaction.
   const limits = {
     ...profile.limits,
@@ -151,7 +156,6 @@ function sites(seed: number): Profile {
     sites: { change, nodes: [3, 3, 3, 5, 1][seed % 5]! },
     nodes: 3,
     spares: 0,
-    features: {},
     foundsInPeace: true,
     safetyUs: 6_000_000,
     faultEveryUs: Math.max(500_000, profile.faultEveryUs),
@@ -163,6 +167,23 @@ function sites(seed: number): Profile {
     logLimits: { ...profile.logLimits, holdUs, holdBytesMax },
     store: { ...profile.store!, limits, upgradeAtUs: 0, damageEveryUs: undefined },
   };
+}
+
+/** Two sites without optional clients, as some regression seeds had them. */
+function plainSites(seed: number): Profile {
+  return { ...sites(seed), features: {} };
+}
+
+/** The members are upgraded from the last release. In a third of the seeds, theirs is the last one without jobs. */
+function upgrade(seed: number): Profile {
+  const profile = usual(seed, { mixed: true });
+  const { nodes, spares, safetyUs } = profile;
+  const dice = new Dice(seed, UPGRADE_STREAM);
+  const from = seed % 3 === 0 ? SINCE_VERSION.jobs - 1 : CLUSTER_VERSION_MAX - 1;
+  const atUs = Array.from({ length: nodes + spares }, () =>
+    Math.floor((safetyUs * dice.between(300, 700)) / 1000),
+  );
+  return { ...profile, upgrade: { from, atUs }, store: { ...profile.store!, upgradeAtUs: 0 } };
 }
 
 /** A leader steps down even if all disks have stalled. Some regression seeds failed under this rule. */

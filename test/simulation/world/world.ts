@@ -13,6 +13,8 @@ import { VirtualTime } from './virtual-time.ts';
 export type IncidentKind =
   | MixedEvent
   | 'budgetFilled'
+  | 'jobsAdopted'
+  | 'upgradedUnderFaults'
   | 'messageDropped'
   | 'messageDuplicated'
   | 'messageDelayed'
