@@ -31,9 +31,11 @@ export function followJitter(engine: Engine, model: ModelQueues): void {
     for (const [group, cursor] of partition.cursors) {
       const { untilUs = 0, untilMinUs = untilUs } = cursor;
       if (untilUs === 0 || untilMinUs >= untilUs) continue;
-      const chosenUs = engine.state.cursors.retries.get(
+      const storedUs = engine.state.cursors.retries.get(
         rowOf(engine, { partition, group }),
       )!.backoffUntilUs;
+      // The pop that counts an old expiry may find its backoff over, and clears it with the next delivery.
+      const chosenUs = storedUs === 0 && untilMinUs <= engine.nowUs ? untilMinUs : storedUs;
       ok(
         untilMinUs <= chosenUs && chosenUs <= untilUs,
         `a backoff ends ${untilUs - chosenUs} us early`,

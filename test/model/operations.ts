@@ -349,6 +349,7 @@ const optionValues = {
   backoffMs: pick([], [500], [0, 2000], null),
   windowBufferMaxSeconds: pick(0, 1, 3, null),
   dlqRetentionSeconds: pick(0, 1, 60, null),
+  idRetentionSeconds: pick(0, 1, 5000, null),
   kafkaPartitions: pick(1, 2, 3),
   preset: pick('jobs', 'events', 'live', null),
   pauseOnFailure: pick(true, false, null),

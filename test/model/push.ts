@@ -202,8 +202,12 @@ function newPartition(name: string): ModelPartition {
  */
 export function noteForgettable(queues: ModelQueues, nowUs: number): void {
   for (const { options, partitions } of queues.values()) {
-    const { dedupWindowSeconds, completedRetentionSeconds } = options;
-    const seconds = Math.max(dedupWindowSeconds, completedRetentionSeconds, MEMORY_SECONDS_MIN);
+    const { dedupWindowSeconds, idRetentionSeconds, completedRetentionSeconds } = options;
+    const seconds = Math.max(
+      dedupWindowSeconds,
+      idRetentionSeconds || completedRetentionSeconds,
+      MEMORY_SECONDS_MIN,
+    );
     const messages = [...partitions.values()].flatMap((partition) => partition.messages);
     for (const message of messages) {
       if (nowUs - message.createdUs > seconds * SECOND_US) message.mayBeForgotten = true;

@@ -55,6 +55,7 @@ const QUEUE = {
   preset: ['jobs', 'events', 'live'],
   pauseOnFailure: FLAGS,
   maxExpiries: COUNTS,
+  idRetentionSeconds: COUNTS,
   namespace: TEXTS,
   task: TEXTS,
 };

@@ -30,6 +30,7 @@ const VALUES = {
   backoffMs: [[], [100], [0, 400]],
   windowBufferMaxSeconds: [0, 1],
   dlqRetentionSeconds: [0, 2],
+  idRetentionSeconds: [0, 1, 5000],
   kafkaPartitions: [0, 2],
   kafkaKeys: ['partition', 'ignore'],
   deadLetterNoticeQueue: ['', ...QUEUES],

@@ -10,6 +10,7 @@ import { holdText } from '../commands/why.ts';
 import { formatBytes, plural } from '../conventions/text.ts';
 import { warnOf } from './finding.ts';
 import type { Finding } from './finding.ts';
+import { checkIds } from './id-check.ts';
 
 const PAGE_SIZE = 1000;
 
@@ -23,6 +24,7 @@ interface InFlight {
 /** The checks, by name. */
 export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Finding>>> = {
   retention: checkRetention,
+  ids: checkIds,
   topics: checkTopics,
   unsettled: checkUnsettled,
   consumers: checkConsumers,

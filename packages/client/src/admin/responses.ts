@@ -966,6 +966,12 @@ export interface QueueOptions {
    * when set.
    */
   maxExpiries?: number;
+  /**
+   * Seconds for which transaction ids are kept, in place of `completedRetentionSeconds`. They stay for at
+   * least `dedupWindowSeconds` and 15 minutes. Older ids are found only by searching the messages. Only
+   * when set.
+   */
+  idRetentionSeconds?: number;
 }
 
 /** The averages of one queue. */

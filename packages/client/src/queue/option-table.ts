@@ -206,4 +206,11 @@ export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionR
     section: 'delivery',
     text: 'Expired leases after which a message is given up, in both group modes. Failures do not count.',
   },
+  idRetentionSeconds: {
+    default: 0,
+    capability: 'idClasses',
+    clamp: [0, 2147483647],
+    section: 'retention',
+    text: 'Seconds for which transaction ids are kept, in place of completedRetentionSeconds. They stay for at least dedupWindowSeconds and 15 minutes. Older ids are found only by searching the messages.',
+  },
 };

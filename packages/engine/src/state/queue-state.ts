@@ -244,10 +244,9 @@ export class QueueState {
 
   /** How long transaction ids are remembered, in microseconds. */
   get rememberUs(): number {
-    const { dedupWindowSeconds, completedRetentionSeconds } = this.options;
-    return (
-      Math.max(dedupWindowSeconds, completedRetentionSeconds, REMEMBER_SECONDS_MIN) * US_PER_SECOND
-    );
+    const { dedupWindowSeconds, idRetentionSeconds, completedRetentionSeconds } = this.options;
+    const seconds = idRetentionSeconds ?? completedRetentionSeconds;
+    return Math.max(dedupWindowSeconds, seconds, REMEMBER_SECONDS_MIN) * US_PER_SECOND;
   }
 }
 

@@ -35,6 +35,16 @@ test("a queue's week does not keep the ids of the others", () => {
   expect([isDuplicate('jobs', 'a0'), isDuplicate('plain', 'a0')]).toEqual([true, false]);
 });
 
+test('idRetentionSeconds shortens the time, but not the window', () => {
+  const { driver, push, pass, isDuplicate } = start();
+  driver.configure('jobs', { preset: 'jobs', idRetentionSeconds: 1 });
+  push('jobs', 'a', 10);
+  pass(HOUR - 10);
+  expect(isDuplicate('jobs', 'a0')).toBe(true);
+  pass(100);
+  expect(counts(driver)).toEqual([0, 0]);
+});
+
 describe('a longer window', () => {
   test.each([[[DAY]], [[6 * HOUR, DAY]], [[60, DAY]]])(
     'applies to the ids from before it: %j',

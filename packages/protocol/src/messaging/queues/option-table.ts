@@ -272,6 +272,12 @@ export const QUEUE_OPTIONS = {
     section: 'delivery',
     text: 'Expired leases after which a message is [given up](delivery.md#delivery-limit), in both group modes. Failures do not count.',
   },
+  idRetentionSeconds: {
+    ...SECONDS,
+    since: 'idClasses',
+    section: 'retention',
+    text: 'Seconds for which transaction ids are kept, in place of `completedRetentionSeconds`. They stay for at least `dedupWindowSeconds` and 15 minutes. Older ids are found only by searching the messages.',
+  },
 } as const satisfies Readonly<Record<string, QueueOptionDescriptor>>;
 
 /** The value that turns an option off, or null if only null does. */
