@@ -143,19 +143,18 @@ export class LongPolls {
 
   /** Watches one owner for as long as any of these long polls waits. */
   async #watch(wanted: Wanted, owner: NodeId): Promise<void> {
-    const { scheduler, watch } = this.#parts;
+    const { scheduler, watch, ownersOf } = this.#parts;
     const cancellation = new Cancellation();
     wanted.watched.set(owner, cancellation);
-    while (wanted.waiters.size > 0 && !cancellation.aborted) {
-      let isReached = true;
-      const hasSome = await watch(owner, { ...wanted.watch }, cancellation).catch(() => {
-        isReached = false;
-        return false;
-      });
+    // A view expires without an event. This node would then report messages that it refuses to hand out.
+    const isOwner = (): boolean => ownersOf(wanted.watch).includes(owner);
+    while (wanted.waiters.size > 0 && !cancellation.aborted && isOwner()) {
+      const hasSome = await watch(owner, { ...wanted.watch }, cancellation).catch(() => false);
       if (hasSome) {
         wanted.turn = wanted.turn.then(() => tryOldest(wanted, owner));
         await wanted.turn;
-      } else if (!isReached) {
+      } else if (!cancellation.aborted) {
+        // The owner is unreachable or has stopped.
         await new Promise<void>((resolve) => {
           scheduler.after(RETRY_US, resolve);
         });

@@ -1,7 +1,7 @@
 // Requests that arrive just after a stall, such as the one that parsing a large body causes.
 
 import { describe, expect, test } from 'vitest';
-import { Cluster, placeAt } from '../testing/ephemeral-cluster.ts';
+import { Cluster, delayed, placeAt } from '../testing/ephemeral-cluster.ts';
 import { EPHEMERAL_LIMITS_DEFAULT } from './limits.ts';
 
 const { memberTtlUs } = EPHEMERAL_LIMITS_DEFAULT;
@@ -42,4 +42,24 @@ test('an isolated member refuses deletions, which could reach no owner', async (
   const { queues } = isolated.ephemeral;
   await expect(queues.delete('q')).rejects.toMatchObject({ code: 'owner_moved' });
   await expect(queues.deleteTenant('t')).rejects.toMatchObject({ code: 'owner_moved' });
+});
+
+test('a long poll does not spin when a message becomes ready at its node after the view has expired', async () => {
+  const cluster = await Cluster.start();
+  const { members } = cluster;
+  const [at] = members.followers;
+  const { partition } = placeAt(at);
+  const waiting = cluster.pop(at, { partition, waitUs: 20_000_000 });
+  await members.time.pass(10_000);
+  members.isolate(at);
+  await members.time.pass(memberTtlUs);
+  let calls = 0;
+  // The delay lets a spinning loop end.
+  delayed(members, at, () => ((calls += 1) > 100 ? { beforeUs: 100_000 } : {}));
+  const message = { body: Uint8Array.of(0x31), spans: Uint32Array.of(0, 1) };
+  at.ephemeral.queues.local.push({ queue: 'q', partition, ...message });
+  await members.time.pass(1_000_000);
+  expect(calls).toBeLessThan(5);
+  members.heal(at);
+  expect(await members.finish(waiting, memberTtlUs)).toHaveLength(1);
 });
