@@ -10,6 +10,8 @@ export { selfHandshakeProblem } from './transport/tls/tls-self-check.ts';
 
 // For the simulator, which replaces methods to plant bugs, and for benchmarks.
 export { CheckpointJob } from './checkpoint/checkpoint-job.ts';
+export { EphemeralPeers } from './ephemeral/ephemeral-peers.ts';
+export { Handover } from './ephemeral/handover/handover.ts';
 export { InFlight } from './planning/in-flight.ts';
 export type { InFlightEntry } from './planning/in-flight.ts';
 export { LeaderClock, LogTime } from './replication/leader-clock.ts';

@@ -42,16 +42,37 @@ export type EphemeralCall =
    * Responds once the receiver has applied the log up to `index`; the first release does not wait.
    */
   | { readonly op: 'catchUp'; readonly index: number }
-  /** Transfers messages to their new owner; the response is how many of them did not fit. */
-  | { readonly op: 'adopt'; readonly shipments: readonly Shipment[] }
-  /** Gives a new owner the keys of recent pushes. From cluster version 6. */
+  /**
+   * Transfers messages to their new owner; the response is how many of them did not fit. From peer protocol 7 the call has
+   * an `id`, and a repeat gets the first response.
+   */
+  | { readonly op: 'adopt'; readonly shipments: readonly Shipment[]; readonly id?: TransferId }
+  /** A stopping member names the receiver's transfers that it has stored. From peer protocol 7. */
+  | { readonly op: 'receipts'; readonly receipts: readonly Receipt[] }
+  /** A former owner gives an owner its consumer groups. From peer protocol 7. */
+  | { readonly op: 'adoptGroups'; readonly groups: GroupsPage['groups'] }
+  /** Gives a new owner the keys of recent pushes. From peer protocol 6. */
   | { readonly op: 'adoptKeys'; readonly keys: PushKeys }
-  /** Responds with true once the receiver has nothing left to move, or with false after a wait. From cluster version 6. */
+  /** Responds with true once the receiver has nothing left to move, or with false after a wait. From peer protocol 6. */
   | { readonly op: 'hasMoved' }
   /** The leader publishes the owner view; the response is a {@link Presence}. */
   | { readonly op: 'view'; readonly proof: Proof | undefined }
-  /** Tells the leader that the sender is shutting down. */
-  | { readonly op: 'leave' };
+  /** Tells the leader that the sender is shutting down. From peer protocol 7, `leftEpoch` says that this process has finished its handover. */
+  | { readonly op: 'leave'; readonly leftEpoch?: string };
+
+/** Names one transfer of messages. */
+export interface TransferId {
+  /** Identifies the sender's process start. */
+  readonly epoch: string;
+  /** Rises with each transfer of that process. */
+  readonly sequence: number;
+}
+
+/** Confirms that a transfer was stored, except for `lostCount` messages that did not fit. */
+export interface Receipt {
+  readonly id: TransferId;
+  readonly lostCount: number;
+}
 
 /** The request ids of pushes, four words each, and the age of each push. */
 export interface PushKeys {

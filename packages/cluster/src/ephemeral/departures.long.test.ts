@@ -9,6 +9,7 @@ import {
   ALL,
   Cluster,
   delayed,
+  misplace,
   PARTITIONS,
   partitionsOf,
   placeAt,
@@ -112,14 +113,11 @@ describe('a member that stops in order', () => {
     const { members } = cluster;
     const [leaving, sender] = members.followers as [Member, Member];
     const { partition } = placeAt(leaving);
-    const { local, ownership } = sender.ephemeral.queues;
     // The sender holds a message of the leaving member's partition, and its transfer is slow.
     const endDelay = delayed(members, sender, (_, { op }) =>
       op === 'adopt' ? { beforeUs: 500_000 } : {},
     );
-    const body = new TextEncoder().encode('"late"');
-    local.push({ queue: 'q', partition, body, spans: Uint32Array.of(0, body.length) });
-    for (const listener of ownership.onChange) listener(ownership.members);
+    misplace(sender, partition, 'late');
     await members.time.pass(1000);
     endDelay();
     await members.finish(leaving.handOverEphemeral(), 400_000);
@@ -188,8 +186,8 @@ describe('a member that is lost', () => {
     });
     const push = { queue: 'q', partition, body: Uint8Array.of(0x31), spans: Uint32Array.of(0, 1) };
     const pop = { queue: 'q', partition: undefined, batch: 1, commitOnDelivery: false };
-    const { peers, local } = stopped.ephemeral.queues;
-    await peers.respond(request({ op: 'push', push }));
+    const { service, local } = stopped.ephemeral.queues;
+    await service.respond(request({ op: 'push', push }));
     expect(local.store.messageCount).toBe(1);
     members.isolate(stopped);
     await members.time.pass(2 * memberTtlUs);
@@ -199,7 +197,7 @@ describe('a member that is lost', () => {
       { op: 'pop', pop: { ...pop, group: QUEUE_MODE_GROUP }, isPatient: false },
     ];
     for (const call of late) {
-      await expect(peers.respond(request(call))).rejects.toMatchObject({ code: 'owner_moved' });
+      await expect(service.respond(request(call))).rejects.toMatchObject({ code: 'owner_moved' });
     }
     expect(local.store.messageCount).toBe(1);
   });

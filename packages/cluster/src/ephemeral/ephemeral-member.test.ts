@@ -208,7 +208,10 @@ test('a pop asks an owner that the node has not heard of', async () => {
   for (const { ephemeral } of [leader, away]) {
     ephemeral.queues.ownership.learn(next, members.time.monotonicUs());
   }
-  await members.finish(cluster.push(leader, placeAt(away).partition, 'x'), 10_000);
+  // A push would wait until the new owner has heard from the third one.
+  const message = { body: Uint8Array.of(0x31), spans: Uint32Array.of(0, 1) };
+  away.ephemeral.queues.local.push({ queue: 'q', partition: placeAt(away).partition, ...message });
+  await members.time.pass(10_000);
   members.network.heal(from, to);
   expect(at.ephemeral.queues.ownership.members).toHaveLength(2);
   expect(await members.finish(cluster.pop(at), 10_000)).toHaveLength(1);
@@ -265,7 +268,7 @@ describe('a batch that nobody waits for any more goes back', () => {
     const pop = { queue: 'q', partition, group, batch: 1, commitOnDelivery: false };
     // The request and the word that nobody waits are read in one piece.
     const patience = new AbortController();
-    const response = owner.ephemeral.queues.peers.respond({
+    const response = owner.ephemeral.queues.service.respond({
       from: at.local.raftStatus.id,
       kind: CALL.EPHEMERAL,
       version: 2,

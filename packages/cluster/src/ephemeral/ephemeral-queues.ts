@@ -35,8 +35,10 @@ import type { Settings } from '../replication/replica.ts';
 import type { CallTransport } from '../transport/calls/peer-calls.ts';
 import { EphemeralCounters } from './counters.ts';
 import { EphemeralPeers } from './ephemeral-peers.ts';
-import { GroupHandover } from './group-handover.ts';
-import { IncomingMoves } from './incoming-moves.ts';
+import { EphemeralService } from './ephemeral-service.ts';
+import { Handover } from './handover/handover.ts';
+import { NO_HOST } from './host.ts';
+import type { EphemeralHost } from './host.ts';
 import { KnownGroups } from './known-groups.ts';
 import { DELETE_STEP_QUEUES, LocalQueues } from './local-queues.ts';
 import { LongPolls } from './long-polls.ts';
@@ -72,6 +74,8 @@ export interface EphemeralQueuesParts {
   >;
   /** Undefined for a standalone node. */
   readonly transport: CallTransport | undefined;
+  /** Absent if the queues run without a member. */
+  readonly host?: EphemeralHost;
   /** The error for pushes and pops while the cluster is a standby or fenced. */
   readonly standbyRefusal?: () => BrokerError | undefined;
 }
@@ -102,6 +106,8 @@ export class EphemeralQueues {
   readonly ownership: Ownership;
   readonly local: LocalQueues;
   readonly peers: EphemeralPeers;
+  readonly service: EphemeralService;
+  readonly handover: Handover;
   readonly repeats: RepeatedWrites;
   readonly #parts: EphemeralQueuesParts;
   readonly #longPolls: LongPolls;
@@ -110,7 +116,7 @@ export class EphemeralQueues {
   #rotation = 0;
 
   constructor(parts: EphemeralQueuesParts) {
-    const { self, clock, scheduler, rng, limits, settings, transport } = parts;
+    const { self, clock, scheduler, rng, limits, settings, transport, host = NO_HOST } = parts;
     this.#parts = parts;
     this.#rate = new PushRate(limits.rate);
     const epoch = [rng.u32(), rng.u32()].map((word) => word.toString(16).padStart(8, '0')).join('');
@@ -122,27 +128,22 @@ export class EphemeralQueues {
       clock,
       scheduler,
       memberTtlUs: transport === undefined ? Infinity : limits.memberTtlUs,
+      hasLeader: () => host.leaderId() !== 0,
     });
     const { counters, local, ownership } = this;
     const repeats = new RepeatedWrites(clock);
     this.repeats = repeats;
-    this.peers = new EphemeralPeers({
-      self,
-      local,
-      repeats,
-      ownership,
-      counters,
-      clock,
+    const knownGroups = new KnownGroups(limits.idleMs);
+    this.#knownGroups = knownGroups;
+    const shared = { self, host, local, repeats, ownership, counters, clock };
+    const peers = new EphemeralPeers({
+      ...shared,
       transport,
+      serve: (call, signal) => this.service.serve(self, call, signal),
     });
-    const { peers } = this;
-    const { memberTtlUs } = limits;
-    const handover = new GroupHandover({ self, local, ownership, peers, clock, memberTtlUs });
-    const incoming = new IncomingMoves({ ...parts, ownership, peers, memberTtlUs });
-    peers.pushGate = (place) => handover.pending ?? incoming.waitFor(place);
-    this.#knownGroups = new KnownGroups(limits.idleMs);
-    peers.onDelete = (queue) => this.#knownGroups.forgetQueue(queue);
-    peers.onDeleteTenant = () => this.#knownGroups.forgetAll();
+    this.peers = peers;
+    this.handover = new Handover({ ...shared, peers, scheduler, memberTtlUs: limits.memberTtlUs });
+    this.service = new EphemeralService({ ...shared, handover: this.handover, knownGroups });
     this.#longPolls = new LongPolls({
       clock,
       scheduler,
@@ -307,8 +308,9 @@ export class EphemeralQueues {
     this.#longPolls.endAll();
   }
 
-  /** Ends all long polls, watches and timers. */
+  /** Ends all long polls, watches, handovers and timers. */
   stop(): void {
+    this.handover.stop();
     this.endPops();
     this.local.stop();
   }

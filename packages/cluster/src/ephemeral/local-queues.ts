@@ -111,6 +111,12 @@ export class LocalQueues {
     if (problem !== undefined) throw new BrokerError(problem, PROBLEMS[problem]);
   }
 
+  /** Subscribes another member's groups. A group that exceeds a limit is skipped; its pops are refused too. */
+  adoptGroups(groups: GroupsPage['groups']): void {
+    this.refresh();
+    for (const group of groups) this.store.join(group, this.nowMs);
+  }
+
   /** One page of the groups of all queues. Paging restarts if the queue `after` is gone. */
   groupsAfter(after: string | undefined): GroupsPage {
     const { queues } = this.store;

@@ -19,7 +19,7 @@ export interface OwnerView {
   readonly holdings: readonly string[];
   /** Former owners that went silent while holding messages, with their epoch. They may return. */
   readonly missing: readonly (readonly [member: NodeId, epoch: string])[];
-  /** Former owners that still respond, and so hand their messages over. Releases up to 0.4.0 ignore it. */
+  /** Other members that may still hand messages over, such as former owners. Releases up to 0.4.0 ignore it. */
   readonly leaving?: readonly NodeId[];
 }
 
@@ -36,6 +36,8 @@ export interface OwnershipParts {
   readonly scheduler: Scheduler;
   /** A member that is silent this long (µs) loses its partitions. */
   readonly memberTtlUs: number;
+  /** Whether this node knows a leader. */
+  readonly hasLeader: () => boolean;
 }
 
 /** A confirmed view stays valid for this fraction of the member TTL. */
@@ -48,8 +50,8 @@ const RENEWAL_PART = 0.5;
 export class Ownership {
   /** Listeners for a change of owners. They get the previous owners, which may be none. */
   readonly onChange: ((before: readonly NodeId[]) => void)[] = [];
-  /** Whether this node knows a leader. */
-  hasLeader: () => boolean = () => false;
+  /** Listeners for every newer view, and for the renewal of an expired one. They get the same, and are called first. */
+  readonly onView: ((before: readonly NodeId[]) => void)[] = [];
   readonly #parts: OwnershipParts;
   #view: OwnerView = { term: 0, version: 0, members: [], holdings: [], missing: [] };
   /** See {@link learn}. */
@@ -73,12 +75,17 @@ export class Ownership {
     return isHeld ? this.#view.members : [];
   }
 
+  /** The members that may hold messages by the newest view, even if it has expired. */
+  get holders(): readonly NodeId[] {
+    return [...this.#view.members, ...(this.#view.leaving ?? [])];
+  }
+
   /**
    * Returns a promise that a request must await while the view has expired and a leader can renew it. Parsing a
    * large body can outlast the view, so a request that was refused at once would fail at each attempt.
    */
   renewal(): Promise<void> | undefined {
-    if (this.members.length > 0 || !this.hasLeader()) return undefined;
+    if (this.members.length > 0 || !this.#parts.hasLeader()) return undefined;
     const { scheduler, memberTtlUs } = this.#parts;
     return (this.#renewal ??= new Promise((resolve) => {
       const cancel = scheduler.after(memberTtlUs * RENEWAL_PART, () => this.#endRenewal());
@@ -111,7 +118,9 @@ export class Ownership {
     const before = this.members;
     if (age > 0) this.#view = view;
     if (isConfirmed) this.#confirmedUs = confirmedUs;
-    if (this.members.join() === before.join()) return;
+    const isChanged = this.members.join() !== before.join();
+    if (age > 0 || isChanged) for (const listener of this.onView) listener(before);
+    if (!isChanged) return;
     for (const listener of this.onChange) listener(before);
     if (before.length === 0) this.#endRenewal();
   }

@@ -8,6 +8,7 @@ import type { NodeId } from '@queen-ts/raft';
 import type { NodeBroker } from '../broker/node-interface.ts';
 import type { Presence, Proof } from './calls.ts';
 import type { EphemeralPeers } from './ephemeral-peers.ts';
+import type { EphemeralService } from './ephemeral-service.ts';
 import type { Ownership } from './ownership.ts';
 
 /**
@@ -21,7 +22,8 @@ const MISSING_US_MAX = 30_000_000;
 /** Dependencies of a {@link ViewPublisher}. */
 export interface ViewPublisherParts {
   readonly local: Pick<NodeBroker, 'isLeader' | 'raftStatus'>;
-  readonly peers: Pick<EphemeralPeers, 'at' | 'presence'>;
+  readonly peers: Pick<EphemeralPeers, 'at'>;
+  readonly service: Pick<EphemeralService, 'presence'>;
   readonly ownership: Ownership;
   readonly clock: Clock;
   /** The Raft tick interval, in milliseconds. */
@@ -53,6 +55,8 @@ export class ViewPublisher {
   #present: Map<NodeId, string> | undefined;
   #missing = new Map<NodeId, { readonly epoch: string; readonly sinceUs: number }>();
   #members: readonly NodeId[] = [];
+  /** The other members that may still hand messages over. */
+  #leaving = new Set<NodeId>();
   /** The last published view, as JSON. */
   #published = '';
   #term = 0;
@@ -66,7 +70,7 @@ export class ViewPublisher {
 
   /** Recomputes the owners and sends the view. Call it periodically and after every change. */
   publish(): void {
-    const { local, ownership, peers } = this.#parts;
+    const { local, ownership, service } = this.#parts;
     const { id: self, term, membership } = local.raftStatus;
     if (!local.isLeader) {
       this.#present = undefined;
@@ -74,7 +78,7 @@ export class ViewPublisher {
     }
     if (this.#present === undefined || term !== this.#term) this.#begin(term);
     const present = this.#present!;
-    const own = peers.presence();
+    const own = service.presence();
     this.#compare(self, own);
     if (own.isLeaving) present.delete(self);
     else present.set(self, holdingOf(own));
@@ -86,7 +90,9 @@ export class ViewPublisher {
     if (members.length === 0) members.push(self);
     const holdings = members.map((id) => present.get(id) ?? '');
     const missing = [...this.#missing].map(([id, { epoch }]) => [id, epoch] as const);
-    const leaving = this.#leaving(members);
+    const mayHold = (id: NodeId): boolean => !members.includes(id) && !this.#isSilent(id, voters);
+    const leaving = [...new Set([...this.#members, ...this.#leaving])].filter(mayHold);
+    this.#leaving = new Set(leaving);
     const published = JSON.stringify([members, holdings, missing, leaving]);
     if (published !== this.#published) this.#version += 1;
     this.#published = published;
@@ -100,18 +106,30 @@ export class ViewPublisher {
     }
   }
 
-  /** Removes a member that is shutting down from the owners. */
-  leave(member: NodeId): void {
+  /**
+   * Removes a member that is shutting down from the owners.
+   * @param leftEpoch its epoch, once it has finished its handover. The owners then stop waiting for it.
+   */
+  leave(member: NodeId, leftEpoch: string | undefined): void {
     if (this.#present?.delete(member) === true) this.publish();
+    if (leftEpoch === undefined) return;
+    // The call may be so late that the member has restarted.
+    const isCurrent =
+      member === this.#parts.local.raftStatus.id ||
+      this.#heard.get(member)?.presence.epoch === leftEpoch;
+    if (isCurrent && this.#leaving.delete(member)) this.publish();
   }
 
-  /** The former owners that have responded lately. */
-  #leaving(members: readonly NodeId[]): NodeId[] {
-    const { local, ownership, clock, memberTtlUs } = this.#parts;
-    const responds = (id: NodeId): boolean =>
-      id === local.raftStatus.id || clock.monotonicUs() - this.#heardUs(id) < memberTtlUs / 2;
-    const { members: before, leaving = [] } = ownership.view;
-    return [...before, ...leaving].filter((id) => !members.includes(id) && responds(id));
+  /** Whether another member has been silent for the member TTL. */
+  #isSilent(member: NodeId, voters: readonly NodeId[]): boolean {
+    const { local, clock, memberTtlUs, tickMs } = this.#parts;
+    const { id: self, peers } = local.raftStatus;
+    if (member === self) return false;
+    // Raft tracks silence only for voters.
+    const silentUs = voters.includes(member)
+      ? (peers.find(({ id }) => id === member)?.ticksSinceHeard ?? 0) * tickMs * 1000
+      : clock.monotonicUs() - this.#heardUs(member);
+    return silentUs > memberTtlUs;
   }
 
   /** When a member last responded, or else when this leadership began. */
@@ -121,7 +139,10 @@ export class ViewPublisher {
 
   /** A new leader starts from the previous leader's view. */
   #begin(term: number): void {
-    const { members, holdings, missing } = this.#parts.ownership.view;
+    const { local, ownership } = this.#parts;
+    const { members, holdings, missing, leaving = [] } = ownership.view;
+    // This node may have missed the last views, so any voter may hold messages.
+    this.#leaving = new Set([...leaving, ...votersOf(local.raftStatus.membership)]);
     this.#present = new Map(members.map((id, i) => [id, holdings[i] ?? '']));
     const sinceUs = this.#parts.clock.monotonicUs();
     this.#begunUs = sinceUs;
@@ -161,16 +182,9 @@ export class ViewPublisher {
 
   /** Removes silent owners. Their messages are lost only if they restart or never return. */
   #dropSilent(voters: readonly NodeId[]): void {
-    const { local, clock, memberTtlUs, tickMs } = this.#parts;
-    const nowUs = clock.monotonicUs();
-    const silentUs = new Map(
-      local.raftStatus.peers.map((peer) => [peer.id, peer.ticksSinceHeard * tickMs * 1000]),
-    );
+    const nowUs = this.#parts.clock.monotonicUs();
     for (const [id, epoch] of this.#present ?? []) {
-      // Raft tracks silence only for voters.
-      const heardUs = this.#heardUs(id);
-      const isVoter = voters.includes(id);
-      if ((isVoter ? (silentUs.get(id) ?? 0) : nowUs - heardUs) <= memberTtlUs) continue;
+      if (!this.#isSilent(id, voters)) continue;
       this.#present?.delete(id);
       if (epoch !== '') this.#missing.set(id, { epoch, sinceUs: nowUs });
     }

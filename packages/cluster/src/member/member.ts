@@ -127,7 +127,7 @@ export class Member {
     this.#service = new PeerService({
       local,
       disks: this.#disks,
-      ephemeral: this.ephemeral.queues.peers,
+      ephemeral: this.ephemeral.queues.service,
       successor: () => admin.successor(),
       change: (change, deadlineUs) => admin.changeHere(change, deadlineUs),
       nodeView: () => admin.view(),
@@ -248,7 +248,7 @@ export class Member {
 
   /** Hands the ephemeral messages to other members. Call it first at shutdown. Never rejects. */
   handOverEphemeral(): Promise<void> {
-    return this.ephemeral.handOver();
+    return this.ephemeral.queues.handover.leave();
   }
 
   /** Ends the waiting long polls with an empty result, and releases any claims made for them. */

@@ -8,7 +8,7 @@ import type { WriteCommand } from '../broker/broker.ts';
 import type { NodeBroker } from '../broker/node-interface.ts';
 import { internalError, notLeading, outcomeUnknown } from '../broker/refusals.ts';
 import { claimOf } from '../broker/request.ts';
-import type { EphemeralPeers } from '../ephemeral/ephemeral-peers.ts';
+import type { EphemeralService } from '../ephemeral/ephemeral-service.ts';
 import { SNAPSHOT_REQUEST_KIND } from '../log-upkeep/snapshot-calls.ts';
 import { POP_RESPONSE_US } from '../planning/deadlines.ts';
 import type { MemberReports } from '../telemetry/member-reports.ts';
@@ -56,7 +56,7 @@ export interface PeerServiceParts {
   readonly local: NodeBroker;
   /** Undefined when the node has no disk gate. */
   readonly disks: Pick<DiskReports, 'heard'> | undefined;
-  readonly ephemeral: Pick<EphemeralPeers, 'respond'>;
+  readonly ephemeral: Pick<EphemeralService, 'respond'>;
   /** The default target of a leadership transfer; 0 if there is none. */
   readonly successor: () => RaftStatus['leaderId'];
   /** Changes the membership, if this node leads. */

@@ -1,6 +1,7 @@
 // Three members with ephemeral queues on virtual time, with helpers that push, pop and inspect.
 
 import {
+  BrokerError,
   EPHEMERAL_OUTCOMES,
   parseEphemeralAck,
   parseEphemeralPush,
@@ -146,14 +147,30 @@ export function placeAt(member: Member): { readonly self: NodeId; readonly parti
   return { self, partition: partition! };
 }
 
-/** Delays a member's calls or their responses; returns a function that ends the delay. */
+/** Makes a member the only owner for a moment, in which it stores a message. It then has to hand that message over. */
+export function misplace(member: Member, partition: string, payload: string): void {
+  const { local, ownership } = member.ephemeral.queues;
+  const { view } = ownership;
+  // These versions come before the leader's next one.
+  const members = [member.local.raftStatus.id];
+  ownership.learn({ ...view, version: view.version + 0.01, members });
+  const body = new TextEncoder().encode(JSON.stringify(payload));
+  local.push({ queue: 'q', partition, body, spans: Uint32Array.of(0, body.length) });
+  ownership.learn({ ...view, version: view.version + 0.02 });
+}
+
+/** Delays or loses a member's calls or their responses; returns a function that ends this. */
 export function delayed(
   { time }: TestMembers,
   member: Member,
   delayOf: (
     to: NodeId,
     call: EphemeralCall,
-  ) => { readonly beforeUs?: number; readonly afterUs?: number },
+  ) => {
+    readonly beforeUs?: number;
+    readonly afterUs?: number;
+    readonly loses?: 'request' | 'response';
+  },
 ): () => void {
   const { peers } = member.ephemeral.queues;
   const pause = (us: number): Promise<void> => {
@@ -163,10 +180,13 @@ export function delayed(
   };
   const ask = peers.at.bind(peers);
   peers.at = async <T>(...parts: Parameters<typeof ask>): Promise<T> => {
-    const { beforeUs, afterUs } = delayOf(parts[0], parts[1]);
+    const { beforeUs, afterUs, loses } = delayOf(parts[0], parts[1]);
     if (beforeUs !== undefined) await pause(beforeUs);
+    const lost = (): Error => new BrokerError('ephemeral_forward_failed', `the ${loses} was lost`);
+    if (loses === 'request') throw lost();
     const response = await ask<T>(...parts);
     if (afterUs !== undefined) await pause(afterUs);
+    if (loses === 'response') throw lost();
     return response;
   };
   return () => {

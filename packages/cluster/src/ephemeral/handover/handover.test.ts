@@ -1,8 +1,8 @@
 // A partition that moves between running members keeps its order and its idempotency keys.
 
-import { describe, expect, test } from 'vitest';
-import { Cluster, delayed, placeAt } from '../testing/ephemeral-cluster.ts';
-import { RepeatedWrites } from './repeated-writes.ts';
+import { describe, expect, test, vi } from 'vitest';
+import { Cluster, delayed, misplace, placeAt } from '../../testing/ephemeral-cluster.ts';
+import { RepeatedWrites } from '../repeated-writes.ts';
 
 const KEY = { words: [1, 2, 3, 4], isClientKey: true } as const;
 
@@ -75,14 +75,15 @@ test('during a long transfer a push is refused, and changes nothing', async () =
 
 test('a member that becomes an owner again gets the messages and keys of the meantime first', async () => {
   const { cluster, members, leaving, push, consume } = await start('follower');
-  const { peers, ownership } = leaving.ephemeral.queues;
-  peers.isLeaving = true;
+  const { service, ownership } = leaving.ephemeral.queues;
+  const presence = service.presence.bind(service);
+  service.presence = () => ({ ...presence(), isLeaving: true });
   while (ownership.members.length > 2) await members.time.pass(10_000);
   await members.time.pass(100_000);
   await members.finish(push('a', KEY), 10_000);
   for (const member of cluster.all)
     delayed(members, member, (_, { op }) => (op === 'adopt' ? { beforeUs: 300_000 } : {}));
-  peers.isLeaving = false;
+  service.presence = presence;
   while (ownership.members.length < 3) await members.time.pass(10_000);
   const later = [push('a', KEY), push('b')];
   expect(await consume()).toBe('ab');
@@ -118,25 +119,21 @@ describe('a transfer that is refused', () => {
   async function startRefusing() {
     const { cluster, members, leaving: owner, staying: sender } = await start('follower');
     const { partition } = placeAt(owner);
-    const { local, ownership } = sender.ephemeral.queues;
-    const { peers } = owner.ephemeral.queues;
-    const misplace = (payload: string) => {
-      peers.hasLeft = true;
-      const body = new TextEncoder().encode(JSON.stringify(payload));
-      local.push({ queue: 'q', partition, body, spans: Uint32Array.of(0, body.length) });
-      for (const listener of ownership.onChange) listener(ownership.members);
-      return members.time.pass(100_000);
+    const adopt = vi.spyOn(owner.ephemeral.queues.handover, 'adopt').mockReturnValue(undefined);
+    const misplaceAndWait = (payload: string) => {
+      misplace(sender, partition, payload);
+      return members.time.pass(50_000);
     };
-    return { cluster, members, sender, peers, misplace };
+    return { cluster, members, sender, adopt, misplace: misplaceAndWait };
   }
 
   test('is retried, even if one failed long ago and was not needed again', async () => {
-    const { cluster, members, sender, peers, misplace } = await startRefusing();
+    const { cluster, members, sender, adopt, misplace } = await startRefusing();
     await misplace('a');
     sender.ephemeral.queues.local.store.reset('q');
     await members.time.pass(40_000_000);
     await misplace('b');
-    peers.hasLeft = false;
+    adopt.mockRestore();
     await members.time.pass(1_000_000);
     expect(await cluster.drain(sender)).toMatchObject([{ payload: 'b' }]);
     expect(members.losses).toEqual([]);
