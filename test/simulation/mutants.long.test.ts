@@ -24,6 +24,11 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'confirm-fenced-transaction': [20279, 'Kafka transactions are atomic'],
   'count-self-early': [20291, 'I1 nothing acknowledged is lost'],
   'duplicate-stays-in-loop': [20296, 'I2 offsets without gap or repeat, one value each'],
+  'error-means-moved': [4, 'reorders no ephemeral message'],
+  'error-means-stored': [1, 'loses no ephemeral message'],
+  'keys-sent-once': [3, 'repeats no ephemeral message'],
+  'no-transfer-ids': [1, 'repeats no ephemeral message'],
+  'receipts-ignored': [4, 'repeats no ephemeral message'],
   'forget-dedup': [20296, 'I2 offsets without gap or repeat, one value each'],
   'forget-dedup-in-checkpoint': [20296, 'I2 offsets without gap or repeat, one value each'],
   'forget-dedup-in-snapshot': [20264, 'I2 offsets without gap or repeat, one value each'],
@@ -76,7 +81,9 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
 it.for(MUTANTS)('finds $name', async (mutant, { annotate }) => {
   const [first, text] = FINDINGS[mutant.name]!;
   const seeds = ciSeeds(
-    mutant.profile === 'legacy' || mutant.profile === 'sites' ? mutant.profile : 'current',
+    mutant.profile === 'legacy' || mutant.profile === 'sites' || mutant.profile === 'ephemeral'
+      ? mutant.profile
+      : 'current',
   );
   for (const seed of seeds.toSorted((a, b) => Number(b === first) - Number(a === first))) {
     const { violation } = await runSeed({ seed, mutant });

@@ -16,6 +16,7 @@ import { MixedClients } from './clients/mixed-clients.ts';
 import { NeighbourClients } from './clients/neighbour-clients.ts';
 import { Sharer } from './clients/sharer.ts';
 import { Values } from './facts/message-value.ts';
+import { playEphemeral } from './ephemeral/play.ts';
 import { playLastingFault } from './faults/lasting-fault.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { scheduleUpgrade } from './faults/rolling-upgrade.ts';
@@ -83,8 +84,13 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   const playSites = profile.sites && (await import('./sites/play.ts')).playSites;
   const takeOut = mutant?.install?.();
   let cluster: Cluster | undefined;
+  let counted: Partial<RunResult> = {};
   try {
     await containEscapes(world, async () => {
+      if (profile.ephemeral !== undefined) {
+        counted = await playEphemeral(world, profile.ephemeral);
+        return;
+      }
       cluster = new Cluster(world, { ...NO_DISK_BUGS, ...mutant?.disk });
       if (playSites === undefined) await new Run(world, cluster).play();
       else await playSites(cluster, (site, values) => new Run(site.world, site, values));
@@ -92,7 +98,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   } finally {
     takeOut?.();
   }
-  return resultOf(world, cluster);
+  return { ...resultOf(world, cluster), ...counted };
 }
 
 /** What came of a world; its cluster is missing when not even that could be made. */

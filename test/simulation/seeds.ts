@@ -20,6 +20,9 @@ export const NEIGHBOUR_SEEDS = [4, 16, 30, 37, 38, 43, 45];
 /** Runs of the profile `upgrade`: two from the last release, and two from the last one without jobs. */
 export const UPGRADE_SEEDS = [1, 2, 6, 9];
 
+/** Runs of the profile `ephemeral`. Seed 4 has members of two versions. */
+export const EPHEMERAL_SEEDS = [4, 1, 3, 11];
+
 /** The numbers of consecutive seeds that the long suite adds, at 100 % of its cases. */
 export const RANGES = {
   current: 500,
@@ -27,6 +30,7 @@ export const RANGES = {
   sites: 100,
   neighbours: 60,
   upgrade: 100,
+  ephemeral: 300,
 } as const;
 
 /** Consecutive seeds. */
@@ -42,6 +46,7 @@ export function ciSeeds(profile: keyof typeof RANGES): number[] {
     sites: SITE_SEEDS,
     neighbours: NEIGHBOUR_SEEDS,
     upgrade: UPGRADE_SEEDS,
+    ephemeral: EPHEMERAL_SEEDS,
   }[profile];
   return [...short, ...seedRange(RANGES[profile] / 10, DEFAULT_SEED)];
 }

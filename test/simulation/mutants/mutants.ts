@@ -1,5 +1,6 @@
 // All planted bugs by name.
 
+import { EPHEMERAL_MUTANTS } from '../ephemeral/mutants.ts';
 import { BATCH_MUTANTS } from './batch-mutants.ts';
 import { BROKER_MUTANTS } from './broker-mutants.ts';
 import { DISK_MUTANTS } from './disk-mutants.ts';
@@ -24,6 +25,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...RECOVERY_MUTANTS,
   ...MIXED_MUTANTS,
   ...SITE_MUTANTS,
+  ...EPHEMERAL_MUTANTS,
 ];
 
 /** The mutant of a name; throws when there is none. */

@@ -8,6 +8,7 @@ import type { EngineLimits } from '@queen-ts/engine';
 import type { Features } from './features.ts';
 import type { StoreProfile } from './segments.ts';
 import { withSmallLimits } from './small-limits.ts';
+import type { EphemeralSettings } from '../ephemeral/settings.ts';
 import { Dice } from './dice.ts';
 
 /** What the operator can do to the members. */
@@ -154,6 +155,8 @@ export interface Profile {
   /** The cluster version of the first release, and by node the time at which it restarts with the newest. */
   readonly upgrade?: { readonly from: number; readonly atUs: readonly number[] };
   readonly neighbours?: NeighboursProfile;
+  /** If present, the run has only ephemeral queues, and no other field applies. */
+  readonly ephemeral?: EphemeralSettings;
   readonly safetyUs: number;
   /** Mean time between faults. */
   readonly faultEveryUs: number;

@@ -6,6 +6,7 @@ import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
 import { UNENFORCED } from '../invariants/unenforced.ts';
 import { SCALED_BROKER_LIMITS, SCALED_ENGINE_LIMITS } from '../neighbours/scale.ts';
+import { ephemeralSettings } from '../ephemeral/settings.ts';
 import { Dice } from './dice.ts';
 import { featuresOf } from './features.ts';
 import type { Features } from './features.ts';
@@ -27,6 +28,7 @@ export const PROFILES = {
   current,
   degraded,
   entities,
+  ephemeral,
   impatient,
   legacy,
   neighbours,
@@ -86,6 +88,11 @@ function entities(seed: number): Profile {
     foundsInPeace: true,
     store: { ...profile.store!, upgradeAtUs: 0 },
   };
+}
+
+/** Complete members hand their ephemeral messages over while they are restarted. */
+function ephemeral(seed: number): Profile {
+  return { ...usual(seed), ephemeral: ephemeralSettings(seed) };
 }
 
 /** Routes are created in quick succession. In other profiles, few runs get as far as the filtered group. */

@@ -2,6 +2,7 @@
 // violation.
 
 import { awkwardText } from '../../support/awkward-texts.ts';
+import type { EphemeralEvent } from '../ephemeral/settings.ts';
 import type { MixedEvent } from '../mixed/scene.ts';
 import { Dice } from './dice.ts';
 import type { FaultKind, Profile } from './profile.ts';
@@ -15,6 +16,7 @@ export type IncidentKind =
   | 'budgetFilled'
   | 'jobsAdopted'
   | 'upgradedUnderFaults'
+  | EphemeralEvent
   | 'messageDropped'
   | 'messageDuplicated'
   | 'messageDelayed'
