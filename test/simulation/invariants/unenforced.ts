@@ -5,10 +5,8 @@ import type { Profile } from '../world/profile.ts';
 
 /** By the name of its file, each property and a seed that violates it. */
 export const UNENFORCED: Record<string, { readonly property: string; readonly seed: number }> = {
-  backlog: { property: 'a backlog can be worked off while a budget is full', seed: 16 },
-  'entry-size': { property: 'entries and peer messages fit their limits', seed: 30 },
+  backlog: { property: 'a backlog can be worked off while a budget is full', seed: 5 },
   'quiet-admission': { property: 'a quiet user is not refused', seed: 31 },
-  'quiet-background': { property: "a quiet user's background work is on time", seed: 4 },
   'quiet-requests': { property: "a quiet user's requests are on time", seed: 37 },
   'submits-run': { property: 'an acknowledged submit is run or removed', seed: 51 },
 };
