@@ -30,7 +30,7 @@ export const RANGES = {
   sites: 100,
   neighbours: 60,
   upgrade: 100,
-  ephemeral: 300,
+  ephemeral: 200,
 } as const;
 
 /** Consecutive seeds. */
