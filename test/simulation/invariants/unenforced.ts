@@ -7,7 +7,6 @@ import type { Profile } from '../world/profile.ts';
 export const UNENFORCED: Record<string, { readonly property: string; readonly seed: number }> = {
   backlog: { property: 'a backlog can be worked off while a budget is full', seed: 5 },
   'quiet-admission': { property: 'a quiet user is not refused', seed: 31 },
-  'quiet-requests': { property: "a quiet user's requests are on time", seed: 37 },
   'submits-run': { property: 'an acknowledged submit is run or removed', seed: 51 },
 };
 

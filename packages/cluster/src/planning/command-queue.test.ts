@@ -30,6 +30,18 @@ describe('CommandQueue', () => {
     expect(order.join('')).toBe('abaaaaa');
   });
 
+  it("lets a quiet queue's command pass a busy queue's, and keeps the order within each queue", () => {
+    const queue = new CommandQueue({ commands: 100, bytes: 1 << 20 });
+    const offer = (...queues) =>
+      queue.offer(new Request({ ...pushOfSize(1).command, queues }, Infinity));
+    const take = (length) =>
+      Array.from({ length }, () => queue.take('store')!.command.queues.join('')).join(' ');
+    for (let i = 0; i < 9; i += 1) offer('a');
+    expect(take(4)).toBe('a a a a');
+    for (const queues of [['b'], ['c'], ['a', 'd'], ['d'], ['b'], ['e']]) offer(...queues);
+    expect(take(11)).toBe('b a c a e a a a ad d b');
+  });
+
   it('refuses a command beyond the count of its priority and still takes the other priorities', () => {
     const queue = new CommandQueue({ commands: 2, bytes: 1 << 20 });
     expect([1, 2, 3].map(() => queue.offer(pushOfSize(1)))).toEqual([true, true, false]);

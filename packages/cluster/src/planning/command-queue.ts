@@ -9,6 +9,7 @@ import type { Caller } from '@queen-ts/base/internal';
 import { priorityOf } from '@queen-ts/protocol/internal';
 import type { Priority } from '@queen-ts/protocol/internal';
 import type { Request } from '../broker/request.ts';
+import { CallerLine } from './caller-line.ts';
 
 /** A priority, the large commands of the priority `store`, or the pops with `prefersFullBatch`. */
 export type Lane = Priority | 'large' | 'poll';
@@ -75,7 +76,7 @@ export class CommandQueue {
     this.#byLane[laneOf(request)].add(request);
   }
 
-  /** Takes the oldest request of the caller whose turn it is; undefined when the lane is empty. */
+  /** Takes the next request of the caller whose turn it is; undefined when the lane is empty. */
   take(lane: Lane): Request | undefined {
     return this.#byLane[lane].take();
   }
@@ -113,9 +114,9 @@ class FairQueue {
   readonly #commands: Shares;
   readonly #bytes: Shares;
   /** Empty queues are deleted, except that of the unnamed caller, which is usually the busiest. */
-  readonly #byCaller = new Map<Caller, Fifo<Request>>();
+  readonly #byCaller = new Map<Caller, CallerLine>();
   /** The queues that are not empty, in the order of their turns. */
-  readonly #turns = new Fifo<Fifo<Request>>();
+  readonly #turns = new Fifo<CallerLine>();
 
   constructor({ commands, bytes }: Capacity) {
     this.#commands = commands;
@@ -135,16 +136,16 @@ class FairQueue {
 
   add(request: Request): void {
     const { caller, sizeBytes } = request;
+    const requests = this.#byCaller.get(caller) ?? new CallerLine();
+    requests.push(request);
+    if (requests.size === 1) {
+      this.#byCaller.set(caller, requests);
+      this.#turns.push(requests);
+    }
     this.#commands.take(caller);
     this.count += 1;
     this.#bytes.take(caller, sizeBytes);
     this.sizeBytes += sizeBytes;
-    const requests = this.#byCaller.get(caller) ?? new Fifo();
-    if (requests.size === 0) {
-      this.#byCaller.set(caller, requests);
-      this.#turns.push(requests);
-    }
-    requests.push(request);
   }
 
   take(): Request | undefined {
@@ -160,11 +161,7 @@ class FairQueue {
   expire(isOver: (request: Request) => boolean): Request[] {
     const over: Request[] = [];
     this.#turns.retain((requests) => {
-      requests.retain((request) => {
-        if (!isOver(request)) return true;
-        over.push(request);
-        return false;
-      });
+      for (const request of requests.remove(isOver)) over.push(request);
       return requests.size > 0;
     });
     for (const request of over) this.#removed(request);
