@@ -38,6 +38,10 @@ tests:
         values: 0+1x70
       - series: 'queen_raft_digest_checks_total{job="queen", instance="a", result="match"}'
         values: 0+1x70
+      - series: 'queen_state_used_ratio{job="queen", instance="a"}'
+        values: 0.85x70
+      - series: 'queen_job_results_lost_total{job="queen", instance="a"}'
+        values: 0+1x70
       - series: 'process_open_fds{job="queen", instance="a"}'
         values: 70x70
       - series: 'process_max_fds{job="queen", instance="a"}'
@@ -141,6 +145,8 @@ tests:
           - { labels: '{alertname="QueenSlowDisk"}', value: 1 }
           - { labels: '{alertname="QueenOverloaded"}', value: 1 }
           - { labels: '{alertname="QueenCheckpointFailed"}', value: 1 }
+          - { labels: '{alertname="QueenStateBudgetFilling"}', value: 1 }
+          - { labels: '{alertname="QueenJobResultsLost"}', value: 1 }
           - { labels: '{alertname="QueenFilesRunningOut"}', value: 1 }
           - { labels: '{alertname="QueenCertificateExpiring"}', value: 1 }
           - { labels: '{alertname="QueenSeriesDropped"}', value: 1 }

@@ -105,6 +105,7 @@ it('the alerts have the thresholds of doctor and the console', async () => {
     QueenStandbyBehind: HEALTH_THRESHOLDS.standbyLagSeconds,
     QueenClockWrong: HEALTH_THRESHOLDS.clusterClockOffsetMs / 1000,
     QueenFilesRunningOut: HEALTH_THRESHOLDS.filesUsedRatio,
+    QueenStateBudgetFilling: HEALTH_THRESHOLDS.stateUsedRatio,
     QueenConsumerLagging: HEALTH_THRESHOLDS.consumerLagSeconds,
   });
 });

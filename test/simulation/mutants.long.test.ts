@@ -52,6 +52,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'mirror-resets-readers': [30, 'is sent back without a reason'],
   'promotion-hides-cut': [2, 'has read what no site holds'],
   'no-handover-grace': [20276, 'I4 leases last'],
+  'no-reserve': [31, 'a quiet user is not refused'],
   'overlapping-changes': [20282, 'members change one at a time'],
   'purge-beyond-checkpoint': [20291, 'nodes stop for a reason'],
   'purge-too-much': [221, 'nodes stop for a reason'],
@@ -81,7 +82,10 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
 it.for(MUTANTS)('finds $name', async (mutant, { annotate }) => {
   const [first, text] = FINDINGS[mutant.name]!;
   const seeds = ciSeeds(
-    mutant.profile === 'legacy' || mutant.profile === 'sites' || mutant.profile === 'ephemeral'
+    mutant.profile === 'legacy' ||
+      mutant.profile === 'sites' ||
+      mutant.profile === 'ephemeral' ||
+      mutant.profile === 'neighbours'
       ? mutant.profile
       : 'current',
   );

@@ -15,7 +15,7 @@ export const LEGACY_SEED = 221;
 export const SITE_SEEDS = [6, 30, 37, 2, 20_332];
 
 /** Runs of the profile `neighbours` in which release 0.5.0 harms the quiet user, passes a limit or loses a job. */
-export const NEIGHBOUR_SEEDS = [4, 16, 30, 37, 43, 45, 51];
+export const NEIGHBOUR_SEEDS = [4, 5, 13, 16, 30, 31, 37, 43, 45, 51];
 
 /** Runs of the profile `upgrade`: two from the last release, and two from the last one without jobs. */
 export const UPGRADE_SEEDS = [1, 2, 6, 9];

@@ -160,6 +160,7 @@ export type {
   ScheduleList,
   ScheduleResult,
   ScheduleRow,
+  StateBudget,
   StateSwitches,
   StatusAnalytics,
   StatusSummary,

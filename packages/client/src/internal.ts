@@ -6,6 +6,7 @@ export { isOpen as isJobOpen, JOB_STATES } from './features/jobs/status.ts';
 export { readDuration } from './input/duration.ts';
 export { compact, depthOf, membersOf, nestingOf, parsePayloadsWith } from './input/json-source.ts';
 export {
+  budgetHoldersText,
   hasRetention,
   HEALTH_THRESHOLDS,
   isClockSkewed,

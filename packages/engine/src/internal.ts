@@ -109,3 +109,4 @@ export {
 } from './features/jobs/queries.ts';
 export { readMissedTime } from './features/jobs/kv-view.ts';
 export { readJobPage } from './features/jobs/list.ts';
+export { readBudgetHolders, readBudgetUsage } from './features/quotas/budget-queries.ts';

@@ -25,3 +25,4 @@ export type { Job } from './features/jobs/record.ts';
 export { jobsCommand } from './testing/jobs.ts';
 export { splitTableKey } from './tables/table-keys.ts';
 export { CancelledCounts } from './state/totals/cancelled-counts.ts';
+export { Reserve } from './features/quotas/reserve.ts';

@@ -182,3 +182,20 @@ test('reset-clock asks first, and leaves a right clock alone', async () => {
   });
   expect(await json('cluster reset-clock --yes')).toMatchObject({ movedMs: 0 });
 });
+
+test('doctor warns before the state budget is full, and names who holds it', async () => {
+  const { queen, json } = await startCli({ QUEEN_STATE_MAX_BYTES: 100_000 });
+  const after = async (key: string, length: number) => {
+    await queen.kv.put('sessions', key, 'x'.repeat(length), { forever: true });
+    return (await json('doctor')).find(({ check }) => check === 'state');
+  };
+  expect((await after('a', 50_000)).status).toBe('ok');
+  expect(await after('b', 35_000)).toMatchObject({
+    status: 'warn',
+    detail: expect.stringMatching(
+      /The default tenant holds 83.1 KiB.*KV namespace sessions \(83.1 KiB/,
+    ),
+    fix: expect.stringContaining('QUEEN_STATE_MAX_BYTES'),
+  });
+  expect((await after('c', 14_000)).status).toBe('fail');
+});

@@ -114,6 +114,7 @@ const PUBLIC: Readonly<Record<string, ResponseType>> = {
   ScheduleList: READONLY_INTERFACE,
   ScheduleResult: READONLY_INTERFACE,
   ScheduleRow: READONLY_INTERFACE,
+  StateBudget: { ...READONLY_INTERFACE, schema: 'StateBudgetAnswer' },
   StateSwitches: {
     ...INTERFACE,
     schema: 'Switches',

@@ -5,8 +5,6 @@ import type { Profile } from '../world/profile.ts';
 
 /** By the name of its file, each property and a seed that violates it. */
 export const UNENFORCED: Record<string, { readonly property: string; readonly seed: number }> = {
-  backlog: { property: 'a backlog can be worked off while a budget is full', seed: 5 },
-  'quiet-admission': { property: 'a quiet user is not refused', seed: 31 },
   'submits-run': { property: 'an acknowledged submit is run or removed', seed: 51 },
 };
 

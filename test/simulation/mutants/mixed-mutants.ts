@@ -1,7 +1,7 @@
 // Planted bugs of the features that the mixed workload uses.
 
 import { Engine } from '@queen-ts/engine';
-import { CancelledCounts, Copies, History, JobTracker } from '@queen-ts/engine/testing';
+import { CancelledCounts, Copies, History, JobTracker, Reserve } from '@queen-ts/engine/testing';
 import type { Command } from '@queen-ts/protocol';
 import type { Mutant } from './mutant.ts';
 import { replaceMethod } from './mutant.ts';
@@ -40,6 +40,12 @@ export const MIXED_MUTANTS: readonly Mutant[] = [
     name: 'job-result-lost',
     what: 'an ack completes its job without the result',
     install: changing((it) => (it.kind === 'ack' ? { ...it, reports: undefined } : it)),
+  },
+  {
+    name: 'no-reserve',
+    what: 'a full state budget refuses small queues and namespaces too',
+    profile: 'neighbours',
+    install: () => replaceMethod(Reserve.prototype, 'take', () => () => false),
   },
   {
     name: 'job-outlives-message',

@@ -217,6 +217,21 @@ groups:
         annotations:
           summary: '{{ $labels.job }} has used {{ $value | humanizePercentage }} of its budget of partitions'
           runbook: docs/operating/runbook.md#queenpartitionsrunningout
+      - alert: QueenStateBudgetFilling
+        expr: |
+          max by (namespace, job) (queen_state_used_ratio{job=~".*queen.*"}) > 0.8
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.job }} has used {{ $value | humanizePercentage }} of its state budget or of a tenant's share; queen-ts doctor names who holds it"
+          runbook: docs/operating/runbook.md#queenstatebudgetfilling
+      - alert: QueenJobResultsLost
+        expr: |
+          sum by (namespace, job) (increase(queen_job_results_lost_total{job=~".*queen.*"}[15m])) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: '{{ $labels.job }} has completed jobs without their results, because the state budget or a quota was full'
+          runbook: docs/operating/runbook.md#queenjobresultslost
       - alert: QueenFilesRunningOut
         expr: |
           process_open_fds{job=~".*queen.*"} / process_max_fds{job=~".*queen.*"} > 0.8

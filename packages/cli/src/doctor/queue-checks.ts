@@ -8,6 +8,7 @@ import { findQueue, listGroups, listQueues, requireQueue } from '../commands/loo
 import { routesOf } from '../commands/routes.ts';
 import { holdText } from '../commands/why.ts';
 import { formatBytes, plural } from '../conventions/text.ts';
+import { checkStateBudget } from './budget-check.ts';
 import { warnOf } from './finding.ts';
 import type { Finding } from './finding.ts';
 import { checkIds } from './id-check.ts';
@@ -23,6 +24,7 @@ interface InFlight {
 
 /** The checks, by name. */
 export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Finding>>> = {
+  state: checkStateBudget,
   retention: checkRetention,
   ids: checkIds,
   topics: checkTopics,

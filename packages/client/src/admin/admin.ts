@@ -24,6 +24,7 @@ import type {
   QueueOps,
   QueueRates,
   QueueStatus,
+  StateBudget,
   StateSwitches,
   StatusAnalytics,
   StatusSummary,
@@ -73,6 +74,11 @@ export class Admin extends QueueOperations {
 
   async getOverview(params?: Query): Promise<AdminBody> {
     return this.#http.get(api`/resources/overview` + queryString(params));
+  }
+
+  /** How full the memory budget of the state is, and who holds it. */
+  async getStateBudget(): Promise<StateBudget> {
+    return this.#http.get(api`/resources/state-budget`);
   }
 
   async getNamespaces(): Promise<AdminBody> {

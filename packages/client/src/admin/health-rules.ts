@@ -1,7 +1,8 @@
 // When a member or a queue needs attention. `doctor` and the console both decide by these rules, and
 // test/repository/monitoring.test.ts compares the thresholds of the alert rules with them.
 
-import type { LinkStatus, MemberFacts, QueueOptions } from './responses.ts';
+import { DEFAULT_TENANT } from '../features/keys.ts';
+import type { LinkStatus, MemberFacts, QueueOptions, StateBudget } from './responses.ts';
 
 /** The thresholds of the rules. */
 export const HEALTH_THRESHOLDS = Object.freeze({
@@ -13,9 +14,16 @@ export const HEALTH_THRESHOLDS = Object.freeze({
   replicationLagEntries: 1000,
   fileLimit: 4096,
   filesUsedRatio: 0.8,
+  /** From the first, the state budget or a share of it is reported. From the second, it counts as full. */
+  stateUsedRatio: 0.8,
+  stateFullRatio: 0.98,
   consumerLagSeconds: 300,
   standbyLagSeconds: 30,
 });
+
+const HOLDERS_NAMED = 3;
+
+const HOLDER_WORDS = { jobs: 'jobs of queue', timers: 'timers of queue', kv: 'KV namespace' };
 
 /** Whether a disk is near the watermark at which pushes are refused, or beyond it. */
 export function isDiskFilling(disk: MemberFacts['disk']): boolean {
@@ -86,4 +94,26 @@ export function isShortOfFiles({ used, limit }: NonNullable<MemberFacts['openFil
 export function hasRetention(options: QueueOptions): boolean {
   const hasAge = options.retentionSeconds > 0 || options.completedRetentionSeconds > 0;
   return (options.retentionEnabled && hasAge) || options.maxWaitTimeSeconds > 0;
+}
+
+/** Who holds the state budget, in sentences. */
+export function budgetHoldersText(
+  { tenants, holders }: StateBudget,
+  formatBytes: (bytes: number) => string,
+): string {
+  const sentences = tenants
+    .slice(0, HOLDERS_NAMED)
+    .map(({ tenant, usedBytes, maxBytes, kinds }) => {
+      const parts = Object.entries(kinds)
+        .filter(([, bytes]) => bytes > 0)
+        .toSorted(([, a], [, b]) => b - a)
+        .map(([kind, bytes]) => `${kind} ${formatBytes(bytes)}`);
+      return `${tenant === DEFAULT_TENANT ? 'The default tenant' : `Tenant ${tenant}`} holds ${formatBytes(usedBytes)} and may hold ${formatBytes(maxBytes)} (${parts.join(', ')}).`;
+    });
+  const largest = holders.slice(0, HOLDERS_NAMED).map(({ tenant, kind, name, bytes }) => {
+    const owner = tenants.length > 1 && tenant !== DEFAULT_TENANT ? ` of ${tenant}` : '';
+    return `${HOLDER_WORDS[kind]} ${name}${owner} (${formatBytes(bytes)})`;
+  });
+  if (largest.length > 0) sentences.push(`Largest: ${largest.join(', ')}.`);
+  return sentences.join(' ');
 }

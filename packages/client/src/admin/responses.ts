@@ -1149,6 +1149,43 @@ export interface ScheduleRow {
   readonly warning?: string;
 }
 
+/** How full the memory budget of the state is, and who holds it. */
+export interface StateBudget {
+  /** For a tenant's token, what that tenant holds. */
+  readonly usedBytes: number;
+  /** `QUEEN_STATE_MAX_BYTES` of this node. For a tenant's token, its share. */
+  readonly maxBytes: number;
+  /** That of the budget, or of the fullest share if it is higher. */
+  readonly usedRatio: number;
+  /** The ten largest, the largest first. */
+  readonly tenants: {
+    readonly tenant: string;
+    readonly usedBytes: number;
+    /** What it may hold beside what the others hold now. */
+    readonly maxBytes: number;
+    readonly kinds: {
+      readonly jobs: number;
+      readonly kv: number;
+      readonly timers: number;
+      readonly schedules: number;
+      readonly streams: number;
+      readonly traces: number;
+      readonly other: number;
+    };
+  }[];
+  /** The ten largest of those tenants, the largest first. */
+  readonly holders: {
+    readonly tenant: string;
+    readonly kind: 'jobs' | 'timers' | 'kv';
+    /** A queue, or a KV namespace. */
+    readonly name: string;
+    /** An estimate. */
+    readonly bytes: number;
+  }[];
+  /** A tenant has too many names of a kind to compare them all. */
+  readonly truncated: boolean;
+}
+
 /** Whether KV and timers are switched on. */
 export interface StateSwitches {
   kvEnabled: boolean;

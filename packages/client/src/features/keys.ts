@@ -6,7 +6,7 @@ import { api } from '../http/paths.ts';
 import { knownKeys } from '../input/arguments.ts';
 
 /** The tenant of a caller without one. */
-const DEFAULT_TENANT = '00000000-0000-0000-0000-000000000001';
+export const DEFAULT_TENANT = '00000000-0000-0000-0000-000000000001';
 
 /** One of `queue`, `kv` and `timers`, and what narrows it. Each text is a name or `prefix*`, and may contain `{sub}`. */
 export type Grant = KeyList['keys'][number]['grants'][number];

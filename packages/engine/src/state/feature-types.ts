@@ -1,6 +1,7 @@
 // The values that features exchange with the core. They refer to neither the state nor the planner.
 
 import type { Effect, KvPrecondition, Outcome, Refused, RolledBack } from '@queen-ts/protocol';
+import type { GrowthPart } from './state-budget.ts';
 import type { Cost } from './work.ts';
 
 /** Bytes [from, toExclusive) of an entry's payload. */
@@ -30,6 +31,8 @@ export interface PreparedRider<O = Outcome> {
   readonly kind: 'prepared';
   /** The bytes that the rider adds to the state memory budget; negative when it frees memory. */
   readonly growthBytes: number;
+  /** Who holds those bytes. Without it, they cannot come from the reserve. */
+  readonly growthParts?: () => readonly GrowthPart[];
   /** The cost of committing the rider. */
   readonly cost: Cost;
   /** The partitions that committing creates if they do not exist. */

@@ -11,7 +11,8 @@ import { addTo } from '../tables/sums.ts';
 import { splitTableKey, tableKey } from '../tables/table-keys.ts';
 import { pauseEndUs } from './flow-controls.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
-import { StateBudget } from './state-budget.ts';
+import { featureGrowth, StateBudget } from './state-budget.ts';
+import type { Growth } from './state-budget.ts';
 import type { State } from './state.ts';
 
 type Change = Omit<EffectOf<'partitionPauseSet'>, 'kind'>;
@@ -53,8 +54,9 @@ export class PartitionPauses {
     return row && decodePause(row).group;
   }
 
-  growthOf({ partition, group }: Change, pause: Pause): number {
-    return this.table.growthOf(this.#keyOf(partition, group), encodePause(pause).length);
+  growthOf(tenant: string, { partition, group }: Change, pause: Pause): Growth {
+    const bytes = this.table.growthOf(this.#keyOf(partition, group), encodePause(pause).length);
+    return featureGrowth('pauses', bytes, () => this.bytesByTenant.get(tenant) ?? 0);
   }
 
   set({ partition, group, pause }: Change): void {

@@ -28,6 +28,7 @@ import { budgetedPartitions, SpentCounters } from './numbers.ts';
 import { PartitionSweep } from './partition-sweep.ts';
 import { Quarantine } from './quarantine.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
+import type { Growth } from './state-budget.ts';
 import type { State } from './state.ts';
 import { entityOf } from './tenancy/owner.ts';
 import { Scope } from './tenancy/scope.ts';
@@ -59,10 +60,10 @@ export interface QuotaChecks {
   refuseGrowth(context: PlanContext, growthBytes: number): Refused | undefined;
   /** Whether {@link refuseGrowth} would refuse. Counts no refusal. */
   isGrowthRefused(context: PlanContext, growthBytes: number): boolean;
-  /**
-   * Checks that an ordered table may grow, including the caller's share of the state memory budget.
-   */
-  refuseStateGrowth(context: PlanContext, growthBytes: number): Refused | undefined;
+  /** Checks that an ordered table may grow, within the caller's quota and the state memory budget with its reserve. */
+  refuseStateGrowth(context: PlanContext, growth: Growth): Refused | undefined;
+  /** The same without the quota. */
+  refuseOverShare(context: PlanContext, growth: Growth): Refused | undefined;
   /** Counts stored messages against the caller's rate. */
   chargeMessages(context: PlanContext, count: number): void;
   /** The time until the caller's rate admits another push; 0 if it does now. */

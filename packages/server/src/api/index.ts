@@ -32,6 +32,7 @@ import { POP_MODE_API } from './pop-mode/routes.ts';
 import { PUSH_API } from './push/routes.ts';
 import { QUEUES_API } from './queues/routes.ts';
 import { QUOTAS_API } from './quotas/routes.ts';
+import { STATE_BUDGET_API } from './quotas/state-budget.ts';
 import { REPAIR_API } from './repair/routes.ts';
 import { SCHEDULES_API } from './schedules/routes.ts';
 import { STREAMS_API } from './streams/routes.ts';
@@ -76,6 +77,7 @@ export const FEATURES: readonly Feature[] = [
   EPHEMERAL_API,
   MAINTENANCE_API,
   QUOTAS_API,
+  STATE_BUDGET_API,
   KEYS_API,
   STATUS_API,
   ANALYTICS_API,

@@ -320,6 +320,7 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
   kvGet: [get('/kv/orders/k')],
   kvPut: [() => ['PUT', '/kv/orders/k', { value: 1, forever: true }]],
   kvDelete: [remove('/kv/orders/k')],
+  stateBudget: [get('/resources/state-budget')],
   kvNamespaces: [get('/resources/kv/namespaces')],
   kvList: [post('/resources/kv/list', { namespace: 'orders' })],
   locks: [

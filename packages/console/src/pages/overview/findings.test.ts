@@ -26,6 +26,33 @@ function titlesFor(group: Partial<ConsumerList['groups'][number]>, rates?: Queue
   }).map(({ title, subject }) => `${title}: ${subject}`);
 }
 
+test('warns before the state budget is full, and links the largest holder', () => {
+  const at = (usedRatio: number, tenant = 'acme') => {
+    const usage = { usedBytes: 1000 * usedRatio, maxBytes: 1000 };
+    const stateBudget = {
+      ...usage,
+      usedRatio,
+      tenants: [
+        {
+          tenant: 'acme',
+          ...usage,
+          kinds: { kv: 800, jobs: 0, timers: 0, schedules: 0, streams: 0, traces: 0, other: 0 },
+        },
+      ],
+      holders: [{ tenant: 'acme', kind: 'kv', name: 'sessions', bytes: 800 } as const],
+      truncated: false,
+    };
+    const none = { members: undefined, rates: undefined, consumers: undefined };
+    return findingsOf({ ...none, mostDeadLetters: [], largest: [], stateBudget, tenant });
+  };
+  expect(at(0.8)).toEqual([]);
+  const [warning] = at(0.85);
+  expect([warning?.tone, at(1)[0]?.tone]).toEqual(['warning', 'bad']);
+  expect(warning?.detail).toMatch(/Tenant acme holds .*KV namespace sessions/);
+  expect(warning?.href).toContain('sessions');
+  expect(at(0.85, 'other')[0]?.href).not.toContain('sessions');
+});
+
 test('reports a group that is stuck while it holds a lease and nothing is pushed', () => {
   expect(titlesFor({ lagSeconds: 299 })).toEqual([]);
   expect(titlesFor({ lagSeconds: 300 })).toEqual(['Far behind: billing on orders']);

@@ -7,8 +7,14 @@ import type {
   FlowControlList,
   KafkaGroupRow,
   QueueRates,
+  StateBudget,
 } from '@queen-ts/client';
-import { hasRetention, HEALTH_THRESHOLDS, isDiskFilling } from '@queen-ts/client/internal';
+import {
+  budgetHoldersText,
+  hasRetention,
+  HEALTH_THRESHOLDS,
+  isDiskFilling,
+} from '@queen-ts/client/internal';
 import type { QueueRow } from '@queen-ts/client/internal';
 import { links } from '../../app/links.ts';
 import { groupLabel } from '../../broker/group-names.ts';
@@ -31,11 +37,15 @@ export interface Evidence {
   readonly flowControls?: readonly FlowControl[];
   readonly pausedPartitions?: FlowControlList['partitions'];
   readonly kafkaGroups?: readonly KafkaGroupRow[];
+  readonly stateBudget?: StateBudget | undefined;
+  /** The tenant whose queues the console shows. */
+  readonly tenant?: string;
 }
 
 /** The findings: those about the cluster, then the worst few of each kind about queues. */
 export function findingsOf(evidence: Evidence): Finding[] {
   const kinds = [
+    stateBudgetFilling,
     keptForever,
     pausedByFailure,
     paused,
@@ -60,6 +70,31 @@ function worstOf(findings: Finding[]): Finding[] {
   if (rest.length > FINDINGS_PER_KIND_MAX) detail.push('…');
   const summary = { ...rest[0]!, subject, href: links.queues(), detail: detail.join(', ') };
   return [...findings.slice(0, FINDINGS_PER_KIND_MAX), summary];
+}
+
+function stateBudgetFilling({ stateBudget, tenant }: Evidence): Finding[] {
+  if (stateBudget === undefined || stateBudget.usedRatio <= HEALTH_THRESHOLDS.stateUsedRatio)
+    return [];
+  const { usedBytes, maxBytes, usedRatio, holders } = stateBudget;
+  const isFull = usedRatio >= HEALTH_THRESHOLDS.stateFullRatio;
+  const [largest] = holders;
+  const pageOf = {
+    jobs: (queue: string) => links.jobs({ queue }),
+    timers: links.timers,
+    kv: links.kvNamespace,
+  };
+  return [
+    {
+      tone: isFull ? 'bad' : 'warning',
+      title: isFull ? 'The state budget is full' : 'The state budget is filling',
+      subject: `${formatBytes(usedBytes)} of ${formatBytes(maxBytes)}`,
+      href:
+        largest && largest.tenant === tenant
+          ? pageOf[largest.kind](largest.name)
+          : links.overview(),
+      detail: `${budgetHoldersText(stateBudget, formatBytes)} Free some of it, or raise QUEEN_STATE_MAX_BYTES.`,
+    },
+  ];
 }
 
 function keptForever({ members, largest }: Evidence): Finding[] {

@@ -5,6 +5,7 @@ import { isMemberUp, isStandby } from '@queen-ts/client/internal';
 import type { Overview } from '@queen-ts/client/internal';
 import { useQuery } from '@tanstack/react-query';
 import type { ReactNode } from 'react';
+import { useAccess } from '../../app/access.ts';
 import { links } from '../../app/links.ts';
 import { queen, shaped } from '../../broker/client.ts';
 import { useMembers, useQueues, useRates } from '../../broker/queries.ts';
@@ -150,7 +151,15 @@ function Attention(): ReactNode {
     queryKey: ['kafkaGroups'],
     queryFn: () => queen.admin.listKafkaGroups(),
   });
+  const { tenant, grants } = useAccess().caller;
+  const stateBudget = useQuery({
+    queryKey: ['stateBudget'],
+    queryFn: () => queen.admin.getStateBudget(),
+    enabled: grants === null,
+  });
   const findings = findingsOf({
+    stateBudget: stateBudget.data,
+    tenant,
     kafkaGroups: kafka.data?.groups ?? [],
     flowControls: flowControls?.items ?? [],
     pausedPartitions: flowControls?.partitions,

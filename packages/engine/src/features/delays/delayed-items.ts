@@ -28,6 +28,7 @@ import { chargeWork, WORK } from '../../state/work.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { slabKey } from '../../tables/table-keys.ts';
 import { admitKvCall, refuseBeyondHorizon, refuseMoreTimers } from '../quotas/feature-limits.ts';
+import { queueHolder } from '../quotas/holders.ts';
 import { addressOf, delayedKey } from '../timers/key.ts';
 import { refuseSwitchedOff, writeTimer } from '../timers/plan.ts';
 import { TIMER_HEAD_FIXED_BYTES_MAX } from '../timers/record.ts';
@@ -107,12 +108,17 @@ class HeldItems implements DelayedItems {
       const message = `the delayed items of one request may total at most ${entryBytesMax} bytes`;
       return { kind: 'refused', code: 'too_large', message };
     }
+    const parts = () =>
+      this.#held.map((item) => ({
+        holder: queueHolder(context.scope, this.#queueOf(item.group)),
+        bytes: this.#rowBytesOf(item),
+      }));
     const latestUs = Math.max(...this.#held.map(({ position }) => this.#dueUs(position)));
     return (
       refuseSwitchedOff(context) ??
       refuseBeyondHorizon(context, latestUs - context.state.nowUs) ??
       refuseMoreTimers(context, count) ??
-      context.quotas.refuseStateGrowth(context, this.#rowBytes()) ??
+      context.quotas.refuseStateGrowth(context, { bytes: this.#rowBytes(), parts }) ??
       admitCost(context, { bytes, work: count * 4 * WORK.ROW }) ??
       admitKvCall(context, 'write')
     );
@@ -202,14 +208,14 @@ class HeldItems implements DelayedItems {
 
   /** An upper bound on the size of the held items in memory. */
   #rowBytes(): number {
+    return this.#held.reduce((sum, item) => sum + this.#rowBytesOf(item), 0);
+  }
+
+  #rowBytesOf({ group, dedupKey }: HeldItem): number {
     const { scope, slab } = this.#context;
-    let bytes = 0;
-    for (const { group, dedupKey } of this.#held) {
-      const keySize = slabKey(slab, scope.tenant, [this.#queueOf(group), '']).length + NAME_BYTES;
-      bytes += ROW_OVERHEAD_BYTES + keySize + TIMER_VALUE_BYTES_MAX;
-      if (dedupKey !== undefined) bytes += indexRowBytes(keySize);
-    }
-    return bytes;
+    const keySize = slabKey(slab, scope.tenant, [this.#queueOf(group), '']).length + NAME_BYTES;
+    const indexBytes = dedupKey === undefined ? 0 : indexRowBytes(keySize);
+    return ROW_OVERHEAD_BYTES + keySize + TIMER_VALUE_BYTES_MAX + indexBytes;
   }
 
   #settle(position: number, status: number, messageId: Id128): void {

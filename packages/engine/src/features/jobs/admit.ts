@@ -15,17 +15,20 @@ import type { PartitionAddress, PreparedRider } from '../../state/feature-types.
 import { PARTITIONS_FULL, noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
+import type { GrowthPart } from '../../state/state-budget.ts';
 import { OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
 import { WORK, partitionWork } from '../../state/work.ts';
 import { refuseDemandOverQuota } from '../quotas/enforce.ts';
 import { refuseBeyondHorizon, refuseKvGrowth } from '../quotas/feature-limits.ts';
+import { queueHolder } from '../quotas/holders.ts';
 import { jobNotFound, plannedJob } from './access.ts';
 import { plainJobRow } from './adopt.ts';
 import { refuseRememberedId } from './message.ts';
 import { rowNamed } from './places.ts';
 import type { Job } from './record.ts';
+import { SHORT_RESULT_BYTES } from './size.ts';
 import { Jobs } from './state.ts';
-import { Submission, jobOfAlias } from './submit.ts';
+import { Submission, jobOfAlias, jobOfKey } from './submit.ts';
 import { JOB_BYTES } from './write.ts';
 
 /** What a side row takes beside its tenant and value. */
@@ -59,7 +62,8 @@ export function prepareJobs(
     refusePaused(context) ??
     admission.refusal() ?? {
       kind: 'prepared',
-      growthBytes,
+      growthBytes: growthBytes + admission.promisedBytes,
+      growthParts: () => admission.growthParts(),
       cost: { bytes: bytes + growthBytes, work },
       partitions: [...partitions.values()],
       commit() {
@@ -88,7 +92,8 @@ class Admission {
   readonly #ids = new Set<string>();
   readonly #context: PlanContext;
   readonly #subBytes: number;
-  #rows = 0;
+  /** The new jobs, each with its part of `growthBytes`. */
+  readonly #rows: (readonly [JobItem, number])[] = [];
 
   constructor(context: PlanContext, { producerSub }: JobsCommand) {
     this.#context = context;
@@ -122,7 +127,7 @@ class Admission {
 
   /** A submit that only repeats earlier ones always passes. */
   refusal(): Refused | undefined {
-    if (this.#rows === 0) return undefined;
+    if (this.#rows.length === 0) return undefined;
     const context = this.#context;
     const { entryBytesMax } = context.limits;
     if (this.bytes > entryBytesMax) {
@@ -132,8 +137,27 @@ class Admission {
     const bytes = this.bytes + this.growthBytes + this.partitions.size * OBJECT_BYTES.PARTITION;
     return (
       refuseDemandOverQuota(context, { queues: this.#newQueues, bytes }) ??
-      refuseKvGrowth(context, { rows: this.#rows, bytes: this.growthBytes })
+      refuseKvGrowth(context, { rows: this.#rows.length, bytes: this.growthBytes })
     );
+  }
+
+  /** The room for the results of the new jobs. */
+  get promisedBytes(): number {
+    return this.#rows.length * SHORT_RESULT_BYTES;
+  }
+
+  /** An item that finds the job of its key stores only its transaction id, which counts for no queue. */
+  growthParts(): GrowthPart[] {
+    const { scope } = this.#context;
+    const keys = new Set<string | undefined>();
+    return this.#rows.map(([item, bytes]) => {
+      const { key, transactionId } = item;
+      const isAlias =
+        key && transactionId !== undefined && (keys.has(key) || jobOfKey(scope, item));
+      keys.add(key);
+      const holder = isAlias ? undefined : queueHolder(scope, item.queue);
+      return { holder, bytes: bytes + SHORT_RESULT_BYTES };
+    });
   }
 
   /** Whether an earlier item has this id, or the caller may see such a job. */
@@ -191,7 +215,7 @@ class Admission {
       utf8Size(key);
     const message = names + this.#subBytes + item.headers.length + item.payload.length;
     const sideBytes = SIDE_BYTES + tenant.length;
-    this.#rows += 1;
+    const before = this.growthBytes;
     this.bytes +=
       message +
       APPEND_BYTES +
@@ -206,5 +230,6 @@ class Admission {
       (item.transactionId === undefined ? 0 : sideBytes);
     if (item.delayUs + dependsOn.length > 0) this.growthBytes += 3 * sideBytes + message;
     for (const dependency of dependsOn) this.growthBytes += sideBytes + dependency.length;
+    this.#rows.push([item, this.growthBytes - before]);
   }
 }

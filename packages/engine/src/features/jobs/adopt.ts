@@ -95,7 +95,7 @@ export function rowBytesOf({ tenant, id }: Job, json: string): number {
 }
 
 /** The data of a KV value in its stored form. */
-export function secretsOfValue(state: State, job: Job, value: JobValue): Partial<Job> {
+function secretsOfValue(state: State, job: Job, value: JobValue): Partial<Job> {
   const names = ['progress', 'result', 'error', 'extra'] as const;
   return Object.fromEntries(
     names.map((name) => [name, value[name] && sealSecret(state, job, name, value[name])]),

@@ -1,6 +1,5 @@
 // Plans the cancellation, the progress and the completion of one job.
 
-import { utf8Size } from '@queen-ts/base';
 import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { RECEIPT, RECEIPT_CODE } from '@queen-ts/protocol';
 import { verifyReceipt } from '../../messaging/pop-mode/verify.ts';
@@ -17,13 +16,14 @@ import {
   isHeldJob,
   isJobFor,
   isOpenState,
+  isResultLost,
   leaseMark,
 } from './record.ts';
 import type { Job } from './record.ts';
 import { LEADER_LACKS_KEY, lacksKeyFor } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { isInLease } from './sweep.ts';
-import { completionOf, lacksResult, refuseJobGrowth, storeProgress, updateJob } from './write.ts';
+import { completionOf, lacksResult, storeProgress, updateJob } from './write.ts';
 
 type Change = CommandOf<'changeJob'>;
 
@@ -32,6 +32,9 @@ const refused = (code: Refused['code'], message: string): Refused => ({
   code,
   message,
 });
+
+const NO_ROOM =
+  "the state's memory budget or the tenant's quota still has no room for this result: free some, or send a shorter one";
 
 /** A job that has ended stays as it is, except that it may get a missing result. */
 export function planChangeJob(
@@ -60,17 +63,26 @@ export function planChangeJob(
       'send the "leaseId" or "receipt" that holds the job: it may have been delivered again',
     );
   const refusal =
-    action === 'cancel' ? refuseWhileSwept(state, job) : refuseReport(context, command, job);
+    action === 'cancel'
+      ? refuseWhileSwept(state, job)
+      : lacksKeyFor(state, job)
+        ? LEADER_LACKS_KEY
+        : undefined;
   if (refusal !== undefined) return refusal;
   let changed: Job;
   if (action === 'cancel') {
     changed = updateJob(context, job, { state: 'cancelled', error: undefined });
     withholdJob(context, changed);
   } else if (action === 'complete') {
-    const change = completionOf(state, job, command);
+    const change = completionOf(context, job, command);
+    const isLost = change.error !== undefined;
+    // The first result without room ends its job. A later one changes nothing, so its worker is told.
+    if (isLost && isResultLost(job) && command.result !== undefined)
+      return refused('state_full', NO_ROOM);
     const early = holder !== 0 && {
       runner: holder,
-      flags: (change.flags & ~JOB_FLAG.BARE) | JOB_FLAG.UNACKED,
+      flags: (isLost ? change.flags : change.flags & ~JOB_FLAG.BARE) | JOB_FLAG.UNACKED,
+      acker: isLost ? markOf(command) : job.acker,
     };
     changed = updateJob(context, job, { ...change, ...early });
   } else changed = storeProgress(context, job, progress);
@@ -89,16 +101,14 @@ function refuseWhileSwept(state: State, job: Job): Refused | undefined {
   return refused('retry', 'many jobs of this queue are ending: try again');
 }
 
-function refuseReport(context: PlanContext, command: Change, job: Job): Refused | undefined {
-  const { result = '', progress } = command;
-  if (lacksKeyFor(context.state, job)) return LEADER_LACKS_KEY;
-  const growth = progress === undefined ? 0 : utf8Size(progress) - (job.progress?.length ?? 0);
-  return refuseJobGrowth(context, utf8Size(result) + growth);
+function markOf({ leaseId, receipt }: Change): number | undefined {
+  return leaseId ? leaseMark(leaseId) : receipt?.[RECEIPT.ATTEMPT];
 }
 
 /** The number of the group for which the caller holds a job, 0 if the caller has acked it, or else undefined. */
-function holderOf(scope: Scope, { leaseId, receipt }: Change, job: Job): number | undefined {
+function holderOf(scope: Scope, command: Change, job: Job): number | undefined {
   const { state } = scope;
+  const { leaseId, receipt } = command;
   if (
     receipt !== undefined &&
     !job.places.some(
@@ -107,7 +117,7 @@ function holderOf(scope: Scope, { leaseId, receipt }: Change, job: Job): number 
   )
     return undefined;
   if (hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.BARE)) {
-    const mark = leaseId ? leaseMark(leaseId) : receipt?.[RECEIPT.ATTEMPT];
+    const mark = markOf(command);
     return (job.acker ?? mark) === mark ? 0 : undefined;
   }
   if (receipt !== undefined) {

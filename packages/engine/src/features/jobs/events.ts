@@ -52,8 +52,9 @@ import {
 import type { Job, JobPlace } from './record.ts';
 import { reopenFailed, wasSecretJob } from './redelivered.ts';
 import { noteRetryDelay } from './retry-delays.ts';
+import { fitError, fitProgress } from './room.ts';
 import { partitionOfItem } from './secret-commands.ts';
-import { LEADER_LACKS_KEY, hasCipher, isSecretJob, sealError, sealSecret } from './secrets.ts';
+import { LEADER_LACKS_KEY, hasCipher, isSecretJob } from './secrets.ts';
 import { Jobs } from './state.ts';
 import { JOB_ENDS, sweepJobs } from './sweep.ts';
 import { leavePlaces, mayBeCancelled, noteStrayCopy } from './tombstones.ts';
@@ -64,7 +65,6 @@ import {
   completeJob,
   endJob,
   lacksResult,
-  refuseJobGrowth,
   storeJob,
   updateJob,
 } from './write.ts';
@@ -307,8 +307,8 @@ export class JobTracker implements JobEvents {
     const text = errors?.[item];
     updateJob(this.#context, job, {
       state: statuses[item] === ACK_STATUS.RETRY ? job.state : 'waiting',
-      error: text ? sealError(this.#context, job, text) : job.error,
-      progress: sealSecret(this.#state, job, 'progress', reports?.[item]?.progress),
+      error: text ? fitError(this.#context, job, text) : job.error,
+      progress: fitProgress(this.#context, job, reports?.[item]?.progress),
     });
   }
 
@@ -350,8 +350,7 @@ export class JobTracker implements JobEvents {
           return LEADER_LACKS_KEY;
       }
     }
-    if (bytes === 0) return undefined;
-    return refuseCost(this.#context, { bytes, work: 0 }) ?? refuseJobGrowth(this.#context, bytes);
+    return bytes === 0 ? undefined : refuseCost(this.#context, { bytes, work: 0 });
   }
 
   delayed(cursorRow: number, offset: number, untilUs: number): void {
@@ -364,7 +363,7 @@ export class JobTracker implements JobEvents {
     const job = at.group.queue.jobCount === 0 ? undefined : this.#jobAt(at, offset);
     if (job === undefined) return;
     if (isWithheld(job)) return storeJob(this.#context, job, { ...job, letter });
-    const stored = error.includes(HIDDEN_ERROR) ? job.error : sealError(this.#context, job, error);
+    const stored = error.includes(HIDDEN_ERROR) ? job.error : fitError(this.#context, job, error);
 
     updateJob(this.#context, job, {
       state: 'failed',

@@ -1,5 +1,6 @@
 // Shows jobs as rows of the KV namespace `queen-jobs`, and takes the writes of clients of release 0.4.0.
 
+import { utf8Size } from '@queen-ts/base';
 import { BrokerError, NO_OPENER } from '@queen-ts/protocol';
 import type { KvOp, KvResult, KvRow, KvScan, Refused } from '@queen-ts/protocol';
 import { JOBS_NAMESPACE, SINCE_VERSION, isJobId, parseJobValue } from '@queen-ts/protocol/internal';
@@ -8,9 +9,11 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
+import type { GrowthPart } from '../../state/state-budget.ts';
 import { KvState } from '../kv/state.ts';
+import { queueHolder } from '../quotas/holders.ts';
 import { visibleJob } from './access.ts';
-import { adoptJob, jobOfValue, rowBytesOf, secretsOfValue } from './adopt.ts';
+import { adoptJob, jobOfValue, rowBytesOf } from './adopt.ts';
 import { withholdJob } from './unblock.ts';
 import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
 import { isUnsettled } from './places.ts';
@@ -24,7 +27,8 @@ import {
   isOpenState,
 } from './record.ts';
 import type { Job } from './record.ts';
-import { lacksKeyFor, openJobError, openSecret } from './secrets.ts';
+import { fitError, fitProgress, fitResult } from './room.ts';
+import { lacksKeyFor, openJobError, openSecret, sealSecret } from './secrets.ts';
 import { Jobs } from './state.ts';
 import {
   WITHOUT_RESULT,
@@ -37,6 +41,8 @@ import {
 
 /** The ends that such a client guesses from a missing message. The broker knows better. */
 const GUESSES: ReadonlySet<JobState> = new Set(['purged', 'expired', 'erased', 'removed']);
+
+const NO_RESULT = { result: undefined, error: undefined };
 
 /** The row of a job. Its value is left out if this node cannot decrypt it. */
 export function kvRowOfJob(state: State, job: Job, key: string, hasValue = true): KvRow {
@@ -120,13 +126,28 @@ export function refuseJobOp(
   return undefined;
 }
 
+/** Whether an operation writes a record that exists. That is a report of its worker or a cancellation, so no quota refuses it. */
+export function isJobUpdate({ state, scope }: PlanContext, op: KvOp): boolean {
+  return (
+    op.ns === JOBS_NAMESPACE &&
+    op.op === 'put' &&
+    state.feature(Jobs).serialOf(scope.tenant, op.key) !== 0
+  );
+}
+
+/** A put that writes a job. */
+interface JobPut {
+  readonly growth: GrowthPart;
+  readonly run: () => KvRow;
+}
+
 /** Decides a put. Undefined if it writes a plain row, and `lost` if its writer must read the record again. */
 export function decideJobPut(
   context: PlanContext,
-  id: string,
-  json: string,
+  { key: id, value: json }: { readonly key: string; readonly value: string },
   expiresUs: number | undefined,
-): (() => KvRow) | 'lost' | undefined {
+  rowGrowthBytes: number,
+): JobPut | 'lost' | undefined {
   const { state, scope } = context;
   const value =
     state.clusterVersion >= SINCE_VERSION.jobs && isJobId(id) ? parseJobValue(json) : undefined;
@@ -134,7 +155,9 @@ export function decideJobPut(
   const jobs = state.feature(Jobs);
   const before = jobs.find(scope.tenant, id);
   if (before !== undefined && isOverruled(before, value.state)) return 'lost';
-  return () => {
+  // A worker's data gets its room when it is written.
+  const bytes = before ? utf8Size(value.extra ?? '') - (before.extra?.length ?? 0) : rowGrowthBytes;
+  const run = (): KvRow => {
     // An ack of the same transaction may have changed it.
     const old = jobs.find(scope.tenant, id);
     const row = {
@@ -150,6 +173,7 @@ export function decideJobPut(
         : overwrite(context, old, value, row);
     return kvRowOfJob(state, job, '', false);
   };
+  return { growth: { holder: queueHolder(scope, (before ?? value).queue), bytes }, run };
 }
 
 function isOverruled(job: Job, wanted: JobState): boolean {
@@ -174,14 +198,25 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, row: KvRow):
       old.state === value.state;
   if (!mayChange || old.state === 'erased') return old;
   const isEarly = value.state === 'completed' && isOpenState(old.state) && isUnsettled(state, old);
+  const { result, error: lost } =
+    value.result === undefined ? NO_RESULT : fitResult(context, old, value.result);
+  const progress = value.progress && fitProgress(context, old, value.progress);
+  const error = lost ?? (value.error && fitError(context, old, JSON.parse(value.error) as string));
+  const extra = value.extra && sealSecret(state, old, 'extra', value.extra);
+  // With these flags the row says `removed`, so no client takes the lost result for an empty one.
+  const lostFlags = lost && value.state === 'completed' ? JOB_FLAG.BARE | JOB_FLAG.KV_WORKER : 0;
   const job = changedJob(state, old, {
-    ...secretsOfValue(state, old, value),
+    result,
+    progress: progress || undefined,
+    error: error || undefined,
+    extra: extra || undefined,
     state: isReport && hasFlag(old, JOB_FLAG.ACKED) ? old.state : value.state,
     flags:
       (old.flags & ~WITHOUT_RESULT) |
+      lostFlags |
       (isEarly ? JOB_FLAG.UNACKED : 0) |
       (value.state === 'running' ? JOB_FLAG.KV_WORKER : 0),
-    rowBytes: old.rowBytes && rowBytesOf(old, row.value!),
+    rowBytes: old.rowBytes && rowBytesOf(old, row.value!) - (lost ? utf8Size(value.result!) : 0),
     ttlSeconds: value.ttlSeconds,
     keepSeconds: value.keepSeconds,
   });

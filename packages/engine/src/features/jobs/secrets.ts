@@ -5,10 +5,8 @@ import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { PayloadOpener, Refused } from '@queen-ts/protocol';
 import type { ErrorText } from '../../messaging/ack/error-text.ts';
 import { splitStack } from '../../messaging/ack/error-text.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
-import { refuseOverShare } from '../quotas/state-growth.ts';
 import { JOB_FLAG, SEALED, hasFlag } from './record.ts';
 import type { Job } from './record.ts';
 
@@ -16,9 +14,6 @@ type Secret = 'progress' | 'result' | 'error' | 'extra';
 
 /** The first byte of a binding. Those of messages start with 1, 2 or 3. */
 const BINDING = '\u0004';
-
-/** With its stack, in UTF-16 code units. The shorter limit applies while the tenant has no room. */
-const ERROR_LENGTH = { max: 4096, withoutRoom: 64 };
 
 /** The refusal of data that the leader cannot seal. */
 export const LEADER_LACKS_KEY: Refused = {
@@ -58,20 +53,6 @@ export function isSecretJob(state: State, job: Job): boolean {
     state.tenants.queuesOf(job.tenant).get(job.queue)?.options.encryptionEnabled === true ||
     job.places.some(({ queue }) => state.queues.get(queue)?.options.encryptionEnabled)
   );
-}
-
-/** The stored form of a worker's error. No ack fails for its size. */
-export function sealError(context: PlanContext, job: Job, text: string): Uint8Array | undefined {
-  const { state, quotas } = context;
-  const full = text.slice(0, ERROR_LENGTH.max);
-  const isFull = context.within(
-    { access: { tenant: job.tenant } },
-    () =>
-      quotas.isGrowthRefused(context, full.length) ||
-      refuseOverShare(context, full.length) !== undefined,
-  );
-  const kept = isFull ? full.slice(0, ERROR_LENGTH.withoutRoom) : full;
-  return sealSecret(state, job, 'error', JSON.stringify(kept.toWellFormed()));
 }
 
 /** The stored form of an error in the broker's own words. */

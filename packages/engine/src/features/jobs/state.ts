@@ -35,11 +35,13 @@ import {
   hasFlag,
   hasSealedData,
   isCancelledJob,
+  isHeldJob,
   isOpenState,
   isPending,
   isWithheld,
 } from './record.ts';
 import type { Job, JobPlace } from './record.ts';
+import { recordBytes } from './size.ts';
 import { JobTurns } from './turns.ts';
 
 /** While a tenant has fewer queues with jobs, its listings merge those of its queues. That saves an index. */
@@ -55,6 +57,8 @@ export interface JobTally {
   /** By position in `JOB_STATES`. */
   readonly counts: number[];
   total: number;
+  /** Of a queue: about what its records, held messages and lists of dependencies take. */
+  bytes: number;
 }
 
 interface TenantJobs extends JobTally {
@@ -94,6 +98,8 @@ export class Jobs {
   readonly counts = JOB_STATES.map(() => 0);
   /** How many jobs have a sealed message or sealed data. */
   sealedCount = 0;
+  /** The rows of `byPlace` beyond the first of each job: the copies that routes have made. */
+  copyCount = 0;
   /** The number of `CANCELLATION` rows. */
   cancellations = 0;
   lastSerial = 0;
@@ -276,6 +282,8 @@ export class Jobs {
   #countSide(key: Uint8Array, bytes: number, rows: number, dueUs?: number): void {
     const [tenant, kind] = splitSideKey(key);
     addTo(this.bytesByTenant, tenant, bytes);
+    if (kind === SIDE.MESSAGE || kind === SIDE.DEPENDENCIES)
+      this.#charge(this.get(lastNumber(key)), bytes);
     if (kind === SIDE.SWEEP) addTo(this.sweeps, lastNumber(key, 1), rows);
     if (kind === SIDE.ENDED) {
       const serial = lastNumber(key);
@@ -295,6 +303,8 @@ export class Jobs {
     const { tenant, serial } = either;
     if (old === undefined) this.byId.set(jobIdKey(tenant, either.id), numbersKey(serial));
     if (job === undefined) this.byId.delete(jobIdKey(tenant, either.id));
+    const sideBytes = old?.queue === job?.queue ? 0 : this.#sideBytesOf(either);
+    this.#charge(old, old ? -recordBytes(old) - sideBytes : 0);
     if (
       old &&
       job &&
@@ -303,6 +313,7 @@ export class Jobs {
       this.#list(old, old.state, undefined);
       this.#list(job, undefined, job.state);
     } else if (old?.state !== job?.state) this.#list(either, old?.state, job?.state);
+    this.#charge(job, job ? recordBytes(job) + sideBytes : 0);
     this.sealedCount += Number(isSealed(job)) - Number(isSealed(old));
     if (!hasSamePlaces(old, job)) {
       if (old !== undefined) this.#place(old, -1);
@@ -319,6 +330,19 @@ export class Jobs {
     const { cancelled } = this.#state;
     for (const it of cancelledPlaces(old)) cancelled.add(it, old!.group ?? '', it.offset, -1);
     for (const it of cancelledPlaces(job)) cancelled.add(it, job!.group ?? '', it.offset, 1);
+  }
+
+  #charge(job: Job | undefined, bytes: number): void {
+    if (job !== undefined) this.tenants.get(job.tenant)!.queues.get(job.queue)!.bytes += bytes;
+  }
+
+  /** The size of the side rows that count for a job's queue. They are written before its record, and removed after it. */
+  #sideBytesOf(job: Job): number {
+    if (!isHeldJob(job) && !hasFlag(job, JOB_FLAG.DEPENDENT)) return 0;
+    return [SIDE.MESSAGE, SIDE.DEPENDENCIES].reduce((sum, kind) => {
+      const row = this.side.get(sideKey(job.tenant, kind, job.serial));
+      return sum + (row ? sizeOf(row) : 0);
+    }, 0);
   }
 
   #list(job: Job, from: JobState | undefined, to: JobState | undefined): void {
@@ -371,11 +395,13 @@ export class Jobs {
 
   #newTally(): JobTally {
     this.#nextList += 1;
-    return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0 };
+    return { list: this.#nextList, counts: JOB_STATES.map(() => 0), total: 0, bytes: 0 };
   }
 
   #place(job: Job, change: number): void {
-    for (const place of indexedPlaces(job)) {
+    const places = indexedPlaces(job);
+    if (places.length > 1) this.copyCount += change * (places.length - 1);
+    for (const place of places) {
       const key = jobPlaceKey(place);
       toggle(this.byPlace, key, change, numbersKey(job.serial));
       if (isWithheld(job)) toggle(this.cancelled, key, change);

@@ -48,7 +48,7 @@ export function jobOfAlias(scope: Scope, item: JobItem): Job | undefined {
 }
 
 /** The open job with an item's key. Callers that are confined to different partitions do not share keys. */
-function jobOfKey(scope: Scope, { queue, partition, key }: JobItem): Job | undefined {
+export function jobOfKey(scope: Scope, { queue, partition, key }: JobItem): Job | undefined {
   if (key === undefined) return undefined;
   const { state, tenant } = scope;
   const jobs = state.feature(Jobs);

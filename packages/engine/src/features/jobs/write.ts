@@ -1,14 +1,12 @@
 // Every change of a record passes here, so that its version, its deadline and its side rows follow.
 
 import { encodeUtf8 } from '@queen-ts/base';
-import type { Refused } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { JobReport, JobState } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
 import { KvState } from '../kv/state.ts';
-import { refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { SIDE, numbersKey, sideKey } from './keys.ts';
 import { PATCHED_BYTES_MIN, patchOf } from './patch.ts';
 import {
@@ -22,7 +20,9 @@ import {
   isWithheld,
 } from './record.ts';
 import type { Job } from './record.ts';
-import { plainError, sealSecret } from './secrets.ts';
+import { fitProgress, fitResult } from './room.ts';
+import { plainError } from './secrets.ts';
+import { dataBytes } from './size.ts';
 import { Jobs } from './state.ts';
 
 const US_PER_SECOND = 1_000_000;
@@ -136,10 +136,6 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   return job;
 }
 
-function dataBytes({ progress, result, error, extra }: Job): number {
-  return [progress, result, error, extra].reduce((sum, it) => sum + (it?.length ?? 0), 0);
-}
-
 /** Changes the current record `old`. */
 export function updateJob(context: PlanContext, old: Job, change: Partial<Job>): Job {
   const job = changedJob(context.state, old, change);
@@ -150,7 +146,7 @@ export function updateJob(context: PlanContext, old: Job, change: Partial<Job>):
 /** Stores a worker's progress, which never shortens the wait for its result. */
 export function storeProgress(context: PlanContext, old: Job, json: string | undefined): Job {
   const { state } = context;
-  const job = changedJob(state, old, { progress: sealSecret(state, old, 'progress', json) });
+  const job = changedJob(state, old, { progress: fitProgress(context, old, json) });
   const promisedUs = awaitsResult(old)
     ? state.feature(Jobs).table.get(numbersKey(old.serial))!.deadlineUs
     : 0;
@@ -183,10 +179,10 @@ export function completeJob(
   report?: JobReport | null,
   acked?: Acked,
 ): void {
-  const change = completionOf(context.state, job, report);
+  const change = completionOf(context, job, report);
   if (change.result !== undefined) return void updateJob(context, job, change);
   const isKvWorker = hasFlag(job, JOB_FLAG.KV_WORKER);
-  const isDue = !report && (isKvWorker || acked?.resultDueUs !== undefined);
+  const isDue = !report && !change.error && (isKvWorker || acked?.resultDueUs !== undefined);
   const completed = changedJob(context.state, job, {
     ...change,
     flags: change.flags | (isDue ? JOB_FLAG.RESULT_DUE : 0),
@@ -197,15 +193,16 @@ export function completeJob(
 
 /** The change that a worker's report of success makes. */
 export function completionOf(
-  state: State,
+  context: PlanContext,
   job: Job,
   report?: JobReport | null,
 ): Partial<Job> & Pick<Job, 'flags'> {
-  const progress = sealSecret(state, job, 'progress', report?.progress);
-  const result = sealSecret(state, job, 'result', report?.result);
+  const { result, error } = fitResult(context, job, report?.result);
+  const progress = fitProgress(context, job, report?.progress);
   const flags = job.flags & ~WITHOUT_RESULT;
-  if (result !== undefined)
-    return { state: 'completed', flags, progress, result, error: undefined };
+  if (result !== undefined) return { state: 'completed', flags, progress, result, error };
+  if (error !== undefined)
+    return { state: 'completed', flags: flags | JOB_FLAG.BARE, progress, error };
   const follows = report?.resultFollows === true;
   const staysOpen = follows && isOpenState(job.state);
   // The version stays, because a worker of release 0.4.0 may ack first, and then write the row that it has read.
@@ -226,17 +223,10 @@ export function giveUpResult(context: PlanContext, job: Job): void {
   if (!hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.KV_WORKER))
     return clearFlag(context, job, JOB_FLAG.RESULT_DUE);
   const error = plainError('its worker acked it, and then sent no result for a minute');
-  updateJob(context, job, { ...completionOf(context.state, job), error });
+  updateJob(context, job, { ...completionOf(context, job), error });
 }
 
 /** Clears a flag of the current record, which keeps its version and times. */
 export function clearFlag(context: PlanContext, job: Job, flag: number): void {
   if (hasFlag(job, flag)) storeJob(context, job, { ...job, flags: job.flags & ~flag });
-}
-
-/** Refuses records or reports that exceed the caller's quotas or the memory budget. */
-export function refuseJobGrowth(context: PlanContext, bytes: number): Refused | undefined {
-  return (
-    refuseKvGrowth(context, { rows: 0, bytes }) ?? context.quotas.refuseStateGrowth(context, bytes)
-  );
 }

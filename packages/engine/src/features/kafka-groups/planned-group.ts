@@ -8,6 +8,7 @@ import type {
   KafkaOwnershipRow,
 } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { featureGrowth } from '../../state/state-budget.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 import { WORK } from '../../state/work.ts';
 import { equalBytes } from '../../tables/bytes.ts';
@@ -104,10 +105,11 @@ export class PlannedGroup extends StoredGroup {
     const tooMany = this.exists ? undefined : this.refuseAnother(ROW.GROUP);
     if (tooMany !== undefined) return tooMany;
     const bytes = growthBytes + (this.exists ? 0 : GROUP_ROW_BYTES);
-    if ((bytesByTenant.get(tenant) ?? 0) + bytes > QUOTA_ALLOWANCE_BYTES) {
-      return refuseOverBudget(context, bytes);
-    }
-    return (this.exists ? undefined : refuseSuspended(context)) ?? refuseOverShare(context, bytes);
+    const heldBytes = (): number => bytesByTenant.get(tenant) ?? 0;
+    // A group needs its members and commits to consume its backlog.
+    const growth = { ...featureGrowth('Kafka groups', bytes, heldBytes), isFinishing: this.exists };
+    if (heldBytes() + bytes > QUOTA_ALLOWANCE_BYTES) return refuseOverBudget(context, growth);
+    return (this.exists ? undefined : refuseSuspended(context)) ?? refuseOverShare(context, growth);
   }
 
   /** Refuses one more group or member beyond the tenant's share of the cluster's limit. */

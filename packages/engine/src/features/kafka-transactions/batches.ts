@@ -33,6 +33,7 @@ import {
   rangeOf,
   recordCountOf,
   ROW,
+  transactionGrowth,
 } from './state.ts';
 import type { RowOf } from './state.ts';
 
@@ -85,7 +86,7 @@ export function stageBatch(
   const reservedBytes = reservedBytesOf(push);
   const refusal =
     refuseOversized(transaction, reservedBytes) ??
-    refuseOverShare(context, 2 * key.length + ROWS_BYTES);
+    refuseOverShare(context, transactionGrowth(context.scope, 2 * key.length + ROWS_BYTES, true));
   if (refusal !== undefined) return refusal;
   const sumKey = laneKey(queue.tenant, queue.number, lane, transaction.id);
   const newNames = namesToReserve(context, sumKey, push);

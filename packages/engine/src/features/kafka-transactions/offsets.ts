@@ -12,7 +12,7 @@ import { keyPart, NO_BYTES, numberIn } from '../kafka-groups/state.ts';
 import { isGroupName } from '../kafka-groups/stored-group.ts';
 import { refuseOverBudget } from '../quotas/state-growth.ts';
 import type { PlannedTransaction } from './planned-transaction.ts';
-import { ROW } from './state.ts';
+import { ROW, transactionGrowth } from './state.ts';
 
 /** Stages the valid offsets. Returns an error for each, or one for all. */
 export function stageOffsets(
@@ -36,7 +36,7 @@ export function stageOffsets(
   });
   if (rows.length === 0) return admitted.itemErrors;
   const growth = rows.reduce((sum, { key, value }) => sum + table.growthOf(key, value.length), 0);
-  const refusal = refuseOverBudget(context, growth);
+  const refusal = refuseOverBudget(context, transactionGrowth(context.scope, growth, true));
   if (refusal !== undefined) return refusal;
   // The group counts against the limit of groups from now on, because the commit cannot be refused.
   if (!group.exists) storeCommits(group, []);

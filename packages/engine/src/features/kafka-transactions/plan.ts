@@ -15,6 +15,7 @@ import { refuseOverBudget } from '../quotas/state-growth.ts';
 import { endTransaction, nextProducer } from './ending.ts';
 import { stageOffsets } from './offsets.ts';
 import { findTransaction, PlannedTransaction } from './planned-transaction.ts';
+import { transactionGrowth } from './state.ts';
 import type { Producer } from './planned-transaction.ts';
 
 type Result = KafkaTransactionError | KafkaTransactionOutcome | Refused;
@@ -75,7 +76,10 @@ function planOperation(context: PlanContext, command: KafkaTransactionCommand): 
 }
 
 function create(context: PlanContext, id: string, timeoutMs: number): Result {
-  const refusal = refuseOverBudget(context, ROW_BYTES + 3 * id.length);
+  const refusal = refuseOverBudget(
+    context,
+    transactionGrowth(context.scope, ROW_BYTES + 3 * id.length, false),
+  );
   if (refusal !== undefined) return refusal;
   const row = { ...NEW_ROW, producer: nextProducer(context, undefined), timeoutMs };
   const transaction = new PlannedTransaction(context, id, row, 0);

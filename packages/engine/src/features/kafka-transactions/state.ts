@@ -10,7 +10,9 @@ import { KAFKA_TRANSACTION_ROWS } from '@queen-ts/protocol/internal';
 import type { KafkaTransactionRow } from '@queen-ts/protocol/internal';
 import type { LiveRange } from '../../state/feature-types.ts';
 import type { State } from '../../state/state.ts';
-import { StateBudget } from '../../state/state-budget.ts';
+import { featureGrowth, StateBudget } from '../../state/state-budget.ts';
+import type { Growth } from '../../state/state-budget.ts';
+import type { Scope } from '../../state/tenancy/scope.ts';
 import { OrderedTable } from '../../tables/ordered-table.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
@@ -126,4 +128,14 @@ export function encodeRow(row: KafkaTransactionRow): Uint8Array {
 /** Decodes a value whose key says that it is of kind `K`. The result shares no memory with the table. */
 export function decodeRow<K>(value: Uint8Array): RowOf<K> {
   return KAFKA_TRANSACTION_ROWS.read(new ByteReader(value)) as RowOf<K>;
+}
+
+/** The growth of the caller's rows. That of a transaction which has begun `isFinishing`. */
+export function transactionGrowth(
+  { state, tenant }: Pick<Scope, 'state' | 'tenant'>,
+  bytes: number,
+  isFinishing: boolean,
+): Growth {
+  const heldBytes = (): number => state.feature(KafkaTransactions).rowBytes.get(tenant) ?? 0;
+  return { ...featureGrowth('Kafka transactions', bytes, heldBytes), isFinishing };
 }

@@ -15,12 +15,14 @@ import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import { commitAlone } from '../../messaging/transaction/riders.ts';
 import type { RiderDecision } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
+import type { Holder } from '../../state/state-budget.ts';
 import { WORK } from '../../state/work.ts';
 import type { Cost } from '../../state/work.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
-import { decideJobPut, refuseJobOp } from '../jobs/kv-view.ts';
+import { decideJobPut, isJobUpdate, refuseJobOp } from '../jobs/kv-view.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
 import { admitKvCall, refuseKvGrowth } from '../quotas/feature-limits.ts';
+import { namespaceHolder } from '../quotas/holders.ts';
 import { refuseDisabled, refuseUngranted } from './admission.ts';
 import { listGrantedPermits } from './granted-permits.ts';
 import { KvRows } from './rows.ts';
@@ -32,6 +34,8 @@ type Lost = NonNullable<KvResult['lost']>;
 /** One decided operation. */
 interface Step {
   readonly growthBytes: number;
+  /** Set when the bytes do not count for its namespace. */
+  readonly holder?: Holder | undefined;
   /** 1 when it creates a row, -1 when it deletes one. */
   readonly growthRows?: number;
   /** Set when its condition fails. {@link run} then has no effect. */
@@ -89,6 +93,11 @@ export function prepareKv(
   return {
     kind: 'prepared',
     growthBytes,
+    growthParts: () =>
+      steps.map(({ growthBytes: bytes, holder }, i) => ({
+        holder: holder ?? namespaceHolder(context.scope, ops[i]!.ns),
+        bytes,
+      })),
     cost: costOf(ops),
     commit() {
       rows.readBytes = 0;
@@ -119,7 +128,7 @@ function refuseCall(context: PlanContext, ops: readonly KvOp[]): Refused | undef
       refuseUngranted(context, op) ??
       refuseJobOp(context, op) ??
       (op.op === 'list' ? undefined : refuseDisabled(context)) ??
-      (storesValue(op) ? refuseSuspended(context) : undefined);
+      (isNewData(context, op) ? refuseSuspended(context) : undefined);
     if (refusal !== undefined) return refusal;
     if ('value' in op) valueBytes += utf8Size(op.value);
   }
@@ -129,9 +138,13 @@ function refuseCall(context: PlanContext, ops: readonly KvOp[]): Refused | undef
   return { kind: 'refused', code: 'too_large', message };
 }
 
-/** A call with only deletes and checks is not rate-limited. */
+function isNewData(context: PlanContext, op: KvOp): boolean {
+  return storesValue(op) && !isJobUpdate(context, op);
+}
+
+/** A call with only deletes, checks and updates of jobs is not rate-limited. */
 function admitCall(context: PlanContext, ops: readonly KvOp[]): Refused | undefined {
-  if (ops.some(storesValue)) return admitKvCall(context, 'write');
+  if (ops.some((op) => isNewData(context, op))) return admitKvCall(context, 'write');
   return ops.every((op) => 'required' in op) ? undefined : admitKvCall(context, 'read');
 }
 
@@ -145,15 +158,15 @@ function decideWrite(context: PlanContext, rows: KvRows, op: KvConditionalOp): S
   const growthRows = Number(old === undefined);
   if ('value' in op) {
     const put = rows.pendingPut(key, op.value, rows.expiryIn(op.ttlSeconds));
+    const growthBytes = rows.growthOf(put);
     const putJob =
-      op.ns === JOBS_NAMESPACE ? decideJobPut(context, op.key, op.value, put.expiresUs) : undefined;
+      op.ns === JOBS_NAMESPACE ? decideJobPut(context, op, put.expiresUs, growthBytes) : undefined;
     if (putJob === 'lost') return lose('version');
     if (putJob !== undefined) {
-      const growthBytes =
-        old === undefined ? rows.growthOf(put) : put.value.length - utf8Size(old.value ?? '');
-      return { growthBytes, growthRows, run: () => resultOf(putJob()) };
+      const { holder, bytes } = putJob.growth;
+      return { growthBytes: bytes, holder, growthRows, run: () => resultOf(putJob.run()) };
     }
-    return { growthBytes: rows.growthOf(put), growthRows, run: () => resultOf(rows.put(put)) };
+    return { growthBytes, growthRows, run: () => resultOf(rows.put(put)) };
   }
   if (op.op === 'incr') {
     const text = old?.value ?? '0';

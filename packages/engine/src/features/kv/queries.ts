@@ -2,10 +2,12 @@
 
 import { isGranted, LOCKS_NAMESPACE } from '@queen-ts/protocol';
 import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
-import { StateBudget } from '../../state/state-budget.ts';
+import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { Jobs } from '../jobs/state.ts';
+import { budgetBytes } from '../quotas/holders.ts';
+import { Reserve } from '../quotas/reserve.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import { KvState } from './state.ts';
 import { kvUsageOf } from './usage.ts';
@@ -47,16 +49,25 @@ function* readPlainNamespaces(view: EngineView): Read<KvNamespaces> {
   const { tenant, grants } = view.scope;
   const { table } = view.state.feature(KvState);
   const namespaces: KvNamespaces['namespaces'][number][] = [];
-  for (let after: Uint8Array | undefined; ;) {
-    const [row] = table.rows({ prefix: tableKey(tenant, ''), after });
-    if (row === undefined) return { namespaces, truncated: false };
-    const namespace = splitTableKey(row.key, 2)[1]!;
+  for (const namespace of namespacesOf(view.state, tenant)) {
     if (isGranted(grants, namespace === LOCKS_NAMESPACE ? '' : namespace)) {
       if (namespaces.length === NAMESPACES_MAX) return { namespaces, truncated: true };
       namespaces.push({ namespace, keys: table.countOf(tableKey(tenant, namespace, '')) });
     }
-    after = tableKey(tenant, namespace, LAST_KEY);
     if (view.spend(NAMESPACE_UNITS)) yield;
+  }
+  return { namespaces, truncated: false };
+}
+
+/** A tenant's namespaces with plain rows, by name. The table may change between two of them. */
+export function* namespacesOf(state: State, tenant: string): Generator<string> {
+  const { table } = state.feature(KvState);
+  for (let after: Uint8Array | undefined; ;) {
+    const [row] = table.rows({ prefix: tableKey(tenant, ''), after });
+    if (row === undefined) return;
+    const namespace = splitTableKey(row.key, 2)[1]!;
+    yield namespace;
+    after = tableKey(tenant, namespace, LAST_KEY);
   }
 }
 
@@ -82,6 +93,8 @@ export interface StateSummary {
   readonly kvExpired: number;
   /** What counts against the memory budget. */
   readonly usedBytes: number;
+  /** The results of jobs that found no room while this node led. */
+  readonly lostResults: number;
 }
 
 /** Reads the summary, in constant time. */
@@ -94,6 +107,7 @@ export function* readStateSummary({ state }: EngineView): Read<StateSummary> {
     kvRows: table.count,
     kvBytes: table.usedBytes,
     kvExpired: expiredCount,
-    usedBytes: state.feature(StateBudget).usedBytes,
+    usedBytes: budgetBytes(state),
+    lostResults: state.feature(Reserve).lostResults,
   };
 }

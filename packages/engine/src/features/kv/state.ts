@@ -13,6 +13,7 @@ import { equalBytes } from '../../tables/bytes.ts';
 import { OrderedTable } from '../../tables/ordered-table.ts';
 import { readU56, ROW_OVERHEAD_BYTES, writeU56 } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
+import { SizeSketch } from '../../tables/size-sketch.ts';
 import { addTo } from '../../tables/sums.ts';
 import { splitTableKey } from '../../tables/table-keys.ts';
 
@@ -30,6 +31,8 @@ export class KvState {
   readonly bytesByTenant = new Map<string, number>();
   /** Each tenant's share of the table's `count`. */
   readonly rowsByTenant = new Map<string, number>();
+  /** By `tableKey(tenant, namespace, '')`. Clients choose the number of namespaces, so they get no entry each. */
+  readonly bytesByNamespace: SizeSketch;
   /**
    * The highest version ever assigned. All keys share one counter, so a deleted key never repeats a
    * version.
@@ -46,6 +49,7 @@ export class KvState {
 
   constructor(state: State) {
     this.#state = state;
+    this.bytesByNamespace = new SizeSketch(state.tableSeed);
     this.table = new OrderedTable(state.feature(StateBudget));
   }
 
@@ -90,6 +94,7 @@ export class KvState {
     if (bytes === 0) return;
     const tenant = key[0] === 0 ? DEFAULT_TENANT : splitTableKey(key, 1)[0];
     addTo(this.bytesByTenant, tenant, bytes);
+    this.bytesByNamespace.add(key, key.indexOf(0, key.indexOf(0) + 1) + 1, bytes);
     addTo(this.rowsByTenant, tenant, rows);
   }
 }

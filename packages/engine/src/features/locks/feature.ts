@@ -18,6 +18,7 @@ import { refuseDisabled, refuseUngrantedLock } from '../kv/admission.ts';
 import { KvRows } from '../kv/rows.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
 import { admitKvCall, refuseKvGrowth } from '../quotas/feature-limits.ts';
+import { namespaceHolder } from '../quotas/holders.ts';
 import { refuseOverBudget } from '../quotas/state-growth.ts';
 
 const SLOT = /^(?:0|[1-9]\d{0,3})$/;
@@ -64,9 +65,12 @@ function planLocks(
   });
   const growthBytes = steps.reduce((sum, step) => sum + (step.growthBytes ?? 0), 0);
   const growthRows = steps.filter((step) => step.growthBytes !== undefined).length;
+  const parts = () => [
+    { holder: namespaceHolder(context.scope, LOCKS_NAMESPACE), bytes: growthBytes },
+  ];
   const refusal =
     refuseKvGrowth(context, { rows: growthRows, bytes: growthBytes }) ??
-    refuseOverBudget(context, growthBytes);
+    refuseOverBudget(context, { bytes: growthBytes, parts });
   return refusal ?? { kind: 'locks', results: steps.map((step) => step.run()) };
 }
 

@@ -9,7 +9,7 @@ import {
   refusePushOverQuota,
   refuseQueueOverQuota,
 } from './enforce.ts';
-import { refuseOverBudget } from './state-growth.ts';
+import { refuseOverBudget, refuseOverShare } from './state-growth.ts';
 
 /** Enforces the quotas that are stored in the state. */
 export const QUOTA_CHECKS: QuotaChecks = {
@@ -18,6 +18,7 @@ export const QUOTA_CHECKS: QuotaChecks = {
   refuseGrowth: refuseGrowthOverQuota,
   isGrowthRefused: isGrowthOverQuota,
   refuseStateGrowth: refuseOverBudget,
+  refuseOverShare,
   chargeMessages,
   rateWaitMs,
 };

@@ -7,6 +7,7 @@ import { laneCost, MESSAGE_BYTES } from '../../state/cost.ts';
 import type { Demand } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { namedBytes, OBJECT_BYTES } from '../../state/tenancy/object-bytes.ts';
+import { RESERVE_SHARE } from './reserve.ts';
 import { Quotas } from './state.ts';
 import type { QuotaLimit } from './state.ts';
 import { TokenBucket } from './token-bucket.ts';
@@ -60,7 +61,7 @@ export function refusePushOverQuota(
       context,
       quota,
       bytes + newQueueBytes(context, queues) + (rest?.bytes ?? 0),
-      isRemoval,
+      isRemoval ? TOMBSTONE_QUOTA_FACTOR : 1,
     ) ??
     (isContinuation ? undefined : rateExcess(context, quota));
   const known = push.queues.map((name) => context.scope.queueNamed(name));
@@ -92,6 +93,16 @@ export function refuseGrowthOverQuota(
   growthBytes: number,
 ): Refused | undefined {
   const excess = growthExcess(context, growthBytes);
+  return excess && refuse(context, excess);
+}
+
+/** The same for work that finishes. It may pass `maxBytes` by the size of the reserve, and a suspension does not stop it. */
+export function refuseFinishingOverQuota(
+  context: PlanContext,
+  growthBytes: number,
+): Refused | undefined {
+  const quota = growthBytes > 0 ? quotaOf(context) : undefined;
+  const excess = quota && byteExcess(context, quota, growthBytes, 1 + RESERVE_SHARE);
   return excess && refuse(context, excess);
 }
 
@@ -190,10 +201,10 @@ function byteExcess(
   { state, scope }: PlanContext,
   { maxBytes = Infinity }: Quota,
   bytes: number,
-  isRemoval = false,
+  factor = 1,
 ): Excess | undefined {
   const stored = storedBytesOf(state, scope.tenant);
-  if (stored + bytes <= maxBytes * (isRemoval ? TOMBSTONE_QUOTA_FACTOR : 1)) return undefined;
+  if (stored + bytes <= maxBytes * factor) return undefined;
   const message =
     `the tenant stores ${stored} bytes, and ${bytes} more would exceed its quota of ${maxBytes}: ` +
     'set a retention, delete queues, groups, dead letters, timers or keys, or ask an operator to raise maxBytes';

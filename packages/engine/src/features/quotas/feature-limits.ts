@@ -8,6 +8,7 @@ import { kvUsageOf } from '../kv/usage.ts';
 import { Schedules } from '../schedules/state.ts';
 import { Timers } from '../timers/state.ts';
 import { refuse } from './enforce.ts';
+import { RESERVE_SHARE } from './reserve.ts';
 import { Quotas } from './state.ts';
 import { TokenBucket } from './token-bucket.ts';
 
@@ -36,7 +37,7 @@ export function admitKvCall(context: PlanContext, use: 'read' | 'write'): Refuse
 /** Refuses KV writes that would take the caller beyond its rows or bytes. Either growth may be negative. */
 export function refuseKvGrowth(
   context: PlanContext,
-  growth: { readonly rows: number; readonly bytes: number },
+  growth: { readonly rows: number; readonly bytes: number; readonly isFinishing?: boolean },
 ): Refused | undefined {
   const quota = quotaOf(context, 'kv');
   if (quota === undefined) return undefined;
@@ -46,7 +47,8 @@ export function refuseKvGrowth(
     const message = `the tenant may have ${maxRows} KV rows and permits: delete keys, or ask an operator to raise maxRows`;
     return refuse(context, { limit: 'rows', message });
   }
-  if (growth.bytes > 0 && bytes + growth.bytes > maxBytes) {
+  const factor = growth.isFinishing ? 1 + RESERVE_SHARE : 1;
+  if (growth.bytes > 0 && bytes + growth.bytes > maxBytes * factor) {
     const message = `the tenant may have ${maxBytes} bytes of KV rows: delete keys, or ask an operator to raise maxBytes of its kv quota`;
     return refuse(context, { limit: 'bytes', message });
   }

@@ -85,7 +85,7 @@ function featureQuotasOf(state: State, tenant: string): Pick<TenantView, 'kv' | 
 }
 
 /** Yields every known tenant, possibly more than once. */
-function* tenantNames(state: State): Generator<string> {
+export function* tenantNames(state: State): Generator<string> {
   yield* state.tenants.names();
   yield* state.feature(Timers).usage.keys();
   yield* state.feature(Traces).bytesByTenant.keys();

@@ -1,33 +1,66 @@
-// The check in front of every write that grows an ordered table: the tenant's quota, and its share of the memory budget.
+// The check in front of every write that grows an ordered table: the tenant's quota, its share of the memory budget,
+// and the reserve beyond that.
 
+import { DEFAULT_TENANT, shown } from '@queen-ts/protocol';
 import type { Refused } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
-import { StateBudget } from '../../state/state-budget.ts';
+import type { Growth, Holder } from '../../state/state-budget.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
-import { refuseGrowthOverQuota } from './enforce.ts';
+import { refuseFinishingOverQuota, refuseGrowthOverQuota } from './enforce.ts';
+import { budgetBytes, tenantBytes } from './holders.ts';
+import { Reserve } from './reserve.ts';
 
-/**
- * Refuses a request that would add `growthBytes` beyond its tenant's quota or share of the budget. One that does not
- * grow always passes.
- */
-export function refuseOverBudget(context: PlanContext, growthBytes: number): Refused | undefined {
-  return refuseGrowthOverQuota(context, growthBytes) ?? refuseOverShare(context, growthBytes);
+/** Refuses growth beyond the tenant's quota, or for which the budget has no room. A request that does not grow always passes. */
+export function refuseOverBudget(context: PlanContext, growth: Growth): Refused | undefined {
+  const refuseOverQuota = growth.isFinishing ? refuseFinishingOverQuota : refuseGrowthOverQuota;
+  return refuseOverQuota(context, growth.bytes) ?? refuseOverShare(context, growth);
 }
 
 /** The same without the quota. */
-export function refuseOverShare(
-  { state, scope, limits }: PlanContext,
-  growthBytes: number,
-): Refused | undefined {
-  if (growthBytes <= 0) return undefined;
-  const max = limits.stateBytesMax;
-  const total = state.feature(StateBudget).usedBytes;
-  const own = state.features.bytesOf(state, scope.tenant, 'stateBytes');
-  if (growthBytes <= roomOf(scope.tenant, { max, total, own })) return undefined;
+export function refuseOverShare(context: PlanContext, growth: Growth): Refused | undefined {
+  if (growth.bytes <= 0) return undefined;
+  const { state, scope, limits } = context;
+  const { tenant } = scope;
+  const reserve = state.feature(Reserve);
+  const total = budgetBytes(state);
+  const own = tenant === DEFAULT_TENANT ? 0 : tenantBytes(state, tenant);
+  if (growth.bytes <= roomOf(tenant, { max: limits.stateBytesMax, total, own })) {
+    reserve.release(tenant);
+    return undefined;
+  }
+  const parts = partsByHolder(growth);
+  if (parts.length > 0 && reserve.take(context, parts, growth.isFinishing === true))
+    return undefined;
   const excess =
-    total + growthBytes > max
-      ? `the state takes ${total} bytes, and ${growthBytes} more would exceed its memory budget`
-      : `the tenant's state takes ${own} bytes, and ${growthBytes} more would exceed its share of the memory budget`;
-  const message = `${excess} of ${max}: delete keys or timers, use shorter TTLs, or raise QUEEN_STATE_MAX_BYTES`;
+    total + growth.bytes > limits.stateBytesMax
+      ? `the state takes ${total} bytes, and ${growth.bytes} more would exceed its memory budget`
+      : `the tenant's state takes ${own} bytes, and ${growth.bytes} more would exceed its share of the memory budget`;
+  const message =
+    `${excess} of ${limits.stateBytesMax}${largestOf(context, parts)}: ` +
+    'run `queen-ts doctor` to see what holds it, then finish or cancel jobs, delete keys or timers, ' +
+    'keep records and keys for less time, or raise QUEEN_STATE_MAX_BYTES';
   return { kind: 'refused', code: 'state_full', message };
+}
+
+/** The holders that grow, each once. Empty if a part has no holder. */
+function partsByHolder({ parts }: Growth): { holder: Holder; bytes: number }[] {
+  const sums = new Map<string, { holder: Holder; bytes: number }>();
+  for (const { holder, bytes } of parts?.() ?? []) {
+    if (holder === undefined) {
+      if (bytes > 0) return [];
+      continue;
+    }
+    const key = `${holder.kind}\n${holder.name}`;
+    sums.set(key, { holder, bytes: bytes + (sums.get(key)?.bytes ?? 0) });
+  }
+  return [...sums.values()].filter(({ bytes }) => bytes > 0);
+}
+
+/** Names the largest queue or namespace of a request, unless its caller may see only a part of it. */
+function largestOf({ scope }: PlanContext, parts: readonly { readonly holder: Holder }[]): string {
+  const [largest] = parts
+    .map(({ holder }) => ({ ...holder, bytes: holder.heldBytes() }))
+    .toSorted((a, b) => b.bytes - a.bytes);
+  if (!largest?.name || largest.bytes === 0 || scope.narrowing !== undefined) return '';
+  return `, and the ${largest.kind} ${shown(largest.name)} holds ${largest.bytes}`;
 }

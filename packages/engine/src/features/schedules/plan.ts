@@ -17,6 +17,7 @@ import { encryptionRequired, missingKey } from '../../messaging/push/sealing.ts'
 import { derivedId } from '../../messaging/push/single-push.ts';
 import { refuseAnotherQueue } from '../../messaging/queues/create.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { featureGrowth } from '../../state/state-budget.ts';
 import { equalBytes } from '../../tables/bytes.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
@@ -82,12 +83,19 @@ function put(
   if ('kind' in progress) return progress;
   const createdUs = old?.createdUs ?? state.nowUs;
   const row = { createdUs, updatedUs: state.nowUs, definition, progress, overlap };
+  const schedules = state.feature(Schedules);
+  const { tenant } = context.scope;
+  const growth = featureGrowth(
+    'schedules',
+    schedules.growthOf(key, row),
+    () => schedules.usage.get(tenant)?.bytes ?? 0,
+  );
   const refusal =
     refuseSwitchedOff(context) ??
     refuseSuspended(context) ??
     refuseAnotherQueue(context, definition.queue) ??
     refuseMoreTimers(context, Number(old === undefined)) ??
-    context.quotas.refuseStateGrowth(context, state.feature(Schedules).growthOf(key, row)) ??
+    context.quotas.refuseStateGrowth(context, growth) ??
     admitKvCall(context, 'write');
   if (refusal !== undefined) return refusal;
   context.emit({ kind: 'schedulePut', key, ...row });

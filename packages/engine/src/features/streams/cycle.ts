@@ -9,6 +9,7 @@ import { checkPush, demandOf, planAdmittedPush } from '../../messaging/push/push
 import { refuseUnsealed } from '../../messaging/push/sealing.ts';
 import { addCosts, admitCost, NO_COST, pushCost } from '../../state/cost.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
+import { featureGrowth } from '../../state/state-budget.ts';
 import { WORK } from '../../state/work.ts';
 import type { Cost } from '../../state/work.ts';
 import { refusePushOverQuota } from '../quotas/enforce.ts';
@@ -101,7 +102,11 @@ function refusePush(context: PlanContext, push: PushCommand): Refused | undefine
   );
 }
 
-function refuseGrowth(context: PlanContext, place: Place, { ops }: Cycle): Refused | undefined {
+function refuseGrowth(
+  context: PlanContext,
+  place: Place,
+  { ops, ack }: Cycle,
+): Refused | undefined {
   const streams = context.state.feature(Streams);
   const sizes = ops.map(({ key, value }) => {
     return { key, valueBytes: value === undefined ? undefined : utf8Size(value) };
@@ -109,7 +114,9 @@ function refuseGrowth(context: PlanContext, place: Place, { ops }: Cycle): Refus
   const growthBytes = streams.growthOf(place, sizes);
   if (growthBytes <= 0) return undefined;
   if (streams.summaryOf(place).bytes + growthBytes <= STREAM_LIMITS.partitionBytes) {
-    return refuseOverBudget(context, growthBytes);
+    const { tenant } = context.scope;
+    const growth = featureGrowth('streams', growthBytes, () => streams.bytesOf(tenant));
+    return refuseOverBudget(context, { ...growth, isFinishing: ack !== undefined });
   }
   const message =
     `a query may keep ${STREAM_LIMITS.partitionBytes} bytes of state in one partition: ` +

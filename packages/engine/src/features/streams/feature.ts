@@ -59,10 +59,7 @@ export const STREAMS: EngineFeature = {
     }),
   ],
   data: {
-    stateBytes: (state, tenant) => {
-      const { usage, overhead } = state.feature(Streams);
-      return (usage.bytesByTenant.get(tenant) ?? 0) + (overhead.bytesByTenant.get(tenant) ?? 0);
-    },
+    stateBytes: (state, tenant) => state.feature(Streams).bytesOf(tenant),
     otherBytes: null,
     removeTenant: deleteStreamsOf,
     messages: null,

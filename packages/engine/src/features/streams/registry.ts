@@ -136,7 +136,7 @@ function refuseNewQuery(context: PlanContext, bytes: number): Refused | undefine
     return (
       refuseSuspended(context) ??
       refuseQueryOverQuota(context, count) ??
-      refuseOverBudget(context, bytes)
+      refuseOverBudget(context, { bytes })
     );
   }
   const message = `a tenant may have ${queriesPerTenant} queries: delete those that no longer run`;

@@ -68,6 +68,13 @@ export class Streams {
     this.table = new OrderedTable(state.feature(StateBudget));
   }
 
+  /** A tenant's part of the state budget. */
+  bytesOf(tenant: string): number {
+    return (
+      (this.usage.bytesByTenant.get(tenant) ?? 0) + (this.overhead.bytesByTenant.get(tenant) ?? 0)
+    );
+  }
+
   queryNamed(tenant: string, name: string): StreamQuery | undefined {
     const row = this.table.get(queryKey(tenant, name));
     return row && queryOf(row.value);

@@ -74,7 +74,10 @@ function* dumpTimers(state: State): Generator<string> {
     yield `timer ${JSON.stringify({ ...decodeRow(row), key: splitTableKey(row.key, 2) })}`;
   }
   const sums = [...usage].flatMap(([tenant, { queues }]) =>
-    [...queues].map((entry) => `timers of ${tenant} ${JSON.stringify(entry)}`),
+    [...queues].map(
+      ([name, { count, bytes, indexed }]) =>
+        `timers of ${tenant} ${JSON.stringify([name, { count, bytes, indexed }])}`,
+    ),
   );
   yield* sums.sort();
 }

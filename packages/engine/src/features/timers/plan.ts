@@ -23,6 +23,7 @@ import type { Cost } from '../../state/work.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import { slabKey } from '../../tables/table-keys.ts';
 import { chargeMessages, refuseDemandOverQuota } from '../quotas/enforce.ts';
+import { queueHolder } from '../quotas/holders.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import { appendMessage, mayFire, postponed, waitingBefore } from './fire.ts';
 import { isTimerGranted, OTHERS_TIMER } from './granted.ts';
@@ -74,17 +75,28 @@ export function prepareTimers(
   );
   const refusal = schedules.length > 0 ? refuseSchedules(context, command, schedules) : undefined;
   if (refusal !== undefined) return refusal;
-  let growthBytes = 0;
-  for (const { key, old } of schedules) {
-    // A reschedule changes a row by a few bytes at most, and must work while the budget is used up.
-    if (old === undefined) growthBytes += ROW_OVERHEAD_BYTES + key.length + TIMER_VALUE_BYTES_MAX;
-  }
+  // A reschedule changes a row by a few bytes at most, and must work while the budget is used up.
+  const growthOf = ({ key, old }: Target): number =>
+    old === undefined ? ROW_OVERHEAD_BYTES + key.length + TIMER_VALUE_BYTES_MAX : 0;
+  const growthBytes = schedules.reduce((sum, it) => sum + growthOf(it), 0);
+  const growthParts = () =>
+    schedules.map((it) => ({
+      holder: queueHolder(context.scope, it.operation.queue),
+      bytes: growthOf(it),
+    }));
   const commit = (): OutcomeFor<'timers'> => {
     if (schedules.length > 0) chargeMessages(context, schedules.length);
     return commitTimers(context, command, targets);
   };
   const partitions = schedules.filter((it) => it.operation.delayUs <= 0).map((it) => it.operation);
-  return { kind: 'prepared', growthBytes, partitions, cost: costOf(context, command), commit };
+  return {
+    kind: 'prepared',
+    growthBytes,
+    growthParts,
+    partitions,
+    cost: costOf(context, command),
+    commit,
+  };
 }
 
 function isOwn({ state, scope }: PlanContext, { operation, old }: Target): boolean {

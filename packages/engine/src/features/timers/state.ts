@@ -41,7 +41,7 @@ interface TenantUsage extends TimerUsage {
   /** Size of their rows in memory, at most. */
   rowBytes: number;
   /** `indexed` counts the timers with a deduplication key; it is absent while there is none. */
-  readonly queues: Map<string, TimerUsage & { indexed?: number }>;
+  readonly queues: Map<string, TimerUsage & { rowBytes: number; indexed?: number }>;
 }
 
 /** Results of the attempts to fire while this node led. Not replicated. */
@@ -193,13 +193,14 @@ export class Timers {
       rowBytes: 0,
       queues: new Map(),
     };
-    const ofQueue = ofTenant.queues.get(queue) ?? { count: 0, bytes: 0 };
+    const ofQueue = ofTenant.queues.get(queue) ?? { count: 0, bytes: 0, rowBytes: 0 };
     if (ofQueue.count === 0) {
       this.#usage.set(tenant, ofTenant);
       ofTenant.queues.set(queue, ofQueue);
       this.#queueCount += 1;
     }
     const bytes = sign * (headSize + payloadSize);
+    const rowBytesBefore = ofTenant.rowBytes;
     ofTenant.count += sign;
     ofTenant.bytes += bytes;
     ofTenant.rowBytes += sign * (ROW_OVERHEAD_BYTES + key.length + TIMER_VALUE_BYTES_MAX);
@@ -212,6 +213,7 @@ export class Timers {
       ofQueue.indexed = (ofQueue.indexed ?? 0) + sign;
       if (ofQueue.indexed === 0) delete ofQueue.indexed;
     }
+    ofQueue.rowBytes += ofTenant.rowBytes - rowBytesBefore;
     if (ofQueue.count > 0) return;
     this.#queueCount -= 1;
     ofTenant.queues.delete(queue);

@@ -105,7 +105,8 @@ function planTrace(
   };
   const text = JSON.stringify(event);
   const growthBytes = traces.growthOf(scope.tenant, event, utf8Size(text));
-  const refusal = refuseOverBudget(context, growthBytes) ?? refuseOverShare(context, growthBytes);
+  const refusal =
+    refuseOverBudget(context, { bytes: growthBytes }) ?? refuseOverShare(context, growthBytes);
   if (refusal !== undefined) return refusal;
   const expiresUs = state.nowUs + command.retentionSeconds * 1e6;
   context.emit({ kind: 'traceAdd', tenant: scope.tenant, event: text, expiresUs });

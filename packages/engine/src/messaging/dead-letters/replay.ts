@@ -122,7 +122,7 @@ function refuseReservation(
       'the filtered group of this dead letter was deleted: create it again, or omit onlyFailedGroup';
     return { kind: 'refused', code: 'bad_request', message };
   }
-  if (queue === source.name) return context.quotas.refuseStateGrowth(context, RUN_BYTES);
+  if (queue === source.name) return context.quotas.refuseStateGrowth(context, { bytes: RUN_BYTES });
   const message = 'onlyFailedGroup needs the queue of that group: omit it or the destination queue';
   return { kind: 'refused', code: 'bad_request', message };
 }

@@ -5,9 +5,7 @@ import type { GroupAt } from '../../state/job-events.ts';
 import { BY_FAILURE, PartitionPauses } from '../../state/partition-pauses.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
-import { StateBudget } from '../../state/state-budget.ts';
 import type { State } from '../../state/state.ts';
-import { roomOf } from '../../state/tenancy/share.ts';
 
 const CAUSES = {
   failed: 'has used up its retries',
@@ -30,7 +28,7 @@ export function pauseAfterFailure(
   { partition, group, offset }: Place,
   cause: keyof typeof CAUSES,
 ): boolean {
-  const { state, limits } = context;
+  const { state, quotas } = context;
   const pauses = state.feature(PartitionPauses);
   const owner = state.groups.get(group)!;
   const current = pauses.get(owner, state.partitions.numbers.get(partition), state.nowUs);
@@ -40,12 +38,9 @@ export function pauseAfterFailure(
   const change = { partition, group, pause };
   // A sweep has no caller, so the tenant is that of the queue.
   const { tenant } = owner.queue;
-  const room = roomOf(tenant, {
-    max: limits.stateBytesMax,
-    total: state.feature(StateBudget).usedBytes,
-    own: state.features.bytesOf(state, tenant, 'stateBytes'),
-  });
-  if (pauses.growthOf(change, pause) > room) return false;
+  const growth = { ...pauses.growthOf(tenant, change, pause), isFinishing: true };
+  if (context.within({ access: { tenant } }, () => quotas.refuseOverShare(context, growth)))
+    return false;
   context.emit({ kind: 'partitionPauseSet', ...change });
   return true;
 }

@@ -79,7 +79,8 @@ function planPausePartition(
   if (isUnchanged) return { kind, result: 'unchanged', pause: current };
   const change = { partition: state.partitions.number.get(row), group: group.number, pause };
   const refusal =
-    pause && context.quotas.refuseStateGrowth(context, pauses.growthOf(change, pause));
+    pause &&
+    context.quotas.refuseStateGrowth(context, pauses.growthOf(queue.tenant, change, pause));
   if (refusal !== undefined) return refusal;
   context.emit({ kind: 'partitionPauseSet', ...change });
   if (pause !== undefined) context.mention(queue.name, command.partition);

@@ -9,10 +9,12 @@ import type { PlanContext } from '../../state/plan-context.ts';
 /**
  * Decides all riders of a transaction. Positions are decided first, and the first failure is
  * returned.
+ * @param isFinishing whether the transaction acks, which lets its riders use the reserve.
  */
 export function prepareRiders(
   context: PlanContext,
   commands: readonly { readonly kind: string }[],
+  isFinishing: boolean,
 ): readonly PreparedRider[] | RiderFailure | Refused {
   const isFirst = (position: number): number => Number(commands[position]!.kind === 'positions');
   const prepared: PreparedRider[] = [];
@@ -23,12 +25,19 @@ export function prepareRiders(
     prepared[position] = decision;
     growthBytes += decision.growthBytes;
   }
-  return context.quotas.refuseStateGrowth(context, growthBytes) ?? prepared;
+  const parts = () =>
+    prepared.flatMap((it) => it.growthParts?.() ?? { holder: undefined, bytes: it.growthBytes });
+  const growth = { bytes: growthBytes, isFinishing, parts };
+  return context.quotas.refuseStateGrowth(context, growth) ?? prepared;
 }
 
 /** Commits a rider that was sent on its own, unless it costs too much or exceeds the memory budget. */
 export function commitAlone<O>(context: PlanContext, rider: PreparedRider<O>): O | Refused {
   const refusal =
-    admitCost(context, rider.cost) ?? context.quotas.refuseStateGrowth(context, rider.growthBytes);
+    admitCost(context, rider.cost) ??
+    context.quotas.refuseStateGrowth(context, {
+      bytes: rider.growthBytes,
+      parts: rider.growthParts,
+    });
   return refusal ?? rider.commit();
 }

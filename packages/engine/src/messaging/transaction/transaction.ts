@@ -99,7 +99,9 @@ export function planTransaction(
   if (problem !== undefined) return { kind: 'rolledBack', transactionId, ...problem };
   const overQuota = refuseStoring(context, command);
   if (overQuota !== undefined) return overQuota;
-  const riders = command.riders === undefined ? [] : prepareRiders(context, command.riders);
+  const hasAcks = command.acks.length + withReceipt.length > 0;
+  const riders =
+    command.riders === undefined ? [] : prepareRiders(context, command.riders, hasAcks);
   if ('kind' in riders) {
     return riders.kind === 'refused' ? riders : { ...riders, kind: 'rolledBack', transactionId };
   }

@@ -183,10 +183,11 @@ test('a cycle that cannot store everything changes nothing', async () => {
   expect(await refusal({ ack: { leaseId } })).toMatch(/^400 .*transactionId/);
   expect(await refusal({ partition_id: 99 })).toMatch(/^404 not_found/);
   await operator('POST', '/resources/quota', { tenant: ACME, enabled: false });
-  expect(await refusal({})).toMatch(/^403 feature_gated/);
+  expect(await refusal({ ack: undefined })).toMatch(/^403 feature_gated/);
   expect((await post('queries', { ...QUERY, name: 'new' })).body).toMatchObject({ denied: true });
   expect(await state()).toEqual([]);
-  expect((await cycle({ ack })).body.ack_result.count).toBe(4);
+  expect((await cycle({ ack, state_ops })).body.ack_result.count).toBe(4);
+  expect(await state()).toHaveLength(1);
 });
 
 test('a claim gives an idle partition to one runner, until its cycle or the end of the lease', async () => {

@@ -1,0 +1,145 @@
+// Reads how full the state budget is, and who holds it.
+
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
+import type { State } from '../../state/state.ts';
+import { roomOf } from '../../state/tenancy/share.ts';
+import { compareTexts, TopList } from '../../state/top-list.ts';
+import type { EngineView, Read } from '../../state/view.ts';
+import { promisedBytesOf } from '../jobs/size.ts';
+import { Jobs } from '../jobs/state.ts';
+import { namespacesOf } from '../kv/queries.ts';
+import { KvState } from '../kv/state.ts';
+import { Schedules } from '../schedules/state.ts';
+import { Streams } from '../streams/state.ts';
+import { Timers } from '../timers/state.ts';
+import { Traces } from '../traces/state.ts';
+import { budgetBytes, namespaceHolder, queueBytes, tenantBytes } from './holders.ts';
+import { tenantNames } from './queries.ts';
+
+/** How many tenants and holders are listed, and among how many names of one kind and tenant they are sought. */
+const LISTED_MAX = 10;
+const VISITED_MAX = 20_000;
+
+/** The work of visiting one tenant or holder. */
+const NAME_UNITS = 64;
+
+interface TenantUsage {
+  readonly tenant: string;
+  readonly usedBytes: number;
+  /** What it may hold beside what the others hold now. */
+  readonly maxBytes: number;
+}
+
+interface HolderUsage {
+  readonly tenant: string;
+  readonly kind: 'jobs' | 'timers' | 'kv';
+  /** A queue, or a KV namespace. */
+  readonly name: string;
+  readonly bytes: number;
+}
+
+/** The budget of the cluster, or the share of one tenant. */
+export interface BudgetUsage {
+  readonly usedBytes: number;
+  readonly maxBytes: number;
+  /** That of the budget, or of the fullest share if it is higher. */
+  readonly usedRatio: number;
+  /** The largest first. */
+  readonly tenants: readonly TenantUsage[];
+}
+
+/** Reads the usage of all tenants, or of `only` one. */
+export function* readBudgetUsage(view: EngineView, max: number, only?: string): Read<BudgetUsage> {
+  const { state } = view;
+  const largest = new TopList<TenantUsage>(
+    LISTED_MAX,
+    (a, b) => b.usedBytes - a.usedBytes || compareTexts(a.tenant, b.tenant),
+  );
+  const seen = new Set<string>();
+  for (const tenant of only === undefined ? tenantsWithState(state) : [only]) {
+    if (view.spend(NAME_UNITS)) yield;
+    if (seen.has(tenant)) continue;
+    seen.add(tenant);
+    const own = tenantBytes(state, tenant);
+    const maxBytes = Math.max(0, own + roomOf(tenant, { max, total: budgetBytes(state), own }));
+    if (own > 0 || tenant === only) largest.offer({ tenant, usedBytes: own, maxBytes });
+  }
+  const tenants = yield* largest.drain(view);
+  const { usedBytes, maxBytes } =
+    only === undefined ? { usedBytes: budgetBytes(state), maxBytes: max } : tenants[0]!;
+  // The default tenant has no share, and a share that others have used up counts as just full.
+  const shares = tenants
+    .filter(({ tenant }) => tenant !== DEFAULT_TENANT || tenant === only)
+    .map((it) => (it.usedBytes < it.maxBytes ? it.usedBytes / it.maxBytes : 1));
+  const usedRatio = Math.max(only === undefined ? usedBytes / max : 0, ...shares);
+  return { usedBytes, maxBytes, usedRatio, tenants };
+}
+
+/** The same with each tenant's bytes by kind, and the largest holders of those tenants. */
+export function* readBudgetHolders(
+  view: EngineView,
+  max: number,
+  only?: string,
+): Read<BudgetUsage & { readonly holders: HolderUsage[]; readonly truncated: boolean }> {
+  const { state } = view;
+  const usage = yield* readBudgetUsage(view, max, only);
+  const tenants = usage.tenants.map((it) => ({ ...it, kinds: kindsOf(state, it.tenant) }));
+  const largest = new TopList<HolderUsage>(
+    LISTED_MAX,
+    (a, b) =>
+      b.bytes - a.bytes ||
+      compareTexts(`${a.tenant} ${a.kind} ${a.name}`, `${b.tenant} ${b.kind} ${b.name}`),
+  );
+  let truncated = false;
+  const searches = tenants.flatMap(({ tenant, kinds }) =>
+    (['jobs', 'timers', 'kv'] as const).map((kind) => ({ tenant, kind, bytes: kinds[kind] })),
+  );
+  for (const { tenant, kind, bytes } of searches) {
+    let [bytesLeft, namesLeft] = [bytes, VISITED_MAX];
+    for (const holder of holdersOf(state, tenant, kind)) {
+      if (bytesLeft < (largest.last?.bytes ?? 0)) break;
+      truncated ||= namesLeft === 0;
+      if (namesLeft-- === 0) break;
+      largest.offer(holder);
+      bytesLeft -= holder.bytes;
+      if (view.spend(NAME_UNITS)) yield;
+    }
+  }
+  return { ...usage, tenants, holders: yield* largest.drain(view), truncated };
+}
+
+function* tenantsWithState(state: State): Generator<string> {
+  yield* tenantNames(state);
+  yield* state.feature(Jobs).bytesByTenant.keys();
+  yield* state.feature(Schedules).usage.keys();
+}
+
+function kindsOf(state: State, tenant: string) {
+  const jobs = state.feature(Jobs);
+  const named = {
+    jobs: (jobs.bytesByTenant.get(tenant) ?? 0) + promisedBytesOf(jobs.tenants.get(tenant)),
+    kv: state.feature(KvState).bytesByTenant.get(tenant) ?? 0,
+    timers: state.feature(Timers).usage.get(tenant)?.rowBytes ?? 0,
+    schedules: state.feature(Schedules).usage.get(tenant)?.bytes ?? 0,
+    streams: state.feature(Streams).bytesOf(tenant),
+    traces: state.feature(Traces).bytesByTenant.get(tenant) ?? 0,
+  };
+  const other = Object.values(named).reduce((left, it) => left - it, tenantBytes(state, tenant));
+  return { ...named, other };
+}
+
+function* holdersOf(
+  state: State,
+  tenant: string,
+  kind: HolderUsage['kind'],
+): Generator<HolderUsage> {
+  const owner = { state, tenant };
+  if (kind === 'kv') {
+    for (const name of namespacesOf(state, tenant))
+      yield { tenant, kind, name, bytes: namespaceHolder(owner, name).heldBytes() };
+    return;
+  }
+  const usage = kind === 'jobs' ? state.feature(Jobs).tenants : state.feature(Timers).usage;
+  for (const name of usage.get(tenant)?.queues.keys() ?? [])
+    yield { tenant, kind, name, bytes: queueBytes(owner, name)[kind] };
+}

@@ -1,0 +1,87 @@
+// `GET /api/v1/resources/state-budget`: how full the state budget is, and who holds it.
+
+import { ENGINE_LIMITS_DEFAULT } from '@queen-ts/engine';
+import { readBudgetHolders } from '@queen-ts/engine/internal';
+import { BrokerError, DEFAULT_TENANT } from '@queen-ts/protocol';
+import { z } from 'zod';
+import { READ_ERRORS } from '../../http/operation.ts';
+import { principalOf } from '../../http/request/principal.ts';
+import { json } from '../../http/response/responses.ts';
+import { isConfined } from '../../security/auth/claims.ts';
+import { readState } from '../control.ts';
+import { Count } from '../fields.ts';
+import type { Feature } from '../route.ts';
+
+const KINDS = { jobs: 5200, kv: 800, timers: 0, schedules: 0, streams: 0, traces: 0, other: 0 };
+
+const StateBudgetAnswer = z
+  .object({
+    usedBytes: Count.describe("For a tenant's token, what that tenant holds."),
+    maxBytes: Count.describe(
+      "`QUEEN_STATE_MAX_BYTES` of this node. For a tenant's token, its share.",
+    ),
+    usedRatio: z.number().describe('That of the budget, or of the fullest share if it is higher.'),
+    tenants: z
+      .array(
+        z.object({
+          tenant: z.string(),
+          usedBytes: Count,
+          maxBytes: Count.describe('What it may hold beside what the others hold now.'),
+          kinds: z.object(Object.fromEntries(Object.keys(KINDS).map((kind) => [kind, Count]))),
+        }),
+      )
+      .describe('The ten largest, the largest first.'),
+    holders: z
+      .array(
+        z.object({
+          tenant: z.string(),
+          kind: z.enum(['jobs', 'timers', 'kv']),
+          name: z.string().describe('A queue, or a KV namespace.'),
+          bytes: Count.describe('An estimate.'),
+        }),
+      )
+      .describe('The ten largest of those tenants, the largest first.'),
+    truncated: z.boolean().describe('A tenant has too many names of a kind to compare them all.'),
+  })
+  .describe('How full the memory budget of the state is, and who holds it.');
+
+const USAGE = { usedBytes: 6000, maxBytes: 12_000 };
+
+export const STATE_BUDGET_API: Feature = {
+  schemas: { requests: {}, responses: { StateBudgetAnswer } },
+  routes: [
+    {
+      method: 'GET',
+      path: '/api/v1/resources/state-budget',
+      role: 'read-only',
+      scope: 'tenant',
+      section: 'Tenants',
+      id: 'stateBudget',
+      summary: 'Shows how full the memory budget of the state is, and who holds it.',
+      description: "A tenant's token sees only that tenant. A token with grants is refused.",
+      responses: {
+        200: {
+          description: 'The usage as this node has it.',
+          schema: StateBudgetAnswer,
+          example: {
+            ...USAGE,
+            usedRatio: 0.5,
+            tenants: [{ tenant: 'acme', ...USAGE, kinds: KINDS }],
+            holders: [{ tenant: 'acme', kind: 'jobs', name: 'reports', bytes: 5200 }],
+            truncated: false,
+          },
+        },
+      },
+      errors: [...READ_ERRORS, 'forbidden'],
+      handler: (edge) => async (exchange) => {
+        const principal = principalOf(exchange);
+        if (principal.grants !== undefined)
+          throw new BrokerError('forbidden', 'the state budget needs a token without grants');
+        const max = edge.config.stateBytesMax ?? ENGINE_LIMITS_DEFAULT.stateBytesMax;
+        const isOperator = !isConfined(principal) && principal.tenant === DEFAULT_TENANT;
+        const only = isOperator ? undefined : principal.tenant;
+        return json(await readState(edge, (view) => readBudgetHolders(view, max, only)));
+      },
+    },
+  ],
+};

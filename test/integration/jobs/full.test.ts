@@ -1,0 +1,241 @@
+// Jobs while the state budget, a share or a quota is full, or the tenant is suspended.
+
+import { describe, expect, test } from 'vitest';
+import { signedToken } from '../../support/signed-token.ts';
+import { callsOf, start } from './over-http.ts';
+
+const BUDGET = 1024 * 1024;
+const JWT_SECRET = 'a-secret-that-is-long-enough-for-hs256';
+const bearer = (token: string) => ({ authorization: `Bearer ${token}` });
+const tokenOf = (claims: object): string =>
+  signedToken(JWT_SECRET, { sub: 'tester', role: 'admin', ...claims });
+const text = (length: number): string => 'x'.repeat(length);
+
+async function small(tenant?: string, mode = 'ordered') {
+  const env = {
+    JWT_ENABLED: true,
+    JWT_SECRET,
+    JWT_TENANT_CLAIM: 'tenant',
+    QUEEN_STATE_MAX_BYTES: BUDGET,
+  };
+  const token = tokenOf({ tenant });
+  const node = await start({}, mode, env, bearer(token));
+  const queen = node.broker.connect({ bearerToken: token });
+  const operator = callsOf(node.fetch, bearer(tokenOf({})));
+  const producer = async () => {
+    const admin = node.broker.connect({ bearerToken: tokenOf({}) });
+    await admin.keys.create({
+      name: 'app',
+      cluster_id: tenant,
+      grants: [{ queue: '*', ops: ['produce'] }],
+    });
+    const minted = await admin.tokens.mint({ key: 'app', sub: 'eve', ttlSeconds: 600 });
+    return callsOf(node.fetch, bearer(minted.token));
+  };
+  const put = (namespace: string, length = 100) =>
+    node.send('PUT', `/kv/${namespace}/k`, { value: text(length), forever: true });
+  return { ...node, queen, operator, producer, put };
+}
+
+/** Submits until not even one small job is accepted. Returns the number of jobs, and the last refusal. */
+async function fill({ submit }, itemOf: (i: number, length: number) => object, batch = 1) {
+  let count = 0;
+  let response;
+  for (const length of [8000, 1]) {
+    for (;;) {
+      const size = length === 1 ? 1 : batch;
+      response = await submit(...Array.from({ length: size }, (_, i) => itemOf(count + i, length)));
+      if (response.status >= 400) break;
+      count += size;
+    }
+  }
+  expect(response).toMatchObject({ status: 507, code: 'state_full' });
+  return { count, refusal: response };
+}
+
+const blocked = (queue: string, length: number) => ({
+  queue,
+  payload: text(length),
+  dependsOn: ['open'],
+});
+
+describe.each([undefined, 'acme'])('in the tenant %s', (tenant) => {
+  test('a worker with short results completes a backlog that fills the budget, each job once', async () => {
+    const node = await small(tenant);
+    const { count } = await fill(node, (i) => ({ id: `j${i}`, partition: `p${i % 8}` }), 100);
+    const runs: string[] = [];
+    await node.queen
+      .queue<string>('q')
+      .group('g')
+      .limit(count)
+      .each()
+      .consume(({ data }, { progress }) => {
+        if (runs.push(data) % 500 === 1) progress(0.5);
+        return { url: `https://example.com/reports/2027/monthly/${data}.pdf` };
+      });
+    expect([runs.length, new Set(runs).size]).toEqual([count, count]);
+    expect((await node.get('/jobs/counts')).counts.completed).toBe(count);
+    expect((await node.queen.job(runs.at(-1)!).result()).url).toContain(runs.at(-1));
+  }, 60_000);
+
+  test.each([
+    ['one queue', () => 'large'],
+    ['many small queues', (i: number) => `small-${i}`],
+  ])('a producer that fills the budget with %s stops nobody else', async (_, queueOf) => {
+    const node = await small(tenant);
+    await node.submit({ id: 'open', queue: 'other' }, 'a');
+    const { refusal } = await fill(await node.producer(), (i, n) => blocked(queueOf(i), n));
+    expect(refusal.error).toMatch(/memory budget.*QUEEN_STATE_MAX_BYTES/);
+    expect((await node.put('sessions', 2000)).status).toBe(200);
+    expect((await node.submit('b')).jobs).toMatchObject([{ created: true }]);
+    const locks = [{ op: 'acquire', name: 'l', ttlSeconds: 60 }];
+    expect((await node.post('/locks', locks)).status).toBe(200);
+    for (const message of await node.pop()) await node.ack(message, { result: text(20_000) });
+    expect((await node.job('a')).result).toHaveLength(20_000);
+    expect((await node.put('large', BUDGET / 100)).status).toBe(507);
+  });
+});
+
+test('a producer without grants that invents queues stops neither KV writes nor results', async () => {
+  const node = await small();
+  await node.submit({ id: 'open', queue: 'other' }, 'a');
+  const producer = callsOf(node.fetch, bearer(tokenOf({ role: 'write-only' })));
+  await fill(producer, (i, length) => blocked(`small-${i}`, length));
+  expect((await node.put('sessions', 2000)).status).toBe(200);
+  await node.ack((await node.pop())[0], { result: text(20_000) });
+  expect((await node.job('a')).result).toHaveLength(20_000);
+});
+
+describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
+  test('large results use up their part of the reserve, and then the record says so', async () => {
+    const node = await small(undefined, mode);
+    await node.submit({ id: 'open', queue: 'other' }, 'a', 'b', 'c', 'd', 'e', 'f');
+    await fill(node, (_, length) => blocked('large', length));
+    const result = text(40_000);
+    const next = async () => (await node.pop('batch=1'))[0];
+    await node.ack(await next(), { result });
+    expect((await node.ack(await next(), { result })).status).toBe(200);
+    const early = await next();
+    const complete = (id: string, { leaseId, receipt }) =>
+      node.post(`/jobs/${id}/complete`, receipt ? { receipt, result } : { leaseId, result });
+    await complete('c', early);
+    await node.ack(early);
+    expect(await complete('c', early)).toMatchObject({ status: 507, code: 'state_full' });
+    await node.ack(await next(), { result: 'short' });
+    expect(await node.job('a')).toMatchObject({ state: 'completed', result });
+    const error = expect.stringMatching(/result was not kept.*budget/);
+    for (const id of ['b', 'c'])
+      expect(await node.job(id)).toMatchObject({ state: 'completed', resultLost: true, error });
+    await expect(node.queen.job('b').result()).rejects.toMatchObject({ code: 'job_result_lost' });
+    expect((await node.job('d')).result).toBe('short');
+    expect((await node.put('sessions')).status).toBe(200);
+
+    await node.send('DELETE', '/resources/queues/large');
+    await node.clock.advance(1000);
+    expect((await complete('c', early)).status).toBe(200);
+    expect((await node.job('c')).result).toBe(result);
+  });
+});
+
+test('a worker of release 0.4.0 writes its result through KV while the budget is full', async () => {
+  const node = await small();
+  await node.submit({ id: 'open', queue: 'other' }, 'a', 'b');
+  await fill(node, (_, length) => blocked('large', length));
+  await node.pop();
+  for (const id of ['a', 'b']) {
+    const { value } = await node.get(`/kv/queen-jobs/${id}`);
+    const completed = { ...value, state: 'completed', result: text(40_000) };
+    const body = { value: completed, ttlSeconds: 60 };
+    expect((await node.send('PUT', `/kv/queen-jobs/${id}`, body)).status).toBe(200);
+  }
+  expect((await node.job('a')).result).toHaveLength(40_000);
+  expect(await node.job('b')).toMatchObject({ state: 'completed', resultLost: true });
+  // Such a client would take `completed` for a job that returned nothing.
+  expect((await node.get('/kv/queen-jobs/b')).value).toMatchObject({
+    state: 'removed',
+    error: expect.stringContaining('not kept'),
+  });
+});
+
+test('a transaction that acks may grow a large namespace, and one that does not is refused', async () => {
+  const node = await small();
+  await node.submit({ id: 'open', queue: 'other' }, 'a');
+  await node.put('totals', 20_000);
+  await fill(node, (_, length) => blocked('large', length));
+  const [message] = await node.pop();
+  const write = () => node.queen.transaction().kv.put('totals', 'n', text(2000), { forever: true });
+  await expect(write().commit()).rejects.toMatchObject({ code: 'state_full' });
+  await write().ack(message).commit();
+  expect((await node.job('a')).state).toBe('completed');
+});
+
+test.each([
+  { enabled: false },
+  { maxBytes: 1 },
+  { kind: 'kv', enabled: false },
+  { kind: 'kv', maxBytes: 1 },
+  { kind: 'kv', maxRows: 1 },
+])('under the quota %j, jobs report progress and complete with their results', async (quota) => {
+  const node = await small('acme');
+  await node.submit('a', 'b', 'c');
+  await node.operator.post('/resources/quota', { tenant: 'acme', ...quota });
+  const [a, b, c] = await node.pop();
+  const { leaseId } = a;
+  const { value } = await node.get('/kv/queen-jobs/c');
+  const row = { value: { ...value, state: 'completed', result: 1 }, ttlSeconds: 60 };
+  const responses = [
+    await node.post('/jobs/a/progress', { leaseId, progress: text(500) }),
+    await node.ack(a, { result: 1 }),
+    await node.post('/jobs/b/complete', { leaseId, result: 1 }),
+    await node.ack(b),
+    await node.send('PUT', '/kv/queen-jobs/c', row),
+    await node.ack(c),
+  ];
+  expect(responses.map(({ status }) => status)).toEqual(Array(6).fill(200));
+  for (const id of ['a', 'b', 'c'])
+    expect(await node.job(id)).toMatchObject({ state: 'completed', attempts: 1, result: 1 });
+});
+
+test('results may pass a quota of bytes by a tenth, and a suspension limits none', async () => {
+  const node = await small('acme');
+  await node.submit('a', 'b', 'c');
+  await node.put('filler', 60_000);
+  const quota = (fields) => node.operator.post('/resources/quota', { tenant: 'acme', ...fields });
+  await quota({ enabled: false });
+  const [a, b, c] = await node.pop();
+  await node.ack(a, { result: text(5000) });
+  await quota({ kind: 'kv', maxBytes: 66_000 });
+  for (const message of [b, c]) await node.ack(message, { result: text(5000) });
+  expect((await node.post('/jobs/read', { ids: ['a', 'b', 'c'] })).jobs).toMatchObject([
+    { result: text(5000) },
+    { result: text(5000) },
+    { resultLost: true, error: expect.stringContaining('quota') },
+  ]);
+});
+
+test('an operator sees who holds the budget, and a tenant sees only itself', async () => {
+  const node = await small('acme');
+  await node.submit({ id: 'open', queue: 'other' });
+  await node.put('sessions', 5000);
+  await node.operator.send('PUT', '/kv/secret/k', { value: text(9000), forever: true });
+  await fill(node, (_, length) => blocked('large', length));
+  const near = (bytes: number) => expect.closeTo(bytes, -Math.log10(bytes / 10));
+  const holders = [
+    { tenant: 'acme', kind: 'jobs', name: 'large', bytes: near(0.73 * BUDGET) },
+    { kind: 'kv', name: 'secret', bytes: near(9000) },
+    { tenant: 'acme', kind: 'kv', name: 'sessions', bytes: near(5000) },
+    { tenant: 'acme', kind: 'jobs', name: 'other' },
+  ];
+  const all = await node.operator.get('/resources/state-budget');
+  expect(all).toMatchObject({ maxBytes: BUDGET, usedRatio: near(1), holders });
+  expect(all.tenants).toMatchObject([{ tenant: 'acme', kinds: { kv: near(5000), other: 0 } }, {}]);
+  expect(await node.queen.admin.getStateBudget()).toMatchObject({
+    usedBytes: all.tenants[0].usedBytes,
+    tenants: [{ tenant: 'acme' }],
+    holders: holders.toSpliced(1, 1),
+  });
+  const granted = callsOf(node.fetch, bearer(tokenOf({ tenant: 'acme', queues: ['large'] })));
+  expect((await granted.get('/resources/state-budget')).status).toBe(403);
+  const metrics = await node.fetch('/metrics/prometheus', { headers: bearer(tokenOf({})) });
+  expect(await metrics.text()).toContain(`queen_state_used_ratio ${all.usedRatio}`);
+});
