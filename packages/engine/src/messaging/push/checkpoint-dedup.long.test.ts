@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter } from '@queen-ts/base';
 import { expect, it } from 'vitest';
 import { DedupIndex } from '../../tables/dedup-index.ts';
 import {
-  DedupReader,
+  IndexReader,
   liveSlices,
   writeDedupSegment,
   writeDedupSlices,
@@ -17,7 +17,7 @@ it('spills while it loads the checkpoint of a node with a larger budget', () => 
   writeDedupSlices(writer, frozen);
   for (const segment of frozen.segments()) writeDedupSegment(writer, segment, liveSlices(frozen));
   const small = new DedupIndex({ sliceUs: 30_000, memoryBytesMax: large.bytes / 8 });
-  const [records, bytes] = [new DedupReader(small), new ByteReader(writer.written())];
+  const [records, bytes] = [new IndexReader(small), new ByteReader(writer.written())];
   bytes.u8();
   records.slices(bytes);
   while (bytes.remaining > 0 && bytes.u8() > 0) records.segment(bytes);

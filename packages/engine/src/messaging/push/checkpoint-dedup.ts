@@ -144,7 +144,7 @@ export class DedupReader {
 }
 
 /** Reads the ids of one class into its empty index. */
-class IndexReader {
+export class IndexReader {
   readonly #dedup: DedupIndex;
   #directorySize = 0;
   #position = 0;

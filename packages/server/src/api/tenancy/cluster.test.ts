@@ -121,7 +121,7 @@ test('ephemeral messages keep their tenant when they move to another owner', asy
   }
   const [leaving] = cluster.followers;
   expect(leaving.ephemeral.queues.list(A).queues[0].depth).toBeGreaterThan(0);
-  await cluster.finish(leaving.ephemeral.handOver(), 6_000_000);
+  await cluster.finish(leaving.ephemeral.queues.handover.leave(), 6_000_000);
   for (const caller of [{}, A]) {
     for (let i = 0; i < 8; i += 1) {
       const popped = await send(caller, ['GET', `/ephemeral/pop?queue=e&partition=p${i}&batch=9`]);
