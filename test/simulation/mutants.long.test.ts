@@ -36,6 +36,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'free-before-checkpoint': [221, 'I1 nothing acknowledged is lost'],
   'grant-held-partition': [20302, 'a Kafka partition has one owner'],
   'half-transaction': [20291, 'I5 transactions apply all or nothing'],
+  'ignore-pop-shares': [20304, 'exceed its share'],
   'install-without-fsync': [20260, 'I1 nothing acknowledged is lost'],
   'cancelled-job-counted': [222, 'pending beside cancelled jobs'],
   'job-ignores-dependencies': [222, 'starts before its dependencies'],

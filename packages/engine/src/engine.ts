@@ -90,6 +90,7 @@ export class Engine {
     const { tableSeed = 0, blockCache = BLOCK_CACHE_SIZES_DEFAULT, dedupMemory = {} } = options;
     this.#state = new State(this.#payloads, this.#features, { tableSeed, blockCache, dedupMemory });
     startNumbersAt(this.#state, options.limits.numberMin ?? 1);
+    this.#state.handoutsMax = options.limits.handoutsMax;
     this.#state.feature(Schedules).nextCronMs = options.nextCronMs;
     this.#site = this.#state.feature(SiteState);
     this.#routes = this.#state.feature(Routes);
@@ -307,7 +308,7 @@ export class Engine {
 
   /** Whether {@link planSweep} should run a few times a second. */
   get needsSweep(): boolean {
-    return needsSweep(this.#state);
+    return needsSweep(this.#context);
   }
 
   /**

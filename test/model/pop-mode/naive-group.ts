@@ -4,7 +4,7 @@
 /** Options that the sequences vary. */
 export interface GroupOptions {
   readonly maxInFlight: number;
-  readonly maxUnsettled: number;
+  readonly maxUnsettled?: number;
   readonly maxDeliveries: number;
   readonly retryLimit: number;
   readonly backoffMs: readonly number[];
@@ -54,11 +54,13 @@ export class NaiveGroup {
   nowMs = 0;
   epoch = 0;
   readonly #options: GroupOptions;
+  readonly #entriesMax: number;
   readonly #partitions = new Map<string, Message[]>();
   readonly #turns = new Map<string, number>();
   deadLetters = 0;
 
-  constructor(options: GroupOptions) {
+  constructor(options: GroupOptions, entriesMax: number) {
+    this.#entriesMax = entriesMax;
     this.#options = options;
   }
 
@@ -80,12 +82,13 @@ export class NaiveGroup {
       for (const it of held) it.claim = claim;
       return held.map((it) => this.#deliveryOf(partition, it));
     }
-    const { maxInFlight, maxUnsettled } = this.#options;
+    const { maxInFlight, maxUnsettled = Infinity } = this.#options;
     const open = messages.filter((it) => it.isHandedOut && it.settledAs === undefined);
     const leased = open.filter((it) => this.#isLeased(it)).length;
     if (leased >= maxInFlight) return [];
     const fresh = messages.filter((it) => !it.isHandedOut);
-    const freshRoom = Math.min(fresh.length, Math.max(0, maxUnsettled - open.length));
+    const openMax = Math.min(maxUnsettled, this.#shareOf(partition));
+    const freshRoom = Math.min(fresh.length, Math.max(0, openMax - open.length));
     const budget = Math.min(batch, maxInFlight - leased);
     const wanted = budget - Math.min(freshRoom, Math.floor(budget / 2));
     const taken: Message[] = [];
@@ -201,6 +204,14 @@ export class NaiveGroup {
   unsettled(partition: string): number[] {
     const left = this.#messages(partition).filter((it) => it.settledAs === undefined);
     return left.map(({ offset }) => offset);
+  }
+
+  /** The part of `POP_MAX_ENTRIES` that a partition of the only queue and group may hold. */
+  #shareOf(partition: string): number {
+    const others = [...this.#partitions.keys()].filter((it) => it !== partition);
+    const held = others.reduce((sum, it) => sum + this.standing(it).open, 0);
+    const ofGroup = Math.ceil((Math.ceil((this.#entriesMax * 15) / 16) * 3) / 4);
+    return Math.ceil(((ofGroup - held) * 3) / 4);
   }
 
   #messages(partition: string): Message[] {

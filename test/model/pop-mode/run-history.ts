@@ -37,7 +37,7 @@ interface Held {
 /** One history. */
 export class HistoryRun {
   readonly #history: History;
-  readonly #replicas = new Replicas({ timersFiredMax: 3, stepRowsMax: 3 });
+  readonly #replicas: Replicas;
   readonly #group: NaiveGroup;
   readonly #receipts: Held[] = [];
   readonly #claims: Id128[] = [];
@@ -50,7 +50,9 @@ export class HistoryRun {
 
   constructor(history: History) {
     this.#history = history;
-    this.#group = new NaiveGroup(history.options);
+    const handoutsMax = history.entriesMax;
+    this.#replicas = new Replicas({ timersFiredMax: 3, stepRowsMax: 3, handoutsMax });
+    this.#group = new NaiveGroup(history.options, handoutsMax);
     this.#plan({
       kind: 'configure',
       queue: QUEUE,
@@ -216,7 +218,7 @@ export class HistoryRun {
   /** Cursor and hand-outs of both, dead letters, and the bounds that the options set. */
   #compare(): void {
     const { state } = this.#replicas.leader;
-    const { maxInFlight, maxUnsettled } = this.#history.options;
+    const { maxInFlight, maxUnsettled = Infinity } = this.#history.options;
     state.partitions.numbers.forEach((_, row) => {
       const partition = state.partitions.names.nameText(row);
       const cursorRow = state.cursors.find(row, 1);

@@ -43,6 +43,8 @@ export type Step =
 /** A history with the options of its group. */
 export interface History {
   readonly options: GroupOptions;
+  /** `POP_MAX_ENTRIES`. */
+  readonly entriesMax: number;
   /** How many plans share an entry, and its time. */
   readonly plansPerEntry: number;
   readonly steps: readonly Step[];
@@ -116,7 +118,7 @@ const step: fc.Arbitrary<Step> = fc.oneof(
 const options: fc.Arbitrary<GroupOptions> = fc
   .record({
     maxInFlight: fc.integer({ min: 1, max: 12 }),
-    waiting: fc.integer({ min: 0, max: 8 }),
+    waiting: fc.option(fc.integer({ min: 0, max: 8 }), { freq: 2 }),
     maxDeliveries: fc.constantFrom(0, 1, 3),
     retryLimit: fc.integer({ min: 0, max: 3 }),
     backoffMs: waits,
@@ -124,12 +126,15 @@ const options: fc.Arbitrary<GroupOptions> = fc
     lateAck: fc.constantFrom('reject' as const, 'accept' as const),
     deadLetter: fc.constantFrom('on' as const, 'off' as const),
   })
-  .map(({ waiting, ...rest }) => ({ ...rest, maxUnsettled: rest.maxInFlight + waiting }));
+  .map(({ waiting, ...rest }) =>
+    waiting === null ? rest : { ...rest, maxUnsettled: rest.maxInFlight + waiting },
+  );
 
 /** Histories of at most `stepsMax` steps. */
 export function histories(stepsMax: number): fc.Arbitrary<History> {
   return fc.record({
     options,
+    entriesMax: fc.constantFrom(16, 1_000_000),
     plansPerEntry: fc.constantFrom(1, 1, 3, 8),
     steps: fc.array(step, { minLength: 1, maxLength: stepsMax }),
   });

@@ -86,12 +86,15 @@ export class Sharer {
   }
 
   #setMode(): void {
+    // Under a small limit of the node, only its share bounds the waiting messages of a partition.
+    const hasSmallLimit =
+      this.#cluster.world.profile.engineLimits.handoutsMax < SHARED_OPTIONS.maxUnsettled;
     const command: SetModeCommand = {
       kind: 'setMode',
       queue: this.#cluster.world.name('q', 1),
       group: GROUP,
       mode: CONSUMPTION.POP,
-      options: SHARED_OPTIONS,
+      options: hasSmallLimit ? { ...SHARED_OPTIONS, maxUnsettled: null } : SHARED_OPTIONS,
       replacesOptions: true,
       inFlight: 'refuse',
       drainTimeoutMs: 0,

@@ -10,8 +10,11 @@ import type { Facts, Invariant, SettledMessages } from './invariant.ts';
 export class PopMode implements Invariant {
   readonly name = 'pop mode: one live receipt a message, none after its end';
   readonly #facts: Facts;
+  /** The most that one partition may hold of `POP_MAX_ENTRIES`, when nothing else is held. */
+  readonly #shareMax: number;
 
-  constructor(facts: Facts) {
+  constructor(facts: Facts, entriesMax: number) {
+    this.#shareMax = [15 / 16, 3 / 4, 3 / 4].reduce((max, it) => Math.ceil(max * it), entriesMax);
     this.#facts = facts;
   }
 
@@ -59,6 +62,7 @@ export class PopMode implements Invariant {
     const added = isLeased(effect, at.nowUs) ? effect.count : 0;
     if (leased + added > maxInFlight) return `${place}: ${leased + added} messages are leased`;
     const unsettled = others.length + effect.count;
+    if (unsettled > this.#shareMax) return `${place}: ${unsettled} messages exceed its share`;
     return unsettled > maxUnsettled ? `${place}: ${unsettled} messages are out` : undefined;
   }
 }

@@ -65,7 +65,7 @@ export class InvariantSuite {
       new LogTimePace(facts),
       new Transactions(facts),
       new Cursors(facts),
-      new PopMode(facts),
+      new PopMode(facts, world.profile.engineLimits.handoutsMax),
       new GivingUp(facts),
       new QueueTiming(facts),
       new EntrySize(world.profile),

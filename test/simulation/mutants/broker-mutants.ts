@@ -56,6 +56,15 @@ function onFirstCycle(harm: (engine: Engine) => void): () => void {
   });
 }
 
+const ignorePopShares: Mutant = {
+  name: 'ignore-pop-shares',
+  what: 'a leader lets one partition fill POP_MAX_ENTRIES',
+  install: () =>
+    onFirstCycle(({ state }) => {
+      state.handoutsMax *= 2;
+    }),
+};
+
 /** A new leader counts a partition's messages one short. */
 const reuseOffset: Mutant = {
   name: 'reuse-offset',
@@ -193,4 +202,5 @@ export const BROKER_MUTANTS: readonly Mutant[] = [
   trustWallClock,
   noHandoverGrace,
   halfTransaction,
+  ignorePopShares,
 ];

@@ -42,7 +42,14 @@ export type ProfileName = keyof typeof PROFILES;
 
 /** The product as it ships. */
 function current(seed: number): Profile {
-  return withRareFaults(usual(seed), seed);
+  return withFewPopEntries(withRareFaults(usual(seed), seed), seed);
+}
+
+/** In every third seed the sharers meet their shares of `POP_MAX_ENTRIES`, unless other groups need it. */
+function withFewPopEntries(profile: Profile, seed: number): Profile {
+  const { features, engineLimits } = profile;
+  if (!features.popMode || features.mixed || seed % 3 !== 0) return profile;
+  return { ...profile, engineLimits: { ...engineLimits, handoutsMax: 8 } };
 }
 
 function usual(seed: number, always: Features = {}): Profile {

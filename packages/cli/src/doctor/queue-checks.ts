@@ -20,6 +20,7 @@ const HELD_BYTES_MIN = 16 * 1024 * 1024;
 
 interface InFlight {
   readonly retentionHolds?: { bytes: number; largest: NonNullable<Explanation['retentionHold']> };
+  readonly capped?: { partitions: number; partition: string; cap: NonNullable<Explanation['cap']> };
 }
 
 /** The checks, by name. */
@@ -29,6 +30,7 @@ export const QUEUE_CHECKS: Readonly<Record<string, (queen: Queen) => Promise<Fin
   ids: checkIds,
   topics: checkTopics,
   unsettled: checkUnsettled,
+  caps: checkCaps,
   consumers: checkConsumers,
   dlq: checkDeadLetters,
   retries: checkRetries,
@@ -115,13 +117,38 @@ async function checkTopics(queen: Queen): Promise<Finding> {
   return warnOf(problems, 'every Kafka topic applies its rules', fix);
 }
 
-async function checkUnsettled(queen: Queen): Promise<Finding> {
-  const problems: string[] = [];
+/** The totals of the groups in pop mode that have pending messages. */
+async function* eachInFlight(
+  queen: Queen,
+): AsyncGenerator<InFlight & { readonly queue: string; readonly group: string }> {
   for (const { queue, group, mode, pending } of await listGroups(queen, {})) {
     if (mode !== 'pop' || pending === 0) continue;
-    const { retentionHolds: holds } = (await queen.admin.listInFlight(queue, group, {
-      limit: 1,
-    })) as InFlight;
+    const totals = (await queen.admin.listInFlight(queue, group, { limit: 1 })) as InFlight;
+    yield { ...totals, queue, group };
+  }
+}
+
+/** It only advises about `maxInFlight`, which busy workers reach in normal use. */
+async function checkCaps(queen: Queen): Promise<Finding> {
+  const problems: string[] = [];
+  const advice: string[] = [];
+  for await (const { queue, group, capped } of eachInFlight(queen)) {
+    if (capped === undefined) continue;
+    const { partitions, partition, cap } = capped;
+    const others = partitions > 1 ? ` and ${partitions - 1} more` : '';
+    (cap.name === 'maxInFlight' ? advice : problems).push(
+      `group ${group} of ${queue}, partition ${partition}${others}: ${cap.explanation}`,
+    );
+  }
+  const fix =
+    'See `queen-ts why QUEUE PARTITION`, and change options with `queen-ts group mode GROUP QUEUE pop`.';
+  const finding = warnOf([...problems, ...advice], 'no cap of pop mode holds messages back', fix);
+  return problems.length === 0 && advice.length > 0 ? { ...finding, status: 'info' } : finding;
+}
+
+async function checkUnsettled(queen: Queen): Promise<Finding> {
+  const problems: string[] = [];
+  for await (const { queue, group, retentionHolds: holds } of eachInFlight(queen)) {
     if (holds === undefined || holds.bytes < HELD_BYTES_MIN) continue;
     const { bytes, largest } = holds;
     const others =

@@ -194,6 +194,17 @@ export interface Explanation {
     /** Their size, estimated from the mean of the partition. */
     bytes: number;
   };
+  /** Pop mode: the cap that keeps messages of the partition from being delivered. */
+  cap?: {
+    /** The setting: `maxInFlight`, `maxUnsettled` or `POP_MAX_ENTRIES`. */
+    name: string;
+    /** Whose messages count: `partition`, `group`, `queue`, `tenant` or `cluster`. */
+    scope: string;
+    /** How many messages that scope may hold now. */
+    limit: number;
+    /** The cap and its cure as a sentence. Its wording may change. */
+    explanation: string;
+  };
   /** Pop mode: delivered messages that are with a worker, in a backoff, or deliverable. */
   receipts: { leased: number; waiting: number; ready: number } | null;
 }
@@ -676,7 +687,10 @@ export interface ModeState {
     readonly maxInvisibleMs?: number;
     /** Maximum number of leased messages per partition. */
     readonly maxInFlight?: number;
-    /** Maximum number of leased and waiting messages per partition. */
+    /**
+     * Maximum number of leased and waiting messages per partition. Unless it was set, waiting messages do
+     * not count.
+     */
     readonly maxUnsettled?: number;
     /** Maximum number of workers per partition; 0: unlimited. */
     readonly shareWorkers?: number;
@@ -723,7 +737,10 @@ export interface PopModeOptions {
   maxInvisibleMs: number;
   /** Maximum number of leased messages per partition. */
   maxInFlight: number;
-  /** Maximum number of leased and waiting messages per partition. */
+  /**
+   * Maximum number of leased and waiting messages per partition. Unless it was set, waiting messages do
+   * not count.
+   */
   maxUnsettled: number;
   /** Maximum number of workers per partition; 0: unlimited. */
   shareWorkers: number;

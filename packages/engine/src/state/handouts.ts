@@ -7,13 +7,15 @@ import { assert, decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { HandoutPutEffect, Id128 } from '@queen-ts/protocol';
 import { ByteArena } from '../tables/byte-arena.ts';
-import { F64Column, U32Column, U48Column, U8Column } from '../tables/chunked-columns.ts';
+import { F64Column, U32Column, U48Column } from '../tables/chunked-columns.ts';
 import type { FrozenColumn } from '../tables/chunked-columns.ts';
 import { hashPair } from '../tables/hash.ts';
 import { LeaseIndex } from '../tables/lease-index.ts';
 import type { FrozenLeases } from '../tables/lease-index.ts';
 import { RowAllocator } from '../tables/row-allocator.ts';
 import { homeOf, RowTable } from '../tables/row-table.ts';
+import { HandoutPhases, PHASE } from './handout-phases.ts';
+import type { Phase } from './handout-phases.ts';
 
 const U32_RANGE = 2 ** 32;
 
@@ -44,8 +46,6 @@ export class Handouts {
   readonly #first = new U32Column();
   readonly #last = new U32Column();
   readonly #open = new U32Column();
-  readonly #leased = new U32Column();
-  readonly #readyFrom = new U32Column();
   /** Columns by hand-out row. */
   readonly #cursor = new U32Column();
   readonly offset = new U48Column();
@@ -60,8 +60,7 @@ export class Handouts {
   readonly firstUs = new F64Column();
   readonly worker = new U32Column();
   readonly #error = new U32Column();
-  /** Derived: 1 while the hand-out counts as leased. */
-  readonly #isLeased = new U8Column();
+  readonly phases: HandoutPhases;
   readonly #errors = new ByteArena();
   readonly #claims: LeaseIndex;
   readonly #attempts: LeaseIndex;
@@ -71,6 +70,7 @@ export class Handouts {
 
   constructor(seed: number) {
     this.#seed = seed;
+    this.phases = new HandoutPhases(this.offset, seed);
     this.#claims = new LeaseIndex({ seed });
     this.#attempts = new LeaseIndex({ seed });
   }
@@ -82,9 +82,9 @@ export class Handouts {
 
   /** Allocated size in bytes, excluding the reserved memory of unused per-cursor columns. */
   get bytes(): number {
-    const words = this.#cursor.bytes * 9 + this.#isLeased.bytes;
+    const words = this.#cursor.bytes * 9 + this.phases.bytes;
     const columns = words + this.offset.bytes + this.visibleUs.bytes * 3;
-    const cursors = this.#first.bytes * 6 + this.#fresh.bytes;
+    const cursors = this.#first.bytes * 4 + this.#fresh.bytes;
     const names = this.#claims.bytes + this.#attempts.bytes;
     const others = this.#table.bytes + this.#errors.bytes + this.#rows.bytes;
     return columns + cursors + names + others;
@@ -119,25 +119,26 @@ export class Handouts {
 
   /** Number of a cursor's hand-outs for which {@link isLeased} is true. */
   leased(cursorRow: number): number {
-    return this.#has(cursorRow) ? this.#leased.get(cursorRow) : 0;
+    return this.phases.leased(cursorRow);
   }
 
   /** Whether a hand-out has a lease whose expiry has not been processed. */
   isLeased(row: number): boolean {
-    return this.#isLeased.get(row) === 1;
+    return this.phases.of(row) === PHASE.LEASED;
   }
 
   /**
    * Sets whether a hand-out counts as leased. Returns the change in the leased count: -1, 0 or 1.
    */
   setLeased(row: number, isLeased: boolean): number {
-    const value = isLeased ? 1 : 0;
-    const change = value - this.#isLeased.get(row);
-    if (change === 0) return 0;
-    const cursorRow = this.#cursor.get(row);
-    this.#isLeased.set(row, value);
-    this.#leased.set(cursorRow, this.#leased.get(cursorRow) + change);
-    return change;
+    if (isLeased === this.isLeased(row)) return 0;
+    this.setPhase(row, isLeased ? PHASE.LEASED : PHASE.NONE);
+    return isLeased ? 1 : -1;
+  }
+
+  /** Moves a hand-out to a phase. `untilUs` is the end of the wait, for `WAITING`. */
+  setPhase(row: number, phase: Phase, untilUs = 0): void {
+    this.phases.set(this.#cursor.get(row), row, phase, untilUs);
   }
 
   /** First hand-out of a cursor by offset, or 0. */
@@ -158,22 +159,16 @@ export class Handouts {
     return this.#before.get(row);
   }
 
-  /** The hand-out at which the search for redeliveries starts; 0 when none is ready. */
-  readyFrom(cursorRow: number): number {
-    return this.#has(cursorRow) ? this.#readyFrom.get(cursorRow) : 0;
-  }
-
-  /** Sets {@link readyFrom}. */
-  searchedTo(cursorRow: number, row: number): void {
-    this.#readyFrom.set(cursorRow, row);
-  }
-
-  /** Notes that a hand-out may be delivered again. */
-  noteReady(row: number): void {
-    const cursorRow = this.#cursor.get(row);
-    const from = this.#readyFrom.get(cursorRow);
-    if (from !== 0 && this.offset.get(from) <= this.offset.get(row)) return;
-    this.#readyFrom.set(cursorRow, row);
+  /** The first hand-out of a cursor at or after an offset, or 0. It walks past leased ones only. */
+  firstFrom(cursorRow: number, offset: number): number {
+    const first = this.first(cursorRow);
+    if (first === 0 || this.offset.get(first) >= offset) return first;
+    const exact = this.find(cursorRow, offset);
+    if (exact !== 0) return exact;
+    let found = this.phases.unleasedAfter(cursorRow, offset);
+    let row = found === 0 ? this.last(cursorRow) : this.previous(found);
+    for (; this.offset.get(row) > offset; row = this.previous(row)) found = row;
+    return found;
   }
 
   /** The cursor row of a hand-out. */
@@ -303,7 +298,7 @@ export class Handouts {
 
   /** Removes a hand-out. */
   remove(row: number): void {
-    this.setLeased(row, false);
+    if (this.phases.of(row) !== PHASE.NONE) this.setPhase(row, PHASE.NONE);
     const cursorRow = this.#cursor.get(row);
     const before = this.#before.get(row);
     const after = this.#after.get(row);
@@ -311,7 +306,6 @@ export class Handouts {
     else this.#after.set(before, after);
     if (after === 0) this.#last.set(cursorRow, before);
     else this.#before.set(after, before);
-    if (this.#readyFrom.get(cursorRow) === row) this.#readyFrom.set(cursorRow, after);
     this.#open.set(cursorRow, this.#open.get(cursorRow) - 1);
     this.#table.remove(this.#hash(cursorRow, this.offset.get(row)), row);
     this.#claims.remove(row);
@@ -397,33 +391,36 @@ export class Handouts {
   #ensureCursor(cursorRow: number): void {
     if (this.#has(cursorRow)) return;
     const columns = [this.#turn, this.#fresh, this.#first, this.#last, this.#open];
-    for (const column of [...columns, this.#leased, this.#readyFrom]) column.ensure(cursorRow + 1);
+    for (const column of columns) column.ensure(cursorRow + 1);
+    this.phases.ensureCursors(this.#first.rowCount);
   }
 
   #ensure(rowCount: number): void {
     const links = [this.#cursor, this.offset, this.#before, this.#after, this.#error];
     const counts = [this.attempt, this.charged, this.generation, this.failures, this.worker];
     const times = [this.visibleUs, this.deliveredUs, this.firstUs];
-    for (const column of [...links, ...counts, ...times, this.#isLeased]) column.ensure(rowCount);
+    for (const column of [...links, ...counts, ...times]) column.ensure(rowCount);
+    this.phases.ensure(this.#cursor.rowCount);
   }
 }
 
 /**
  * The next range of unsettled messages at or after `offset`: a run of consecutive hand-outs, or
- * everything from the first fresh offset on.
+ * everything from the first fresh offset on. A run is cut after `countMax` hand-outs.
  */
 export function unsettledRun(
   handouts: Handouts,
   cursorRow: number,
   offset: number,
+  countMax = 1,
 ): { readonly from: number; readonly toExclusive: number } {
   const fresh = handouts.fresh(cursorRow, offset);
-  let row = handouts.first(cursorRow);
-  while (row !== 0 && handouts.offset.get(row) < offset) row = handouts.next(row);
+  let row = handouts.firstFrom(cursorRow, offset);
   if (row === 0) return { from: Math.max(offset, fresh), toExclusive: Infinity };
   const from = handouts.offset.get(row);
   let toExclusive = from;
   for (; row !== 0 && handouts.offset.get(row) === toExclusive; row = handouts.next(row)) {
+    if (toExclusive - from >= countMax) break;
     toExclusive += 1;
   }
   return { from, toExclusive: toExclusive === fresh ? Infinity : toExclusive };

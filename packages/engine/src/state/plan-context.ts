@@ -161,8 +161,11 @@ export class PlanContext {
   isPopLoading = false;
   /** The cached queues of discovery pops. */
   readonly discoveries = new Discoveries();
-  /** Groups that got no fresh messages because `handoutsMax` was reached. */
-  readonly capped = new Set<GroupState>();
+  /**
+   * Groups whose fresh messages wait for room under `handoutsMax`, each with the fewest hand-outs of
+   * a partition that waits. That partition is the first to get room.
+   */
+  readonly capped = new Map<GroupState, number>();
   /** Passes of retention and of the cleanup of partitions. */
   readonly retention = new PartitionSweep();
   /** The partitions of retention's pass that need directories, and whether the pass has seen all others. */

@@ -66,6 +66,8 @@ export class QueueState {
   objectBytes: number;
   /** The totals of its tenant, which include this queue until it is deleted. Derived. */
   tenantUsage: { storedBytes: number; handouts: number } | undefined = undefined;
+  /** The hand-outs of all its groups. */
+  handouts = 0;
   /** Time of the newest append that its partitions saw, 0 before the first. Derived. */
   newestAppendUs = 0;
   /** The entry of its newest append; after a restore, of the newest that is retained. Derived. */
@@ -369,6 +371,7 @@ export class GroupState {
     const { queue } = this;
     const added = count - this.#handouts;
     this.#handouts = count;
+    queue.handouts += added;
     queue.addObjectBytes(added * OBJECT_BYTES.HANDOUT);
     if (queue.tenantUsage !== undefined) queue.tenantUsage.handouts += added;
   }
@@ -394,6 +397,11 @@ export class GroupState {
       this.#queueOptions = options;
     }
     return this.#popOptions;
+  }
+
+  /** The most hand-outs of one partition. Only a `maxUnsettled` that was set counts those that wait. */
+  get unsettledMax(): number {
+    return this.#consumption.options.maxUnsettled ?? Infinity;
   }
 
   /** In pop mode, the counted deliveries that a message with this many failures may have; Infinity without a limit. */

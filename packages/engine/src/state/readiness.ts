@@ -3,6 +3,7 @@
 // walk (its first scan of the queue), or waits for a timer. The rings hold a superset, so a pop
 // checks the tables for each ordinal that it takes.
 
+import { PHASE } from './handout-phases.ts';
 import type { GroupState, QueueState } from './queue-state.ts';
 import type { State } from './state.ts';
 import { chargeWork, COST_BYTES_PER_WORK, STEP_WORK, WORK } from './work.ts';
@@ -183,6 +184,7 @@ export function noteHandout(state: State, row: number, group: GroupState): void 
   if (atUs <= state.nowUs) endWindow(state, row, group);
   else {
     handoutEnds.schedule(row, atUs);
+    if (!handouts.isLeased(row)) handouts.setPhase(row, PHASE.WAITING, atUs);
     // The message waits, but its in-flight slot is free for another one.
     if (isFreed) armCursor(state, row, group);
   }
@@ -200,11 +202,14 @@ export function endWindow(state: State, row: number, group: GroupState, nowUs = 
   const isFreed = handouts.isLeased(row);
   const atUs = readyUs(state, row, group);
   countLeased(state, group, handouts.setLeased(row, false));
-  if (isOver) state.spent.push(row);
-  else if (atUs > nowUs) {
+  if (isOver) {
+    handouts.setPhase(row, PHASE.SPENT);
+    state.spent.push(row);
+  } else if (atUs > nowUs) {
+    handouts.setPhase(row, PHASE.WAITING, atUs);
     handoutEnds.schedule(row, atUs);
     if (!isFreed) return;
-  } else handouts.noteReady(row);
+  } else handouts.setPhase(row, PHASE.READY);
   armCursor(state, row, group);
 }
 

@@ -170,6 +170,8 @@ export class State {
    * drop it.
    */
   readonly expiredSolos = new ReadyRing();
+  /** This node's `EngineLimits.handoutsMax`, which both plans and reads need. */
+  handoutsMax = Infinity;
   /** Timers for visibility timeouts and redelivery delays, by hand-out row. */
   readonly handoutEnds = new TimingWheel();
   /**

@@ -118,7 +118,7 @@ function Delivery({
   explanation: Explanation;
   groups: readonly string[];
 }): ReactNode {
-  const { queue, group, partition, reason, pending } = explanation;
+  const { queue, group, partition, reason, pending, cap } = explanation;
   const { lastErrorStack } = explanation.failures;
   const [title, tone] = describeReason(reason);
   const tools = groups.length > 0 && (
@@ -144,7 +144,7 @@ function Delivery({
   return (
     <Card title="Delivery" tools={tools}>
       <div className="card-body stack">
-        <Notice tone={tone} title={title}>
+        <Notice tone={cap ? 'warning' : tone} title={cap ? `${title}, at ${cap.name}` : title}>
           <Text>{withLocalTimes(explanation.explanation)}</Text>
         </Notice>
         <RepairActions explanation={explanation} />

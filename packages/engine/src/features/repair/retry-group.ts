@@ -83,8 +83,7 @@ function retryMessages(
 ): boolean {
   const { state } = context;
   const { handouts, nowUs } = state;
-  for (let row = handouts.first(cursorRow); row !== 0; row = handouts.next(row)) {
-    if (handouts.offset.get(row) < pass.offset) continue;
+  for (let row = handouts.firstFrom(cursorRow, pass.offset); row !== 0; row = handouts.next(row)) {
     pass.offset = handouts.offset.get(row);
     if (pass.left <= 0) return false;
     pass.left -= VISIT_SHARE;

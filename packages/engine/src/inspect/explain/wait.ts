@@ -4,12 +4,18 @@
 
 import type { Rate } from '@queen-ts/protocol/internal';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
-import { countUncancelled, countUnsettled } from '../../messaging/pop-mode/unsettled.ts';
+import type { Cap } from '../../messaging/pop-mode/handout-room.ts';
+import { holdingCap } from '../../messaging/pop-mode/queries.ts';
+import {
+  countHandouts,
+  countUncancelled,
+  countUnsettled,
+} from '../../messaging/pop-mode/unsettled.ts';
+import type { HandoutCounts } from '../../messaging/pop-mode/unsettled.ts';
 import { windowEndUs } from '../../messaging/pop/claiming.ts';
 import { inFlightOf } from '../../state/flow-controls.ts';
 import { pauseAt } from '../../state/partition-pauses.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
-import { isLost, isSpent, readyUs } from '../../state/readiness.ts';
 import type { EngineView } from '../../state/view.ts';
 import { lagOf } from '../totals/queries.ts';
 import type { Lag } from '../totals/queries.ts';
@@ -46,15 +52,6 @@ export interface Reader {
   readonly hasInFlight: boolean;
 }
 
-/** The hand-outs of a cursor in pop mode. */
-export interface Receipts {
-  readonly leased: number;
-  /** Given back or expired, and waiting for a backoff. */
-  readonly waiting: number;
-  /** Given back or expired, and deliverable. */
-  readonly ready: number;
-}
-
 /** A group in one partition. */
 export interface GroupPartition extends Lag {
   readonly partition: string;
@@ -72,7 +69,9 @@ export interface GroupPartition extends Lag {
   /** When the wait will end without any action, in microseconds; 0 when that is unknown. */
   readonly untilUs: number;
   /** Undefined for an ordered group. */
-  readonly receipts: Receipts | undefined;
+  readonly receipts: Pick<HandoutCounts, 'leased' | 'waiting' | 'ready'> | undefined;
+  /** The cap of pop mode that holds messages back, whatever `reason` is. */
+  readonly cap?: Cap | undefined;
 }
 
 interface Wait {
@@ -86,20 +85,6 @@ interface Visible {
   readonly hold: Wait | undefined;
 }
 
-interface Handouts extends Receipts {
-  /** Earliest end of a lease and of a backoff; Infinity without one. */
-  readonly leaseEndUs: number;
-  readonly backoffEndUs: number;
-}
-
-const NO_HANDOUTS: Handouts = {
-  leased: 0,
-  waiting: 0,
-  ready: 0,
-  leaseEndUs: Infinity,
-  backoffEndUs: Infinity,
-};
-
 /** Describes a group in one partition. A group without a subscription counts from the log start. */
 export function describePartition(view: EngineView, reader: Reader, row: number): GroupPartition {
   const { state } = view;
@@ -112,7 +97,8 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   const tail = partitions.tail.get(row);
   const pending = isSeeded ? tail - from : unsettled.pending;
   const lag = lagOf(view, pending === 0 ? Infinity : state.blocks.createdUs(row, from));
-  const handouts = group?.isPopMode === true ? countHandouts(view, group, cursorRow) : undefined;
+  const handouts = group?.isPopMode === true ? countHandouts(view, cursorRow, group) : undefined;
+  const cap = group && handouts && holdingCap(view, group, row);
   const fresh = handouts ? Math.max(from, state.handouts.fresh(cursorRow, from)) : from;
   const visible = visibleFrom(view, queue, row, fresh);
   const hold = handouts ? undefined : cursorHold(view, cursorRow);
@@ -129,7 +115,7 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
   else if (hold?.reason === 'leased') wait = hold;
   else if (pause !== undefined) wait = { reason: 'paused', untilUs: pause.untilUs ?? 0 };
   else if (state.maintenance.popPaused) wait = { reason: 'paused', untilUs: 0 };
-  else if (group && handouts) wait = popModeWait(view, { group, cursorRow }, handouts, visible);
+  else if (group && handouts) wait = popModeWait(group, handouts, visible, cap);
   else wait = modeChange(group) ?? hold ?? visible.hold;
   wait ??= group && limitWait(view, reader, group, row);
   return {
@@ -148,6 +134,7 @@ export function describePartition(view: EngineView, reader: Reader, row: number)
       waiting: handouts.waiting,
       ready: handouts.ready,
     },
+    cap,
   };
 }
 
@@ -207,42 +194,19 @@ function visibleFrom(view: EngineView, queue: QueueState, row: number, from: num
   return { count: 0, hold: { reason: 'delayed', untilUs } };
 }
 
-function countHandouts(view: EngineView, group: GroupState, cursorRow: number): Handouts {
-  const { state, nowUs } = view;
-  const { handouts } = state;
-  const sum = { ...NO_HANDOUTS };
-  view.charge(handouts.open(cursorRow) * 2);
-  for (let it = handouts.first(cursorRow); it !== 0; it = handouts.next(it)) {
-    const endUs = handouts.visibleUs.get(it);
-    if (handouts.isClaimed(it) && endUs > nowUs) {
-      sum.leased += 1;
-      sum.leaseEndUs = Math.min(sum.leaseEndUs, endUs);
-    } else if (!isLost(state, it) && !isSpent(state, it, group)) {
-      const atUs = readyUs(state, it, group);
-      if (atUs <= nowUs) sum.ready += 1;
-      else {
-        sum.waiting += 1;
-        sum.backoffEndUs = Math.min(sum.backoffEndUs, atUs);
-      }
-    }
-  }
-  return sum;
-}
-
 /** What a group in pop mode waits for; undefined when a pop would get something. */
 function popModeWait(
-  { state }: EngineView,
-  { group, cursorRow }: { readonly group: GroupState; readonly cursorRow: number },
-  { leased, waiting, ready, leaseEndUs, backoffEndUs }: Handouts,
+  group: GroupState,
+  { leased, waiting, ready, leaseEndUs, backoffEndUs }: HandoutCounts,
   visible: Visible,
+  cap: Cap | undefined,
 ): Wait | undefined {
-  const { maxInFlight, maxUnsettled } = group.popOptions;
   const receipts: Wait = { reason: 'receipts', untilUs: leased === 0 ? 0 : leaseEndUs };
-  if (leased >= maxInFlight) return receipts;
+  if (leased >= group.popOptions.maxInFlight) return receipts;
   if (ready > 0) return undefined;
   if (visible.hold !== undefined) return visible.hold;
   if (visible.count > 0 && group.consumption.drain !== undefined) return modeChange(group);
-  if (visible.count > 0 && state.handouts.open(cursorRow) < maxUnsettled) return undefined;
+  if (visible.count > 0 && cap === undefined) return undefined;
   return leased === 0 && waiting > 0 ? { reason: 'backoff', untilUs: backoffEndUs } : receipts;
 }
 

@@ -2,7 +2,7 @@
 
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
 import {
-  countReady,
+  countHandouts,
   countUncancelled,
   countUnsettled,
 } from '../../messaging/pop-mode/unsettled.ts';
@@ -136,7 +136,7 @@ function depthFor(
     const fresh = Math.max(from, state.handouts.fresh(cursorRow, next));
     const visible = visibleEnd(view, queue, row, fresh);
     const ready =
-      countReady(view, cursorRow, group) + countUncancelled(view, place, fresh, visible);
+      countHandouts(view, cursorRow, group).ready + countUncancelled(view, place, fresh, visible);
     return { pending, processing, ready };
   }
   const isLeased = cursorRow !== 0 && state.cursors.isLeased(cursorRow, view.nowUs);

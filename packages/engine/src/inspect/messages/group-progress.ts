@@ -28,7 +28,7 @@ export interface GroupProgress {
    * The hand-outs by offset, and the end of the lease of each that a worker holds. In pop mode every message has its own
    * lease.
    */
-  readonly taken: ReadonlyMap<number, number | undefined>;
+  readonly taken: Pick<ReadonlyMap<number, number | undefined>, 'has' | 'get'>;
   /** Whether some of its messages may be cancelled jobs. */
   readonly hasCancelled: boolean;
   /** For a filtered group: the originals of the copies that repairs have skipped. */
@@ -67,13 +67,19 @@ export function* progressOfFiltered(
       ? startingAt(group, seedOfGroup(state, group, row))
       : progressOf(view, group, row, cursor);
   const number = partitions.number.get(row);
-  const head = firstCopy(
-    state,
-    number,
-    Math.max(own.next, own.fresh, partitions.logStart.get(row)),
-  );
+  const { handouts } = state;
+  const leaseEnds = new Map<number, number | undefined>();
+  // Each hand-out costs a read. Messages after the last one that is read count as pending.
+  let unread = handouts.first(cursor);
+  for (let left = group.popOptions.maxUnsettled; unread !== 0 && left > 0; left -= 1) {
+    leaseEnds.set(handouts.offset.get(unread), leaseEndOf(view, group, unread));
+    unread = handouts.next(unread);
+  }
+  view.charge(leaseEnds.size * 2);
+  const knownTo = unread === 0 ? own.fresh : handouts.offset.get(unread);
+  const head = firstCopy(state, number, Math.max(own.next, knownTo, partitions.logStart.get(row)));
   const hasHead = head < partitions.tail.get(row);
-  const offsets = [...own.taken.keys()].filter((it) => firstCopy(state, number, it) === it);
+  const offsets = [...leaseEnds.keys()].filter((it) => firstCopy(state, number, it) === it);
   const place = { group: group.number, partition: number };
   const skips = state.feature(DeliveryNotes).skipped(hidden.tenant, place, Infinity);
   const copies: (Copy | undefined)[] = [];
@@ -87,7 +93,7 @@ export function* progressOfFiltered(
   for (const [i, offset] of offsets.entries()) {
     const original = originals[i];
     if (original === undefined) continue;
-    taken.set(original, own.taken.get(offset));
+    taken.set(original, leaseEnds.get(offset));
     next = Math.min(next, original);
   }
   const skipped = new Set(originals.slice(offsets.length, offsets.length + skips.length));
@@ -138,22 +144,35 @@ function progressOf(
     next,
     leaseExpiresUs: isLeased ? cursors.deliveries.leaseExpiresUs.get(cursor) : undefined,
     fresh: handouts.fresh(cursor, next),
-    taken: handouts.open(cursor) === 0 ? NONE_TAKEN : takenOf(view, group, cursor),
+    taken: handouts.open(cursor) === 0 ? NONE_TAKEN : takenOf(view, group, row),
     hasCancelled: hasCancelledIn(view.state, row),
   };
 }
 
-function takenOf(view: EngineView, group: GroupState, cursor: number): GroupProgress['taken'] {
-  const { handouts } = view.state;
-  view.charge(handouts.open(cursor) * 2);
-  const taken = new Map<number, number | undefined>();
-  for (let it = handouts.first(cursor); it !== 0; it = handouts.next(it)) {
-    const endUs = handouts.visibleUs.get(it);
-    // No worker holds the hand-outs that an ordered group inherited from pop mode.
-    const isHeld = group.isPopMode && handouts.isClaimed(it) && endUs > view.nowUs;
-    taken.set(handouts.offset.get(it), isHeld ? endUs : undefined);
-  }
-  return taken;
+/** Looks hand-outs up on demand, and by the partition's number, because the read may yield meanwhile. */
+function takenOf(view: EngineView, group: GroupState, row: number): GroupProgress['taken'] {
+  const { handouts, cursors, partitions } = view.state;
+  const number = partitions.number.get(row);
+  const find = (offset: number): number => {
+    const now = partitions.numbers.get(number);
+    return now === 0 ? 0 : handouts.find(cursors.find(now, group.number), offset);
+  };
+  return {
+    has: (offset) => find(offset) !== 0,
+    get: (offset) => leaseEndOf(view, group, find(offset)),
+  };
+}
+
+/** The end of the lease of a hand-out that a worker holds. */
+function leaseEndOf(
+  { state, nowUs }: EngineView,
+  group: GroupState,
+  it: number,
+): number | undefined {
+  // No worker holds the hand-outs that an ordered group inherited from pop mode.
+  if (it === 0 || !group.isPopMode || !state.handouts.isClaimed(it)) return undefined;
+  const endUs = state.handouts.visibleUs.get(it);
+  return endUs > nowUs ? endUs : undefined;
 }
 
 /** Skips the dead letters that were replayed to the group alone, because they have no original. */

@@ -74,7 +74,7 @@ export function applyHandoutSettle(state: State, effect: HandoutSettleEffect): v
   partitions.activeUs.set(partitionRow, state.nowUs);
   // An in-flight slot is free now, so more may be claimable.
   const isFreshLeft = Math.max(fresh, toExclusive) < partitions.tail.get(partitionRow);
-  if (isFreshLeft || handouts.readyFrom(cursorRow) !== 0) arm(state, group, partitionRow);
+  if (isFreshLeft || handouts.phases.ready(cursorRow) > 0) arm(state, group, partitionRow);
 }
 
 /**

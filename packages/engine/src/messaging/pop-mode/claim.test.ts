@@ -120,8 +120,8 @@ describe('claims in pop mode', () => {
     expect(attempts(take(driver, 3, { partition: 'Default' }))).toEqual([2, 2, 2]);
   });
 
-  test('a node hands out as many as it may, and goes on when there is room', () => {
-    const driver = withShared(9, {}, { handoutsMax: 4 });
+  test('a partition gets its share of the limit of the node, and goes on when there is room', () => {
+    const driver = withShared(9, {}, { handoutsMax: 6 });
     const first = take(driver, 9);
     expect(offsets(first)).toEqual([0, 1, 2, 3]);
     expect(take(driver, 9).reason).toBe('node_cap');
@@ -131,8 +131,8 @@ describe('claims in pop mode', () => {
   });
 
   test('a group that has nothing is told of the limit of the node each time', () => {
-    const driver = withShared(4, {}, { handoutsMax: 4 });
-    take(driver, 4);
+    const driver = withShared(3, {}, { handoutsMax: 3 });
+    expect(offsets(take(driver, 3))).toEqual([0, 1, 2]);
     driver.push({ queue: 'other' });
     setMode(driver, { queue: 'other' });
     const reasons = [1, 2].map(() => take(driver, 1, { queue: 'other' }).reason);
@@ -303,7 +303,6 @@ describe('claims in pop mode', () => {
         { receipt: messages[16_999]!.receipt, status: 'retry', delayMs: 0 },
       ]);
       expect(offsets(take(driver, 1, scope))).toEqual([0]);
-      expect(take(driver, 1, scope)).toMatchObject({ messages: [], isCut: true });
       expect(offsets(take(driver, 1, scope))).toEqual([16_999]);
       expect(take(driver, 1, scope)).toMatchObject({ reason: 'leased', isCut: false });
     },

@@ -1,7 +1,7 @@
 // Plans the claims of a pop mode group: redeliveries and fresh messages, up to the in-flight
 // limits. Other workers may hold messages of the same partition.
 
-import { EFFECT, EXIT, ZERO_ID } from '@queen-ts/protocol';
+import { EFFECT, EXIT, POP_OPTION_RULES, ZERO_ID } from '@queen-ts/protocol';
 import type {
   BlockSpan,
   ClaimedHandouts,
@@ -16,6 +16,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { arm } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
+import { hashPair } from '../../tables/hash.ts';
 import { passReserved, unreservedEnd } from '../dead-letters/pass-reserved.ts';
 import { readCursor, released } from '../groups/cursor-row.ts';
 import { seedOfTarget, visibleEnd } from '../pop/claiming.ts';
@@ -26,7 +27,7 @@ import { takeSpans } from '../pop/spans.ts';
 import { batchChargeMax, mustBeAlone } from './delivery-limit.ts';
 import { handoutRoomOf } from './handout-room.ts';
 import { isLeased, readHandout } from './handout-row.ts';
-import { takeReady } from './ready.ts';
+import { findReady } from './ready.ts';
 
 const US_PER_MS = 1000;
 
@@ -75,9 +76,10 @@ export function claimShared(
   const budget = Math.min(claiming.messagesLeft, room.messages);
   // Split the budget evenly between redeliveries and fresh messages, so that neither starves the
   // other. Either side may use what the other leaves.
-  const wantedReady = budget - Math.min(room.fresh, Math.floor(budget / 2));
-  const ready = takeReady(state, { group, cursorRow }, wantedReady);
-  if (ready.length < wantedReady && state.handouts.readyFrom(cursorRow) !== 0) {
+  const half = budget === 1 && isFreshTurn(state, claiming, target, cursorRow) ? 1 : budget >>> 1;
+  const wantedReady = budget - Math.min(room.fresh, half);
+  const ready = findReady(state, { group, cursorRow }, wantedReady);
+  if (ready.length < wantedReady && state.handouts.phases.ready(cursorRow) > ready.length) {
     // The scan limit was reached. The next call resumes where this one stopped.
     claiming.isCut = true;
     claiming.scansLeft = 0;
@@ -92,9 +94,7 @@ export function claimShared(
   for (let i = 0; i < freshCount; i += 1) offsets.push(freshFrom + i);
   const isShortened = target.queue.jobCount > 0 && keepFitting(context, target, offsets);
   const taken = take(context, claiming, row, offsets);
-  for (const it of ready.slice(taken.offsets.length)) state.handouts.noteReady(it);
   if (holdsForeignKey(state, claiming.command, row, taken.spans)) {
-    for (const it of ready) state.handouts.noteReady(it);
     arm(state, group, row);
     claiming.isForeign = true;
     claiming.partitionsLeft = 0;
@@ -107,6 +107,20 @@ export function claimShared(
   const isAtGap = freshCount > 0 && freshEnd(context, target, freshFrom, freshTo + 1) === freshTo;
   if (claiming.messagesLeft === 0 || taken.isCut || isShortened || isAtGap) arm(state, group, row);
   return undefined;
+}
+
+/**
+ * Whether a claim of one message prefers a fresh one. Redeliveries come first, unless more are ready
+ * than the default of `maxUnsettled`. Then every second pop does, chosen by its lease id.
+ */
+function isFreshTurn(
+  { handouts }: State,
+  { command: { leaseId } }: Claiming,
+  { group }: ClaimTarget,
+  cursorRow: number,
+): boolean {
+  const isMany = handouts.phases.ready(cursorRow) > POP_OPTION_RULES.maxUnsettled.fallback;
+  return isMany && group.unsettledMax === Infinity && hashPair(0, leaseId[2], leaseId[3]) % 2 === 0;
 }
 
 /** Where the fresh messages of a range meet one that is reserved for another group, or is a cancelled job. */
@@ -131,17 +145,13 @@ function keepFitting(context: PlanContext, target: ClaimTarget, offsets: number[
   return offsets.splice(kept).length > 0;
 }
 
-/** Settles the cancelled jobs among `ready`, and returns their number. If there are any, it gives the others back. */
+/** Settles the cancelled jobs among `ready`, and returns their number. */
 function dropCancelled(
   { state, jobs }: PlanContext,
   target: ClaimTarget,
   ready: readonly number[],
 ): number {
-  const kept = ready.filter(
-    (it) => jobs.passCancelled(target, state.handouts.offset.get(it)) === 0,
-  );
-  if (kept.length < ready.length) for (const it of kept) state.handouts.noteReady(it);
-  return ready.length - kept.length;
+  return ready.filter((it) => jobs.passCancelled(target, state.handouts.offset.get(it)) > 0).length;
 }
 
 function claimTaken(
@@ -181,7 +191,7 @@ function isolate(state: State, claiming: Claiming, target: ClaimTarget, ready: n
   const position = ready.findIndex((row) => mustBeAlone(state, target.group, row));
   if (position < 0) return true;
   const keptCount = position > 0 ? position : Number(reserveSolo(state, claiming, target));
-  for (const row of ready.splice(keptCount)) state.handouts.noteReady(row);
+  ready.length = keptCount;
   if (position > 0) arm(state, target.group, target.row);
   return keptCount > 0;
 }
@@ -240,7 +250,7 @@ function roomFor(
   const { state } = context;
   const { group, queue, row } = target;
   const { handouts, cursors } = state;
-  const { maxInFlight, maxUnsettled, shareWorkers } = group.popOptions;
+  const { maxInFlight, shareWorkers } = group.popOptions;
   const open = handouts.open(cursorRow);
   const leased = handouts.leased(cursorRow);
   const nothing = (reason: EmptyReason): Room => ({ messages: 0, fresh: 0, reason });
@@ -261,13 +271,13 @@ function roomFor(
   const end = freshEnd(context, target, fresh, visibleTo);
   if (group.consumption.drain !== undefined) return none('draining');
   if (command.autoAck) return { messages, fresh: end - fresh, reason: idle };
-  if (open >= maxUnsettled) return none('unsettled_cap');
-  const room = handoutRoomOf(context, group);
-  if (room <= 0) {
-    context.capped.add(group);
-    return none('node_cap');
+  if (open >= group.unsettledMax) return none('unsettled_cap');
+  const room = Math.max(0, handoutRoomOf(state, group, open));
+  if (room < Math.min(end - fresh, messages, claiming.messagesLeft)) {
+    context.capped.set(group, Math.min(open + room, context.capped.get(group) ?? Infinity));
   }
-  const free = Math.min(maxUnsettled - open, room);
+  if (room === 0) return none('node_cap');
+  const free = Math.min(group.unsettledMax - open, room);
   return { messages, fresh: Math.min(end - fresh, free), reason: idle };
 }
 
@@ -279,9 +289,10 @@ function mayShare(
   worker: number | undefined,
 ): boolean {
   const { handouts } = state;
-  if (handouts.leased(cursorRow) === 0) return true;
+  if (handouts.leased(cursorRow) < workersMax) return true;
+  const { phases } = handouts;
   const workers = new Set<number>();
-  for (let row = handouts.first(cursorRow); row !== 0; row = handouts.next(row)) {
+  for (let row = phases.firstLeased(cursorRow); row !== 0; row = phases.nextLeased(row)) {
     if (!isLeased(state, row)) continue;
     const holder = handouts.worker.get(row);
     if (holder === worker) return true;

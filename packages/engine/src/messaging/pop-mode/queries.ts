@@ -2,17 +2,19 @@
 
 import { resolvePopOptions } from '@queen-ts/protocol';
 import type { Consumption, ReceiptKey, ResolvedPopOptions } from '@queen-ts/protocol';
-import type { Handouts } from '../../state/handouts.ts';
 import { IN_ORDER } from '../../state/queue-state.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import { readyUs } from '../../state/readiness.ts';
 import { BLOCK_READ_UNITS, eachPartition, lagSeconds } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { transactionIdOf } from '../dead-letters/record.ts';
+import { seedOfGroup } from '../groups/create.ts';
 import { openBlock } from '../stored-blocks.ts';
+import { capOf } from './handout-room.ts';
+import type { Cap } from './handout-room.ts';
 import { largerHold, retentionHoldOf } from './retention-hold.ts';
 import type { RetentionHold } from './retention-hold.ts';
-import { countUnsettled } from './unsettled.ts';
+import { countHandouts, countUnsettled, liveLeases } from './unsettled.ts';
 
 /** Counts of messages that were delivered. */
 export interface InFlightCounts {
@@ -73,7 +75,7 @@ function inFlightOf(
   group: GroupState,
   row: number,
 ): Omit<InFlightCounts, 'partitions'> | undefined {
-  const { state, nowUs } = view;
+  const { state } = view;
   const { cursors, handouts } = state;
   const cursorRow = cursors.find(row, group.number);
   if (cursorRow === 0) return undefined;
@@ -88,15 +90,7 @@ function inFlightOf(
     return { leased, waiting: 0, holes, latestDeadlineUs };
   }
   if (open === 0) return undefined;
-  view.charge(open);
-  let leased = 0;
-  let latestDeadlineUs = 0;
-  for (let it = handouts.first(cursorRow); it !== 0; it = handouts.next(it)) {
-    const endUs = handouts.visibleUs.get(it);
-    if (!handouts.isClaimed(it) || endUs <= nowUs) continue;
-    leased += 1;
-    latestDeadlineUs = Math.max(latestDeadlineUs, endUs);
-  }
+  const { leased, latestDeadlineUs } = liveLeases(view, cursorRow);
   return { leased, waiting: open - leased, holes, latestDeadlineUs };
 }
 
@@ -132,6 +126,13 @@ export interface InFlightMessage {
   readonly error: string;
 }
 
+/** The number of partitions in which a cap holds messages back, and one of them. */
+interface Capped {
+  readonly partitions: number;
+  readonly partition: string;
+  readonly cap: Cap;
+}
+
 /** A page of messages in flight, by partition and offset. */
 export interface InFlightList {
   readonly counts: InFlightCounts;
@@ -139,6 +140,7 @@ export interface InFlightList {
   readonly oldestSeconds: number;
   /** The sum of the group's holds, and the largest. */
   readonly retentionHolds?: { readonly bytes: number; readonly largest: RetentionHold } | undefined;
+  readonly capped?: Capped | undefined;
   readonly items: readonly InFlightMessage[];
   readonly isLast: boolean;
 }
@@ -182,7 +184,40 @@ export function* readInFlight(
   }
   const isLast = items.length <= filter.limit;
   const retentionHolds = largest && { bytes: heldBytes, largest };
-  return { counts, oldestSeconds, retentionHolds, items: items.slice(0, filter.limit), isLast };
+  const capped = group?.isPopMode === true ? yield* findCapped(view, group) : undefined;
+  const page = items.slice(0, filter.limit);
+  return { counts, oldestSeconds, retentionHolds, capped, items: page, isLast };
+}
+
+/** It prefers to name a cap other than `maxInFlight`, which busy workers reach in normal use. */
+function* findCapped(view: EngineView, group: GroupState): Read<Capped | undefined> {
+  const { state } = view;
+  const isClear = group.handouts === 0 && !capOf(state, group, { open: 0, leased: 0 });
+  if (isClear) return undefined;
+  let partitions = 0;
+  let named: Omit<Capped, 'partitions'> | undefined;
+  yield* eachPartition(view, group.queue, (row) => {
+    const cap = holdingCap(view, group, row);
+    if (cap === undefined) return;
+    partitions += 1;
+    if (named === undefined || (named.cap.name === 'maxInFlight' && cap.name !== 'maxInFlight')) {
+      named = { partition: state.partitions.names.nameText(row), cap };
+    }
+  });
+  return named && { partitions, ...named };
+}
+
+/** The cap that a partition of a pop mode group has reached, if it holds a message back. */
+export function holdingCap(view: EngineView, group: GroupState, row: number): Cap | undefined {
+  const { state } = view;
+  const { cursors, handouts, partitions } = state;
+  const cursorRow = cursors.find(row, group.number);
+  const { leased, ready } = countHandouts(view, cursorRow, group);
+  const cap = capOf(state, group, { open: handouts.open(cursorRow), leased });
+  if (cap === undefined || (cap.name === 'maxInFlight' && ready > 0)) return cap;
+  const next = cursorRow === 0 ? seedOfGroup(state, group, row) : cursors.next.get(cursorRow);
+  const fresh = Math.max(handouts.fresh(cursorRow, next), partitions.logStart.get(row));
+  return fresh < partitions.tail.get(row) ? cap : undefined;
 }
 
 /** Adds a partition's matching messages, until `items` has one more than the page limit. */
@@ -202,7 +237,7 @@ function* listPartition(
   let before = filter.after?.partition === number ? filter.after.offset : -1;
   while (items.length <= filter.limit) {
     const row = partitions.numbers.get(number);
-    const it = row === 0 ? 0 : firstAfter(handouts, cursors.find(row, group.number), before);
+    const it = row === 0 ? 0 : handouts.firstFrom(cursors.find(row, group.number), before + 1);
     if (it === 0) return;
     before = handouts.offset.get(it);
     const visibleUs = readyUs(state, it, group);
@@ -211,15 +246,6 @@ function* listPartition(
     if (isWanted) items.push(messageOf(view, { row, it, shown, visibleUs }));
     if (view.spend(isWanted ? BLOCK_READ_UNITS : 4)) yield;
   }
-}
-
-/** The first hand-out of a cursor after an offset, or 0. */
-function firstAfter(handouts: Handouts, cursorRow: number, offset: number): number {
-  const known = offset < 0 ? 0 : handouts.find(cursorRow, offset);
-  if (known !== 0) return handouts.next(known);
-  let it = handouts.first(cursorRow);
-  while (it !== 0 && handouts.offset.get(it) <= offset) it = handouts.next(it);
-  return it;
 }
 
 function stateOf({ state, nowUs }: EngineView, it: number, visibleUs: number): InFlightState {

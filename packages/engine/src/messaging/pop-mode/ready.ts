@@ -1,36 +1,39 @@
 // Finds the messages of a pop mode group that are ready for redelivery, because their visibility
 // timeout or delay is over.
 
+import { PHASE } from '../../state/handout-phases.ts';
 import type { GroupState } from '../../state/queue-state.ts';
-import { isLost, isSpent, readyUs } from '../../state/readiness.ts';
+import { endWindow, isLost, isSpent, readyUs } from '../../state/readiness.ts';
 import type { State } from '../../state/state.ts';
 
-/** Most hand-outs that one claim scans without finding them ready. */
-const LOOKED_AT_MAX = 16_384;
+/** Most hand-outs that one claim removes from the ready ones because they cannot be delivered. */
+const MISSED_MAX = 4096;
 
 /**
- * Returns the rows of up to `wanted` ready messages, lowest offset first. The caller must call
- * `noteReady` for each row that it does not deliver. Messages that have used up their deliveries
- * are left to the sweep: a pop files no dead letters, so its work does not depend on their number.
+ * Returns the rows of up to `wanted` ready messages, lowest offset first. They stay ready until
+ * they are delivered. Messages that have used up their deliveries are left to the sweep: a pop
+ * files no dead letters, so its work does not depend on their number.
  */
-export function takeReady(
+export function findReady(
   state: State,
   { group, cursorRow }: { readonly group: GroupState; readonly cursorRow: number },
   wanted: number,
 ): number[] {
   const { handouts } = state;
   const rows: number[] = [];
-  let row = handouts.readyFrom(cursorRow);
-  let missed = 0;
-  for (; row !== 0 && rows.length < wanted && missed < LOOKED_AT_MAX; row = handouts.next(row)) {
-    const isOver = isLost(state, row) || isSpent(state, row, group);
-    if (!isOver && readyUs(state, row, group) <= state.nowUs) {
-      rows.push(row);
-      continue;
-    }
-    missed += 1;
-    if (isOver && handouts.visibleUs.get(row) <= state.nowUs) state.spent.push(row);
+  for (let offset = -1, missed = 0; rows.length < wanted && missed < MISSED_MAX;) {
+    const row = handouts.phases.readyAfter(cursorRow, offset);
+    if (row === 0) break;
+    offset = handouts.offset.get(row);
+    if (isLost(state, row)) {
+      handouts.setPhase(row, PHASE.SPENT);
+      state.spent.push(row);
+      missed += 1;
+    } else if (isSpent(state, row, group) || readyUs(state, row, group) > state.nowUs) {
+      // The limit was lowered, or time was set back after the timer fired.
+      endWindow(state, row, group);
+      missed += 1;
+    } else rows.push(row);
   }
-  if (handouts.open(cursorRow) > 0) handouts.searchedTo(cursorRow, row);
   return rows;
 }

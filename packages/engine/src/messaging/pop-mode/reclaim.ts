@@ -102,9 +102,13 @@ function reclaim(
 ): number | undefined {
   const { handouts, cursors, openBlocks } = context.state;
   const cursorRow = cursors.find(at.row, wanted.group.number);
-  for (let row = handouts.first(cursorRow); row !== 0; row = handouts.next(row)) {
+  const { phases } = handouts;
+  const rows: number[] = [];
+  for (let row = phases.firstLeased(cursorRow); row !== 0; row = phases.nextLeased(row)) {
+    if (handouts.offset.get(row) >= at.from) rows.push(row);
+  }
+  for (const row of rows.toSorted((a, b) => handouts.offset.get(a) - handouts.offset.get(b))) {
     const offset = handouts.offset.get(row);
-    if (offset < at.from) continue;
     if (step.left === 0 || openBlocks.costBytes >= step.costEndBytes) return offset;
     if (!isWanted(context, wanted, { partitionRow: at.row, row })) continue;
     if (release(context, row, wanted.error)) step.left -= 1;

@@ -176,7 +176,7 @@ function freeHandouts(
 ): boolean {
   const { state } = context;
   const { handouts } = state;
-  let row = handouts.find(cursorRow, group.freedTo) || handouts.first(cursorRow);
+  let row = handouts.firstFrom(cursorRow, group.freedTo);
   for (; row !== 0 && budget.left > 0; row = handouts.next(row)) {
     budget.left -= 1;
     if (handouts.isFree(row, state.nowUs)) continue;

@@ -429,11 +429,15 @@ describe('settling by receipts', () => {
   });
 
   test('what retention removed makes room for others without a pop of its group', () => {
-    const driver = withShared(2500, { maxInFlight: 2500 }, { handoutsMax: 2500 });
+    const driver = withShared(2500, { maxInFlight: 2500 }, { handoutsMax: 4740 });
     driver.checksRows = false;
     driver.configure('q', { retentionEnabled: true, retentionSeconds: 30 });
     const { messages } = take(driver, 2500);
     expect(messages).toHaveLength(2500);
+    for (let i = 0; i < 12; i += 1) {
+      setMode(driver, { group: `filler${i}`, options: { maxInFlight: 2500 } });
+      take(driver, 2500, { group: `filler${i}` });
+    }
     setMode(driver, { group: 'other' });
     driver.wait(31);
     pushMany(driver, 1);

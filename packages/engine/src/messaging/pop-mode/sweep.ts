@@ -4,7 +4,6 @@
 import { EFFECT, END_REASON } from '@queen-ts/protocol';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { endWindow, isAtLimit, isLost, startWalk } from '../../state/readiness.ts';
-import type { State } from '../../state/state.ts';
 import { appendNotices } from '../dead-letters/notices.ts';
 import { sweepExpiries } from '../pop/expiries.ts';
 import { spareBatched } from './delivery-limit.ts';
@@ -21,10 +20,10 @@ const LOOKED_AT_MAX = 1000;
 const COST_BYTES_MAX = 4 * 1024 * 1024;
 
 /** Whether there is something to sweep, or may soon be. */
-export function needsSweep(state: State): boolean {
+export function needsSweep({ state, capped }: PlanContext): boolean {
   const { handouts, draining, receiptKeys, cursors, leaseEnds, expiredSolos } = state;
   if (expiredSolos.size > 0 || (cursors.retries.count > 0 && leaseEnds.size > 0)) return true;
-  return handouts.count > 0 || draining.size > 0 || receiptKeys.length > 1;
+  return handouts.count > 0 || capped.size > 0 || draining.size > 0 || receiptKeys.length > 1;
 }
 
 /** Plans one sweep. Returns whether nothing is left for a further one now. */
@@ -39,8 +38,8 @@ export function planSweep(context: PlanContext): boolean {
     isComplete = state.openBlocks.costBytes < costEnd && settleDrain(context, group) && isComplete;
   }
   appendNotices(context);
-  for (const group of capped) {
-    if (handoutRoomOf(context, group) <= 0) continue;
+  for (const [group, open] of capped) {
+    if (handoutRoomOf(state, group, open) <= 0) continue;
     startWalk(state, group);
     capped.delete(group);
   }

@@ -1,6 +1,7 @@
 // What a group has not settled in a partition. In pop mode that is no single range: messages that were
 // handed out may be settled in any order.
 
+import { PHASE } from '../../state/handout-phases.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { isLost, isSpent, readyUs } from '../../state/readiness.ts';
 import { countCancelled, countPending } from '../../state/totals/partition-tally.ts';
@@ -65,12 +66,23 @@ function countLeased(view: EngineView, cursorRow: number): number {
   const { handouts, handoutEnds } = state;
   const leased = handouts.leased(cursorRow);
   if (leased === 0 || handoutEnds.nextUs() > nowUs) return leased;
-  view.charge(handouts.open(cursorRow));
-  let count = 0;
-  for (let it = handouts.first(cursorRow); it !== 0; it = handouts.next(it)) {
-    if (handouts.isLeased(it) && handouts.visibleUs.get(it) > nowUs) count += 1;
+  return liveLeases(view, cursorRow).leased;
+}
+
+/** The number of a cursor's hand-outs that workers hold, and the last end of their leases. */
+export function liveLeases(
+  view: EngineView,
+  cursorRow: number,
+): { readonly leased: number; readonly latestDeadlineUs: number } {
+  const { phases, visibleUs } = view.state.handouts;
+  view.charge(phases.leased(cursorRow));
+  const sum = { leased: 0, latestDeadlineUs: 0 };
+  for (let it = phases.firstLeased(cursorRow); it !== 0; it = phases.nextLeased(it)) {
+    if (visibleUs.get(it) <= view.nowUs) continue;
+    sum.leased += 1;
+    sum.latestDeadlineUs = Math.max(sum.latestDeadlineUs, visibleUs.get(it));
   }
-  return count;
+  return sum;
 }
 
 /** A group in a partition. */
@@ -80,18 +92,54 @@ export interface UnsettledPlace {
   readonly group: GroupState | undefined;
 }
 
+/** The hand-outs of a cursor in pop mode, without those that the sweep will end. */
+export interface HandoutCounts {
+  readonly leased: number;
+  /** Given back or expired, and waiting for a backoff. */
+  readonly waiting: number;
+  /** Given back or expired, and deliverable. */
+  readonly ready: number;
+  /** Earliest end of a lease and of a backoff; Infinity without one. */
+  readonly leaseEndUs: number;
+  readonly backoffEndUs: number;
+}
+
+/** Most hand-outs without a message that a count leaves out. The others count until the sweep ends them. */
+const LOST_MAX = 10_000;
+
 /**
- * Counts the messages of a pop mode cursor that are ready for redelivery. It checks every hand-out,
- * because a follower has not processed the timeouts since its last entry.
+ * Counts the hand-outs of a pop mode cursor. It compares deadlines with the view's time, because a
+ * follower has not processed the timeouts since its last entry.
  */
-export function countReady(view: EngineView, cursorRow: number, group: GroupState): number {
+export function countHandouts(
+  view: EngineView,
+  cursorRow: number,
+  group: GroupState,
+): HandoutCounts {
   const { state, nowUs } = view;
   const { handouts } = state;
-  view.charge(handouts.open(cursorRow));
-  let ready = 0;
-  for (let it = handouts.first(cursorRow); it !== 0; it = handouts.next(it)) {
-    const isOver = isLost(state, it) || isSpent(state, it, group);
-    if (!isOver && readyUs(state, it, group) <= nowUs) ready += 1;
+  const { phases } = handouts;
+  const { over, running, endUs: backoffEndUs } = phases.waitsAt(cursorRow, nowUs);
+  const ready = phases.ready(cursorRow) + over;
+  const sum = { leased: 0, waiting: running, ready, leaseEndUs: Infinity, backoffEndUs };
+  for (let it = phases.firstLeased(cursorRow); it !== 0; it = phases.nextLeased(it)) {
+    const endUs = handouts.visibleUs.get(it);
+    if (endUs > nowUs) {
+      sum.leased += 1;
+      sum.leaseEndUs = Math.min(sum.leaseEndUs, endUs);
+    } else if (!isLost(state, it) && !isSpent(state, it, group)) {
+      const atUs = readyUs(state, it, group);
+      sum[atUs <= nowUs ? 'ready' : 'waiting'] += 1;
+      if (atUs > nowUs) sum.backoffEndUs = Math.min(sum.backoffEndUs, atUs);
+    }
   }
-  return ready;
+  let lost = 0;
+  let it = handouts.first(cursorRow);
+  for (; it !== 0 && lost < LOST_MAX && isLost(state, it); it = handouts.next(it), lost += 1) {
+    const phase = phases.of(it);
+    if (phase === PHASE.WAITING && readyUs(state, it, group) > nowUs) sum.waiting -= 1;
+    else if (phase === PHASE.WAITING || phase === PHASE.READY) sum.ready -= 1;
+  }
+  view.charge((phases.leased(cursorRow) + lost) * 2);
+  return sum;
 }

@@ -38,6 +38,9 @@ const COST_BYTES_PER_SCAN = 256;
 
 const SCANS_PER_CANCELLED = 8;
 
+/** Most hand-outs without a message that one move of an ordered cursor drops. */
+const REMOVED_STEP = 1024;
+
 /** Claims from a partition. Returns undefined if it claimed something, and otherwise the reason. */
 export function claimPartition(
   context: PlanContext,
@@ -103,7 +106,10 @@ function claimOrdered(
   const retained = Math.max(next, partitions.logStart.get(row));
   // The messages after the cursor have no gaps, unless pop mode has settled some of them.
   const isWhole = group.handouts === 0 || cursorRow === 0;
-  const rest = isWhole ? undefined : unsettledRun(state.handouts, cursorRow, retained);
+  if (!isWhole && skipManyRemoved(context, cursorRow, retained)) return REMOVED_STEP;
+  const rest = isWhole
+    ? undefined
+    : unsettledRun(state.handouts, cursorRow, retained, claiming.messagesLeft + 1);
   const start = rest === undefined ? retained : rest.from;
   if (start >= partitions.tail.get(row)) {
     if (cursorRow !== 0 && next < start) skipRemoved(context, cursorRow, start);
@@ -179,7 +185,7 @@ export function countVisible(state: State, target: ClaimTarget): number {
   const cursorRow = state.cursors.find(row, group.number);
   if (cursorRow !== 0 && state.cursors.isLeased(cursorRow, state.nowUs)) return 0;
   if (!group.isPopMode && state.cursors.backoffUntilUs(cursorRow) > state.nowUs) return 0;
-  if (state.handouts.readyFrom(cursorRow) !== 0) return Infinity;
+  if (state.handouts.phases.ready(cursorRow) > 0) return Infinity;
   const fresh = state.handouts.fresh(cursorRow, nextOffset(state, target, cursorRow));
   const start = Math.max(fresh, state.partitions.logStart.get(row));
   if (start >= state.partitions.tail.get(row)) return 0;
@@ -202,6 +208,20 @@ function nextOffset(state: State, target: ClaimTarget, cursorRow: number): numbe
 /** Moves a cursor past the messages that retention removed before the group got them. */
 function skipRemoved(context: PlanContext, cursorRow: number, next: number): void {
   context.emit({ ...released(movedTo(readCursor(context.state, cursorRow), next)), ...NO_ATTEMPT });
+}
+
+/** Passes one step of the hand-outs below `retained`, if more than that are left from pop mode. */
+function skipManyRemoved(context: PlanContext, cursorRow: number, retained: number): boolean {
+  const { handouts } = context.state;
+  let row = handouts.first(cursorRow);
+  for (let count = 0; row !== 0 && handouts.offset.get(row) < retained; count += 1) {
+    if (count === REMOVED_STEP) {
+      skipRemoved(context, cursorRow, handouts.offset.get(row));
+      return true;
+    }
+    row = handouts.next(row);
+  }
+  return false;
 }
 
 /** Commits on delivery, without a lease. Returns the attempt, which is always the first. */

@@ -20,7 +20,7 @@ export interface PopOptions {
   readonly maxInvisibleMs?: number;
   /** Messages of one partition that may be leased at once. */
   readonly maxInFlight?: number;
-  /** Messages of one partition that may be handed out and not settled. */
+  /** Messages of one partition that may be handed out and not settled. Unless it is set, only leased ones count. */
   readonly maxUnsettled?: number;
   /** Workers that may hold messages of one partition at once; 0 means any number. */
   readonly shareWorkers?: number;
@@ -91,7 +91,7 @@ export function resolvePopOptions(
     invisibleMs: leaseMs,
     maxInvisibleMs: POP_OPTION_RULES.maxInvisibleMs.fallback,
     maxInFlight: POP_OPTION_RULES.maxInFlight.fallback,
-    maxUnsettled: POP_OPTION_RULES.maxUnsettled.fallback,
+    maxUnsettled: Math.max(POP_OPTION_RULES.maxUnsettled.fallback, options.maxInFlight ?? 0),
     shareWorkers: POP_OPTION_RULES.shareWorkers.fallback,
     maxDeliveries: POP_OPTION_RULES.maxDeliveries.fallback,
     retryLimit: Math.min(Math.max(0, queue.retryLimit), POP_OPTION_RULES.retryLimit.max),

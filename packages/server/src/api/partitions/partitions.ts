@@ -13,6 +13,7 @@ import type { Exchange } from '../../http/exchange.ts';
 import { pathSegment } from '../../http/request/target.ts';
 import { pauseBody } from '../flow-control/pause-text.ts';
 import { instant, partitionRow } from '../queues/queue-list.ts';
+import { capBody } from '../pop-mode/cap.ts';
 import { sentenceOf } from './sentence.ts';
 
 /** Position of the queue in `/api/v1/resources/queues/:queue/partitions`. */
@@ -156,6 +157,7 @@ function explanationBody(found: Explanation, calendar: Calendar): object {
       lastErrorStack,
     },
     retentionHold: found.retentionHold,
+    cap: found.cap && capBody(found.cap),
     receipts: receipts ?? null,
   };
 }

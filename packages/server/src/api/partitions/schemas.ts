@@ -5,7 +5,7 @@ import { z } from 'zod';
 import { Count, Microseconds, Offset, PartitionId, Seconds, Uuid } from '../fields.ts';
 import { Pause } from '../flow-control/schemas.ts';
 import { PartitionRow } from '../queues/schemas.ts';
-import { RetentionHold } from '../pop-mode/schemas.ts';
+import { Cap, RetentionHold } from '../pop-mode/schemas.ts';
 import type { NamedSchemas } from '../route.ts';
 
 const Next = z.string().nullable().describe('`after` of the next page; null on the last page.');
@@ -100,6 +100,7 @@ export const Explanation = z
       lastErrorStack: z.string().optional().describe('Ordered groups: its stack, if it had one.'),
     }),
     retentionHold: RetentionHold.optional(),
+    cap: Cap.optional(),
     receipts: z
       .object({ leased: Count, waiting: Count, ready: Count })
       .nullable()

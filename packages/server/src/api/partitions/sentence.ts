@@ -3,6 +3,7 @@
 import { NO_CONSUMER_SECONDS } from '@queen-ts/engine';
 import type { Explanation, WaitReason } from '@queen-ts/engine';
 import type { Calendar } from '@queen-ts/protocol/internal';
+import { capBody } from '../pop-mode/cap.ts';
 
 const SENTENCES: Readonly<
   Record<WaitReason, (it: Explanation, until: string, calendar: Calendar) => string>
@@ -47,12 +48,16 @@ const SUSPECT =
 
 /** The sentence for an explanation. Its only text from users is who paused. */
 export function sentenceOf(explanation: Explanation, calendar: Calendar): string {
-  const sentence = SENTENCES[explanation.reason](
-    explanation,
-    calendar.formatMs(explanation.untilUs),
-    calendar,
-  );
-  return explanation.isSuspect ? `${sentence} ${SUSPECT}` : sentence;
+  const { reason, untilUs, cap, isSuspect } = explanation;
+  // Without a receipt to wait for, the cap is the whole reason.
+  const isOnlyCap = cap !== undefined && reason === 'receipts' && untilUs === 0;
+  return [
+    !isOnlyCap && SENTENCES[reason](explanation, calendar.formatMs(untilUs), calendar),
+    cap && capBody(cap).explanation,
+    isSuspect && SUSPECT,
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 function messages(count: number): string {

@@ -25,6 +25,7 @@ import { newReceiptSecret } from '../../security/receipts/receipts.ts';
 import { warnOfConflict } from '../configure/conflicts.ts';
 import { missingQueue } from '../flow-control/flow-control.ts';
 import { InFlightRules, ModeBody, ReclaimBody } from './schemas.ts';
+import { capBody } from './cap.ts';
 
 /** Positions in `/api/v1/consumer-groups/:group/queues/:queue/mode`. */
 const GROUP_SEGMENT = 3;
@@ -159,6 +160,7 @@ export async function listInFlight(edge: Edge, exchange: Exchange): Promise<Resp
     totals: showCounts(found.counts, edge.broker.calendar),
     oldestUnsettledAgeMs: Math.round(found.oldestSeconds * 1000),
     retentionHolds: found.retentionHolds,
+    capped: found.capped && { ...found.capped, cap: capBody(found.capped.cap) },
     items: found.items.map((it) => showMessage(it, edge.broker.calendar)),
     next: found.isLast || last === undefined ? null : `${last.partitionNumber}-${last.offset}`,
   });

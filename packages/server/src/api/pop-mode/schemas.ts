@@ -35,7 +35,7 @@ const ResolvedOptions = z
       'Maximum number of leased messages per partition.',
     ),
     maxUnsettled: within(RULES.maxUnsettled).describe(
-      'Maximum number of leased and waiting messages per partition.',
+      'Maximum number of leased and waiting messages per partition. Unless it was set, waiting messages do not count.',
     ),
     shareWorkers: within(RULES.shareWorkers).describe(
       'Maximum number of workers per partition; 0: unlimited.',
@@ -187,6 +187,18 @@ export const RetentionHold = z
     'An unsettled message that was first delivered more than `completedRetentionSeconds` ago.',
   );
 
+/** A cap that holds messages back. */
+export const Cap = z
+  .object({
+    name: z.string().describe('The setting: `maxInFlight`, `maxUnsettled` or `POP_MAX_ENTRIES`.'),
+    scope: z
+      .string()
+      .describe('Whose messages count: `partition`, `group`, `queue`, `tenant` or `cluster`.'),
+    limit: Count.describe('How many messages that scope may hold now.'),
+    explanation: z.string().describe('The cap and its cure as a sentence. Its wording may change.'),
+  })
+  .describe('Pop mode: the cap that keeps messages of the partition from being delivered.');
+
 /** `GET …/inflight`. */
 export const InFlightAnswer = z.object({
   success: z.literal(true),
@@ -197,6 +209,10 @@ export const InFlightAnswer = z.object({
     .object({ bytes: Count, largest: RetentionHold })
     .optional()
     .describe('What unsettled messages keep from retention in all partitions, if anything.'),
+  capped: z
+    .object({ partitions: Count, partition: z.string(), cap: Cap })
+    .optional()
+    .describe('The number of partitions in which a cap holds messages back, and one of them.'),
   items: z.array(
     z.object({
       partition: z.string(),

@@ -87,12 +87,17 @@ test("with one tenant at all its limits, another's pushes, pops and acks succeed
   const large = Array.from({ length: 8 }, () => ({ queue: 'large', payload: 'x'.repeat(MIB) }));
   expect((await noisy('POST', '/push', { items: large })).status).toBe(201);
 
-  await noisy('POST', '/push', {
-    items: Array.from({ length: 50 }, () => ({ queue: 'jobs', payload: 1 })),
-  });
-  await noisy('PUT', '/consumer-groups/w/queues/jobs/mode', { mode: 'pop' });
-  const jobs = await noisy('GET', '/pop/queue/jobs?consumerGroup=w&batch=50&wait=false');
-  expect(JSON.parse(jobs.text).messages).toHaveLength(30);
+  // One queue gets only a part of the tenant's share, which is 30 messages.
+  const handedOut: number[] = [];
+  for (const queue of ['jobs0', 'jobs1', 'jobs2', 'jobs3', 'jobs4']) {
+    await noisy('POST', '/push', {
+      items: Array.from({ length: 50 }, () => ({ queue, payload: 1 })),
+    });
+    await noisy('PUT', `/consumer-groups/w/queues/${queue}/mode`, { mode: 'pop' });
+    const jobs = await noisy('GET', `/pop/queue/${queue}?consumerGroup=w&batch=50&wait=false`);
+    handedOut.push(jobs.status === 204 ? 0 : JSON.parse(jobs.text).messages.length);
+  }
+  expect(handedOut).toEqual([17, 8, 3, 2, 0]);
 
   const timers = Array.from({ length: 100 }, (_, i) => ({ queue: 'later', timerKey: `t${i}` }));
   const timer = { op: 'schedule', delayMs: 1e9, payload: 'MQ==', txn: 'x'.repeat(1000) };
