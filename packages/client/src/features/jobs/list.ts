@@ -28,7 +28,7 @@ export interface JobPage {
   readonly nextAfter: string | null;
 }
 
-/** Reads one page. */
+/** Reads one page. It goes on through the empty pages that the broker returns during a long search. */
 export async function listJobs(parts: ClientParts, options: JobListOptions): Promise<JobPage> {
   knownKeys('listJobs()', options, ['queue', 'state', 'partition', 'after', 'limit', 'fanOuts']);
   const { queue, state, partition, after, limit = 100, fanOuts } = options;
@@ -44,12 +44,15 @@ export async function listJobs(parts: ClientParts, options: JobListOptions): Pro
   if (partition !== undefined) identifier('partition', partition);
   if (state !== undefined && !JOB_STATES.includes(state))
     throw invalidArgument(`state must be one of ${JOB_STATES.join(', ')}`);
-  const path = api`/jobs` + queryString({ queue, state, partition, ...page });
-  const { jobs, next } = await parts.consumers.jobRoutes.send<{
-    jobs: JobStatus[];
-    next?: string | null;
-  }>(path);
-  return { rows: jobs, nextAfter: next ?? null };
+  for (;;) {
+    const path = api`/jobs` + queryString({ queue, state, partition, ...page });
+    const { jobs, next } = await parts.consumers.jobRoutes.send<{
+      jobs: JobStatus[];
+      next?: string | null;
+    }>(path);
+    if (jobs.length > 0 || next == null) return { rows: jobs, nextAfter: next ?? null };
+    page.after = next;
+  }
 }
 
 /** Reads the number of records in each state. */

@@ -10,6 +10,9 @@ import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobTallies, jobsOfView, viewOfJob } fro
 import type { JobView } from './queries.ts';
 import { Jobs } from './state.ts';
 
+/** The work that a page may spend on jobs that pass only one of two filters: about 10,000 of them. */
+const MISSES_UNITS_MAX = 1_000_000;
+
 /** Which jobs to list. */
 export interface JobFilter {
   readonly queue: string | undefined;
@@ -67,7 +70,7 @@ export function* entityRuns(
   }
 }
 
-/** Reads a page. `next` is the `before` of the next one. */
+/** Reads a page. `next` is the `before` of the next one; a page with it may be short or empty. */
 export function* readJobPage(
   view: EngineView,
   filter: JobFilter,
@@ -85,10 +88,15 @@ export function* readJobPage(
   const byEntity =
     partition === undefined ? undefined : [...(yield* entityRuns(view, partition, queue)).values()];
   const page: JobView[] = [];
-  for (let max = filter.before - 1, bytes = 0; max > 0;) {
+  for (let max = filter.before - 1, bytes = 0, missedUnits = 0; max > 0;) {
     const serial = yield* newest(view, byState, max);
     max = byEntity === undefined ? serial : yield* newest(view, byEntity, serial);
-    if (max !== serial) continue;
+    if (max !== serial) {
+      missedUnits += 2 * JOB_READ_UNITS + byState.length + byEntity!.length;
+      // `max` is a job of the partition, so the cursor tells nothing about those of others.
+      if (max > 0 && missedUnits > MISSES_UNITS_MAX) return { jobs: page, next: max + 1 };
+      continue;
+    }
     max -= 1;
     const job = jobs.get(serial);
     if (job === undefined || job.state !== (state ?? job.state)) continue;
