@@ -13,6 +13,7 @@ import { inRanges, pushItems } from '../runner/loads.ts';
 import type { Measure } from '../runner/run.ts';
 import type { Stage } from '../runner/stage.ts';
 import { hasSettled, timeIsUp, times, until } from '../runner/timing.ts';
+import { largestReads, READ_DATA } from './neighbour-reads.ts';
 
 const API = '/api/v1';
 const RATE = 'burst (1/s)';
@@ -91,17 +92,25 @@ const BURSTS = {
 const BURST_NAMES = Object.keys(BURSTS) as (keyof typeof BURSTS)[];
 
 export const benchmark = defineBenchmark({
-  what: "a quiet neighbour's lateness beside a burst of background work, and the cost of blocked work",
+  what: "a quiet neighbour's lateness beside a burst of background work, the cost of blocked work, and the memory of large reads",
   options: {
-    only: someOf([...BURST_NAMES, 'blocked']),
+    only: someOf([...BURST_NAMES, 'blocked', 'reads']),
     count: whole(500_000, 'timers, jobs or messages in a burst'),
+    data: someOf(READ_DATA),
+    readers: whole(200, 'concurrent requests of the part "reads"'),
+    nodes: whole(1, 'members in that part'),
+    workers: whole(0, 'HTTP worker threads in that part', 0),
   },
   quick: '--count=1000 --only=timers,delayed,dependent,routed,purge,erasure,deletion',
-  async measure(run, { only, count, warmupSeconds }) {
-    const partOf = (name: (typeof only)[number]): Measure =>
-      name === 'blocked'
-        ? (stage) => blocked(stage, count)
-        : (stage) => beside(stage, BURSTS[name], count, warmupSeconds);
+  async measure(run, { only, count, warmupSeconds, ...flood }) {
+    const partOf =
+      (name: (typeof only)[number]): Measure =>
+      (stage) => {
+        if (name === 'reads') return largestReads(stage, flood);
+        return name === 'blocked'
+          ? blocked(stage, count)
+          : beside(stage, BURSTS[name], count, warmupSeconds);
+      };
     await run.fresh(Object.fromEntries(only.map((name) => [name, partOf(name)])));
     for (const name of BURST_NAMES) run.targetAgainst(name, RATE, atLeast(0.9));
   },

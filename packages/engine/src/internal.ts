@@ -101,7 +101,6 @@ export { mustSealCommand, peerCipher } from './features/jobs/secret-commands.ts'
 export { openSecret, openJobError } from './features/jobs/secrets.ts';
 export {
   readDependencies,
-  readDependencyBytes,
   readJob,
   readJobCounts,
   readJobsById,
@@ -110,3 +109,5 @@ export {
 export { readMissedTime } from './features/jobs/kv-view.ts';
 export { readJobPage } from './features/jobs/list.ts';
 export { readBudgetHolders, readBudgetUsage } from './features/quotas/budget-queries.ts';
+export { RESULT_ROW_BYTES } from './state/view.ts';
+export { MESSAGE_PAGE_BYTES } from './inspect/messages/message-list.ts';

@@ -24,6 +24,7 @@ import {
   RESPONSE_BYTES_MAX,
   ResponseBudget,
 } from './http/budgets/response-budget.ts';
+import type { ResponseRoom } from './http/budgets/response-room.ts';
 import { EdgeCounters } from './monitoring/edge-counters.ts';
 import type { StandbyNode } from './monitoring/link-status.ts';
 import { Monitor } from './monitoring/monitor.ts';
@@ -153,6 +154,8 @@ export interface Edge extends HotEdge, Omit<EdgeParts, keyof HotEdgeParts | 'eph
   /** Pops in progress, of ephemeral queues. */
   readonly ephemeralPops: LongResponses;
   readonly startedUs: number;
+  /** Set in the edge of one request that reads. `readState` reserves the response's memory there. */
+  readonly room?: ResponseRoom;
 }
 
 /** How a thread learns what the hot routes need to know about the cluster besides their broker. */

@@ -7,3 +7,4 @@ export { dueWorkNode } from './testing/due-work.ts';
 export { CASES, createOwnedData } from './testing/isolation-cases.ts';
 export type { OwnerIds } from './testing/isolation-cases.ts';
 export { JWT_ENV, sign } from './testing/tokens.ts';
+export { LARGEST_READS } from './testing/largest-reads.ts';

@@ -17,6 +17,9 @@ const SLICE_UNITS = 4096;
 /** The cost of reading one stored block, in units of work. */
 export const BLOCK_READ_UNITS = 256;
 
+/** What a row of a result counts for besides its data: its fields in a response. */
+export const RESULT_ROW_BYTES = 512;
+
 /**
  * A read in progress: `next()` does one slice. Drive it to the end or drop it; it holds nothing. The
  * engine may be planned on and applied to between slices.
@@ -34,6 +37,8 @@ export class EngineView {
   progress: { isLoading: boolean; gathering?: Gathering | undefined } = { isLoading: false };
   /** Set on a node of a standby. It has no leader to ask, and a reader may be ahead of it. */
   isCopy = false;
+  /** The sum of {@link keep}. The caller reserves memory for it between slices, or drops the read. */
+  keptBytes = 0;
   #unitsLeft = SLICE_UNITS;
   /** Block headers that were read when work was counted last. */
   #headersRead: number;
@@ -76,6 +81,12 @@ export class EngineView {
   /** Counts work at a point where the read cannot yield. The next {@link spend} accounts for it. */
   charge(units: number): void {
     this.#unitsLeft -= units;
+  }
+
+  /** Counts a row of the result with `bytes` of names and data, and the work of copying them. */
+  keep(bytes: number): void {
+    this.keptBytes += RESULT_ROW_BYTES + bytes;
+    this.charge(bytes >> 6);
   }
 
   /**

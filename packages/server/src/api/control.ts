@@ -10,19 +10,26 @@ import type { Edge, HotEdge } from '../edge.ts';
 import type { ByteBudget } from '../http/budgets/byte-budget.ts';
 import type { Exchange } from '../http/exchange.ts';
 import { parseQuery } from '../http/request/query.ts';
+import { readInRoom } from './read-in-room.ts';
 import { requestOptions } from './request-options.ts';
 import type { Write } from './request-options.ts';
 import { rawQuery } from '../http/request/target.ts';
 import { withBody } from '../http/body/with-body.ts';
 
-/** Reads the state of this node. A read from the leader sees every write that was acknowledged before it. */
+/**
+ * Reads the state of this node. A read from the leader sees every write that was acknowledged before it. In a route
+ * that reads, a large result waits for memory, and `read` may be called again.
+ */
 export function readState<T>(
   edge: Edge,
   read: (view: EngineView) => Read<T>,
   from: 'node' | 'leader' = 'node',
 ): Promise<T> {
-  const deadlineUs = deadlineIn(edge, edge.config.statementTimeoutMs);
-  return edge.broker.read(read, { deadlineUs, from, caller: edge.caller });
+  const run = <R>(it: (view: EngineView) => Read<R>): Promise<R> => {
+    const deadlineUs = deadlineIn(edge, edge.config.statementTimeoutMs);
+    return edge.broker.read(it, { deadlineUs, from, caller: edge.caller });
+  };
+  return edge.room === undefined ? run(read) : readInRoom(edge.room, read, run);
 }
 
 /** Waits until this node has applied the writes that it acknowledged, for a read outside of the engine. */

@@ -22,7 +22,7 @@ export interface AppContext {
 export interface RouteRecord extends RouteFacts {
   /**
    * Creates the handler. For a tenant-scoped route it is called again for each tenant and
-   * token, with an edge limited to that caller: keep it cheap, and keep limits and buffers in the edge.
+   * token, with an edge limited to that caller, and for each request if the route reads: keep it cheap, and keep limits and buffers in the edge.
    */
   readonly handler: (edge: Edge, app: AppContext) => Handler;
   /** Serves the route while the node loads its state and has no {@link Edge} yet. */

@@ -108,6 +108,7 @@ export const STORE_ERRORS: readonly ErrorCode[] = [
 /** Errors that any read may return. */
 export const READ_ERRORS: readonly ErrorCode[] = [
   'bad_request',
+  'overloaded',
   'internal',
   'retry',
   'no_leader',
@@ -120,7 +121,6 @@ export const BODY_READ_ERRORS: readonly ErrorCode[] = [
   ...READ_ERRORS,
   'bad_body',
   'body_too_large',
-  'overloaded',
 ];
 
 /** Errors of reads and pops that return payloads, which may be encrypted with a key that this node lacks. */

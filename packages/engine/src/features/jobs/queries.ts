@@ -14,7 +14,6 @@ import type { EngineView, Read } from '../../state/view.ts';
 import { requireNewestGeneration } from '../site/generations.ts';
 import { jobNotFound, visibleJob } from './access.ts';
 import { dependenciesOf } from './dependencies.ts';
-import { numbersKey } from './keys.ts';
 import { heldMessage } from './message.ts';
 import { retainedRow } from './places.ts';
 import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isPending, isResultLost } from './record.ts';
@@ -49,7 +48,7 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
     (job.result?.length ?? 0) +
     (job.error?.length ?? 0) +
     64 * (dependsOn?.length ?? 0);
-  view.charge(sizeBytes >> 6);
+  view.keep(sizeBytes - JOB_BYTES + (job.progress?.length ?? 0));
   const cause = job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
   const waitingFor = isHeldJob(job) ? cause : awaitsResult(job) ? 'result' : undefined;
   return { job, dependsOn, waitingFor, resultLost: isResultLost(job) || undefined, sizeBytes };
@@ -122,11 +121,9 @@ export function* readJob(
   const letterRow = job.letter && state.deadLetters.numbers.get(job.letter);
   const deadLetter =
     letterRow === 0 || job.state !== 'failed' ? undefined : deadLetterId(state, letterRow);
-  return {
-    ...viewOfJob(view, job),
-    deadLetter,
-    message: withMessage ? messageOf(view, job) : undefined,
-  };
+  const message = withMessage ? messageOf(view, job) : undefined;
+  if (message !== undefined) view.keep(message.payload.length + message.headers.length);
+  return { ...viewOfJob(view, job), deadLetter, message };
 }
 
 function messageOf({ state, scope }: EngineView, job: Job): JobMessage | undefined {
@@ -176,19 +173,10 @@ export function* readDependencies(view: EngineView, id: string): Read<Job[]> {
         `the result of dependency ${other} was lost, erased or deleted, or has expired`,
       );
     found.push(job);
-    if (view.spend(JOB_READ_UNITS + ((job.result?.length ?? 0) >> 6))) yield;
-  }
-  return found;
-}
-
-/** The size of the records that {@link readDependencies} would copy. */
-export function* readDependencyBytes(view: EngineView, id: string): Read<number> {
-  let bytes = 0;
-  for (const [, serial] of dependenciesOf(view.state, requireJob(view, id)) ?? []) {
-    bytes += jobsOfView(view).table.get(numbersKey(serial))?.value.length ?? 0;
+    view.keep(job.result?.length ?? 0);
     if (view.spend(JOB_READ_UNITS)) yield;
   }
-  return bytes;
+  return found;
 }
 
 /** The tallies that cover the caller's jobs, or those of one queue. */

@@ -60,6 +60,7 @@ export function* readSchedules(
     if (schedule !== undefined && [undefined, schedule.definition.queue].includes(page.queue)) {
       if (schedules.length === page.limit) return { schedules, isTruncated: true };
       schedules.push(schedule);
+      view.keep(row.key.length);
     }
     if (view.spend(ROW_UNITS + (grants?.length ?? 0))) yield;
   }

@@ -61,7 +61,9 @@ export function* readStreamQueries(view: EngineView): Read<StreamQuery[]> {
   const queries: StreamQuery[] = [];
   yield* scanRows(view, { table, prefix: queryKey(tenant, '') }, ({ value }) => {
     const query = queryOf(value);
-    if (isGranted(grants, query.sourceQueue)) queries.push(query);
+    if (!isGranted(grants, query.sourceQueue)) return true;
+    view.keep(value.length);
+    queries.push(query);
     return true;
   });
   return queries;
@@ -85,6 +87,7 @@ export function* readStreamState(
   const keep = (row: Row): true => {
     const value = textOf(row.value, STATE_HEADER_BYTES);
     if (ripeAtMs === undefined || isRipe(value, ripeAtMs)) {
+      view.keep(row.key.length + row.value.length);
       rows.push({ key: textOf(row.key, prefix.length), value, updatedUs: readU56(row.value, 0) });
     }
     return true;

@@ -51,6 +51,8 @@ export function* readTimer(
   if (view.spend(BLOCK_READ_UNITS)) yield;
   const row = view.state.feature(Timers).get(key);
   const timer = row && viewOf(row, readRecord(view.state, row));
+  // The response has the payload in base64.
+  view.keep(Math.ceil(((timer?.payload.length ?? 0) * 4) / 3));
   if (timer === undefined || isTimerGranted(view.scope, 'read', timer, timer.partition))
     return timer;
   throw new BrokerError(OTHERS_TIMER.code, OTHERS_TIMER.message);
@@ -82,6 +84,7 @@ export function* readTimers(
         return { timers, isTruncated: true };
       timers.push(timer);
       bytes += row.headSize;
+      view.keep(row.headSize + row.key.length);
     } else if (addressOf(row.key).queue === page.queue && ++skipped === SKIPPED_MAX)
       return { timers, isTruncated: true, skippedKey: addressOf(row.key).timerKey };
     after = row.key;

@@ -2,6 +2,7 @@
 
 import { isGranted } from '@queen-ts/protocol';
 import { scanRows } from '../../state/scans.ts';
+import { RESULT_ROW_BYTES } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { messageParts, numbersOf, TRACE_ROW, traceOf, Traces } from './state.ts';
@@ -78,7 +79,7 @@ export function* readTracesByName(
     const { value } = table.get(row.value)!;
     view.charge(value.length >>> 4);
     bytes += value.length;
-    return page.rows.push(traceOf(value)) < limit && bytes < PAGE_BYTES_MAX;
+    return page.rows.push(keptTrace(view, value)) < limit && bytes < PAGE_BYTES_MAX;
   });
   return page;
 }
@@ -101,10 +102,16 @@ export function* readMessageTraces(
     page.total += 1;
     if (page.total <= offset || page.rows.length >= limit || bytes >= PAGE_BYTES_MAX) return true;
     bytes += value.length;
-    page.rows.push(traceOf(value));
+    page.rows.push(keptTrace(view, value));
     return true;
   });
   return page;
+}
+
+/** A response has each event twice, and most of its fields in two spellings. */
+function keptTrace(view: EngineView, value: Uint8Array): StoredTrace {
+  view.keep(2 * (value.length + RESULT_ROW_BYTES));
+  return traceOf(value);
 }
 
 /** The share of the memory budget that the traces of all tenants use, in bytes. */

@@ -54,6 +54,7 @@ export function* readChangedPartitions(
   for (const number of numbers) {
     const row = viewOf(view, number);
     if (row !== undefined) rows.push(row);
+    view.keep(row?.name.length ?? 0);
     if (view.spend(16)) yield;
   }
   const isFull = numbers.length === filter.limit;

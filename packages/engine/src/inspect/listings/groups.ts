@@ -102,6 +102,7 @@ export function* readGroups(
       ...(totals && { totals }),
       ...groupFilterOf(group.queue),
     });
+    view.keep(group.name.length + group.queue.name.length);
     if (view.spend(16)) yield;
   }
   return views;
@@ -147,6 +148,7 @@ export function* readGroup(
       const cursor = left === 0 ? undefined : cursorOf(view, row, group);
       if (cursor === undefined) return;
       cursors.push(viewOf(view, queue, group, cursor));
+      view.keep(view.state.partitions.names.nameLength(row));
       left -= 1;
     });
     if (cursors.length > 0) {
@@ -207,6 +209,7 @@ export function* readLagging(
           continue;
         }
         const shown = viewOf(view, queue, group, cursor);
+        if (last === undefined) view.keep(shown.queue.length + shown.partition.length);
         top.offer({ order, cursor: { ...shown, oldestUs: createdUs } });
       }
     });

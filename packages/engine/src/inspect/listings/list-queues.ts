@@ -11,6 +11,9 @@ import { CountsSum } from './counts.ts';
 import type { QueueFilter, QueueLane, QueueList, QueueSort, QueueView } from './queue-view.ts';
 import { routeViewOf } from '../routing/route-view.ts';
 
+/** The options and counts of a queue in a response. */
+const OPTIONS_BYTES = 512;
+
 /** A page of queues, and how many match the filter. */
 export interface QueuePage<Row> {
   readonly rows: readonly Row[];
@@ -51,6 +54,7 @@ export function* readQueuePage(view: EngineView, filter: QueueFilter): Read<Queu
       retainedBytes: queue.retainedBytes,
       ...(lag && { lag: { ...lag, partitions, groups: countReaders(queue) } }),
     });
+    view.keep(OPTIONS_BYTES + name.length + options.namespace.length + options.task.length);
     if (view.spend(16)) yield;
   }
   return { rows, total };
@@ -62,6 +66,7 @@ export function* readQueueLanes(view: EngineView, filter: QueueFilter): Read<rea
   for (const queue of (yield* select(view, filter)).rows) {
     const { id, name, createdUs, partitions } = queue;
     if (!queue.isDeleted) lanes.push({ id, name, createdUs, partitions: partitions.count });
+    view.keep(name.length);
     if (view.spend(4)) yield;
   }
   return lanes;

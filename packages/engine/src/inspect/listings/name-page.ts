@@ -10,7 +10,10 @@ interface NamedPartition {
   readonly number: number;
 }
 
-/** Numbers of a page of a queue's partitions by name, in the order of UTF-8. Visits all partitions. */
+/**
+ * Numbers of a page of a queue's partitions by name, in the order of UTF-8. It visits all partitions, and counts
+ * the rows for `view.keep`.
+ */
 export function* pageByName(view: EngineView, queue: QueueState, page: PageFilter): Read<number[]> {
   if (page.limit === 0) return [];
   const names = new NamePage(view, page);
@@ -36,6 +39,7 @@ class NamePage {
     const start = names.nameStart(row);
     const nameView = names.nameChunk(row).subarray(start, start + names.nameLength(row));
     if (last !== undefined && compareBytes(nameView, last.name) >= 0) return;
+    if (last === undefined) this.#view.keep(nameView.length);
     this.#top.offer({ name: nameView.slice(), number: number.get(row) });
   }
 

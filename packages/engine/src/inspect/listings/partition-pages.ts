@@ -70,7 +70,10 @@ export function* readGroupPartitions(
   const rows: GroupPartition[] = [];
   for (const number of selected.rows) {
     const row = view.state.partitions.numbers.get(number);
-    if (row !== 0) rows.push(describePartition(view, reader, row));
+    if (row !== 0) {
+      rows.push(describePartition(view, reader, row));
+      view.keep(view.state.partitions.names.nameLength(row));
+    }
     if (view.spend(32)) yield;
   }
   return { rows, next: selected.next, partitionCount: queue.partitions.count };

@@ -89,6 +89,7 @@ export function* readPartitionViews(
     const deadLetter = yield* countDeadLetters(view, queue, number);
     const partition = viewOf(view, queue, number, deadLetter);
     if (partition !== undefined) partitions.push(partition);
+    view.keep(partition?.name.length ?? 0);
     if (view.spend(16 + queue.groups.length * 4)) yield;
   }
   return partitions;

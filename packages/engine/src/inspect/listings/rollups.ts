@@ -37,6 +37,7 @@ export function* readLabels(
     const name = queue.options[label];
     if (name === '') continue;
     const rollup = rollups.get(name) ?? { queues: 0, partitions: 0, sum: new CountsSum() };
+    if (rollup.queues === 0) view.keep(name.length);
     rollups.set(name, rollup);
     rollup.queues += 1;
     rollup.partitions += queue.partitions.count;
@@ -150,6 +151,7 @@ export function* readBusiestPartitions(
   for (const queue of queues) {
     yield* eachPartition(view, queue, (row) => {
       const { pending } = countWithFiltered(view, queue, row);
+      if (top.last === undefined) view.keep(queue.name.length);
       top.offer({ number: partitions.number.get(row), pending });
     });
     if (view.spend(4)) yield;
@@ -158,6 +160,7 @@ export function* readBusiestPartitions(
   for (const { number } of yield* top.drain(view)) {
     const partition = busyOf(view, number);
     if (partition !== undefined) busiest.push(partition);
+    view.keptBytes += partition?.partition.length ?? 0;
     if (view.spend(16)) yield;
   }
   return busiest;

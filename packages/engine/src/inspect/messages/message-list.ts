@@ -4,7 +4,7 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { QUEUE_MODE_GROUP } from '@queen-ts/protocol';
-import type { BlockSpan } from '@queen-ts/protocol';
+import type { BlockRecord, BlockSpan } from '@queen-ts/protocol';
 import { spanOf } from '../../messaging/pop/spans.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import { TopList } from '../../state/top-list.ts';
@@ -17,6 +17,9 @@ import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 /** Length of the newest window in microseconds, and how much longer each older one is. */
 const WINDOW_US_MIN = 1_000_000;
 const WINDOW_GROWTH = 4;
+
+/** Size of the payloads of a page; later ones are shown as not available. */
+export const MESSAGE_PAGE_BYTES = 16 * 1024 * 1024;
 
 /** Which messages to list; empty texts do not filter. Times are microseconds. */
 export interface MessageFilter extends PageFilter {
@@ -87,6 +90,9 @@ export function* readMessages(view: EngineView, filter: MessageFilter): Read<Mes
   return { messages, ...(yield* readReaders(view, filter)) };
 }
 
+/** The memory of a {@link Block}. A read keeps those before the page too. */
+const BLOCK_BYTES = 64;
+
 interface Block {
   readonly partition: number;
   readonly baseOffset: number;
@@ -133,6 +139,7 @@ function* offerBlocks(
     if (record === undefined || record.createdUs >= toUs) return;
     const { baseOffset, createdUs, count } = record;
     if (hasStatus(status, filter.status, { from: baseOffset, toExclusive: baseOffset + count })) {
+      if (top.last === undefined) view.keptBytes += BLOCK_BYTES;
       top.offer({ partition, baseOffset, createdUs });
     }
     // Appends of a partition have strictly increasing times.
@@ -188,10 +195,17 @@ function* addMessages(
     if (page.skip > 0) page.skip -= 1;
     else {
       const span = spanOf(record, first, 1);
+      keepMessage(view, record);
       page.messages.push(listedMessage(view, queue, status, { offset, span }));
     }
   }
   if (view.spend(record.count * 8)) yield;
+}
+
+/** Counts a message for the result, at the mean size in its block: its own size is not known without a read. */
+export function keepMessage(view: EngineView, { blockSize, count }: BlockRecord): void {
+  // A response has the payload twice, as `data` and as `payload`.
+  view.keep(view.keptBytes < 2 * MESSAGE_PAGE_BYTES ? 2 * Math.ceil(blockSize / count) : 0);
 }
 
 /** The row of a message in a partition that exists. */

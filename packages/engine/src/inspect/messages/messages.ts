@@ -12,6 +12,7 @@ import type { State } from '../../state/state.ts';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import type { Readers } from './message-list.ts';
+import { keepMessage } from './message-list.ts';
 import { groupsAt, partitionStatus, statusAt } from './message-status.ts';
 import type { MessageGroup, MessageStatus } from './message-status.ts';
 
@@ -85,6 +86,7 @@ export function* lookUpMessage(
   if (queue === undefined || record === undefined || record.baseOffset > offset) {
     return undefined;
   }
+  keepMessage(view, record);
   const groups = groupsAt(partition, offset);
   return {
     queue: queue.name,

@@ -9,7 +9,7 @@ import { openBlock } from '../../messaging/stored-blocks.ts';
 import { BLOCK_READ_UNITS, partitionRow } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { hasOriginal } from '../routing/find-originals.ts';
-import { listedMessage } from './message-list.ts';
+import { keepMessage, listedMessage } from './message-list.ts';
 import type { ListedMessage } from './message-list.ts';
 import { partitionStatus } from './message-status.ts';
 import type { PartitionStatus } from './message-status.ts';
@@ -247,6 +247,7 @@ class SearchStep {
     if (record.createdUs < fromUs || record.createdUs > toUs) return;
     const span = spanOf(record, offset - record.baseOffset, 1);
     const queue = view.state.queueOf(row)!;
+    keepMessage(view, record);
     this.#messages.push(listedMessage(view, queue, this.#status, { offset, span }));
   }
 }

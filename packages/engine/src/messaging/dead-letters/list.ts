@@ -59,7 +59,7 @@ export function* readDeadLetters(view: EngineView, filter: DeadLetterFilter): Re
     const isOnPage = isMatch && skip === 0;
     if (isMatch && skip > 0) skip -= 1;
     if (isOnPage) {
-      const letter = deadLetterView(state, row);
+      const letter = keptDeadLetter(view, row);
       deadLetters.push(letter);
       bytes += letter.payload.length;
     }
@@ -115,6 +115,15 @@ function matches({ state, scope }: EngineView, row: number, queue: string, group
   const owner = scope.queueOf(state.deadLetters.partitionRow.get(row));
   if (owner === undefined || (queue !== '' && owner.name !== queue)) return false;
   return group === '' || groupName(state, row) === group;
+}
+
+/** Reads the dead letter of a row for a page. */
+export function keptDeadLetter(view: EngineView, row: number): DeadLetterView {
+  const letter = deadLetterView(view.state, row);
+  const { payload, headers, transactionId, error } = letter;
+  // A response has the payload twice, as `data` and as `payload`.
+  view.keep(2 * payload.length + headers.length + transactionId.length + error.length);
+  return letter;
 }
 
 /** Reads the dead letter of a row. */

@@ -6,7 +6,7 @@ import type { DeadLetterRange, Id128 } from '@queen-ts/protocol';
 import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { deadLetterId } from './id.ts';
-import { deadLetterView } from './list.ts';
+import { keptDeadLetter } from './list.ts';
 import type { DeadLetterView } from './list.ts';
 import { readDeadLetterError } from './record.ts';
 import { errorSignature } from './signature.ts';
@@ -50,7 +50,7 @@ export function* findDeadLetters(
   const deadLetters: DeadLetterView[] = [];
   let bytes = 0;
   const step = yield* scan(view, search, (row) => {
-    const letter = deadLetterView(view.state, row);
+    const letter = keptDeadLetter(view, row);
     view.charge(BLOCK_READ_UNITS);
     bytes += letter.payload.length + letter.headers.length + letter.transactionId.length;
     return deadLetters.push(letter) < limit && bytes < bytesMax;

@@ -59,6 +59,7 @@ function* allPositions(view: EngineView, name: string, limit: number): Read<Posi
       const cursorRow = positions.length < limit ? cursors.find(row, group.number) : 0;
       if (cursorRow === 0) return;
       const offset = cursors.next.get(cursorRow);
+      view.keep(queue.name.length + partitions.names.nameLength(row));
       positions.push({ queue: queue.name, partition: partitions.names.nameText(row), offset });
     });
   }

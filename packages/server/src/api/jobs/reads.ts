@@ -4,7 +4,6 @@ import type { FoundJobs } from '@queen-ts/engine/internal';
 import {
   openSecret,
   readDependencies,
-  readDependencyBytes,
   readJob,
   readJobCounts,
   readJobPage,
@@ -140,12 +139,10 @@ function requireReadGrant(
   ]);
 }
 
-/** `GET /jobs/:id/results`. They can total 56 MB, so it takes room for them before it copies them. */
+/** `GET /jobs/:id/results`. */
 export async function showResults(edge: Edge, exchange: Exchange): Promise<Response> {
   const id = jobIdOf(exchange);
-  const bytes = await readState(edge, (view) => readDependencyBytes(view, id), 'leader');
-  await edge.responses.reserve(edge.caller, exchange.env?.outgoing, { bytes });
-  const jobs = await readState(edge, (view) => readDependencies(view, id));
+  const jobs = await readState(edge, (view) => readDependencies(view, id), 'leader');
   function* pieces(): Generator<string> {
     yield '{"results":[';
     for (const [i, job] of jobs.entries())

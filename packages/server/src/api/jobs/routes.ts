@@ -122,7 +122,8 @@ const ROUTES: readonly RouteRecord[] = [
     ],
     responses: {
       200: {
-        description: 'A page. It ends early at 4 MiB.',
+        description:
+          'A page. It ends early at 4 MiB or after a long search, so one with `next` may be empty.',
         schema: JobList,
         example: { jobs: [WAITING] },
       },
@@ -196,7 +197,6 @@ const ROUTES: readonly RouteRecord[] = [
     ...READ,
     path: `${ONE}/results`,
     id: 'getJobResults',
-    countsOwnResponse: true,
     summary: 'Reads the results of the jobs that a job depends on.',
     responses: {
       200: {

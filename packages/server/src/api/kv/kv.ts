@@ -14,7 +14,7 @@ import {
   renderKvResult,
   renderPrecondition,
 } from '@queen-ts/protocol';
-import type { KvConditionalOp, KvOp, KvOutcome, KvPrecondition, Outcome } from '@queen-ts/protocol';
+import type { KvOp, KvOutcome, KvPrecondition, Outcome } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
@@ -25,6 +25,7 @@ import { requestOptions } from '../request-options.ts';
 import type { Write } from '../request-options.ts';
 import { pathRest, pathSegment, rawQuery } from '../../http/request/target.ts';
 import type { Handler } from '../route.ts';
+import { isUnconditional, takeReadRoom } from './read-room.ts';
 
 /** Positions in `/api/v1/kv/:ns/:key`. */
 const SEGMENT = { NAMESPACE: 3, KEY: 4 } as const;
@@ -91,6 +92,8 @@ export function throwIfRefused(outcome: Outcome): void {
 
 /** A call that writes nothing ignores `Idempotency-Key`. */
 async function submit(edge: Edge, write: Write, ops: readonly KvOp[]): Promise<Results> {
+  const room = takeReadRoom(edge, ops);
+  if (room !== undefined) await room;
   const timeoutMs = edge.config.statementTimeoutMs;
   const outcome = await (ops.some(isKvWrite)
     ? edge.broker.submit({ kind: 'kv', ops }, requestOptions(edge, { ...write, timeoutMs }))
@@ -111,10 +114,6 @@ function readUnplanned(edge: Edge, ops: readonly KvOp[], error: unknown): Promis
   const isStandby = error instanceof BrokerError && error.code === 'standby';
   if (!isStandby || !ops.every(isUnconditional)) throw error;
   return readState(edge, (view) => readKvRows(view, ops), 'leader');
-}
-
-function isUnconditional(op: KvOp): op is Exclude<KvOp, KvConditionalOp> {
-  return !('required' in op);
 }
 
 /** Unknown fields are looked for after parsing, so that the parser's finer reasons come first. */

@@ -92,6 +92,7 @@ const ROUTES: readonly RouteRecord[] = [
     path: '/api/v1/kv',
     role: 'read-write',
     id: 'kvCall',
+    returnsPages: true,
     openTo: 'clients',
     input: { isDestructive: true, reviewsBodyOnDemand: true },
     summary: 'Reads and writes keys in one atomic step.',

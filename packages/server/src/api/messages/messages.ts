@@ -2,7 +2,7 @@
 
 import { MESSAGE_STATUSES, readMessages } from '@queen-ts/engine';
 import type { MessageFilter } from '@queen-ts/engine';
-import { lookUpMessage } from '@queen-ts/engine/internal';
+import { lookUpMessage, MESSAGE_PAGE_BYTES } from '@queen-ts/engine/internal';
 import { BrokerError, NO_PARTITION, renderMessage, renderMessages } from '@queen-ts/protocol';
 import type { QueryReader } from '@queen-ts/protocol';
 import type { Calendar } from '@queen-ts/protocol/internal';
@@ -18,9 +18,6 @@ import { addressOf } from '../dead-letters/dead-letters.ts';
 const LIMIT_DEFAULT = 200;
 const LIMIT_MAX = 1000;
 const OFFSET_MAX = 100_000;
-
-/** Size of the payloads of a page; later ones are shown as not available. */
-const PAGE_BYTES_MAX = 16 * 1024 * 1024;
 
 /** The range of time without `from`, and the step to which `to` is rounded. */
 const RANGE_DEFAULT_US = 3_600_000_000;
@@ -52,7 +49,7 @@ export function messageSource({ broker, encryption }: Edge): Parameters<typeof r
     opener: encryption.opener,
     hashKey,
     calendar,
-    payloadBytesMax: PAGE_BYTES_MAX,
+    payloadBytesMax: MESSAGE_PAGE_BYTES,
   };
 }
 

@@ -145,6 +145,7 @@ const ROUTES: readonly RouteRecord[] = [
     ...STREAMS,
     path: '/streams/v1/state/partitions',
     id: 'listStreamPartitions',
+    returnsPages: true,
     summary: 'Lists the partitions in which a query has state.',
     body: { schema: StreamPartitionsBody, isRequired: true, examples: { all: QUERY } },
     responses: {

@@ -9,16 +9,17 @@ import type { Edge, HotEdge } from '../../edge.ts';
 import { callerOf, principalOf } from '../../http/request/principal.ts';
 import type { Principal } from '../../http/request/principal.ts';
 import { ScopedBroker, ScopedHotBroker } from './scoped-broker.ts';
+import { handlerWithRoom } from './within-shares.ts';
 
 /** Creates the handler of a route. A request without a tenant or token gets `edge` itself. */
 export function scopedHandler(record: RouteRecord, edge: Edge, app: AppContext): Handler {
-  const unscoped = record.handler(edge, app);
+  const unscoped = handlerWithRoom(record, edge, app);
   if (record.scope === 'cluster') return unscoped;
   return byCaller(unscoped, (caller, access, session) => {
-    if (access === undefined) return record.handler({ ...edge, caller }, app);
+    if (access === undefined) return handlerWithRoom(record, { ...edge, caller }, app);
     const broker = new ScopedBroker(edge.broker, access, session);
     const ephemeral = new ScopedEphemeralQueues(edge.allEphemeral, access);
-    return record.handler({ ...scopedEdge(edge, broker, access), ephemeral, caller }, app);
+    return handlerWithRoom(record, { ...scopedEdge(edge, broker, access), ephemeral, caller }, app);
   });
 }
 

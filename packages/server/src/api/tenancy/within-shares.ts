@@ -1,21 +1,23 @@
 // Counts the connection and the response of every request against its caller's shares.
 
-import type { Handler, RouteRecord } from '../route.ts';
-import type { HotEdge } from '../../edge.ts';
+import type { AppContext, Handler, RouteRecord } from '../route.ts';
+import type { Edge, HotEdge } from '../../edge.ts';
+import { ResponseRoom } from '../../http/budgets/response-room.ts';
 import { largeBodyBytesOf } from '../../http/response/responses.ts';
 import { socketSides } from '../../http/exchange.ts';
 import { callerOf, principalOf } from '../../http/request/principal.ts';
 
 /** Wraps the handler of `record`. The caller must be known by the time it runs. */
 export function withinShares(record: RouteRecord, edge: HotEdge, handler: Handler): Handler {
-  const mayHaveChanged = record.method !== 'GET' && record.role !== 'read-only';
+  const mayHaveChanged = mayChange(record);
+  const isCounted = record.countsOwnResponse === true || hasRoom(record);
   return (exchange) => {
     const sides = socketSides(exchange);
     if (sides === undefined) return handler(exchange);
     const caller = callerOf(principalOf(exchange));
     if (caller !== undefined) exchange.env.connections?.assign(sides, caller);
     const response = handler(exchange);
-    if (record.countsOwnResponse === true) return response;
+    if (isCounted) return response;
     const admit = (rendered: Response): Response => {
       const bytes = largeBodyBytesOf(rendered);
       edge.responses.admit(caller, sides.outgoing, { bytes, mayHaveChanged });
@@ -23,4 +25,26 @@ export function withinShares(record: RouteRecord, edge: HotEdge, handler: Handle
     };
     return response instanceof Promise ? response.then(admit) : admit(response);
   };
+}
+
+/** Creates the handler of a tenant's route. If the route reads, each request gets an edge with a room for its response. */
+export function handlerWithRoom(record: RouteRecord, edge: Edge, app: AppContext): Handler {
+  if (!hasRoom(record)) return record.handler(edge, app);
+  return async (exchange) => {
+    const outgoing = exchange.env?.outgoing;
+    if (outgoing === undefined) return record.handler(edge, app)(exchange);
+    const room = new ResponseRoom(edge.responses, edge.caller, outgoing);
+    const response = await record.handler({ ...edge, room }, app)(exchange);
+    const wait = room.settle(largeBodyBytesOf(response), mayChange(record));
+    return wait === undefined ? response : wait.then(() => response);
+  };
+}
+
+function hasRoom(record: RouteRecord): boolean {
+  const reads = !mayChange(record) || record.returnsPages === true;
+  return reads && record.scope === 'tenant' && record.countsOwnResponse !== true;
+}
+
+function mayChange({ method, role }: RouteRecord): boolean {
+  return method !== 'GET' && role !== 'read-only';
 }

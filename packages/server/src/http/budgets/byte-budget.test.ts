@@ -208,6 +208,17 @@ describe('small and large requests', () => {
   });
 });
 
+test('a request that has had its turn goes to the front of its line', async () => {
+  const budget = new ByteBudget({ bytesMax: 1000, holdMs: 10_000 });
+  const [holder, early, again] = [budget.open(), budget.open(), budget.open()];
+  again.goesFirst = true;
+  const waits = [holder.widen(800), early.widen(500), again.widen(500)];
+  holder.narrow(300);
+  await waits[2];
+  expect([holder.bytes, early.bytes, again.bytes]).toEqual([300, 0, 500]);
+  early.release();
+});
+
 test('a body that has begun goes before those that have not, which are refused in time', async () => {
   const budget = budgetOf();
   const [overdrawn, begun, leaving] = [takeNow(budget, 2), takeNow(budget, 2), takeNow(budget, 5)];

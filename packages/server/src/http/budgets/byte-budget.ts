@@ -18,7 +18,7 @@ import { SharedUsage } from './shared-usage.ts';
 const WAITERS_MAX = 10_000;
 
 /** A request that has taken more counts as large. */
-const SMALL_BYTES_MAX = 256 * 1024;
+export const SMALL_BYTES_MAX = 256 * 1024;
 
 /** One part in this many is what large requests leave to small ones. */
 const SMALL_SHARE = 8;
@@ -115,7 +115,9 @@ export class ByteBudget {
   take(reservation: Reservation, bytes: number): Promise<void> | undefined {
     const account = this.#accountOf(reservation);
     const line = this.#lineOf(reservation, bytes);
-    const isFirst = line.size === 0 && (line !== account.smallLine || account.begunLine.size === 0);
+    const isFirst =
+      reservation.goesFirst ||
+      (line.size === 0 && (line !== account.smallLine || account.begunLine.size === 0));
     if ((isFirst && this.#fits(reservation, bytes)) || this.#overdraws(reservation)) {
       this.#move(reservation, bytes);
       return undefined;
@@ -145,6 +147,12 @@ export class ByteBudget {
     }
     this.#move(reservation, 0);
     this.#closeIfUnused(reservation);
+    if (this.#waiting.size > 0) this.#admitWaiters();
+  }
+
+  /** Called by {@link Reservation}: gives a part back. */
+  shrink(reservation: Reservation, bytes: number): void {
+    this.#move(reservation, bytes);
     if (this.#waiting.size > 0) this.#admitWaiters();
   }
 
@@ -313,7 +321,9 @@ export class ByteBudget {
       const timer = reservation.waitsIndefinitely ? undefined : setTimeout(refuse, this.#holdMs);
       const waiter: Waiter = { reservation, bytes, line, admit: resolve, timer };
       reservation.waiter = waiter;
-      line.add(waiter);
+      const behind = reservation.goesFirst ? [...line] : [];
+      if (reservation.goesFirst) line.clear();
+      for (const it of [waiter, ...behind]) line.add(it);
       if (reservation.bytes > 0) this.#holders.add(waiter);
       this.#waiters.take(reservation.caller);
       this.#countWaiter(waiter, 1);
@@ -331,6 +341,8 @@ export class Reservation {
   readonly caller: Caller;
   /** Whether it waits until it gets room or is released, and is never refused. */
   waitsIndefinitely = false;
+  /** Whether it goes to the front of its line, because its request has had its turn. */
+  goesFirst = false;
   readonly #budget: ByteBudget;
   /** Written by {@link ByteBudget} only, as are the others. */
   bytes = 0;
@@ -358,8 +370,19 @@ export class Reservation {
     return bytes <= this.bytes || this.#budget.takeNow(this, bytes);
   }
 
+  /** Gives back what it has beyond `bytes`. */
+  narrow(bytes: number): void {
+    if (bytes === 0) this.release();
+    else if (bytes < this.bytes) this.#budget.shrink(this, bytes);
+  }
+
+  /** Whether it holds nothing and does not wait. */
+  get isReleased(): boolean {
+    return this.bytes === 0 && this.waiter === undefined;
+  }
+
   /** Gives everything back. Idempotent. */
   release(): void {
-    if (this.bytes > 0 || this.waiter !== undefined) this.#budget.giveBack(this);
+    if (!this.isReleased) this.#budget.giveBack(this);
   }
 }

@@ -7,12 +7,13 @@ import type { ServerResponse } from 'node:http';
 import { LARGE_BODY_BYTES } from '../response/responses.ts';
 import { ClientGoneError } from '../body/body.ts';
 import { ByteBudget } from './byte-budget.ts';
+import type { Reservation } from './byte-budget.ts';
 import type { SharedUsage } from './shared-usage.ts';
 
 /** Room for eight of the largest fetches. */
 export const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
 
-/** How long a pop or fetch waits for room. */
+/** How long a response waits for room. */
 const HOLD_MS = 10_000;
 
 /** How long a page of the feed waits for memory before it is returned empty. It is within the SDK's margin for a response. */
@@ -23,6 +24,8 @@ const FULL =
 
 /** The responses of one thread. Small ones and those without a socket are not counted. */
 export class ResponseBudget {
+  /** Bytes of all responses so far that their reads had not reserved. */
+  lateBytes = 0;
   readonly #budget: ByteBudget;
 
   constructor(shared: SharedUsage | undefined, bytesMax = RESPONSE_BYTES_MAX) {
@@ -32,6 +35,16 @@ export class ResponseBudget {
   /** Bytes of this thread's counted responses. */
   get usedBytes(): number {
     return this.#budget.usedBytes;
+  }
+
+  /** Responses that wait for room on this thread. */
+  get waiterCount(): number {
+    return this.#budget.waiterCount;
+  }
+
+  /** A reservation that has taken nothing yet, for a `ResponseRoom`. */
+  open(caller: Caller): Reservation {
+    return this.#budget.open(caller);
   }
 
   /**
@@ -50,11 +63,7 @@ export class ResponseBudget {
     grant.waitsIndefinitely = isFinal;
     const room = grant.widen(bytes);
     onEnd(outgoing, () => grant.release());
-    if (room === undefined) return undefined;
-    return new Promise((resolve, reject) => {
-      onEnd(outgoing, () => reject(new ClientGoneError()));
-      room.then(resolve, reject);
-    });
+    return untilEnd(outgoing, room);
   }
 
   /**
@@ -80,12 +89,26 @@ export class ResponseBudget {
   }
 }
 
-function hasEnded(outgoing: ServerResponse): boolean {
+/** Follows a wait for room, and rejects with ClientGoneError if the connection ends first. */
+export function untilEnd(
+  outgoing: ServerResponse,
+  room: Promise<void> | undefined,
+): Promise<void> | undefined {
+  if (room === undefined) return undefined;
+  return new Promise((resolve, reject) => {
+    // A read may wait several times.
+    onEnd(outgoing.setMaxListeners(0), () => reject(new ClientGoneError()));
+    room.then(resolve, reject);
+  });
+}
+
+/** Whether the response is sent or its connection has ended. */
+export function hasEnded(outgoing: ServerResponse): boolean {
   return outgoing.closed || outgoing.req.socket.destroyed;
 }
 
 /** Calls `listener` when the response is sent or its connection ends. */
-function onEnd(outgoing: ServerResponse, listener: () => void): void {
+export function onEnd(outgoing: ServerResponse, listener: () => void): void {
   outgoing.once('close', listener);
   if (outgoing.socket !== null) return;
   // A pipelined response that waits for its turn gets no `close`, but its connection does.

@@ -1,0 +1,76 @@
+// The memory of one request's response, from its first read until the operating system has taken its last byte.
+
+import type { Caller } from '@queen-ts/base/internal';
+import type { ServerResponse } from 'node:http';
+import { ClientGoneError } from '../body/body.ts';
+import { LARGE_BODY_BYTES } from '../response/responses.ts';
+import { SMALL_BYTES_MAX } from './byte-budget.ts';
+import type { Reservation } from './byte-budget.ts';
+import { hasEnded, onEnd, untilEnd } from './response-budget.ts';
+import type { ResponseBudget } from './response-budget.ts';
+
+/** The reservations of one request. They end with its response or its connection. */
+export class ResponseRoom {
+  readonly #responses: ResponseBudget;
+  readonly #caller: Caller;
+  readonly #outgoing: ServerResponse;
+  #parts: Reservation[] | undefined;
+
+  constructor(responses: ResponseBudget, caller: Caller, outgoing: ServerResponse) {
+    this.#responses = responses;
+    this.#caller = caller;
+    this.#outgoing = outgoing;
+  }
+
+  /**
+   * Reserves `bytes` for a part of the response. Without room, `wait` is set: it rejects with `overloaded` or
+   * ClientGoneError, and releasing the part leaves the line.
+   * @param outgrown a part that the new one replaces. It is released, since requests that wait with room could block
+   * each other.
+   */
+  take(
+    bytes: number,
+    outgrown?: Reservation,
+  ): { readonly part: Reservation; readonly wait: Promise<void> | undefined } {
+    if (hasEnded(this.#outgoing)) throw new ClientGoneError();
+    if (this.#parts === undefined)
+      onEnd(this.#outgoing, () => this.#parts?.forEach((it) => it.release()));
+    const part = this.#responses.open(this.#caller);
+    part.goesFirst = (outgrown?.bytes ?? 0) > SMALL_BYTES_MAX;
+    const room = part.widen(bytes);
+    outgrown?.release();
+    // A long poll reads any number of times.
+    this.#parts = [...(this.#parts ?? []).filter((it) => !it.isReleased), part];
+    return { part, wait: part.bytes > 0 ? undefined : untilEnd(this.#outgoing, room) };
+  }
+
+  /** Reserves `bytes` if they are free now. */
+  takeIfFree(bytes: number): boolean {
+    const { part, wait } = this.take(bytes);
+    if (wait === undefined) return true;
+    wait.catch(() => {});
+    part.release();
+    return false;
+  }
+
+  /**
+   * Corrects the reservations to the size of the rendered response. If they were too small, a request that has
+   * changed nothing waits for the rest. Throws as {@link ResponseBudget.admit}.
+   */
+  settle(bytes: number, mayHaveChanged: boolean): Promise<void> | undefined {
+    let left = bytes;
+    for (const part of this.#parts ?? []) {
+      part.narrow(left);
+      left -= part.bytes;
+    }
+    if (left < LARGE_BODY_BYTES) return undefined;
+    this.#responses.lateBytes += left;
+    const holder = this.#parts?.find((it) => it.bytes > 0);
+    if (holder === undefined || mayHaveChanged) {
+      this.#responses.admit(this.#caller, this.#outgoing, { bytes: left, mayHaveChanged });
+      return undefined;
+    }
+    const total = holder.bytes + left;
+    return holder.widenNow(total) ? undefined : untilEnd(this.#outgoing, holder.widen(total));
+  }
+}
