@@ -42,12 +42,13 @@ export async function watch(edge: HotEdge, exchange: Exchange): Promise<Response
   const { session } = principalOf(exchange);
   const common = {
     key,
+    caller: edge.caller,
     waits,
     isEventSource: isEventSource(exchange),
     session,
     untilUs: session ? Infinity : await expiryUsOf(edge, exchange),
   };
-  const first = await edge.watchers.firstPage({ key, ...position });
+  const first = await edge.watchers.firstPage({ key, ...position }, edge.caller);
   if (waits && first.isHandedOver) throw handedOver();
   const sides = socketSides(exchange);
   if (sides === undefined) {

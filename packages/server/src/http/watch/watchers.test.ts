@@ -15,15 +15,20 @@ function start() {
     })),
   );
   const watchers = new Watchers({ onChange: () => {}, count: () => {}, read }, clock);
-  const add = (events: Uint8Array, write: Writable['_write'], untilUs = Infinity) => {
+  const add = (
+    events: Uint8Array,
+    write: Writable['_write'],
+    untilUs = Infinity,
+    caller?: string,
+  ) => {
     const sink = new Writable({ write });
     watchers.add(
-      { key: 'k', sink, waits: true, untilUs, session: undefined },
+      { key: 'k', sink, waits: true, untilUs, session: undefined, caller },
       { log: 'a-1', offset: 1, events, hasMore: true },
     );
     return sink;
   };
-  return { clock, read, add };
+  return { clock, read, add, watchers };
 }
 
 test('a reader that takes nothing gets no further page, and the oldest is disconnected beyond the budget', async () => {
@@ -54,4 +59,28 @@ test('an idle watch gets a comment every 30 s, and ends when its token expires',
   } finally {
     vi.useRealTimers();
   }
+});
+
+test('beyond the budget, the caller with the most unsent bytes loses a watch, though another has waited longer', () => {
+  const { add } = start();
+  const stall = (mib, caller) => add(new Uint8Array(mib * MIB), () => {}, Infinity, caller);
+  const sinks = [stall(1, 'quiet'), ...Array.from({ length: 5 }, () => stall(20, 'noisy'))];
+  expect(sinks.map(({ destroyed }) => destroyed)).toEqual([
+    false,
+    true,
+    false,
+    false,
+    false,
+    false,
+  ]);
+  for (const sink of sinks) sink.destroy();
+});
+
+test("a caller's page is read before most of the 1,000 that another has asked for", async () => {
+  const { read, watchers } = start();
+  const ask = (key, caller) => watchers.firstPage({ key, log: '', offset: 0 }, caller);
+  await Promise.all([...Array.from({ length: 1000 }, () => ask('n', 'noisy')), ask('q', 'quiet')]);
+  expect(
+    read.mock.calls.flatMap(([requests]) => requests).findIndex(({ key }) => key === 'q'),
+  ).toBe(1);
 });

@@ -2,13 +2,15 @@
 // gets its next page only when its connection has taken the last one, so nothing piles up for a slow reader.
 
 import type { Clock } from '@queen-ts/base';
+import { Turns } from '@queen-ts/base/internal';
+import type { Caller } from '@queen-ts/base/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import type { Writable } from 'node:stream';
 import type { ClientSession } from '../request/principal.ts';
 import { LARGE_BODY_BYTES } from '../response/responses.ts';
 import type { Page, PageFailure, PageRequest, Position, WatchSource } from './source.ts';
 
-/** Pages that connections have not taken. Beyond it, the watchers that have waited longest are disconnected. */
+/** Pages that connections have not taken. Beyond it, the caller with the most loses the watchers that have waited longest. */
 const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
 const REQUESTS_PER_READ = 256;
 
@@ -23,6 +25,7 @@ const PASSING: ReadonlySet<string> = new Set(['retry', 'timeout', 'overloaded'])
 /** One client's request to watch. */
 export interface Watch {
   readonly key: string;
+  readonly caller: Caller;
   readonly sink: Writable;
   /** False ends the response after the messages that are there. */
   readonly waits: boolean;
@@ -38,6 +41,15 @@ interface Watcher extends Omit<Watch, 'session'> {
   release: (() => void) | undefined;
 }
 
+/** The watchers of one caller whose connections have not taken a page. */
+interface Unsent {
+  /** Oldest first. */
+  readonly watchers: Set<Watcher>;
+  /** How many of them wait with each page. */
+  readonly pages: Map<Page, number>;
+  bytes: number;
+}
+
 /** The open watches of a thread. */
 export class Watchers {
   readonly #source: WatchSource;
@@ -49,9 +61,11 @@ export class Watchers {
   /** The partitions that are being read, and whether each must be read again. */
   readonly #reading = new Map<string, boolean>();
   readonly #failed = new Set<string>();
-  /** Watchers whose connections have not taken a page, oldest first, and how many wait with each page. */
+  /** Watchers whose connections have not taken a page. */
   readonly #blocked = new Map<Watcher, Page>();
+  /** How many of them wait with each page. */
   readonly #unsent = new Map<Page, number>();
+  readonly #byCaller = new Map<Caller, Unsent>();
   #unsentBytes = 0;
   #ticks: NodeJS.Timeout | undefined;
   #tick = 0;
@@ -66,14 +80,14 @@ export class Watchers {
   }
 
   /** Reads the first page of a watch. Rejects with BrokerError. */
-  async firstPage(request: PageRequest): Promise<Page> {
-    const page = await this.#opening.read(request);
+  async firstPage(request: PageRequest, caller: Caller): Promise<Page> {
+    const page = await this.#opening.read(request, caller);
     if ('code' in page) throw new BrokerError(page.code, page.message);
     return page;
   }
 
   /** Sends the first page, and from then on every new one, until the sink closes. */
-  add({ key, sink, waits, isEventSource, untilUs, session }: Watch, first: Page): void {
+  add({ key, caller, sink, waits, isEventSource, untilUs, session }: Watch, first: Page): void {
     if (sink.destroyed) return;
     // The id lets a client resume that has not got an event yet. Some libraries keep only the id of an event
     // with data, but released SDKs would yield such an event.
@@ -87,6 +101,7 @@ export class Watchers {
     const heartbeatTick = this.#opened++ % HEARTBEAT_TICKS;
     const watcher: Watcher = {
       key,
+      caller,
       sink,
       waits,
       untilUs,
@@ -122,7 +137,7 @@ export class Watchers {
 
   async #advance(key: string, group: readonly Watcher[]): Promise<void> {
     const { log, offset } = group[0]!.position;
-    const page = await this.#following.read({ key, log, offset });
+    const page = await this.#following.read({ key, log, offset }, group[0]!.caller);
     if (!('code' in page)) {
       for (const watcher of group) this.#send(watcher, page);
       if (page.hasMore) this.#reading.set(key, true);
@@ -141,13 +156,19 @@ export class Watchers {
   }
 
   #block(watcher: Watcher, page: Page): void {
-    for (const oldest of this.#blocked.keys()) {
-      if (this.#unsentBytes <= UNSENT_BYTES_MAX) break;
-      this.#end(oldest);
+    while (this.#unsentBytes > UNSENT_BYTES_MAX) {
+      const most = [...this.#byCaller.values()].reduce((a, b) => (b.bytes > a.bytes ? b : a));
+      this.#end(most.watchers.values().next().value!);
     }
-    const count = this.#unsent.get(page) ?? 0;
-    if (count === 0) this.#unsentBytes += page.events.length;
-    this.#unsent.set(page, count + 1);
+    const own = this.#byCaller.get(watcher.caller) ?? {
+      watchers: new Set(),
+      pages: new Map(),
+      bytes: 0,
+    };
+    this.#byCaller.set(watcher.caller, own);
+    own.watchers.add(watcher);
+    own.bytes += countPage(own.pages, page, 1);
+    this.#unsentBytes += countPage(this.#unsent, page, 1);
     this.#blocked.set(watcher, page);
     watcher.sink.once('drain', () => {
       this.#unblock(watcher);
@@ -159,9 +180,11 @@ export class Watchers {
     const page = this.#blocked.get(watcher);
     if (page === undefined) return;
     this.#blocked.delete(watcher);
-    const count = this.#unsent.get(page)! - 1;
-    if (count > 0) this.#unsent.set(page, count);
-    else if (this.#unsent.delete(page)) this.#unsentBytes -= page.events.length;
+    this.#unsentBytes += countPage(this.#unsent, page, -1);
+    const own = this.#byCaller.get(watcher.caller)!;
+    own.bytes += countPage(own.pages, page, -1);
+    own.watchers.delete(watcher);
+    if (own.watchers.size === 0) this.#byCaller.delete(watcher.caller);
   }
 
   #end(watcher: Watcher): void {
@@ -198,11 +221,21 @@ export class Watchers {
   }
 }
 
-/** Joins requests into reads, of which one runs at a time. */
+/** Counts a watcher that waits with a page. Returns the change in bytes, to which a shared page adds once. */
+function countPage(counts: Map<Page, number>, page: Page, change: 1 | -1): number {
+  const before = counts.get(page) ?? 0;
+  if (before + change === 0) counts.delete(page);
+  else counts.set(page, before + change);
+  return before === 0 || before + change === 0 ? change * page.events.length : 0;
+}
+
+type WaitingRequest = readonly [PageRequest, (page: Page | PageFailure) => void, Caller];
+
+/** Joins requests into reads, of which one runs at a time. Callers take turns. */
 class PageReader {
   readonly #source: WatchSource;
   readonly #isOpening: boolean;
-  readonly #waiting: (readonly [PageRequest, (page: Page | PageFailure) => void])[] = [];
+  readonly #waiting = new Turns<WaitingRequest>(([, , caller]) => caller);
   #isRunning = false;
 
   constructor(source: WatchSource, isOpening: boolean) {
@@ -211,22 +244,23 @@ class PageReader {
   }
 
   /** Never rejects. */
-  read(request: PageRequest): Promise<Page | PageFailure> {
+  read(request: PageRequest, caller: Caller): Promise<Page | PageFailure> {
     if (!this.#isRunning) setImmediate(() => void this.#run());
     this.#isRunning = true;
     return new Promise((resolve) => {
-      this.#waiting.push([request, resolve]);
+      this.#waiting.add([request, resolve, caller]);
     });
   }
 
   async #run(): Promise<void> {
-    const batch = this.#waiting.splice(0, REQUESTS_PER_READ);
+    const length = Math.min(this.#waiting.size, REQUESTS_PER_READ);
+    const batch = Array.from({ length }, () => this.#waiting.shift()!);
     const requests = batch.map(([request]) => request);
     const pages = await this.#source
       .read(requests, this.#isOpening)
       .catch(({ code, message }: BrokerError) => batch.map(() => ({ code, message })));
     for (const [i, [, resolve]] of batch.entries()) resolve(pages[i]!);
-    this.#isRunning = this.#waiting.length > 0;
+    this.#isRunning = this.#waiting.size > 0;
     if (this.#isRunning) setImmediate(() => void this.#run());
   }
 }
