@@ -69,15 +69,10 @@ export function* progressOfFiltered(
   const number = partitions.number.get(row);
   const { handouts } = state;
   const leaseEnds = new Map<number, number | undefined>();
-  // Each hand-out costs a read. Messages after the last one that is read count as pending.
-  let unread = handouts.first(cursor);
-  for (let left = group.popOptions.maxUnsettled; unread !== 0 && left > 0; left -= 1) {
-    leaseEnds.set(handouts.offset.get(unread), leaseEndOf(view, group, unread));
-    unread = handouts.next(unread);
-  }
+  for (let it = handouts.first(cursor); it !== 0; it = handouts.next(it))
+    leaseEnds.set(handouts.offset.get(it), leaseEndOf(view, group, it));
   view.charge(leaseEnds.size * 2);
-  const knownTo = unread === 0 ? own.fresh : handouts.offset.get(unread);
-  const head = firstCopy(state, number, Math.max(own.next, knownTo, partitions.logStart.get(row)));
+  const head = firstCopy(state, number, Math.max(own.next, own.fresh, partitions.logStart.get(row)));
   const hasHead = head < partitions.tail.get(row);
   const offsets = [...leaseEnds.keys()].filter((it) => firstCopy(state, number, it) === it);
   const place = { group: group.number, partition: number };
