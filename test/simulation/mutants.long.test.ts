@@ -37,7 +37,7 @@ const FINDINGS: Record<string, readonly [seed: number, text: string]> = {
   'grant-held-partition': [20302, 'a Kafka partition has one owner'],
   'half-transaction': [20291, 'I5 transactions apply all or nothing'],
   'ignore-pop-shares': [20304, 'exceed its share'],
-  'install-without-fsync': [20260, 'I1 nothing acknowledged is lost'],
+  'install-without-fsync': [20262, 'I1 nothing acknowledged is lost'],
   'cancelled-job-counted': [222, 'pending beside cancelled jobs'],
   'job-ignores-dependencies': [222, 'starts before its dependencies'],
   'job-outlives-message': [20270, 'is open without a message'],

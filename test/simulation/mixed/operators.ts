@@ -240,7 +240,12 @@ export function* moveGroup(scene: Scene): Script {
   const fromUs = host.nowUs() - dice.pick([0, 1_000_000, 60_000_000]);
   const action = dice.pick(['skip', 'dlq'] as const);
   const mode = dice.pick([CONSUMPTION.POP, CONSUMPTION.ORDERED]);
-  const position = { ...at, partition, offset: dice.below(3), subscriptionMode: 'all' } as const;
+  const position = {
+    ...at,
+    partition,
+    offset: dice.pick([0, 0, 1, 2]),
+    subscriptionMode: 'all',
+  } as const;
   const positions = { kind: 'positions', positions: [position] };
   yield* submit(
     dice.pick<Command>([

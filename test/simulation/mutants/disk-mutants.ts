@@ -39,6 +39,7 @@ export const DISK_MUTANTS: readonly Mutant[] = [
     name: 'install-without-fsync',
     what: 'the records of an installed snapshot are not durable when its install is',
     disk: { installsUnsynced: true },
+    profile: 'legacy',
   },
   {
     name: 'same-identity-again',

@@ -13,7 +13,7 @@ import type { Features } from './features.ts';
 import { withAge } from './old-age.ts';
 import { MEMBER_FAULT_KINDS, themedProfile } from './profile.ts';
 import type { Profile } from './profile.ts';
-import { withRareFaults } from './rare-faults.ts';
+import { powerCutsAfterSnapshots, withRareFaults } from './rare-faults.ts';
 import { withSegments } from './segments.ts';
 
 const AGE_STREAM = 72;
@@ -207,7 +207,7 @@ function impatient(seed: number): Profile {
 
 /** A cluster that is held at version 3, so its messages stay in the log's archive. */
 function legacy(seed: number): Profile {
-  const profile = usual(seed);
+  const profile = seed % 5 === 2 ? powerCutsAfterSnapshots(usual(seed)) : usual(seed);
   return {
     ...profile,
     features: {

@@ -85,12 +85,17 @@ function lostDisks(profile: Profile, seed: number): Profile {
     faultEveryUs: 2000 * profile.electionMs,
     safetyUs: 20_000 * profile.electionMs,
   };
-  if (seed % 2 === 0) return { ...profile, ...common, faultWeights: [['wipe', 1]] };
+  const wholeLog = {
+    limits: { ...profile.limits, checkpointLogBytesMin: 1_000_000 },
+    logLimits: LOG_LIMITS_DEFAULT,
+  };
+  // Without a snapshot or a new leader, the leader keeps what it knew about the lost disk's log.
+  const sameLeader = seed % 4 === 0 && { ...wholeLog, disk: { ...profile.disk, crashRate: 0 } };
+  if (seed % 2 === 0) return { ...profile, ...common, ...sameLeader, faultWeights: [['wipe', 1]] };
   return {
     ...profile,
     ...common,
-    limits: { ...profile.limits, checkpointLogBytesMin: 1_000_000 },
-    logLimits: LOG_LIMITS_DEFAULT,
+    ...wholeLog,
     faultWeights: [
       ['bitFlip', 1],
       ['powerCut', 1],
@@ -129,5 +134,17 @@ function snapshotLeaders(profile: Profile): Profile {
     ],
     faultEveryUs: 2 * electionUs,
     safetyUs: 30 * electionUs,
+  };
+}
+
+/** Members install snapshots, and then all lose power. */
+export function powerCutsAfterSnapshots(profile: Profile): Profile {
+  const calm = { ...profile, foundsInPeace: true, electionMs: 3 * profile.heartbeatMs };
+  return {
+    ...snapshotLeaders(calm),
+    faultWeights: [
+      ['isolate', 2],
+      ['powerCut', 1],
+    ],
   };
 }

@@ -72,7 +72,11 @@ export function* progressOfFiltered(
   for (let it = handouts.first(cursor); it !== 0; it = handouts.next(it))
     leaseEnds.set(handouts.offset.get(it), leaseEndOf(view, group, it));
   view.charge(leaseEnds.size * 2);
-  const head = firstCopy(state, number, Math.max(own.next, own.fresh, partitions.logStart.get(row)));
+  const head = firstCopy(
+    state,
+    number,
+    Math.max(own.next, own.fresh, partitions.logStart.get(row)),
+  );
   const hasHead = head < partitions.tail.get(row);
   const offsets = [...leaseEnds.keys()].filter((it) => firstCopy(state, number, it) === it);
   const place = { group: group.number, partition: number };
