@@ -5,6 +5,7 @@ import { DEFAULT_TENANT, SEALING } from '@queen-ts/protocol';
 import { readWhere } from '@queen-ts/protocol/internal';
 import { describe, expect, test } from 'vitest';
 import { Jobs } from './features/jobs/state.ts';
+import { delayedKey } from './features/timers/key.ts';
 import { Timers } from './features/timers/state.ts';
 import { dump, EngineDriver, jobsCommand, pushCommand, restoredFrom, setMode } from './testing.ts';
 
@@ -52,7 +53,7 @@ function start(limits = {}, version?) {
         queueId: driver.mintId(),
         ...fields,
       }),
-    setTimers: (who, count, partitionOf = () => 'p') => {
+    setTimers: (who, count, partitionOf = () => 'p', seconds = 1) => {
       const message = {
         headers: new Uint8Array(0),
         payload: encodeUtf8('1'),
@@ -62,9 +63,9 @@ function start(limits = {}, version?) {
         const operations = range(Math.min(1000, count - from)).map((i) => ({
           op: 'schedule',
           queue: who.queue,
-          timerKey: `k${from + i}`,
+          timerKey: `k${seconds}-${from + i}`,
           partition: partitionOf(from + i),
-          delayUs: 1e6,
+          delayUs: seconds * 1e6,
           ...message,
         }));
         plan(who, { kind: 'timers', operations, idBase: driver.mintId(1000), producerSub: null });
@@ -256,6 +257,46 @@ describe('at the limit of partitions', () => {
     driver.cycle(() => engine.planHousekeeping(10));
     pass(2);
     expect(stored(NOISY)).toBe(30_000);
+  });
+
+  /** Timers for `count` partitions have found no room for some seconds. */
+  function startWaiting(count) {
+    const scene = start({ partitionsMax: 1 });
+    scene.setTimers(NOISY, count, (i) => `p${i}`);
+    scene.push({ ...NOISY, queue: 'filler' }, [{}]);
+    scene.pass(5);
+    const allow = (partitionsMax) => Object.assign(scene.driver.limits, { partitionsMax });
+    return { ...scene, allow, timers: scene.engine.state.feature(Timers) };
+  }
+
+  test('a queue with many later timers retries its one waiting timer as usual @slow', () => {
+    const { driver, setTimers, pass, timers } = startWaiting(17_000);
+    const quiet = { tenant: OTHER, queue: 'quiet' };
+    setTimers(quiet, 20_000, undefined, 3600);
+    setTimers(quiet, 1);
+    pass(1.5);
+    const { attempts, dueUs } = timers.get(delayedKey(OTHER, 'quiet', 'k1-0'))!;
+    expect([attempts, dueUs - driver.nowUs < 1e6]).toEqual([1, true]);
+  });
+
+  test('a timer that still has no room is not retried for each one that fires @slow', () => {
+    const { allow, pass, stored, timers } = startWaiting(20_000);
+    allow(20_000);
+    pass(3);
+    expect(stored(NOISY)).toBe(19_999);
+    expect(timers.nextWaiting()!.attempts).toBeLessThan(10);
+  });
+
+  test('a new leader fires the last of very many timers without their long pauses @slow', () => {
+    const { driver, engine, allow, pass, step, stored, timers } = startWaiting(20_000);
+    allow(30_000);
+    while (timers.waitingCount > 16_000) {
+      driver.nowUs = Math.max(driver.nowUs, engine.nextDeadlineUs());
+      step();
+    }
+    timers.retryCredit = 0;
+    pass(5);
+    expect(stored(NOISY)).toBe(20_000);
   });
 });
 

@@ -26,9 +26,12 @@ const FIRE_COUNT_MAX = 256;
 const BACKOFF_US_MIN = 1_000_000;
 const BACKOFF_US_MAX = 60_000_000;
 
-/** When more timers than this wait for room, their retries are spread out to one in {@link RETRY_GAP_US} on average. */
+/** When more timers of a queue than this wait for room, their retries are spread out to one in {@link RETRY_GAP_US} on average. */
 const SPREAD_COUNT_MIN = 16_384;
 const RETRY_GAP_US = 4000;
+
+/** Consecutive retries take this many evenly spaced times in turn. */
+const SPREAD_STEPS = 4096;
 
 /** The errors that stop every timer of a partition. Any other concerns one timer, which must not hold up the rest. */
 const NO_ROOM = new Set([
@@ -59,8 +62,7 @@ export const TIMER_FIRING: readonly BackgroundWork[] = [
       const timers = context.state.feature(Timers);
       const { waitingCount } = timers;
       fireInOrder(context, decodeRow(row));
-      if (timers.waitingCount < waitingCount && waitingCount > SPREAD_COUNT_MIN)
-        timers.retryCredit += 1;
+      if (timers.waitingCount < waitingCount && mayBeSpread(context.state)) timers.retryCredit += 1;
       return 'planned';
     },
   }),
@@ -72,6 +74,13 @@ export const TIMER_FIRING: readonly BackgroundWork[] = [
   },
 ];
 
+/** Whether retries may have been spread out. Such retries remain after the number of waiting timers has fallen. */
+function mayBeSpread(state: State): boolean {
+  const timers = state.feature(Timers);
+  if (timers.waitingCount > SPREAD_COUNT_MIN) return true;
+  return (timers.nextWaiting()?.dueUs ?? 0) > state.nowUs + BACKOFF_US_MAX;
+}
+
 /** Tries the first timer of the next partition that is waited for. This goes on while most attempts succeed. */
 function retryWaiting(context: PlanContext): Progress {
   const timers = context.state.feature(Timers);
@@ -81,7 +90,9 @@ function retryWaiting(context: PlanContext): Progress {
     timers.retryCredit = 0;
     return 'idle';
   }
-  timers.retryCredit += fireInOrder(context, row) ? 1 : -1;
+  const change = fireInOrder(context, row) ? 1 : -1;
+  // More credit than this would only try the same timers again.
+  timers.retryCredit = Math.min(timers.retryCredit + change, timers.waitingCount);
   return 'planned';
 }
 
@@ -181,9 +192,10 @@ export function postponed(
 function spread(state: State, { key }: TimerRow, retryUs: number): number {
   const timers = state.feature(Timers);
   const { tenant, queue } = timers.ownerOf(key);
-  const own = timers.usage.get(tenant)?.queues.get(queue)?.count ?? 0;
-  if (Math.min(own, timers.waitingCount) <= SPREAD_COUNT_MIN) return retryUs;
-  const laterUs = retryUs + (timers.fires.failed % own) * 2 * RETRY_GAP_US;
+  const own = timers.usage.get(tenant)?.queues.get(queue)?.waiting ?? 0;
+  if (own <= SPREAD_COUNT_MIN) return retryUs;
+  const part = (timers.fires.failed % SPREAD_STEPS) / SPREAD_STEPS;
+  const laterUs = retryUs + part * own * 2 * RETRY_GAP_US;
   return Math.ceil(laterUs / BACKOFF_US_MIN) * BACKOFF_US_MIN;
 }
 

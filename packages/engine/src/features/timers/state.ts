@@ -40,8 +40,15 @@ export interface TimerUsage {
 interface TenantUsage extends TimerUsage {
   /** Size of their rows in memory, at most. */
   rowBytes: number;
-  /** `indexed` counts the timers with a deduplication key; it is absent while there is none. */
-  readonly queues: Map<string, TimerUsage & { rowBytes: number; indexed?: number }>;
+  readonly queues: Map<string, QueueUsage>;
+}
+
+interface QueueUsage extends TimerUsage {
+  rowBytes: number;
+  /** The timers with a deduplication key; absent while there is none. */
+  indexed?: number;
+  /** The timers that wait for their partition; absent while there is none. */
+  waiting?: number;
 }
 
 /** Results of the attempts to fire while this node led. Not replicated. */
@@ -204,8 +211,11 @@ export class Timers {
     ofTenant.count += sign;
     ofTenant.bytes += bytes;
     ofTenant.rowBytes += sign * (ROW_OVERHEAD_BYTES + key.length + TIMER_VALUE_BYTES_MAX);
-    if (lastError && splitError(lastError).sortKey)
+    if (lastError && splitError(lastError).sortKey) {
       ofTenant.rowBytes += sign * (ROW_OVERHEAD_BYTES + key.length + 2 * lastError.length);
+      ofQueue.waiting = (ofQueue.waiting ?? 0) + sign;
+      if (ofQueue.waiting === 0) delete ofQueue.waiting;
+    }
     ofQueue.count += sign;
     ofQueue.bytes += bytes;
     if (dedupKey !== undefined) {
