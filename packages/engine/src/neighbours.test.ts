@@ -298,6 +298,34 @@ describe('at the limit of partitions', () => {
     pass(5);
     expect(stored(NOISY)).toBe(20_000);
   });
+
+  test.each(['the limit is raised', 'its partition is created'])(
+    "a blocked job does not wait for another queue's blocked jobs when %s",
+    (cause) => {
+      const { driver, engine, push, submit, pass, step, stored } = start({ stepRowsMax: 64 });
+      const quiet = { ...NOISY, queue: 'quiet' };
+      const allow = (partitionsMax) => Object.assign(driver.limits, { partitionsMax });
+      submit(
+        NOISY,
+        range(3000).map((i) => ({ partition: `p${i}`, delayMs: 1000 })),
+      );
+      submit(quiet, [{ partition: 'p', delayMs: 1000 }]);
+      allow(0);
+      pass(2);
+      if (cause === 'the limit is raised') allow(10_000);
+      else {
+        allow(1);
+        push(quiet, [{ partition: 'p' }]);
+      }
+      const before = stored(quiet);
+      driver.nowUs = Math.max(driver.nowUs + 1e6, engine.nextDeadlineUs());
+      step();
+      expect(stored(quiet) - before).toBe(1);
+      allow(10_000);
+      pass(2);
+      expect([stored(NOISY), engine.nextDeadlineUs() > driver.nowUs + 60e6]).toEqual([3000, true]);
+    },
+  );
 });
 
 describe.each([6, undefined])('large job records at cluster version %s', (version) => {

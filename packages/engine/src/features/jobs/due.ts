@@ -3,9 +3,9 @@
 import {
   byQueue,
   byTenant,
+  dueRowOf,
   dueRows,
   dueTenantsOf,
-  nextDueKey,
 } from '../../state/background/due-rows.ts';
 import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -13,7 +13,6 @@ import { firstKeys } from '../../state/scans.ts';
 import type { State } from '../../state/state.ts';
 import { COST_BYTES_PER_WORK, WORK, chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
-import { prefixRange } from '../../tables/table-keys.ts';
 import { KvState } from '../kv/state.ts';
 import { adoptNext, hasUnadopted } from './adopt.ts';
 import { tellWaiter } from './dependencies.ts';
@@ -74,8 +73,8 @@ export const JOB_UPKEEP: readonly BackgroundWork[] = [
     nextUs: (state) =>
       state.maintenance.pushPaused
         ? Infinity
-        : state.feature(Jobs).turns.blocked.table.nextDeadlineUs,
-    dueTenants: (state) => dueTenantsOf(state.feature(Jobs).turns.blocked.table, () => state.nowUs),
+        : state.feature(Jobs).turns.tried.table.nextDeadlineUs,
+    dueTenants: (state) => dueTenantsOf(state.feature(Jobs).turns.tried.table, () => state.nowUs),
     planItem: retryBlocked,
   },
   dueRows({
@@ -177,22 +176,26 @@ function tryRelease(context: PlanContext, job: Job): boolean {
   return !lacksPartition && releaseJob(context, job);
 }
 
-/** Tries the first blocked job of the tenant's next partitions. */
+/** Tries the first blocked job of the partition that has waited longest for an attempt. After a failure, the next queue has its turn. */
 function retryBlocked(context: PlanContext, task: Task): Progress {
   const { state } = context;
   const jobs = state.feature(Jobs);
-  const { table } = jobs.turns.blocked;
+  const { blocked, tried } = jobs.turns;
   if (!mayStore(context)) return 'blocked';
   const costEnd = state.openBlocks.costBytes + BLOCKED_COST_BYTES;
-  for (let first = 0; state.openBlocks.costBytes < costEnd;) {
-    const key = nextDueKey(table, state.nowUs, task);
-    if (key === undefined) return 'idle';
-    const serial = lastNumber(key);
-    if (serial === first) break;
-    first ||= serial;
-    task.keys = prefixRange(key.subarray(0, byQueue(key) + WIDE));
+  const turn = { ...task };
+  for (let hasFailed = false; state.openBlocks.costBytes < costEnd; hasFailed = true) {
+    turn.isNewTurn ||= hasFailed;
+    // This leaves out the partitions that the cycle has tried.
+    const key = dueRowOf(tried.table, state.nowUs - 1, turn, byQueue)?.key.slice();
+    if (key === undefined) return hasFailed ? 'blocked' : 'idle';
+    task.keys = turn.keys;
     chargeWork(state, WORK.ROW);
-    if (tryRelease(context, jobs.get(serial)!)) return 'planned';
+    const [first] = firstKeys(blocked.table, key, 1);
+    const job = first && jobs.get(lastNumber(first))!;
+    if (job === undefined) tried.table.delete(key);
+    if (job === undefined || tryRelease(context, job)) return 'planned';
+    jobs.turns.noteAttempt(job);
   }
   return 'blocked';
 }

@@ -13,6 +13,8 @@ export class JobTurns {
   readonly due = new TurnIndex();
   /** By (hash of the partition's name, due time, serial): the `PARKED` jobs that this leader has found no room for. */
   readonly blocked = new TurnIndex();
+  /** By that hash: when a partition in {@link blocked} was last tried. The leader removes a row whose jobs are gone. */
+  readonly tried = new TurnIndex();
   /** By serial: the `ENDED` rows, under the queue of the job that has ended. */
   readonly ended = new TurnIndex();
   /** By serial: the owner in {@link ended}, which outlasts the job's record. */
@@ -43,6 +45,12 @@ export class JobTurns {
   block(job: Job): void {
     this.due.set(job, numbersKey(job.serial), Infinity);
     this.blocked.set(job, this.#blockedKey(job), 1);
+    this.noteAttempt(job);
+  }
+
+  /** Puts the partition of a blocked job behind the others of its queue. */
+  noteAttempt(job: Job): void {
+    this.tried.set(job, numbersKey(this.#entityOf(job)), this.#state.nowUs);
   }
 
   /** The prefix of the rows in {@link blocked} that wait for a job's partition. */

@@ -84,7 +84,7 @@ export function dueRowOf(
 }
 
 /** The key of the tenant's first due row after `task.keys`, or else of its first due row of all. */
-export function nextDueKey(
+function nextDueKey(
   table: OrderedTable,
   nowUs: number,
   { tenant, keys }: Task,
