@@ -127,7 +127,7 @@ export function keptDeadLetter(view: EngineView, row: number): DeadLetterView {
 }
 
 /** Reads the dead letter of a row. */
-export function deadLetterView(state: State, row: number): DeadLetterView {
+function deadLetterView(state: State, row: number): DeadLetterView {
   const { deadLetters, partitions } = state;
   const partitionRow = deadLetters.partitionRow.get(row);
   return {

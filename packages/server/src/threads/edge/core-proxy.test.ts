@@ -62,7 +62,9 @@ test.for([
   'DELETE /api/v1/resources/queues/q/partitions/p',
   'GET /api/v1/find/entity?name=p',
   'GET /api/v1/find/messages?text=a',
-])('a client that leaves ends its search on the core thread: %s', async (line) => {
+  'GET /api/v1/jobs?limit=1000',
+  'POST /api/v1/jobs/read',
+])('a client that leaves ends its search or read on the core thread: %s', async (line) => {
   const responses = [];
   const { port } = await proxyTo((_incoming, outgoing) => responses.push(outgoing));
   const socket = connect(port, '127.0.0.1');

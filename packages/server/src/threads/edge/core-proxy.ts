@@ -21,12 +21,13 @@ const WAITING_ROUTES =
   /\/api\/v1\/(ephemeral\/pop|fetch|system\/backup)\/?(\?|#|$)|\/link\/v1\/seed/;
 
 /**
- * The requests that search, and stop when their client has left. An erasure that went on could remove messages
- * that were pushed after its client had repeated it on another member.
+ * The requests that search or read, and stop when their client has left. A read would keep its place in the line for
+ * memory. An erasure that went on could remove messages that were pushed after its client had repeated it on another member.
  */
-const SEARCHES = /^GET .*\/api\/v1\/find\/|^DELETE .*\/partitions\//;
+const SEARCHES =
+  /^GET |^POST .*\/(jobs\/read|feed|kv\/list|state\/get|positions|partitions\/changed)\/?(\?|$)|^DELETE .*\/partitions\//;
 
-/** How long a search may miss that its client has left. */
+/** How long such a request may miss that its client has left. */
 const SEARCH_PAUSE_MS = 500;
 
 /**
