@@ -33,7 +33,12 @@ test.each(SEEDS)('seed %d: work finishes, small users go on, and memory is bound
   };
   /** By namespace, the bytes of the rows that were accepted. */
   const given = new Map<string, number>();
-  let [open, refusals, lost] = [0, 0, 0];
+  let [open, refusals, resultBytes] = [0, 0, 0];
+  const kept = new Map<string, string>();
+  const expectResult = (engine, id: string): void => {
+    const { job } = completed(readJob(engine.view(0), id))!;
+    expect([job.state, Buffer.from(job.result!).toString()]).toEqual(['completed', kept.get(id)]);
+  };
 
   const submit = (n: number): void => {
     const held = pick([{}, {}, { delayMs: 1e9, payload: 'x'.repeat(pick([10, 1500])) }]);
@@ -57,11 +62,9 @@ test.each(SEEDS)('seed %d: work finishes, small users go on, and memory is bound
     expect(driver.plan({ ...ackCommand(items, driver), reports }).kind).toBe('ack');
     open -= messages.length;
     messages.forEach(({ id }, i) => {
-      const { job, resultLost } = completed(readJob(driver.replica.view(0), id.split(':')[1]!))!;
-      const size = results[i]!.length;
-      const isLost = size > SHORT_RESULT && resultLost === true;
-      expect([job.state, job.result?.length]).toEqual(['completed', isLost ? undefined : size]);
-      lost += Number(isLost);
+      kept.set(id.split(':')[1]!, results[i]!);
+      expectResult(driver.replica, id.split(':')[1]!);
+      resultBytes += results[i]!.length;
     });
   };
   const serve = (n: number): void => {
@@ -72,8 +75,12 @@ test.each(SEEDS)('seed %d: work finishes, small users go on, and memory is bound
     (n < 900 ? pick([submit, submit, submit, write, serve, work]) : pick([serve, work]))(n);
     expect(budget().usedBytes).toBeLessThanOrEqual(BUDGET * 1.1 + RUN_BYTES);
   }
-  expect([refusals, lost]).not.toContain(0);
+  expect(refusals).toBeGreaterThan(0);
+  // More than the reserve has room for.
+  expect(resultBytes).toBeGreaterThan(BUDGET / 4);
+  const restored = restoredFrom(driver);
+  for (const id of kept.keys()) expectResult(restored, id);
   for (const { kind, name, bytes } of budget().holders)
     if (kind === 'kv' && name !== 'server') expect(bytes).toBe(given.get(name));
-  expect(budget(restoredFrom(driver))).toEqual(budget());
+  expect(budget(restored)).toEqual(budget());
 });

@@ -11,8 +11,12 @@ const tokenOf = (claims: object): string =>
   signedToken(JWT_SECRET, { sub: 'tester', role: 'admin', ...claims });
 const text = (length: number): string => 'x'.repeat(length);
 
-async function small(tenant?: string, mode = 'ordered') {
+/** The log takes no results at this version. */
+const VERSION_6 = { QUEEN_RAFT_MAX_CLUSTER_VERSION: 6 };
+
+async function small(tenant?: string, mode = 'ordered', more = {}) {
   const env = {
+    ...more,
     JWT_ENABLED: true,
     JWT_SECRET,
     JWT_TENANT_CLAIM: 'tenant',
@@ -107,8 +111,37 @@ test('a producer without grants that invents queues stops neither KV writes nor 
 });
 
 describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
-  test('large results use up their part of the reserve, and then the record says so', async () => {
+  test('results of three times the budget are kept, and every kind of read gets them', async () => {
     const node = await small(undefined, mode);
+    const ids = Array.from({ length: 80 }, (_, i) => `j${i}`);
+    await node.submit({ id: 'open', queue: 'other' }, ...ids);
+    await node.submit({ id: 'sum', queue: 'sums', dependsOn: ids.slice(-2) });
+    await fill(node, (_, length) => blocked('large', length));
+    const resultOf = (id: string) => id + text(40_000);
+    for (const [i, id] of ids.entries()) {
+      const [message] = await node.pop('batch=1');
+      const [{ leaseId, receipt }, result] = [message, resultOf(id)];
+      if (i % 2 === 0)
+        await node.post(
+          `/jobs/${id}/complete`,
+          receipt ? { receipt, result } : { leaseId, result },
+        );
+      expect((await node.ack(message, i % 2 === 0 ? {} : { result })).status).toBe(200);
+    }
+    const all = ids.map((id) => ({ id, state: 'completed', attempts: 1, result: resultOf(id) }));
+    expect((await node.post('/jobs/read', { ids })).jobs).toMatchObject(all);
+    const listed = (await node.get('/jobs?queue=q&state=completed&limit=100')).jobs;
+    expect(listed.map(({ id, result }) => result === resultOf(id))).toEqual(ids.map(() => true));
+    expect(await node.queen.job('j79').result()).toBe(resultOf('j79'));
+    expect((await node.get('/kv/queen-jobs/j79')).value.result).toBe(resultOf('j79'));
+    const { text: results } = await node.get('/jobs/sum/results');
+    for (const id of ids.slice(-2)) expect(results).toContain(resultOf(id));
+    expect((await node.operator.get('/resources/state-budget')).usedRatio).toBeLessThan(1.1);
+    expect((await node.put('sessions')).status).toBe(200);
+  });
+
+  test('at cluster version 6, large results use up the reserve, and then the record says so', async () => {
+    const node = await small(undefined, mode, VERSION_6);
     await node.submit({ id: 'open', queue: 'other' }, 'a', 'b', 'c', 'd', 'e', 'f');
     await fill(node, (_, length) => blocked('large', length));
     const result = text(40_000);
@@ -137,8 +170,8 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
   });
 });
 
-test('a worker of release 0.4.0 writes its result through KV while the budget is full', async () => {
-  const node = await small();
+async function completedThroughKv(env = {}) {
+  const node = await small(undefined, 'ordered', env);
   await node.submit({ id: 'open', queue: 'other' }, 'a', 'b');
   await fill(node, (_, length) => blocked('large', length));
   await node.pop();
@@ -149,6 +182,20 @@ test('a worker of release 0.4.0 writes its result through KV while the budget is
     expect((await node.send('PUT', `/kv/queen-jobs/${id}`, body)).status).toBe(200);
   }
   expect((await node.job('a')).result).toHaveLength(40_000);
+  return node;
+}
+
+test('a worker of release 0.4.0 writes its result through KV while the budget is full', async () => {
+  const node = await completedThroughKv();
+  expect((await node.job('b')).result).toBe(text(40_000));
+  expect((await node.get('/kv/queen-jobs/b')).value).toMatchObject({
+    state: 'completed',
+    result: text(40_000),
+  });
+});
+
+test('at cluster version 6, such a worker sees that its result had no room', async () => {
+  const node = await completedThroughKv(VERSION_6);
   expect(await node.job('b')).toMatchObject({ state: 'completed', resultLost: true });
   // Such a client would take `completed` for a job that returned nothing.
   expect((await node.get('/kv/queen-jobs/b')).value).toMatchObject({
@@ -196,8 +243,11 @@ test.each([
     expect(await node.job(id)).toMatchObject({ state: 'completed', attempts: 1, result: 1 });
 });
 
-test('results may pass a quota of bytes by a tenth, and a suspension limits none', async () => {
-  const node = await small('acme');
+test.each([
+  [{}, { result: text(5000) }],
+  [VERSION_6, { resultLost: true, error: expect.stringContaining('quota') }],
+])('results pass a suspension, and a quota of bytes by a tenth, with %j', async (env, beyond) => {
+  const node = await small('acme', 'ordered', env);
   await node.submit('a', 'b', 'c');
   await node.put('filler', 60_000);
   const quota = (fields) => node.operator.post('/resources/quota', { tenant: 'acme', ...fields });
@@ -209,7 +259,7 @@ test('results may pass a quota of bytes by a tenth, and a suspension limits none
   expect((await node.post('/jobs/read', { ids: ['a', 'b', 'c'] })).jobs).toMatchObject([
     { result: text(5000) },
     { result: text(5000) },
-    { resultLost: true, error: expect.stringContaining('quota') },
+    beyond,
   ]);
 });
 

@@ -2,6 +2,7 @@
 
 import type { Outcome } from '@queen-ts/protocol';
 import { QuietBackground } from '../invariants/quiet-background.ts';
+import { ResultsKept } from '../invariants/results-kept.ts';
 import { SubmitsRun } from '../invariants/submits-run.ts';
 import { Scene } from '../mixed/scene.ts';
 import type { Script } from '../mixed/scene.ts';
@@ -42,7 +43,9 @@ export class NeighbourClients {
     const background = (this.#background = new QuietBackground(observer));
     observer.suite.add(submits);
     observer.suite.add(background);
-    this.#noisy = new NoisyUser(scene, submits, profile.noisyTenant);
+    const results = new ResultsKept(observer);
+    observer.suite.add(results);
+    this.#noisy = new NoisyUser(scene, submits, results, profile.noisyTenant);
     const checks = { facts: observer, submits, background };
     this.#quiet = new QuietUser(scene, profile.quietTenant, checks);
   }

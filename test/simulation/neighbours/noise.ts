@@ -6,6 +6,7 @@ import { setModeCommand } from '@queen-ts/engine/testing';
 import type { Access, Command, Outcome, PopOutcome } from '@queen-ts/protocol';
 import type { JobState } from '@queen-ts/protocol/internal';
 import { MIXED_PREFIX } from '../facts/ledger.ts';
+import type { ResultsKept } from '../invariants/results-kept.ts';
 import type { SubmitsRun } from '../invariants/submits-run.ts';
 import { configureCommand } from '../mixed/operators.ts';
 import { GROUP, read } from '../mixed/scene.ts';
@@ -60,10 +61,12 @@ export class NoisyUser extends User {
   readonly #requestsAfterFill: number;
   #requestsLeft = REQUESTS_MAX;
   #nameCount = 0;
+  readonly #results: ResultsKept;
 
-  constructor(scene: Scene, submits: SubmitsRun, tenant: string) {
+  constructor(scene: Scene, submits: SubmitsRun, results: ResultsKept, tenant: string) {
     const { dice } = scene;
     super(scene, submits, tenant, dice.pick([2, 600]));
+    this.#results = results;
     const narrowing = { id: 'noisy', layers: [LAYER] };
     this.#producer = dice.chance(0.3) ? { tenant, grants: NOISY_QUEUES, narrowing } : undefined;
     this.#requestsAfterFill = REQUESTS_MAX * dice.pick([0.5, 0.85]);
@@ -226,11 +229,19 @@ export class NoisyUser extends User {
     else if (way === 'ack' || way === 'lease') yield* this.complete(pop, result);
   }
 
+  override complete(pop: PopOutcome, result: string | undefined): Script<Outcome | undefined> {
+    for (const { job } of this.messagesOf(pop))
+      if (job && result) this.#results.sending(this.tenant, job, result);
+    return super.complete(pop, result);
+  }
+
   /** Stores each job's result by itself, and then acks the whole lease. */
   *#completeEach(pop: PopOutcome, result: string): Script {
     const { leaseId } = pop;
     for (const { job: id } of result.length > 2 ? this.messagesOf(pop) : []) {
-      if (id) yield* this.send({ kind: 'changeJob', id, action: 'complete', leaseId, result });
+      if (id === undefined) continue;
+      this.#results.sending(this.tenant, id, result);
+      yield* this.send({ kind: 'changeJob', id, action: 'complete', leaseId, result });
     }
     const leases = [{ leaseId, only: undefined, except: [] }];
     yield* this.send({ kind: 'ackLeases', leases, acceptsLate: true });

@@ -984,9 +984,9 @@ export interface QueueOptions {
    */
   maxExpiries?: number;
   /**
-   * Seconds for which transaction ids are kept, in place of `completedRetentionSeconds`. They stay for at
-   * least `dedupWindowSeconds` and 15 minutes. Older ids are found only by searching the messages. Only
-   * when set.
+   * Seconds for which transaction ids are kept, in place of `completedRetentionSeconds`, which applies if
+   * this is 0. They stay for at least `dedupWindowSeconds` and 15 minutes. Older ids are found only by
+   * searching the messages. Only when set.
    */
   idRetentionSeconds?: number;
 }

@@ -211,6 +211,6 @@ export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionR
     capability: 'idClasses',
     clamp: [0, 2147483647],
     section: 'retention',
-    text: 'Seconds for which transaction ids are kept, in place of completedRetentionSeconds. They stay for at least dedupWindowSeconds and 15 minutes. Older ids are found only by searching the messages.',
+    text: 'Seconds for which transaction ids are kept, in place of completedRetentionSeconds, which applies if this is 0. They stay for at least dedupWindowSeconds and 15 minutes. Older ids are found only by searching the messages.',
   },
 };

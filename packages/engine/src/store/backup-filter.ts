@@ -96,6 +96,11 @@ function rangesOf(retained: Retained, effect: Effect, index: number): readonly L
     const batch = batchOf(effect)!;
     return retained.hasTimer(index, batch.recordStart) ? [rangeOf(batch)] : [];
   }
+  if (effect.kind === 'jobResult') {
+    return retained.hasTimer(index, effect.recordStart)
+      ? range(effect.recordStart, effect.recordSize)
+      : [];
+  }
   if (effect.kind !== 'timerPut' || effect.entryIndex !== index) return [];
   return retained.hasTimer(index, effect.recordStart)
     ? range(effect.recordStart, effect.headSize + effect.payloadSize)

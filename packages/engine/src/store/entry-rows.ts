@@ -15,6 +15,9 @@ import type { Retained } from './retained.ts';
 
 const STEP_EFFECTS = 256;
 
+/** The effects whose bytes are stored with the records of timers. */
+const RECORD_KINDS: ReadonlySet<unknown> = new Set(['timerPut', 'kafkaBatchStaged', 'jobResult']);
+
 /** See `Judge.collect`. */
 export function* collectRows(
   state: State,
@@ -112,7 +115,7 @@ class EntryRows {
     const [live] = features.handles(effect)
       ? features.livePayload(this.#state, effect, this.#index)
       : [];
-    if (effect.kind !== 'timerPut' && effect.kind !== 'kafkaBatchStaged') {
+    if (!RECORD_KINDS.has(effect.kind)) {
       return assert(
         live === undefined,
         () => `the message store has no rows for effect ${effect.kind}`,

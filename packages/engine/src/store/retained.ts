@@ -9,6 +9,8 @@ import {
 } from '@queen-ts/base/internal';
 import type { IsLive } from '@queen-ts/base/internal';
 import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
+import { lastNumber } from '../features/jobs/keys.ts';
+import { Jobs } from '../features/jobs/state.ts';
 import { batchOf, KafkaTransactions } from '../features/kafka-transactions/state.ts';
 import { decodeRow, Timers } from '../features/timers/state.ts';
 import { decodeMark, ErasureMarks, numberKey } from '../state/erasure-marks.ts';
@@ -33,7 +35,7 @@ export interface Retained {
   hasDeadLetter(number: number): boolean;
   /** Whether a partition's blocks are dead even where a lane points to them. */
   isErased(partition: number): boolean;
-  /** Whether a pending timer, or a staged batch of a Kafka transaction, has its record at this address. */
+  /** Whether a pending timer, a staged batch of a Kafka transaction or a job's result has its record at this address. */
   hasTimer(index: number, start: number): boolean;
 }
 
@@ -180,12 +182,13 @@ function* copyErased(state: State): Read<Retained['isErased']> {
   return (partition) => numbers.get(partition) !== undefined;
 }
 
-/** Collects the addresses of the timers and staged batches that are pending now. */
+/** Collects the addresses of the timers, staged batches and results of jobs that are needed now. */
 function* copyTimers(state: State): Read<Retained['hasTimer']> {
   const { table } = state.feature(Timers);
   const lastIndex = state.closedIndex;
   const staged = state.feature(KafkaTransactions).table;
-  const addresses = new NumberMap(table.count + staged.count);
+  const { logged } = state.feature(Jobs);
+  const addresses = new NumberMap(table.count + staged.count + logged.count);
   // Entries 2^26 apart share their keys, which at worst keeps a dead record until the other one has fired.
   const keyOf = (index: number, start: number): number => (index % 2 ** 26) * 2 ** 27 + start + 1;
   let after: Uint8Array | undefined;
@@ -202,6 +205,11 @@ function* copyTimers(state: State): Read<Retained['hasTimer']> {
     const batch = batchOf(row);
     if (batch && batch.entryIndex <= lastIndex)
       addresses.set(keyOf(batch.entryIndex, batch.recordStart), 1);
+    return true;
+  });
+  yield* scanRows(new EngineView(state, state.nowUs), { table: logged }, ({ key }) => {
+    const entryIndex = lastNumber(key, 1);
+    if (entryIndex <= lastIndex) addresses.set(keyOf(entryIndex, lastNumber(key)), 1);
     return true;
   });
   return (index, start) => addresses.get(keyOf(index, start)) !== undefined;

@@ -8,7 +8,7 @@ import type { State } from '../../state/state.ts';
 import { planJobs, prepareJobs } from './admit.ts';
 import { planChangeJob } from './change.ts';
 import { JOB_UPKEEP } from './due.ts';
-import { lastNumber } from './keys.ts';
+import { lastNumber, numbersKey } from './keys.ts';
 import { decodeJob } from './record.ts';
 import { HELD_JOBS, removeTenantJobs } from './removal.ts';
 import { Jobs } from './state.ts';
@@ -20,6 +20,13 @@ export const JOBS: EngineFeature = {
   effects: {
     jobSet: { apply: (state, effect) => state.feature(Jobs).set(effect), livePayload: null },
     jobPatch: { apply: (state, effect) => state.feature(Jobs).patch(effect), livePayload: null },
+    jobResult: {
+      apply: () => undefined,
+      livePayload: (state, { recordStart: from, recordSize }, entryIndex) =>
+        state.feature(Jobs).logged.get(numbersKey(entryIndex, from)) === undefined
+          ? []
+          : [{ from, toExclusive: from + recordSize }],
+    },
     jobSideSet: {
       apply: (state, effect) => state.feature(Jobs).setSide(effect),
       livePayload: null,
@@ -43,7 +50,7 @@ export const JOBS: EngineFeature = {
   background: JOB_UPKEEP,
   data: {
     stateBytes: (state, tenant) => state.feature(Jobs).bytesByTenant.get(tenant),
-    otherBytes: null,
+    otherBytes: (state, tenant) => state.feature(Jobs).loggedBytes.get(tenant),
     removeTenant: removeTenantJobs,
     messages: HELD_JOBS,
     queueDeleted: null,

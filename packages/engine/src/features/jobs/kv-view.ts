@@ -18,6 +18,7 @@ import { withholdJob } from './unblock.ts';
 import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
 import { isUnsettled } from './places.ts';
 import { JOB_READ_UNITS } from './queries.ts';
+import { resultAddress, withResult } from './logged-results.ts';
 import {
   JOB_FLAG,
   awaitsResult,
@@ -74,7 +75,8 @@ function submittedAtOf(state: State, job: Job): string {
   return state.calendar.formatUs(job.enteredUs || job.submittedUs);
 }
 
-function valueOf(state: State, job: Job): string | undefined {
+function valueOf(state: State, record: Job): string | undefined {
+  const job = withResult(state, record);
   const opener = state.feature(Routes).cipherOf?.(job.tenant).opener ?? NO_OPENER;
   const { queue, partition, group, ttlSeconds, keepSeconds } = job;
   // A worker that has acked by hand stores its result over `removed`, but not over `completed`.
@@ -205,6 +207,7 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, row: KvRow):
   const extra = value.extra && sealSecret(state, old, 'extra', value.extra);
   // With these flags the row says `removed`, so no client takes the lost result for an empty one.
   const lostFlags = lost && value.state === 'completed' ? JOB_FLAG.BARE | JOB_FLAG.KV_WORKER : 0;
+  const absentBytes = (lost ?? resultAddress(result)) ? utf8Size(value.result!) : 0;
   const job = changedJob(state, old, {
     result,
     progress: progress || undefined,
@@ -216,7 +219,7 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, row: KvRow):
       lostFlags |
       (isEarly ? JOB_FLAG.UNACKED : 0) |
       (value.state === 'running' ? JOB_FLAG.KV_WORKER : 0),
-    rowBytes: old.rowBytes && rowBytesOf(old, row.value!) - (lost ? utf8Size(value.result!) : 0),
+    rowBytes: old.rowBytes && rowBytesOf(old, row.value!) - absentBytes,
     ttlSeconds: value.ttlSeconds,
     keepSeconds: value.keepSeconds,
   });

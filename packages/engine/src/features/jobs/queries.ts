@@ -14,6 +14,7 @@ import type { EngineView, Read } from '../../state/view.ts';
 import { requireNewestGeneration } from '../site/generations.ts';
 import { jobNotFound, visibleJob } from './access.ts';
 import { dependenciesOf } from './dependencies.ts';
+import { resultBytes, withResult } from './logged-results.ts';
 import { heldMessage } from './message.ts';
 import { retainedRow } from './places.ts';
 import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isPending, isResultLost } from './record.ts';
@@ -44,14 +45,12 @@ export type JobMessage = SealedPayload &
 export function viewOfJob(view: EngineView, job: Job): JobView {
   const dependsOn = dependenciesOf(view.state, job)?.map(([id]) => id);
   const sizeBytes =
-    JOB_BYTES +
-    (job.result?.length ?? 0) +
-    (job.error?.length ?? 0) +
-    64 * (dependsOn?.length ?? 0);
+    JOB_BYTES + resultBytes(job) + (job.error?.length ?? 0) + 64 * (dependsOn?.length ?? 0);
   view.keep(sizeBytes - JOB_BYTES + (job.progress?.length ?? 0));
   const cause = job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
   const waitingFor = isHeldJob(job) ? cause : awaitsResult(job) ? 'result' : undefined;
-  return { job, dependsOn, waitingFor, resultLost: isResultLost(job) || undefined, sizeBytes };
+  const resultLost = isResultLost(job) || undefined;
+  return { job: withResult(view.state, job), dependsOn, waitingFor, resultLost, sizeBytes };
 }
 
 /** Throws `cluster_version` until the broker keeps the records. */
@@ -172,8 +171,8 @@ export function* readDependencies(view: EngineView, id: string): Read<Job[]> {
         'job_not_found',
         `the result of dependency ${other} was lost, erased or deleted, or has expired`,
       );
-    found.push(job);
-    view.keep(job.result?.length ?? 0);
+    view.keep(resultBytes(job));
+    found.push(withResult(view.state, job));
     if (view.spend(JOB_READ_UNITS)) yield;
   }
   return found;

@@ -37,6 +37,10 @@ export const JOB_FLAG = {
 /** The first byte of sealed data, with which no JSON starts. */
 export const SEALED = 1;
 
+/** The first byte of the address of a result that is in the log. */
+export const LOGGED = 2;
+export const LOGGED_SEALED = 3;
+
 /** Times are microseconds of log time, and 0 where there is none. */
 export interface Job {
   /** Unique in the cluster, and ascending in the order of submission. */
@@ -68,7 +72,7 @@ export interface Job {
   readonly finishedUs: number;
   readonly updatedUs: number;
   readonly places: readonly JobPlace[];
-  /** Each is JSON, or its sealed form. `extra` has the other members of a row that was written through KV. */
+  /** Each is JSON or its sealed form, and `result` may be an address in the log. `extra` has the other members of a row that was written through KV. */
   readonly progress: Uint8Array | undefined;
   readonly result: Uint8Array | undefined;
   readonly error: Uint8Array | undefined;
@@ -146,7 +150,9 @@ export function isCancelledJob(job: Job): boolean {
 }
 
 export function hasSealedData({ progress, result, error, extra }: Job): boolean {
-  return [progress, result, error, extra].some((it) => it?.[0] === SEALED);
+  return [progress, result, error, extra].some(
+    (it) => it?.[0] === SEALED || it?.[0] === LOGGED_SEALED,
+  );
 }
 
 export function hasFlag(job: Job, flag: number): boolean {

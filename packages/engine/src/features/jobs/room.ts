@@ -3,10 +3,12 @@
 
 import { utf8Size } from '@queen-ts/base';
 import type { Refused } from '@queen-ts/protocol';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { queueHolder } from '../quotas/holders.ts';
 import { Reserve } from '../quotas/reserve.ts';
+import { logResult } from './logged-results.ts';
 import { isOpenState, isResultLost } from './record.ts';
 import type { Job } from './record.ts';
 import { plainError, sealSecret } from './secrets.ts';
@@ -43,7 +45,7 @@ function refuseResult(context: PlanContext, job: Job, json: string): Refused | u
   return refuseMore(context, job, size - freed);
 }
 
-/** The stored form of a result, or the error that says why it is not kept. */
+/** The stored form of a result. Before the log can take one without room, the error says why it is not kept. */
 export function fitResult(
   context: PlanContext,
   job: Job,
@@ -51,12 +53,13 @@ export function fitResult(
 ): Pick<Job, 'result' | 'error'> {
   const { state } = context;
   const refusal = json === undefined ? undefined : refuseResult(context, job, json);
-  if (refusal !== undefined) {
+  if (refusal !== undefined && state.clusterVersion < SINCE_VERSION.loggedResults) {
     state.feature(Reserve).lostResults += Number(!isResultLost(job));
     const cause = NOT_KEPT[refusal.code === 'state_full' ? 'budget' : 'quota'];
     return { result: undefined, error: plainError(cause) };
   }
-  const result = sealSecret(state, job, 'result', json);
+  const stored = sealSecret(state, job, 'result', json);
+  const result = refusal && stored && stored !== job.result ? logResult(context, stored) : stored;
   return { result, error: result === undefined && isResultLost(job) ? job.error : undefined };
 }
 

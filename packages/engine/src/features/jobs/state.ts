@@ -26,6 +26,8 @@ import {
   sideKey,
   splitSideKey,
 } from './keys.ts';
+import { resultAddress } from './logged-results.ts';
+import type { ResultAddress } from './logged-results.ts';
 import { patched } from './patch.ts';
 import {
   JOB_FLAG,
@@ -83,6 +85,10 @@ export class Jobs {
   readonly byEntity: OrderedTable;
   /** (hash of the queue and key, hash of the partition's name, serial) of open jobs. */
   readonly byKey: OrderedTable;
+  /** (entry, start in its payload) of the results that are in the log, with the serial as value. */
+  readonly logged: OrderedTable;
+  /** Their size by tenant. */
+  readonly loggedBytes = new Map<string, number>();
   readonly turns: JobTurns;
   readonly tenants = new Map<string, TenantJobs>();
   readonly bytesByTenant = new Map<string, number>();
@@ -126,6 +132,7 @@ export class Jobs {
     this.byEntity = new OrderedTable(this.#budget);
     this.turns = new JobTurns(state);
     this.byKey = new OrderedTable(this.#budget);
+    this.logged = new OrderedTable(this.#budget);
   }
 
   get(serial: number): Job | undefined {
@@ -321,6 +328,7 @@ export class Jobs {
     }
     for (const place of dormantPlaces(old)) this.#placeDormant(place, [0, serial], -1);
     for (const place of dormantPlaces(job)) this.#placeDormant(place, [0, serial], 1);
+    this.#indexResult(either, resultAddress(old?.result), resultAddress(job?.result));
     const growth =
       either.rowBytes === undefined
         ? this.#budget.usedBytes - bytesBefore
@@ -330,6 +338,16 @@ export class Jobs {
     const { cancelled } = this.#state;
     for (const it of cancelledPlaces(old)) cancelled.add(it, old!.group ?? '', it.offset, -1);
     for (const it of cancelledPlaces(job)) cancelled.add(it, job!.group ?? '', it.offset, 1);
+  }
+
+  #indexResult({ tenant, serial }: Job, old?: ResultAddress, now?: ResultAddress): void {
+    if (old?.entryIndex === now?.entryIndex && old?.blockStart === now?.blockStart) return;
+    addTo(this.loggedBytes, tenant, (now?.blockSize ?? 0) - (old?.blockSize ?? 0));
+    if (now) this.logged.set(numbersKey(now.entryIndex, now.blockStart), numbersKey(serial));
+    if (old === undefined) return;
+    this.logged.delete(numbersKey(old.entryIndex, old.blockStart));
+    this.#state.releases += 1;
+    this.#state.releasedBytes += old.blockSize;
   }
 
   #charge(job: Job | undefined, bytes: number): void {

@@ -4,6 +4,11 @@ import { FAMILY } from '@queen-ts/base/internal';
 import type { Remains } from '@queen-ts/base/internal';
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect, PayloadReader } from '@queen-ts/protocol';
+import { lastNumber, numbersKey } from '../../features/jobs/keys.ts';
+import { resultAddress } from '../../features/jobs/logged-results.ts';
+import { encodeJob, JOB_FLAG } from '../../features/jobs/record.ts';
+import { plainError } from '../../features/jobs/secrets.ts';
+import { Jobs } from '../../features/jobs/state.ts';
 import {
   batchOf,
   decodeRow as decodeStaged,
@@ -35,7 +40,12 @@ export function salvageState(
     }
     for (const row of state.lanes.rowsOf(queue.number)) new LaneSalvage(survey, queue, row).run();
   }
-  const removals = [...lostDeadLetters(survey), ...lostTimers(survey), ...lostBatches(survey)];
+  const removals = [
+    ...lostDeadLetters(survey),
+    ...lostTimers(survey),
+    ...lostBatches(survey),
+    ...lostResults(survey),
+  ];
   for (const effect of removals) applyEffect(state, effect);
   return survey;
 }
@@ -75,6 +85,24 @@ function* lostTimers(survey: Survey): Generator<Effect> {
     const { tenant, queue, timerKey: name } = addressOf(key);
     survey.note({ kind: 'timer', tenant, queue, name, offset: null, count: 1 });
     yield { kind: 'timerDelete', key };
+  }
+}
+
+function* lostResults(survey: Survey): Generator<Effect> {
+  const jobs = survey.state.feature(Jobs);
+  for (const row of jobs.logged.rows()) {
+    const job = jobs.get(lastNumber(row.value))!;
+    if (!survey.isLost(FAMILY.TIMERS, resultAddress(job.result)!)) continue;
+    const { tenant, queue, id: name, serial } = job;
+    survey.note({ kind: 'jobResult', tenant, queue, name, offset: null, count: 1 });
+    const lost = job.state === 'completed' && {
+      flags: job.flags | JOB_FLAG.BARE | JOB_FLAG.KV_WORKER,
+      error: plainError('its result was lost with damaged storage'),
+    };
+    const key = numbersKey(serial);
+    const { deadlineUs } = jobs.table.get(key)!;
+    const value = encodeJob({ ...job, result: undefined, ...lost }).slice();
+    yield { kind: 'jobSet', key, value, dueUs: deadlineUs === Infinity ? undefined : deadlineUs };
   }
 }
 

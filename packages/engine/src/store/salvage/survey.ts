@@ -7,10 +7,10 @@ import type { State } from '../../state/state.ts';
 
 /** Consecutive messages of a partition, consecutive records of a Kafka partition, or one other stored item. */
 export interface Loss {
-  readonly kind: 'messages' | 'records' | 'deadLetter' | 'timer' | 'transactionBatch';
+  readonly kind: 'messages' | 'records' | 'deadLetter' | 'timer' | 'transactionBatch' | 'jobResult';
   readonly tenant: string;
   readonly queue: string | null;
-  /** The partition, the number of the Kafka partition, the timer's key, or the transactional id. */
+  /** The partition, the number of the Kafka partition, the timer's key, the transactional id, or the job's id. */
   readonly name: string;
   readonly offset: number | null;
   count: number;

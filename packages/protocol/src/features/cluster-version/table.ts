@@ -80,6 +80,7 @@ export const SINCE_VERSION = {
   ephemeralTransfers: 7,
   jobPatches: 7,
   idClasses: 7,
+  loggedResults: 7,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */

@@ -94,6 +94,8 @@ export const JOBS = {
     storedRecord('jobSideSet', ROW),
     // As `jobSet`, but the fields whose bits are in `kept` keep their value.
     storedRecord('jobPatch', { ...ROW, value: field.bytes, kept: field.uint }),
+    // A result in this entry's payload. It is kept while a record has its address.
+    storedRecord('jobResult', { recordStart: field.uint, recordSize: field.uint }),
     // Only checkpoints have these: the highest serial so far, and a page of each table.
     storedRecord('jobSerial', { serial: field.uint }),
     storedRecord('jobRows', { rows: field.bytes }),

@@ -276,7 +276,7 @@ export const QUEUE_OPTIONS = {
     ...SECONDS,
     since: 'idClasses',
     section: 'retention',
-    text: 'Seconds for which transaction ids are kept, in place of `completedRetentionSeconds`. They stay for at least `dedupWindowSeconds` and 15 minutes. Older ids are found only by searching the messages.',
+    text: 'Seconds for which transaction ids are kept, in place of `completedRetentionSeconds`, which applies if this is 0. They stay for at least `dedupWindowSeconds` and 15 minutes. Older ids are found only by searching the messages.',
   },
 } as const satisfies Readonly<Record<string, QueueOptionDescriptor>>;
 

@@ -1,0 +1,43 @@
+// A job that a worker completes with a result keeps it, however full the state budget is.
+
+import { completed } from '@queen-ts/engine';
+import { readJobsById } from '@queen-ts/engine/internal';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import type { Entry } from '@queen-ts/raft';
+import type { Facts, Invariant } from './invariant.ts';
+
+/** The records are read after so many entries. */
+const REVIEW_ENTRIES = 16;
+
+export class ResultsKept implements Invariant {
+  readonly name = 'a full budget loses no result';
+  readonly #facts: Facts;
+  /** By id, the results that workers have sent for a job that has not been seen to end. */
+  readonly #sent = new Map<string, { readonly tenant: string; readonly results: Set<string> }>();
+
+  constructor(facts: Facts) {
+    this.#facts = facts;
+  }
+
+  /** Call it before a request that has a result. */
+  sending(tenant: string, id: string, result: string): void {
+    if (this.#facts.committed.engine.clusterVersion < SINCE_VERSION.loggedResults) return;
+    this.#sent.set(id, { tenant, results: (this.#sent.get(id)?.results ?? new Set()).add(result) });
+  }
+
+  committed({ index }: Entry): string | undefined {
+    if (index % REVIEW_ENTRIES !== 0) return undefined;
+    const { engine } = this.#facts.committed;
+    for (const [id, { tenant, results }] of this.#sent) {
+      const view = engine.view(engine.nowUs).as({ tenant });
+      const { jobs, missing } = completed(readJobsById(view, [id], true));
+      if (jobs.length + missing.length > 0) this.#sent.delete(id);
+      for (const { job, resultLost } of jobs) {
+        if (resultLost) return `job ${id} has lost its result`;
+        if (job.result !== undefined && !results.has(Buffer.from(job.result).toString()))
+          return `job ${id} has a result that no worker has sent`;
+      }
+    }
+    return undefined;
+  }
+}
