@@ -39,9 +39,9 @@ tests:
       - series: 'queen_raft_digest_checks_total{job="queen", instance="a", result="match"}'
         values: 0+1x70
       - series: 'queen_state_used_ratio{job="queen", instance="a"}'
-        values: 0.85x70
+        values: 0.7x70
       - series: 'queen_job_results_lost_total{job="queen", instance="a"}'
-        values: 0+1x70
+        values: 0x70
       - series: 'process_open_fds{job="queen", instance="a"}'
         values: 70x70
       - series: 'process_max_fds{job="queen", instance="a"}'
@@ -127,6 +127,10 @@ tests:
       - series: 'queen_http_refused_total{job="queen", instance="a", code="overloaded"}'
         values: 0+5x70
       - series: 'queen_checkpoints_total{job="queen", instance="a", outcome="failed"}'
+        values: 0+1x70
+      - series: 'queen_state_used_ratio{job="queen", instance="a"}'
+        values: 0.85x70
+      - series: 'queen_job_results_lost_total{job="queen", instance="a"}'
         values: 0+1x70
       - series: 'process_open_fds{job="queen", instance="a"}'
         values: 90x70

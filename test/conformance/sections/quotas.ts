@@ -36,6 +36,11 @@ export const QUOTAS: Section = {
       expect(await scene.get(`/resources/quota?tenant=${tenant}`)).toMatchObject({ kv, streams });
       expectJson(await scene.send('DELETE', `/resources/tenant?tenant=${tenant}`), 200);
     }),
+    rule('§18 the state budget shows how much of it is used', async (scene) => {
+      const { usedBytes, maxBytes, holders } = await scene.get('/resources/state-budget');
+      expect(usedBytes).toBeLessThan(maxBytes);
+      expect(holders).toBeInstanceOf(Array);
+    }),
     rule('§18 a quota of ephemeral queues is refused', async (scene) => {
       const body = { tenant: scene.name('tenant'), kind: 'ephemeral', maxQueues: 1 };
       expectError(await scene.send('POST', '/resources/quota', body), 400, 'not_supported');

@@ -1170,7 +1170,10 @@ export interface ScheduleRow {
 export interface StateBudget {
   /** For a tenant's token, what that tenant holds. */
   readonly usedBytes: number;
-  /** `QUEEN_STATE_MAX_BYTES` of this node. For a tenant's token, its share. */
+  /**
+   * `QUEEN_STATE_MAX_BYTES` of this node. For a tenant's token, its share while no other tenant holds
+   * anything.
+   */
   readonly maxBytes: number;
   /** That of the budget, or of the fullest share if it is higher. */
   readonly usedRatio: number;
@@ -1178,7 +1181,7 @@ export interface StateBudget {
   readonly tenants: {
     readonly tenant: string;
     readonly usedBytes: number;
-    /** What it may hold beside what the others hold now. */
+    /** What it may hold beside what the others hold now. A tenant's token gets its largest share. */
     readonly maxBytes: number;
     readonly kinds: {
       readonly jobs: number;

@@ -26,7 +26,7 @@ const NAME_UNITS = 64;
 interface TenantUsage {
   readonly tenant: string;
   readonly usedBytes: number;
-  /** What it may hold beside what the others hold now. */
+  /** What it may hold beside what the others hold now, or alone if it asks itself. */
   readonly maxBytes: number;
 }
 
@@ -61,7 +61,9 @@ export function* readBudgetUsage(view: EngineView, max: number, only?: string): 
     if (seen.has(tenant)) continue;
     seen.add(tenant);
     const own = tenantBytes(state, tenant);
-    const maxBytes = Math.max(0, own + roomOf(tenant, { max, total: budgetBytes(state), own }));
+    // A tenant must not learn what the others hold.
+    const total = only === undefined ? budgetBytes(state) : own;
+    const maxBytes = Math.max(0, own + roomOf(tenant, { max, total, own }));
     if (own > 0 || tenant === only) largest.offer({ tenant, usedBytes: own, maxBytes });
   }
   const tenants = yield* largest.drain(view);
@@ -100,7 +102,8 @@ export function* readBudgetHolders(
       if (bytesLeft < (largest.last?.bytes ?? 0)) break;
       truncated ||= namesLeft === 0;
       if (namesLeft-- === 0) break;
-      largest.offer(holder);
+      // The size of a holder is an estimate, and that of its kind is exact.
+      largest.offer({ ...holder, bytes: Math.min(holder.bytes, bytes) });
       bytesLeft -= holder.bytes;
       if (view.spend(NAME_UNITS)) yield;
     }

@@ -62,5 +62,5 @@ function largestOf({ scope }: PlanContext, parts: readonly { readonly holder: Ho
     .map(({ holder }) => ({ ...holder, bytes: holder.heldBytes() }))
     .toSorted((a, b) => b.bytes - a.bytes);
   if (!largest?.name || largest.bytes === 0 || scope.narrowing !== undefined) return '';
-  return `, and the ${largest.kind} ${shown(largest.name)} holds ${largest.bytes}`;
+  return `, and the ${largest.kind} ${shown(largest.name)} holds about ${largest.bytes}`;
 }

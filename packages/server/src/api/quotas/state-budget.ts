@@ -18,7 +18,7 @@ const StateBudgetAnswer = z
   .object({
     usedBytes: Count.describe("For a tenant's token, what that tenant holds."),
     maxBytes: Count.describe(
-      "`QUEEN_STATE_MAX_BYTES` of this node. For a tenant's token, its share.",
+      "`QUEEN_STATE_MAX_BYTES` of this node. For a tenant's token, its share while no other tenant holds anything.",
     ),
     usedRatio: z.number().describe('That of the budget, or of the fullest share if it is higher.'),
     tenants: z
@@ -26,7 +26,9 @@ const StateBudgetAnswer = z
         z.object({
           tenant: z.string(),
           usedBytes: Count,
-          maxBytes: Count.describe('What it may hold beside what the others hold now.'),
+          maxBytes: Count.describe(
+            "What it may hold beside what the others hold now. A tenant's token gets its largest share.",
+          ),
           kinds: z.object(Object.fromEntries(Object.keys(KINDS).map((kind) => [kind, Count]))),
         }),
       )
