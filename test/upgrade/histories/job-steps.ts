@@ -48,6 +48,18 @@ export function fillJobs(driver: EngineDriver): void {
   );
   cancelAfterReplay(driver);
   changeLargeRecord(driver);
+  completeWithoutRoom(driver);
+}
+
+/** The result stays in the log. */
+function completeWithoutRoom(driver: EngineDriver): void {
+  plan(driver, jobsCommand([{ queue: 'full', id: 'logged' }], driver.mintId()));
+  const { lease: leaseId } = driver.pop({ queue: 'full' });
+  const { stateBytesMax } = driver.limits;
+  Object.assign(driver.limits, { stateBytesMax: 1 });
+  const result = JSON.stringify('x'.repeat(100));
+  plan(driver, { kind: 'changeJob', id: 'logged', action: 'complete', leaseId, result });
+  Object.assign(driver.limits, { stateBytesMax });
 }
 
 function changeLargeRecord(driver: EngineDriver): void {

@@ -10,11 +10,12 @@ import {
 } from '@queen-ts/protocol/internal';
 import type { SealedPayload } from '@queen-ts/protocol/internal';
 import { deadLetterId } from '../../messaging/dead-letters/id.ts';
+import { BLOCK_READ_UNITS } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { requireNewestGeneration } from '../site/generations.ts';
 import { jobNotFound, visibleJob } from './access.ts';
 import { dependenciesOf } from './dependencies.ts';
-import { resultBytes, withResult } from './logged-results.ts';
+import { resultAddress, resultBytes, withResult } from './logged-results.ts';
 import { heldMessage } from './message.ts';
 import { retainedRow } from './places.ts';
 import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isPending, isResultLost } from './record.ts';
@@ -49,6 +50,7 @@ export function viewOfJob(view: EngineView, job: Job): JobView {
   view.keep(sizeBytes - JOB_BYTES + (job.progress?.length ?? 0));
   const cause = job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
   const waitingFor = isHeldJob(job) ? cause : awaitsResult(job) ? 'result' : undefined;
+  if (resultAddress(job.result)) view.charge(BLOCK_READ_UNITS);
   const resultLost = isResultLost(job) || undefined;
   return { job: withResult(view.state, job), dependsOn, waitingFor, resultLost, sizeBytes };
 }
