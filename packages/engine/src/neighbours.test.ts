@@ -331,18 +331,16 @@ describe('at the limit of partitions', () => {
 describe.each([6, undefined])('large job records at cluster version %s', (version) => {
   const COMMAND_BYTES = 1024 * 1024;
 
-  function startLarge() {
-    const scene = start({ commandBytesMax: COMMAND_BYTES }, version);
+  function putRecords(driver, state, length) {
     const value = JSON.stringify({
-      state: 'waiting',
+      state,
       queue: 'q',
       partition: 'p',
       ttlSeconds: 600,
       keepSeconds: 600,
-      more: 'x'.repeat(50_000),
+      more: 'x'.repeat(length),
     });
     for (const i of range(100)) {
-      scene.driver.push({ queue: 'q', partition: 'p', id: `queen-job:j${i}` });
       const put = {
         op: 'put',
         ns: 'queen-jobs',
@@ -351,8 +349,16 @@ describe.each([6, undefined])('large job records at cluster version %s', (versio
         ttlSeconds: 600,
         required: false,
       };
-      scene.driver.plan({ kind: 'kv', ops: [put] });
+      driver.plan({ kind: 'kv', ops: [put] });
     }
+  }
+
+  function startLarge(length = 50_000) {
+    const scene = start({ commandBytesMax: COMMAND_BYTES }, version);
+    scene.driver.push(
+      range(100).map((i) => ({ queue: 'q', partition: 'p', id: `queen-job:j${i}` })),
+    );
+    putRecords(scene.driver, 'waiting', length);
     return { ...scene, counts: scene.engine.state.feature(Jobs).counts };
   }
 
@@ -363,6 +369,27 @@ describe.each([6, undefined])('large job records at cluster version %s', (versio
     while (sizes.at(-1) !== 0)
       sizes.push(driver.pop({ queue: 'q', group: 'g', batch: 100, autoAck: true }).messages.length);
     expect([sizes[0] < 100, sizes.reduce((a, b) => a + b), counts[2]]).toEqual([true, 100, 100]);
+    expect(dump(driver.replica)).toEqual(dump(engine));
+  });
+
+  test.each([
+    [
+      'an ack',
+      (driver, { messages }) =>
+        driver.ack(
+          messages.map((it) => ({ ...it, partition: it.partitionNumber })),
+          'g',
+        ),
+      [0, 0, 100],
+    ],
+    ['a release', (driver, { lease }) => driver.release(lease), [100, 0, 0]],
+  ])('that have grown since their pop do not stop %s', (_, end, expected) => {
+    const { driver, engine, pass, counts } = startLarge(1);
+    const popped = driver.pop({ queue: 'q', group: 'g', batch: 100 });
+    putRecords(driver, 'running', 50_000);
+    end(driver, popped);
+    pass(1);
+    expect(counts.slice(0, 3)).toEqual(expected);
     expect(dump(driver.replica)).toEqual(dump(engine));
   });
 

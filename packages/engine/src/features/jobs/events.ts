@@ -56,7 +56,7 @@ import { fitError, fitProgress } from './room.ts';
 import { partitionOfItem } from './secret-commands.ts';
 import { LEADER_LACKS_KEY, hasCipher, isSecretJob } from './secrets.ts';
 import { Jobs } from './state.ts';
-import { JOB_ENDS, sweepJobs } from './sweep.ts';
+import { JOB_ENDS, mustLeaveToSweep, sweepJobs } from './sweep.ts';
 import { leavePlaces, mayBeCancelled, noteStrayCopy } from './tombstones.ts';
 import { unblockGroup, unblockGroupsLater, unblockLater, unblockNextLater } from './unblock.ts';
 import {
@@ -167,8 +167,11 @@ export class JobTracker implements JobEvents {
 
   /** A delivery that neither failed nor expired does not count as an attempt. */
   #giveBack(at: GroupAt, range: readonly [number, number], isRefunded: boolean): void {
+    let hasRest = false;
     eachJobIn(this.#state, at, range, (job) => {
       if (job.state !== 'running' || job.runner !== at.group.number) return;
+      hasRest ||= mustLeaveToSweep(this.#context);
+      if (hasRest) return;
       const attempts = Math.max(0, job.attempts - Number(isRefunded));
       updateJob(this.#context, job, {
         state: 'waiting',
@@ -176,6 +179,7 @@ export class JobTracker implements JobEvents {
         startedUs: attempts && job.startedUs,
       });
     });
+    if (hasRest) this.#sweep(at, 'revoked', range);
   }
 
   #sweep(
@@ -256,7 +260,10 @@ export class JobTracker implements JobEvents {
       const offset = marks.offsets[i]!;
       const job =
         isCompleted(item) && offset >= from && offset < next ? this.#jobAt(at, offset) : undefined;
-      if (isOpenState(job?.state)) completeJob(this.#context, job!, command.reports?.[item], named);
+      const report = command.reports?.[item];
+      // The sweep below completes the others.
+      if (isOpenState(job?.state) && (report || !mustLeaveToSweep(this.#context)))
+        completeJob(this.#context, job!, report, named);
     });
     this.#sweep(at, 'conflated', [from, Math.min(heldFrom, next)]);
     this.#sweep(at, 'acked', [Math.max(from, heldFrom), Math.min(next, heldTo || next)], overtaken);

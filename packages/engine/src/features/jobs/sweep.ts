@@ -2,6 +2,7 @@
 // the entry is stored with its cause, and goes on in the next cycles. The sweeps of a queue keep their order.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { JobState } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
@@ -64,6 +65,11 @@ export function sweepJobs(context: PlanContext, tenant: string, sweep: Sweep): v
     ? lastNumber(side.floor(sideKey(tenant, SIDE.SWEEP, queue, BEYOND))!.key) + 1
     : 0;
   setSide(context, sideKey(tenant, SIDE.SWEEP, queue, turn), rest, state.nowUs);
+}
+
+/** Without patches, each change writes the whole record. So the jobs of one lease may not fit into a step. */
+export function mustLeaveToSweep({ state, limits, stepBytes }: PlanContext): boolean {
+  return state.clusterVersion < SINCE_VERSION.jobPatches && stepBytes > limits.commandBytesMax / 2;
 }
 
 /** Goes on with a stored sweep. */
