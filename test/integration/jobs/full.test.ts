@@ -243,11 +243,8 @@ test.each([
     expect(await node.job(id)).toMatchObject({ state: 'completed', attempts: 1, result: 1 });
 });
 
-test.each([
-  [{}, { result: text(5000) }],
-  [VERSION_6, { resultLost: true, error: expect.stringContaining('quota') }],
-])('results pass a suspension, and a quota of bytes by a tenth, with %j', async (env, beyond) => {
-  const node = await small('acme', 'ordered', env);
+test('results may pass a quota of bytes by a tenth, and a suspension limits none', async () => {
+  const node = await small('acme');
   await node.submit('a', 'b', 'c');
   await node.put('filler', 60_000);
   const quota = (fields) => node.operator.post('/resources/quota', { tenant: 'acme', ...fields });
@@ -259,7 +256,7 @@ test.each([
   expect((await node.post('/jobs/read', { ids: ['a', 'b', 'c'] })).jobs).toMatchObject([
     { result: text(5000) },
     { result: text(5000) },
-    beyond,
+    { resultLost: true, error: expect.stringContaining('quota') },
   ]);
 });
 

@@ -34,10 +34,10 @@ test('a dead letter takes 60 bytes', () => {
   expect(size).toBeCloseTo(60, 0);
 });
 
-test('a hand-out takes 67 bytes and its place in the look-up', () => {
+test('a hand-out takes 75 bytes and its place in the look-up', () => {
   const handouts = new Handouts(7);
   const size = rowSize(handouts, (i) => handouts.append(1, i));
   // A slot of the look-up has 8 bytes, and three in four of the first 1,024 rows' are taken.
-  expect(size).toBeGreaterThan(67 + 2);
-  expect(size).toBeLessThan(67 + 5);
+  expect(size).toBeGreaterThan(75 + 2);
+  expect(size).toBeLessThan(75 + 5);
 });

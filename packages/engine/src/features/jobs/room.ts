@@ -45,7 +45,7 @@ function refuseResult(context: PlanContext, job: Job, json: string): Refused | u
   return refuseMore(context, job, size - freed);
 }
 
-/** The stored form of a result. Before the log can take one without room, the error says why it is not kept. */
+/** The stored form of a result, or the error that says why it is not kept. */
 export function fitResult(
   context: PlanContext,
   job: Job,
@@ -53,13 +53,16 @@ export function fitResult(
 ): Pick<Job, 'result' | 'error'> {
   const { state } = context;
   const refusal = json === undefined ? undefined : refuseResult(context, job, json);
-  if (refusal !== undefined && state.clusterVersion < SINCE_VERSION.loggedResults) {
+  // A quota also limits the bytes on disk.
+  const mayLog =
+    refusal?.code === 'state_full' && state.clusterVersion >= SINCE_VERSION.loggedResults;
+  if (refusal !== undefined && !mayLog) {
     state.feature(Reserve).lostResults += Number(!isResultLost(job));
     const cause = NOT_KEPT[refusal.code === 'state_full' ? 'budget' : 'quota'];
     return { result: undefined, error: plainError(cause) };
   }
   const stored = sealSecret(state, job, 'result', json);
-  const result = refusal && stored && stored !== job.result ? logResult(context, stored) : stored;
+  const result = mayLog && stored && stored !== job.result ? logResult(context, stored) : stored;
   return { result, error: result === undefined && isResultLost(job) ? job.error : undefined };
 }
 

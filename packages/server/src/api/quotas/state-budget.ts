@@ -60,7 +60,8 @@ export const STATE_BUDGET_API: Feature = {
       section: 'Tenants',
       id: 'stateBudget',
       summary: 'Shows how full the memory budget of the state is, and who holds it.',
-      description: "A tenant's token sees only that tenant. A token with grants is refused.",
+      description:
+        "A tenant's token sees only that tenant. A token that lacks some queues is refused.",
       responses: {
         200: {
           description: 'The usage as this node has it.',
@@ -77,8 +78,8 @@ export const STATE_BUDGET_API: Feature = {
       errors: [...READ_ERRORS, 'forbidden'],
       handler: (edge) => async (exchange) => {
         const principal = principalOf(exchange);
-        if (principal.grants !== undefined)
-          throw new BrokerError('forbidden', 'the state budget needs a token without grants');
+        if (principal.grants?.includes('*') === false)
+          throw new BrokerError('forbidden', 'the state budget needs a token for all queues');
         const max = edge.config.stateBytesMax ?? ENGINE_LIMITS_DEFAULT.stateBytesMax;
         const isOperator = !isConfined(principal) && principal.tenant === DEFAULT_TENANT;
         const only = isOperator ? undefined : principal.tenant;

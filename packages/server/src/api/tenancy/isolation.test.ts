@@ -144,7 +144,7 @@ describe.each(CHOSEN)('the outsider is %s', (_, owner, outsider, start) => {
     const rowsKept = new Set(await storedRows());
     expect(rows.filter((row) => !rowsKept.has(row))).toEqual([]);
     expect(await ownerView()).toEqual(view);
-    // The budget is not divided by grants, so no token with grants may read it.
+    // The budget is not divided by grants, so only a token for all queues may read it.
     if (call[1] === '/resources/state-budget' && owner.queues !== undefined)
       return expect([outside.status, (await node.send(owner, call)).status]).toEqual([403, 403]);
     const namesQueue = /\b(orders|jobs|chat|topic)\b/.test(
