@@ -156,7 +156,7 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
     expect(await complete('c', early)).toMatchObject({ status: 507, code: 'state_full' });
     await node.ack(await next(), { result: 'short' });
     expect(await node.job('a')).toMatchObject({ state: 'completed', result });
-    const error = expect.stringMatching(/result was not kept.*budget/);
+    const error = expect.stringMatching(/result was not stored.*budget/);
     for (const id of ['b', 'c'])
       expect(await node.job(id)).toMatchObject({ state: 'completed', resultLost: true, error });
     await expect(node.queen.job('b').result()).rejects.toMatchObject({ code: 'job_result_lost' });
@@ -200,7 +200,7 @@ test('at cluster version 6, such a worker sees that its result had no room', asy
   // Such a client would take `completed` for a job that returned nothing.
   expect((await node.get('/kv/queen-jobs/b')).value).toMatchObject({
     state: 'removed',
-    error: expect.stringContaining('not kept'),
+    error: expect.stringContaining('not stored'),
   });
 });
 

@@ -19,8 +19,8 @@ const ERROR_LENGTH_MAX = 4096;
 
 /** Each fits into the room for a short result. */
 const NOT_KEPT = {
-  budget: "its result was not kept: the state's memory budget was full",
-  quota: "its result was not kept: the tenant's quota of bytes was full",
+  budget: "its result was not stored: the state's memory budget was full",
+  quota: "its result was not stored: the tenant's quota of bytes was full",
 };
 
 /** Takes room for more bytes of a record, from the reserve if need be. */
