@@ -8,7 +8,15 @@ import { expect, it, onTestFinished } from 'vitest';
 import { MIXED_EVENTS } from './mixed/scene.ts';
 import { replaceMethod } from './mutants/mutant.ts';
 import { runSeeds } from './runner/run-seeds.ts';
-import { LEGACY_SEED, RANGES, seedRange, SHORT_SEEDS, SITE_SEEDS, UPGRADE_SEEDS } from './seeds.ts';
+import {
+  GROUP_MOVES_SEED,
+  LEGACY_SEED,
+  RANGES,
+  seedRange,
+  SHORT_SEEDS,
+  SITE_SEEDS,
+  UPGRADE_SEEDS,
+} from './seeds.ts';
 import { PROFILES } from './world/profiles.ts';
 
 /** The long suite adds a range of consecutive seeds. */
@@ -64,6 +72,7 @@ it(
   { timeout: 3_600_000 },
   async () => {
     const seeds = [...SHORT_SEEDS, ...range(RANGES.current)];
+    if (isLongSuite()) seeds.push(GROUP_MOVES_SEED);
     const unused = watchUnused();
     const total = await runSeeds(seeds);
     if (isLongSuite()) expect([...unused], 'commands and options without a generator').toEqual([]);
