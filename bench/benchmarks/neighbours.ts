@@ -22,7 +22,7 @@ const PROBE_DELAY_MS = 50;
 const BURST_SECONDS_MAX = 600;
 
 /** The least rate at which a burst is stored. Its due time lies so far ahead. */
-const STORED_PER_SECOND = 25_000;
+const STORED_PER_SECOND = 15_000;
 
 const ENVIRONMENT = {
   QUEEN_TENANCY_HEADER: 'true',
