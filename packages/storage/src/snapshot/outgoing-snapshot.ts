@@ -69,7 +69,8 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
   }
 
   omit(held: Uint8Array): number {
-    return this.#segments.omit(JSON.parse(Buffer.from(held).toString()) as Held[], this.#termAt);
+    const offers = JSON.parse(Buffer.from(held).toString()) as Held[];
+    return this.#segments.omit(offers, (index) => this.#termAt(index) ?? this.#storedTerm(index));
   }
 
   async next(): Promise<Uint8Array | undefined> {
@@ -98,6 +99,15 @@ export class LevelOutgoingSnapshot implements OutgoingSnapshot {
     await this.#segments.close();
     await this.#segmentPackets.return(undefined);
     await this.#checkpoint.close();
+  }
+
+  /** When moves fall behind the log's start, neither Raft's log nor the manifest has the terms in between. */
+  #storedTerm(index: number): number | undefined {
+    const { reader } = this.#view;
+    if (index <= this.#segments.movedIndex || index > this.position.index) return undefined;
+    return this.#view.verified(() =>
+      reader.purges.nextKept(index, index + 1) === index ? reader.header(index).term : undefined,
+    );
   }
 
   async #statePiece(): Promise<Uint8Array> {

@@ -77,7 +77,7 @@ export class OutgoingSegments {
 
   /**
    * See `OutgoingSnapshot.omit`.
-   * @param logTermAt the term of an entry that the log still has.
+   * @param logTermAt the term of an entry that the log's database still has.
    */
   omit(offers: readonly Held[], logTermAt: (index: number) => number | undefined): number {
     const { terms, movedIndex } = this.#manifest;
