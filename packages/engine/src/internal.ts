@@ -95,19 +95,19 @@ export { listenToPartitions, needsLeader, readWatched } from './inspect/messages
 export type { PartitionListener, WatchedPage, WatchedPlace } from './inspect/messages/watch.ts';
 export { writeRowBatch } from './tables/row-batch.ts';
 export type { RowBatch } from './tables/row-batch.ts';
-export { Jobs } from './features/jobs/state.ts';
-export type { FoundJobs, JobMessage, JobView } from './features/jobs/queries.ts';
-export { mustSealCommand, peerCipher } from './features/jobs/secret-commands.ts';
-export { openSecret, openJobError } from './features/jobs/secrets.ts';
+export { Jobs } from './features/jobs/records/state.ts';
+export type { FoundJobs, JobMessage, JobView } from './features/jobs/queries/read.ts';
+export { mustSealCommand, peerCipher } from './features/jobs/records/secret-commands.ts';
+export { openSecret, openJobError } from './features/jobs/records/secrets.ts';
 export {
   readDependencies,
   readJob,
   readJobCounts,
   readJobsById,
   readJobTotals,
-} from './features/jobs/queries.ts';
-export { readMissedTime } from './features/jobs/kv-view.ts';
-export { readJobPage } from './features/jobs/list.ts';
+} from './features/jobs/queries/read.ts';
+export { readMissedTime } from './legacy/kv-jobs/index.ts';
+export { readJobPage } from './features/jobs/queries/list.ts';
 export { readBudgetHolders, readBudgetUsage } from './features/quotas/budget-queries.ts';
 export { RESULT_ROW_BYTES } from './state/view.ts';
 export { MESSAGE_PAGE_BYTES } from './inspect/messages/message-list.ts';

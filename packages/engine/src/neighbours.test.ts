@@ -4,7 +4,7 @@ import { encodeUtf8 } from '@queen-ts/base';
 import { DEFAULT_TENANT, SEALING } from '@queen-ts/protocol';
 import { readWhere } from '@queen-ts/protocol/internal';
 import { describe, expect, test } from 'vitest';
-import { Jobs } from './features/jobs/state.ts';
+import { Jobs } from './features/jobs/records/state.ts';
 import { delayedKey } from './features/timers/key.ts';
 import { Timers } from './features/timers/state.ts';
 import { dump, EngineDriver, jobsCommand, pushCommand, restoredFrom, setMode } from './testing.ts';

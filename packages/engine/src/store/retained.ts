@@ -9,8 +9,8 @@ import {
 } from '@queen-ts/base/internal';
 import type { IsLive } from '@queen-ts/base/internal';
 import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
-import { lastNumber } from '../features/jobs/keys.ts';
-import { Jobs } from '../features/jobs/state.ts';
+import { lastNumber } from '../features/jobs/records/keys.ts';
+import { Jobs } from '../features/jobs/records/state.ts';
 import { batchOf, KafkaTransactions } from '../features/kafka-transactions/state.ts';
 import { decodeRow, Timers } from '../features/timers/state.ts';
 import { decodeMark, ErasureMarks, numberKey } from '../state/erasure-marks.ts';

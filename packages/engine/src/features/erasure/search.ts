@@ -21,7 +21,7 @@ import type { EngineView, Read } from '../../state/view.ts';
 import { equalBytes } from '../../tables/bytes.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { queuesWithCopies } from '../jobs/copies.ts';
-import { entityRuns } from '../jobs/list.ts';
+import { entityRuns } from '../jobs/queries/list.ts';
 import { joined, partitionPrefix, Streams } from '../streams/state.ts';
 import { delayedKey } from '../timers/key.ts';
 import { readHead } from '../timers/record.ts';

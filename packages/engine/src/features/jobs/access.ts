@@ -5,10 +5,10 @@ import { isGranted, shown } from '@queen-ts/protocol';
 import { allows } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
-import { adoptRow, unadoptedJob } from './adopt.ts';
+import { adoptRow, unadoptedJob } from '../../legacy/kv-jobs/index.ts';
 import { retainedRow } from './places.ts';
-import type { Job } from './record.ts';
-import { Jobs } from './state.ts';
+import type { Job } from './records/record.ts';
+import { Jobs } from './records/state.ts';
 
 const OPS = {
   see: ['read', 'produce', 'consume'],

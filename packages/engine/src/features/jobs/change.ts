@@ -7,7 +7,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
-import { withholdJob } from './unblock.ts';
+import { withholdJob } from './cancellation/unblock.ts';
 import { groupsAt, isAwaited } from './places.ts';
 import {
   JOB_FLAG,
@@ -18,12 +18,12 @@ import {
   isOpenState,
   isResultLost,
   leaseMark,
-} from './record.ts';
-import type { Job } from './record.ts';
-import { LEADER_LACKS_KEY, lacksKeyFor } from './secrets.ts';
-import { Jobs } from './state.ts';
+} from './records/record.ts';
+import type { Job } from './records/record.ts';
+import { LEADER_LACKS_KEY, lacksKeyFor } from './records/secrets.ts';
+import { Jobs } from './records/state.ts';
 import { isInLease } from './sweep.ts';
-import { completionOf, lacksResult, storeProgress, updateJob } from './write.ts';
+import { completionOf, lacksResult, storeProgress, updateJob } from './records/write.ts';
 
 type Change = CommandOf<'changeJob'>;
 

@@ -5,10 +5,18 @@ import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
-import { BEYOND, SIDE, WIDE, hashOfNames, lastNumber, numbersKey, sideKey } from './keys.ts';
-import type { Job } from './record.ts';
-import { Jobs } from './state.ts';
-import { keepLink } from './write.ts';
+import {
+  BEYOND,
+  SIDE,
+  WIDE,
+  hashOfNames,
+  lastNumber,
+  numbersKey,
+  sideKey,
+} from './records/keys.ts';
+import type { Job } from './records/record.ts';
+import { Jobs } from './records/state.ts';
+import { keepLink } from './records/write.ts';
 
 type Tenant = Pick<Scope, 'state' | 'tenant'>;
 

@@ -14,12 +14,12 @@ import type { State } from '../../state/state.ts';
 import { COST_BYTES_PER_WORK, WORK, chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
 import { KvState } from '../kv/state.ts';
-import { adoptNext, hasUnadopted } from './adopt.ts';
-import { tellWaiter } from './dependencies.ts';
-import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './keys.ts';
-import { releaseJob } from './message.ts';
+import { adoptNext, hasUnadopted } from '../../legacy/kv-jobs/index.ts';
+import { tellWaiter } from './dependencies/links.ts';
+import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
+import { releaseJob } from './submit/message.ts';
 import { isAwaited, isUnsettled, rowNamed } from './places.ts';
-import { reviewProvisional, stepCursors } from './provisional-cursors.ts';
+import { reviewProvisional, stepCursors } from './cancellation/provisional-cursors.ts';
 import {
   JOB_FLAG,
   awaitsResult,
@@ -28,13 +28,13 @@ import {
   isHeldJob,
   isOpenState,
   isWithheld,
-} from './record.ts';
-import type { Job } from './record.ts';
-import { Jobs } from './state.ts';
+} from './records/record.ts';
+import type { Job } from './records/record.ts';
+import { Jobs } from './records/state.ts';
 import { resumeSweep } from './sweep.ts';
-import { removeJob, reviewFormerPlace, reviewTombstone } from './tombstones.ts';
-import { stepCancellation, stepUnblock } from './unblock.ts';
-import { endJob, giveUpResult, keepLink, setSide, storeJob } from './write.ts';
+import { removeJob, reviewFormerPlace, reviewTombstone } from './cancellation/tombstones.ts';
+import { stepCancellation, stepUnblock } from './cancellation/unblock.ts';
+import { endJob, giveUpResult, keepLink, setSide, storeJob } from './records/write.ts';
 
 /** When a record that is still needed, or that is set aside, is checked again, at the earliest. */
 const RECHECK_US = 60_000_000;

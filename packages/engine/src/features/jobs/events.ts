@@ -30,8 +30,8 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { plannedJob } from './access.ts';
-import { hasUnadopted } from './adopt.ts';
-import { passCancelled, uncancelledEnd } from './cancelled.ts';
+import { hasUnadopted } from '../../legacy/kv-jobs/index.ts';
+import { passCancelled, uncancelledEnd } from './cancellation/cancelled.ts';
 import { linkToCopy } from './copies.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
@@ -39,7 +39,7 @@ import {
   createCursorsLater,
   dropProvisionalCursor,
   isProvisional,
-} from './provisional-cursors.ts';
+} from './cancellation/provisional-cursors.ts';
 import {
   JOB_FLAG,
   concernsGroup,
@@ -48,17 +48,22 @@ import {
   isPending,
   isWithheld,
   leaseMark,
-} from './record.ts';
-import type { Job, JobPlace } from './record.ts';
+} from './records/record.ts';
+import type { Job, JobPlace } from './records/record.ts';
 import { reopenFailed, wasSecretJob } from './redelivered.ts';
-import { noteRetryDelay } from './retry-delays.ts';
-import { fitError, fitProgress } from './room.ts';
-import { partitionOfItem } from './secret-commands.ts';
-import { LEADER_LACKS_KEY, hasCipher, isSecretJob } from './secrets.ts';
-import { Jobs } from './state.ts';
+import { noteRetryDelay } from './cancellation/retry-delays.ts';
+import { fitError, fitProgress } from './records/room.ts';
+import { partitionOfItem } from './records/secret-commands.ts';
+import { LEADER_LACKS_KEY, hasCipher, isSecretJob } from './records/secrets.ts';
+import { Jobs } from './records/state.ts';
 import { JOB_ENDS, mustLeaveToSweep, sweepJobs } from './sweep.ts';
-import { leavePlaces, mayBeCancelled, noteStrayCopy } from './tombstones.ts';
-import { unblockGroup, unblockGroupsLater, unblockLater, unblockNextLater } from './unblock.ts';
+import { leavePlaces, mayBeCancelled, noteStrayCopy } from './cancellation/tombstones.ts';
+import {
+  unblockGroup,
+  unblockGroupsLater,
+  unblockLater,
+  unblockNextLater,
+} from './cancellation/unblock.ts';
 import {
   RESULT_GRACE_US,
   clearFlag,
@@ -67,8 +72,8 @@ import {
   lacksResult,
   storeJob,
   updateJob,
-} from './write.ts';
-import type { Acked } from './write.ts';
+} from './records/write.ts';
+import type { Acked } from './records/write.ts';
 
 const HIDDEN_ERROR = "The error is encrypted: see the job's record";
 const DROPPED_ERROR = 'The error is not stored: its job is encrypted, and has ended or moved';

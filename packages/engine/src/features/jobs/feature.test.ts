@@ -10,8 +10,8 @@ import { EngineDriver } from '../../testing/driver.ts';
 import { dump } from '../../testing/dump.ts';
 import { jobsCommand } from '../../testing/jobs.ts';
 import { kvUsageOf } from '../kv/usage.ts';
-import { readJob, readJobCounts } from './queries.ts';
-import { Jobs } from './state.ts';
+import { readJob, readJobCounts } from './queries/read.ts';
+import { Jobs } from './records/state.ts';
 
 function start(limits = {}, version?: number) {
   const driver = new EngineDriver(limits, version);

@@ -5,13 +5,13 @@ import type { FrozenEffects } from '../../state/feature-types.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
 import type { State } from '../../state/state.ts';
-import { planJobs, prepareJobs } from './admit.ts';
+import { planJobs, prepareJobs } from './submit/admit.ts';
 import { planChangeJob } from './change.ts';
 import { JOB_UPKEEP } from './due.ts';
-import { lastNumber, numbersKey } from './keys.ts';
-import { decodeJob } from './record.ts';
+import { lastNumber, numbersKey } from './records/keys.ts';
+import { decodeJob } from './records/record.ts';
 import { HELD_JOBS, removeTenantJobs } from './removal.ts';
-import { Jobs } from './state.ts';
+import { Jobs } from './records/state.ts';
 
 /** Messages with a record of their state, progress and result. */
 export const JOBS: EngineFeature = {

@@ -6,10 +6,10 @@ import type { GroupAt } from '../../state/job-events.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
-import { jobPlaceKey, jobPlaceOf, lastNumber, numbersKey } from './keys.ts';
-import type { Job, JobPlace } from './record.ts';
-import { concernsGroup, isJobFor } from './record.ts';
-import { Jobs } from './state.ts';
+import { jobPlaceKey, jobPlaceOf, lastNumber, numbersKey } from './records/keys.ts';
+import type { Job, JobPlace } from './records/record.ts';
+import { concernsGroup, isJobFor } from './records/record.ts';
+import { Jobs } from './records/state.ts';
 
 /** A delivery writes a record up to three times: to open it again, to start it and to complete it. */
 const DELIVERY_WRITES = 3;

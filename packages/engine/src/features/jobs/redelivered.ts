@@ -14,8 +14,8 @@ import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { placeAt } from './places.ts';
-import { Jobs } from './state.ts';
-import { updateJob } from './write.ts';
+import { Jobs } from './records/state.ts';
+import { updateJob } from './records/write.ts';
 
 /** Opens the jobs of a delivered range again that this group has failed. */
 export function reopenFailed(

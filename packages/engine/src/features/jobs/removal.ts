@@ -6,12 +6,12 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { firstKeys } from '../../state/scans.ts';
 import { serialSize } from '../../tables/key-numbers.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { adoptNext, hasUnadoptedOf } from './adopt.ts';
+import { adoptNext, hasUnadoptedOf } from '../../legacy/kv-jobs/index.ts';
 import { copyKey } from './copies.ts';
-import { hashOfNames, jobPlaceKey, lastNumber, numbersKey } from './keys.ts';
-import { Jobs } from './state.ts';
+import { hashOfNames, jobPlaceKey, lastNumber, numbersKey } from './records/keys.ts';
+import { Jobs } from './records/state.ts';
 import { JOB_ENDS } from './sweep.ts';
-import { endJob, setSide, storeJob } from './write.ts';
+import { endJob, setSide, storeJob } from './records/write.ts';
 
 /** The held jobs of a queue, oldest first. */
 function heldPrefix({ number }: QueueState): Uint8Array {

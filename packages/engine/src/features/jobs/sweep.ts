@@ -8,13 +8,13 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
 import { chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
-import { BEYOND, SIDE, jobPlaceKey, jobPlaceOf, lastNumber, sideKey } from './keys.ts';
+import { BEYOND, SIDE, jobPlaceKey, jobPlaceOf, lastNumber, sideKey } from './records/keys.ts';
 import { isAwaited, isUnsettled, retainedRow } from './places.ts';
-import type { Job, JobPlace } from './record.ts';
-import { JOB_FLAG, hasFlag, isJobFor, isOpenState } from './record.ts';
-import { Jobs } from './state.ts';
-import { clearFlag, completeJob, endJob, setSide, updateJob } from './write.ts';
-import type { Acked } from './write.ts';
+import type { Job, JobPlace } from './records/record.ts';
+import { JOB_FLAG, hasFlag, isJobFor, isOpenState } from './records/record.ts';
+import { Jobs } from './records/state.ts';
+import { clearFlag, completeJob, endJob, setSide, updateJob } from './records/write.ts';
+import type { Acked } from './records/write.ts';
 
 /** The names are stored. */
 export const JOB_ENDS = {

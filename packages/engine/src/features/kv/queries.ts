@@ -5,7 +5,7 @@ import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
-import { Jobs } from '../jobs/state.ts';
+import { Jobs } from '../jobs/records/state.ts';
 import { budgetBytes } from '../quotas/holders.ts';
 import { Reserve } from '../quotas/reserve.ts';
 import { StateSwitches } from '../state-switches/feature.ts';

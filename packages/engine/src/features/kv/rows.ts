@@ -10,10 +10,10 @@ import type { KvResult, KvRow, KvScan } from '@queen-ts/protocol';
 import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { kvRowOfJob, withJobRows } from '../jobs/kv-view.ts';
-import type { Job } from '../jobs/record.ts';
-import { Jobs } from '../jobs/state.ts';
-import { removeJob } from '../jobs/tombstones.ts';
+import { kvRowOfJob, withJobRows } from '../../legacy/kv-jobs/index.ts';
+import type { Job } from '../jobs/records/record.ts';
+import { Jobs } from '../jobs/records/state.ts';
+import { removeJob } from '../jobs/cancellation/tombstones.ts';
 import { KV_HEADER_BYTES, kvRowOf, KvState, jobIdStart } from './state.ts';
 
 const US_PER_SECOND = 1_000_000;

@@ -1,7 +1,7 @@
 // What counts against a tenant's KV quota.
 
 import type { State } from '../../state/state.ts';
-import { Jobs } from '../jobs/state.ts';
+import { Jobs } from '../jobs/records/state.ts';
 import { KvState } from './state.ts';
 
 /** The records of jobs count too, because they are rows of `queen-jobs`. */

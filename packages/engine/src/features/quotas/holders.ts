@@ -5,8 +5,8 @@ import type { Holder } from '../../state/state-budget.ts';
 import type { State } from '../../state/state.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { promisedBytesOf } from '../jobs/size.ts';
-import { Jobs } from '../jobs/state.ts';
+import { promisedBytesOf } from '../jobs/records/size.ts';
+import { Jobs } from '../jobs/records/state.ts';
 import { KvState } from '../kv/state.ts';
 import { Timers } from '../timers/state.ts';
 

@@ -7,8 +7,8 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { Holder } from '../../state/state-budget.ts';
 import { roomOf } from '../../state/tenancy/share.ts';
 import { addTo } from '../../tables/sums.ts';
-import { COPY_BYTES } from '../jobs/size.ts';
-import { Jobs } from '../jobs/state.ts';
+import { COPY_BYTES } from '../jobs/records/size.ts';
+import { Jobs } from '../jobs/records/state.ts';
 import { budgetBytes } from './holders.ts';
 
 /** The size of the reserve, and the most that a small holder has, as parts of the budget. */

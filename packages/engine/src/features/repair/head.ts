@@ -7,8 +7,8 @@ import { Reservations } from '../../messaging/dead-letters/reservations.ts';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { SEARCH_STEP } from '../../messaging/pop/newest-uncancelled.ts';
 import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
-import { isCancelledAt, uncancelledEnd } from '../jobs/cancelled.ts';
-import { heldUntilUs } from '../jobs/unblock.ts';
+import { isCancelledAt, uncancelledEnd } from '../jobs/cancellation/cancelled.ts';
+import { heldUntilUs } from '../jobs/cancellation/unblock.ts';
 
 /**
  * The offset of the oldest retained message that the group has not settled, or undefined. For a conflating group it

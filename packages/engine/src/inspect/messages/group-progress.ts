@@ -1,6 +1,6 @@
 // What the readers of a partition have settled, in the offsets of that partition.
 
-import { isCancelledAt } from '../../features/jobs/cancelled.ts';
+import { isCancelledAt } from '../../features/jobs/cancellation/cancelled.ts';
 import { Reservations } from '../../messaging/dead-letters/reservations.ts';
 import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
 import { seedOfGroup } from '../../messaging/groups/create.ts';

@@ -4,11 +4,11 @@ import { FAMILY } from '@queen-ts/base/internal';
 import type { Remains } from '@queen-ts/base/internal';
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect, PayloadReader } from '@queen-ts/protocol';
-import { lastNumber, numbersKey } from '../../features/jobs/keys.ts';
-import { resultAddress } from '../../features/jobs/logged-results.ts';
-import { encodeJob, JOB_FLAG } from '../../features/jobs/record.ts';
-import { plainError } from '../../features/jobs/secrets.ts';
-import { Jobs } from '../../features/jobs/state.ts';
+import { lastNumber, numbersKey } from '../../features/jobs/records/keys.ts';
+import { resultAddress } from '../../features/jobs/records/logged-results.ts';
+import { encodeJob, JOB_FLAG } from '../../features/jobs/records/record.ts';
+import { plainError } from '../../features/jobs/records/secrets.ts';
+import { Jobs } from '../../features/jobs/records/state.ts';
 import {
   batchOf,
   decodeRow as decodeStaged,

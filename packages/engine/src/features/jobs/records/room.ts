@@ -4,10 +4,10 @@
 import { utf8Size } from '@queen-ts/base';
 import type { Refused } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
-import type { PlanContext } from '../../state/plan-context.ts';
-import { refuseKvGrowth } from '../quotas/feature-limits.ts';
-import { queueHolder } from '../quotas/holders.ts';
-import { Reserve } from '../quotas/reserve.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import { refuseKvGrowth } from '../../quotas/feature-limits.ts';
+import { queueHolder } from '../../quotas/holders.ts';
+import { Reserve } from '../../quotas/reserve.ts';
 import { logResult } from './logged-results.ts';
 import { isOpenState, isResultLost } from './record.ts';
 import type { Job } from './record.ts';

@@ -3,15 +3,15 @@
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { JobState } from '@queen-ts/protocol/internal';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
-import type { Row } from '../../tables/page.ts';
-import { SIDE, lastNumber, sideKey } from './keys.ts';
-import { JOB_FLAG, hasFlag, isHeldJob } from './record.ts';
-import type { Job } from './record.ts';
-import { plainError } from './secrets.ts';
-import { Jobs } from './state.ts';
-import { endJob, setSide, updateJob } from './write.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import type { Row } from '../../../tables/page.ts';
+import { SIDE, lastNumber, sideKey } from '../records/keys.ts';
+import { JOB_FLAG, hasFlag, isHeldJob } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { plainError } from '../records/secrets.ts';
+import { Jobs } from '../records/state.ts';
+import { endJob, setSide, updateJob } from '../records/write.ts';
 
 const NO_VALUE = new Uint8Array(0);
 

@@ -11,9 +11,9 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { Routes } from '../../state/routing/routes.ts';
 import type { Route } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
-import { rowNamed } from './places.ts';
-import { isJobFor } from './record.ts';
-import type { Job } from './record.ts';
+import { rowNamed } from '../../features/jobs/places.ts';
+import { isJobFor } from '../../features/jobs/records/record.ts';
+import type { Job } from '../../features/jobs/records/record.ts';
 
 /** A record and its message were written in one entry, whose appends are stamped a microsecond apart. */
 const STAMP_SLACK_US = 1_000_000;

@@ -3,26 +3,26 @@
 
 import { encodeUtf8 } from '@queen-ts/base';
 import { EFFECT, EXIT } from '@queen-ts/protocol';
-import { passReserved } from '../../messaging/dead-letters/pass-reserved.ts';
-import { endFailurePause, isPausedFor } from '../../messaging/flow-control/failure-pauses.ts';
-import { seedOfGroup } from '../../messaging/groups/create.ts';
-import { readCursor, withRetries } from '../../messaging/groups/cursor-row.ts';
-import { ensureCursor } from '../../messaging/pop-mode/claim.ts';
-import { isLeased } from '../../messaging/pop-mode/handout-row.ts';
-import { unsettledRun } from '../../state/handouts.ts';
-import type { GroupAt } from '../../state/job-events.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
-import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
+import { passReserved } from '../../../messaging/dead-letters/pass-reserved.ts';
+import { endFailurePause, isPausedFor } from '../../../messaging/flow-control/failure-pauses.ts';
+import { seedOfGroup } from '../../../messaging/groups/create.ts';
+import { readCursor, withRetries } from '../../../messaging/groups/cursor-row.ts';
+import { ensureCursor } from '../../../messaging/pop-mode/claim.ts';
+import { isLeased } from '../../../messaging/pop-mode/handout-row.ts';
+import { unsettledRun } from '../../../state/handouts.ts';
+import type { GroupAt } from '../../../state/job-events.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import { hasCancelledIn } from '../../../state/totals/partition-tally.ts';
 import { isCancelledAt, passCancelled } from './cancelled.ts';
-import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from './keys.ts';
-import { groupsAt, retainedRow } from './places.ts';
+import { SIDE, lastNumber, numbersKey, placeIn, sideKey } from '../records/keys.ts';
+import { groupsAt, retainedRow } from '../places.ts';
 import { isProvisional, markProvisional } from './provisional-cursors.ts';
-import type { Job, JobPlace } from './record.ts';
+import type { Job, JobPlace } from '../records/record.ts';
 import { delayedOffsetOf } from './retry-delays.ts';
-import { Jobs } from './state.ts';
+import { Jobs } from '../records/state.ts';
 import { addTombstone, cancellationOf } from './tombstones.ts';
-import { setSide } from './write.ts';
+import { setSide } from '../records/write.ts';
 
 /** How often a job is checked that a late ack may still settle. */
 const RECHECK_US = 60_000_000;

@@ -10,15 +10,15 @@ import { Routes } from '../../state/routing/routes.ts';
 import type { State } from '../../state/state.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import type { GrowthPart } from '../../state/state-budget.ts';
-import { KvState } from '../kv/state.ts';
-import { queueHolder } from '../quotas/holders.ts';
-import { visibleJob } from './access.ts';
+import { KvState } from '../../features/kv/state.ts';
+import { queueHolder } from '../../features/quotas/holders.ts';
+import { visibleJob } from '../../features/jobs/access.ts';
 import { adoptJob, jobOfValue, rowBytesOf } from './adopt.ts';
-import { withholdJob } from './unblock.ts';
-import { jobIdKey, lastNumber, numbersKey } from './keys.ts';
-import { isUnsettled } from './places.ts';
-import { JOB_READ_UNITS } from './queries.ts';
-import { resultAddress, withResult } from './logged-results.ts';
+import { withholdJob } from '../../features/jobs/cancellation/unblock.ts';
+import { jobIdKey, lastNumber, numbersKey } from '../../features/jobs/records/keys.ts';
+import { isUnsettled } from '../../features/jobs/places.ts';
+import { JOB_READ_UNITS } from '../../features/jobs/queries/read.ts';
+import { resultAddress, withResult } from '../../features/jobs/records/logged-results.ts';
 import {
   JOB_FLAG,
   awaitsResult,
@@ -26,11 +26,16 @@ import {
   hasSealedData,
   isHeldJob,
   isOpenState,
-} from './record.ts';
-import type { Job } from './record.ts';
-import { fitError, fitProgress, fitResult } from './room.ts';
-import { lacksKeyFor, openJobError, openSecret, sealSecret } from './secrets.ts';
-import { Jobs } from './state.ts';
+} from '../../features/jobs/records/record.ts';
+import type { Job } from '../../features/jobs/records/record.ts';
+import { fitError, fitProgress, fitResult } from '../../features/jobs/records/room.ts';
+import {
+  lacksKeyFor,
+  openJobError,
+  openSecret,
+  sealSecret,
+} from '../../features/jobs/records/secrets.ts';
+import { Jobs } from '../../features/jobs/records/state.ts';
 import {
   WITHOUT_RESULT,
   changedJob,
@@ -38,7 +43,7 @@ import {
   lacksResult,
   storeJob,
   updateJob,
-} from './write.ts';
+} from '../../features/jobs/records/write.ts';
 
 /** The ends that such a client guesses from a missing message. The broker knows better. */
 const GUESSES: ReadonlySet<JobState> = new Set(['purged', 'expired', 'erased', 'removed']);

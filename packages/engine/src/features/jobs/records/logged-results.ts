@@ -1,8 +1,8 @@
 // Results that memory has no room for. Their bytes stay in the log, and the record has their address.
 
 import { ByteReader, ByteWriter, cloneBytes } from '@queen-ts/base';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
 import { LOGGED, LOGGED_SEALED, SEALED } from './record.ts';
 import type { Job } from './record.ts';
 

@@ -3,10 +3,10 @@
 import { encodeUtf8 } from '@queen-ts/base';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { JobReport, JobState } from '@queen-ts/protocol/internal';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
-import { WORK, chargeWork } from '../../state/work.ts';
-import { KvState } from '../kv/state.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import { WORK, chargeWork } from '../../../state/work.ts';
+import { KvState } from '../../kv/state.ts';
 import { SIDE, numbersKey, sideKey } from './keys.ts';
 import { PATCHED_BYTES_MIN, patchOf } from './patch.ts';
 import {

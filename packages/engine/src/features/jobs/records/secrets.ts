@@ -3,10 +3,10 @@
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { PayloadOpener, Refused } from '@queen-ts/protocol';
-import type { ErrorText } from '../../messaging/ack/error-text.ts';
-import { splitStack } from '../../messaging/ack/error-text.ts';
-import { Routes } from '../../state/routing/routes.ts';
-import type { State } from '../../state/state.ts';
+import type { ErrorText } from '../../../messaging/ack/error-text.ts';
+import { splitStack } from '../../../messaging/ack/error-text.ts';
+import { Routes } from '../../../state/routing/routes.ts';
+import type { State } from '../../../state/state.ts';
 import { JOB_FLAG, SEALED, hasFlag } from './record.ts';
 import type { Job } from './record.ts';
 

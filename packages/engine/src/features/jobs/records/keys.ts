@@ -1,10 +1,10 @@
 // The keys of the tables of jobs (docs/internals/format/jobs.md).
 
 import { Slab, decodeUtf8, hash128 } from '@queen-ts/base';
-import type { State } from '../../state/state.ts';
-import { putSerial, serialAt, serialSize, uintAt } from '../../tables/key-numbers.ts';
-import type { Row } from '../../tables/page.ts';
-import { slabKey, splitTableKey, tableKey } from '../../tables/table-keys.ts';
+import type { State } from '../../../state/state.ts';
+import { putSerial, serialAt, serialSize, uintAt } from '../../../tables/key-numbers.ts';
+import type { Row } from '../../../tables/page.ts';
+import { slabKey, splitTableKey, tableKey } from '../../../tables/table-keys.ts';
 import type { JobPlace } from './record.ts';
 
 /** The size of a serial, an offset or a hash in a key. */

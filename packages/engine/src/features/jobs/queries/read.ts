@@ -9,20 +9,27 @@ import {
   storedMessageAt,
 } from '@queen-ts/protocol/internal';
 import type { SealedPayload } from '@queen-ts/protocol/internal';
-import { deadLetterId } from '../../messaging/dead-letters/id.ts';
-import { BLOCK_READ_UNITS } from '../../state/view.ts';
-import type { EngineView, Read } from '../../state/view.ts';
-import { requireNewestGeneration } from '../site/generations.ts';
-import { jobNotFound, visibleJob } from './access.ts';
-import { dependenciesOf } from './dependencies.ts';
-import { resultAddress, resultBytes, withResult } from './logged-results.ts';
-import { heldMessage } from './message.ts';
-import { retainedRow } from './places.ts';
-import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob, isPending, isResultLost } from './record.ts';
-import type { Job } from './record.ts';
-import type { JobTally } from './state.ts';
-import { Jobs } from './state.ts';
-import { JOB_BYTES } from './write.ts';
+import { deadLetterId } from '../../../messaging/dead-letters/id.ts';
+import { BLOCK_READ_UNITS } from '../../../state/view.ts';
+import type { EngineView, Read } from '../../../state/view.ts';
+import { requireNewestGeneration } from '../../site/generations.ts';
+import { jobNotFound, visibleJob } from '../access.ts';
+import { dependenciesOf } from '../dependencies/links.ts';
+import { resultAddress, resultBytes, withResult } from '../records/logged-results.ts';
+import { heldMessage } from '../submit/message.ts';
+import { retainedRow } from '../places.ts';
+import {
+  JOB_FLAG,
+  awaitsResult,
+  hasFlag,
+  isHeldJob,
+  isPending,
+  isResultLost,
+} from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import type { JobTally } from '../records/state.ts';
+import { Jobs } from '../records/state.ts';
+import { JOB_BYTES } from '../records/write.ts';
 
 /** The work of finding and decoding a record. */
 export const JOB_READ_UNITS = 48;

@@ -4,9 +4,9 @@
 import { DEFAULT_TENANT, RECEIPT } from '@queen-ts/protocol';
 import type { AckCommand, Command, KvOp, SettleCommand } from '@queen-ts/protocol';
 import { JOBS_NAMESPACE, SINCE_VERSION } from '@queen-ts/protocol/internal';
-import { Routes } from '../../state/routing/routes.ts';
-import type { RouteCipher } from '../../state/routing/routes.ts';
-import type { State } from '../../state/state.ts';
+import { Routes } from '../../../state/routing/routes.ts';
+import type { RouteCipher } from '../../../state/routing/routes.ts';
+import type { State } from '../../../state/state.ts';
 import { hasSealedData } from './record.ts';
 import { hasCipher, isSecretJob } from './secrets.ts';
 import { Jobs } from './state.ts';

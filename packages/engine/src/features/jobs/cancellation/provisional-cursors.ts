@@ -2,19 +2,19 @@
 // ahead. That cursor is provisional until a command uses it: a change of the subscription still moves its start.
 
 import { EFFECT } from '@queen-ts/protocol';
-import { seedOfGroup } from '../../messaging/groups/create.ts';
-import { ensureCursor } from '../../messaging/pop-mode/claim.ts';
-import type { GroupAt } from '../../state/job-events.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { GroupState } from '../../state/queue-state.ts';
-import { firstKeys } from '../../state/scans.ts';
-import type { State } from '../../state/state.ts';
-import { countCancelled } from '../../state/totals/partition-tally.ts';
-import type { Row } from '../../tables/page.ts';
+import { seedOfGroup } from '../../../messaging/groups/create.ts';
+import { ensureCursor } from '../../../messaging/pop-mode/claim.ts';
+import type { GroupAt } from '../../../state/job-events.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { GroupState } from '../../../state/queue-state.ts';
+import { firstKeys } from '../../../state/scans.ts';
+import type { State } from '../../../state/state.ts';
+import { countCancelled } from '../../../state/totals/partition-tally.ts';
+import type { Row } from '../../../tables/page.ts';
 import { isCancelledAt } from './cancelled.ts';
-import { SIDE, lastNumber, numbersKey, sideKey } from './keys.ts';
-import { Jobs } from './state.ts';
-import { setSide } from './write.ts';
+import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
+import { Jobs } from '../records/state.ts';
+import { setSide } from '../records/write.ts';
 
 /** How often a mark is checked for whether its partition is gone. */
 const RECHECK_US = 86_400_000_000;

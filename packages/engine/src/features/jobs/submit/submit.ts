@@ -4,19 +4,19 @@
 import { assert, idPlus } from '@queen-ts/base';
 import { PUSH_STATUS, SEALING, joinContent } from '@queen-ts/protocol';
 import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
-import { planUnchargedPush } from '../../messaging/push/push.ts';
-import { ensureQueue } from '../../messaging/queues/create.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
-import { firstKeys } from '../../state/scans.ts';
-import type { Scope } from '../../state/tenancy/scope.ts';
-import { mayUseJob } from './access.ts';
-import { withDependencies } from './dependencies.ts';
-import { SIDE, hashOfNames, lastNumber, numbersKey, sideKey } from './keys.ts';
+import { planUnchargedPush } from '../../../messaging/push/push.ts';
+import { ensureQueue } from '../../../messaging/queues/create.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import { firstKeys } from '../../../state/scans.ts';
+import type { Scope } from '../../../state/tenancy/scope.ts';
+import { mayUseJob } from '../access.ts';
+import { withDependencies } from '../dependencies/links.ts';
+import { SIDE, hashOfNames, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import { entryOfJob, holdMessage, idRemembered, pushOfJobs } from './message.ts';
-import { JOB_FLAG, newJob } from './record.ts';
-import type { Job } from './record.ts';
-import { Jobs } from './state.ts';
-import { changedJob, keepLink, storeJob } from './write.ts';
+import { JOB_FLAG, newJob } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { Jobs } from '../records/state.ts';
+import { changedJob, keepLink, storeJob } from '../records/write.ts';
 
 /** A new job with its item. */
 interface Entering {

@@ -2,15 +2,22 @@
 // and at the places that a replay has left. Adjacent messages share a row, which lasts as long as they do.
 
 import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
-import type { Row } from '../../tables/page.ts';
-import { SIDE, decodeTombstone, lastNumber, numbersKey, placeIn, sideKey } from './keys.ts';
-import { retainedRow } from './places.ts';
-import type { Job, JobPlace } from './record.ts';
-import { isCancelledJob } from './record.ts';
-import { Jobs } from './state.ts';
-import { keepLink, setSide, storeJob } from './write.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import type { Row } from '../../../tables/page.ts';
+import {
+  SIDE,
+  decodeTombstone,
+  lastNumber,
+  numbersKey,
+  placeIn,
+  sideKey,
+} from '../records/keys.ts';
+import { retainedRow } from '../places.ts';
+import type { Job, JobPlace } from '../records/record.ts';
+import { isCancelledJob } from '../records/record.ts';
+import { Jobs } from '../records/state.ts';
+import { keepLink, setSide, storeJob } from '../records/write.ts';
 
 /** How often a tombstone is checked for whether its messages are gone. */
 const RECHECK_US = 86_400_000_000;

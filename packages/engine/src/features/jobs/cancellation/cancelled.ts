@@ -10,17 +10,17 @@ import {
   readCursor,
   released,
   withRetries,
-} from '../../messaging/groups/cursor-row.ts';
-import { newCursor } from '../../state/cursors.ts';
-import type { GroupAt } from '../../state/job-events.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
-import { WORK, chargeWork } from '../../state/work.ts';
-import { jobPlaceKey, jobPlaceOf } from './keys.ts';
-import { placeAt } from './places.ts';
-import { concernsGroup, isJobFor } from './record.ts';
+} from '../../../messaging/groups/cursor-row.ts';
+import { newCursor } from '../../../state/cursors.ts';
+import type { GroupAt } from '../../../state/job-events.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import { WORK, chargeWork } from '../../../state/work.ts';
+import { jobPlaceKey, jobPlaceOf } from '../records/keys.ts';
+import { placeAt } from '../places.ts';
+import { concernsGroup, isJobFor } from '../records/record.ts';
 import { delayedOffsetOf } from './retry-delays.ts';
-import { Jobs } from './state.ts';
+import { Jobs } from '../records/state.ts';
 import { cancelledOwnerAt, tombstoneFrom } from './tombstones.ts';
 
 /** Most cancelled jobs that one call looks at. */

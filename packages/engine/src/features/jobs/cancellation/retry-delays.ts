@@ -1,12 +1,12 @@
 // A cursor records which message has failed, but not which one a `retry` ack has delayed. In a queue with jobs a
 // side row does, so that a cancellation ends only the delay of its own job.
 
-import type { GroupAt } from '../../state/job-events.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
-import { SIDE, lastNumber, numbersKey, sideKey } from './keys.ts';
-import { Jobs } from './state.ts';
-import { setSide } from './write.ts';
+import type { GroupAt } from '../../../state/job-events.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import { SIDE, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
+import { Jobs } from '../records/state.ts';
+import { setSide } from '../records/write.ts';
 
 /** See `JobEvents.delayed`. */
 export function noteRetryDelay(

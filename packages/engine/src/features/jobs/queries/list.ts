@@ -3,12 +3,12 @@
 
 import { JOB_STATES } from '@queen-ts/protocol/internal';
 import type { JobState } from '@queen-ts/protocol/internal';
-import type { EngineView, Read } from '../../state/view.ts';
-import type { OrderedTable } from '../../tables/ordered-table.ts';
-import { BEYOND, hashOfNames, lastNumber, numbersKey } from './keys.ts';
-import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobTallies, jobsOfView, viewOfJob } from './queries.ts';
-import type { JobView } from './queries.ts';
-import { Jobs } from './state.ts';
+import type { EngineView, Read } from '../../../state/view.ts';
+import type { OrderedTable } from '../../../tables/ordered-table.ts';
+import { BEYOND, hashOfNames, lastNumber, numbersKey } from '../records/keys.ts';
+import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobTallies, jobsOfView, viewOfJob } from './read.ts';
+import type { JobView } from './read.ts';
+import { Jobs } from '../records/state.ts';
 
 /** The work that a page may spend on jobs that pass only one of two filters: about 10,000 of them. */
 const MISSES_UNITS_MAX = 1_000_000;

@@ -1,9 +1,9 @@
 // The jobs that someone waits for the leader to act on, by tenant and queue. All of it is derived.
 
-import { TurnIndex } from '../../state/background/turn-index.ts';
-import type { State } from '../../state/state.ts';
-import { OrderedTable } from '../../tables/ordered-table.ts';
-import { prefixRange, splitTableKey, tableKey } from '../../tables/table-keys.ts';
+import { TurnIndex } from '../../../state/background/turn-index.ts';
+import type { State } from '../../../state/state.ts';
+import { OrderedTable } from '../../../tables/ordered-table.ts';
+import { prefixRange, splitTableKey, tableKey } from '../../../tables/table-keys.ts';
 import { hashOfNames, lastNumber, numbersKey } from './keys.ts';
 import { JOB_FLAG, awaitsResult, hasFlag, isHeldJob } from './record.ts';
 import type { Job } from './record.ts';

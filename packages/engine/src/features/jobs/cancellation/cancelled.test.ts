@@ -1,13 +1,13 @@
 // A cancelled job never runs, however late, and does not change which other message is delivered.
 
 import { describe, expect, test } from 'vitest';
-import { StateBudget } from '../../state/state-budget.ts';
-import { restoredFrom } from '../../testing/deliveries.ts';
-import { EngineDriver } from '../../testing/driver.ts';
-import { dump } from '../../testing/dump.ts';
-import { jobsCommand } from '../../testing/jobs.ts';
-import { SIDE, splitSideKey } from './keys.ts';
-import { Jobs } from './state.ts';
+import { StateBudget } from '../../../state/state-budget.ts';
+import { restoredFrom } from '../../../testing/deliveries.ts';
+import { EngineDriver } from '../../../testing/driver.ts';
+import { dump } from '../../../testing/dump.ts';
+import { jobsCommand } from '../../../testing/jobs.ts';
+import { SIDE, splitSideKey } from '../records/keys.ts';
+import { Jobs } from '../records/state.ts';
 
 const AT = { queue: 'q', group: 'g' };
 

@@ -5,15 +5,15 @@ import { assert } from '@queen-ts/base';
 import type { EffectOf } from '@queen-ts/protocol';
 import { JOB_STATES, isJobId } from '@queen-ts/protocol/internal';
 import type { JobState } from '@queen-ts/protocol/internal';
-import { firstKeys } from '../../state/scans.ts';
-import { StateBudget } from '../../state/state-budget.ts';
-import type { State } from '../../state/state.ts';
-import { CHANGE } from '../../state/totals/partition-tally.ts';
-import { OrderedTable } from '../../tables/ordered-table.ts';
-import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
-import type { Row } from '../../tables/page.ts';
-import { addTo } from '../../tables/sums.ts';
-import { KvState } from '../kv/state.ts';
+import { firstKeys } from '../../../state/scans.ts';
+import { StateBudget } from '../../../state/state-budget.ts';
+import type { State } from '../../../state/state.ts';
+import { CHANGE } from '../../../state/totals/partition-tally.ts';
+import { OrderedTable } from '../../../tables/ordered-table.ts';
+import { ROW_OVERHEAD_BYTES } from '../../../tables/page.ts';
+import type { Row } from '../../../tables/page.ts';
+import { addTo } from '../../../tables/sums.ts';
+import { KvState } from '../../kv/state.ts';
 import {
   SIDE,
   decodeTombstone,

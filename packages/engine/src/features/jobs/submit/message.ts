@@ -5,20 +5,20 @@ import { ID_WORDS, PUSH_ITEM, PUSH_STATUS, SEALING, ZERO_ID, shown } from '@quee
 import type { Id128, PushCommand } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol/internal';
 import { jobTransactionId } from '@queen-ts/protocol/internal';
-import { checkPush, planUnchargedPush } from '../../messaging/push/push.ts';
-import type { ItemError } from '../../messaging/push/push-plan.ts';
-import { derivedId } from '../../messaging/push/single-push.ts';
-import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
-import { chargeWork, partitionWork } from '../../state/work.ts';
-import { SIDE, sideKey } from './keys.ts';
-import { isAhead, placeAt, rowNamed } from './places.ts';
-import { JOB_FLAG, hasFlag, newJob } from './record.ts';
-import type { Job } from './record.ts';
-import { plainError } from './secrets.ts';
-import { Jobs } from './state.ts';
-import { JOB_ENDS } from './sweep.ts';
-import { endJob, setSide, updateJob } from './write.ts';
+import { checkPush, planUnchargedPush } from '../../../messaging/push/push.ts';
+import type { ItemError } from '../../../messaging/push/push-plan.ts';
+import { derivedId } from '../../../messaging/push/single-push.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import { chargeWork, partitionWork } from '../../../state/work.ts';
+import { SIDE, sideKey } from '../records/keys.ts';
+import { isAhead, placeAt, rowNamed } from '../places.ts';
+import { JOB_FLAG, hasFlag, newJob } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { plainError } from '../records/secrets.ts';
+import { Jobs } from '../records/state.ts';
+import { JOB_ENDS } from '../sweep.ts';
+import { endJob, setSide, updateJob } from '../records/write.ts';
 
 /** The push of some jobs' messages. The jobs of one queue are all sealed or all plain. */
 export function pushOfJobs(
