@@ -106,7 +106,7 @@ export {
   readJobsById,
   readJobTotals,
 } from './features/jobs/queries/read.ts';
-export { readMissedTime } from './legacy/kv-jobs/index.ts';
+export { readMissedTime } from './legacy/job-kv-view/index.ts';
 export { readJobPage } from './features/jobs/queries/list.ts';
 export { readBudgetHolders, readBudgetUsage } from './features/quotas/budget-queries.ts';
 export { RESULT_ROW_BYTES } from './state/view.ts';

@@ -14,7 +14,7 @@ import type { State } from '../../state/state.ts';
 import { COST_BYTES_PER_WORK, WORK, chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
 import { KvState } from '../kv/state.ts';
-import { adoptNext, hasUnadopted } from '../../legacy/kv-jobs/index.ts';
+import { adoptNext, hasUnadopted } from '../../legacy/job-adoption/index.ts';
 import { tellWaiter } from './dependencies/links.ts';
 import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
 import { releaseJob } from './submit/message.ts';

@@ -30,7 +30,7 @@ import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { plannedJob } from './access.ts';
-import { hasUnadopted } from '../../legacy/kv-jobs/index.ts';
+import { hasUnadopted } from '../../legacy/job-adoption/index.ts';
 import { passCancelled, uncancelledEnd } from './cancellation/cancelled.ts';
 import { linkToCopy } from './copies.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';

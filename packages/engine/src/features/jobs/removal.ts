@@ -6,7 +6,7 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { firstKeys } from '../../state/scans.ts';
 import { serialSize } from '../../tables/key-numbers.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { adoptNext, hasUnadoptedOf } from '../../legacy/kv-jobs/index.ts';
+import { adoptNext, hasUnadoptedOf } from '../../legacy/job-adoption/index.ts';
 import { copyKey } from './copies.ts';
 import { hashOfNames, jobPlaceKey, lastNumber, numbersKey } from './records/keys.ts';
 import { Jobs } from './records/state.ts';

@@ -19,7 +19,7 @@ import type { Holder } from '../../state/state-budget.ts';
 import { WORK } from '../../state/work.ts';
 import type { Cost } from '../../state/work.ts';
 import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
-import { decideJobPut, isJobUpdate, refuseJobOp } from '../../legacy/kv-jobs/index.ts';
+import { decideJobPut, isJobUpdate, refuseJobOp } from '../../legacy/job-kv-view/index.ts';
 import { refuseSuspended } from '../quotas/enforce.ts';
 import { admitKvCall, refuseKvGrowth } from '../quotas/feature-limits.ts';
 import { namespaceHolder } from '../quotas/holders.ts';

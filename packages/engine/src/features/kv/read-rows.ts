@@ -3,7 +3,7 @@
 import type { KvConditionalOp, KvOp, KvOutcome, Refused } from '@queen-ts/protocol';
 import { refuseNarrowed } from '../../messaging/refuse-narrowed.ts';
 import type { EngineView, Read } from '../../state/view.ts';
-import { refuseJobOp } from '../../legacy/kv-jobs/index.ts';
+import { refuseJobOp } from '../../legacy/job-kv-view/index.ts';
 import { refuseDisabled, refuseUngranted } from './admission.ts';
 import { readStep } from './plan.ts';
 import { KvReader } from './rows.ts';

@@ -10,7 +10,7 @@ import type { KvResult, KvRow, KvScan } from '@queen-ts/protocol';
 import { JOBS_NAMESPACE } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import { tableKey } from '../../tables/table-keys.ts';
-import { kvRowOfJob, withJobRows } from '../../legacy/kv-jobs/index.ts';
+import { kvRowOfJob, withJobRows } from '../../legacy/job-kv-view/index.ts';
 import type { Job } from '../jobs/records/record.ts';
 import { Jobs } from '../jobs/records/state.ts';
 import { removeJob } from '../jobs/cancellation/tombstones.ts';

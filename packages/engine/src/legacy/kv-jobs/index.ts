@@ -7,7 +7,7 @@ export {
   hasUnadoptedOf,
   plainJobRow,
   unadoptedJob,
-} from './adopt.ts';
+} from '../job-adoption/adopt.ts';
 export {
   decideJobPut,
   isJobUpdate,
@@ -15,4 +15,4 @@ export {
   readMissedTime,
   refuseJobOp,
   withJobRows,
-} from './kv-view.ts';
+} from '../job-kv-view/kv-view.ts';

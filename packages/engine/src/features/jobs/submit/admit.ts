@@ -22,7 +22,7 @@ import { refuseDemandOverQuota } from '../../quotas/enforce.ts';
 import { refuseBeyondHorizon, refuseKvGrowth } from '../../quotas/feature-limits.ts';
 import { queueHolder } from '../../quotas/holders.ts';
 import { jobNotFound, plannedJob } from '../access.ts';
-import { plainJobRow } from '../../../legacy/kv-jobs/index.ts';
+import { plainJobRow } from '../../../legacy/job-adoption/index.ts';
 import { refuseRememberedId } from './message.ts';
 import { rowNamed } from '../places.ts';
 import type { Job } from '../records/record.ts';

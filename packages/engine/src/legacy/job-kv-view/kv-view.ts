@@ -13,7 +13,7 @@ import type { GrowthPart } from '../../state/state-budget.ts';
 import { KvState } from '../../features/kv/state.ts';
 import { queueHolder } from '../../features/quotas/holders.ts';
 import { visibleJob } from '../../features/jobs/access.ts';
-import { adoptJob, jobOfValue, rowBytesOf } from './adopt.ts';
+import { adoptJob, jobOfValue, rowBytesOf } from '../job-adoption/index.ts';
 import { withholdJob } from '../../features/jobs/cancellation/unblock.ts';
 import { jobIdKey, lastNumber, numbersKey } from '../../features/jobs/records/keys.ts';
 import { isUnsettled } from '../../features/jobs/places.ts';
