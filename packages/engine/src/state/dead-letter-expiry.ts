@@ -55,6 +55,16 @@ export class DeadLetterExpiry {
     this.schedule(queue);
   }
 
+  /** The row of a queue's newest dead letter, or 0. */
+  newestOf({ oldestDeadLetter }: QueueState): number {
+    return oldestDeadLetter === 0 ? 0 : this.#older.get(oldestDeadLetter);
+  }
+
+  /** The next older row of the same queue, or 0. */
+  olderOf({ oldestDeadLetter }: QueueState, row: number): number {
+    return row === oldestDeadLetter ? 0 : this.#older.get(row);
+  }
+
   /** When the oldest dead letter of a queue expires, in microseconds; Infinity if none ever does. */
   expiresUs({ oldestDeadLetter, options }: QueueState): number {
     const seconds = options.dlqRetentionSeconds;

@@ -3,13 +3,14 @@
 import { cloneBytes } from '@queen-ts/base';
 import { isGranted } from '@queen-ts/protocol';
 import type { ScheduleRow } from '@queen-ts/protocol/internal';
+import { indexedKey } from '../../state/background/turn-index.ts';
 import type { EngineView, Read } from '../../state/view.ts';
 import type { Row } from '../../tables/page.ts';
 import { splitTableKey, tableKey } from '../../tables/table-keys.ts';
 import { decodeSchedule, Schedules } from './state.ts';
 
 /** What looking at one row costs, in units of work. */
-const ROW_UNITS = 16;
+const ROW_UNITS = 64;
 
 const NO_BYTES = new Uint8Array(0);
 
@@ -47,17 +48,23 @@ export function* readSchedules(
   view: EngineView,
   page: SchedulePage,
 ): Read<{ readonly schedules: readonly ScheduleView[]; readonly isTruncated: boolean }> {
+  if (page.queue?.isWellFormed() === false) return { schedules: [], isTruncated: false };
   // This throws `forbidden` without a grant for the queue, which need not exist.
   if (page.queue !== undefined) view.queueNamed(page.queue);
   const { tenant, grants } = view.scope;
-  const prefix = tableKey(tenant, page.prefix);
+  const { table, turns } = view.state.feature(Schedules);
+  const { queue } = page;
+  const keyOf = (name: string): Uint8Array =>
+    queue === undefined ? tableKey(tenant, name) : tableKey(tenant, queue, tableKey(tenant, name));
+  const prefix = keyOf(page.prefix);
   const schedules: ScheduleView[] = [];
-  for (let after = tableKey(tenant, page.after); ;) {
-    const [row] = view.state.feature(Schedules).table.rows({ prefix, after });
-    if (row === undefined) return { schedules, isTruncated: false };
-    after = row.key.slice();
+  for (let after = keyOf(page.after); ;) {
+    const [next] = (queue === undefined ? table : turns.table).rows({ prefix, after });
+    if (next === undefined) return { schedules, isTruncated: false };
+    after = next.key.slice();
+    const row = queue === undefined ? next : table.get(indexedKey(after))!;
     const schedule = viewOf(view, row, () => NO_BYTES);
-    if (schedule !== undefined && [undefined, schedule.definition.queue].includes(page.queue)) {
+    if (schedule !== undefined) {
       if (schedules.length === page.limit) return { schedules, isTruncated: true };
       schedules.push(schedule);
       view.keep(row.key.length);

@@ -24,6 +24,7 @@ export type NextCronMs = (cron: string, timezone: string, afterMs: number) => nu
 /** The schedules of all tenants. */
 export class Schedules {
   readonly table: OrderedTable;
+  /** Every schedule by its queue, paused ones too. */
   readonly turns = new TurnIndex();
   /** Derived from the rows; without tenants that have none. */
   readonly usage = new Map<string, { count: number; bytes: number }>();
@@ -77,7 +78,8 @@ export class Schedules {
   #count({ key, value, deadlineUs }: Row, sign: 1 | -1): void {
     const [tenant] = splitTableKey(key, 1);
     const { queue } = decodeSchedule({ key, value, deadlineUs }).definition;
-    this.turns.set({ tenant, queue }, key, sign > 0 ? deadlineUs : Infinity);
+    if (sign > 0) this.turns.put({ tenant, queue }, key, deadlineUs);
+    else this.turns.set({ tenant, queue }, key, Infinity);
     const usage = this.usage.get(tenant) ?? { count: 0, bytes: 0 };
     usage.count += sign;
     usage.bytes += sign * (ROW_OVERHEAD_BYTES + key.length + value.length);

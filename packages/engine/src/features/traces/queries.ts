@@ -31,19 +31,22 @@ export interface TraceName {
   lastUs: number;
 }
 
-/** Lists the names in byte order. */
+/** Lists the names in byte order. Only for a caller with grants does it count them, since it sees only some. */
 export function* readTraceNames(
   view: EngineView,
   { limit, offset }: TracePaging,
 ): Read<TracePage<TraceName>> {
-  const { table } = view.state.feature(Traces);
+  const { table, namesByTenant } = view.state.feature(Traces);
   const { tenant, grants } = view.scope;
+  const total = grants === undefined ? (namesByTenant.get(tenant) ?? 0) : undefined;
+  if (total !== undefined && offset >= total) return { rows: [], total };
   const page: TracePage<TraceName> = { rows: [], total: 0 };
   let last: TraceName | undefined;
   yield* scanRows(view, { table, prefix: tableKey(tenant, TRACE_ROW.COUNTS, '') }, (row) => {
     const [, , name = '', queue = ''] = splitTableKey(row.key, 3);
     if (!isGranted(grants, queue)) return true;
     if (last?.name !== name) {
+      if (total !== undefined && page.rows.length >= limit) return false;
       last = { name, events: 0, messages: 0, lastUs: 0 };
       if (page.total >= offset && page.rows.length < limit) page.rows.push(last);
       page.total += 1;
@@ -54,7 +57,7 @@ export function* readTraceNames(
     last.lastUs = Math.max(last.lastUs, lastUs);
     return true;
   });
-  return page;
+  return { ...page, total: total ?? page.total };
 }
 
 /** Lists the events of a name, newest first. */
@@ -70,6 +73,7 @@ export function* readTracesByName(
     if (isGranted(grants, splitTableKey(row.key, 3)[3]!)) page.total += numbersOf(row.value)[0]!;
     return true;
   });
+  if (offset >= page.total) return page;
   let seen = 0;
   let bytes = 0;
   yield* scanRows(view, { table, prefix: tableKey(tenant, TRACE_ROW.BY_NAME, name, '') }, (row) => {
@@ -79,7 +83,8 @@ export function* readTracesByName(
     const { value } = table.get(row.value)!;
     view.charge(value.length >>> 4);
     bytes += value.length;
-    return page.rows.push(keptTrace(view, value)) < limit && bytes < PAGE_BYTES_MAX;
+    page.rows.push(keptTrace(view, value));
+    return page.rows.length < limit && seen < page.total && bytes < PAGE_BYTES_MAX;
   });
   return page;
 }

@@ -36,6 +36,10 @@ export class Traces {
   readonly table: OrderedTable;
   /** Each tenant's part of the table's `usedBytes`. */
   readonly bytesByTenant = new Map<string, number>();
+  /** The number of names that each tenant's events have. */
+  readonly namesByTenant = new Map<string, number>();
+  /** The tenant and name of the last counts row that was loaded. */
+  #loadedName = '';
   /** Sequence number of the last event; 0 while there is no event. */
   sequence = 0;
 
@@ -61,7 +65,7 @@ export class Traces {
     this.table.set(key, encodeUtf8(text), expiresUs);
     for (const keys of indexKeys(tenant, event)) {
       this.table.set(keys.byName, key);
-      this.#count(keys, 1, event.createdUs);
+      this.#count(tenant, keys, 1, event.createdUs);
     }
     addTo(this.bytesByTenant, tenant, this.table.usedBytes - before);
     this.sequence = event.sequence;
@@ -70,8 +74,12 @@ export class Traces {
   /** Loads one page of a checkpoint. */
   load(rows: Uint8Array): void {
     this.table.load(rows, ({ key, value }) => {
-      const [tenant] = splitTableKey(key, 1);
+      const [tenant, kind] = splitTableKey(key, 2);
       addTo(this.bytesByTenant, tenant, ROW_OVERHEAD_BYTES + key.length + value.length);
+      if (kind !== TRACE_ROW.COUNTS) return;
+      const name = `${tenant}\0${splitTableKey(key, 3)[2]}`;
+      if (name !== this.#loadedName) addTo(this.namesByTenant, tenant, 1);
+      this.#loadedName = name;
     });
   }
 
@@ -82,18 +90,28 @@ export class Traces {
     this.table.delete(key);
     for (const keys of indexKeys(tenant, event)) {
       this.table.delete(keys.byName);
-      this.#count(keys, -1, 0);
+      this.#count(tenant, keys, -1, 0);
     }
     addTo(this.bytesByTenant, tenant, this.table.usedBytes - before);
     if (this.table.count === 0) this.sequence = 0;
   }
 
-  #count({ message, counts }: IndexKeys, change: 1 | -1, createdUs: number): void {
+  #count(
+    tenant: string,
+    { name, message, counts }: IndexKeys,
+    change: 1 | -1,
+    createdUs: number,
+  ): void {
     const [before = 0] = numbersOf(this.table.get(message)?.value);
     this.#store(message, [before + change]);
     const [events = 0, messages = 0, lastUs = 0] = numbersOf(this.table.get(counts)?.value);
     const messageChange = Math.sign(before + change) - Math.sign(before);
     this.#store(counts, [events + change, messages + messageChange, Math.max(lastUs, createdUs)]);
+    if (events > 0 && events + change > 0) return;
+    const [first, second] = this.table.rows({
+      prefix: tableKey(tenant, TRACE_ROW.COUNTS, name, ''),
+    });
+    if ((change > 0 ? second : first) === undefined) addTo(this.namesByTenant, tenant, change);
   }
 
   /** A row whose first number is 0 is removed. */
@@ -127,6 +145,7 @@ export function eventPrefix(tenant: string, partition: number): Uint8Array {
 }
 
 interface IndexKeys {
+  readonly name: string;
   readonly byName: Uint8Array;
   readonly message: Uint8Array;
   readonly counts: Uint8Array;
@@ -138,6 +157,7 @@ function eventKey(tenant: string, event: StoredTrace): Uint8Array {
 
 function indexKeys(tenant: string, event: StoredTrace): IndexKeys[] {
   return event.names.map((name) => ({
+    name,
     byName: tableKey(tenant, TRACE_ROW.BY_NAME, name, orderOf(event), event.queue),
     message: tableKey(tenant, TRACE_ROW.MESSAGE, name, ...messageParts(event)),
     counts: tableKey(tenant, TRACE_ROW.COUNTS, name, event.queue),

@@ -28,7 +28,9 @@ export interface GroupProgress {
    * The hand-outs by offset, and the end of the lease of each that a worker holds. In pop mode every message has its own
    * lease.
    */
-  readonly taken: Pick<ReadonlyMap<number, number | undefined>, 'has' | 'get'>;
+  readonly taken: Pick<ReadonlyMap<number, number | undefined>, 'has' | 'get'> & {
+    keys(): Iterable<number>;
+  };
   /** Whether some of its messages may be cancelled jobs. */
   readonly hasCancelled: boolean;
   /** For a filtered group: the originals of the copies that repairs have skipped. */
@@ -159,6 +161,14 @@ function takenOf(view: EngineView, group: GroupState, row: number): GroupProgres
   return {
     has: (offset) => find(offset) !== 0,
     get: (offset) => leaseEndOf(view, group, find(offset)),
+    keys() {
+      const now = partitions.numbers.get(number);
+      const offsets: number[] = [];
+      const first = now === 0 ? 0 : handouts.first(cursors.find(now, group.number));
+      for (let it = first; it !== 0; it = handouts.next(it)) offsets.push(handouts.offset.get(it));
+      view.charge(offsets.length);
+      return offsets.reverse();
+    },
   };
 }
 

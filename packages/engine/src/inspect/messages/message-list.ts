@@ -10,6 +10,8 @@ import type { QueueState } from '../../state/queue-state.ts';
 import { TopList } from '../../state/top-list.ts';
 import { partitionRow, visibleQueues, where } from '../../state/view.ts';
 import type { EngineView, PageFilter, Read } from '../../state/view.ts';
+import { offerBlocks } from './block-search.ts';
+import type { Block } from './block-search.ts';
 import { groupsAt, partitionStatus, statusAt } from './message-status.ts';
 import type { MessageStatus, PartitionStatus } from './message-status.ts';
 import { DeliveryNotes } from '../../messaging/delivery-notes/state.ts';
@@ -90,15 +92,6 @@ export function* readMessages(view: EngineView, filter: MessageFilter): Read<Mes
   return { messages, ...(yield* readReaders(view, filter)) };
 }
 
-/** The memory of a {@link Block}. A read keeps those before the page too. */
-const BLOCK_BYTES = 64;
-
-interface Block {
-  readonly partition: number;
-  readonly baseOffset: number;
-  readonly createdUs: number;
-}
-
 /** The newest blocks of a window that hold a message with the wanted status, newest first. */
 function* newestBlocks(
   view: EngineView,
@@ -112,52 +105,10 @@ function* newestBlocks(
   for (const queue of yield* queuesOf(view, filter)) {
     for (const partition of partitionsOf(view, queue, filter)) {
       if (partition === undefined) yield;
-      else yield* offerBlocks(view, filter, { ...window, partition, top });
+      else yield* offerBlocks(view, { ...window, wanted: filter.status, partition, top });
     }
   }
   return yield* top.drain(view);
-}
-
-function* offerBlocks(
-  view: EngineView,
-  filter: MessageFilter,
-  from: {
-    readonly partition: number;
-    readonly fromUs: number;
-    readonly toUs: number;
-    readonly top: TopList<Block>;
-  },
-): Read<void> {
-  const { partitions, blocks } = view.state;
-  const { partition, toUs, top } = from;
-  let fromUs = Math.max(from.fromUs, top.last?.createdUs ?? 0);
-  if (partitions.lastAppendUs.get(partitions.numbers.get(partition)) < fromUs) return;
-  const status = filter.status === undefined ? undefined : yield* partitionStatus(view, partition);
-  for (;;) {
-    const row = partitions.numbers.get(partition);
-    const record = row === 0 ? undefined : blocks.firstCreatedAtOrAfter(row, fromUs);
-    if (record === undefined || record.createdUs >= toUs) return;
-    const { baseOffset, createdUs, count } = record;
-    if (hasStatus(status, filter.status, { from: baseOffset, toExclusive: baseOffset + count })) {
-      if (top.last === undefined) view.keptBytes += BLOCK_BYTES;
-      top.offer({ partition, baseOffset, createdUs });
-    }
-    // Appends of a partition have strictly increasing times.
-    fromUs = Math.max(createdUs + 1, top.last?.createdUs ?? 0);
-    if (view.spend(8 + (status === undefined ? 0 : count))) yield;
-  }
-}
-
-function hasStatus(
-  partition: PartitionStatus | undefined,
-  wanted: MessageStatus | undefined,
-  range: { readonly from: number; readonly toExclusive: number },
-): boolean {
-  if (partition === undefined) return true;
-  for (let offset = range.from; offset < range.toExclusive; offset += 1) {
-    if (statusAt(partition, offset) === wanted) return true;
-  }
-  return false;
 }
 
 interface Page {

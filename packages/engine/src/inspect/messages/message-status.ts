@@ -87,6 +87,34 @@ export function statusAt(partition: PartitionStatus, offset: number): MessageSta
   return groups.some((it) => leaseEndAt(it, offset) !== undefined) ? 'processing' : 'pending';
 }
 
+/** Where messages of some status can be. {@link statusAt} decides about each. */
+export interface Candidates {
+  readonly from: number;
+  readonly toExclusive: number;
+  /** Offsets that may be outside of that range, with repeats. A search is quickest if each list has its highest first. */
+  readonly scattered: readonly Iterable<number>[];
+}
+
+/** Narrows a search by status to the offsets that cursors, hand-outs and dead letters leave possible. */
+export function candidatesOf(partition: PartitionStatus, wanted: MessageStatus): Candidates {
+  const { groups, deciding, deadLetters } = partition;
+  if (wanted === 'dead_letter') return { from: 0, toExclusive: 0, scattered: [deadLetters.keys()] };
+  const endOf = (own: (group: GroupProgress) => number): number =>
+    deciding.reduce((end, it) => Math.min(end, own(it)), partition.unreadFrom);
+  if (wanted === 'completed') {
+    const toExclusive = endOf((it) => (it.hasCancelled ? Infinity : Math.max(it.next, it.fresh)));
+    return { from: 0, toExclusive, scattered: [] };
+  }
+  // An ordered group's lease makes every open message `processing`. Without one, only hand-outs are.
+  const isLeased = groups.some((it) => it.leaseExpiresUs !== undefined);
+  if (wanted === 'pending' && isLeased) return { from: 0, toExclusive: 0, scattered: [] };
+  return {
+    from: endOf((it) => Math.max(it.next, it.fresh)),
+    toExclusive: wanted === 'pending' || isLeased ? Infinity : 0,
+    scattered: groups.map((it) => it.taken.keys()),
+  };
+}
+
 /** The groups of a partition, as seen from the message at an offset. */
 export function groupsAt({ groups }: PartitionStatus, offset: number): MessageGroup[] {
   return groups.map((it) => ({
@@ -115,20 +143,21 @@ function* addDeadLetters(
   if (row === 0) return;
   const number = partitions.number.get(row);
   const letters: { readonly number: number; readonly offset: number }[] = [];
+  const note = (offset: number, letter: number): void =>
+    void byOffset.set(offset, Math.max(letter, byOffset.get(offset) ?? 0));
   for (const it of eachDeadLetter(view, number)) {
     if (it === undefined) yield;
+    else if (number === partition) note(deadLetters.offset.get(it), deadLetters.number.get(it));
     else letters.push({ number: deadLetters.number.get(it), offset: deadLetters.offset.get(it) });
   }
-  let offsets: readonly (number | undefined)[] = letters.map(({ offset }) => offset);
-  if (number !== partition) {
-    const copies: (Copy | undefined)[] = [];
-    for (const it of letters)
-      copies.push((yield* readCopy(view, number, it.offset)) ?? filedCopy(state, it.number));
-    offsets = yield* findOriginals(view, { source: partition, hidden: number }, copies);
-  }
+  if (number === partition) return;
+  const copies: (Copy | undefined)[] = [];
+  for (const it of letters)
+    copies.push((yield* readCopy(view, number, it.offset)) ?? filedCopy(state, it.number));
+  const offsets = yield* findOriginals(view, { source: partition, hidden: number }, copies);
   for (const [i, offset] of offsets.entries()) {
-    if (offset !== undefined)
-      byOffset.set(offset, Math.max(letters[i]!.number, byOffset.get(offset) ?? 0));
+    if (offset !== undefined) note(offset, letters[i]!.number);
+    if (view.spend(2)) yield;
   }
 }
 

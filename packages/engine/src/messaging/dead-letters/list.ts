@@ -1,6 +1,8 @@
 // The listing of dead letters (wire contract §8.1): newest first, with the number of all matches.
 
+import { DeadlineHeap } from '@queen-ts/base';
 import type { Id128 } from '@queen-ts/protocol';
+import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { BLOCK_READ_UNITS, eachDeadLetter, consumedQueues } from '../../state/view.ts';
 import type { EngineView, Read } from '../../state/view.ts';
@@ -40,22 +42,49 @@ export interface DeadLetterList {
   readonly total: number;
 }
 
-/** Lists dead letters; reads the records of the page only. Payloads are borrowed views. */
+/** The next dead letter to look at in one queue. */
+interface Head {
+  readonly queue: QueueState;
+  /** Its number, negated. Numbers grow with the time of the failure, so the newest comes first. */
+  readonly deadline: number;
+  heapPosition: number;
+}
+
+/**
+ * Lists dead letters; reads the records of the page only. Payloads are borrowed views. It merges the lists of the queues
+ * that have matches, so the dead letters of other queues cost nothing.
+ */
 export function* readDeadLetters(view: EngineView, filter: DeadLetterFilter): Read<DeadLetterList> {
   const { state } = view;
+  const { deadLetters: table, deadLetterExpiry: lists } = state;
   const { queue = '', group = '', limit, offset = 0, bytesMax = Infinity } = filter;
-  const end = state.nextDeadLetter;
-  const total = yield* totalOf(view, queue, group);
+  const heads = new DeadlineHeap<Head>();
+  const addHead = (owner: QueueState, row: number): void => {
+    if (row !== 0) heads.add({ queue: owner, deadline: -table.number.get(row), heapPosition: 0 });
+  };
+  let before = state.nextDeadLetter;
+  let total = 0;
+  for (const owner of yield* consumedQueues(view, queue)) {
+    const count = (group === '' ? owner : owner.groupByName(group))?.deadLetters ?? 0;
+    total += count;
+    if (count > 0) addHead(owner, lists.newestOf(owner));
+    if (view.spend(count > 0 ? 8 : 2)) yield;
+  }
   const deadLetters: DeadLetterView[] = [];
   let skip = offset;
   let bytes = 0;
-  // Numbers grow with the time of the failure.
-  let number = state.deadLetters.numbers.previous(end);
   // Stop at the last match, to avoid scanning dead letters that cannot match.
   const countMax = Math.min(limit, total - offset);
-  while (number !== 0 && deadLetters.length < countMax && bytes < bytesMax) {
-    const row = state.deadLetters.numbers.get(number);
-    const isMatch = matches(view, row, queue, group);
+  while (heads.first !== undefined && deadLetters.length < countMax && bytes < bytesMax) {
+    const { queue: owner, deadline } = heads.first;
+    heads.remove(heads.first);
+    const row = table.numbers.get(-deadline);
+    // A queue whose next dead letter was removed meanwhile starts again, and passes those that were seen.
+    if (!owner.isDeleted)
+      addHead(owner, row === 0 ? lists.newestOf(owner) : lists.olderOf(owner, row));
+    const isNew = row !== 0 && -deadline < before && !owner.isDeleted;
+    const isMatch = isNew && matches(view, row, group);
+    if (isNew) before = -deadline;
     const isOnPage = isMatch && skip === 0;
     if (isMatch && skip > 0) skip -= 1;
     if (isOnPage) {
@@ -64,7 +93,6 @@ export function* readDeadLetters(view: EngineView, filter: DeadLetterFilter): Re
       bytes += letter.payload.length;
     }
     if (view.spend(isOnPage ? BLOCK_READ_UNITS : 8)) yield;
-    number = state.deadLetters.numbers.previous(number);
   }
   return { deadLetters, total };
 }
@@ -101,19 +129,8 @@ export function* readDeadLetterId(
   return id;
 }
 
-function* totalOf(view: EngineView, queueName: string, groupName: string): Read<number> {
-  let total = 0;
-  for (const owner of yield* consumedQueues(view, queueName)) {
-    const counter = groupName === '' ? owner : owner.groupByName(groupName);
-    total += counter?.deadLetters ?? 0;
-    if (view.spend(2)) yield;
-  }
-  return total;
-}
-
-function matches({ state, scope }: EngineView, row: number, queue: string, group: string): boolean {
-  const owner = scope.queueOf(state.deadLetters.partitionRow.get(row));
-  if (owner === undefined || (queue !== '' && owner.name !== queue)) return false;
+function matches({ state, scope }: EngineView, row: number, group: string): boolean {
+  if (scope.queueOf(state.deadLetters.partitionRow.get(row)) === undefined) return false;
   return group === '' || groupName(state, row) === group;
 }
 

@@ -17,9 +17,14 @@ export class TurnIndex {
   readonly table = new OrderedTable({ usedBytes: 0 });
 
   /** Sets the deadline of the row with this key in its own table. Infinity removes it. */
-  set({ tenant, queue }: Owner, key: Uint8Array, deadlineUs: number): void {
-    if (deadlineUs !== Infinity) this.table.set(tableKey(tenant, queue, key), NO_VALUE, deadlineUs);
-    else if (this.table.count > 0) this.table.delete(tableKey(tenant, queue, key));
+  set(owner: Owner, key: Uint8Array, deadlineUs: number): void {
+    if (deadlineUs !== Infinity) this.put(owner, key, deadlineUs);
+    else if (this.table.count > 0) this.table.delete(tableKey(owner.tenant, owner.queue, key));
+  }
+
+  /** As {@link set}, but a row without a deadline stays, for an index that also lists the rows of a queue. */
+  put({ tenant, queue }: Owner, key: Uint8Array, deadlineUs: number): void {
+    this.table.set(tableKey(tenant, queue, key), NO_VALUE, deadlineUs);
   }
 }
 

@@ -1,0 +1,157 @@
+// A filtered list does work for its page, and none for the rows that cannot match.
+
+import { encodeUtf8 } from '@queen-ts/base';
+import { SEALING } from '@queen-ts/protocol';
+import { MISSED_POLICIES } from '@queen-ts/protocol/internal';
+import { expect, test } from 'vitest';
+import { EngineRestorer } from '../engine-restorer.ts';
+import { readSchedules } from '../features/schedules/queries.ts';
+import { readTraceNames } from '../features/traces/queries.ts';
+import { readDeadLetters } from '../messaging/dead-letters/list.ts';
+import { completed, EngineView } from '../state/view.ts';
+import type { Read } from '../state/view.ts';
+import { EngineDriver } from '../testing.ts';
+import { pushMany, settle, take, withShared } from '../testing/pop-mode.ts';
+import { readMessages } from './messages/message-list.ts';
+import { MESSAGE_STATUSES } from './messages/message-status.ts';
+
+const MANY = 1000;
+const EVERY_MESSAGE = {
+  queue: 'q',
+  partition: '',
+  namespace: '',
+  task: '',
+  status: undefined,
+  fromUs: 0,
+  toUsExclusive: Infinity,
+  limit: 10_000,
+  offset: 0,
+};
+
+/** Ends a slice at every step. */
+class SteppingView extends EngineView {
+  override spend(): boolean {
+    return true;
+  }
+}
+
+function inFewSteps<T>(driver: EngineDriver, read: (view: EngineView) => Read<T>): T {
+  const slices = read(new SteppingView(driver.engine.state, driver.nowUs));
+  for (let steps = 0; steps < MANY / 10; steps += 1) {
+    const slice = slices.next();
+    if (slice.done === true) return slice.value;
+  }
+  throw new Error('the read takes too many steps');
+}
+
+function newDriver(): EngineDriver {
+  const driver = new EngineDriver();
+  driver.checksRows = false;
+  return driver;
+}
+
+function fileDeadLetters(driver: EngineDriver, queue: string, count: number): void {
+  driver.push(Array.from({ length: count }, (_, i) => ({ queue, partition: `p${i}` })));
+  const { lease, messages } = driver.pop({ queue, batch: count, partitions: count });
+  driver.ack(
+    messages.map((it) => ({ partition: it.partitionNumber, id: it.id, lease, status: 'dlq' })),
+  );
+}
+
+test("dead letters are listed without a look at another queue's", () => {
+  const driver = newDriver();
+  fileDeadLetters(driver, 'q', 2);
+  fileDeadLetters(driver, 'large', MANY);
+  const page = inFewSteps(driver, (view) => readDeadLetters(view, { queue: 'q', limit: 5 }));
+  expect(page.deadLetters.map(({ queue }) => queue)).toEqual(['q', 'q']);
+});
+
+test.each([1, 2, 3, 4, 5, 6])(
+  'a list of dead letters goes on if one is removed after %i steps',
+  (steps) => {
+    const driver = newDriver();
+    for (const queue of ['a', 'b', 'a', 'b']) fileDeadLetters(driver, queue, 2);
+    const all = completed(readDeadLetters(driver.engine.view(0), { limit: 10 })).deadLetters;
+    const read = readDeadLetters(new SteppingView(driver.engine.state, 0), { limit: 10 });
+    for (let i = 0; i < steps + 2; i += 1) read.next();
+    const { id, partitionNumber: partition, transactionId } = all[steps]!;
+    driver.plan({ kind: 'deleteDeadLetters', partition, transactionId });
+    expect(driver.deadLetters()).toHaveLength(7);
+    expect(completed(read).deadLetters.map((it) => it.id)).toEqual(
+      all.map((it) => it.id).filter((it) => it !== id),
+    );
+  },
+);
+
+test('messages are listed without a look at those that are older or have another status', () => {
+  const driver = withShared(0, { backoffMs: [3_600_000] });
+  driver.checksRows = false;
+  for (let i = 0; i < MANY; i += 1) pushMany(driver, 1);
+  // The first is a dead letter, the second is in a backoff, the third is leased, and the last is not delivered.
+  const { messages } = take(driver, MANY - 1);
+  const statuses = ['dlq', 'failed', undefined] as const;
+  settle(
+    driver,
+    messages.flatMap(({ receipt }, i) =>
+      i === 2 ? [] : { receipt, status: statuses[i] ?? 'completed' },
+    ),
+  );
+  const all = completed(readMessages(driver.engine.view(driver.nowUs), EVERY_MESSAGE)).messages;
+  expect(all).toHaveLength(MANY);
+  for (const status of [undefined, ...MESSAGE_STATUSES]) {
+    const filter = { ...EVERY_MESSAGE, status, limit: 3, fromUs: driver.nowUs - 3_600_000_000 };
+    const page = inFewSteps(driver, (view) => readMessages(view, filter)).messages;
+    const expected = all.filter((it) => (status ?? it.status) === it.status).slice(0, 3);
+    expect(
+      page.map(({ offset }) => offset),
+      status,
+    ).toEqual(expected.map(({ offset }) => offset));
+    expect(page.length, status).toBeGreaterThan(0);
+  }
+});
+
+test("a queue's schedules, paused ones too, are listed without a look at the others", () => {
+  const driver = newDriver();
+  const put = (name: string, queue: string): unknown => {
+    const [headers, payload, fingerprint] = [encodeUtf8(''), encodeUtf8('1'), encodeUtf8('')];
+    const timing = { cron: '', timezone: '', everyMs: 1e9, missed: MISSED_POLICIES[0] } as const;
+    const definition = { ...timing, queue, partition: 'p', headers, payload, fingerprint };
+    return driver.plan({ kind: 'schedule', op: 'put', name, definition, sealing: SEALING.WAIVED });
+  };
+  for (let i = 0; i < MANY / 5; i += 1) put(`a${i}`, 'large');
+  for (const name of ['b1', 'b2', 'b3', 'b4', 'b5', 'c']) put(name, 'q');
+  driver.plan({ kind: 'schedule', op: 'pause', name: 'b2' });
+  driver.plan({ kind: 'schedule', op: 'delete', name: 'b3' });
+  put('b4', 'large');
+  const names = (prefix: string, after: string): string[] =>
+    inFewSteps(driver, (view) =>
+      readSchedules(view, { queue: 'q', prefix, after, limit: 9 }),
+    ).schedules.map(({ name }) => name);
+  expect(names('', '')).toEqual(['b1', 'b2', 'b5', 'c']);
+  expect(names('b', 'b1')).toEqual(['b2', 'b5']);
+});
+
+test('the number of trace names is kept, across expiry and a checkpoint', () => {
+  const driver = newDriver();
+  driver.push(['a', 'b'].map((queue) => ({ queue })));
+  const trace = (name: string, retentionSeconds: number, partition: number): unknown => {
+    const event = { transactionId: 't', names: [name], eventType: 'e', data: '1', traceId: 'id' };
+    return driver.plan({ kind: 'trace', partition, event, retentionSeconds });
+  };
+  for (let i = 0; i < MANY / 5; i += 1) trace(`n${i}`, 600, 1);
+  trace('n0', 1, 2);
+  trace('short', 1, 2);
+  const page = { limit: 1, offset: 0 };
+  const firstPage = (): unknown => inFewSteps(driver, (view) => readTraceNames(view, page));
+  expect(firstPage()).toMatchObject({ rows: [{ name: 'n0', events: 2 }], total: MANY / 5 + 1 });
+
+  const frozen = driver.replica.freeze();
+  const restorer = new EngineRestorer({ payloads: driver.payloads, limits: driver.limits });
+  for (const piece of frozen.pieces()) restorer.accept(piece);
+  frozen.release();
+  expect(completed(readTraceNames(restorer.finish().view(0), page))).toEqual(firstPage());
+
+  driver.wait(10);
+  driver.cycle(() => driver.engine.planDue());
+  expect(firstPage()).toMatchObject({ rows: [{ name: 'n0', events: 1 }], total: MANY / 5 });
+});
