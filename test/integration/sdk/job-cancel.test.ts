@@ -31,6 +31,36 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
     expect([await pending(), await letters(), errors]).toEqual([0, [], []]);
   });
 
+  test.each([0, 3000])(
+    'a cancelled handler that never returns frees its slot once, with the timeout %s',
+    async (timeoutMs) => {
+      const { queue, clock, errors } = await start(mode);
+      const stuck = await queue().submit(0, { partition: 'a' });
+      let [running, most] = [0, 0];
+      let release!: () => void;
+      void queue()
+        .timeout(timeoutMs || Infinity)
+        .each()
+        .consume(async ({ data }) => {
+          if (data === 0) return new Promise<void>((resolve) => (release = resolve));
+          most = Math.max(most, (running += 1));
+          await clock.sleep(1000);
+          running -= 1;
+          return data;
+        });
+      await clock.advance(1000);
+      await stuck.cancel();
+      const jobs = await Promise.all(times(6, (n) => queue().submit(n + 1, { partition: n })));
+      await clock.advance(10_000);
+      const states = await Promise.all(jobs.map(async (job) => (await job.status()).state));
+      release();
+      expect([states, most]).toEqual([times(6, () => 'completed'), 1]);
+      expect(errors).toEqual([
+        expect.stringMatching(/cancelled.*ignores its signal.*slot is free/),
+      ]);
+    },
+  );
+
   test('a job that is cancelled while it waits in a worker does not start', async () => {
     const { queue, clock, errors, pending } = await start(mode);
     const jobs = await Promise.all(times(3, (n) => queue().submit(n)));
@@ -91,4 +121,38 @@ test.each([
   expect(await failing.cancel()).toBe(true);
   await clock.advance(1000);
   expect([calls, (await next.status()).state]).toEqual([[0, 1], 'completed']);
+});
+
+test('a child of a cancelled fan-out that never returns frees its slot', async () => {
+  const { queue, clock, errors } = await start('ordered');
+  const job = await queue().submitFanOut([0]);
+  const seen: number[] = [];
+  const { promise, resolve } = Promise.withResolvers<void>();
+  void queue().consumeChildren(({ data }) => (seen.push(data) === 1 ? promise : undefined));
+  await clock.advance(1000);
+  await job.cancel();
+  await queue().send(1, { partition: 'other' });
+  await clock.advance(3000);
+  resolve();
+  expect([seen, errors]).toEqual([[0, 1], [expect.stringContaining('slot is free')]]);
+});
+
+test('a cancelled handler that never returns holds its partition only as long as its lease', async () => {
+  const { queen, queue, clock } = await start('ordered');
+  const [stuck, next] = [await queue().submit(0), await queue().submit(1)];
+  const { promise, resolve } = Promise.withResolvers<void>();
+  let held;
+  void queue()
+    .batch(1)
+    .each()
+    .consume((message) => (message.data === 0 ? ((held = message), promise) : 1));
+  await clock.advance(1000);
+  await stuck.cancel();
+  await clock.advance(3000);
+  expect((await next.status()).state).toBe('waiting');
+  await queen.ack({ ...held, leaseId: undefined });
+  await clock.advance(3000);
+  const { state } = await next.status();
+  resolve();
+  expect(state).toBe('completed');
 });

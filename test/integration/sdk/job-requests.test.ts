@@ -30,6 +30,33 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
     expect(await Promise.all(jobs.map((job) => job.result()))).toEqual([0, 1, 2]);
     expect([lost.size, calls.length, await parts.pending(), parts.errors]).toEqual([2, 3, 0, []]);
   });
+
+  test.each([
+    ['an automatic ack', 100, false],
+    ['an automatic ack', 2000, false],
+    ['onSuccess()', 100, true],
+  ])('%s after %i ms is retried for as long as the lease may hold', async (_, ms, acksItself) => {
+    const parts = await start(mode, { leaseTime: 300 });
+    if (mode === 'pop') await parts.queue().setMode(mode, { invisibleMs: 300_000 });
+    const job = await parts.queue().submit(1);
+    let [calls, upAtMs] = [0, 0];
+    const client = intercepted(parts, (__, forward) =>
+      parts.clock.now() < upAtMs ? Promise.reject(new Error('down')) : forward(),
+    );
+    const worker = client
+      .queue('q')
+      .group('g')
+      .each()
+      .consume(async () => {
+        calls += 1;
+        await parts.clock.sleep(ms);
+        upAtMs ||= parts.clock.now() + 100_000;
+        return 'done';
+      });
+    if (acksItself) void worker.onSuccess((message) => client.ack(message));
+    await parts.clock.advance(120_000);
+    expect([(await job.status()).result, calls, await parts.pending()]).toEqual(['done', 1, 0]);
+  });
 });
 
 test('concurrent jobs share their requests, and plain messages cause none @slow', async () => {
@@ -156,4 +183,38 @@ test('a wait outlasts an outage', async () => {
   await job.cancel();
   await parts.clock.advance(25_000);
   expect(await end).toBe('job_cancelled');
+});
+
+test('a wait that begins after a retry does not get the end from before it', async () => {
+  const parts = await scene(0, { retryLimit: 0 });
+  const { queen, queue, clock } = parts;
+  const { id } = await queue().submit(1);
+  const client = intercepted(parts, async (path, forward) => {
+    const response = await forward();
+    if (path.endsWith('/jobs/read')) await clock.sleep(1000);
+    return response;
+  });
+  const early = endOf(client.job(id));
+  await queen.ack(await queue().pop(), false);
+  await clock.advance(100);
+  expect(await client.job(id).retry()).toBe(true);
+  const late = endOf(client.job(id));
+  await queen.ack(await queue().pop(), true, { result: 2 });
+  await clock.advance(3000);
+  expect([await early, await late]).toEqual(['job_failed', 2]);
+});
+
+test('a wait goes on if a job that one member cannot decrypt is open again when it is read alone', async () => {
+  const parts = await scene();
+  const { id } = await parts.queue().submit(1);
+  let isFirst = true;
+  const client = intercepted(parts, (path, forward) => {
+    if (!path.endsWith('/jobs/read') || !isFirst) return forward();
+    isFirst = false;
+    return Response.json({ jobs: [{ id, state: 'failed', unreadable: true }], missing: [] });
+  });
+  const end = endOf(client.job(id));
+  await parts.clock.advance(100);
+  await parts.queen.ack(await parts.queue().pop(), true, { result: 2 });
+  expect(await end).toBe(2);
 });

@@ -51,7 +51,7 @@ export class Claim {
   sentCount = 0;
   confirmedCount = 0;
   loss: QueenError | undefined;
-  /** Set while a handler that has outlasted its timeout still runs. */
+  /** Set while a handler that has outlasted its timeout or its cancellation still runs. */
   overrun: QueenError | undefined;
   /** The message of the submitted job whose handler runs now. */
   runningJob: Message | undefined;
@@ -68,6 +68,8 @@ export class Claim {
   holder: ClaimHolder | undefined;
   /** Waits until it is known whether the claim is still held; undefined when that is known now. */
   confirm: (() => Promise<void> | undefined) | undefined;
+  /** The length of its lease, or Infinity until the broker has told it. */
+  leaseMs: (() => number) | undefined;
   /** Set when a blocked event loop kept the lease from being renewed: a length that would have lasted. */
   neededLeaseMs: number | undefined;
   /** Tells whoever renews the claim that this is no longer needed. */
@@ -101,6 +103,7 @@ export class Claim {
   splitRest(): Claim {
     const rest = new Claim([this.messages[this.completedCount]!], this.lease);
     rest.holder = this.holder;
+    rest.leaseMs = this.leaseMs;
     rest.isEnded = true;
     this.lease.openCount -= 1;
     this.isAckedByLease = false;

@@ -4,19 +4,39 @@ import { QueenError } from '../errors.ts';
 import type { Timers } from '../platform/time.ts';
 import type { JobContext } from './handler.ts';
 
-/** A handler that still runs this long after its timeout counts as ignoring its signal. */
-const UNWIND_MS = 1000;
-
 const NO_RESULTS: readonly unknown[] = Object.freeze([]);
 
 function ignore(): void {}
+
+/** Who runs the handler. */
+export interface ContextOwner {
+  /** The handler should end now, for this reason. Returns what to call when it has. */
+  expectEnd(reason: QueenError): () => void;
+}
 
 /** Most handlers never ask for the signal, so it is created on demand. */
 export class Context implements JobContext {
   /** The attempt at a job replaces these two. */
   progress: JobContext['progress'] = ignore;
   results = NO_RESULTS;
+  readonly #owner: ContextOwner | undefined;
   #controller: AbortController | undefined;
+
+  constructor(owner?: ContextOwner) {
+    this.#owner = owner;
+  }
+
+  /** A context with the same owner and a signal of its own. */
+  static within(outer: Context): Context {
+    return new Context(outer.#owner);
+  }
+
+  /** Aborts the signal. A handler that ignores it loses its slot. Returns what to call when the handler ends. */
+  static interrupt(context: Context, reason: QueenError): () => void {
+    const end = context.#owner?.expectEnd(reason) ?? ignore;
+    context.abort(reason);
+    return end;
+  }
 
   get signal(): AbortSignal {
     return (this.#controller ??= new AbortController()).signal;
@@ -31,8 +51,6 @@ interface Timeout {
   readonly context: Context;
   readonly timers: Timers;
   readonly timeoutMs: number;
-  /** The handler ignores its signal. Returns what to call when it ends. */
-  readonly onOverrun: (error: QueenError) => () => void;
 }
 
 /**
@@ -41,14 +59,13 @@ interface Timeout {
  */
 export async function withTimeout(
   call: () => unknown,
-  { context, timers, timeoutMs, onOverrun }: Timeout,
+  { context, timers, timeoutMs }: Timeout,
 ): Promise<unknown> {
   let timeout: QueenError | undefined;
   let cleanUp = timers.schedule(timeoutMs, () => {
     const message = `the handler did not finish within ${timeoutMs} ms`;
     const error = (timeout = new QueenError('handler_timeout', message));
-    cleanUp = timers.schedule(UNWIND_MS, () => (cleanUp = onOverrun(error)));
-    context.abort(error);
+    cleanUp = Context.interrupt(context, error);
   });
   try {
     const result = await call();

@@ -3,8 +3,9 @@
 
 import { isError, toQueenError } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
-import { Attempt, CANCELLED, jobIdOf } from '../features/jobs/attempt.ts';
+import { Attempt, CANCELLED } from '../features/jobs/attempt.ts';
 import type { AttemptHost, Cancellations } from '../features/jobs/attempt.ts';
+import { namedJobOf } from '../features/jobs/job-message.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { StandardSchema } from '../input/schema.ts';
 import type { Claim, ClaimHolder, Claims } from './claims.ts';
@@ -12,6 +13,7 @@ import type { Delays } from './delays.ts';
 import { ackOf, describeError, GIVE_BACK, isShortened, stackOf } from './failure.ts';
 import type { GroupPauses } from './group-pauses.ts';
 import { Context, withTimeout } from './handler-context.ts';
+import type { ContextOwner } from './handler-context.ts';
 import type { Handler } from './handler.ts';
 import { BROKER_DECIDES } from './last-try.ts';
 import type { LastTries, LastTry } from './last-try.ts';
@@ -22,6 +24,9 @@ import { BROKER_BATCH } from './pop.ts';
 
 /** Handlers that never wait for I/O may keep the event loop this long before acks and renewals get it. */
 const TIME_SLICE_MS = 50;
+
+/** A handler that still runs this long after its timeout or cancellation counts as ignoring its signal. */
+const UNWIND_MS = 1000;
 
 const COMPLETED: Verdict = { status: 'completed' };
 
@@ -35,7 +40,7 @@ export interface JobHost extends LeaseAckHost, AttemptHost {
   readonly pauses: GroupPauses;
   /** `onSuccess` or `onError` has turned automatic acks off, and a message was left without an ack. */
   onUnsettled(): void;
-  /** Adds or removes a handler that runs on after its timeout. */
+  /** Adds or removes a handler that runs on after its timeout or cancellation. */
   countOverrun(change: 1 | -1): void;
   /** The job has ended and every ack of it has its result. */
   onConfirmed(job: Job): void;
@@ -54,7 +59,7 @@ interface Failure {
 }
 
 /** Several claims occur only in pop mode with a batch handler, and then each has one message. */
-export class Job implements ClaimHolder {
+export class Job implements ClaimHolder, ContextOwner {
   readonly claims: readonly Claim[];
   readonly messageCount: number;
   /** The partition that no other job may work on meanwhile; undefined in pop mode. */
@@ -63,13 +68,17 @@ export class Job implements ClaimHolder {
   readonly prefetchedAtMs: number | undefined;
   /** Messages that were handed to the handler or found invalid. */
   startedCount = 0;
+  /** Whether its handler runs on after its job was cancelled. */
+  runsCancelled = false;
   readonly #host: JobHost;
   readonly #pauseEpoch: number;
   readonly #times: Times;
   #cancellations: Cancellations | undefined;
   /** A claim whose unstarted messages are given back once the acks of the others have their results. */
   #unfinished: Claim | undefined;
-  #context = new Context();
+  #context: Context = new Context(this);
+  /** The first message of the handler's latest call. */
+  #running: Message | undefined;
   /** Acks without a result, plus one until the job ends. */
   #openCount = 1;
 
@@ -230,12 +239,13 @@ export class Job implements ClaimHolder {
     const { each, autoAck = true, onSuccess, onError } = this.#host.settings;
     const { claim: first, from } = spans[0]!;
     const input = each ? first.messages[from]! : spans.flatMap(messagesOf);
-    const jobId = each ? jobIdOf(input as Message) : undefined;
+    this.#running = first.messages[from];
+    const jobId = each ? namedJobOf(input as Message) : undefined;
     // A cancellation aborts the signal of one attempt only.
     const attempt =
       jobId === undefined
         ? undefined
-        : new Attempt(this.#host, jobId, spans[0]!, (this.#context = new Context()));
+        : new Attempt(this.#host, jobId, spans[0]!, (this.#context = new Context(this)));
     let failure: Failure | undefined;
     try {
       const result = await (attempt === undefined
@@ -280,7 +290,7 @@ export class Job implements ClaimHolder {
     try {
       return await attempt.run(() => this.#callHandler(input, context), this.#cancellations);
     } finally {
-      this.#context = new Context();
+      this.#context = new Context(this);
     }
   }
 
@@ -297,30 +307,36 @@ export class Job implements ClaimHolder {
       return handler(input as never, this.#context);
     // A timeout aborts the signal of one call only.
     const context =
-      own ?? (timeoutMs === undefined ? this.#context : (this.#context = new Context()));
+      own ?? (timeoutMs === undefined ? this.#context : (this.#context = new Context(this)));
     const plain = (): unknown => handler(input as never, context);
     const { timers } = connection.settings;
-    const onOverrun = (error: QueenError): (() => void) => this.#overrun([input].flat(), error);
     const call =
-      timeoutMs === undefined
-        ? plain
-        : () => withTimeout(plain, { context, timers, timeoutMs, onOverrun });
+      timeoutMs === undefined ? plain : () => withTimeout(plain, { context, timers, timeoutMs });
     return telemetry === undefined
       ? call()
       : telemetry.process({ queue, messages: [input].flat(), handling: context }, call);
   }
 
-  /** A handler that ignores its timeout keeps its lease, but not its slot. Returns a function that undoes this. */
-  #overrun(messages: readonly Message[], error: QueenError): () => void {
+  /** A handler that ignores its signal keeps its lease, but not its slot. */
+  expectEnd(reason: QueenError): () => void {
     const { connection, settings } = this.#host;
-    const { partition, transactionId } = messages[0]!;
-    const text = `${error.message}, and ignores its signal: its message stays leased until it ends`;
-    connection.log('error', text, { queue: settings.queue, partition, transactionId });
-    for (const claim of this.claims) claim.overrun = error;
-    this.#host.countOverrun(1);
+    let end = connection.settings.timers.schedule(UNWIND_MS, () => {
+      const first = this.claims[0]!;
+      this.runsCancelled ||= reason.code === 'job_cancelled';
+      if (first.overrun !== undefined) return;
+      const { partition, transactionId } = this.#running!;
+      const text = `${reason.message}, and the handler ignores its signal: its slot is free, and its message stays leased until it ends`;
+      connection.log('error', text, { queue: settings.queue, partition, transactionId });
+      for (const claim of this.claims) claim.overrun = reason;
+      this.#host.countOverrun(1);
+      end = () => {
+        for (const claim of this.claims) claim.overrun = undefined;
+        this.#host.countOverrun(-1);
+      };
+    });
     return () => {
-      for (const claim of this.claims) claim.overrun = undefined;
-      this.#host.countOverrun(-1);
+      this.runsCancelled = false;
+      end();
     };
   }
 

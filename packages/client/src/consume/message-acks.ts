@@ -12,11 +12,16 @@ import type { WorkerSettings } from './handler.ts';
 import type { AckOptions, AckResult, AckStatus, Message } from './message.ts';
 import { leaseLost } from './watch.ts';
 
+/** The shortest time for which automatic acks are retried. The broker may accept one after its lease. */
+const ACK_RETRY_MS_MIN = 60_000;
+
 /**
- * How long automatic acks are retried. Leases survive a restart of the broker, so an ack that is given
- * up stalls its partition until the lease ends, and then its message runs again.
+ * Whether an ack that was first sent `elapsedMs` ago is worth another request. Leases survive a restart of the
+ * broker, so an ack that is given up stalls its partition until the lease ends, and then its message runs again.
  */
-const ACK_RETRY_MS = 60_000;
+export function mayStillAck(claim: Claim, elapsedMs: number): boolean {
+  return elapsedMs < Math.max(ACK_RETRY_MS_MIN, claim.leaseMs?.() ?? 0);
+}
 
 /** Messages of a claim, from `from` up to but not including `to`. */
 export interface Span {
@@ -61,7 +66,7 @@ export class MessageAcks {
     const messages = claim.messages.slice(from, to);
     const holder = claim.holder!;
     const { timers } = host.connection.settings;
-    const deadlineMs = timers.now() + ACK_RETRY_MS;
+    const startMs = timers.now();
     const onStored = jobMembers === undefined ? undefined : claim.beginStoring();
     holder.openAck();
     let isFinal = false;
@@ -76,7 +81,7 @@ export class MessageAcks {
           if (isJobMessage(messages[i]!)) item.jobMembers = NO_RESULT;
       host.acks.add(host.settings.group, items, {
         refusal: () => (verdict.isOfResult ? undefined : claim.resultFailure),
-        shouldRetry: () => !host.isStopping && timers.now() < deadlineMs,
+        shouldRetry: () => !host.isStopping && mayStillAck(claim, timers.now() - startMs),
         resolve: (results, first) => {
           for (let i = 0; i < messages.length; i += 1) {
             const result = results[first + i]!;

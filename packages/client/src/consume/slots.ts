@@ -28,7 +28,7 @@ export class Slots {
   #next = 0;
   /** Jobs that wait for an earlier handler of their partition, whose lease was lost. */
   #blocked: Job[] = [];
-  readonly #busyPartitions = new Set<string>();
+  readonly #busyPartitions = new Map<string, Job>();
   #sliceEndMs = 0;
   #cancelTimer: (() => void) | undefined;
 
@@ -68,7 +68,9 @@ export class Slots {
     while (this.#next < this.#waiting.length) {
       const job = this.#waiting[this.#next++]!;
       const partition = job.exclusivePartition;
-      if (partition === undefined || !this.#busyPartitions.has(partition)) return job;
+      const earlier = partition === undefined ? undefined : this.#busyPartitions.get(partition);
+      // The broker has given the partition away, and the handler of a cancelled job may never return.
+      if (earlier === undefined || earlier.runsCancelled) return job;
       this.#blocked.push(job);
     }
     return undefined;
@@ -79,10 +81,11 @@ export class Slots {
     this.runningCount += 1;
     for (let job: Job | undefined = first; job !== undefined;) {
       const partition = job.exclusivePartition;
-      if (partition !== undefined) this.#busyPartitions.add(partition);
+      if (partition !== undefined) this.#busyPartitions.set(partition, job);
       await job.run();
       job.end();
-      if (partition !== undefined) this.#busyPartitions.delete(partition);
+      if (partition !== undefined && this.#busyPartitions.get(partition) === job)
+        this.#busyPartitions.delete(partition);
       const nowMs = this.#timers.now();
       this.activeAtMs = nowMs;
       this.#host.onJobEnd(job, nowMs - startMs);

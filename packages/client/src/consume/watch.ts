@@ -87,7 +87,12 @@ export class Watch {
     // No timer has run if the last handler blocked the event loop, so this looks at the clock.
     const confirm = (): Promise<void> | undefined =>
       this.#lateRenewal ?? (this.#now() < this.#nextEndMs ? undefined : this.#renewLate());
+    const leaseMs = (): number => {
+      void this.#findLeaseMs();
+      return this.#endsAtMs.size === 0 ? Infinity : this.#leaseMs;
+    };
     for (const claim of claims) {
+      claim.leaseMs = leaseMs;
       claim.onEnd = onEnd;
       claim.confirm = confirm;
     }

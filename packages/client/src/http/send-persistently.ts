@@ -14,19 +14,36 @@ const denied = new WeakSet<HttpClient>();
  * Sends a request again and again for as long as its failure is temporary, a repeat is safe and
  * `shouldRetry` agrees. A `keyed` request must bring its key.
  */
-export async function sendPersistently(
+export function sendPersistently(
   http: HttpClient,
   request: Request,
   retryMs: number,
   shouldRetry: () => boolean = () => true,
 ): Promise<unknown> {
+  const isUnsafe = request.repeat === 'unsafe';
+  return repeatPersistently(http, () => http.send(request), { retryMs, shouldRetry, isUnsafe });
+}
+
+interface Repeats {
+  readonly retryMs: number;
+  readonly shouldRetry: () => boolean;
+  /** It must not be repeated after a failure with an unknown outcome. */
+  readonly isUnsafe?: boolean;
+}
+
+/** The same for a step that may make several requests. */
+export async function repeatPersistently<T>(
+  http: HttpClient,
+  send: () => Promise<T>,
+  { retryMs, shouldRetry, isUnsafe = false }: Repeats,
+): Promise<T> {
   let isInDoubt = false;
   let pauseMs: number | undefined;
   let deniedSinceMs: number | undefined;
   for (;;) {
     try {
       if (pauseMs !== undefined) await http.pause(pauseMs);
-      const body = await http.send(request);
+      const body = await send();
       denied.delete(http);
       return body;
     } catch (caught) {
@@ -35,7 +52,7 @@ export async function sendPersistently(
       deniedSinceMs = isPassingDenial(http, error) ? (deniedSinceMs ?? http.now()) : undefined;
       if (http.now() - (deniedSinceMs ?? Infinity) >= REFUSAL_GRACE_MS) denied.add(http);
       const mayPass = error.retryable || (deniedSinceMs !== undefined && !denied.has(http));
-      const isSafe = mayPass && !(isInDoubt && request.repeat === 'unsafe');
+      const isSafe = mayPass && !(isInDoubt && isUnsafe);
       if (!isSafe || !shouldRetry()) throw isInDoubt ? withUnknownOutcome(error) : error;
       pauseMs = Math.max(retryMs, askedPauseMs(error));
     }

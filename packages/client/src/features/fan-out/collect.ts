@@ -10,13 +10,22 @@ import type { Ended, Progress, Report } from './convention.ts';
 /** With the bits of the most children, their positions fit a KV value. */
 const DEAD_CHILDREN_MAX = 1000;
 
-/** Counts reports of any fan-outs. Those about other messages or other groups are skipped. */
-export async function collect(parts: ClientParts, reports: readonly Report[]): Promise<void> {
+/**
+ * Counts the reports about the messages of `queue`. Those about other groups are skipped, and so are those about
+ * messages that have the id of a child, but are in another queue or partition than the children.
+ */
+export async function collect(
+  parts: ClientParts,
+  queue: string,
+  reports: readonly Report[],
+): Promise<void> {
   const keys = reports.map((report) => childOf(report)?.key);
   for (const key of new Set(keys)) {
     if (key === undefined) continue;
     const own = reports.filter((_, i) => keys[i] === key);
-    await count(parts, key, (progress) => own.reduce(withReport, progress));
+    await count(parts, key, (progress) =>
+      progress.queue === queue ? own.reduce(withReport, progress) : progress,
+    );
   }
 }
 
@@ -78,6 +87,7 @@ function withReport(progress: Progress, report: Report): Progress {
   const { key, index } = childOf(report)!;
   const { ended, group, total, deadChildren = [] } = progress;
   if (report.consumerGroup !== group || index >= total) return progress;
+  if (report.partition?.startsWith(progress.prefix ?? '') === false) return progress;
   const [at, bit] = [index >> 2, 1 << (index & 3)];
   const digit = Number.parseInt(ended[at]!, 16);
   if ((digit & bit) !== 0) return progress;

@@ -55,7 +55,12 @@ export function consumeChildren(
     if (child === undefined || result === CANCELLED) return result;
     context.signal.throwIfAborted();
     const { transactionId, originalTransactionId, consumerGroup } = message;
-    const report: Report = { transactionId, originalTransactionId, consumerGroup };
+    const report: Report = {
+      transactionId,
+      originalTransactionId,
+      consumerGroup,
+      partition: message.partition,
+    };
     // The reports of one fan-out share one of 16 partitions, so collectors rarely compete for its row.
     const partition = child.key.slice(-1);
     await new Transaction(parts)
@@ -69,6 +74,7 @@ export function consumeChildren(
   const count: Handler<Message<Report>[]> = (reports) =>
     collect(
       parts,
+      settings.queue,
       reports.map(({ data }) => data),
     ).catch(retryLater);
   const worker = new Worker(

@@ -49,6 +49,8 @@ export interface Report {
   readonly transactionId: string;
   readonly originalTransactionId?: string | undefined;
   readonly consumerGroup: string;
+  /** Workers up to release 0.5.0 leave it out. */
+  readonly partition?: string | undefined;
   readonly deadLetterId?: string;
 }
 

@@ -99,7 +99,7 @@ export async function unlessCancelled(
   { connection, consumers }: ClientParts,
   key: string,
   message: Message,
-  { signal }: HandlerContext,
+  outer: HandlerContext,
   handler: Handler<never>,
 ): Promise<unknown> {
   const check = async (): Promise<boolean> => {
@@ -113,11 +113,14 @@ export async function unlessCancelled(
     throw new RetryLaterError(RETRY_MS, text, { cause });
   });
   if (wasCancelled) return CANCELLED;
-  const context = new Context();
+  const { signal } = outer;
+  const context = Context.within(outer as Context);
+  let endInterrupt: (() => void) | undefined;
+  let isRunning = true;
   const onAbort = (): void => context.abort(signal.reason as QueenError);
   const stop = everyTick(connection, async () => {
     wasCancelled ||= await check();
-    if (wasCancelled) context.abort(jobCancelled());
+    if (wasCancelled && isRunning) endInterrupt ??= Context.interrupt(context, jobCancelled());
   });
   signal.addEventListener('abort', onAbort);
   try {
@@ -128,6 +131,8 @@ export async function unlessCancelled(
     if (wasCancelled) return CANCELLED;
     throw error;
   } finally {
+    isRunning = false;
+    endInterrupt?.();
     void stop();
     signal.removeEventListener('abort', onAbort);
   }

@@ -3,21 +3,24 @@
 
 import type { Claim, Claims } from '../../consume/claims.ts';
 import { GIVE_BACK, NonRetryableError, RetryLaterError } from '../../consume/failure.ts';
-import type { Context } from '../../consume/handler-context.ts';
+import { Context } from '../../consume/handler-context.ts';
+import { mayStillAck } from '../../consume/message-acks.ts';
 import type { AckHost, Span } from '../../consume/message-acks.ts';
 import type { Message } from '../../consume/message.ts';
 import { leaseLost } from '../../consume/watch.ts';
 import { messageOf } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
 import { api } from '../../http/paths.ts';
-import { sendPersistently } from '../../http/send-persistently.ts';
+import { repeatPersistently } from '../../http/send-persistently.ts';
+import { isRecordOf, namedJobOf } from './job-message.ts';
 import type { Jobs } from './jobs.ts';
-import { JOB_PREFIX, NO_RESULT, runningJobs } from './own-acks.ts';
-import { jobCancelled } from './status.ts';
+import { NO_RESULT, runningJobs } from './own-acks.ts';
+import { isOpen, jobCancelled } from './status.ts';
+import type { JobState, JobStatus } from './status.ts';
 import { memberOf } from './values.ts';
 import { JOBS_MAX } from './waits.ts';
 
-const TRANSACTION_ID = /^queen-job:([\w-]{1,64})(?::(.+))?$/s;
+/** Producers cannot write a header with this prefix, but a link copies it. */
 const DEPENDENCIES_HEADER = 'queen-job-dependencies';
 
 /** An attempt makes its first request after this time, and sends its progress at most this often. */
@@ -29,8 +32,6 @@ const HEARTBEAT_MS = 5000;
 /** For so long after a pop or a read, jobs start without asking whether they were cancelled. */
 const FRESH_MS = 250;
 
-/** For how long a result is sent again while its job can still run again. It equals the time for an automatic ack. */
-const STORE_MS_MAX = 60_000;
 const RETRY_MS = 1000;
 
 /** What {@link Attempt.run} resolves with in place of a result. The worker then completes the message. */
@@ -50,15 +51,7 @@ export interface Cancellations {
   ids: ReadonlySet<string> | undefined;
 }
 
-/** The id of the job that a message is for the group that got it; undefined for any other message. */
-export function jobIdOf(message: Message): string | undefined {
-  const transactionId = message.originalTransactionId ?? message.transactionId;
-  if (!transactionId.startsWith(JOB_PREFIX)) return undefined;
-  const [, id, group = message.consumerGroup] = TRANSACTION_ID.exec(transactionId) ?? [];
-  return group === message.consumerGroup ? id : undefined;
-}
-
-/** One call of the handler for the message of a job. */
+/** One call of the handler for a message that names a job. */
 export class Attempt {
   /** The members that the automatic ack must carry, once {@link run} has resolved. */
   jobMembers: string | undefined;
@@ -76,6 +69,8 @@ export class Attempt {
   #isCancelled = false;
   #cancelTick: (() => void) | undefined;
   #endWait: (() => void) | undefined;
+  #endInterrupt: (() => void) | undefined;
+  #check: Promise<boolean> | undefined;
 
   constructor(host: AttemptHost, id: string, span: Span, context: Context) {
     this.#host = host;
@@ -115,6 +110,7 @@ export class Attempt {
       runningJobs.delete(this.#message);
       this.#cancelTick?.();
       this.#endWait?.();
+      this.#endInterrupt?.();
     }
     if (this.#isCancelled) return CANCELLED;
     await this.#complete(result);
@@ -132,34 +128,83 @@ export class Attempt {
     if (from >= known.knownTo || connection.http.now() - known.knownAtMs > FRESH_MS) {
       const ids = this.#claim.messages
         .slice(from, from + JOBS_MAX)
-        .flatMap((it) => jobIdOf(it) ?? []);
+        .flatMap((it) => namedJobOf(it) ?? []);
       const statuses = await Promise.all(ids.map((id) => jobRoutes.read(id)));
       known.ids = new Set(ids.filter((_, i) => statuses[i]?.state === 'cancelled'));
       known.knownAtMs = connection.http.now();
       known.knownTo = from + JOBS_MAX;
     }
-    this.#isCancelled = known.ids?.has(this.#id) === true;
+    this.#isCancelled = known.ids?.has(this.#id) === true && (await this.#isJob());
     if (this.#isCancelled || this.#message.headers?.[DEPENDENCIES_HEADER] === undefined) return;
-    const { results } = await jobRoutes.send<{ results: unknown[] }>(
-      api`/jobs/${this.#id}/results`,
-    );
-    this.#context.results = results;
+    if (await this.#isJob()) await this.#loadResults();
+  }
+
+  async #loadResults(): Promise<void> {
+    const { jobRoutes } = this.#host;
+    try {
+      const path = api`/jobs/${this.#id}/results`;
+      this.#context.results = (await jobRoutes.send<{ results: unknown[] }>(path)).results;
+    } catch (error) {
+      // The results are kept only until the job ends, which another group or an earlier delivery may have caused.
+      const isGone = (error as QueenError).code === 'job_not_found';
+      if (!isGone || isOpen((await jobRoutes.read(this.#id))?.state)) throw error;
+    }
+  }
+
+  /** Whether the message is the job that it names. Every request that names the job asks this first. */
+  #isJob(): Promise<boolean> {
+    return (this.#check ??= this.#checkRecord().catch((error: unknown) => {
+      this.#check = undefined;
+      throw error;
+    }));
+  }
+
+  async #checkRecord(): Promise<boolean> {
+    const { jobRoutes, settings } = this.#host;
+    const held = { claim: this.#claim, message: this.#message, queue: settings.queue };
+    const isJob = isRecordOf(await jobRoutes.read(this.#id), held);
+    return isJob ?? (await this.#report('progress', '')) !== undefined;
+  }
+
+  /** Resolves with the job's state, or with undefined if the claim does not hold the job. */
+  async #report(route: 'progress' | 'complete', members: string): Promise<JobState | undefined> {
+    await this.#claim.renewing;
+    const { token } = this.#claim;
+    const body = `{"leaseId":${JSON.stringify(token ?? null)}${members}}`;
+    try {
+      const path = api`/jobs/${this.#id}/${route}`;
+      return (await this.#host.jobRoutes.send<JobStatus>(path, { method: 'POST', body })).state;
+    } catch (error) {
+      if ((error as QueenError).code !== 'job_not_held') throw error;
+      // A renewal replaces a receipt.
+      await this.#claim.renewing;
+      return this.#claim.token === token ? undefined : this.#report(route, members);
+    }
   }
 
   #scheduleTick(): void {
-    const { jobRoutes, connection } = this.#host;
-    this.#cancelTick = connection.settings.timers.schedule(TICK_MS, () => {
+    this.#cancelTick = this.#host.connection.settings.timers.schedule(TICK_MS, () => {
       if (this.#claim.loss !== undefined && (!this.#isAcked || this.#host.isStopping)) return;
-      this.#endWait ??= jobRoutes.wait(this.#id, {
-        resolve: ({ state }) => {
-          this.#isCancelled = state === 'cancelled';
-          if (this.#isCancelled) this.#context.abort(jobCancelled());
-        },
-        reject: (error) => this.#log('warn', 'a running job is no longer watched', error),
-      });
-      this.#sending ??= this.#sendProgress().then(() => (this.#sending = undefined));
+      this.#sending ??= this.#tick().then(() => (this.#sending = undefined));
       this.#scheduleTick();
     });
+  }
+
+  /** Never rejects: the next tick tries again. */
+  async #tick(): Promise<void> {
+    const isJob = await this.#isJob().catch((error: unknown) =>
+      this.#log('warn', 'a running job was not read', error),
+    );
+    if (isJob !== true || this.#claim.runningJob !== this.#message) return;
+    this.#endWait ??= this.#host.jobRoutes.wait(this.#id, {
+      resolve: ({ state }) => {
+        this.#isCancelled = state === 'cancelled';
+        if (this.#isCancelled)
+          this.#endInterrupt = Context.interrupt(this.#context, jobCancelled());
+      },
+      reject: (error) => this.#log('warn', 'a running job is no longer watched', error),
+    });
+    await this.#sendProgress();
   }
 
   /** Never rejects: the next tick tries again. */
@@ -172,10 +217,9 @@ export class Attempt {
       : isNew && this.#claim.isHeld;
     if (!isDue || this.#isCancelled) return;
     this.#sentAtMs = nowMs;
-    await this.#claim.renewing;
-    const body = `{"leaseId":${JSON.stringify(this.#claim.token)}${progress}}`;
     try {
-      await this.#host.jobRoutes.send(api`/jobs/${this.#id}/progress`, { method: 'POST', body });
+      if (!(await this.#isJob())) return;
+      await this.#report('progress', progress);
       this.#sentProgress = progress;
     } catch (error) {
       this.#log('warn', 'the progress of a job was not stored', error);
@@ -192,10 +236,12 @@ export class Attempt {
     if (this.#isCancelled || !this.#claim.isHeld) return;
     await this.#sending;
     await this.#sendProgress();
-    const status = await this.#host.jobRoutes
-      .read(this.#id)
-      .catch((error: unknown) => this.#log('warn', 'a job that failed was not read', error));
-    this.#isCancelled ||= status?.state === 'cancelled';
+    try {
+      const status = await this.#host.jobRoutes.read(this.#id);
+      this.#isCancelled ||= status?.state === 'cancelled' && (await this.#isJob());
+    } catch (error) {
+      this.#log('warn', 'a job that failed was not read', error);
+    }
   }
 
   /** Leaves the result to the automatic ack, unless the application does the acks or has done this one. */
@@ -205,7 +251,14 @@ export class Attempt {
     const isAcked = this.#isAcked;
     // The handler has failed its message itself.
     if (claim.isReleased && !isAcked) return;
-    const members = this.#progress + resultMember(result);
+    let members = this.#progress;
+    try {
+      if (result !== undefined) members += memberOf('result', result);
+    } catch (cause) {
+      // Another attempt would repeat the work, and return the same.
+      if (await this.#isJob().catch(() => true))
+        throw new NonRetryableError("the job's result cannot be stored", { cause });
+    }
     const { autoAck = true, onSuccess, onError } = this.#host.settings;
     if (autoAck && (onSuccess ?? onError) === undefined && !isAcked)
       this.jobMembers = members || NO_RESULT;
@@ -215,35 +268,26 @@ export class Attempt {
 
   async #storeApart(members: string): Promise<void> {
     const { http } = this.#host.connection;
-    const endMs = http.now() + STORE_MS_MAX;
+    const startMs = http.now();
     const shouldRetry = (): boolean =>
-      !this.#host.isStopping && (this.#isAcked || http.now() < endMs);
-    await this.#claim.renewing;
-    const { token } = this.#claim;
-    const request = {
-      method: 'POST',
-      path: api`/jobs/${this.#id}/complete`,
-      body: `{"leaseId":${JSON.stringify(token ?? null)}${members}}`,
-      repeat: 'safe',
-    } as const;
+      !this.#host.isStopping && (this.#isAcked || mayStillAck(this.#claim, http.now() - startMs));
+    // True if the job has no use for the result.
+    const store = async (): Promise<JobState | true | undefined> =>
+      (await this.#isJob()) ? this.#report('complete', members) : true;
+    let state: JobState | true | undefined;
     try {
-      const job = await sendPersistently(http, request, RETRY_MS, shouldRetry);
-      this.#isCancelled = (job as { state: string }).state === 'cancelled';
+      state = await repeatPersistently(http, store, { retryMs: RETRY_MS, shouldRetry });
     } catch (cause) {
       const { code, retryable, outcomeKnown } = cause as QueenError;
       if (code === 'job_not_found') return;
-      if (code === 'job_not_held') {
-        // A renewal replaces a receipt.
-        await this.#claim.renewing;
-        if (this.#claim.token !== token) return this.#storeApart(members);
-        if (this.#isAcked) return;
-        this.#claim.lose(leaseLost('the broker rejected the result of a job'));
-        throw GIVE_BACK;
-      }
       const text = "the job's result was not stored";
       if (retryable || !outcomeKnown) this.#retryLater(text, cause);
       throw new Error(text, { cause });
     }
+    this.#isCancelled = state === 'cancelled';
+    if (state !== undefined || this.#isAcked) return;
+    this.#claim.lose(leaseLost('the broker rejected the result of a job'));
+    throw GIVE_BACK;
   }
 
   /** An outage must not use up the retries of a job. */
@@ -255,14 +299,5 @@ export class Attempt {
   #log(level: 'warn' | 'error', text: string, cause: unknown): void {
     const { connection, settings } = this.#host;
     connection.log(level, `${text}: ${messageOf(cause)}`, { queue: settings.queue, job: this.#id });
-  }
-}
-
-/** Another attempt would repeat the work, and return the same. */
-function resultMember(result: unknown): string {
-  try {
-    return result === undefined ? '' : memberOf('result', result);
-  } catch (cause) {
-    throw new NonRetryableError("the job's result cannot be stored", { cause });
   }
 }

@@ -8,8 +8,9 @@ import { durationMs, knownKeys, nonEmpty, wholeNumber } from '../../input/argume
 import { countRestAsDead } from '../fan-out/collect.ts';
 import { fanOutKeyOf } from '../fan-out/convention.ts';
 import { readFanOut, waitForFanOut } from '../fan-out/job.ts';
-import { jobNotFound } from './status.ts';
+import { isOpen, jobNotFound } from './status.ts';
 import type { JobStatus } from './status.ts';
+import type { Waiter } from './waits.ts';
 
 const ID_LENGTH_MAX = 128;
 const WRITE = { method: 'POST', body: '{}', repeat: 'keyed' } as const;
@@ -66,27 +67,9 @@ export class JobHandle<Result = unknown> {
     const ms = typeof timeout === 'string' ? Math.ceil(durationMs('timeout', timeout)) : timeout;
     if (ms !== undefined) wholeNumber('timeout', ms, 1);
     if (signal?.aborted) throw aborted(signal);
-    let endWait: (() => void) | undefined;
-    let cancelTimer: (() => void) | undefined;
-    let onAbort!: () => void;
-    let status = await new Promise<JobStatus>((resolve, reject) => {
-      onAbort = () => reject(aborted(signal!));
-      signal?.addEventListener('abort', onAbort);
-      if (ms !== undefined) {
-        cancelTimer = this.#parts.connection.settings.timers.schedule(ms, () =>
-          reject(new QueenError('job_timeout', `the job has not ended within ${ms} ms`)),
-        );
-      }
-      endWait =
-        this.#fanOutKey === undefined
-          ? this.#parts.consumers.jobRoutes.wait(this.id, { resolve, reject })
-          : waitForFanOut(this.#parts, this.#fanOutKey, { resolve, reject });
-    }).finally(() => {
-      endWait?.();
-      cancelTimer?.();
-      signal?.removeEventListener('abort', onAbort);
-    });
-    if (status.unreadable) status = await this.#readAlone();
+    const status = await new Promise<JobStatus>((resolve, reject) =>
+      this.#wait({ resolve, reject }, ms, signal),
+    );
     const { state, error } = status;
     if (status.resultLost)
       throw new QueenError('job_result_lost', `the job has no result: ${error}`, { body: status });
@@ -117,6 +100,46 @@ export class JobHandle<Result = unknown> {
       throw invalidArgument('a fan-out cannot be retried: replay the dead letters of its children');
     const { jobRoutes } = this.#parts.consumers;
     return (await jobRoutes.send<{ retried: boolean }>(api`/jobs/${this.id}/retry`, WRITE)).retried;
+  }
+
+  /** Tells `waiter` of the job's end, of the timeout or of the abort, whichever is first. */
+  #wait(waiter: Waiter, timeoutMs: number | undefined, signal: AbortSignal | undefined): void {
+    const parts = this.#parts;
+    let endWait: (() => void) | undefined;
+    let isOver = false;
+    const end = (): void => {
+      isOver = true;
+      endWait?.();
+      cancelTimer?.();
+      signal?.removeEventListener('abort', onAbort);
+    };
+    const reject = (error: QueenError): void => {
+      end();
+      waiter.reject(error);
+    };
+    const resolve = (status: JobStatus): void => {
+      if (isOver) return;
+      if (status.unreadable) return void this.#readAlone().then(resolve, reject);
+      // It was retried before it was read alone.
+      if (isOpen(status.state)) return begin();
+      end();
+      waiter.resolve(status);
+    };
+    const begin = (): void => {
+      endWait =
+        this.#fanOutKey === undefined
+          ? parts.consumers.jobRoutes.wait(this.id, { resolve, reject })
+          : waitForFanOut(parts, this.#fanOutKey, { resolve, reject });
+    };
+    const onAbort = (): void => reject(aborted(signal!));
+    const cancelTimer =
+      timeoutMs === undefined
+        ? undefined
+        : parts.connection.settings.timers.schedule(timeoutMs, () =>
+            reject(new QueenError('job_timeout', `the job has not ended within ${timeoutMs} ms`)),
+          );
+    signal?.addEventListener('abort', onAbort);
+    begin();
   }
 
   /** Rejects with the broker's reason if it cannot decrypt the job. */

@@ -53,6 +53,8 @@ interface Poll {
 interface Wait {
   readonly waiters: Set<Waiter>;
   poll: Poll | undefined;
+  /** The waiters that came after the poll was sent. Its response may be older than their call. */
+  late: Set<Waiter> | undefined;
 }
 
 /** The waits of one client. They outlast an outage. */
@@ -76,13 +78,14 @@ export class Waits {
 
   /** Returns a function that gives the wait up. */
   add(id: string, waiter: Waiter): () => void {
-    const wait = this.#waits.get(id) ?? { waiters: new Set(), poll: undefined };
+    const wait = this.#waits.get(id) ?? { waiters: new Set(), poll: undefined, late: undefined };
     if (wait.waiters.size === 0) {
       this.#waits.set(id, wait);
       this.#unsent.add(id);
       this.#sendSoon();
     }
     wait.waiters.add(waiter);
+    if (wait.poll !== undefined) (wait.late ??= new Set()).add(waiter);
     return () => {
       if (!wait.waiters.delete(waiter) || wait.waiters.size > 0) return;
       const { poll } = wait;
@@ -99,6 +102,16 @@ export class Waits {
     this.#waits.delete(id);
     (wait.poll?.ids ?? this.#unsent).delete(id);
     return waiters;
+  }
+
+  /** Takes the waiters for whom a poll's response counts. The job may have been retried before the others came. */
+  #takeInformed(id: string): Waiter[] {
+    const { waiters, late } = this.#waits.get(id)!;
+    if (late === undefined) return this.#take(id);
+    const informed = [...waiters].filter((waiter) => !late.has(waiter));
+    if (informed.length === waiters.size) return this.#take(id);
+    for (const waiter of informed) waiters.delete(waiter);
+    return informed;
   }
 
   #sendSoon(): void {
@@ -161,7 +174,11 @@ export class Waits {
     const { signal } = poll.controller;
     const timeout = http.longPolls.waitMs(POLL_MS);
     this.#polls.add(poll);
-    for (const id of ids) this.#waits.get(id)!.poll = poll;
+    for (const id of ids) {
+      const wait = this.#waits.get(id)!;
+      wait.poll = poll;
+      wait.late = undefined;
+    }
     try {
       const found = await this.#find(
         { ids, wait: true, timeout },
@@ -188,9 +205,12 @@ export class Waits {
   #settle({ ids }: Poll, { jobs, missing }: Found): void {
     for (const job of jobs) {
       if (!ids.has(job.id) || isOpen(job.state)) continue;
-      for (const waiter of this.#take(job.id)) waiter.resolve(job);
+      for (const waiter of this.#takeInformed(job.id)) waiter.resolve(job);
     }
-    for (const id of missing) if (ids.has(id)) this.#fail(id, jobNotFound(id));
+    for (const id of missing) {
+      if (!ids.has(id)) continue;
+      for (const waiter of this.#takeInformed(id)) waiter.reject(jobNotFound(id));
+    }
   }
 
   #fail(id: string, error: QueenError): void {
