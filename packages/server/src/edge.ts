@@ -19,11 +19,7 @@ import type { EncryptionSettings } from './config/encryption-settings.ts';
 import { fitted } from './config/memory-fit.ts';
 import { ByteBudget } from './http/budgets/byte-budget.ts';
 import { LongResponses } from './http/response/long-responses.ts';
-import {
-  FEED_HOLD_MS,
-  RESPONSE_BYTES_MAX,
-  ResponseBudget,
-} from './http/budgets/response-budget.ts';
+import { RESPONSE_BYTES_MAX, ResponseBudget } from './http/budgets/response-budget.ts';
 import type { ResponseRoom } from './http/budgets/response-room.ts';
 import { EdgeCounters } from './monitoring/edge-counters.ts';
 import type { StandbyNode } from './monitoring/link-status.ts';
@@ -40,7 +36,7 @@ import type { IncrementSource } from '@queen-ts/cluster/internal';
 import { readKeyTable } from '@queen-ts/engine/internal';
 import type { WatchSource } from './http/watch/source.ts';
 import { WatchedPartitions } from './http/watch/watched-partitions.ts';
-import { Watchers } from './http/watch/watchers.ts';
+import { UNSENT_BYTES_MAX, Watchers } from './http/watch/watchers.ts';
 import type { KeySource } from './security/keys/key-copy.ts';
 
 /** For the bodies of acks and lease extensions, and again for those of all other routes that are not pushes. */
@@ -134,8 +130,6 @@ export interface HotEdge extends HotEdgeParts {
   readonly ackBudget: ByteBudget;
   readonly controlBudget: ByteBudget;
   readonly responses: ResponseBudget;
-  /** Pages of the feed, until they count as responses. */
-  readonly feedBudget: ByteBudget;
   /** Pops in progress, of durable queues. */
   readonly pops: LongResponses;
   readonly watchers: Watchers;
@@ -233,12 +227,8 @@ export function createHotEdge(parts: HotEdgeParts, sources: ClusterSources): Hot
       shared?.responseBytes,
       parts.responseBytesMax ?? fitted(config, RESPONSE_BYTES_MAX),
     ),
-    feedBudget: new ByteBudget({
-      bytesMax: fitted(config, RESPONSE_BYTES_MAX) / 2,
-      holdMs: FEED_HOLD_MS,
-    }),
     pops: new LongResponses(parts.popsMax ?? POPS_MAX, shared?.pops),
-    watchers: new Watchers(sources.watches, clock),
+    watchers: new Watchers(sources.watches, clock, fitted(config, UNSENT_BYTES_MAX)),
     scratch: { push: new PushItems(), ack: new AckItems() },
   };
 }

@@ -11,6 +11,9 @@ import { LARGE_BODY_BYTES } from '../http/response/responses.ts';
 /** A read that outgrows its room takes this many times what it has, so it seldom starts again. */
 const GROWTH = 4;
 
+/** The same beyond half of the budget, where it would otherwise wait for room that it is unlikely to need. */
+const LATE_GROWTH = 1.5;
+
 /** A read that waits with its whole result asks for more, because the state may grow meanwhile. */
 const MARGIN = 1.125;
 
@@ -33,6 +36,7 @@ export async function readInRoom<T>(
   function* attempt(view: EngineView): Read<Attempt<T>> {
     const slices = read(view);
     for (; ; yield) {
+      room.check();
       const slice = slices.next();
       const [kept, heldBytes] = [view.keptBytes, held?.bytes ?? 0];
       if (slice.done === true) {
@@ -44,7 +48,8 @@ export async function readInRoom<T>(
         return { result: slice.value };
       }
       if (heldBytes > 0 && kept <= heldBytes) continue;
-      const wait = grow(kept <= SMALL_BYTES_MAX ? SMALL_BYTES_MAX : GROWTH * kept);
+      const next = Math.max(LATE_GROWTH * kept, Math.min(GROWTH * kept, room.bytesMax / 2));
+      const wait = grow(kept <= SMALL_BYTES_MAX ? SMALL_BYTES_MAX : next);
       if (wait !== undefined) return { wait };
     }
   }

@@ -1,6 +1,7 @@
 // Reads the time range and the filters of a history route, and gathers the members' history for them.
 
 import { formatTimestampMs } from '@queen-ts/base';
+import { RESULT_ROW_BYTES } from '@queen-ts/engine/internal';
 import { BrokerError, DEFAULT_TENANT, isGranted, notGranted, QueryError } from '@queen-ts/protocol';
 import type { Access, QueryReader } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
@@ -123,13 +124,14 @@ export function secondsOf(startMs: number, range: TimeRange): number {
   return Math.max(1, (endMs - Math.max(startMs, fromMs)) / 1000);
 }
 
-/** Asks every member and merges what they recorded. */
+/** Asks every member and merges what they recorded, once there is memory for that. */
 export async function gatherHistory(
   edge: Edge,
   range: TimeRange,
   query: QueueSelection & Pick<HistoryQuery, 'isByQueue'>,
 ): Promise<ClusterHistory> {
   const asked = { ...query, ...recordedPart(range) };
+  await edge.room?.reserve(RESULT_ROW_BYTES * edge.monitor.recorder.queues.rowCountOf(asked));
   const { reports, nodesMissing } = await edge.monitor.gather('history', asked);
   const buckets = mergeHistories(reports.map(({ report }) => report));
   const complete = nodesMissing.length === 0 && !buckets.some(({ isCut }) => isCut);

@@ -1,7 +1,6 @@
 // Queen MQ's system and worker metrics. A member is one worker, and its node id is the worker id.
 
 import { COUNT, readOverview } from '@queen-ts/engine';
-import type { QueryReader } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
 import { queryOf, readState } from '../control.ts';
@@ -25,7 +24,11 @@ import {
   showRange,
 } from './history-query.ts';
 import type { TimeRange } from './history-query.ts';
+import { reserveResponse } from '../tenancy/within-shares.ts';
 import { showLag } from './queue-series.ts';
+
+/** About what one member's bucket takes in a response. */
+const POINT_BYTES = 1024;
 
 /** The process history of one member. */
 export type Worker = Reports['process']['report'] & { readonly nodeId: number };
@@ -84,7 +87,7 @@ export function sum<T>(items: readonly T[], valueOf: (item: T) => number): numbe
 export async function showSystemMetrics(edge: Edge, exchange: Exchange): Promise<Response> {
   const query = queryOf(exchange);
   const range = readTimeRange(edge, query);
-  const { workers, nodesMissing } = await gatherSelected(edge, query, range);
+  const { workers, nodesMissing } = await gatherSelected(edge, exchange, range);
   const replicas = workers.map(({ hostname, port, nodeId, points }) => ({
     hostname,
     port,
@@ -102,7 +105,7 @@ export async function showWorkerMetrics(edge: Edge, exchange: Exchange): Promise
   const range = readTimeRange(edge, query);
   const selection = { access: accessOf(edge), namespace: '', task: '' };
   const [{ workers, nodesMissing }, whole, byQueue, overview] = await Promise.all([
-    gatherSelected(edge, query, range),
+    gatherSelected(edge, exchange, range),
     gatherHistory(edge, range, { ...selection, isByQueue: false }),
     gatherHistory(edge, range, { ...selection, isByQueue: true }),
     readState(edge, (view) => readOverview(view)),
@@ -138,9 +141,13 @@ export async function showWorkerMetrics(edge: Edge, exchange: Exchange): Promise
   });
 }
 
-async function gatherSelected(edge: Edge, query: QueryReader, range: TimeRange): Promise<Workers> {
+async function gatherSelected(edge: Edge, exchange: Exchange, range: TimeRange): Promise<Workers> {
+  const query = queryOf(exchange);
   const hostname = query.text('hostname') ?? '';
   const workerId = query.int32('workerId');
+  const { fromMs, toMs, bucketMs } = recordedPart(range);
+  const pointCount = edge.admin.view().members.length * Math.ceil((toMs - fromMs + 1) / bucketMs);
+  await reserveResponse(edge, exchange, pointCount * POINT_BYTES);
   const { workers, nodesMissing } = await gatherWorkers(edge, range);
   const hasId = (nodeId: number): boolean => workerId === undefined || nodeId === workerId;
   return {

@@ -5,6 +5,7 @@ import type { Edge } from '../../edge.ts';
 import { queryOf } from '../control.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { arrayPieces, objectPieces, pacedJson, Pieces } from '../../http/response/paced-json.ts';
+import { largeBodyBytesOf, sized } from '../../http/response/responses.ts';
 import type { Backlog, MergedBucket } from '../../monitoring/history/merge.ts';
 import {
   gatherHistory,
@@ -51,7 +52,7 @@ export async function showQueueLag(edge: Edge, exchange: Exchange): Promise<Resp
   if (history.complete) return response;
   const headers = new Headers(response.headers);
   headers.set('Queen-Incomplete', 'true');
-  return new Response(response.body, { headers });
+  return sized(new Response(response.body, { headers }), largeBodyBytesOf(response));
 }
 
 /** The lag fields of Queen MQ's rows; null if no sample was recorded. */

@@ -13,7 +13,7 @@ import type { Refused, RequestId } from '@queen-ts/protocol';
 import { deadlineIn } from '../../edge.ts';
 import type { Edge } from '../../edge.ts';
 import { json, jsonBytes } from '../../http/response/responses.ts';
-import { awaitOwnWrites, bodyHandler, queryOf, submitCommand } from '../control.ts';
+import { awaitOwnWrites, readState, bodyHandler, queryOf, submitCommand } from '../control.ts';
 import { codeResponse } from '../../http/response/error-response.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { reportFindings } from '../../http/input/warn.ts';
@@ -117,8 +117,7 @@ export async function remove(edge: Edge, exchange: Exchange): Promise<Response> 
 /** Lists the queues of this node. */
 export async function list(edge: Edge, exchange: Exchange): Promise<Response> {
   const hasOwn = queryOf(exchange).boolean('ownOptions') === true;
-  await awaitOwnWrites(edge);
-  const { queues, bytes } = edge.ephemeral.list();
+  const { queues, bytes } = await readOwn(edge, () => edge.ephemeral.list());
   const rows = hasOwn ? queues : queues.map((row) => ({ ...row, ownOptions: undefined }));
   return json({ queues: rows, count: queues.length, cellBytes: bytes });
 }
@@ -127,11 +126,20 @@ export async function list(edge: Edge, exchange: Exchange): Promise<Response> {
 export async function depth(edge: Edge, exchange: Exchange): Promise<Response> {
   const queue = pathSegment(exchange, QUEUE_SEGMENT);
   const group = queryOf(exchange).text('group') ?? '';
-  await awaitOwnWrites(edge);
-  const view = edge.ephemeral.depth(queue, group === '' ? undefined : group);
+  const view = await readOwn(edge, () =>
+    edge.ephemeral.depth(queue, group === '' ? undefined : group),
+  );
   if (view !== undefined) return json(view);
   const message = 'this node has no ephemeral queue of that name: a push or a pop creates it';
   throw new BrokerError('ephemeral_queue_not_found', message);
+}
+
+/** Reads this node's queues as a read of the state, so that it sees the node's own writes and a long list waits for memory. */
+function readOwn<T>(edge: Edge, read: () => T): Promise<T> {
+  // oxlint-disable-next-line require-yield -- one slice
+  return readState(edge, function* () {
+    return read();
+  });
 }
 
 /** Rejects the node-to-node routes of Queen MQ: our members use the peer connection. */

@@ -17,11 +17,17 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { z } from 'zod';
 import type { Edge } from '../../edge.ts';
 import { readJsonBody } from '../../http/body/json-body.ts';
-import type { Reservation } from '../../http/budgets/byte-budget.ts';
-import { FEED_HOLD_MS } from '../../http/budgets/response-budget.ts';
+import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';
+import type { ResponseRoom } from '../../http/budgets/response-room.ts';
 import type { Exchange } from '../../http/exchange.ts';
 import { warn } from '../../http/input/warn.ts';
-import { JSON_TYPE, jsonBytes, NO_STORE } from '../../http/response/responses.ts';
+import {
+  JSON_TYPE,
+  jsonBytes,
+  LARGE_BODY_BYTES,
+  NO_STORE,
+  sized,
+} from '../../http/response/responses.ts';
 import { clientSignal } from '../../http/sockets/delivery.ts';
 import { readState, takeBody } from '../control.ts';
 import { FeedBody } from './schemas.ts';
@@ -31,10 +37,10 @@ const RECORDS = { absent: 1000, max: 10_000 };
 const BYTES = { absent: 1024 * 1024, max: 16 * 1024 * 1024 };
 const WAIT_MS_MAX = 30_000;
 
-/** A page of this size needs no room in the budget. */
-const FREE_BYTES = 256 * 1024;
+/** How long a page waits for memory before it is returned empty. It is within the SDK's margin for a response. */
+const HOLD_MS = 4000;
 
-/** A larger page is sent in pieces. It grows only while no other has room, since the budget lets one holder overdraw. */
+/** A larger page is sent in pieces. */
 const LARGE_BYTES = 4 * 1024 * 1024;
 
 /** How often a reader asks whether its turn in the history has come. */
@@ -42,15 +48,6 @@ const TURN_POLL_MS = 20;
 
 /** Reads a page, and waits for a message if the body asks for that. */
 export async function serveFeed(edge: Edge, exchange: Exchange): Promise<Response> {
-  const room = edge.feedBudget.open(edge.caller);
-  try {
-    return await respond(edge, exchange, room);
-  } finally {
-    room.release();
-  }
-}
-
-async function respond(edge: Edge, exchange: Exchange, room: Reservation): Promise<Response> {
   const { broker, clock, caller } = edge;
   const body = await takeBody(edge, exchange, (bytes) => readJsonBody(FeedBody, bytes));
   if (body.since != null && body.from == null)
@@ -59,7 +56,7 @@ async function respond(edge: Edge, exchange: Exchange, room: Reservation): Promi
   const signal = outgoing === undefined ? exchange.req.raw.signal : clientSignal(outgoing);
   const endUs = clock.monotonicUs() + Math.min(body.maxWaitMs ?? 0, WAIT_MS_MAX) * 1000;
   for (let query = queryOf(edge, body); ;) {
-    const page = await readPage(edge, query, room, signal);
+    const page = await readPage(edge, query, signal);
     const { entries, next, applied, removedThrough } = page;
     const caughtUp = next > applied;
     const wait = { waitUs: endUs - clock.monotonicUs(), signal, caller };
@@ -81,7 +78,6 @@ async function respond(edge: Edge, exchange: Exchange, room: Reservation): Promi
     });
     const pieces = [Buffer.from('{"entries":['), ...entries, Buffer.from(`],${rest.slice(1)}`)];
     const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
-    await edge.responses.reserve(caller, outgoing, { bytes });
     return bytes > LARGE_BYTES ? streamed(pieces, bytes) : jsonBytes(Buffer.concat(pieces));
   }
 }
@@ -91,26 +87,30 @@ function streamed(pieces: Uint8Array[], bytes: number): Response {
   const body = new ReadableStream<Uint8Array>({
     pull: (to) => (pieces.length > 0 ? to.enqueue(pieces.shift()!) : to.close()),
   });
-  return new Response(body, {
-    headers: { 'Content-Type': JSON_TYPE, 'Content-Length': String(bytes), ...NO_STORE },
-  });
+  const headers = { 'Content-Type': JSON_TYPE, 'Content-Length': String(bytes), ...NO_STORE };
+  return sized(new Response(body, { headers }), bytes);
 }
 
-/** Waits for a while if the node has no memory to get any further. A page with messages keeps its `room`. */
+/**
+ * Waits for a while if the node has no memory to get any further. A page with messages keeps its room. It ends early where
+ * another read would start again, so it takes the room itself.
+ */
 async function readPage(
-  edge: Edge,
+  { room, ...edge }: Edge,
   query: FeedQuery,
-  room: Reservation,
   signal: Pick<AbortSignal, 'aborted'>,
 ): Promise<FeedPage> {
-  const takeRoom = (bytes: number): boolean =>
-    bytes <= Math.max(FREE_BYTES, room.bytes) ||
-    (edge.feedBudget.waiterCount === 0 &&
-      (bytes <= LARGE_BYTES || edge.feedBudget.usedBytes === room.bytes) &&
-      room.widenNow(bytes));
+  let heldBytes = 0;
+  const takeRoom = (bytes: number): boolean => {
+    if (room === undefined || bytes < LARGE_BODY_BYTES || bytes <= heldBytes) return true;
+    const wanted = Math.max(SMALL_BYTES_MAX, bytes, 2 * heldBytes);
+    if (signal.aborted || !room.takeIfFree(wanted - heldBytes)) return false;
+    heldBytes = wanted;
+    return true;
+  };
   const read = (from: 'node' | 'leader'): Promise<FeedPage> =>
     readState(edge, (view) => readFeed(view, { ...query, takeRoom }), from);
-  for (const endMs = performance.now() + FEED_HOLD_MS; ;) {
+  for (const endMs = performance.now() + HOLD_MS; ;) {
     const page = await read('node').catch((error: unknown) => {
       // A node that is behind may lack the generation of the position.
       if (error instanceof BrokerError && error.code === 'feed_reset') return read('leader');
@@ -118,21 +118,30 @@ async function readPage(
     });
     const { awaits, count, next } = page;
     if (count > 0) return page;
-    room.release();
-    if (
-      awaits === undefined ||
-      next > Math.max(1, query.from!) ||
-      signal.aborted ||
-      performance.now() > endMs
-    )
+    room?.release();
+    heldBytes = 0;
+    const leftMs = endMs - performance.now();
+    if (awaits === undefined || next > Math.max(1, query.from!) || signal.aborted || leftMs <= 0)
       return page;
-    try {
-      await (awaits === 'turn' ? sleep(TURN_POLL_MS) : room.widen(awaits));
-    } catch (error) {
-      if (error instanceof BrokerError) return page;
-      throw error;
-    }
+    if (awaits === 'turn') await sleep(TURN_POLL_MS);
+    else if (await waitForRoom(room!, awaits, leftMs)) heldBytes = awaits;
+    else return page;
   }
+}
+
+/** Resolves with false, and holds nothing, if there is no room in time. */
+async function waitForRoom(room: ResponseRoom, bytes: number, waitMs: number): Promise<boolean> {
+  const { wait } = room.take(bytes);
+  if (wait === undefined) return true;
+  const { promise, resolve, reject } = Promise.withResolvers<boolean>();
+  const timer = setTimeout(resolve, waitMs, false);
+  wait.then(
+    () => resolve(true),
+    (error: unknown) => (error instanceof BrokerError ? resolve(false) : reject(error)),
+  );
+  const hasRoom = await promise.finally(() => clearTimeout(timer));
+  if (!hasRoom) room.release();
+  return hasRoom;
 }
 
 function queryOf({ broker, encryption, access }: Edge, body: z.output<typeof FeedBody>): FeedQuery {

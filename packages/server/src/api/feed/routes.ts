@@ -49,7 +49,6 @@ const FEED: RouteRecord = {
     },
   },
   errors: [...BODY_READ_ERRORS, ...KEY_ERRORS, 'bad_where', 'feed_reset', 'standby'],
-  countsOwnResponse: true,
   handler: (edge) => (exchange) => serveFeed(edge, exchange),
 };
 

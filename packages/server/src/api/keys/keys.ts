@@ -2,7 +2,7 @@
 
 import { randomBytes } from 'node:crypto';
 import { formatUuid } from '@queen-ts/base';
-import { withoutNewKey } from '@queen-ts/engine/internal';
+import { RESULT_ROW_BYTES, withoutNewKey } from '@queen-ts/engine/internal';
 import { BrokerError, DEFAULT_TENANT, parseTenant } from '@queen-ts/protocol';
 import type { OutcomeFor } from '@queen-ts/protocol';
 import { Calendar, SINCE_VERSION } from '@queen-ts/protocol/internal';
@@ -22,6 +22,7 @@ import { checkGrants, SUBJECT } from '../../security/keys/policy.ts';
 import type { Policy } from '../../security/keys/policy.ts';
 import { submitCommand } from '../control.ts';
 import type { Write } from '../request-options.ts';
+import { reserveResponse } from '../tenancy/within-shares.ts';
 import { BlockBody, KeyBody, KeyPolicyBody, RotateKeyBody } from './schemas.ts';
 
 /** Positions in `/api/cp/keys/:keyId/blocks/:sub`. A tenant is where the id is. */
@@ -99,8 +100,10 @@ export async function unblockSubject(edge: Edge, exchange: Exchange): Promise<Re
 }
 
 /** `GET /api/cp/keys`. */
-export async function listKeys(edge: Edge): Promise<Response> {
+export async function listKeys(edge: Edge, exchange: Exchange): Promise<Response> {
   const { keys, blocks } = await tableOf(edge);
+  const bytes = keys.reduce((sum, { policy }) => sum + RESULT_ROW_BYTES + policy.length, 0);
+  await reserveResponse(edge, exchange, bytes);
   const blocksOf = Map.groupBy(blocks, ({ id }) => id);
   const rows = keys
     .filter(({ signingKey }) => signingKey !== '')
@@ -121,14 +124,14 @@ export async function listBlocks(edge: Edge, exchange: Exchange): Promise<Respon
   const tenant = tenantOf(pathSegment(exchange, SEGMENT.ID));
   const { keys, blocks } = await tableOf(edge);
   const ids = new Set(keys.flatMap((key) => (key.tenant === tenant ? key.id : [])));
-  const rows = blocks
-    .filter(({ id }) => ids.has(id))
-    .map(({ id, sub, reason, atUs }) => ({
-      key: id,
-      sub,
-      reason: reason || null,
-      at: formatDate(atUs),
-    }));
+  const own = blocks.filter(({ id }) => ids.has(id));
+  await reserveResponse(edge, exchange, own.length * RESULT_ROW_BYTES);
+  const rows = own.map(({ id, sub, reason, atUs }) => ({
+    key: id,
+    sub,
+    reason: reason || null,
+    at: formatDate(atUs),
+  }));
   return json({ blocks: rows });
 }
 

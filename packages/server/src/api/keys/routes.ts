@@ -96,7 +96,7 @@ const ROUTES: readonly RouteRecord[] = [
       200: { description: 'None while authentication is off.', schema: schemas.KeyList },
     },
     errors: READ_ERRORS,
-    handler: (edge) => () => listKeys(edge),
+    handler: (edge) => (exchange) => listKeys(edge, exchange),
   },
   {
     ...CHANGE,

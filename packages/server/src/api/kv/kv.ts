@@ -25,7 +25,8 @@ import { requestOptions } from '../request-options.ts';
 import type { Write } from '../request-options.ts';
 import { pathRest, pathSegment, rawQuery } from '../../http/request/target.ts';
 import type { Handler } from '../route.ts';
-import { isUnconditional, takeReadRoom } from './read-room.ts';
+import { takeReadRoom } from './read-room.ts';
+import { isUnconditional } from './read-size.ts';
 
 /** Positions in `/api/v1/kv/:ns/:key`. */
 const SEGMENT = { NAMESPACE: 3, KEY: 4 } as const;

@@ -43,8 +43,8 @@ const FETCH_BYTES_MAX = 32 * 1024 * 1024;
 /** Rows of one call for changed partitions over all its entries. */
 const CHANGED_ROWS_MAX = 20_000;
 
-/** Reads records by offset, waiting for them if the body asks for that. */
-export async function fetchRecords(edge: Edge, exchange: Exchange): Promise<Response> {
+/** Reads records by offset, waiting for them if the body asks for that. Its reads only find them, so they take no room. */
+export async function fetchRecords({ room, ...edge }: Edge, exchange: Exchange): Promise<Response> {
   const { entries, maxWaitMs, minBytes, consistent } = await takeBody(edge, exchange, (body) =>
     readJsonBody(FetchBody, body),
   );
@@ -52,7 +52,7 @@ export async function fetchRecords(edge: Edge, exchange: Exchange): Promise<Resp
   const outgoing = exchange.env?.outgoing;
   const respond = async (fetched: readonly FetchedEntry[]): Promise<Response> => {
     const bytes = fetched.reduce((sum, entry) => sum + entry.sizeBytes, 0);
-    await edge.responses.reserve(edge.caller, outgoing, { bytes });
+    await room?.reserve(bytes);
     const { payloads, calendar } = broker;
     return pacedJson(
       clock,

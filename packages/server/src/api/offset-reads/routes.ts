@@ -63,7 +63,6 @@ const ROUTES: readonly RouteRecord[] = [
         },
       },
     },
-    countsOwnResponse: true,
     handler: (edge) => (exchange) => fetchRecords(edge, exchange),
   },
   {

@@ -7,8 +7,9 @@ import type { Outcome, PopOutcome, PopPath, PopRequest, RequestId } from '@queen
 import { dropClaims } from '@queen-ts/protocol/internal';
 import type { ServerResponse } from 'node:http';
 import { deadlineIn } from '../../edge.ts';
+import { ResponseRoom } from '../../http/budgets/response-room.ts';
 import type { HotEdge } from '../../edge.ts';
-import { empty, framedPop, jsonBytes } from '../../http/response/responses.ts';
+import { empty, framedPop, jsonBytes, LARGE_BODY_BYTES } from '../../http/response/responses.ts';
 import { ClientPresence, pendingEndsSeen, watchDelivery } from '../../http/sockets/delivery.ts';
 import { errorResponse, refusalResponse } from '../../http/response/error-response.ts';
 import type { AnyLongWork } from '../../http/response/long-responses.ts';
@@ -130,12 +131,13 @@ export class WaitingPop implements AnyLongWork {
     const autopilot = this.#autopilot;
     const { opener } = encryption;
     const source = { payloads, opener, signer: receipts, queue, calendar, autopilot };
+    const bytes = responseBytesOf(outcome);
+    const isCounted = outgoing !== undefined && bytes >= LARGE_BODY_BYTES;
+    const room = isCounted ? new ResponseRoom(responses, caller, outgoing) : undefined;
+    if (room !== undefined) room.waitsIndefinitely = outcome.autoAck;
     try {
-      const room = responses.reserve(caller, outgoing, {
-        bytes: responseBytesOf(outcome),
-        isFinal: outcome.autoAck,
-      });
-      if (room !== undefined) await room;
+      const wait = room?.reserve(bytes);
+      if (wait !== undefined) await wait;
       const framed = this.#acceptsFrames
         ? renderFramedPop(outcome, {
             ...source,
@@ -151,6 +153,8 @@ export class WaitingPop implements AnyLongWork {
     } catch (error) {
       if (isLeased(outcome)) broker.release(outcome.leaseId);
       throw error;
+    } finally {
+      room?.built();
     }
   }
 

@@ -2,6 +2,7 @@
 
 import { readTenant, readTenants } from '@queen-ts/engine';
 import type { TenantView } from '@queen-ts/engine';
+import { RESULT_ROW_BYTES } from '@queen-ts/engine/internal';
 import type { FeatureQuota, Quota } from '@queen-ts/protocol';
 import type { Edge } from '../../edge.ts';
 import { json } from '../../http/response/responses.ts';
@@ -11,6 +12,7 @@ import { queryPage } from '../../http/request/query-parameters.ts';
 import { requestIds } from '../request-options.ts';
 import { auditChange } from '../../security/auth/audit.ts';
 import type { Handler } from '../route.ts';
+import { reserveResponse } from '../tenancy/within-shares.ts';
 import { readQuotaBody, tenantNamed } from './quota-body.ts';
 import { DURABLE, LIMITS_OF } from './schemas.ts';
 import type { QuotaKind } from './schemas.ts';
@@ -39,6 +41,7 @@ export async function showTenant(edge: Edge, exchange: Exchange): Promise<Respon
 /** Responds with a page of tenants. */
 export async function listTenants(edge: Edge, exchange: Exchange): Promise<Response> {
   const page = queryPage(queryOf(exchange), TENANT_PAGE);
+  await reserveResponse(edge, exchange, page.limit * RESULT_ROW_BYTES);
   const { tenants, total } = await readState(edge, (view) => readTenants(view, page));
   return json({ tenants: tenants.map(renderTenant), total, ...page });
 }

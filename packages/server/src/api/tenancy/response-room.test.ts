@@ -3,6 +3,7 @@
 import { EventEmitter } from 'node:events';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { RESPONSE_BYTES_MAX } from '../../http/budgets/response-budget.ts';
+import { ResponseRoom } from '../../http/budgets/response-room.ts';
 import { LARGE_BODY_BYTES } from '../../http/response/responses.ts';
 import { HTTP_LIMITS_DEFAULT, HttpServer } from '../../http/sockets/http-server.ts';
 import { fullPath } from '../../testing/callers.ts';
@@ -22,6 +23,8 @@ const WITHOUT_CASE =
 
 /** An engine without a log has no feed. */
 const NEEDS_LOG = 'feed';
+
+const KEYS = Array.from({ length: 10 }, (_, i) => `k${i}`);
 
 async function startNode() {
   const { edge, app, broker, driver } = engineEdge({
@@ -57,7 +60,7 @@ async function startNode() {
   /** Takes the overdraft and the whole share of a tenant, and returns what gives them back. */
   const useUpShare = () => {
     const unread = Object.assign(new EventEmitter().setMaxListeners(0), { req: { socket: {} } });
-    for (const bytes of [2 * RESPONSE_BYTES_MAX, 0.75 * RESPONSE_BYTES_MAX])
+    for (const bytes of [2, 0.5, 0.25].map((it) => it * RESPONSE_BYTES_MAX))
       edge.responses.admit(ACME, unread, { bytes, mayHaveChanged: false });
     return () => unread.emit('close');
   };
@@ -114,6 +117,39 @@ test("small reads and another tenant's large ones pass a read that waits", async
   leaving.abort();
   expect(await waiting).toBe('left');
   await eventually(() => expect(edge.responses.waiterCount).toBe(0));
+});
+
+test.each([
+  ['POST', '/transaction', { kv: KEYS.map((key) => ({ op: 'get', ns: 'n', key })) }],
+  [
+    'POST',
+    '/kv',
+    {
+      operations: KEYS.map((key) => ({ op: 'putIfAbsent', ns: 'n', key, value: 1, forever: true })),
+    },
+  ],
+])('%s %s waits for the room of the values that it returns', async (...call) => {
+  const { edge, send, fill, useUpShare } = await startNode();
+  await fill('kv');
+  const giveBack = useUpShare();
+  const response = send(call);
+  await eventually(() => expect(edge.responses.waiterCount).toBe(1));
+  giveBack();
+  expect((await (await response).text()).length).toBeGreaterThan(KEYS.length * 56_000);
+  await eventually(() => expect(edge.responses.usedBytes).toBe(0));
+  expect(edge.responses.lateBytes).toBe(0);
+});
+
+test('a response that is being built keeps its room after its client has left', async () => {
+  const { edge } = await startNode();
+  const outgoing = Object.assign(new EventEmitter(), { closed: false, req: { socket: {} } });
+  const room = new ResponseRoom(edge.responses, ACME, outgoing);
+  await room.reserve(2 ** 20);
+  outgoing.closed = true;
+  outgoing.emit('close');
+  expect(edge.responses.usedBytes).toBe(2 ** 20);
+  room.built();
+  expect(edge.responses.usedBytes).toBe(0);
 });
 
 test('a long poll holds no room while it waits', async () => {

@@ -1,11 +1,34 @@
 // Counts the connection and the response of every request against its caller's shares.
 
+import type { ServerResponse } from 'node:http';
 import type { AppContext, Handler, RouteRecord } from '../route.ts';
 import type { Edge, HotEdge } from '../../edge.ts';
 import { ResponseRoom } from '../../http/budgets/response-room.ts';
 import { largeBodyBytesOf } from '../../http/response/responses.ts';
 import { socketSides } from '../../http/exchange.ts';
+import type { Exchange } from '../../http/exchange.ts';
 import { callerOf, principalOf } from '../../http/request/principal.ts';
+
+/** The rooms that {@link reserveResponse} has opened. */
+const rooms = new WeakMap<ServerResponse, ResponseRoom>();
+
+/**
+ * Reserves the size of a response before it is built, once, in a route that has no `edge.room`: one that writes, or
+ * concerns the cluster. Rejects with `overloaded` or ClientGoneError.
+ */
+export function reserveResponse(
+  edge: HotEdge,
+  exchange: Exchange,
+  bytes: number,
+): Promise<void> | undefined {
+  const outgoing = exchange.env?.outgoing;
+  if (outgoing === undefined) return undefined;
+  const room = new ResponseRoom(edge.responses, callerOf(principalOf(exchange)), outgoing);
+  rooms.set(outgoing, room);
+  // Nothing tells this room when the handler ends, so it lasts as long as the connection.
+  room.built();
+  return room.reserve(bytes);
+}
 
 /** Wraps the handler of `record`. The caller must be known by the time it runs. */
 export function withinShares(record: RouteRecord, edge: HotEdge, handler: Handler): Handler {
@@ -18,8 +41,11 @@ export function withinShares(record: RouteRecord, edge: HotEdge, handler: Handle
     if (caller !== undefined) exchange.env.connections?.assign(sides, caller);
     const response = handler(exchange);
     if (isCounted) return response;
-    const admit = (rendered: Response): Response => {
+    const admit = (rendered: Response): Response | Promise<Response> => {
       const bytes = largeBodyBytesOf(rendered);
+      const room = bytes === 0 ? undefined : rooms.get(sides.outgoing);
+      if (room !== undefined)
+        return room.settle(bytes, mayHaveChanged)?.then(() => rendered) ?? rendered;
       edge.responses.admit(caller, sides.outgoing, { bytes, mayHaveChanged });
       return rendered;
     };
@@ -34,7 +60,12 @@ export function handlerWithRoom(record: RouteRecord, edge: Edge, app: AppContext
     const outgoing = exchange.env?.outgoing;
     if (outgoing === undefined) return record.handler(edge, app)(exchange);
     const room = new ResponseRoom(edge.responses, edge.caller, outgoing);
-    const response = await record.handler({ ...edge, room }, app)(exchange);
+    let response: Response;
+    try {
+      response = await record.handler({ ...edge, room }, app)(exchange);
+    } finally {
+      room.built();
+    }
     const wait = room.settle(largeBodyBytesOf(response), mayChange(record));
     return wait === undefined ? response : wait.then(() => response);
   };

@@ -14,6 +14,7 @@ import {
   tokensOf,
 } from '@queen-ts/protocol';
 import type {
+  CommandOf,
   Outcome,
   RolledBack,
   TransactionCommand,
@@ -44,6 +45,9 @@ import { submittedAck } from '../ack/late.ts';
 import type { Handler } from '../route.ts';
 import { timerSettings } from '../timers/request.ts';
 import { submitWithLinks } from './links.ts';
+import { SMALL_BYTES_MAX } from '../../http/budgets/byte-budget.ts';
+import { bytesMaxOf, isUnconditional } from '../kv/read-size.ts';
+import { reserveResponse } from '../tenancy/within-shares.ts';
 
 /** Creates the handler. A transaction may store messages, so its body counts against the push budget. */
 export function transactionHandler(edge: HotEdge): Handler {
@@ -93,6 +97,9 @@ async function commit(
   const acks = split.command.acks.map((ack) => submittedAck(edge, exchange, ack));
   const command = { ...split.command, acks };
   await takeItemRoom(reservation, request.echo.positions.length);
+  const kv = command.riders?.find(({ kind }) => kind === 'kv') as CommandOf<'kv'> | undefined;
+  const readBytes = kv === undefined ? 0 : bytesMaxOf(kv.ops.filter(isUnconditional));
+  if (readBytes > SMALL_BYTES_MAX) await reserveResponse(edge, exchange, readBytes);
   const options = requestOptions(edge, { exchange, body, timeoutMs: config.statementTimeoutMs });
   const outcome = await (command.push?.links === undefined
     ? encryption.submit(command, options)

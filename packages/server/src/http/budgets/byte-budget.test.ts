@@ -234,3 +234,19 @@ test('a body that has begun goes before those that have not, which are refused i
   await vi.advanceTimersByTimeAsync(100);
   expect(log).toEqual(['begun in', 'new overloaded']);
 });
+
+test.each([undefined, 'a'])(
+  'a response beyond the budget passes small ones, and they pass it (caller %s)',
+  (caller) => {
+    const budget = new ByteBudget({ bytesMax: 8000, holdMs: 0, isForResponses: true });
+    const [before, huge, after, second] = Array.from({ length: 4 }, () => budget.open(caller));
+    expect([before!.widen(100), huge!.widen(50_000), after!.widen(100)]).toEqual([
+      undefined,
+      undefined,
+      undefined,
+    ]);
+    expect(second!.widenNow(50_000)).toBe(false);
+    for (const it of [before, huge, after]) it!.release();
+    expect([budget.usedBytes, second!.widenNow(50_000)]).toEqual([0, true]);
+  },
+);

@@ -66,6 +66,7 @@ export class ByteBudget {
   readonly #smallBytesMax: number;
   readonly #holdMs: number;
   readonly #refusal: string;
+  readonly #isForResponses: boolean;
   readonly #usage: SharedUsage;
   #poll: NodeJS.Timeout | undefined;
   /** The callers that hold something or wait, and always the unnamed one. */
@@ -82,23 +83,31 @@ export class ByteBudget {
   /**
    * @param options `bytesMax` 0 means no limit; `holdMs` is how long a request waits for room. With `shared`,
    *   `bytesMax` limits the budgets of all threads together. `refusal` is the message of `overloaded`.
+   *   `isForResponses`: a holder may stay for long, so one that exceeds the budget neither waits for small ones nor stops them.
    */
   constructor(options: {
     readonly bytesMax: number;
     readonly holdMs: number;
     readonly shared?: SharedUsage | undefined;
     readonly refusal?: string;
+    readonly isForResponses?: boolean;
   }) {
     this.#usage = options.shared ?? new SharedUsage();
     this.#bytesMax = options.bytesMax === 0 ? Infinity : options.bytesMax;
     this.#smallBytesMax = Math.min(SMALL_BYTES_MAX, this.#bytesMax / SMALL_SHARE);
     this.#holdMs = options.holdMs;
+    this.#isForResponses = options.isForResponses === true;
     this.#refusal = options.refusal ?? BODIES_FULL;
   }
 
   /** Bytes taken and not given back. */
   get usedBytes(): number {
     return this.#usedBytes;
+  }
+
+  /** The limit; Infinity without one. */
+  get bytesMax(): number {
+    return this.#bytesMax;
   }
 
   /** Requests in line. */
@@ -118,7 +127,7 @@ export class ByteBudget {
     const isFirst =
       reservation.goesFirst ||
       (line.size === 0 && (line !== account.smallLine || account.begunLine.size === 0));
-    if ((isFirst && this.#fits(reservation, bytes)) || this.#overdraws(reservation)) {
+    if ((isFirst && this.#fits(reservation, bytes)) || this.#overdraws(reservation, bytes)) {
       this.#move(reservation, bytes);
       return undefined;
     }
@@ -133,7 +142,7 @@ export class ByteBudget {
   takeNow(reservation: Reservation, bytes: number): boolean {
     const own = this.#heldBy(reservation.caller) - reservation.countedBytes;
     const fits = own + bytes <= this.#shareOf(reservation.caller) || this.#isAlone(reservation);
-    if (!fits && !this.#overdraws(reservation)) return false;
+    if (!fits && !this.#overdraws(reservation, bytes)) return false;
     this.#move(reservation, bytes);
     return true;
   }
@@ -162,12 +171,13 @@ export class ByteBudget {
       this.#admitLine(account.largeLine);
     }
     for (const waiter of this.#holders) {
-      if (!this.#overdraws(waiter.reservation)) break;
+      if (!this.#overdraws(waiter.reservation, waiter.bytes)) break;
       this.#admit(waiter);
     }
     for (const account of this.#waiting) {
       const [first] = account.largeLine;
-      if (first !== undefined && this.#overdraws(first.reservation)) this.#admit(first);
+      if (first !== undefined && this.#overdraws(first.reservation, first.bytes))
+        this.#admit(first);
       // The large waiters that blocked small ones, or held them to their share, may be gone now.
       this.#admitSmall(account);
     }
@@ -262,13 +272,17 @@ export class ByteBudget {
   /**
    * One request at a time may exceed the budget until it has its response. It qualifies if it holds a part of its
    * body, because such requests could otherwise deadlock. It also qualifies if its caller holds nothing, because a
-   * body may be larger than any share.
+   * body may be larger than any share. A large response qualifies beside its caller's small ones.
    */
-  #overdraws(reservation: Reservation): boolean {
+  #overdraws(reservation: Reservation, wanted: number): boolean {
     if (this.#overdrawn === reservation) return true;
     if (this.#overdrawn !== undefined) return false;
     const { bytes, caller } = reservation;
-    if (bytes === 0 && (caller === undefined || this.#heldBy(caller) > 0)) return false;
+    const qualifies =
+      bytes > 0 ||
+      (caller !== undefined && this.#heldBy(caller) === 0) ||
+      (this.#isForResponses && this.#isLarge(wanted) && this.#usage.largeBytes.of(caller) === 0);
+    if (!qualifies) return false;
     if (!this.#usage.claimOverdraft()) return false;
     this.#overdrawn = reservation;
     return true;
@@ -282,8 +296,18 @@ export class ByteBudget {
     // What a caller takes beyond its share must not come out of the shares of others.
     if (reservation === this.#overdrawn && reservation.caller !== undefined) return;
     this.#countBytes(reservation, -1);
-    reservation.countedBytes = bytes;
+    reservation.countedBytes = this.#countedOf(reservation, bytes);
     this.#countBytes(reservation, 1);
+  }
+
+  /** A response beyond the budget counts as all that large ones may have, which leaves small ones their part. */
+  #countedOf({ caller }: Reservation, bytes: number): number {
+    if (!this.#isForResponses || !this.#isLarge(bytes) || this.#bytesMax === Infinity) return bytes;
+    const share = this.#shareOf(caller);
+    return Math.min(
+      bytes,
+      Math.max(this.#smallBytesMax + 1, Math.floor(share - share / SMALL_SHARE)),
+    );
   }
 
   #countBytes({ caller, countedBytes }: Reservation, sign: 1 | -1): void {

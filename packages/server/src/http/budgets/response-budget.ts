@@ -16,9 +16,6 @@ export const RESPONSE_BYTES_MAX = 256 * 1024 * 1024;
 /** How long a response waits for room. */
 const HOLD_MS = 10_000;
 
-/** How long a page of the feed waits for memory before it is returned empty. It is within the SDK's margin for a response. */
-export const FEED_HOLD_MS = 4000;
-
 const FULL =
   'too many large responses are waiting to be read on this node; nothing was changed: read or close them, and try again';
 
@@ -29,12 +26,23 @@ export class ResponseBudget {
   readonly #budget: ByteBudget;
 
   constructor(shared: SharedUsage | undefined, bytesMax = RESPONSE_BYTES_MAX) {
-    this.#budget = new ByteBudget({ bytesMax, holdMs: HOLD_MS, shared, refusal: FULL });
+    this.#budget = new ByteBudget({
+      bytesMax,
+      holdMs: HOLD_MS,
+      shared,
+      refusal: FULL,
+      isForResponses: true,
+    });
   }
 
   /** Bytes of this thread's counted responses. */
   get usedBytes(): number {
     return this.#budget.usedBytes;
+  }
+
+  /** The limit of all threads together. */
+  get bytesMax(): number {
+    return this.#budget.bytesMax;
   }
 
   /** Responses that wait for room on this thread. */
@@ -45,25 +53,6 @@ export class ResponseBudget {
   /** A reservation that has taken nothing yet, for a `ResponseRoom`. */
   open(caller: Caller): Reservation {
     return this.#budget.open(caller);
-  }
-
-  /**
-   * Takes room for a response that is not rendered yet: at once, or when the promise resolves. It rejects with
-   * `overloaded` or ClientGoneError.
-   * @param response `isFinal`: its messages cannot be given back, so it waits for as long as its client does.
-   */
-  reserve(
-    caller: Caller,
-    outgoing: ServerResponse | undefined,
-    { bytes, isFinal = false }: { readonly bytes: number; readonly isFinal?: boolean },
-  ): Promise<void> | undefined {
-    if (outgoing === undefined || bytes < LARGE_BODY_BYTES) return undefined;
-    if (hasEnded(outgoing)) return Promise.reject(new ClientGoneError());
-    const grant = this.#budget.open(caller);
-    grant.waitsIndefinitely = isFinal;
-    const room = grant.widen(bytes);
-    onEnd(outgoing, () => grant.release());
-    return untilEnd(outgoing, room);
   }
 
   /**

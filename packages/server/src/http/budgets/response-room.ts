@@ -9,17 +9,34 @@ import type { Reservation } from './byte-budget.ts';
 import { hasEnded, onEnd, untilEnd } from './response-budget.ts';
 import type { ResponseBudget } from './response-budget.ts';
 
-/** The reservations of one request. They end with its response or its connection. */
+/**
+ * The reservations of one request. They end with its response or its connection, but not before {@link built}: otherwise
+ * each client that leaves would let another response be built beside its own.
+ */
 export class ResponseRoom {
+  /** Whether it waits for as long as its client does: for messages that cannot be given back. */
+  waitsIndefinitely = false;
   readonly #responses: ResponseBudget;
   readonly #caller: Caller;
   readonly #outgoing: ServerResponse;
   #parts: Reservation[] | undefined;
+  #isBuilding = true;
 
   constructor(responses: ResponseBudget, caller: Caller, outgoing: ServerResponse) {
     this.#responses = responses;
     this.#caller = caller;
     this.#outgoing = outgoing;
+  }
+
+  /** Call it when the response is built, or has failed. */
+  built(): void {
+    this.#isBuilding = false;
+    if (this.#parts !== undefined && hasEnded(this.#outgoing)) this.release();
+  }
+
+  /** Throws ClientGoneError if nobody waits for the response any more. */
+  check(): void {
+    if (hasEnded(this.#outgoing)) throw new ClientGoneError();
   }
 
   /**
@@ -32,16 +49,31 @@ export class ResponseRoom {
     bytes: number,
     outgrown?: Reservation,
   ): { readonly part: Reservation; readonly wait: Promise<void> | undefined } {
-    if (hasEnded(this.#outgoing)) throw new ClientGoneError();
-    if (this.#parts === undefined)
-      onEnd(this.#outgoing, () => this.#parts?.forEach((it) => it.release()));
+    this.check();
+    if (this.#parts === undefined) onEnd(this.#outgoing, () => this.#onEnd());
     const part = this.#responses.open(this.#caller);
     part.goesFirst = (outgrown?.bytes ?? 0) > SMALL_BYTES_MAX;
+    part.waitsIndefinitely = this.waitsIndefinitely;
     const room = part.widen(bytes);
     outgrown?.release();
     // A long poll reads any number of times.
     this.#parts = [...(this.#parts ?? []).filter((it) => !it.isReleased), part];
     return { part, wait: part.bytes > 0 ? undefined : untilEnd(this.#outgoing, room) };
+  }
+
+  /** The size of the whole budget. */
+  get bytesMax(): number {
+    return this.#responses.bytesMax;
+  }
+
+  /** Reserves `bytes` unless the response is too small to count. Waits and rejects as {@link take}. */
+  reserve(bytes: number): Promise<void> | undefined {
+    return bytes < LARGE_BODY_BYTES ? undefined : this.take(bytes).wait;
+  }
+
+  /** Gives everything back, and leaves the line. */
+  release(): void {
+    for (const part of this.#parts ?? []) part.release();
   }
 
   /** Reserves `bytes` if they are free now. */
@@ -58,6 +90,7 @@ export class ResponseRoom {
    * changed nothing waits for the rest. Throws as {@link ResponseBudget.admit}.
    */
   settle(bytes: number, mayHaveChanged: boolean): Promise<void> | undefined {
+    if (hasEnded(this.#outgoing)) return undefined;
     let left = bytes;
     for (const part of this.#parts ?? []) {
       part.narrow(left);
@@ -72,5 +105,9 @@ export class ResponseRoom {
     }
     const total = holder.bytes + left;
     return holder.widenNow(total) ? undefined : untilEnd(this.#outgoing, holder.widen(total));
+  }
+
+  #onEnd(): void {
+    for (const part of this.#parts!) if (!this.#isBuilding || part.bytes === 0) part.release();
   }
 }

@@ -30,6 +30,12 @@ export function largeBodyBytesOf(response: Response): number {
   return largeBodies.get(response) ?? 0;
 }
 
+/** Notes the size of a response whose body is a stream. */
+export function sized(response: Response, bytes: number): Response {
+  if (bytes >= LARGE_BODY_BYTES) largeBodies.set(response, bytes);
+  return response;
+}
+
 /** Responds with bytes that already are JSON. The bytes must not change afterwards. */
 export function jsonBytes(
   bytes: Uint8Array,
@@ -37,9 +43,7 @@ export function jsonBytes(
   headers?: Readonly<Record<string, string>>,
 ): Response {
   const allHeaders = headers === undefined ? JSON_HEADERS : { ...JSON_HEADERS, ...headers };
-  const response = new Response(asBody(bytes), { status, headers: allHeaders });
-  if (bytes.length >= LARGE_BODY_BYTES) largeBodies.set(response, bytes.length);
-  return response;
+  return sized(new Response(asBody(bytes), { status, headers: allHeaders }), bytes.length);
 }
 
 /** Responds with a pop in the binary form. The bytes must not change afterwards. */

@@ -11,7 +11,7 @@ import { LARGE_BODY_BYTES } from '../response/responses.ts';
 import type { Page, PageFailure, PageRequest, Position, WatchSource } from './source.ts';
 
 /** Pages that connections have not taken. Beyond it, the caller with the most loses the watchers that have waited longest. */
-const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
+export const UNSENT_BYTES_MAX = 64 * 1024 * 1024;
 const REQUESTS_PER_READ = 256;
 
 const TICK_MS = 1000;
@@ -66,13 +66,15 @@ export class Watchers {
   /** How many of them wait with each page. */
   readonly #unsent = new Map<Page, number>();
   readonly #byCaller = new Map<Caller, Unsent>();
+  readonly #unsentBytesMax: number;
   #unsentBytes = 0;
   #ticks: NodeJS.Timeout | undefined;
   #tick = 0;
   #opened = 0;
 
-  constructor(source: WatchSource, clock: Clock) {
+  constructor(source: WatchSource, clock: Clock, unsentBytesMax = UNSENT_BYTES_MAX) {
     this.#source = source;
+    this.#unsentBytesMax = unsentBytesMax;
     this.#clock = clock;
     this.#opening = new PageReader(source, true);
     this.#following = new PageReader(source, false);
@@ -156,7 +158,7 @@ export class Watchers {
   }
 
   #block(watcher: Watcher, page: Page): void {
-    while (this.#unsentBytes > UNSENT_BYTES_MAX) {
+    while (this.#unsentBytes > this.#unsentBytesMax) {
       const most = [...this.#byCaller.values()].reduce((a, b) => (b.bytes > a.bytes ? b : a));
       this.#end(most.watchers.values().next().value!);
     }

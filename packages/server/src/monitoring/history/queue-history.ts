@@ -113,6 +113,20 @@ export class QueueHistory {
     }
   }
 
+  /** About how many rows the buckets of a query have, on any member, without building them. */
+  rowCountOf(query: HistoryQuery): number {
+    const { fromMs, toMs, bucketMs } = query;
+    const isOneRow = !query.isByQueue || query.queue !== undefined;
+    const widths = new Map<number, number>();
+    for (const { byQueue } of [this.#activity, this.#backlog]) {
+      for (const { startMs, rows } of byQueue.steps(tierOf(bucketMs), fromMs, toMs)) {
+        const key = floorTo(startMs, bucketMs);
+        widths.set(key, isOneRow ? 1 : Math.max(rows.size, widths.get(key) ?? 0));
+      }
+    }
+    return [...widths.values()].reduce((sum, width) => sum + width, 0);
+  }
+
   /**
    * The buckets of a query by their start, yielding between steps.
    * @param hasLabels whether a queue has the labels of the query.

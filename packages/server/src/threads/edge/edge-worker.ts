@@ -7,9 +7,11 @@ import type { TlsCredentials } from '@queen-ts/cluster';
 import type { InternalError } from '@queen-ts/cluster/internal';
 import { parentPort, workerData } from 'node:worker_threads';
 import { pino } from 'pino';
+import { fitted } from '../../config/memory-fit.ts';
 import type { HotEdge } from '../../edge.ts';
 import type { Sides } from '../../http/sockets/detach.ts';
 import { HttpServer } from '../../http/sockets/http-server.ts';
+import { bufferCollector } from '../../system/dead-buffers.ts';
 import { tuneHttpThread } from '../../system/tune-runtime.ts';
 import { addBallast } from '../ballast.ts';
 import { Channel } from '../channel.ts';
@@ -26,6 +28,10 @@ import { createWorkerApp, createWorkerEdge } from './worker-app.ts';
 
 /** Also the most counting that a worker's death can lose. */
 const REPORT_INTERVAL_MS = 1000;
+
+/** The dead buffers that may gather, before it is fitted to a memory limit, and how often that is checked. */
+const GARBAGE_BYTES = 128 * 1024 * 1024;
+const GARBAGE_CHECK_MS = 25;
 
 addBallast();
 tuneHttpThread();
@@ -52,6 +58,12 @@ let tls: { current: TlsCredentials } | undefined;
 let serving: { readonly broker: RemoteBroker; readonly edge: HotEdge } | undefined;
 
 setInterval(() => report(false), REPORT_INTERVAL_MS);
+// Every response that passes through leaves a dead copy here.
+if (config.memoryShare < 1)
+  setInterval(
+    bufferCollector(() => fitted(config, GARBAGE_BYTES)),
+    GARBAGE_CHECK_MS,
+  );
 core.send({ kind: 'loaded' });
 
 function receive(message: ToWorker): void {
