@@ -120,6 +120,10 @@ function sharePartitions(): void {
   ]);
   driver.push({ queue: 'q', partition: 'second' });
   driver.pop({ queue: 'q', partition: 'second', group: 'g' });
+  // These hand-outs share their terms.
+  driver.push(['a', 'b', 'b'].map((partition) => ({ queue: 'shared', partition })));
+  setMode(driver, { queue: 'shared' });
+  driver.pop({ queue: 'shared', group: 'g', batch: 3, partitions: 0 });
 }
 
 /** A message that has failed with an error, and is leased again by a worker with a name. */

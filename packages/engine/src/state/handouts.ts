@@ -440,7 +440,7 @@ function idOf(ids: LeaseIndex, row: number): Id128 {
 function putId(ids: LeaseIndex, row: number, id: Id128): void {
   if (ids.holds(row, id)) return;
   ids.remove(row);
-  if (id.some((word) => word !== 0)) ids.add(id, row);
+  if ((id[0] | id[1] | id[2] | id[3]) !== 0) ids.add(id, row);
 }
 
 function frozenIdOf(ids: FrozenLeases, row: number): Id128 {

@@ -292,7 +292,7 @@ export class PlanContext {
   /** Writes an effect to the entry and applies it. */
   emit(effect: Effect): void {
     this.writesBegun += 1;
-    this.head.effect(effect);
+    this.head.effect(effect, this.state.clusterVersion >= SINCE_VERSION.sharedTerms);
     this.checkStepBytes();
     this.activity?.noteEffect(this.state, effect);
     const updateJobs = this.state.jobCount === 0 ? undefined : this.jobs.observe(effect);

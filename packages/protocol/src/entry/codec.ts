@@ -129,7 +129,11 @@ function writeCoreEffect(writer: ByteWriter, effect: CoreEffect, nowUs: number):
 
 /** Reads one effect; names stay views of the buffer. Throws CodecError on anything else. */
 export function readEffect(reader: ByteReader, nowUs: number): Effect {
-  const kind = reader.u8();
+  return readEffectOfKind(reader, reader.u8(), nowUs);
+}
+
+/** The same after its first byte. */
+export function readEffectOfKind(reader: ByteReader, kind: number, nowUs: number): Effect {
   switch (kind) {
     case EFFECT.GENESIS:
       return { kind, clusterId: readId(reader), hashKey: readId(reader) };

@@ -312,6 +312,33 @@ describe('the head of an entry', () => {
     expect(decode(writer.finish())).toEqual([{ kind: EFFECT.QUEUE_DELETE, queue: 5 }]);
   });
 
+  test('writes the terms of hand-outs once, unless one of them differs', () => {
+    const put = EVERY_KIND.find((effect) => effect.kind === EFFECT.HANDOUT_PUT)!;
+    const writer = new EntryWriter();
+    const shared = (effects: readonly Effect[]): Uint8Array => {
+      writer.open({ nowUs: NOW_US, firstPartition: 12 });
+      for (const effect of effects) writer.effect(effect, true);
+      return writer.finish();
+    };
+    const next = { ...put, partition: 9, offset: 5, count: 3 };
+    const effects = [put, IDLE_CURSOR, next, { ...next, partition: 10 }];
+    expect(decode(shared(effects))).toEqual(effects);
+    expect(shared(effects).length - encode(effects.slice(0, 2)).length).toBe(8);
+    for (const [name, value] of Object.entries(put).filter(([it]) => it !== 'kind')) {
+      const other = Array.isArray(value) ? value.with(3, (value[3] + 1) >>> 0) : value + 1;
+      const pair = [put, { ...put, [name]: other }];
+      expect(decode(shared(pair)), name).toEqual(pair);
+    }
+    const orphan = Uint8Array.of(
+      ...encode([IDLE_CURSOR]).subarray(0, ENTRY_HEAD_SIZE),
+      65,
+      1,
+      1,
+      1,
+    );
+    expect(() => decode(orphan)).toThrow(CodecError);
+  });
+
   test('is refused at every length but its own', () => {
     const head = encode(EVERY_KIND);
     for (let size = 0; size < head.length; size++) {

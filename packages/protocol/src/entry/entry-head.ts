@@ -17,8 +17,11 @@ import { ByteReader, ByteWriter, CodecError } from '@queen-ts/base';
 import { isLaneSeries } from '@queen-ts/base/internal';
 import type { RequestId } from '../commands/ids.ts';
 import type { Effect } from '../commands/unions.ts';
-import { readEffect, writeEffect } from './codec.ts';
+import { readEffectOfKind, writeEffect } from './codec.ts';
+import { EFFECT } from './effects.ts';
+import type { HandoutPutEffect } from './effects.ts';
 import { readId, readTime, writeId, writeTime } from './fields.ts';
+import { hasSameTerms, readSameTerms, SAME_TERMS_TAG, writeSameTerms } from './handout-codec.ts';
 
 /** Version this build writes, and the only one it reads. */
 export const ENTRY_FORMAT_VERSION = 2;
@@ -46,6 +49,7 @@ export class EntryWriter {
   #nowUs = 0;
   #effectCount = 0;
   #outcomesAt = ENTRY_HEAD_SIZE;
+  #lastPut: HandoutPutEffect | undefined;
 
   /** Effects written since {@link open}. */
   get effectCount(): number {
@@ -70,6 +74,7 @@ export class EntryWriter {
   }): void {
     this.#nowUs = entry.nowUs;
     this.#effectCount = 0;
+    this.#lastPut = undefined;
     this.#writer.clear();
     this.#outcomes.clear();
     this.#writer.u8(ENTRY_FORMAT_VERSION);
@@ -83,8 +88,14 @@ export class EntryWriter {
     this.#outcomesAt = this.#writer.length;
   }
 
-  effect(effect: Effect): void {
+  /** @param sharesTerms hand-outs may refer to the terms of earlier ones, which needs cluster version 7. */
+  effect(effect: Effect, sharesTerms = false): void {
     this.#effectCount += 1;
+    if (effect.kind === EFFECT.HANDOUT_PUT) {
+      if (sharesTerms && this.#lastPut !== undefined && hasSameTerms(this.#lastPut, effect))
+        return writeSameTerms(this.#writer, effect);
+      this.#lastPut = effect;
+    }
     writeEffect(this.#writer, effect, this.#nowUs);
   }
 
@@ -123,6 +134,7 @@ export class EntryHeadReader {
   readonly #outcomes: Uint8Array;
   readonly #reader: ByteReader;
   #left: number;
+  #lastPut: HandoutPutEffect | undefined;
 
   /** Throws CodecError unless `head` starts as a head of a known version. */
   constructor(head: Uint8Array) {
@@ -154,7 +166,11 @@ export class EntryHeadReader {
       return undefined;
     }
     this.#left -= 1;
-    return readEffect(this.#reader, this.nowUs);
+    const kind = this.#reader.u8();
+    if (kind === SAME_TERMS_TAG) return readSameTerms(this.#reader, this.#lastPut);
+    const effect = readEffectOfKind(this.#reader, kind, this.nowUs);
+    if (effect.kind === EFFECT.HANDOUT_PUT) this.#lastPut = effect;
+    return effect;
   }
 
   /** The outcomes, in the order in which they were decided. Throws CodecError on damage. */

@@ -10,6 +10,9 @@
 //   WORKER    u32 hash
 //   ERROR     text
 //   NAMED     id of the client's name for the pop
+//
+// From cluster version 7, a put that differs from the entry's previous put only in its messages is written as
+// `SAME_TERMS_TAG`, varint partition, varint offset, varint count.
 
 import { CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
@@ -27,6 +30,49 @@ const HANDOUT_FLAG = {
   NAMED: 64,
 } as const;
 const HANDOUT_FLAGS_ALL = 127;
+
+/** Stands in place of an effect's kind. No `EFFECT` has this number. */
+export const SAME_TERMS_TAG = 65;
+
+/** Whether two puts differ only in their partitions, offsets and counts. */
+export function hasSameTerms(a: HandoutPutEffect, b: HandoutPutEffect): boolean {
+  return (
+    a.group === b.group &&
+    a.claimId.every((word, i) => word === b.claimId[i]) &&
+    a.attemptId.every((word, i) => word === b.attemptId[i]) &&
+    a.attempt === b.attempt &&
+    a.charged === b.charged &&
+    a.generation === b.generation &&
+    a.failures === b.failures &&
+    a.visibleUs === b.visibleUs &&
+    a.deliveredUs === b.deliveredUs &&
+    a.firstUs === b.firstUs &&
+    a.worker === b.worker &&
+    a.error === b.error
+  );
+}
+
+/** Writes a put that {@link hasSameTerms} as the previous one, with its tag. */
+export function writeSameTerms(writer: ByteWriter, effect: HandoutPutEffect): void {
+  writer.u8(SAME_TERMS_TAG);
+  writer.varint(effect.partition);
+  writer.varint(effect.offset);
+  writer.varint(effect.count);
+}
+
+/** Reads what follows the tag. */
+export function readSameTerms(
+  reader: ByteReader,
+  previous: HandoutPutEffect | undefined,
+): HandoutPutEffect {
+  if (previous === undefined) throw new CodecError('hand-outs with the terms of no earlier ones');
+  const effect = { ...previous };
+  effect.partition = reader.varint();
+  effect.offset = reader.varint();
+  effect.count = reader.varint();
+  if (effect.count === 0) throw new CodecError('0 hand-outs');
+  return effect;
+}
 
 /** Writes hand-outs. Times are relative to `nowUs`. */
 export function writeHandoutPut(writer: ByteWriter, effect: HandoutPutEffect, nowUs: number): void {

@@ -1,7 +1,8 @@
 // Tests which worker gets which message when workers share a partition.
 
 import { describe, expect, test } from 'vitest';
-import type { EngineDriver, PoppedMessage } from '../../testing.ts';
+import { EngineDriver } from '../../testing.ts';
+import type { PoppedMessage } from '../../testing.ts';
 import { data } from '../../testing/deliveries.ts';
 import { pushMany, setMode, settle, settleOne, take, withShared } from '../../testing/pop-mode.ts';
 
@@ -32,6 +33,17 @@ describe('claims in pop mode', () => {
     ]);
     expect([...attempts(a), ...attempts(b)]).toEqual(Array<number>(10).fill(1));
     expect(take(driver, 5).reason).toBe('leased');
+  });
+
+  test('a pop of many partitions writes its lease once, but not before cluster version 7', () => {
+    const [before, after] = [6, 7].map((version) => {
+      const driver = new EngineDriver({}, version);
+      driver.push(Array.from({ length: 100 }, (_, i) => ({ queue: 'q', partition: `p${i}` })));
+      setMode(driver);
+      expect(take(driver, 100, { partitions: 100 }).messages).toHaveLength(100);
+      return driver.entries.at(-1)!.head.length;
+    });
+    expect(before! - after!).toBeGreaterThan(99 * 20);
   });
 
   test('what is not acked in its window comes back with the next attempt', () => {

@@ -365,7 +365,9 @@ function handOut(
     deliveredUs: nowUs,
     worker: command.shared?.worker ?? 0,
   };
+  const fresh = handouts.fresh(cursorRow, state.cursors.next.get(cursorRow));
   const isAlike = (offset: number): boolean => {
+    if (offset > fresh) return true;
     const row = handouts.find(cursorRow, offset);
     const before = handouts.find(cursorRow, offset - 1);
     return row === 0 || before === 0 ? row === before : areAlike(context, before, row);

@@ -154,14 +154,20 @@ function complete(
   { item, outcome }: Item,
   at: { readonly group: GroupState; readonly row: number },
 ): void {
-  const { state } = context;
-  const handout = readHandout(state, at.row);
-  const { partition, group, offset, deliveredUs, visibleUs } = handout;
-  const exit = EXIT.ACKED;
-  context.emit({ kind: EFFECT.HANDOUT_SETTLE, partition, group, offset, count: 1, exit });
-  at.group.count('acked');
-  at.group.attempts.add(handout.attempt);
-  at.group.windowUsed.add((state.nowUs - deliveredUs) / (visibleUs - deliveredUs));
+  const { handouts, cursors, partitions, nowUs } = context.state;
+  const { group, row } = at;
+  const deliveredUs = handouts.deliveredUs.get(row);
+  group.count('acked');
+  group.attempts.add(handouts.attempt.get(row));
+  group.windowUsed.add((nowUs - deliveredUs) / (handouts.visibleUs.get(row) - deliveredUs));
+  context.emit({
+    kind: EFFECT.HANDOUT_SETTLE,
+    partition: partitions.number.get(cursors.index.partitionOf(handouts.cursorOf(row))),
+    group: group.number,
+    offset: handouts.offset.get(row),
+    count: 1,
+    exit: EXIT.ACKED,
+  });
   outcome.results[item] = SETTLED_AS.ACKED;
 }
 

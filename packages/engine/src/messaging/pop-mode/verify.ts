@@ -48,7 +48,6 @@ export function verifyReceipt(
   const offset = field(RECEIPT.OFFSET);
   const known = state.groups.get(field(RECEIPT.GROUP));
   const group = known !== undefined && scope.has(known.queue) ? known : undefined;
-  const refuse = (code: ReceiptCode): RefusedReceipt => ({ code, row: 0 });
   if (group !== undefined && items.group !== undefined && items.group !== group.name) {
     return refuse(RECEIPT_CODE.WRONG_GROUP);
   }
@@ -78,6 +77,10 @@ export function verifyReceipt(
   return { code: liveCode(state, row, field), group, row, exit };
 }
 
+function refuse(code: ReceiptCode): RefusedReceipt {
+  return { code, row: 0 };
+}
+
 /** The checks of a message that is not settled. */
 function liveCode(state: State, row: number, field: (column: number) => number): ReceiptCode {
   const { handouts, nowUs } = state;
@@ -97,8 +100,12 @@ function namesMessage(
   if (txnHashes === undefined || txnUuids === undefined) return true;
   const words = item * ID_WORDS;
   if (isZero(txnHashes, words) && isZero(txnUuids, words)) return true;
-  const { partitions, blocks } = state;
+  const { partitions, blocks, dedup } = state;
   const { partitionRow, offset } = at;
+  // The index confirms a client's id without a read from the log (ADR 0058).
+  const found =
+    dedup.count && dedup.findInTable(partitions.number.get(partitionRow), txnHashes, words, 0);
+  if (found > 0 && dedup.candidate(found - 1) === offset) return true;
   const isStored =
     offset >= partitions.logStart.get(partitionRow) && offset < partitions.tail.get(partitionRow);
   const record = isStored ? blocks.firstAtOrAfter(partitionRow, offset) : undefined;

@@ -1,7 +1,7 @@
 // A receipt identifies one delivery of one message to a group in pop mode. Its token is `r1.<key id>.<fields>.<tag>`.
 // The tag proves that the cluster issued it, so tokens are not stored, and any node can recreate one.
 
-import { ByteReader, ByteWriter, CodecError } from '@queen-ts/base';
+import { ByteWriter } from '@queen-ts/base';
 
 /** Columns of one receipt in a command. */
 export const RECEIPT = {
@@ -47,15 +47,23 @@ export function encodeReceipt(fields: ArrayLike<number>): Uint8Array {
   return writer.copy();
 }
 
-/** Reads {@link encodeReceipt}; undefined when the bytes are no receipt. */
-export function decodeReceipt(bytes: Uint8Array): readonly number[] | undefined {
-  const reader = new ByteReader(bytes);
-  try {
-    const fields = Array.from({ length: RECEIPT.WIDTH }, () => reader.varint());
-    reader.expectEnd();
-    return fields;
-  } catch (error) {
-    if (error instanceof CodecError) return undefined;
-    throw error;
+/** Reads {@link encodeReceipt} from the first `size` bytes; undefined when they are no receipt. */
+export function decodeReceipt(
+  bytes: Uint8Array,
+  size = bytes.length,
+): readonly number[] | undefined {
+  const fields: number[] = [];
+  let value = 0;
+  let scale = 1;
+  for (let at = 0; at < size; at += 1) {
+    const byte = bytes[at]!;
+    value += (byte & 0x7f) * scale;
+    scale *= 0x80;
+    if (byte >= 0x80) continue;
+    if (!Number.isSafeInteger(value)) return undefined;
+    fields.push(value);
+    value = 0;
+    scale = 1;
   }
+  return scale === 1 && fields.length === RECEIPT.WIDTH ? fields : undefined;
 }

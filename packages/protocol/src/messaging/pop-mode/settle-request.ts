@@ -46,38 +46,41 @@ export function settleOfItems(
   { command, receipts, namedGroup }: Pick<AckRequest, 'command' | 'receipts' | 'namedGroup'>,
   items: readonly OpenedItem[],
 ): SettleCommand {
+  const { errors, reports } = command;
   const positions = items.map(({ position }) => position);
-  const { errors } = command;
-  const queues = positions.map((position) => receipts?.get(position)?.queue ?? null);
   const fields = new Float64Array(items.length * RECEIPT.WIDTH);
-  for (const [item, opened] of items.entries()) fields.set(opened.fields, item * RECEIPT.WIDTH);
+  const statuses = new Uint8Array(items.length);
+  const delaysMs = new Float64Array(items.length);
+  let queues: (string | null)[] | undefined;
+  for (let item = 0; item < items.length; item += 1) {
+    const { position, fields: own } = items[item]!;
+    const sent = receipts?.get(position);
+    for (let i = 0; i < RECEIPT.WIDTH; i += 1) fields[item * RECEIPT.WIDTH + i] = own[i]!;
+    statuses[item] = command.statuses[position]!;
+    delaysMs[item] = sent?.delayMs ?? command.delaysMs?.[position] ?? -1;
+    if (typeof sent?.queue === 'string') (queues ??= positions.map(() => null))[item] = sent.queue;
+  }
   return {
     kind: 'settle',
     group: namedGroup,
     itemCount: items.length,
     receipts: fields,
-    ...(command.reports && {
-      reports: positions.map((position) => command.reports![position] ?? null),
-    }),
-
+    ...(reports && { reports: positions.map((position) => reports[position] ?? null) }),
     partitions: partitionColumn(positions.map((position) => command.partitions[position]!)),
-    ...(queues.some((queue) => queue !== null) && { queues }),
+    ...(queues && { queues }),
     txnHashes: pickWords(command.txnHashes, positions),
     txnUuids: pickWords(command.txnUuids, positions),
-    statuses: Uint8Array.from(positions, (position) => command.statuses[position]!),
-    delaysMs: Float64Array.from(
-      positions,
-      (position) => receipts?.get(position)?.delayMs ?? command.delaysMs?.[position] ?? -1,
-    ),
+    statuses,
+    delaysMs,
     errors: errors && positions.map((position) => errors[position] ?? null),
   };
 }
 
 function pickWords(column: Uint32Array, positions: readonly number[]): Uint32Array {
   const picked = new Uint32Array(positions.length * ID_WORDS);
-  for (const [item, position] of positions.entries()) {
-    const at = position * ID_WORDS;
-    picked.set(column.subarray(at, at + ID_WORDS), item * ID_WORDS);
+  for (let item = 0; item < positions.length; item += 1) {
+    const at = positions[item]! * ID_WORDS;
+    for (let i = 0; i < ID_WORDS; i += 1) picked[item * ID_WORDS + i] = column[at + i]!;
   }
   return picked;
 }

@@ -59,20 +59,40 @@ export function renderMixedAck(
   }
   const writer = new JsonWriter(2 + places.length * ELEMENT_SIZE_HINT);
   writer.json('[');
-  for (const [position, place] of places.entries()) {
+  // The last verdict that was rendered for a plain completion.
+  let [plainItem, plainStart, plainEnd] = [-1, 0, 0];
+  for (let position = 0; position < places.length; position += 1) {
+    const place = places[position]!;
     if (position > 0) writer.json(',');
     writeIndex(writer, echo, position);
     if (place.kind === 'ack') writeVerdict(writer, ack!, { item: place.item, echo, position });
+    else if (place.kind === 'refused') writeMembers(writer, refusedVerdict(place.code));
+    else if (plainItem >= 0 && isSameCompletion(settle!, plainItem, place.item))
+      writer.again(plainStart, plainEnd);
     else {
-      const verdict =
-        place.kind === 'settle'
-          ? verdictOf(settle!, place.item, calendar)
-          : refusedVerdict(place.code);
-      writer.json(`,${JSON.stringify(verdict).slice(1)}`);
+      const start = writer.size;
+      writeMembers(writer, verdictOf(settle!, place.item, calendar));
+      if (settle!.results[place.item] === SETTLED_AS.ACKED)
+        [plainItem, plainStart, plainEnd] = [place.item, start, writer.size];
     }
   }
   writer.json(']');
   return writer.finish();
+}
+
+function writeMembers(writer: JsonWriter, verdict: object): void {
+  writer.json(`,${JSON.stringify(verdict).slice(1)}`);
+}
+
+/** Whether `item` has the verdict of `acked`, an item that has completed its message. */
+function isSameCompletion(outcome: SettleOutcome, acked: number, item: number): boolean {
+  const { results, attempts, failures, late } = outcome;
+  return (
+    results[item] === SETTLED_AS.ACKED &&
+    attempts[item] === attempts[acked] &&
+    failures[item] === failures[acked] &&
+    late[item] === late[acked]
+  );
 }
 
 /** The error of an item as JSON; undefined when it succeeded. */

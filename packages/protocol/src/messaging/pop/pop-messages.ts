@@ -21,6 +21,9 @@ const NO_TRACE_ID = fragment('","traceId":null,"data":');
 const TRACE_ID = fragment('","traceId":"');
 const DATA = fragment('","data":');
 const CLOSE_OBJECT = fragment('}');
+const LEASE_ID = fragment(',"leaseId":');
+const OFFSET = fragment(',"offset":');
+const RECEIPT = fragment(',"receipt":');
 
 /** What follows the producer, up to the partition's name, and where its time and id start, counted from its end. */
 const PARTITION = '","partition":';
@@ -53,6 +56,8 @@ export class PopMessages {
   /** The text from the partition's name to the offset, and the attempt that it names. */
   #delivery = CLOSE_OBJECT;
   #attempt = 0;
+  /** In pop mode, the text from the lease id to the attempt. */
+  #group: Uint8Array | undefined;
 
   constructor(writer: JsonWriter, common: PopCommon) {
     this.#writer = writer;
@@ -65,7 +70,7 @@ export class PopMessages {
     const { first, count } = span;
     if (claim.deliveryAttempt !== this.#attempt) {
       this.#attempt = claim.deliveryAttempt;
-      this.#delivery = fragment(this.#deliveryText(this.#common.lease, this.#attempt));
+      this.#delivery = fragment(this.#deliveryText(this.#attempt));
     }
     open.block.writeMessageId(first, MESSAGE_ID, 0);
     this.#writeHead(open, first, 0);
@@ -107,16 +112,31 @@ export class PopMessages {
    */
   writeHandedOut(claim: Claim, span: BlockSpan, open: OpenSpan, before: number): void {
     const writer = this.#writer;
-    const { receipts } = this.#common;
+    const { receipts, group } = this.#common;
+    const handouts = claim.handouts!;
+    let [originStart, originEnd] = [0, 0];
     for (let i = 0; i < span.count; i++) {
+      const offset = span.baseOffset + span.first + i;
       open.block.writeMessageId(span.first + i, MESSAGE_ID, 0);
       this.#writeHead(open, span.first + i, i);
       writeContent(writer, open.frames, i);
-      this.#writeOrigin(claim, open.block);
-      const lease = receipts.tokenOf(claim, before + i) ?? '';
-      writer.json(this.#deliveryText(lease, claim.handouts!.attempts[before + i]!));
-      writer.integer(span.baseOffset + span.first + i);
-      writer.json(receipts.membersOf(claim, before + i, lease));
+      if (i > 0) writer.again(originStart, originEnd);
+      else {
+        originStart = writer.size;
+        this.#writeOrigin(claim, open.block);
+        writer.raw(LEASE_ID);
+        originEnd = writer.size;
+      }
+      const tokenStart = writer.size;
+      writer.string(receipts.tokenOf(claim, before + i, offset) ?? '');
+      const tokenEnd = writer.size;
+      writer.raw((this.#group ??= fragment(`,"consumerGroup":${group},"deliveryAttempt":`)));
+      writer.integer(handouts.attempts[before + i]!);
+      writer.raw(OFFSET);
+      writer.integer(offset);
+      writer.raw(RECEIPT);
+      writer.again(tokenStart, tokenEnd);
+      writer.raw(receipts.membersOf(handouts, before + i));
     }
   }
 
@@ -154,8 +174,8 @@ export class PopMessages {
     this.#writer.string(claim.partition);
   }
 
-  #deliveryText(lease: string, attempt: number): string {
-    const { group } = this.#common;
+  #deliveryText(attempt: number): string {
+    const { lease, group } = this.#common;
     return `,"leaseId":"${lease}","consumerGroup":${group},"deliveryAttempt":${attempt},"offset":`;
   }
 }

@@ -21,6 +21,9 @@ import type { PopRequest } from './request.ts';
 const MESSAGE_SIZE_HINT = 380;
 const END_SIZE_HINT = 400;
 
+/** What pop mode adds to a message. */
+const RECEIPT_SIZE_HINT = 220;
+
 /** What rendering a pop needs besides its outcome. */
 export interface PopSource {
   readonly payloads: PayloadReader;
@@ -51,7 +54,8 @@ export function* renderPop(
   const group = JSON.stringify(outcome.group);
   const firstLease = mode === undefined ? lease : (receipts.tokenOf(claims[0], 0) ?? lease);
   const head = headOf(claims[0], { queue, lease: firstLease, group });
-  const messagesSize = spans.sizeMax + outcome.messageCount * (MESSAGE_SIZE_HINT + group.length);
+  const sizeHint = MESSAGE_SIZE_HINT + (mode === undefined ? 0 : RECEIPT_SIZE_HINT) + group.length;
+  const messagesSize = spans.sizeMax + outcome.messageCount * sizeHint;
   // The writer reserves three bytes for each character of a text.
   const writer = new JsonWriter(3 * head.length + messagesSize + END_SIZE_HINT);
   writer.json(head);

@@ -46,15 +46,17 @@ export async function settle(
   const places: VerdictPlace[] = [];
   const items: OpenedItem[] = [];
   const others: number[] = [];
-  const byPosition = new Map([...receipts.keys()].map((position, i) => [position, opened[i]!]));
+  // The receipts are in the order of their positions.
+  let next = 0;
   for (let position = 0; position < command.itemCount; position += 1) {
-    const receipt = byPosition.get(position);
+    const sent = receipts.get(position);
+    const receipt = sent && opened[next++];
     if (receipt === undefined) {
       places.push({ kind: 'ack', item: others.length });
       others.push(position);
     } else if ('code' in receipt) {
       places.push({ kind: 'refused', code: receipt.code });
-    } else if (receipts.get(position)!.isMismatch) {
+    } else if (sent!.isMismatch) {
       places.push({ kind: 'refused', code: RECEIPT_CODE.MISMATCH });
     } else {
       places.push({ kind: 'settle', item: items.length });
@@ -79,8 +81,9 @@ export function respondWithVerdicts(
   echo: AckEcho,
 ): Response {
   const { places, ack, settle: settled } = verdicts;
-  const refused = places.map((place) => (place.kind === 'refused' ? place.code : 0));
-  for (const code of [...refused, ...(settled?.codes ?? [])]) {
+  for (const place of places) {
+    if (place.kind === 'ack') continue;
+    const code = place.kind === 'refused' ? place.code : settled!.codes[place.item]!;
     if (code !== 0) edge.counters.countReceiptError('ack', receiptCodeName(code));
   }
   for (const error of ack?.errors ?? []) {
