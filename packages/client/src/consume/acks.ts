@@ -29,6 +29,9 @@ const RETRY_MS = 1000;
 /** Release 0.2.0 refuses a whole request if a delay in pop mode is longer than this. */
 const OLD_DELAY_MS_MAX = 43_200_000;
 
+const NO_REFUSAL = (): undefined => undefined;
+const NO_RETRY = (): boolean => false;
+
 /** One ack as the broker reads it. */
 export interface AckItem {
   readonly transactionId: string;
@@ -72,11 +75,24 @@ export class Acks {
 
   /** Queues acks behind the earlier ones of the group. Undefined is queue mode. */
   add(group: string | undefined, items: readonly AckItem[], callbacks: AckCallbacks): void {
-    const text = items.some((item) => item.jobMembers !== undefined)
-      ? items.map(encodeAck).join(',')
-      : JSON.stringify(items).slice(1, -1);
+    const text =
+      items.length === 1
+        ? encodeAck(items[0]!)
+        : items.some((item) => item.jobMembers !== undefined)
+          ? items.map(encodeAck).join(',')
+          : JSON.stringify(items).slice(1, -1);
     const isCompletion = items.every((item) => item.status === 'completed');
-    const entry = { text, size: text.length, count: items.length, isCompletion, ...callbacks };
+    const { resolve, reject, refusal = NO_REFUSAL, shouldRetry = NO_RETRY } = callbacks;
+    const entry = {
+      text,
+      size: text.length,
+      count: items.length,
+      isCompletion,
+      resolve,
+      reject,
+      refusal,
+      shouldRetry,
+    };
     // Order matters only among the acks of one lease, and those come from one request of workerd.
     const key = ISOLATES_REQUESTS ? `${items[0]?.leaseId ?? mintId()} ${group}` : group;
     (this.#batchers.get(key) ?? this.#createBatcher(key, group)).add(entry);
@@ -172,15 +188,15 @@ export function ackItem(
   }
   if (result !== undefined && name !== 'completed')
     throw invalidArgument('only a completed ack takes a result');
-  const item = {
+  return {
     transactionId,
     partitionId: target.partitionId,
     leaseId: target.receipt ?? (target.leaseId || undefined),
     status: name,
     error: error === undefined || error === null ? undefined : errorText(error),
     delayMs,
+    jobMembers: result === undefined ? undefined : memberOf('result', result),
   };
-  return result === undefined ? item : { ...item, jobMembers: memberOf('result', result) };
 }
 
 /** An ack as JSON. */

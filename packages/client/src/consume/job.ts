@@ -190,7 +190,8 @@ export class Job implements ClaimHolder, ContextOwner {
     const spans: Span[] = [];
     for (const claim of this.claims) {
       const span = { claim, from: 0, to: 1 };
-      if (!(await this.#mayStart(claim))) continue;
+      const mayStart = this.#mayStart(claim);
+      if (mayStart !== true && !(await mayStart)) continue;
       const error = schema && (await parsePayload(schema, claim.messages[0]!));
       if (error === undefined) spans.push(span);
       else this.#refuse(span, error);
@@ -227,8 +228,14 @@ export class Job implements ClaimHolder, ContextOwner {
   }
 
   /** Gives a claim back unless it may be handled. */
-  async #mayStart(claim: Claim): Promise<boolean> {
-    await claim.confirm?.();
+  #mayStart(claim: Claim): boolean | Promise<boolean> {
+    const doubt = claim.confirm?.();
+    return doubt === undefined
+      ? this.#keepOrGiveBack(claim)
+      : doubt.then(() => this.#keepOrGiveBack(claim));
+  }
+
+  #keepOrGiveBack(claim: Claim): boolean {
     if (this.#mayHandle(claim)) return true;
     this.#giveBack(claim);
     return false;
@@ -251,6 +258,7 @@ export class Job implements ClaimHolder, ContextOwner {
       const result = await (attempt === undefined
         ? this.#callHandler(input)
         : this.#attempt(attempt, input));
+      if (attempt !== undefined) this.#context = new Context(this);
       if (result === CANCELLED) {
         this.#skip(spans[0]!);
         return undefined;
@@ -258,11 +266,12 @@ export class Job implements ClaimHolder, ContextOwner {
       if (onSuccess !== undefined) await onSuccess(input as never, result);
     } catch (error) {
       failure = { error };
+      if (attempt !== undefined) this.#context = new Context(this);
       await this.#host.pauses.after(error, first.messages[from]!);
       if (error !== GIVE_BACK) await this.#reportFailure(input, error);
     }
     const jobMembers = attempt?.jobMembers;
-    const verdict = jobMembers === undefined ? COMPLETED : { ...COMPLETED, jobMembers };
+    const verdict = jobMembers === undefined ? COMPLETED : { status: COMPLETED.status, jobMembers };
     const hasCallback = onError !== undefined || (onSuccess !== undefined && failure === undefined);
     for (const span of spans) {
       const { claim } = span;
@@ -280,18 +289,14 @@ export class Job implements ClaimHolder, ContextOwner {
   }
 
   /** Calls the handler for a submitted job. */
-  async #attempt(attempt: Attempt, input: Message | Message[]): Promise<unknown> {
+  #attempt(attempt: Attempt, input: Message | Message[]): Promise<unknown> {
     const context = this.#context;
     this.#cancellations ??= {
       knownAtMs: this.#times.arrivedAtMs,
       knownTo: Infinity,
       ids: undefined,
     };
-    try {
-      return await attempt.run(() => this.#callHandler(input, context), this.#cancellations);
-    } finally {
-      this.#context = new Context(this);
-    }
+    return attempt.run(() => this.#callHandler(input, context), this.#cancellations);
   }
 
   /** Completes a cancelled message, unless that would pass earlier ones that the application has yet to ack. */

@@ -8,9 +8,13 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   d: 86_400_000,
 };
 const PART = /(\d+(?:\.\d+)?)\s*(ms|s|m|h|d)/g;
+const SIMPLE = /^(\d+)(ms|s|m|h|d)$/;
 
 /** The milliseconds of a duration, or undefined if the text is not one. Every number needs a unit. */
 export function readDuration(text: string): number | undefined {
+  // Options such as `keep` are read for every message, and nearly all have this form.
+  const simple = SIMPLE.exec(text);
+  if (simple !== null) return Number(simple[1]) * UNIT_MS[simple[2]!]!;
   const parts = [...text.matchAll(PART)];
   if (parts.length === 0 || text.replace(PART, '').trim() !== '') return undefined;
   return parts.reduce((sum, [, count, unit]) => sum + Number(count) * UNIT_MS[unit!]!, 0);

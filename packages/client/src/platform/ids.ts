@@ -10,6 +10,8 @@ let prefixMs = -1;
 let counter = COUNTER_MAX;
 let jobRandom = '';
 let jobCounter = -1;
+let jobTime = '';
+let jobTimeMs = -1;
 
 /** A new id: 48 bits of time, 58 random bits and a 16-bit counter. */
 export function mintId(): string {
@@ -35,9 +37,10 @@ export function mintJobId(): string {
     jobRandom = Array.from(crypto.getRandomValues(new Uint8Array(9)), (byte) =>
       (byte & 31).toString(32),
     ).join('');
-  return (
-    (2 ** 48 - 1 - Date.now()).toString(16) + jobRandom + jobCounter.toString(32).padStart(3, '0')
-  );
+  const nowMs = Date.now();
+  if (nowMs !== jobTimeMs) jobTime = (2 ** 48 - 1 - nowMs).toString(16);
+  jobTimeMs = nowMs;
+  return jobTime + jobRandom + jobCounter.toString(32).padStart(3, '0');
 }
 
 function randomPart(): string {

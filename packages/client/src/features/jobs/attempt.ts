@@ -84,7 +84,7 @@ export class Attempt {
   /** Settles like `call`, unless the job is cancelled, or the broker cannot give or take what it needs. */
   async run(call: () => unknown, known: Cancellations): Promise<unknown> {
     try {
-      await this.#prepare(known);
+      if (!this.#isReady(known)) await this.#prepare(known);
     } catch (error) {
       // The result of a dependency is gone for good.
       if ((error as QueenError).code === 'job_not_found')
@@ -98,10 +98,14 @@ export class Attempt {
     this.#context.progress = progress;
     this.#claim.runningJob = this.#message;
     runningJobs.set(this.#message, this.#host.claims);
-    this.#scheduleTick();
     let result: unknown;
     try {
-      result = await call();
+      result = call();
+      // No timer can fire while a synchronous handler runs.
+      if (typeof (result as PromiseLike<unknown> | undefined)?.then === 'function') {
+        this.#scheduleTick();
+        result = await result;
+      }
     } catch (error) {
       if (error !== GIVE_BACK) await this.#beforeFailure();
       if (!this.#isCancelled) throw error;
@@ -121,11 +125,25 @@ export class Attempt {
     return this.#claim.completedCount >= this.#span.to;
   }
 
+  /** Whether the handler can start without a request. */
+  #isReady(known: Cancellations): boolean {
+    return (
+      this.#host.jobRoutes.isSupported &&
+      known.ids?.has(this.#id) !== true &&
+      this.#message.headers?.[DEPENDENCIES_HEADER] === undefined &&
+      this.#isFresh(known)
+    );
+  }
+
+  #isFresh({ knownTo, knownAtMs }: Cancellations): boolean {
+    return this.#span.from < knownTo && this.#host.connection.http.now() - knownAtMs <= FRESH_MS;
+  }
+
   async #prepare(known: Cancellations): Promise<void> {
     const { jobRoutes, connection } = this.#host;
     const { from } = this.#span;
     if (!jobRoutes.isSupported) await jobRoutes.checkSupport();
-    if (from >= known.knownTo || connection.http.now() - known.knownAtMs > FRESH_MS) {
+    if (!this.#isFresh(known)) {
       const ids = this.#claim.messages
         .slice(from, from + JOBS_MAX)
         .flatMap((it) => namedJobOf(it) ?? []);
