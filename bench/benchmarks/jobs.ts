@@ -1,5 +1,6 @@
-// What jobs cost: their rate beside BullMQ's with both brokers syncing every write, the time to a result, waiting
-// calls, and the memory of records. One process holds the callers and the worker.
+// What jobs cost: their rate beside BullMQ's with both brokers syncing every write, their time on the core thread
+// beside a plain message's, the time to a result, waiting calls, and the memory of records.
+// One process holds the callers and the worker.
 
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -10,6 +11,7 @@ import { measureScenario } from '../engine/scenario-process.ts';
 import { someOf, whole } from '../options.ts';
 import { NotInstalled, startRedis } from '../peers/programs.ts';
 import { cpuMeter } from '../probes/node-use.ts';
+import { threadUse } from '../probes/process-use.ts';
 import { defineBenchmark } from '../runner/benchmark.ts';
 import { atLeast, atMost } from '../runner/figure.ts';
 import type { Values } from '../runner/figure.ts';
@@ -19,6 +21,8 @@ import { median, percentile } from '../runner/statistics.ts';
 import { inParallel, timed, timeIsUp } from '../runner/timing.ts';
 
 const RATE = 'jobs with results (1/s)';
+const CORE = 'core thread for each (µs)';
+const LATENCY = 'return to result ÷ push, p50';
 const FILLING = 'x'.repeat(230);
 
 /** Both brokers keep a result for this long, so that neither fills its memory. */
@@ -37,7 +41,7 @@ type Start = (stage: Stage, concurrency: number) => Promise<Call>;
 export const benchmark = defineBenchmark({
   what: 'jobs with stored results beside BullMQ, their latency, waits and memory',
   options: {
-    only: someOf(['queen', 'bullmq', 'latency', 'waits', 'memory']),
+    only: someOf(['plain', 'queen', 'bullmq', 'latency', 'waits', 'memory']),
     callers: whole(1000, 'jobs that are open at once'),
     concurrency: whole(100, 'handlers of the worker'),
     seconds: whole(5, 'length of each measurement'),
@@ -46,22 +50,42 @@ export const benchmark = defineBenchmark({
   },
   quick: '--seconds=1 --callers=200 --waits=100 --records=1000',
   measure: async (run, { only, callers, concurrency, seconds, warmupSeconds, waits, records }) => {
-    const rate = async (stage: Stage, start: Start): Promise<Values> => {
+    const rate = async (stage: Stage, start: Start, name = RATE): Promise<Values> => {
       const call = await start(stage, concurrency);
       if (warmupSeconds > 0) await load(call, callers, warmupSeconds);
-      return load(call, callers, seconds);
+      const pid = stage.nodes[0]?.pid;
+      const coreUs = (): number => (pid === undefined ? NaN : threadUse(pid)['core']! * 1e6);
+      const startUs = coreUs();
+      const { latenciesMs, elapsedMs } = await load(call, callers, seconds);
+      return {
+        [name]: (latenciesMs.length * 1000) / elapsedMs,
+        ...(pid !== undefined && { [CORE]: (coreUs() - startUs) / latenciesMs.length }),
+        ...(name === RATE && {
+          'submit to result p50 (ms)': percentile(latenciesMs, 50),
+          'submit to result p99 (ms)': percentile(latenciesMs, 99),
+        }),
+      };
     };
     const parts: Record<(typeof only)[number], Measure> = {
+      plain: (stage) => rate(stage, startPlain, 'messages (1/s)'),
       queen: (stage) => rate(stage, startQueen),
       bullmq: async (stage) =>
         stage.isOwnBuild ? rate(stage, startBullMq).catch(unlessNotInstalled) : undefined,
       latency: (stage) => latency(stage, seconds),
       waits: (stage) => waiting(stage, waits, seconds),
       memory: async (stage) =>
-        stage.isOwnBuild ? measureScenario('job-records', records) : undefined,
+        stage.isOwnBuild
+          ? {
+              ...(await measureScenario('job-records', records)),
+              ...(await measureScenario('job-results', records)),
+            }
+          : undefined,
     };
     await run.fresh(Object.fromEntries(only.map((key) => [key, parts[key]])));
-    run.ratio(RATE, ['queen', 'bullmq'], atLeast(1.5));
+    run.ratio(RATE, ['queen', 'bullmq'], atLeast(2));
+    run.ratio(CORE, ['queen', 'plain'], atMost(1.8));
+    run.targetAgainst('plain', CORE, atMost(0.8));
+    run.targetAgainst('latency', LATENCY, atMost(1));
   },
 });
 
@@ -88,7 +112,7 @@ async function latency(stage: Stage, seconds: number): Promise<Values> {
   return {
     'return to result p50 (ms)': p50(0),
     'push p50 (ms)': p50(1),
-    'return to result ÷ push, p50': [p50(0) / p50(1), atMost(2)],
+    [LATENCY]: [p50(0) / p50(1), atMost(2)],
   };
 }
 
@@ -114,7 +138,11 @@ async function waiting(stage: Stage, count: number, seconds: number): Promise<Va
   return { 'CPU of an idle node (%)': idle!, 'CPU above that (%)': [busy! - idle!, atMost(3)] };
 }
 
-async function load(call: Call, callers: number, seconds: number): Promise<Values> {
+async function load(
+  call: Call,
+  callers: number,
+  seconds: number,
+): Promise<{ latenciesMs: number[]; elapsedMs: number }> {
   const [isOver, latenciesMs] = [timeIsUp(seconds), [] as number[]];
   let next = 0;
   const loop = async (): Promise<void> => {
@@ -126,11 +154,7 @@ async function load(call: Call, callers: number, seconds: number): Promise<Value
     }
   };
   const elapsedMs = await timed(() => inParallel(callers, loop));
-  return {
-    [RATE]: (latenciesMs.length * 1000) / elapsedMs,
-    'submit to result p50 (ms)': percentile(latenciesMs, 50),
-    'submit to result p99 (ms)': percentile(latenciesMs, 99),
-  };
+  return { latenciesMs, elapsedMs };
 }
 
 /** In pop mode each job is delivered by itself, as in BullMQ. */
@@ -155,6 +179,24 @@ async function startQueen(stage: Stage, concurrency: number): Promise<Call> {
     .each()
     .consume(({ data }) => data.n + 1);
   return async (data) => (await queue().submit(data, { keep: `${KEEP_SECONDS}s` })).result();
+}
+
+/** A plain message in place of the job. The handler gives the result to the caller within the process. */
+async function startPlain(stage: Stage, concurrency: number): Promise<Call> {
+  const { queue } = await connect(stage, await stage.node());
+  const waiting = new Map<number, (result: number) => void>();
+  void queue()
+    .concurrency(concurrency)
+    .each()
+    .consume(({ data: { n } }) => {
+      waiting.get(n)?.(n + 1);
+      waiting.delete(n);
+    });
+  return async (data) => {
+    const result = new Promise((resolve) => waiting.set(data.n, resolve));
+    await queue().send(data);
+    return result;
+  };
 }
 
 async function startBullMq(stage: Stage, concurrency: number): Promise<Call> {

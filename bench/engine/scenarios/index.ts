@@ -5,7 +5,7 @@ import { claimAck } from './claim-ack.ts';
 import { entityPopAck } from './entity-pop-ack.ts';
 import { firstContact } from './first-contact.ts';
 import { fullGc } from './full-gc.ts';
-import { jobRecords } from './job-records.ts';
+import { jobRecords, jobResults } from './job-records.ts';
 import { kvRows } from './kv-rows.ts';
 import { dedupMemory, partitionMemory, queueMemory, retainedMemory } from './memory.ts';
 import { partitionCreation } from './partition-creation.ts';
@@ -37,5 +37,6 @@ export const SCENARIOS: Record<string, Scenario> = {
   'full-gc': { run: fullGc },
   'kv-rows': { run: kvRows, semiSpaceMib: 8 },
   'job-records': { run: jobRecords, semiSpaceMib: 8 },
+  'job-results': { run: jobResults, semiSpaceMib: 8 },
   reads: { run: reads },
 };

@@ -27,8 +27,23 @@ const JOB = {
   sealing: SEALING.NONE,
 };
 
-/** Submits, delivers and completes about `count` jobs, whose ids are like the SDK's. */
+/** What each of about `count` completed jobs takes beyond its short result. */
 export function jobRecords(count: number): Values {
+  const { live, resident } = bytesPerJob(count, RESULT);
+  return {
+    'a record beyond its result (B)': [live - RESULT.length, atMost(300)],
+    'the same, resident (B)': resident - RESULT.length,
+  };
+}
+
+/** All that a completed job with a large result takes. It measures at most 20,000, which write 400 MB. */
+export function jobResults(count: number): Values {
+  const { live } = bytesPerJob(Math.min(count, 20_000), JSON.stringify('x'.repeat(20_000)));
+  return { 'a finished job with a result of 20 KB (B)': [live, atMost(200)] };
+}
+
+/** Submits, delivers and completes about `count` jobs, whose ids are like the SDK's. */
+function bytesPerJob(count: number, result: string): Record<'live' | 'resident', number> {
   const leader = new Leader();
   const cycles = Math.ceil(count / JOBS_PER_CYCLE);
   let before = memoryInUse();
@@ -50,7 +65,7 @@ export function jobRecords(count: number): Values {
         kind: 'changeJob',
         id,
         action: 'complete',
-        result: RESULT,
+        result,
         progress: undefined,
       })),
     ];
@@ -62,10 +77,7 @@ export function jobRecords(count: number): Values {
   const after = memoryInUse();
   // This use keeps the engine alive through the measurement.
   leader.cycle(() => {});
-  const beyond = (kind: keyof typeof after): number =>
-    (after[kind] - before[kind]) / (cycles * JOBS_PER_CYCLE) - RESULT.length;
-  return {
-    'a record beyond its result (B)': [beyond('live'), atMost(300)],
-    'the same, resident (B)': beyond('resident'),
-  };
+  const each = (kind: keyof typeof after): number =>
+    (after[kind] - before[kind]) / (cycles * JOBS_PER_CYCLE);
+  return { live: each('live'), resident: each('resident') };
 }
