@@ -98,7 +98,7 @@ export type { RowBatch } from './tables/row-batch.ts';
 export { Jobs } from './features/jobs/records/state.ts';
 export type { FoundJobs, JobMessage, JobView } from './features/jobs/queries/read.ts';
 export { mustSealCommand, peerCipher } from './features/jobs/records/secret-commands.ts';
-export { openSecret, openJobError } from './features/jobs/records/secrets.ts';
+export { openSecretBytes, openJobError } from './features/jobs/records/secrets.ts';
 export {
   readDependencies,
   readJob,

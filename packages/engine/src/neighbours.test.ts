@@ -8,6 +8,8 @@ import { Jobs } from './features/jobs/records/state.ts';
 import { delayedKey } from './features/timers/key.ts';
 import { Timers } from './features/timers/state.ts';
 import { dump, EngineDriver, jobsCommand, pushCommand, restoredFrom, setMode } from './testing.ts';
+import { ackCommand } from './testing/commands.ts';
+import { settleCommand } from './testing/pop-mode.ts';
 
 const OTHER = 'aaaaaaaa-0000-4000-8000-000000000001';
 const NOISY = { tenant: DEFAULT_TENANT, queue: 'noisy' };
@@ -149,7 +151,7 @@ describe.each([
     BURSTS['dependent jobs'](scene, quiet, 1);
     scene.step();
     scene.step();
-    expect([scene.stored(quiet), scene.engine.state.feature(Jobs).sweeps.size]).toEqual([1, 1]);
+    expect([scene.stored(quiet), scene.engine.state.feature(Jobs).sweeps.count]).toEqual([1, 1]);
   });
 
   test('has its deleted queue removed beside a large one', () => {
@@ -212,7 +214,7 @@ test('a new group starts no sweep unless a job names it', () => {
   driver.wait(5);
   const sweepsAfter = (group) => {
     driver.pop({ queue: NOISY.queue, group, subscription: { mode: 'new' } });
-    return engine.state.feature(Jobs).sweeps.size;
+    return engine.state.feature(Jobs).sweeps.count;
   };
   expect([sweepsAfter('other'), sweepsAfter('named')]).toEqual([0, 1]);
 });
@@ -359,16 +361,20 @@ describe.each([6, undefined])('large job records at cluster version %s', (versio
       range(100).map((i) => ({ queue: 'q', partition: 'p', id: `queen-job:j${i}` })),
     );
     putRecords(scene.driver, 'waiting', length);
-    return { ...scene, counts: scene.engine.state.feature(Jobs).counts };
+    return { ...scene, counts: scene.engine.state.feature(Jobs).lists.counts };
   }
 
-  test.each(['ordered', 'pop mode'])('shorten a pop: %s', (mode) => {
+  test.each(['ordered', 'pop mode'])('shorten a pop only if they are in memory: %s', (mode) => {
     const { driver, engine, counts } = startLarge();
     if (mode === 'pop mode') setMode(driver, { group: 'g' });
     const sizes = [];
     while (sizes.at(-1) !== 0)
       sizes.push(driver.pop({ queue: 'q', group: 'g', batch: 100, autoAck: true }).messages.length);
-    expect([sizes[0] < 100, sizes.reduce((a, b) => a + b), counts[2]]).toEqual([true, 100, 100]);
+    expect([sizes[0] < 100, sizes.reduce((a, b) => a + b), counts[2]]).toEqual([
+      version === 6,
+      100,
+      100,
+    ]);
     expect(dump(driver.replica)).toEqual(dump(engine));
   });
 
@@ -393,10 +399,34 @@ describe.each([6, undefined])('large job records at cluster version %s', (versio
     expect(dump(driver.replica)).toEqual(dump(engine));
   });
 
-  test('are swept over several entries', () => {
+  test.each(['ordered', 'pop mode'])(
+    'that have grown take an ack with errors, if need be in parts: %s',
+    (mode) => {
+      const { driver, counts } = startLarge(1);
+      if (mode === 'pop mode') setMode(driver, { group: 'g' });
+      const { messages } = driver.pop({ queue: 'q', group: 'g', batch: 100 });
+      putRecords(driver, 'running', 50_000);
+      const items = messages.map((it) => ({
+        ...it,
+        partition: it.partitionNumber,
+        status: 'dlq',
+        error: 'no',
+      }));
+      const commandOf = (some) =>
+        mode === 'ordered'
+          ? ackCommand(some, { group: 'g', hashKey: driver.hashKey })
+          : settleCommand(some, 'g');
+      const outcome = driver.cycle(() => driver.engine.plan(commandOf(items)));
+      expect(outcome.code).toBe(version === 6 ? 'too_large' : undefined);
+      if (version === 6) driver.plan(commandOf(items.slice(0, 5)));
+      expect(counts[3]).toBe(version === 6 ? 5 : 100);
+    },
+  );
+
+  test('are swept over several entries if they are in memory', () => {
     const { driver, engine, pass, counts } = startLarge();
     driver.deleteQueue('q');
-    expect([pass(1).length > 10, counts[0]]).toEqual([true, 0]);
+    expect([pass(1).length > 10, counts[0]]).toEqual([version === 6, 0]);
     expect(dump(driver.replica)).toEqual(dump(engine));
   });
 });

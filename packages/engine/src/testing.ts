@@ -19,7 +19,7 @@ export { ErasureMarks } from './state/erasure-marks.ts';
 export { History } from './state/routing/history.ts';
 export { JobTracker } from './features/jobs/events.ts';
 export { lastNumber, SIDE, splitSideKey } from './features/jobs/records/keys.ts';
-export { patched } from './features/jobs/records/patch.ts';
+export { decodeChange } from './features/jobs/records/delta.ts';
 export { decodeJob, isHeldJob, isOpenState } from './features/jobs/records/record.ts';
 export type { Job } from './features/jobs/records/record.ts';
 export { jobsCommand } from './testing/jobs.ts';

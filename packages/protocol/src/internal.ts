@@ -184,6 +184,7 @@ export {
   JOBS_NAMESPACE,
   isJobId,
   jobIdIn,
+  resultSize,
   jobTransactionId,
   JOB_STATES,
   JOB_LIMITS,

@@ -7,7 +7,9 @@ const dataOf = (messages) => messages.map(({ data }) => data);
 
 describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
   test('a pop starts a job, and its ack completes it and ends the waits', async () => {
-    const { submit, pop, post, get, job } = await start({}, mode);
+    const { submit, pop, post, get, job } = await start({}, mode, {
+      QUEEN_RAFT_ENTRY_MAX_BYTES: 1024 * 1024,
+    });
     const [{ id }] = (await submit({ headers: { a: 'b' } }, 'other')).jobs;
     const waits = [
       get(`/jobs/${id}?wait=true&payload=true`),
@@ -17,7 +19,7 @@ describe.each(['ordered', 'pop'])('in %s mode', (mode) => {
     const report = { progress: 0.5, leaseId: message.leaseId };
     expect((await post(`/jobs/${id}/progress`, report)).state).toBe('running');
     expect((await post('/jobs/other/progress', report)).code).toBe('job_not_held');
-    expect((await post('/ack', ackOf(message, { result: 'x'.repeat(56 * 1024) }))).status).toBe(
+    expect((await post('/ack', ackOf(message, { result: 'x'.repeat(1024 * 1024) }))).status).toBe(
       413,
     );
     expect(await job(id)).toMatchObject({ state: 'running', attempts: 1, progress: 0.5 });

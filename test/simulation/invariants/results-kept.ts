@@ -23,7 +23,7 @@ export class ResultsKept implements Invariant {
 
   /** Call it before a request that has a result. */
   sending(tenant: string, id: string, result: string): void {
-    if (this.#facts.committed.engine.clusterVersion < SINCE_VERSION.loggedResults) return;
+    if (this.#facts.committed.engine.clusterVersion < SINCE_VERSION.compactJobs) return;
     this.#sent.set(id, (this.#sent.get(id) ?? new Set<string>()).add(result));
     this.#open.set(id, tenant);
   }

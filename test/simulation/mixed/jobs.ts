@@ -2,7 +2,7 @@
 
 import {
   decodeJob,
-  patched,
+  decodeChange,
   isHeldJob,
   isOpenState,
   jobsCommand,
@@ -103,14 +103,17 @@ export class MixedJobs {
     if (effect.kind === 'partitionPauseSet') this.#paused(effect);
     if (effect.kind === 'jobSideSet' && splitSideKey(effect.key)[1] === SIDE.SWEEP)
       this.#sweeps[effect.value === undefined ? 'delete' : 'add'](effect.key.join());
-    if (effect.kind !== 'jobSet' && effect.kind !== 'jobPatch') return;
-    const serial = lastNumber(effect.key);
-    // The jobs of other tenants have no record here.
-    if (effect.kind === 'jobPatch' && !this.#records.has(serial)) return;
-    const job =
-      effect.kind === 'jobPatch'
-        ? patched(this.#records.get(serial)!, effect)
-        : effect.value && decodeJob(serial, effect.value);
+    if (effect.kind === 'jobSet') {
+      const serial = lastNumber(effect.key);
+      this.#changed(serial, effect.value && decodeJob(serial, effect.value), nowUs);
+    } else if (effect.kind === 'jobChange') {
+      const { old, job } = decodeChange(effect.bytes, (it) => this.#records.get(it));
+      // The jobs of other tenants have no record here.
+      if (old ?? job) this.#changed((old ?? job)!.serial, job, nowUs);
+    }
+  }
+
+  #changed(serial: number, job: Job | undefined, nowUs: number): void {
     if (job !== undefined && job.tenant !== TENANT) return;
     if (job === undefined || job.state === 'erased') this.#scene.deliveredCopies.delete(serial);
     if (job === undefined) return void this.#records.delete(serial);

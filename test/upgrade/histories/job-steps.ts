@@ -2,6 +2,7 @@
 
 import { jobsCommand } from '@queen-ts/engine/testing';
 import type { EngineDriver } from '@queen-ts/engine/testing';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { plan } from './feature-steps.ts';
 
 export function fillJobs(driver: EngineDriver): void {
@@ -47,27 +48,39 @@ export function fillJobs(driver: EngineDriver): void {
     driver.pop({ queue: 'bare' }).messages.map((it) => ({ ...it, partition: it.partitionNumber })),
   );
   cancelAfterReplay(driver);
-  changeLargeRecord(driver);
-  completeWithoutRoom(driver);
+  logData(driver);
 }
 
-/** The result stays in the log. */
-function completeWithoutRoom(driver: EngineDriver): void {
-  plan(driver, jobsCommand([{ queue: 'full', id: 'logged' }], driver.mintId()));
-  const { lease: leaseId } = driver.pop({ queue: 'full' });
-  const { stateBytesMax } = driver.limits;
-  Object.assign(driver.limits, { stateBytesMax: 1 });
-  const result = JSON.stringify('x'.repeat(100));
-  plan(driver, { kind: 'changeJob', id: 'logged', action: 'complete', leaseId, result });
-  Object.assign(driver.limits, { stateBytesMax });
-}
-
-function changeLargeRecord(driver: EngineDriver): void {
-  plan(driver, jobsCommand([{ queue: 'large', id: 'large' }], driver.mintId()));
+/** Leaves a result, a progress, a held message and a list of dependencies in the log, and removes a record. */
+function logData(driver: EngineDriver): void {
+  const text = JSON.stringify('x'.repeat(100));
+  driver.configure('large', { keepFinishedJobs: 5 });
+  plan(
+    driver,
+    jobsCommand(
+      [
+        { queue: 'large', id: 'logged' },
+        { queue: 'large', id: 'gone' },
+      ],
+      driver.mintId(2),
+    ),
+  );
   const { lease: leaseId } = driver.pop({ queue: 'large' });
-  const progress = JSON.stringify('x'.repeat(600));
-  plan(driver, { kind: 'changeJob', id: 'large', action: 'progress', leaseId, progress });
-  plan(driver, { kind: 'changeJob', id: 'large', action: 'cancel' });
+  plan(driver, { kind: 'changeJob', id: 'logged', action: 'progress', leaseId, progress: text });
+  plan(driver, { kind: 'changeJob', id: 'logged', action: 'complete', leaseId, result: text });
+  const held = {
+    queue: 'large',
+    payload: text,
+    delayMs: 1e9,
+    dependsOn: ['logged', 'logged', 'logged'],
+    key: 'k',
+  };
+  plan(driver, {
+    ...jobsCommand([held], driver.mintId()),
+    access: { tenant: DEFAULT_TENANT, grants: ['large'] },
+  });
+  plan(driver, { kind: 'changeJob', id: 'gone', action: 'cancel' });
+  plan(driver, { kind: 'removeJobs', queue: 'large', state: 'cancelled', olderThanUs: 0 });
 }
 
 /** Leaves a cancellation whose former place has no tombstone yet. */

@@ -989,6 +989,8 @@ export interface QueueOptions {
    * searching the messages. Only when set.
    */
   idRetentionSeconds?: number;
+  /** Keeps only the records of this many jobs, those that have ended last. 0: no limit. Only when set. */
+  keepFinishedJobs?: number;
 }
 
 /** The averages of one queue. */

@@ -213,4 +213,12 @@ export const QUEUE_OPTION_ROWS: Readonly<Record<keyof QueueOptions, QueueOptionR
     section: 'retention',
     text: 'Seconds for which transaction ids are kept, in place of completedRetentionSeconds, which applies if this is 0. They stay for at least dedupWindowSeconds and 15 minutes. Older ids are found only by searching the messages.',
   },
+  keepFinishedJobs: {
+    default: 0,
+    capability: 'compactJobs',
+    clamp: [0, 2147483647],
+    mayRemove: true,
+    section: 'retention',
+    text: 'Keeps only the records of this many jobs, those that have ended last. 0: no limit.',
+  },
 };

@@ -40,12 +40,12 @@ function refuseCaller({ state }: PlanContext, command: Command): Outcome | undef
 }
 
 function refuseReports(
-  { jobs }: PlanContext,
+  { jobs, state }: PlanContext,
   command: AckCommand | SettleCommand,
 ): Outcome | undefined {
-  return command.reports === undefined || command.from !== undefined
-    ? undefined
-    : jobs.refuseReports([command]);
+  const mayStore =
+    command.reports !== undefined || (state.jobCount > 0 && command.errors !== undefined);
+  return mayStore && command.from === undefined ? jobs.refuseReports([command]) : undefined;
 }
 
 function dispatch(context: PlanContext, command: Command): Outcome {

@@ -2,7 +2,7 @@
 
 import { assert, InvariantError } from '@queen-ts/base';
 import { FEATURE_KINDS } from '@queen-ts/protocol';
-import type { Command, Effect, Outcome } from '@queen-ts/protocol';
+import type { Command, Effect, Outcome, TransactionCommand } from '@queen-ts/protocol';
 import type { EffectHandler, EngineFeature, FeatureData } from './feature.ts';
 import type {
   BytesKind,
@@ -17,7 +17,11 @@ import type { QueueState } from './queue-state.ts';
 import type { FeatureHooks, State } from './state.ts';
 
 type Planner = (context: PlanContext, command: Command) => Outcome;
-type RiderPlanner = (context: PlanContext, command: { readonly kind: string }) => RiderDecision;
+type RiderPlanner = (
+  context: PlanContext,
+  command: { readonly kind: string },
+  transaction?: TransactionCommand,
+) => RiderDecision;
 
 /** The features of one engine. */
 export class FeatureSet implements FeatureHooks, FeaturePlanner {
@@ -55,10 +59,14 @@ export class FeatureSet implements FeatureHooks, FeaturePlanner {
     return plan(context, command);
   }
 
-  prepare(context: PlanContext, command: { readonly kind: string }): RiderDecision {
+  prepare(
+    context: PlanContext,
+    command: { readonly kind: string },
+    transaction?: TransactionCommand,
+  ): RiderDecision {
     const prepare = this.#riders.get(command.kind);
     if (prepare === undefined) throw new InvariantError(`command ${command.kind} is no rider`);
-    return prepare(context, command);
+    return prepare(context, command, transaction);
   }
 
   handles(effect: Effect): boolean {

@@ -68,6 +68,7 @@ export interface EngineFeature {
     readonly [K in Command['kind']]?: (
       context: PlanContext,
       command: CommandOf<K>,
+      transaction?: CommandOf<'transaction'>,
     ) => RiderDecision<OutcomeFor<K>>;
   };
   readonly effects: { readonly [K in Effect['kind']]?: EffectHandler<EffectOf<K>> };

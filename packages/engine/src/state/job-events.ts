@@ -23,6 +23,11 @@ export interface AckedBatch {
   readonly marks: { readonly offsets: readonly number[]; readonly items: readonly number[] };
 }
 
+/** The items from `first` on name the messages of a lease, in order. */
+export interface NamedBatch extends Pick<AckCommand, 'reports'> {
+  readonly first: number;
+}
+
 /** The items of an ack whose messages were completed already. */
 export interface LateItems {
   readonly noops: Uint8Array;
@@ -54,6 +59,10 @@ export interface JobEvents {
   delivered(at: GroupAt, from: number, toExclusive: number, autoAck: boolean): void;
   /** Runs `move`, which settles the batch. */
   settling<T>(batch: AckedBatch, move: () => T): T;
+  /** Whether the effects on many cursors (ADR 0058) can lease and complete this one. No cancellation may concern it. */
+  allowsBatch(at: GroupAt): boolean;
+  /** Call it before such an effect completes a cursor's whole lease. `named` has the items, unless the ack is by lease. */
+  completingLease(cursorRow: number, named?: NamedBatch): void;
   /** Call it before an item settles a hand-out. Returns the status to settle it with. */
   settlingHandout(row: number, command: AckReports, item: number): number;
   /** The error texts of these items for dead letters and notes, which are not encrypted. */
@@ -70,6 +79,8 @@ export interface JobEvents {
   replayed(letter: ReplayedLetter, queue: QueueState, partition: string): void;
   /** Whether an open job has the key of the caller's job `id`. */
   isKeyTaken(id: string): boolean;
+  /** Whether a message must be kept from a group. */
+  isCancelled(at: GroupAt, offset: number): boolean;
   /** The first offset of a range that is a cancelled job for the group, or else the end of what was searched. */
   uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number;
   /** Moves a group past the cancelled jobs at `offset`, which no worker holds. Returns how many there were. */

@@ -13,6 +13,7 @@ import type {
   Outcome,
   PushCommand,
   Refused,
+  TransactionCommand,
 } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type { Subject } from '../tables/result-subjects.ts';
@@ -39,7 +40,11 @@ const SCRATCH_ITEMS_MIN = 1024;
 export interface FeaturePlanner {
   plan(context: PlanContext, command: Command): Outcome;
   /** Decides a command that is part of a transaction, without emitting its effects. */
-  prepare(context: PlanContext, command: { readonly kind: string }): RiderDecision;
+  prepare(
+    context: PlanContext,
+    command: { readonly kind: string },
+    transaction?: TransactionCommand,
+  ): RiderDecision;
   /** Removes a bounded part of what features store for a tenant. Returns whether nothing is left. */
   removeTenant(context: PlanContext, tenant: string, which: 'queueCreators' | 'all'): boolean;
   /** Removes a bounded number of the messages that features hold for a queue. */

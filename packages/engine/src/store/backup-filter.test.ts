@@ -9,6 +9,6 @@ test("the filter of backups knows every feature's effect that has a payload", ()
     'timerPut',
     String(EFFECT.LANE_APPENDS),
     'kafkaBatchStaged',
-    'jobResult',
+    'jobData',
   ]);
 });

@@ -96,7 +96,7 @@ function rangesOf(retained: Retained, effect: Effect, index: number): readonly L
     const batch = batchOf(effect)!;
     return retained.hasTimer(index, batch.recordStart) ? [rangeOf(batch)] : [];
   }
-  if (effect.kind === 'jobResult') {
+  if (effect.kind === 'jobData') {
     return retained.hasTimer(index, effect.recordStart)
       ? range(effect.recordStart, effect.recordSize)
       : [];

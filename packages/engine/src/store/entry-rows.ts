@@ -16,7 +16,7 @@ import type { Retained } from './retained.ts';
 const STEP_EFFECTS = 256;
 
 /** The effects whose bytes are stored with the records of timers. */
-const RECORD_KINDS: ReadonlySet<unknown> = new Set(['timerPut', 'kafkaBatchStaged', 'jobResult']);
+const RECORD_KINDS: ReadonlySet<unknown> = new Set(['timerPut', 'kafkaBatchStaged', 'jobData']);
 
 /** See `Judge.collect`. */
 export function* collectRows(

@@ -10,6 +10,7 @@ import {
 import type { IsLive } from '@queen-ts/base/internal';
 import { TOPIC_LIMITS } from '@queen-ts/protocol/internal';
 import { lastNumber } from '../features/jobs/records/keys.ts';
+import { decodeJob } from '../features/jobs/records/record.ts';
 import { Jobs } from '../features/jobs/records/state.ts';
 import { batchOf, KafkaTransactions } from '../features/kafka-transactions/state.ts';
 import { decodeRow, Timers } from '../features/timers/state.ts';
@@ -35,7 +36,7 @@ export interface Retained {
   hasDeadLetter(number: number): boolean;
   /** Whether a partition's blocks are dead even where a lane points to them. */
   isErased(partition: number): boolean;
-  /** Whether a pending timer, a staged batch of a Kafka transaction or a job's result has its record at this address. */
+  /** Whether a pending timer, a staged batch of a Kafka transaction or a job's data has its record at this address. */
   hasTimer(index: number, start: number): boolean;
 }
 
@@ -182,13 +183,13 @@ function* copyErased(state: State): Read<Retained['isErased']> {
   return (partition) => numbers.get(partition) !== undefined;
 }
 
-/** Collects the addresses of the timers, staged batches and results of jobs that are needed now. */
+/** Collects the addresses of the timers, staged batches and data of jobs that are needed now. */
 function* copyTimers(state: State): Read<Retained['hasTimer']> {
   const { table } = state.feature(Timers);
   const lastIndex = state.closedIndex;
   const staged = state.feature(KafkaTransactions).table;
-  const { logged } = state.feature(Jobs);
-  const addresses = new NumberMap(table.count + staged.count + logged.count);
+  const jobs = state.feature(Jobs);
+  const addresses = new NumberMap(table.count + staged.count + jobs.loggedCount);
   // Entries 2^26 apart share their keys, which at worst keeps a dead record until the other one has fired.
   const keyOf = (index: number, start: number): number => (index % 2 ** 26) * 2 ** 27 + start + 1;
   let after: Uint8Array | undefined;
@@ -207,10 +208,11 @@ function* copyTimers(state: State): Read<Retained['hasTimer']> {
       addresses.set(keyOf(batch.entryIndex, batch.recordStart), 1);
     return true;
   });
-  yield* scanRows(new EngineView(state, state.nowUs), { table: logged }, ({ key }) => {
-    const entryIndex = lastNumber(key, 1);
-    if (entryIndex <= lastIndex) addresses.set(keyOf(entryIndex, lastNumber(key)), 1);
-    return true;
-  });
+  if (jobs.loggedCount > 0)
+    yield* scanRows(new EngineView(state, state.nowUs), { table: jobs.table }, ({ key, value }) => {
+      for (const { entryIndex, blockStart } of jobs.addressesOf(decodeJob(lastNumber(key), value)))
+        if (entryIndex <= lastIndex) addresses.set(keyOf(entryIndex, blockStart), 1);
+      return true;
+    });
   return (index, start) => addresses.get(keyOf(index, start)) !== undefined;
 }

@@ -19,7 +19,11 @@ export function tableKey(tenant: string, ...parts: readonly (string | Uint8Array
 }
 
 /** A {@link tableKey} that is cut from a slab: cheaper, for keys that are not kept. */
-export function slabKey(slab: Slab, tenant: string, parts: readonly string[]): Uint8Array {
+export function slabKey(
+  slab: Slab,
+  tenant: string,
+  parts: readonly (string | Uint8Array)[],
+): Uint8Array {
   return buildKey(tenant, parts, slab);
 }
 

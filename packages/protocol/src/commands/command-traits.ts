@@ -6,6 +6,7 @@ import { SINCE_VERSION } from '../features/cluster-version/table.ts';
 import { FEATURE_COMMANDS } from '../features/feature-records.ts';
 import type { FeatureCommand, FeatureTraits } from '../features/feature-records.ts';
 import type { CommandTraits, Priority, Trait } from '../features/feature.ts';
+import { bytesOfReports, versionOfReports } from '../features/jobs/convention.ts';
 import { clusterVersionOfOptions } from '../messaging/queues/queue-options.ts';
 import type { Command, CommandOf, Outcome, OutcomeOf } from './unions.ts';
 import { namesWidePartition } from './wide-partitions.ts';
@@ -65,6 +66,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     ...IN_SCOPE,
     outcome: { kind: 'ack' },
     clusterVersion: ackVersion,
+    payloadBytes: bytesOfReports,
     nextStep: resume,
   },
   transaction: {
@@ -77,8 +79,13 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
         command.requiredLeases ? SINCE_VERSION.requiredLeases : 1,
         ...partsOf(command).map(clusterVersionOf),
         command.acks.reduce((version, ack) => Math.max(version, ackVersion(ack)), 1),
+        ...(command.settles ?? []).map(({ reports }) => versionOfReports(reports)),
       ),
-    payloadBytes: (command) => partsOf(command).reduce((sum, it) => sum + payloadBytesOf(it), 0),
+    payloadBytes: (command) =>
+      [...partsOf(command), ...command.acks, ...(command.settles ?? [])].reduce(
+        (sum, it) => sum + payloadBytesOf(it),
+        0,
+      ),
   },
   extend: {
     ...SETTLE,
@@ -158,7 +165,8 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     ...SETTLE,
     ...IN_SCOPE,
     outcome: { kind: 'settle' },
-    clusterVersion: ({ reports }) => (reports ? SINCE_VERSION.jobs : 1),
+    clusterVersion: ({ reports }) => versionOfReports(reports),
+    payloadBytes: bytesOfReports,
     nextStep: resume,
   },
   renew: { ...SETTLE, ...IN_SCOPE, outcome: { kind: 'renew' }, nextStep: resume },
@@ -240,7 +248,7 @@ export function nextStep(command: Command, outcome: Outcome): Command | undefine
 
 function ackVersion({ acceptsLate, delaysMs, reports }: CommandOf<'ack'>): number {
   return Math.max(
-    reports ? SINCE_VERSION.jobs : 1,
+    versionOfReports(reports),
     acceptsLate ? SINCE_VERSION.lateAcks : 1,
     delaysMs ? SINCE_VERSION.retryDelays : 1,
   );

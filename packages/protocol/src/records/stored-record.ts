@@ -1,7 +1,7 @@
 // Stored records of features: effects, outcomes and checkpoint rows (ADR 0024). A record is a varint size
-// and the MessagePack array `[kind, version, ...fields]`.
+// and the MessagePack array `[kind, version, ...fields]`, or for a record of `bytesRecord` its code and its bytes.
 
-import { assert, CodecError } from '@queen-ts/base';
+import { assert, cloneBytes, CodecError } from '@queen-ts/base';
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import { Packr } from 'msgpackr/pack';
 import { field, named } from './field.ts';
@@ -14,6 +14,8 @@ const PACKR = new Packr({ useRecords: false });
 export interface StoredRecord<R extends { readonly kind: string }> {
   /** Stored in every record: never rename or reuse it. */
   readonly kind: R['kind'];
+  /** Only a record of {@link bytesRecord} has it. */
+  readonly code?: number;
   /** The tuple of a record, in the oldest version that can hold it. */
   store(record: R): unknown[];
   load(tuple: readonly unknown[]): R;
@@ -78,6 +80,17 @@ export function storedRecord<
   };
 }
 
+/**
+ * Declares a kind of record that is written so often that its feature encodes it.
+ * @param code stored in place of the kind: never change or reuse it. It is below 128, so no MessagePack array starts with it.
+ */
+export function bytesRecord<const K extends string>(
+  kind: K,
+  code: number,
+): StoredRecord<{ readonly kind: K; readonly bytes: Uint8Array }> {
+  return { ...storedRecord(kind, { bytes: field.bytes }), code };
+}
+
 function usesAny(values: ValuesOf<Fields>, names: readonly string[]): boolean {
   return names.some((name) => values[name] !== undefined);
 }
@@ -85,6 +98,7 @@ function usesAny(values: ValuesOf<Fields>, names: readonly string[]): boolean {
 /** Writes and reads the records of a fixed set of kinds. */
 export class RecordCodec<R extends { readonly kind: string }> {
   readonly #byKind = new Map<unknown, StoredRecord<{ readonly kind: string }>>();
+  readonly #kindsByCode: (string | undefined)[] = [];
 
   /** Throws InvariantError when two different declarations have the same kind. */
   constructor(records: readonly StoredRecord<{ readonly kind: string }>[]) {
@@ -92,19 +106,33 @@ export class RecordCodec<R extends { readonly kind: string }> {
       const known = this.#byKind.get(record.kind) ?? record;
       assert(known === record, () => `record ${record.kind} is declared twice`);
       this.#byKind.set(record.kind, record);
+      if (record.code === undefined) continue;
+      assert(
+        (this.#kindsByCode[record.code] ??= record.kind) === record.kind,
+        'a code is used twice',
+      );
     }
   }
 
   /** Writes one record. Throws CodecError, and writes nothing, when a field is invalid. */
   write(writer: ByteWriter, record: R): void {
-    const bytes: Uint8Array = PACKR.pack(this.#declared(record.kind).store(record));
-    writer.varint(bytes.length);
+    const declared = this.#declared(record.kind);
+    const { code } = declared;
+    const bytes: Uint8Array =
+      code === undefined
+        ? PACKR.pack(declared.store(record))
+        : (record as R & { readonly bytes: Uint8Array }).bytes;
+    writer.varint(bytes.length + Number(code !== undefined));
+    if (code !== undefined) writer.u8(code);
     writer.raw(bytes);
   }
 
   /** Reads one record; it shares no memory with the reader. Throws CodecError on anything else. */
   read(reader: ByteReader): R {
-    const tuple = unpack(reader.raw(reader.varint()));
+    const bytes = reader.raw(reader.varint());
+    const kind = this.#kindsByCode[bytes[0]!];
+    if (kind !== undefined) return { kind, bytes: cloneBytes(bytes.subarray(1)) } as unknown as R;
+    const tuple = unpack(bytes);
     if (!Array.isArray(tuple) || typeof tuple[0] !== 'string') {
       throw new CodecError('a record must be an array that starts with its kind');
     }

@@ -15,7 +15,7 @@ const LOSS_LABELS = {
   deadLetter: 'dead letters',
   timer: 'timer',
   transactionBatch: 'batch of a Kafka transaction',
-  jobResult: 'result of a job',
+  jobData: 'data of a job',
 } as const;
 
 interface Loss {

@@ -4,16 +4,16 @@ import type { CommandOf, OutcomeFor, Refused } from '@queen-ts/protocol';
 import { RECEIPT, RECEIPT_CODE } from '@queen-ts/protocol';
 import { verifyReceipt } from '../../messaging/pop-mode/verify.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { State } from '../../state/state.ts';
 import type { Scope } from '../../state/tenancy/scope.ts';
 import { jobNotFound, mayUseJob, plannedJob } from './access.ts';
-import { withholdJob } from './cancellation/unblock.ts';
-import { groupsAt, isAwaited } from './places.ts';
+import { cancelJob, endLeases } from './cancellation/cancel.ts';
+import { CatchUp } from './catch-up.ts';
+import { groupsAt } from './places.ts';
 import {
   JOB_FLAG,
   awaitsResult,
   hasFlag,
-  isHeldJob,
+  isCancelledJob,
   isJobFor,
   isOpenState,
   isResultLost,
@@ -21,9 +21,9 @@ import {
 } from './records/record.ts';
 import type { Job } from './records/record.ts';
 import { LEADER_LACKS_KEY, lacksKeyFor } from './records/secrets.ts';
-import { Jobs } from './records/state.ts';
 import { isInLease } from './sweep.ts';
 import { completionOf, lacksResult, storeProgress, updateJob } from './records/write.ts';
+import { refuseResults } from './records/room.ts';
 
 type Change = CommandOf<'changeJob'>;
 
@@ -43,37 +43,32 @@ export function planChangeJob(
 ): OutcomeFor<'changeJob'> | Refused {
   const { state, scope } = context;
   const { id, action, progress } = command;
-  const job = plannedJob(context, id);
-  if (job === undefined) return jobNotFound(id);
+  const found = plannedJob(context, id);
+  if (found === undefined) return jobNotFound(id);
   const use = action === 'cancel' ? 'produce' : 'consume';
-  if (!mayUseJob(scope, job, use))
+  if (!mayUseJob(scope, found, use))
     return refused(
       scope.narrowing ? 'scope_denied' : 'forbidden',
       `the caller has no grant for "${use}" on the partition of this job`,
     );
-  if (
-    !isOpenState(job.state) &&
-    !(action === 'complete' ? lacksResult(job) : action === 'progress' && awaitsResult(job))
-  )
+  const job = new CatchUp(context).of(found);
+  if (action === 'cancel') {
+    const ended = isOpenState(job.state) ? cancelJob(context, job) : job;
+    if (command.force === true && isCancelledJob(ended)) endLeases(context, ended);
+    return { kind: 'changeJob', state: ended.state };
+  }
+  if (!isOpenState(job.state) && !(action === 'complete' ? lacksResult(job) : awaitsResult(job)))
     return { kind: 'changeJob', state: job.state };
-  const holder = action === 'cancel' ? 0 : holderOf(scope, command, job);
+  const holder = holderOf(scope, command, job);
   if (holder === undefined)
     return refused(
       'job_not_held',
       'send the "leaseId" or "receipt" that holds the job: it may have been delivered again',
     );
-  const refusal =
-    action === 'cancel'
-      ? refuseWhileSwept(state, job)
-      : lacksKeyFor(state, job)
-        ? LEADER_LACKS_KEY
-        : undefined;
+  const refusal = lacksKeyFor(state, job) ? LEADER_LACKS_KEY : refuseResults(context, [command]);
   if (refusal !== undefined) return refusal;
   let changed: Job;
-  if (action === 'cancel') {
-    changed = updateJob(context, job, { state: 'cancelled', error: undefined });
-    withholdJob(context, changed);
-  } else if (action === 'complete') {
+  if (action === 'complete') {
     const change = completionOf(context, job, command);
     const isLost = change.error !== undefined;
     // The first result without room ends its job. A later one changes nothing, so its worker is told.
@@ -87,18 +82,6 @@ export function planChangeJob(
     changed = updateJob(context, job, { ...change, ...early });
   } else changed = storeProgress(context, job, progress);
   return { kind: 'changeJob', state: changed.state };
-}
-
-/** A job that no group awaits may have ended already, in a sweep that has yet to reach it. */
-function refuseWhileSwept(state: State, job: Job): Refused | undefined {
-  const { sweeps } = state.feature(Jobs);
-  if (
-    isHeldJob(job) ||
-    !job.places.some(({ queue }) => sweeps.has(queue)) ||
-    isAwaited(state, job, 0)
-  )
-    return undefined;
-  return refused('retry', 'many jobs of this queue are ending: try again');
 }
 
 function markOf({ leaseId, receipt }: Change): number | undefined {

@@ -15,7 +15,12 @@ import { COST_BYTES_PER_WORK, WORK, chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
 import { KvState } from '../kv/state.ts';
 import { adoptNext, hasUnadopted } from '../../legacy/job-adoption/index.ts';
-import { tellWaiter } from './dependencies/links.ts';
+import {
+  firstDependentLink,
+  mayStillRun,
+  tellWaiter,
+  unlinkDependencies,
+} from './dependencies/links.ts';
 import { SIDE, WIDE, lastNumber, sideKey, splitSideKey } from './records/keys.ts';
 import { releaseJob } from './submit/message.ts';
 import { isAwaited, isUnsettled, rowNamed } from './places.ts';
@@ -34,7 +39,14 @@ import { Jobs } from './records/state.ts';
 import { resumeSweep } from './sweep.ts';
 import { removeJob, reviewFormerPlace, reviewTombstone } from './cancellation/tombstones.ts';
 import { stepCancellation, stepUnblock } from './cancellation/unblock.ts';
-import { endJob, giveUpResult, keepLink, setSide, storeJob } from './records/write.ts';
+import {
+  endJob,
+  giveUpResult,
+  hasStaleLinks,
+  keepLink,
+  setSide,
+  storeJob,
+} from './records/write.ts';
 
 /** When a record that is still needed, or that is set aside, is checked again, at the earliest. */
 const RECHECK_US = 60_000_000;
@@ -128,6 +140,7 @@ function planSide(context: PlanContext, row: Row, tenant: string): void {
 function planRecord(context: PlanContext, job: Job): void {
   if (setsAside(context, job)) return;
   if (isHeldJob(job)) releaseInOrder(context, job);
+  else if (hasStaleLinks(context.state, job)) unlinkDependencies(context, job);
   else if (awaitsResult(job)) giveUpResult(context, job);
   else if (isOpenState(job.state) && job.places.length > 0) reviewOpen(context, job);
   else expire(context, job);
@@ -204,14 +217,8 @@ function retryBlocked(context: PlanContext, task: Task): Progress {
 function expire(context: PlanContext, job: Job): void {
   const { state } = context;
   const jobs = state.feature(Jobs);
-  const { tenant, serial } = job;
-  const edge =
-    job.state === 'completed'
-      ? (jobs.firstEdge(tenant, SIDE.READER, serial) ?? jobs.firstEdge(tenant, SIDE.WAITER, serial))
-      : undefined;
-  const reader = edge && jobs.get(lastNumber(edge));
-  if (edge !== undefined && !isOpenState(reader?.state) && !reader?.letter)
-    return setSide(context, edge);
+  const edge = firstDependentLink(jobs, job);
+  if (edge !== undefined && !mayStillRun(jobs, edge)) return setSide(context, edge);
   if (edge !== undefined || (isWithheld(job) && isYetToBePassed(state, job)))
     storeJob(context, job, job, recheckUs(state, job));
   else removeJob(context, job);
@@ -227,7 +234,7 @@ function reviewOpen(context: PlanContext, job: Job): void {
   const { sweeps } = state.feature(Jobs);
   const isRouted = Boolean(state.queues.get(job.places[0]!.queue)?.routing?.readers.length);
   const hopefulFrom = Number(isRouted && job.group === undefined);
-  if (job.places.some(({ queue }) => sweeps.has(queue)) || isAwaited(state, job, hopefulFrom))
+  if (job.places.some(({ queue }) => sweeps.hasAnyIn(queue)) || isAwaited(state, job, hopefulFrom))
     storeJob(context, job, job, recheckUs(state, job));
   else endJob(context, job, 'removed', 'no group has taken it within its ttl');
 }

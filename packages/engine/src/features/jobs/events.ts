@@ -1,7 +1,7 @@
 // Changes the records of jobs with their messages. Deliveries, acks and removals name their cause. Whatever else
 // moves a cursor is seen by its effect, so no command can pass a job and leave it open.
 
-import { assert, utf8Size } from '@queen-ts/base';
+import { assert } from '@queen-ts/base';
 import { ACK_STATUS, EFFECT, EXIT } from '@queen-ts/protocol';
 import type {
   AckCommand,
@@ -13,7 +13,6 @@ import type {
 import { jobIdIn } from '@queen-ts/protocol/internal';
 import { seedOfGroup } from '../../messaging/groups/create.ts';
 import { isConflated } from '../../messaging/pop/leases.ts';
-import { refuseCost } from '../../state/cost.ts';
 import type {
   AckReports,
   AckedBatch,
@@ -22,6 +21,7 @@ import type {
   JobOfCopy,
   JobEvents,
   LateItems,
+  NamedBatch,
   ReplayedLetter,
   TrimCause,
 } from '../../state/job-events.ts';
@@ -29,10 +29,10 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
-import { plannedJob } from './access.ts';
-import { hasUnadopted } from '../../legacy/job-adoption/index.ts';
-import { passCancelled, uncancelledEnd } from './cancellation/cancelled.ts';
+import { isCancelledAt, passCancelled, uncancelledEnd } from './cancellation/cancelled.ts';
+import { isKeyTaken } from './catch-up.ts';
 import { linkToCopy } from './copies.ts';
+import { hasCompactJobs } from './records/data.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
   clearProvisional,
@@ -53,8 +53,7 @@ import type { Job, JobPlace } from './records/record.ts';
 import { reopenFailed, wasSecretJob } from './redelivered.ts';
 import { noteRetryDelay } from './cancellation/retry-delays.ts';
 import { fitError, fitProgress } from './records/room.ts';
-import { partitionOfItem } from './records/secret-commands.ts';
-import { LEADER_LACKS_KEY, hasCipher, isSecretJob } from './records/secrets.ts';
+import { hasCipher, isSecretJob } from './records/secrets.ts';
 import { Jobs } from './records/state.ts';
 import { JOB_ENDS, mustLeaveToSweep, sweepJobs } from './sweep.ts';
 import { leavePlaces, mayBeCancelled, noteStrayCopy } from './cancellation/tombstones.ts';
@@ -74,6 +73,7 @@ import {
   updateJob,
 } from './records/write.ts';
 import type { Acked } from './records/write.ts';
+import { refuseReports } from './refuse-reports.ts';
 
 const HIDDEN_ERROR = "The error is encrypted: see the job's record";
 const DROPPED_ERROR = 'The error is not stored: its job is encrypted, and has ended or moved';
@@ -98,7 +98,7 @@ export class JobTracker implements JobEvents {
       const queue = this.#state.queues.get(effect.queue)!;
       return () => {
         // A job that names no group does not end because one group starts after it.
-        if (effect.fromUs !== 0 && this.#jobs.namesGroup(queue.number, effect.name))
+        if (effect.fromUs !== 0 && this.#jobs.places.namesGroup(queue.number, effect.name))
           this.abandoned(queue, 'subscription', effect.name);
         createCursorsLater(this.#context, queue.groupByName(effect.name)!);
       };
@@ -281,6 +281,29 @@ export class JobTracker implements JobEvents {
     return result;
   }
 
+  allowsBatch(at: GroupAt): boolean {
+    const state = this.#state;
+    if (!hasCompactJobs(state) || isProvisional(state, at)) return false;
+    if (!this.#jobs.hasCancelled) return true;
+    const isWithholding = this.#jobs.places.withheldFrom(placeAt(state, at.row, 0)) !== Infinity;
+    return !isWithholding && !hasCancelledIn(state, at.row) && this.#jobs.cancellations === 0;
+  }
+
+  completingLease(cursorRow: number, named?: NamedBatch): void {
+    const { cursors, partitions, nowUs } = this.#state;
+    const at = this.#ownerOf(cursorRow);
+    const [from, toExclusive] = this.#heldRange(at, cursorRow);
+    const acked = {
+      acker: leaseMark(cursors.leaseId(cursorRow)),
+      resultDueUs: named && nowUs + RESULT_GRACE_US,
+    };
+    for (let offset = from; named?.reports && offset < toExclusive; offset += 1) {
+      const [job, report] = [this.#jobAt(at, offset), named.reports[named.first + offset - from]];
+      if (report && isOpenState(job?.state)) completeJob(this.#context, job!, report, acked);
+    }
+    this.#sweep(at, 'acked', [Math.max(from, partitions.logStart.get(at.row)), toExclusive], acked);
+  }
+
   settlingHandout(row: number, command: AckReports, item: number): number {
     const { handouts } = this.#state;
     const job = this.#jobAt(this.#ownerOf(handouts.cursorOf(row)), handouts.offset.get(row));
@@ -297,7 +320,7 @@ export class JobTracker implements JobEvents {
   }
 
   publicErrors({ cursorRow, command: { errors }, marks }: AckedBatch): AckReports['errors'] {
-    if (errors === undefined || (this.#jobs.sealedPlaces.size === 0 && !hasCipher(this.#state)))
+    if (errors === undefined || (this.#jobs.places.sealed.size === 0 && !hasCipher(this.#state)))
       return errors;
     const texts: (string | null)[] = [];
     const at = this.#ownerOf(cursorRow);
@@ -347,22 +370,7 @@ export class JobTracker implements JobEvents {
   }
 
   refuseReports(commands: readonly (AckCommand | SettleCommand)[]): Refused | undefined {
-    const { scope } = this.#context;
-    const { sealedPlaces } = this.#jobs;
-    const mayLackKey = sealedPlaces.size > 0 && !hasCipher(this.#state);
-    let bytes = 0;
-    for (const command of commands) {
-      for (const [item, report] of (command.reports ?? []).entries()) {
-        if (report?.id !== undefined && hasUnadopted(this.#state))
-          plannedJob(this.#context, report.id);
-        bytes += utf8Size(report?.result ?? '') + utf8Size(report?.progress ?? '');
-        if (!mayLackKey || report === null) continue;
-        const partition = partitionOfItem(command, item);
-        if (sealedPlaces.has(scope.queueOf(scope.partitionRow(partition))?.number ?? 0))
-          return LEADER_LACKS_KEY;
-      }
-    }
-    return bytes === 0 ? undefined : refuseCost(this.#context, { bytes, work: 0 });
+    return refuseReports(this.#context, commands);
   }
 
   delayed(cursorRow: number, offset: number, untilUs: number): void {
@@ -374,9 +382,8 @@ export class JobTracker implements JobEvents {
     const at = { group: groups.get(group)!, row: partitions.numbers.get(partition) };
     const job = at.group.queue.jobCount === 0 ? undefined : this.#jobAt(at, offset);
     if (job === undefined) return;
-    if (isWithheld(job)) return storeJob(this.#context, job, { ...job, letter });
+    if (isWithheld(job)) return void storeJob(this.#context, job, { ...job, letter });
     const stored = error.includes(HIDDEN_ERROR) ? job.error : fitError(this.#context, job, error);
-
     updateJob(this.#context, job, {
       state: 'failed',
       letter,
@@ -399,11 +406,14 @@ export class JobTracker implements JobEvents {
     leavePlaces(this.#context, job);
     // Erasure and grants go by these names, so they follow a message that leaves its partition.
     const name = queue.isReader || queue.isHidden ? undefined : queue.name;
-    const { flags } = (name ?? job.queue) === job.queue ? job : this.#jobs.withListing(job);
+    const listing =
+      (name ?? job.queue) === job.queue ? 0 : this.#jobs.lists.listingFlag(job.tenant);
+    // This frees the key if its holder is about to end.
+    isKeyTaken(this.#context, job);
     updateJob(this.#context, job, {
       ...(name !== undefined && { queue: name, partition }),
       state: job.state === 'failed' ? 'waiting' : job.state,
-      flags: flags | JOB_FLAG.REPLAYED,
+      flags: job.flags | listing | JOB_FLAG.REPLAYED,
       places: [place],
       letter: 0,
       error: undefined,
@@ -414,7 +424,11 @@ export class JobTracker implements JobEvents {
 
   isKeyTaken(id: string): boolean {
     const job = this.#jobs.find(this.#context.scope.tenant, id);
-    return job !== undefined && this.#jobs.isKeyTaken(job);
+    return job !== undefined && isKeyTaken(this.#context, job);
+  }
+
+  isCancelled(at: GroupAt, offset: number): boolean {
+    return isCancelledAt(this.#state, at, offset);
   }
 
   uncancelledEnd(at: GroupAt, from: number, toExclusive: number): number {
@@ -489,10 +503,14 @@ export class JobTracker implements JobEvents {
     const place = placeAt(state, rowNamed(state, reader, partition), offset);
     if (typeof owner === 'number') {
       const job = this.#jobs.get(owner)!;
-      // A reading queue may be deleted and created any number of times.
-      const kept = job.places.filter(
-        ({ queue }, i) => i === 0 || state.queues.get(queue)?.isDeleted === false,
-      );
+      const { places } = job;
+      // A reading queue may be deleted and created any number of times. A long list is checked for that less often.
+      const kept =
+        places.length > 8 && places.length % 64 !== 0
+          ? places
+          : places.filter(
+              ({ queue }, i) => i === 0 || state.queues.get(queue)?.isDeleted === false,
+            );
       storeJob(this.#context, job, { ...job, places: [...kept, place] });
     } else noteStrayCopy(this.#context, owner, place);
     unblockGroupsLater(this.#context, place);

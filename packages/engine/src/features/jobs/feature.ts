@@ -4,28 +4,42 @@ import { decodeUtf8 } from '@queen-ts/base';
 import type { FrozenEffects } from '../../state/feature-types.ts';
 import type { EngineFeature } from '../../state/feature.ts';
 import { frozenRows } from '../../state/frozen-rows.ts';
+import { JobLimits } from '../../state/job-limits.ts';
 import type { State } from '../../state/state.ts';
 import { planJobs, prepareJobs } from './submit/admit.ts';
 import { planChangeJob } from './change.ts';
 import { JOB_UPKEEP } from './due.ts';
-import { lastNumber, numbersKey } from './records/keys.ts';
+import { KEEP_FINISHED, planRemoveJobs } from './finished.ts';
+import { lastNumber } from './records/keys.ts';
 import { decodeJob } from './records/record.ts';
 import { HELD_JOBS, removeTenantJobs } from './removal.ts';
 import { Jobs } from './records/state.ts';
 
 /** Messages with a record of their state, progress and result. */
 export const JOBS: EngineFeature = {
-  commands: { jobs: planJobs, changeJob: planChangeJob },
+  commands: { jobs: planJobs, changeJob: planChangeJob, removeJobs: planRemoveJobs },
   riders: { jobs: prepareJobs },
   effects: {
-    jobSet: { apply: (state, effect) => state.feature(Jobs).set(effect), livePayload: null },
-    jobPatch: { apply: (state, effect) => state.feature(Jobs).patch(effect), livePayload: null },
-    jobResult: {
+    jobSet: {
+      apply: (state, effect) => state.feature(Jobs).applyRecord(effect),
+      livePayload: null,
+    },
+    jobChange: {
+      apply: (state, effect) => state.feature(Jobs).applyChange(effect),
+      livePayload: null,
+    },
+    jobData: {
       apply: () => undefined,
-      livePayload: (state, { recordStart: from, recordSize }, entryIndex) =>
-        state.feature(Jobs).logged.get(numbersKey(entryIndex, from)) === undefined
-          ? []
-          : [{ from, toExclusive: from + recordSize }],
+      livePayload(state, { serial, recordStart: from, recordSize }, entryIndex) {
+        const jobs = state.feature(Jobs);
+        const job = jobs.get(serial);
+        const isLive =
+          job &&
+          jobs
+            .addressesOf(job)
+            .some((it) => it.entryIndex === entryIndex && it.blockStart === from);
+        return isLive ? [{ from, toExclusive: from + recordSize }] : [];
+      },
     },
     jobSideSet: {
       apply: (state, effect) => state.feature(Jobs).setSide(effect),
@@ -47,13 +61,15 @@ export const JOBS: EngineFeature = {
     const { table, side } = state.feature(Jobs);
     return table.usedBytes + side.usedBytes;
   },
-  background: JOB_UPKEEP,
+  background: [...JOB_UPKEEP, KEEP_FINISHED],
   data: {
     stateBytes: (state, tenant) => state.feature(Jobs).bytesByTenant.get(tenant),
     otherBytes: (state, tenant) => state.feature(Jobs).loggedBytes.get(tenant),
     removeTenant: removeTenantJobs,
     messages: HELD_JOBS,
-    queueDeleted: null,
+    queueDeleted(state, { tenant, name: queue, options }) {
+      if (options.keepFinishedJobs) state.feature(JobLimits).checkAt({ tenant, queue }, Infinity);
+    },
     partitionRemoved: null,
   },
 };
@@ -80,17 +96,19 @@ function checkpoint(state: State): FrozenEffects {
 }
 
 function* dump(state: State): Generator<string> {
-  const { table, side, lastSerial, bytesByTenant, counts } = state.feature(Jobs);
+  const { table, side, lastSerial, bytesByTenant, lists } = state.feature(Jobs);
   if (lastSerial === 0) return;
-  yield `next job after ${lastSerial}, counts ${counts.join()}`;
+  yield `next job after ${lastSerial}, counts ${lists.counts.join()}`;
   yield* Array.from(
     bytesByTenant,
     ([tenant, bytes]) => `job bytes of ${tenant}: ${bytes}`,
   ).toSorted();
   for (const { number, jobCount } of state.queues.values())
     if (jobCount > 0) yield `job places in queue ${number}: ${jobCount}`;
-  const readable = (_: string, it: unknown): unknown =>
-    it instanceof Uint8Array ? (decodeUtf8(it, 0, it.length) ?? it.join()) : it;
+  const readable = (name: string, it: unknown): unknown => {
+    if (name === 'submitter' && it === 0) return undefined;
+    return it instanceof Uint8Array ? (decodeUtf8(it, 0, it.length) ?? it.join()) : it;
+  };
   for (const { key, value, deadlineUs } of table.rows())
     yield `job ${JSON.stringify(decodeJob(lastNumber(key), value), readable)} ${deadlineUs}`;
   for (const row of side.rows()) yield `job side row ${JSON.stringify(row, readable)}`;

@@ -6,7 +6,7 @@ import type { GroupAt } from '../../state/job-events.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import { WORK, chargeWork } from '../../state/work.ts';
-import { jobPlaceKey, jobPlaceOf, lastNumber, numbersKey } from './records/keys.ts';
+import { serialKey } from './records/keys.ts';
 import type { Job, JobPlace } from './records/record.ts';
 import { concernsGroup, isJobFor } from './records/record.ts';
 import { Jobs } from './records/state.ts';
@@ -96,15 +96,11 @@ export function fittingEnd(
   }
   for (let offset = from; ;) {
     const start = placeAt(state, row, offset);
-    const open = jobs.byPlace.ceiling(jobPlaceKey(start));
-    const place = open && jobPlaceOf(open.key);
-    const dormant = jobs.dormantFrom(start);
+    const [open, dormant] = [jobs.places.activeFrom(start), jobs.places.dormantFrom(start)];
     const next =
-      place?.partition === start.partition && place.offset <= (dormant?.offset ?? Infinity)
-        ? { offset: place.offset, serial: lastNumber(open!.value) }
-        : dormant;
+      open !== undefined && open.offset <= (dormant?.offset ?? Infinity) ? open : dormant;
     if (next === undefined || next.offset >= toExclusive) return toExclusive;
-    const size = jobs.table.get(numbersKey(next.serial))?.value.length ?? 0;
+    const size = jobs.table.get(serialKey(next.serial))?.value.length ?? 0;
     room.bytes -= DELIVERY_WRITES * (WRITE_BYTES + size);
     offset = next.offset + 1;
     if (room.bytes <= 0) return offset;
@@ -120,11 +116,9 @@ export function eachJobIn(
 ): void {
   const jobs = state.feature(Jobs);
   for (let offset = from; offset < toExclusive;) {
-    const start = placeAt(state, row, offset);
-    const found = jobs.byPlace.ceiling(jobPlaceKey(start));
-    const place = found && jobPlaceOf(found.key);
-    if (place?.partition !== start.partition || place.offset >= toExclusive) return;
-    const job = jobs.get(lastNumber(found!.value))!;
+    const place = jobs.places.activeFrom(placeAt(state, row, offset));
+    if (place === undefined || place.offset >= toExclusive) return;
+    const job = jobs.get(place.serial)!;
     if (concernsGroup(job, group)) visit(job);
     offset = place.offset + 1;
   }

@@ -28,7 +28,7 @@ export function reopenFailed(
   const jobs = state.feature(Jobs);
   for (let next = from; next < toExclusive;) {
     const start = placeAt(state, row, next);
-    const found = jobs.dormantFrom(start);
+    const found = jobs.places.dormantFrom(start);
     if (found === undefined || found.offset >= toExclusive) return;
     next = found.offset + 1;
     if (jobs.stateOf(found.serial) !== 'failed') continue;

@@ -2,34 +2,25 @@
 
 import type { QueueMessages } from '../../state/feature.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
-import type { QueueState } from '../../state/queue-state.ts';
 import { firstKeys } from '../../state/scans.ts';
-import { serialSize } from '../../tables/key-numbers.ts';
 import { tableKey } from '../../tables/table-keys.ts';
 import { adoptNext, hasUnadoptedOf } from '../../legacy/job-adoption/index.ts';
 import { copyKey } from './copies.ts';
-import { hashOfNames, jobPlaceKey, lastNumber, numbersKey } from './records/keys.ts';
+import { lastNumber } from './records/keys.ts';
 import { Jobs } from './records/state.ts';
 import { JOB_ENDS } from './sweep.ts';
 import { endJob, setSide, storeJob } from './records/write.ts';
 
-/** The held jobs of a queue, oldest first. */
-function heldPrefix({ number }: QueueState): Uint8Array {
-  return jobPlaceKey({ queue: number, partition: 0, offset: 0 }).subarray(
-    0,
-    serialSize(number) + serialSize(0),
-  );
-}
-
 /** Held jobs count as messages of their queue. */
 export const HELD_JOBS: QueueMessages = {
-  count: (state, queue) => state.feature(Jobs).byPlace.countOf(heldPrefix(queue)),
+  count: (state, queue) => state.feature(Jobs).places.countHeld(queue.number),
   remove(context, queue, { beforeUs }) {
     const jobs = context.state.feature(Jobs);
     const { stepRowsMax } = context.limits;
     const [end, cause] = JOB_ENDS[beforeUs === undefined ? 'queueDeleted' : 'purged'];
-    const taken = firstKeys(jobs.byPlace, heldPrefix(queue), stepRowsMax)
-      .map((key) => jobs.get(lastNumber(key))!)
+    const taken = jobs.places
+      .firstHeld(queue.number, stepRowsMax)
+      .map((serial) => jobs.get(serial)!)
       .filter((job) => job.submittedUs < (beforeUs ?? Infinity));
     for (const job of taken) endJob(context, job, end, cause);
     return { removed: taken.length, isDone: taken.length < stepRowsMax };
@@ -42,12 +33,12 @@ export function eraseJobs(context: PlanContext, queue: string, partition: string
   for (let left = limits.stepRowsMax; left > 0 && adoptNext(context, scope.tenant);) left -= 8;
   if (hasUnadoptedOf(state, scope.tenant)) return false;
   const jobs = state.feature(Jobs);
-  const tally = jobs.tenants.get(scope.tenant)?.queues.get(queue);
+  const tally = jobs.lists.tallyOf({ tenant: scope.tenant, queue });
   if (tally === undefined) return true;
-  const [entity] = hashOfNames(state, scope.tenant, partition);
-  const keys = firstKeys(jobs.byEntity, numbersKey(entity, tally.list), limits.stepRowsMax);
-  for (const key of keys) endJob(context, jobs.get(lastNumber(key))!, ...JOB_ENDS.erased);
-  return keys.length < limits.stepRowsMax;
+  const entity = jobs.lists.entityOf({ tenant: scope.tenant, partition });
+  const rows = jobs.lists.byEntity.firstRows([entity, tally.list], limits.stepRowsMax);
+  for (const row of rows) endJob(context, jobs.get(row[2]!)!, ...JOB_ENDS.erased);
+  return rows.length < limits.stepRowsMax;
 }
 
 /** The same for the jobs whose copies were delivered from a partition. */

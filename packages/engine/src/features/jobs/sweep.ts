@@ -1,17 +1,19 @@
 // Ends the jobs in a range of messages. One effect can remove or skip millions, so what exceeds the budget of
-// the entry is stored with its cause, and goes on in the next cycles. The sweeps of a queue keep their order.
+// the entry is stored with its cause, and goes on in the next cycles. The stored sweeps of a queue keep their order.
 
-import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { encodeUtf8 } from '@queen-ts/base';
 import type { JobState } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { State } from '../../state/state.ts';
-import { chargeWork } from '../../state/work.ts';
+import { WORK, chargeWork } from '../../state/work.ts';
 import type { Row } from '../../tables/page.ts';
-import { BEYOND, SIDE, jobPlaceKey, jobPlaceOf, lastNumber, sideKey } from './records/keys.ts';
+import { BEYOND, SIDE, lastNumber, sideKey } from './records/keys.ts';
 import { isAwaited, isUnsettled, retainedRow } from './places.ts';
 import type { Job, JobPlace } from './records/record.ts';
-import { JOB_FLAG, hasFlag, isJobFor, isOpenState } from './records/record.ts';
+import { JOB_FLAG, hasFlag, isHeldJob, isJobFor, isOpenState } from './records/record.ts';
+import { hasCompactJobs } from './records/data.ts';
+import { decodeSweep } from './records/sweep-index.ts';
+import type { SweptRange } from './records/sweep-index.ts';
 import { Jobs } from './records/state.ts';
 import { clearFlag, completeJob, endJob, setSide, updateJob } from './records/write.ts';
 import type { Acked } from './records/write.ts';
@@ -32,11 +34,8 @@ export const JOB_ENDS = {
 /** Acks get a larger part of an entry than removals, because their jobs have waiting clients. */
 const ACK_STEPS = 8;
 
-interface Sweep extends Acked {
+interface Sweep extends Acked, SweptRange {
   readonly cause: keyof typeof JOB_ENDS | 'acked' | 'revoked';
-  readonly from: JobPlace;
-  /** The end in the partition of `from`. Without it, the sweep covers the rest of the queue. */
-  readonly toExclusive?: number;
   /** The group that has passed the messages. Without it, they are gone for all. */
   readonly group?: string | undefined;
   /** Spares the jobs that entered their partition at this time or later. */
@@ -55,11 +54,12 @@ export function sweepJobs(context: PlanContext, tenant: string, sweep: Sweep): v
   if (sweep.from.offset >= (sweep.toExclusive ?? Infinity)) return;
   const { side, sweeps } = state.feature(Jobs);
   const { queue } = sweep.from;
-  const isBehind = sweeps.has(queue);
+  const isBehind = sweeps.hasAnyIn(queue);
   const swept = state.feature(Swept);
   if (swept.nowUs !== state.nowUs) Object.assign(swept, { nowUs: state.nowUs, count: 0 });
-  const countMax = limits.stepRowsMax * (sweep.cause === 'acked' ? ACK_STEPS : 1);
-  const rest = advance(context, sweep, swept, isBehind ? 0 : countMax);
+  // No earlier sweep can end a job whose message was still there to be acked.
+  const steps = sweep.cause === 'acked' ? ACK_STEPS : Number(!isBehind);
+  const rest = advance(context, sweep, swept, limits.stepRowsMax * steps);
   if (rest === undefined) return;
   const turn = isBehind
     ? lastNumber(side.floor(sideKey(tenant, SIDE.SWEEP, queue, BEYOND))!.key) + 1
@@ -67,14 +67,14 @@ export function sweepJobs(context: PlanContext, tenant: string, sweep: Sweep): v
   setSide(context, sideKey(tenant, SIDE.SWEEP, queue, turn), rest, state.nowUs);
 }
 
-/** Without patches, each change writes the whole record. So the jobs of one lease may not fit into a step. */
+/** At cluster version 6, each change writes the whole record. So the jobs of one lease may not fit into a step. */
 export function mustLeaveToSweep({ state, limits, stepBytes }: PlanContext): boolean {
-  return state.clusterVersion < SINCE_VERSION.jobPatches && stepBytes > limits.commandBytesMax / 2;
+  return !hasCompactJobs(state) && stepBytes > limits.commandBytesMax / 2;
 }
 
 /** Goes on with a stored sweep. */
 export function resumeSweep(context: PlanContext, { key, value, deadlineUs }: Row): void {
-  const sweep = JSON.parse(decodeUtf8(value, 0, value.length)!) as Sweep;
+  const sweep = decodeSweep(value) as Sweep;
   const countMax = Math.ceil(context.limits.stepRowsMax / 8);
   setSide(context, key, advance(context, sweep, { count: 0 }, countMax), deadlineUs);
 }
@@ -90,33 +90,64 @@ function advance(
   const jobs = state.feature(Jobs);
   const { toExclusive } = sweep;
   for (let { from } = sweep; ;) {
-    const row = jobs.byPlace.ceiling(jobPlaceKey(from));
-    const place = row && jobPlaceOf(row.key);
-    if (place?.queue !== from.queue) return undefined;
-    if (
-      toExclusive !== undefined &&
-      (place.partition !== from.partition || place.offset >= toExclusive)
-    )
-      return undefined;
+    const found = jobs.places.activeFrom(from, toExclusive === undefined ? 'queue' : 'partition');
+    if (found === undefined || found.offset >= (toExclusive ?? Infinity)) return undefined;
+    const { serial, ...place } = found;
     if (swept.count >= countMax || !context.hasRoom())
       return encodeUtf8(JSON.stringify({ ...sweep, from: place }));
     // Judging a job visits the groups of its queue.
     swept.count += 1 + ((state.queues.get(place.queue)?.groups.length ?? 0) >> 5);
     chargeWork(state, 1);
-    const job = jobs.get(lastNumber(row!.value))!;
-    // An earlier sweep may have skipped a job that a seek had brought back.
-    const isConcerned =
-      isOpenState(job.state) || (job.state === 'removed' && sweep.cause === 'acked');
-    if (isConcerned && job.enteredUs < (sweep.beforeUs ?? Infinity))
-      judge(context, sweep, job, place);
-    else if (
-      hasFlag(job, JOB_FLAG.UNACKED) &&
-      job.state === 'completed' &&
-      !isUnsettled(state, job)
-    )
-      clearFlag(context, job, JOB_FLAG.UNACKED);
+    visit(context, sweep, jobs.get(serial)!, place);
     from = { ...place, offset: place.offset + 1 };
   }
+}
+
+/** Applies the stored sweeps that have yet to reach an open job, and returns its record. */
+export function applySweeps(context: PlanContext, job: Job): Job {
+  const jobs = context.state.feature(Jobs);
+  if (jobs.sweeps.count === 0 || isHeldJob(job)) return job;
+  for (const [sweep, place] of sweepsOf(context.state, job, 'all')) {
+    const current = jobs.at(place);
+    if (current !== undefined) visit(context, sweep, current, place);
+  }
+  return jobs.get(job.serial)!;
+}
+
+/** The stored sweeps that have yet to reach the places of a job. */
+function* sweepsOf(state: State, job: Job, which: 'all' | 'acks'): Generator<[Sweep, JobPlace]> {
+  const { side, sweeps } = state.feature(Jobs);
+  for (const place of job.places) {
+    for (const turn of sweeps.turnsAt(place, which)) {
+      chargeWork(state, WORK.ROW);
+      const { value } = side.get(sideKey(job.tenant, SIDE.SWEEP, place.queue, turn))!;
+      const sweep = decodeSweep(value) as Sweep;
+      const { from, toExclusive = Infinity } = sweep;
+      const isAhead = (place.partition - from.partition || place.offset - from.offset) >= 0;
+      if (isAhead && place.offset < toExclusive) yield [sweep, place];
+    }
+  }
+}
+
+function visit(context: PlanContext, sweep: Sweep, job: Job, place: JobPlace): void {
+  // A leader of release 0.5.0 may have marked a job as removed whose ack was still to be swept.
+  const isConcerned =
+    isOpenState(job.state) || (job.state === 'removed' && sweep.cause === 'acked');
+  if (isConcerned && job.enteredUs < (sweep.beforeUs ?? Infinity))
+    judge(context, sweep, job, place);
+  else if (
+    hasFlag(job, JOB_FLAG.UNACKED) &&
+    job.state === 'completed' &&
+    !isUnsettled(context.state, job)
+  )
+    clearFlag(context, job, JOB_FLAG.UNACKED);
+}
+
+/** The stored sweep of an ack that has settled a job's message or a copy. */
+function pendingAckOf(state: State, job: Job): Sweep | undefined {
+  if (!state.feature(Jobs).sweeps.hasAcks) return undefined;
+  for (const [sweep] of sweepsOf(state, job, 'acks')) if (isJobFor(job, sweep.group!)) return sweep;
+  return undefined;
 }
 
 function judge(context: PlanContext, sweep: Sweep, job: Job, place: JobPlace): void {
@@ -124,6 +155,8 @@ function judge(context: PlanContext, sweep: Sweep, job: Job, place: JobPlace): v
   const { cause, group, toExclusive } = sweep;
   if (group !== undefined && !isJobFor(job, group)) return;
   if (cause === 'acked') return completeJob(context, job, undefined, sweep);
+  const ack = pendingAckOf(state, job);
+  if (ack !== undefined) return completeJob(context, job, undefined, ack);
   // A job that names no group does not end because one group comes or goes.
   const isForOthers =
     job.group === undefined && (cause === 'groupDeleted' || cause === 'subscription');

@@ -31,7 +31,7 @@ export interface KvNamespaces {
 export function* readKvNamespaces(view: EngineView): Read<KvNamespaces> {
   const { tenant, grants } = view.scope;
   const plain = yield* readPlainNamespaces(view);
-  const jobs = view.state.feature(Jobs).tenants.get(tenant)?.total ?? 0;
+  const jobs = view.state.feature(Jobs).lists.tenants.get(tenant)?.total ?? 0;
   if (jobs === 0 || !isGranted(grants, JOBS_NAMESPACE)) return plain;
   const { namespaces } = plain;
   const keys = jobs + (namespaces.find((it) => it.namespace === JOBS_NAMESPACE)?.keys ?? 0);

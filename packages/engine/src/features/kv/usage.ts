@@ -8,7 +8,10 @@ import { KvState } from './state.ts';
 export function kvUsageOf(state: State, tenant: string): { count: number; bytes: number } {
   const [kv, jobs] = [state.feature(KvState), state.feature(Jobs)];
   return {
-    count: (kv.rowsByTenant.get(tenant) ?? 0) + (jobs.tenants.get(tenant)?.total ?? 0),
-    bytes: (kv.bytesByTenant.get(tenant) ?? 0) + (jobs.bytesByTenant.get(tenant) ?? 0),
+    count: (kv.rowsByTenant.get(tenant) ?? 0) + (jobs.lists.tenants.get(tenant)?.total ?? 0),
+    bytes:
+      (kv.bytesByTenant.get(tenant) ?? 0) +
+      (jobs.bytesByTenant.get(tenant) ?? 0) +
+      (jobs.loggedBytes.get(tenant) ?? 0),
   };
 }

@@ -120,7 +120,7 @@ function* tenantsWithState(state: State): Generator<string> {
 function kindsOf(state: State, tenant: string) {
   const jobs = state.feature(Jobs);
   const named = {
-    jobs: (jobs.bytesByTenant.get(tenant) ?? 0) + promisedBytesOf(jobs.tenants.get(tenant)),
+    jobs: (jobs.bytesByTenant.get(tenant) ?? 0) + promisedBytesOf(jobs.lists.tenants.get(tenant)),
     kv: state.feature(KvState).bytesByTenant.get(tenant) ?? 0,
     timers: state.feature(Timers).usage.get(tenant)?.rowBytes ?? 0,
     schedules: state.feature(Schedules).usage.get(tenant)?.bytes ?? 0,
@@ -142,7 +142,7 @@ function* holdersOf(
       yield { tenant, kind, name, bytes: namespaceHolder(owner, name).heldBytes() };
     return;
   }
-  const usage = kind === 'jobs' ? state.feature(Jobs).tenants : state.feature(Timers).usage;
+  const usage = kind === 'jobs' ? state.feature(Jobs).lists.tenants : state.feature(Timers).usage;
   for (const name of usage.get(tenant)?.queues.keys() ?? [])
     yield { tenant, kind, name, bytes: queueBytes(owner, name)[kind] };
 }

@@ -14,14 +14,14 @@ type Owner = Pick<Scope, 'state' | 'tenant'>;
 
 /** What counts against the budget: all rows, and the room that open jobs have for their results. */
 export function budgetBytes(state: State): number {
-  return state.feature(StateBudget).usedBytes + promisedBytesOf(state.feature(Jobs));
+  return state.feature(StateBudget).usedBytes + promisedBytesOf(state.feature(Jobs).lists);
 }
 
 /** A tenant's part of {@link budgetBytes}. */
 export function tenantBytes(state: State, tenant: string): number {
   return (
     state.features.bytesOf(state, tenant, 'stateBytes') +
-    promisedBytesOf(state.feature(Jobs).tenants.get(tenant))
+    promisedBytesOf(state.feature(Jobs).lists.tenants.get(tenant))
   );
 }
 
@@ -31,7 +31,7 @@ export function queueBytes(
   name: string,
 ): { jobs: number; timers: number } {
   return {
-    jobs: state.feature(Jobs).tenants.get(tenant)?.queues.get(name)?.bytes ?? 0,
+    jobs: state.feature(Jobs).lists.tenants.get(tenant)?.queues.get(name)?.bytes ?? 0,
     timers: state.feature(Timers).usage.get(tenant)?.queues.get(name)?.rowBytes ?? 0,
   };
 }

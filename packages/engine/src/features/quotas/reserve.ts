@@ -57,7 +57,7 @@ export class Reserve {
     for (let i = 0; i < REVIEWS_PER_REQUEST; i += 1) this.#reviewNext(state.nowUs);
     const reserveBytes = limits.stateBytesMax * RESERVE_SHARE;
     // Nothing refuses a route's copies, because a worker may need them. They must not take the place of the reserve.
-    const usedBytes = budgetBytes(state) - state.feature(Jobs).copyCount * COPY_BYTES;
+    const usedBytes = budgetBytes(state) - state.feature(Jobs).places.copyCount * COPY_BYTES;
     const freeBytes = limits.stateBytesMax + reserveBytes - usedBytes;
     if (parts.reduce((sum, { bytes }) => sum + bytes, 0) > freeBytes) return false;
     const takenBytes = this.#sumOf('finishing') + this.#sumOf('small');

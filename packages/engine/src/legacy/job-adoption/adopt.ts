@@ -146,7 +146,11 @@ export function adoptJob(context: PlanContext, described: Job, expiresUs = Infin
   // A serial is never used twice, and only one from before the upgrade is known to be unused.
   if (described.updatedUs === state.nowUs || jobs.table.get(numbersKey(serial)))
     serial = Math.max(serial, jobs.lastSerial + 1);
-  let job = { ...jobs.withListing(described), serial };
+  let job = {
+    ...described,
+    flags: described.flags | jobs.lists.listingFlag(described.tenant),
+    serial,
+  };
   const isRouted = state.tenants.queuesOf(job.tenant).get(job.queue)?.routing !== undefined;
   const searched = job.state !== 'completed' || isRouted ? searchPlaces(state, job) : [];
   if (job.state !== 'completed') {
@@ -158,7 +162,7 @@ export function adoptJob(context: PlanContext, described: Job, expiresUs = Infin
     for (const it of searched) linkIfDelivered(context, job, it);
   if (isOpenState(job.state) || job.state === 'failed')
     job = { ...withEnd(state, job, searched), rowBytes: job.rowBytes };
-  storeJob(context, undefined, job, expiresUs);
+  job = storeJob(context, undefined, job, expiresUs);
   for (const place of job.places) unblockGroupsLater(context, place);
   return job;
 }

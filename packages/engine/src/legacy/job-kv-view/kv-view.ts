@@ -1,7 +1,7 @@
 // Shows jobs as rows of the KV namespace `queen-jobs`, and takes the writes of clients of release 0.4.0.
 
 import { utf8Size } from '@queen-ts/base';
-import { BrokerError, NO_OPENER } from '@queen-ts/protocol';
+import { BrokerError, KV_LIMITS, NO_OPENER } from '@queen-ts/protocol';
 import type { KvOp, KvResult, KvRow, KvScan, Refused } from '@queen-ts/protocol';
 import { JOBS_NAMESPACE, SINCE_VERSION, isJobId, parseJobValue } from '@queen-ts/protocol/internal';
 import type { JobState, JobValue } from '@queen-ts/protocol/internal';
@@ -14,11 +14,11 @@ import { KvState } from '../../features/kv/state.ts';
 import { queueHolder } from '../../features/quotas/holders.ts';
 import { visibleJob } from '../../features/jobs/access.ts';
 import { adoptJob, jobOfValue, rowBytesOf } from '../job-adoption/index.ts';
-import { withholdJob } from '../../features/jobs/cancellation/unblock.ts';
-import { jobIdKey, lastNumber, numbersKey } from '../../features/jobs/records/keys.ts';
+import { cancelJob } from '../../features/jobs/cancellation/cancel.ts';
+import { jobIdKey, lastNumber } from '../../features/jobs/records/keys.ts';
 import { isUnsettled } from '../../features/jobs/places.ts';
 import { JOB_READ_UNITS } from '../../features/jobs/queries/read.ts';
-import { resultAddress, withResult } from '../../features/jobs/records/logged-results.ts';
+import { sizeOfData, withLoadedData } from '../../features/jobs/records/data.ts';
 import {
   JOB_FLAG,
   awaitsResult,
@@ -33,12 +33,14 @@ import {
   lacksKeyFor,
   openJobError,
   openSecret,
+  plainError,
   sealSecret,
 } from '../../features/jobs/records/secrets.ts';
 import { Jobs } from '../../features/jobs/records/state.ts';
 import {
   WITHOUT_RESULT,
   changedJob,
+  hasStaleLinks,
   jobExpiryUs,
   lacksResult,
   storeJob,
@@ -48,13 +50,23 @@ import {
 /** The ends that such a client guesses from a missing message. The broker knows better. */
 const GUESSES: ReadonlySet<JobState> = new Set(['purged', 'expired', 'erased', 'removed']);
 
+/** No such client may take a result that its row cannot have for an empty one. */
+const TOO_LARGE = {
+  state: 'removed',
+  result: undefined,
+  error: plainError(
+    'it has completed, and its result is too large for a KV row: upgrade the client',
+  ),
+} as const;
+
 const NO_RESULT = { result: undefined, error: undefined };
 
 /** The row of a job. Its value is left out if this node cannot decrypt it. */
 export function kvRowOfJob(state: State, job: Job, key: string, hasValue = true): KvRow {
-  const deadlineUs = awaitsResult(job)
-    ? jobExpiryUs(job)
-    : state.feature(Jobs).table.get(numbersKey(job.serial))!.deadlineUs;
+  const deadlineUs =
+    awaitsResult(job) || hasStaleLinks(state, job)
+      ? jobExpiryUs(job)
+      : state.feature(Jobs).deadlineOf(job);
   const expiresUs = isHeldJob(job) || deadlineUs === Infinity ? undefined : deadlineUs;
   const { version, updatedUs } = job;
   return {
@@ -81,7 +93,8 @@ function submittedAtOf(state: State, job: Job): string {
 }
 
 function valueOf(state: State, record: Job): string | undefined {
-  const job = withResult(state, record);
+  const isTooLarge = sizeOfData(record.result) > KV_LIMITS.valueBytes;
+  const job = withLoadedData(state, isTooLarge ? { ...record, ...TOO_LARGE } : record);
   const opener = state.feature(Routes).cipherOf?.(job.tenant).opener ?? NO_OPENER;
   const { queue, partition, group, ttlSeconds, keepSeconds } = job;
   // A worker that has acked by hand stores its result over `removed`, but not over `completed`.
@@ -163,7 +176,7 @@ export function decideJobPut(
   const before = jobs.find(scope.tenant, id);
   if (before !== undefined && isOverruled(before, value.state)) return 'lost';
   // A worker's data gets its room when it is written.
-  const bytes = before ? utf8Size(value.extra ?? '') - (before.extra?.length ?? 0) : rowGrowthBytes;
+  const bytes = before ? utf8Size(value.extra ?? '') - sizeOfData(before.extra) : rowGrowthBytes;
   const run = (): KvRow => {
     // An ack of the same transaction may have changed it.
     const old = jobs.find(scope.tenant, id);
@@ -212,8 +225,8 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, row: KvRow):
   const extra = value.extra && sealSecret(state, old, 'extra', value.extra);
   // With these flags the row says `removed`, so no client takes the lost result for an empty one.
   const lostFlags = lost && value.state === 'completed' ? JOB_FLAG.BARE | JOB_FLAG.KV_WORKER : 0;
-  const absentBytes = (lost ?? resultAddress(result)) ? utf8Size(value.result!) : 0;
-  const job = changedJob(state, old, {
+  const absentBytes = lost ? utf8Size(value.result!) : 0;
+  const change = {
     result,
     progress: progress || undefined,
     error: error || undefined,
@@ -227,10 +240,10 @@ function overwrite(context: PlanContext, old: Job, value: JobValue, row: KvRow):
     rowBytes: old.rowBytes && rowBytesOf(old, row.value!) - absentBytes,
     ttlSeconds: value.ttlSeconds,
     keepSeconds: value.keepSeconds,
-  });
-  storeJob(context, old, job, row.expiresUs ?? Infinity);
-  if (job.state === 'cancelled') withholdJob(context, job);
-  return job;
+  };
+  const deadlineUs = row.expiresUs ?? Infinity;
+  if (value.state === 'cancelled') return cancelJob(context, old, change, deadlineUs);
+  return storeJob(context, old, changedJob(state, old, change), deadlineUs);
 }
 
 /** Merges the jobs into a page of the namespace's plain rows. */

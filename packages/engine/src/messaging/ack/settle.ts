@@ -14,6 +14,7 @@ import { noteError } from '../delivery-notes/plan.ts';
 import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
 import { countUnstarted, refund } from '../flow-control/refund.ts';
 import { movedTo, NO_ATTEMPT, readCursor, released, withRetries } from '../groups/cursor-row.ts';
+import { CANCELLED, isCancelledStatus, withCancelledStatuses } from './cancelled-signals.ts';
 import { Failures, failuresAt } from './failures.ts';
 
 /** The error text of a dead letter whose ack had none. */
@@ -27,12 +28,8 @@ export interface Marks {
   readonly offsets: readonly number[];
   /** The position of each in the command. */
   readonly items: readonly number[];
-  /** The command's statuses. */
+  /** The command's statuses, or those of `cancelled-signals.ts`. */
   readonly statuses: Uint8Array;
-  /** The signals for cancelled jobs: by offset, whether the status was `dlq`. */
-  readonly cancelled?: ReadonlyMap<number, boolean>;
-  /** With `cancelled`, the highest offset. */
-  readonly last?: number;
 }
 
 /** What settling did. */
@@ -79,40 +76,14 @@ export function settle(context: PlanContext, settling: Settling): SettleResult {
 
 function moveWithJobs(context: PlanContext, settling: Settling): SettleResult {
   const errors = context.jobs.publicErrors(settling);
-  const marks = withoutCancelledFailures(context, settling);
+  const statuses = withCancelledStatuses(context, settling.cursorRow, settling.marks);
+  const marks =
+    statuses === settling.marks.statuses ? settling.marks : { ...settling.marks, statuses };
   const shown =
     errors === settling.command.errors && marks === settling.marks
       ? settling
       : { ...settling, marks, command: { ...settling.command, errors } };
   return context.jobs.settling(settling, () => moveCursor(context, shown));
-}
-
-/**
- * A cancelled job does not fail. If later items follow, settling continues after it. Otherwise it is given back, and
- * its group then passes it.
- */
-function withoutCancelledFailures(
-  { state, jobs }: PlanContext,
-  { marks, cursorRow }: Settling,
-): Marks {
-  if (headOf(marks) === Infinity) return marks;
-  const { index } = state.cursors;
-  const at = {
-    group: state.groups.get(index.groupOf(cursorRow))!,
-    row: index.partitionOf(cursorRow),
-  };
-  let statuses: Uint8Array | undefined;
-  const cancelled = new Map<number, boolean>();
-  for (const [i, item] of marks.items.entries()) {
-    const offset = marks.offsets[i]!;
-    const status = marks.statuses[item];
-    if (status === ACK_STATUS.COMPLETED || jobs.uncancelledEnd(at, offset, offset + 1) > offset)
-      continue;
-    (statuses ??= new Uint8Array(marks.statuses))[item] = ACK_STATUS.RETRY;
-    cancelled.set(offset, status === ACK_STATUS.DLQ);
-  }
-  if (statuses === undefined) return marks;
-  return { ...marks, statuses, cancelled, last: marks.offsets.reduce((a, b) => Math.max(a, b)) };
 }
 
 function moveCursor(context: PlanContext, settling: Settling): SettleResult {
@@ -124,13 +95,13 @@ function moveCursor(context: PlanContext, settling: Settling): SettleResult {
   }
   const { moved, failures } = examine(settling, cursor, head);
   const { status } = strongestAt(marks, head);
-  const isFailed = status === ACK_STATUS.FAILED;
-  const isRetried = status === ACK_STATUS.RETRY || (isFailed && !failures.givesUp(head));
   const logStart = logStartOf(context, settling);
-  // Only `dlq` completes the earlier messages that no item names.
-  const wasDlq = head === marks.last ? undefined : marks.cancelled?.get(head);
-  const isPassed = wasDlq === true || (wasDlq === false && head <= Math.max(moved.next, logStart));
-  if (isRetried && head >= logStart && !isPassed) {
+  const isRetried =
+    status === ACK_STATUS.RETRY ||
+    status === CANCELLED.LAST ||
+    (status === CANCELLED.RETRIED && head > Math.max(moved.next, logStart)) ||
+    (status === ACK_STATUS.FAILED && !failures.givesUp(head));
+  if (isRetried && head >= logStart) {
     redeliver(context, settling, { cursor: released(moved), offset: head, failures });
     return { isReleased: true, deadLettered: 0 };
   }
@@ -190,14 +161,12 @@ function passHead(
     // A message that no item names is skipped only if a later one was completed.
     if (marked > offset && offset >= completedTo) break;
     offset = marked;
-    const wasDlq = offset === marks.last ? undefined : marks.cancelled?.get(offset);
-    // The worker may expect the messages after a retry to come again, so only those that it names are settled.
-    if (wasDlq === false) completedTo = 0;
-    if (offset < logStart || wasDlq !== undefined) {
+    if (status === CANCELLED.RETRIED) completedTo = 0;
+    if (offset < logStart || status === CANCELLED.RETRIED || status === CANCELLED.GIVEN_UP) {
       offset += 1;
       continue;
     }
-    isRedelivered = status === ACK_STATUS.RETRY;
+    isRedelivered = status === ACK_STATUS.RETRY || status === CANCELLED.LAST;
     if (isRedelivered) break;
     const isFailed = status === ACK_STATUS.FAILED;
     const isLetter = becomesDeadLetter(settling.queue, status);
@@ -235,9 +204,7 @@ function redeliver(
     failures.isLast(offset) &&
     pauseAfterFailure(context, { ...cursor, offset }, 'failed');
   const delayMs =
-    isPaused || settling.marks.cancelled?.has(offset)
-      ? 0
-      : (settling.command.delaysMs?.[item] ?? -1);
+    isPaused || isCancelledStatus(status) ? 0 : (settling.command.delaysMs?.[item] ?? -1);
   if (delayMs >= 0) {
     const backoffUntilUs = delayMs === 0 ? 0 : state.nowUs + delayMs * US_PER_MS;
     cursor = withRetries(cursor, { backoffUntilUs });
@@ -370,10 +337,13 @@ function sortedFrom(marks: Marks, from: number): readonly (readonly [number, Mar
 function rank(status: number): number {
   switch (status) {
     case ACK_STATUS.DLQ:
+    case CANCELLED.GIVEN_UP:
       return 3;
     case ACK_STATUS.FAILED:
       return 2;
     case ACK_STATUS.RETRY:
+    case CANCELLED.RETRIED:
+    case CANCELLED.LAST:
       return 1;
     default:
       return 0;

@@ -70,7 +70,9 @@ export class WholeBatches {
         continue;
       }
       budget.beginTarget();
-      completions.add(group!, cursorRow);
+      const named =
+        group!.queue.jobCount > 0 ? { first, reports: this.#command.reports } : undefined;
+      completions.add(group!, cursorRow, named);
       for (let item = first; item < this.position; item += 1)
         this.#verdicts.leaseReleased[item] = 1;
     }

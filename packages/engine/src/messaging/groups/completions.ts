@@ -3,6 +3,7 @@
 
 import { EFFECT } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import type { NamedBatch } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
@@ -18,7 +19,6 @@ export function allowsBatches(state: State, group: GroupState): boolean {
     state.clusterVersion >= SINCE_VERSION.batchEntries &&
     !group.isPopMode &&
     !group.conflation &&
-    group.queue.jobCount === 0 &&
     group.handouts === 0
   );
 }
@@ -41,11 +41,13 @@ export class Completions {
     const { state } = this.#context;
     const { cursors } = state;
     const toExclusive = cursors.deliveries.leaseToExclusive.get(cursorRow);
+    const row = cursors.index.partitionOf(cursorRow);
     return (
       cursors.next.get(cursorRow) < toExclusive &&
       allowsBatches(state, group) &&
       !cursors.hasRetries(cursorRow) &&
-      !this.meetsReservation(group, cursors.index.partitionOf(cursorRow), toExclusive)
+      !this.meetsReservation(group, row, toExclusive) &&
+      (group.queue.jobCount === 0 || this.#context.jobs.allowsBatch({ group, row }))
     );
   }
 
@@ -56,8 +58,9 @@ export class Completions {
   }
 
   /** Completes the whole leased batch of a cursor that it {@link accepts}. Returns the number of messages. */
-  add(group: GroupState, cursorRow: number): number {
+  add(group: GroupState, cursorRow: number, named?: NamedBatch): number {
     const { cursors, partitions } = this.#context.state;
+    if (group.queue.jobCount > 0) this.#context.jobs.completingLease(cursorRow, named);
     const partition = partitions.number.get(cursors.index.partitionOf(cursorRow));
     const toExclusive = cursors.deliveries.leaseToExclusive.get(cursorRow);
     const count = toExclusive - cursors.heldFrom(cursorRow);

@@ -2,6 +2,7 @@
 // `first-deliveries.ts` and `claim.ts`, ask here.
 
 import type { PopCommand } from '@queen-ts/protocol';
+import { JOB_LIMITS } from '@queen-ts/protocol/internal';
 import { CLAIMED_PARTITIONS_MAX, CONFLATED_WIDTH_MAX } from '../../state/limits.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
@@ -44,6 +45,12 @@ export function limitForGroup(claiming: Claiming, group: GroupState): void {
   if (!group.conflation) return;
   const width = CONFLATED_WIDTH_MAX - claiming.messageCount;
   claiming.messagesLeft = Math.min(claiming.messagesLeft, Math.max(0, width));
+}
+
+/** Narrows the budget for a queue with jobs, where each message may change a record. */
+export function limitForJobs(claiming: Claiming): void {
+  const left = Math.max(1, JOB_LIMITS.perPop - claiming.messageCount);
+  claiming.messagesLeft = Math.min(claiming.messagesLeft, left);
 }
 
 /** Whether the budget allows another partition. The last one may exceed the bytes. */

@@ -3,7 +3,7 @@
 
 import { ZERO_ID } from '@queen-ts/protocol';
 import type { CursorPutEffect, EmptyReason, PopCommand } from '@queen-ts/protocol';
-import { SINCE_VERSION, JOB_LIMITS } from '@queen-ts/protocol/internal';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { newCursor } from '../../state/cursors.ts';
 import { unsettledRun } from '../../state/handouts.ts';
 import { incremented } from '../../state/numbers.ts';
@@ -24,7 +24,7 @@ import {
   withRetries,
 } from '../groups/cursor-row.ts';
 import { claimShared } from '../pop-mode/claim.ts';
-import { recordClaim, takeWithinBudget } from './budget.ts';
+import { limitForJobs, recordClaim, takeWithinBudget } from './budget.ts';
 import { leaseEndUs, seedOfTarget, visibleEnd } from './claiming.ts';
 import type { Claiming, ClaimTarget } from './claiming.ts';
 import { countExpiry, mustBeAlone } from './expiries.ts';
@@ -67,12 +67,7 @@ function claimVisible(
   target: ClaimTarget,
 ): EmptyReason | undefined {
   const claim = target.group.isPopMode ? claimShared : claimOrdered;
-  if (target.queue.jobCount > 0) {
-    claiming.messagesLeft = Math.min(
-      claiming.messagesLeft,
-      Math.max(1, JOB_LIMITS.perPop - claiming.messageCount),
-    );
-  }
+  if (target.queue.jobCount > 0) limitForJobs(claiming);
   do {
     const result = claim(context, claiming, target);
     if (typeof result !== 'number') return result;

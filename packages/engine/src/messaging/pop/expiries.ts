@@ -96,8 +96,7 @@ function endExpiredLease(context: PlanContext, group: GroupState, cursorRow: num
   }
   const offset = leaseToExclusive - 1;
   // The next claim passes a cancelled job.
-  if (context.jobs.uncancelledEnd({ group, row }, offset, offset + 1) === offset)
-    return context.emit(cursor);
+  if (context.jobs.isCancelled({ group, row }, offset)) return context.emit(cursor);
   const retryCount = failuresAt(cursor, offset);
   const deliveries = expiriesAt(cursor, offset) + retryCount + 1;
   const { keepsDeadLetters, options } = group.queue;

@@ -8,7 +8,7 @@ import { prefetchReady } from '../../state/prefetch.ts';
 import type { GroupState } from '../../state/queue-state.ts';
 import { allowsBatches, Completions } from '../groups/completions.ts';
 import { seedOfGroup } from '../groups/create.ts';
-import { recordClaim, takeWithinBudget } from './budget.ts';
+import { limitForJobs, recordClaim, takeWithinBudget } from './budget.ts';
 import { leaseEndUs } from './claiming.ts';
 import type { Claiming } from './claiming.ts';
 import { holdsForeignKey } from './foreign-key.ts';
@@ -58,7 +58,7 @@ export class FirstDeliveries {
   claim(row: number, seed: number | undefined): boolean {
     if (!this.#isEnabled) return false;
     if (--this.#untilPrefetch === 0) this.#prefetch();
-    const { state } = this.#context;
+    const { state, jobs } = this.#context;
     const { cursors, partitions } = state;
     const claiming = this.#claiming;
     const group = this.#group;
@@ -70,8 +70,14 @@ export class FirstDeliveries {
     const tail = partitions.tail.get(row);
     if (from >= tail || from < partitions.logStart.get(row)) return false;
     if (this.#completions.meetsReservation(group, row, from)) return false;
-    const taken = takeWithinBudget(this.#context, claiming, row, from, tail);
+    const hasJobs = group.queue.jobCount > 0;
+    // A cursor that starts after the subscription does skips jobs, which only its own effect shows.
+    if (hasJobs && cursorRow === 0 && from !== seedOfGroup(state, group, row)) return false;
+    if (hasJobs && !jobs.allowsBatch({ group, row })) return false;
+    const end = hasJobs ? this.#fittingEnd(row, from, tail) : tail;
+    const taken = takeWithinBudget(this.#context, claiming, row, from, end);
     if (holdsForeignKey(state, claiming.command, row, taken.spans)) return false;
+    if (hasJobs) jobs.delivered({ group, row }, from, taken.toExclusive, claiming.command.autoAck);
     const partition = partitions.number.get(row);
     if (claiming.command.autoAck) this.#completions.move(group, partition, taken.toExclusive);
     else {
@@ -80,7 +86,15 @@ export class FirstDeliveries {
       this.#sizes.push(taken.toExclusive - from);
     }
     recordClaim(state, claiming, { queue: group.queue, row, from, end: tail, attempt: 1 }, taken);
+    if (hasJobs && !this.#context.hasRoom()) claiming.bytesLeft = 0;
     return true;
+  }
+
+  #fittingEnd(row: number, from: number, tail: number): number {
+    const { jobs, roomBytes: bytes } = this.#context;
+    limitForJobs(this.#claiming);
+    const wanted = Math.min(tail, from + this.#claiming.messagesLeft);
+    return jobs.fittingEnd({ group: this.#group, row }, from, wanted, { bytes });
   }
 
   /** Emits and applies the claims. Call it once, at the end. */

@@ -37,7 +37,7 @@ export function newestUncancelledEnd(
     if (known !== undefined && end <= known.toExclusive) end = Math.min(end, known.from);
     if (end <= from) return from;
     const run = state.feature(Reservations).foreignRunAt(partition, end - 1, group.number);
-    if (run === undefined && jobs.uncancelledEnd(target, end - 1, end) === end) return end;
+    if (run === undefined && !jobs.isCancelled(target, end - 1)) return end;
     end = run?.from ?? end - 1;
     chargeWork(state, WORK.ROW);
   }

@@ -5,6 +5,7 @@ import { assert } from '@queen-ts/base';
 import type { QueueDeleteEffect, QueuePutEffect } from '@queen-ts/protocol';
 import { unwatchQueue } from '../../state/discoveries.ts';
 import { queueByNumber } from '../../state/invariants.ts';
+import { JobLimits } from '../../state/job-limits.ts';
 import { QueueState } from '../../state/queue-state.ts';
 import { restartWalks } from '../../state/readiness.ts';
 import { Routes } from '../../state/routing/routes.ts';
@@ -27,6 +28,7 @@ export function applyQueuePut(state: State, effect: QueuePutEffect): void {
     );
     if (isRelabelled) state.labels.add(known);
     state.deadLetterExpiry.schedule(known);
+    checkJobLimit(state, known);
     const waitsOtherwise = waited !== waitsOf(known);
     if (waitsOtherwise) restartWalks(state, known);
     // Waiting pops may now match the queue's new labels, or its delay may have ended.
@@ -54,6 +56,11 @@ export function publishQueue(state: State, queue: QueueState): void {
   state.tenants.add(queue);
   state.labels.add(queue);
   state.dedup.addQueue(queue);
+  checkJobLimit(state, queue);
+}
+
+function checkJobLimit(state: State, { tenant, name: queue, options, isHidden }: QueueState): void {
+  if (options.keepFinishedJobs && !isHidden) state.feature(JobLimits).checkAt({ tenant, queue }, 1);
 }
 
 /** Hides a queue and frees its name. */

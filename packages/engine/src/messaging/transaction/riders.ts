@@ -1,7 +1,7 @@
 // Riders: feature commands that apply inside a transaction, all or nothing. Each is decided first and
 // committed later, because nothing that was emitted can be undone.
 
-import type { Refused } from '@queen-ts/protocol';
+import type { Refused, TransactionCommand } from '@queen-ts/protocol';
 import { admitCost } from '../../state/cost.ts';
 import type { PreparedRider, RiderFailure } from '../../state/feature-types.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -13,14 +13,15 @@ import type { PlanContext } from '../../state/plan-context.ts';
  */
 export function prepareRiders(
   context: PlanContext,
-  commands: readonly { readonly kind: string }[],
+  transaction: TransactionCommand,
   isFinishing: boolean,
 ): readonly PreparedRider[] | RiderFailure | Refused {
+  const { riders: commands = [] } = transaction;
   const isFirst = (position: number): number => Number(commands[position]!.kind === 'positions');
   const prepared: PreparedRider[] = [];
   let growthBytes = 0;
   for (const position of [...commands.keys()].toSorted((a, b) => isFirst(b) - isFirst(a))) {
-    const decision = context.features.prepare(context, commands[position]!);
+    const decision = context.features.prepare(context, commands[position]!, transaction);
     if (decision.kind !== 'prepared') return decision;
     prepared[position] = decision;
     growthBytes += decision.growthBytes;

@@ -2,7 +2,7 @@
 // §5). Effects cannot be undone, so every check runs first, in that order, and nothing can fail
 // afterwards.
 
-import { assert, utf8Size } from '@queen-ts/base';
+import { assert } from '@queen-ts/base';
 import {
   ACK_ERROR,
   ACK_LEASE,
@@ -23,6 +23,7 @@ import type {
   TransactionCommand,
   TransactionOutcome,
 } from '@queen-ts/protocol';
+import { resultSize } from '@queen-ts/protocol/internal';
 import { addCosts, NO_COST, pushCost, refuseCost } from '../../state/cost.ts';
 import { noNumberLeft } from '../../state/numbers.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
@@ -100,8 +101,7 @@ export function planTransaction(
   const overQuota = refuseStoring(context, command);
   if (overQuota !== undefined) return overQuota;
   const hasAcks = command.acks.length + withReceipt.length > 0;
-  const riders =
-    command.riders === undefined ? [] : prepareRiders(context, command.riders, hasAcks);
+  const riders = command.riders === undefined ? [] : prepareRiders(context, command, hasAcks);
   if ('kind' in riders) {
     return riders.kind === 'refused' ? riders : { ...riders, kind: 'rolledBack', transactionId };
   }
@@ -216,7 +216,7 @@ function acksCost(
 }
 
 function reportBytes({ reports = [] }: AckCommand | SettleCommand): number {
-  return reports.reduce((sum, it) => sum + SETTLED_BYTES + utf8Size(it?.result ?? ''), 0);
+  return reports.reduce((sum, it) => sum + SETTLED_BYTES + resultSize(it?.result), 0);
 }
 
 function without({ partition, items }: AckTarget, pairs: PairedItems): AckTarget {

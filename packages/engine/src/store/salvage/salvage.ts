@@ -4,11 +4,6 @@ import { FAMILY } from '@queen-ts/base/internal';
 import type { Remains } from '@queen-ts/base/internal';
 import { EFFECT } from '@queen-ts/protocol';
 import type { Effect, PayloadReader } from '@queen-ts/protocol';
-import { lastNumber, numbersKey } from '../../features/jobs/records/keys.ts';
-import { resultAddress } from '../../features/jobs/records/logged-results.ts';
-import { encodeJob, JOB_FLAG } from '../../features/jobs/records/record.ts';
-import { plainError } from '../../features/jobs/records/secrets.ts';
-import { Jobs } from '../../features/jobs/records/state.ts';
 import {
   batchOf,
   decodeRow as decodeStaged,
@@ -24,6 +19,7 @@ import { splitTableKey } from '../../tables/table-keys.ts';
 import { LaneSalvage } from './lanes.ts';
 import { salvagePartition } from './partitions.ts';
 import { Survey } from './survey.ts';
+import { lostJobData } from './jobs.ts';
 
 /** It can be repeated on its own result. Not replicated: only for a checkpoint that replaces the log. */
 export function salvageState(
@@ -44,7 +40,7 @@ export function salvageState(
     ...lostDeadLetters(survey),
     ...lostTimers(survey),
     ...lostBatches(survey),
-    ...lostResults(survey),
+    ...lostJobData(survey),
   ];
   for (const effect of removals) applyEffect(state, effect);
   return survey;
@@ -85,24 +81,6 @@ function* lostTimers(survey: Survey): Generator<Effect> {
     const { tenant, queue, timerKey: name } = addressOf(key);
     survey.note({ kind: 'timer', tenant, queue, name, offset: null, count: 1 });
     yield { kind: 'timerDelete', key };
-  }
-}
-
-function* lostResults(survey: Survey): Generator<Effect> {
-  const jobs = survey.state.feature(Jobs);
-  for (const row of jobs.logged.rows()) {
-    const job = jobs.get(lastNumber(row.value))!;
-    if (!survey.isLost(FAMILY.TIMERS, resultAddress(job.result)!)) continue;
-    const { tenant, queue, id: name, serial } = job;
-    survey.note({ kind: 'jobResult', tenant, queue, name, offset: null, count: 1 });
-    const lost = job.state === 'completed' && {
-      flags: job.flags | JOB_FLAG.BARE | JOB_FLAG.KV_WORKER,
-      error: plainError('its result was lost with damaged storage'),
-    };
-    const key = numbersKey(serial);
-    const { deadlineUs } = jobs.table.get(key)!;
-    const value = encodeJob({ ...job, result: undefined, ...lost }).slice();
-    yield { kind: 'jobSet', key, value, dueUs: deadlineUs === Infinity ? undefined : deadlineUs };
   }
 }
 

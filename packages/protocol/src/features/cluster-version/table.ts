@@ -78,9 +78,8 @@ export const SINCE_VERSION = {
   kafkaConsumerProtocol: 6,
   originalOffsets: 6,
   ephemeralTransfers: 7,
-  jobPatches: 7,
+  compactJobs: 7,
   idClasses: 7,
-  loggedResults: 7,
   sharedTerms: 7,
 } as const;
 

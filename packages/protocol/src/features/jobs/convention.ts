@@ -1,6 +1,8 @@
 // The names and limits of jobs, which clients rely on.
 
+import { utf8Size } from '@queen-ts/base';
 import type { Id128 } from '../../commands/ids.ts';
+import { SINCE_VERSION } from '../cluster-version/table.ts';
 
 /** The KV namespace in which the records appear. */
 export const JOBS_NAMESPACE = 'queen-jobs';
@@ -26,22 +28,48 @@ export const JOB_LIMITS = {
   dependencies: 1000,
   dependenciesPerRequest: 20_000,
   keyBytes: 512,
+  /** A larger result or held payload needs cluster version 7, because older members keep it in memory. */
   resultBytes: 56 * 1024,
-  progressBytes: 1024,
-  /** The payload of a delayed or dependent job, which waits in memory. */
   heldBytes: 1024 * 1024,
+  progressBytes: 1024,
   /** Most messages in one pop of a queue with jobs, because each may change a record. */
   perPop: 2000,
 } as const;
 
 /** What a worker says about its job. `result` and `progress` are JSON. */
 export interface JobReport {
-  readonly result?: string | undefined;
+  /** One beyond `resultBytes` stays in UTF-8, outside the JavaScript heap. It points into its request. */
+  readonly result?: string | Uint8Array | undefined;
   readonly progress?: string | undefined;
   /** The job stays open after its ack, until the worker completes it. */
   readonly resultFollows?: boolean | undefined;
   /** The job that an ack's transaction id names. */
   readonly id?: string | undefined;
+}
+
+/** Whether a result needs cluster version 7. */
+export function isLargeResult(json: JobReport['result']): boolean {
+  return typeof json === 'object';
+}
+
+/** About the size of the results of an ack. */
+export function bytesOfReports({
+  reports,
+}: {
+  readonly reports?: readonly (JobReport | null)[] | undefined;
+}): number {
+  return reports?.reduce((sum, it) => sum + (it?.result?.length ?? 0), 0) ?? 0;
+}
+
+/** The exact size of a result. */
+export function resultSize(json: JobReport['result'] = ''): number {
+  return typeof json === 'string' ? utf8Size(json) : json.length;
+}
+
+/** The cluster version that the reports of an ack need. */
+export function versionOfReports(reports: readonly (JobReport | null)[] | undefined): number {
+  if (reports === undefined) return 1;
+  return SINCE_VERSION[reports.some((it) => isLargeResult(it?.result)) ? 'compactJobs' : 'jobs'];
 }
 
 /** Whether a job may have this id. */

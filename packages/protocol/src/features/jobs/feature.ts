@@ -1,14 +1,18 @@
 // Jobs: their commands, outcomes and effects (ADR 0099).
 
+import { SEALING } from '../../block/sealing.ts';
 import type { Sealing } from '../../block/sealing.ts';
 import type { Id128 } from '../../commands/ids.ts';
 import { field } from '../../records/field.ts';
 import type { RecordOf } from '../../records/stored-record.ts';
-import { storedRecord } from '../../records/stored-record.ts';
+import { bytesRecord, storedRecord } from '../../records/stored-record.ts';
 import { SINCE_VERSION } from '../cluster-version/table.ts';
 import type { FeatureCommandTraits, ProtocolFeature } from '../feature.ts';
-import { JOB_STATES } from './convention.ts';
-import type { JobReport } from './convention.ts';
+import { JOB_LIMITS, JOB_STATES, isLargeResult } from './convention.ts';
+import type { JobReport, JobState } from './convention.ts';
+
+/** More than sealing adds to a payload. */
+const SEALING_BYTES_MAX = 256;
 
 /** A job to submit. */
 export interface JobItem {
@@ -47,12 +51,17 @@ const JOBS_OUTCOME = storedRecord('jobs', {
 
 export type JobsOutcome = RecordOf<typeof JOBS_OUTCOME>;
 
+function isLargeHeld({ payload, delayUs, dependsOn, sealing }: JobItem): boolean {
+  const plainBytes = payload.length - (sealing === SEALING.SEALED ? SEALING_BYTES_MAX : 0);
+  return plainBytes > JOB_LIMITS.heldBytes && delayUs + dependsOn.length > 0;
+}
+
 const SUBMIT: FeatureCommandTraits<JobsCommand, JobsOutcome> = {
   kind: 'jobs',
   outcome: JOBS_OUTCOME,
   priority: 'store',
   growsDisk: true,
-  clusterVersion: SINCE_VERSION.jobs,
+  clusterVersion: ({ items }) => SINCE_VERSION[items.some(isLargeHeld) ? 'compactJobs' : 'jobs'],
   namedQueues: ({ items }) => items.map(({ queue }) => queue),
   payloadBytes: ({ items }) =>
     items.reduce((sum, it) => sum + it.headers.length + it.payload.length, 0),
@@ -63,6 +72,8 @@ export interface ChangeJobCommand extends Pick<JobReport, 'result' | 'progress'>
   readonly kind: 'changeJob';
   readonly id: string;
   readonly action: 'cancel' | 'progress' | 'complete';
+  /** With `cancel`: it also ends the leases that hold the job. */
+  readonly force?: boolean | undefined;
   readonly leaseId?: Id128 | undefined;
   readonly receipt?: Float64Array | undefined;
 }
@@ -74,10 +85,49 @@ const CHANGE: FeatureCommandTraits<ChangeJobCommand, RecordOf<typeof CHANGE_OUTC
   outcome: CHANGE_OUTCOME,
   priority: 'settle',
   growsDisk: ({ action }) => action === 'progress',
-  clusterVersion: SINCE_VERSION.jobs,
+  clusterVersion: ({ force, result }) =>
+    SINCE_VERSION[force === true || isLargeResult(result) ? 'compactJobs' : 'jobs'],
   // The planner checks the grant for the job's queue.
   namedQueues: () => [],
   payloadBytes: ({ result }) => result?.length ?? 0,
+};
+
+/** Where a removal goes on: the position of a state, and a serial. It keeps its time and its counts. */
+const REMOVAL_STEP = field.struct({
+  position: field.uint,
+  serial: field.uint,
+  beforeUs: field.uint,
+  removed: field.uint,
+  kept: field.uint,
+});
+
+/** `kept` counts the records that are still needed. */
+const REMOVE_OUTCOME = storedRecord('removeJobs', {
+  removed: field.uint,
+  kept: field.uint,
+  next: field.optional(REMOVAL_STEP),
+});
+
+/** Removes the records of a queue's finished jobs, in steps. */
+export interface RemoveJobsCommand {
+  readonly kind: 'removeJobs';
+  readonly queue: string;
+  /** Undefined for every end. */
+  readonly state: JobState | undefined;
+  /** Spares the jobs that have ended within this time. */
+  readonly olderThanUs: number;
+  readonly from?: RecordOf<typeof REMOVE_OUTCOME>['next'];
+}
+
+const REMOVE: FeatureCommandTraits<RemoveJobsCommand, RecordOf<typeof REMOVE_OUTCOME>> = {
+  kind: 'removeJobs',
+  outcome: REMOVE_OUTCOME,
+  priority: 'settle',
+  growsDisk: false,
+  mayBeLong: true,
+  clusterVersion: SINCE_VERSION.compactJobs,
+  namedQueues: ({ queue }) => [queue],
+  nextStep: (command, { next }) => next && { ...command, from: next },
 };
 
 const ROW = {
@@ -88,14 +138,19 @@ const ROW = {
 
 /** The feature, as `features.ts` lists it. An effect without a value removes its row. */
 export const JOBS = {
-  commands: [SUBMIT, CHANGE],
+  commands: [SUBMIT, CHANGE, REMOVE],
   effects: [
+    // Only at cluster version 6: a whole record.
     storedRecord('jobSet', ROW),
     storedRecord('jobSideSet', ROW),
-    // As `jobSet`, but the fields whose bits are in `kept` keep their value.
-    storedRecord('jobPatch', { ...ROW, value: field.bytes, kept: field.uint }),
-    // A result in this entry's payload. It is kept while a record has its address.
-    storedRecord('jobResult', { recordStart: field.uint, recordSize: field.uint }),
+    // A new record, what has changed in one, or its removal.
+    bytesRecord('jobChange', 1),
+    // Data in this entry's payload. It is kept while a row of that job has its address.
+    storedRecord('jobData', {
+      serial: field.uint,
+      recordStart: field.uint,
+      recordSize: field.uint,
+    }),
     // Only checkpoints have these: the highest serial so far, and a page of each table.
     storedRecord('jobSerial', { serial: field.uint }),
     storedRecord('jobRows', { rows: field.bytes }),

@@ -31,18 +31,24 @@ export function readReport(
   id?: string,
 ): JobReport | Refused {
   const texts: (string | undefined)[] = [];
-  for (let field = first; field < first + REPORT_FIELD_NAMES.length; field += 1) {
+  for (let field = first + 1; field < first + REPORT_FIELD_NAMES.length; field += 1) {
     const start = starts[field]!;
-    const bytesMax = field === first ? JOB_LIMITS.resultBytes : JOB_LIMITS.progressBytes;
-    if (start >= 0 && ends[field]! - start > bytesMax) {
+    if (start >= 0 && ends[field]! - start > JOB_LIMITS.progressBytes) {
       return refuse(
         'payload_too_large',
-        `a job's ${REPORT_FIELD_NAMES[field - first]} may have at most ${bytesMax} bytes as JSON: send a reference to the data`,
+        `a job's ${REPORT_FIELD_NAMES[field - first]} may have at most ${JOB_LIMITS.progressBytes} bytes as JSON: send a reference to the data`,
       );
     }
     texts.push(start < 0 ? undefined : decodeText(bytes, start, ends[field]!));
   }
-  const [result, progress, follows] = texts;
+  const [progress, follows] = texts;
+  const [start, end] = [starts[first]!, ends[first]!];
+  const result =
+    start < 0
+      ? undefined
+      : end - start > JOB_LIMITS.resultBytes
+        ? bytes.subarray(start, end)
+        : decodeText(bytes, start, end);
   const resultFollows = follows !== undefined && readBoolean(JSON.parse(follows) ?? false);
   if (resultFollows === undefined) return refuse('bad_body', 'resultFollows must be true or false');
   return { result, progress, resultFollows, id };

@@ -119,10 +119,6 @@ function readItem(sent: Sent, context: TimersContext): JobItem {
   if (payload === undefined) throw bad('payload is missing: send any JSON value');
   const delayUs = delayIn(sent, context);
   const dependsOn = dependenciesIn(sent);
-  if (delayUs + dependsOn.length > 0 && payload.length > JOB_LIMITS.heldBytes) {
-    const message = `payload may have at most ${JOB_LIMITS.heldBytes} bytes with delayMs or dependsOn: send a reference to the data`;
-    throw new BrokerError('payload_too_large', message);
-  }
   return {
     id,
     queue,

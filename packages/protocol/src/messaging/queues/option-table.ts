@@ -278,6 +278,13 @@ export const QUEUE_OPTIONS = {
     section: 'retention',
     text: 'Seconds for which transaction ids are kept, in place of `completedRetentionSeconds`, which applies if this is 0. They stay for at least `dedupWindowSeconds` and 15 minutes. Older ids are found only by searching the messages.',
   },
+  keepFinishedJobs: {
+    ...COUNT,
+    since: 'compactJobs',
+    mayRemove: true,
+    section: 'retention',
+    text: 'Keeps only the [records](jobs.md#finished-records) of this many jobs, those that have ended last. 0: no limit.',
+  },
 } as const satisfies Readonly<Record<string, QueueOptionDescriptor>>;
 
 /** The value that turns an option off, or null if only null does. */

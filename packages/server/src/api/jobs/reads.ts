@@ -2,7 +2,7 @@
 
 import type { FoundJobs } from '@queen-ts/engine/internal';
 import {
-  openSecret,
+  openSecretBytes,
   readDependencies,
   readJob,
   readJobCounts,
@@ -21,7 +21,7 @@ import { json } from '../../http/response/responses.ts';
 import { clientSignal } from '../../http/sockets/delivery.ts';
 import { queryOf, readState, takeBody } from '../control.ts';
 import { requireGrants } from '../tenancy/require-grants.ts';
-import { jobJson, jobsResponse, jsonText } from './render.ts';
+import { jobJson, jobsResponse, jsonOfParts, partOf } from './render.ts';
 import { ReadJobsBody } from './schemas.ts';
 
 /** The sizes of a page. */
@@ -54,7 +54,7 @@ export async function showJob(edge: Edge, exchange: Exchange): Promise<Response>
   );
   const { queue: name, partition } = found.message ?? found.job;
   if (withPayload) requireGrants(edge, [{ kind: 'queue', op: 'read', name, partition }]);
-  return jsonText(jobJson(edge, found));
+  return jsonOfParts(jobJson(edge, found));
 }
 
 /** `POST /jobs/read`. */
@@ -143,10 +143,13 @@ function requireReadGrant(
 export async function showResults(edge: Edge, exchange: Exchange): Promise<Response> {
   const id = jobIdOf(exchange);
   const jobs = await readState(edge, (view) => readDependencies(view, id), 'leader');
-  function* pieces(): Generator<string> {
+  function* pieces(): Generator<string | Uint8Array> {
     yield '{"results":[';
-    for (const [i, job] of jobs.entries())
-      yield (i === 0 ? '' : ',') + (openSecret(job, 'result', edge.encryption.opener) ?? 'null');
+    for (const [i, job] of jobs.entries()) {
+      const result = openSecretBytes(job, 'result', edge.encryption.opener);
+      if (i > 0) yield ',';
+      yield result === undefined ? 'null' : partOf(result);
+    }
     yield ']}';
   }
   return pacedJson(edge.clock, pieces());

@@ -2,11 +2,22 @@
 
 import { decodeUtf8 } from '@queen-ts/base';
 import type { JobMessage, JobView } from '@queen-ts/engine/internal';
-import { openJobError, openSecret } from '@queen-ts/engine/internal';
+import { openJobError, openSecretBytes } from '@queen-ts/engine/internal';
 import { BrokerError } from '@queen-ts/protocol';
 import { headersOf, openPayload } from '@queen-ts/protocol/internal';
 import type { Edge } from '../../edge.ts';
 import { jsonBytes } from '../../http/response/responses.ts';
+
+/** Larger data is not decoded, so that it stays outside the JavaScript heap. */
+const DECODED_BYTES_MAX = 16 * 1024;
+
+/** JSON in parts. */
+export type JsonParts = readonly (string | Uint8Array)[];
+
+/** Stored JSON as a part. */
+export function partOf(json: Uint8Array): string | Uint8Array {
+  return json.length > DECODED_BYTES_MAX ? json : decodeUtf8(json, 0, json.length)!;
+}
 
 /** The JSON of a job. Throws `encryption_key_mismatch`. */
 export function jobJson(
@@ -18,12 +29,12 @@ export function jobJson(
     resultLost,
     message,
   }: JobView & { readonly message?: JobMessage | undefined },
-): string {
+): JsonParts {
   const { id, state, queue, partition, group, key, attempts } = job;
   const time = (us: number): string | undefined => (us === 0 ? undefined : calendar.formatUs(us));
   const failure = openJobError(job, opener);
   const updatedAt = time(job.updatedUs);
-  let text = JSON.stringify({
+  const head = JSON.stringify({
     id,
     state,
     queue,
@@ -43,33 +54,47 @@ export function jobJson(
     errorStack: failure?.errorStack,
     headers: message && headersOf(message.headers),
   }).slice(0, -1);
-  if (job.progress !== undefined) text += `,"progress":${openSecret(job, 'progress', opener)!}`;
-  if (job.result !== undefined) text += `,"result":${openSecret(job, 'result', opener)!}`;
+  const parts: (string | Uint8Array)[] = [head];
+  if (job.progress !== undefined)
+    parts.push(',"progress":', partOf(openSecretBytes(job, 'progress', opener)!));
+  if (job.result !== undefined)
+    parts.push(',"result":', partOf(openSecretBytes(job, 'result', opener)!));
   const payload = message && openPayload(message, message, opener);
-  return payload?.length
-    ? `${text},"payload":${decodeUtf8(payload, 0, payload.length)!}}`
-    : `${text}}`;
+  if (payload?.length) parts.push(',"payload":', partOf(payload));
+  parts.push('}');
+  return parts;
 }
 
 /** A job that this node cannot decrypt goes without its data, and so does not fail the others. */
-function listedJson(edge: Edge, view: JobView): string {
+function listedJson(edge: Edge, view: JobView): JsonParts {
   try {
     return jobJson(edge, view);
   } catch (error) {
     if (!(error instanceof BrokerError)) throw error;
     const job = { ...view.job, progress: undefined, result: undefined, error: undefined };
-    return `${jobJson(edge, { ...view, job }).slice(0, -1)},"unreadable":true}`;
+    return [...jobJson(edge, { ...view, job }).slice(0, -1), ',"unreadable":true}'];
   }
 }
 
 /** Responds with `jobs`, and the members of `rest`. */
 export function jobsResponse(edge: Edge, jobs: readonly JobView[], rest: object): Response {
   const members = JSON.stringify(rest).slice(1, -1);
-  return jsonText(
-    `{"jobs":[${jobs.map((it) => listedJson(edge, it)).join()}]${members && ','}${members}}`,
-  );
+  const parts: (string | Uint8Array)[] = ['{"jobs":['];
+  for (const [i, it] of jobs.entries()) parts.push(i === 0 ? '' : ',', ...listedJson(edge, it));
+  parts.push(`]${members && ','}${members}}`);
+  return jsonOfParts(parts);
 }
 
-export function jsonText(text: string, status = 200): Response {
-  return jsonBytes(Buffer.from(text), status);
+export function jsonOfParts(parts: JsonParts, status = 200): Response {
+  const chunks: Uint8Array[] = [];
+  let text = '';
+  for (const part of parts) {
+    if (typeof part === 'string') text += part;
+    else {
+      chunks.push(Buffer.from(text), part);
+      text = '';
+    }
+  }
+  const last = Buffer.from(text);
+  return jsonBytes(chunks.length === 0 ? last : Buffer.concat([...chunks, last]), status);
 }

@@ -24,6 +24,7 @@ import {
 import {
   CancelledJob,
   ChangedJob,
+  FINISHED_STATES,
   JobCompletionBody,
   JobDetail,
   JobList,
@@ -33,11 +34,12 @@ import {
   JobsBody,
   JobsById,
   ReadJobsBody,
+  RemovedJobs,
   RetriedJob,
   SCHEMAS,
   SubmittedJobs,
 } from './schemas.ts';
-import { cancelJob, reportHandler, retryJob, submitHandler } from './writes.ts';
+import { cancelJob, removeJobs, reportHandler, retryJob, submitHandler } from './writes.ts';
 
 const PATH = '/api/v1/jobs';
 const ONE = `${PATH}/:jobId`;
@@ -133,6 +135,33 @@ const ROUTES: readonly RouteRecord[] = [
     handler: (edge) => (exchange) => listJobs(edge, exchange),
   },
   {
+    ...WRITE,
+    method: 'DELETE',
+    path: PATH,
+    role: 'admin',
+    id: 'removeJobs',
+    summary: "Removes the records of a queue's finished jobs, with their results.",
+    query: [
+      { ...QUEUE, isRequired: true },
+      textFilter('state', `One of ${FINISHED_STATES.join(', ')}. Default: all of these.`),
+      {
+        name: 'olderThanSeconds',
+        description: 'Only the jobs that ended at least this long ago.',
+        schema: { type: 'integer', default: 0 },
+      },
+    ],
+    responses: {
+      200: {
+        description: 'Their messages and dead letters stay.',
+        schema: RemovedJobs,
+        example: { removed: 3, kept: 0 },
+      },
+      400: BAD_QUERY,
+    },
+    errors: WRITE_ERRORS,
+    handler: (edge) => (exchange) => removeJobs(edge, exchange),
+  },
+  {
     ...READ,
     path: `${PATH}/counts`,
     mountPath: ONE,
@@ -214,12 +243,16 @@ const ROUTES: readonly RouteRecord[] = [
     openTo: 'clients',
     id: 'cancelJob',
     summary: 'Cancels a job, so that it is not delivered any more.',
+    query: [
+      flagParameter('force', 'Also ends the lease that holds it, so that its partition goes on.'),
+    ],
     responses: {
       200: {
         description: '`cancelled` is false if it had ended in another way.',
         schema: CancelledJob,
         example: { cancelled: true, job: { ...WAITING, state: 'cancelled', finishedAt: TIME } },
       },
+      400: BAD_QUERY,
     },
     errors: [...WRITE_ERRORS, ...KEY_ERRORS, 'job_not_found'],
     handler: (edge) => (exchange) => cancelJob(edge, exchange),
@@ -280,7 +313,7 @@ const ROUTES: readonly RouteRecord[] = [
         example: { state: 'completed' },
       },
     },
-    errors: REPORT_ERRORS.filter((code) => code !== 'storage_full'),
+    errors: REPORT_ERRORS,
     handler: (edge) => reportHandler(edge, 'complete'),
   },
 ];

@@ -7,6 +7,8 @@ import type { NamedSchemas } from '../route.ts';
 
 const State = z.enum(JOB_STATES);
 
+export const FINISHED_STATES = JOB_STATES.filter((it) => it !== 'waiting' && it !== 'running');
+
 /** A job to submit, on its route or in a transaction. */
 export const JobSubmission = z.object({
   queue: z.string().min(1),
@@ -53,7 +55,12 @@ export const SubmittedJobs = z.object({
 
 /** What a worker says about its job. */
 export const jobReport = {
-  result: z.unknown().optional().describe('The result of a job: any JSON value of at most 56 KiB.'),
+  result: z
+    .unknown()
+    .optional()
+    .describe(
+      'The result of a job: any JSON value, as large as a message. Before cluster version 7, at most 56 KiB.',
+    ),
   progress: z
     .unknown()
     .optional()
@@ -135,6 +142,11 @@ export const CancelledJob = z.object({ cancelled: z.boolean(), job: JobDetail })
 
 export const RetriedJob = z.object({ retried: z.boolean(), job: JobDetail });
 
+export const RemovedJobs = z.object({
+  removed: Count,
+  kept: Count.describe('The records that match, but that a dependent job or a worker still needs.'),
+});
+
 export const JobResults = z.object({ results: z.array(z.unknown()) });
 
 /** The schemas by their names in the OpenAPI document. */
@@ -149,6 +161,7 @@ export const SCHEMAS: NamedSchemas = {
     ChangedJob,
     CancelledJob,
     RetriedJob,
+    RemovedJobs,
     JobResults,
   },
 };

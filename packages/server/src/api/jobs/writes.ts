@@ -2,7 +2,7 @@
 
 import { assert, parseUuid } from '@queen-ts/base';
 import { readJob } from '@queen-ts/engine/internal';
-import { BrokerError, DEFAULT_TENANT, Findings, ZERO_ID } from '@queen-ts/protocol';
+import { BrokerError, DEFAULT_TENANT, Findings, QueryError, ZERO_ID } from '@queen-ts/protocol';
 import type { CommandOf, TimersContext } from '@queen-ts/protocol';
 import { JOBS_RIDER, parseJobs, parseReport } from '@queen-ts/protocol/internal';
 import type { JobsCommand } from '@queen-ts/protocol/internal';
@@ -13,13 +13,15 @@ import { reportFindings } from '../../http/input/warn.ts';
 import { refusalResponse } from '../../http/response/error-response.ts';
 import { json } from '../../http/response/responses.ts';
 import { withProducer } from '../../security/auth/producer.ts';
-import { bodyHandler, readState, submitCommand } from '../control.ts';
+import { bodyHandler, queryOf, readState, submitCommand } from '../control.ts';
 import { submitReplay } from '../dead-letters/dead-letters.ts';
 import { requestOptions } from '../request-options.ts';
 import type { Handler } from '../route.ts';
 import { timerSettings } from '../timers/request.ts';
 import { jobIdOf } from './reads.ts';
-import { jobJson, jsonText } from './render.ts';
+import { jobJson, jsonOfParts } from './render.ts';
+import type { JsonParts } from './render.ts';
+import { FINISHED_STATES } from './schemas.ts';
 
 /** Creates the handler of `POST /jobs`. Its body holds messages, so it counts against the push budget. */
 export function submitHandler(edge: Edge): Handler {
@@ -48,7 +50,7 @@ export function submitHandler(edge: Edge): Handler {
     assert(outcome.kind === 'jobs', () => `a submit came to ${outcome.kind}`);
     edge.counters.pushMessages += command.items.length;
     const results = command.items.map((_, i) => `{${JOBS_RIDER.render(command, outcome, i)}}`);
-    return jsonText(`{"jobs":[${results.join()}]}`, 201);
+    return jsonOfParts([`{"jobs":[${results.join()}]}`], 201);
   };
   return bodyHandler(edge, submit, edge.pushBudget);
 }
@@ -56,12 +58,46 @@ export function submitHandler(edge: Edge): Handler {
 /** `POST /jobs/:id/cancel`. */
 export async function cancelJob(edge: Edge, exchange: Exchange): Promise<Response> {
   const id = jobIdOf(exchange);
+  const force = queryOf(exchange).boolean('force') || undefined;
   const { state } = await submitCommand(
     edge,
     { exchange },
-    { kind: 'changeJob', id, action: 'cancel' },
+    { kind: 'changeJob', id, action: 'cancel', force },
   );
-  return jsonText(`{"cancelled":${state === 'cancelled'},"job":${await currentJob(edge, id)}}`);
+  return jsonOfParts([
+    `{"cancelled":${state === 'cancelled'},"job":`,
+    ...(await currentJob(edge, id)),
+    '}',
+  ]);
+}
+
+/** `DELETE /jobs`. A filter that it cannot read refuses the request, because ignoring it would remove more. */
+export async function removeJobs(edge: Edge, exchange: Exchange): Promise<Response> {
+  const query = queryOf(exchange);
+  const [queue, sentState, age = '0'] = ['queue', 'state', 'olderThanSeconds'].map((it) =>
+    query.text(it),
+  );
+  if (!queue)
+    throw new QueryError(
+      'set the query parameter queue to the queue whose finished jobs you want to remove',
+    );
+  const state = FINISHED_STATES.find((it) => it === sentState);
+  if (state !== sentState)
+    throw new QueryError(
+      `query parameter state must be one of ${FINISHED_STATES.join(', ')}: cancel an open job first`,
+    );
+  if (!/^\d{1,9}$/.test(age))
+    throw new QueryError(
+      'query parameter olderThanSeconds must be a whole number from 0 to 999999999',
+    );
+  const command = {
+    kind: 'removeJobs',
+    queue,
+    state,
+    olderThanUs: Number(age) * 1_000_000,
+  } as const;
+  const { removed, kept } = await submitCommand(edge, { exchange }, command);
+  return json({ removed, kept });
 }
 
 /** `POST /jobs/:id/retry`. Only the group that failed gets the message again. */
@@ -84,10 +120,14 @@ export async function retryJob(edge: Edge, exchange: Exchange): Promise<Response
   );
   const error = outcome?.push?.errors?.get(0);
   if (error !== undefined) throw new BrokerError(error.code, error.message);
-  return jsonText(`{"retried":${outcome?.result === 'moved'},"job":${await currentJob(edge, id)}}`);
+  return jsonOfParts([
+    `{"retried":${outcome?.result === 'moved'},"job":`,
+    ...(await currentJob(edge, id)),
+    '}',
+  ]);
 }
 
-async function currentJob(edge: Edge, id: string): Promise<string> {
+async function currentJob(edge: Edge, id: string): Promise<JsonParts> {
   return jobJson(edge, await readState(edge, (view) => readJob(view, id), 'leader'));
 }
 

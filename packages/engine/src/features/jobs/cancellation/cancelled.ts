@@ -16,7 +16,6 @@ import type { GroupAt } from '../../../state/job-events.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
-import { jobPlaceKey, jobPlaceOf } from '../records/keys.ts';
 import { placeAt } from '../places.ts';
 import { concernsGroup, isJobFor } from '../records/record.ts';
 import { delayedOffsetOf } from './retry-delays.ts';
@@ -31,7 +30,7 @@ export function isCancelledAt(state: State, { group, row }: GroupAt, offset: num
   const jobs = state.feature(Jobs);
   if (!jobs.hasCancelled) return false;
   const place = placeAt(state, row, offset);
-  if (jobs.cancelled.get(jobPlaceKey(place))) return concernsGroup(jobs.at(place)!, group);
+  if (jobs.places.withheldFrom(place) === offset) return concernsGroup(jobs.at(place)!, group);
   const owner = cancelledOwnerAt(state, place);
   return owner !== undefined && isJobFor(owner, group.name);
 }
@@ -48,13 +47,8 @@ export function uncancelledEnd(
   let offset = from;
   for (let left = LOOKED_AT_MAX; left > 0; left -= 1) {
     const start = placeAt(state, at.row, offset);
-    const row = jobs.cancelled.ceiling(jobPlaceKey(start));
-    const place = row && jobPlaceOf(row.key);
-    const former = jobs.cancellations > 0 ? jobs.dormantFrom(start) : undefined;
-    const recorded = Math.min(
-      place?.partition === start.partition ? place.offset : Infinity,
-      former?.offset ?? Infinity,
-    );
+    const former = jobs.cancellations > 0 ? jobs.places.dormantFrom(start) : undefined;
+    const recorded = Math.min(jobs.places.withheldFrom(start), former?.offset ?? Infinity);
     const tombstone = tombstoneFrom(state, start);
     const next = Math.min(recorded, Math.max(offset, tombstone?.first ?? Infinity));
     if (next >= toExclusive) return toExclusive;

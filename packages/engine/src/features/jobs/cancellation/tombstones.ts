@@ -52,7 +52,7 @@ export function cancelledOwnerAt(state: State, place: JobPlace): Owner | undefin
   const jobs = state.feature(Jobs);
   const tombstone = tombstoneAt(state, place);
   if (tombstone !== undefined || jobs.cancellations === 0) return tombstone;
-  const [former, queue] = [jobs.dormantFrom(place), state.queues.get(place.queue)];
+  const [former, queue] = [jobs.places.dormantFrom(place), state.queues.get(place.queue)];
   if (former?.offset !== place.offset || queue === undefined) return undefined;
   return cancellationOf(state, queue.tenant, former.serial);
 }

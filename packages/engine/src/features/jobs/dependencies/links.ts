@@ -5,13 +5,15 @@ import { decodeUtf8, encodeUtf8 } from '@queen-ts/base';
 import type { JobState } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
+import { WORK, chargeWork } from '../../../state/work.ts';
 import type { Row } from '../../../tables/page.ts';
+import { loadData, storeData } from '../records/data.ts';
 import { SIDE, lastNumber, sideKey } from '../records/keys.ts';
-import { JOB_FLAG, hasFlag, isHeldJob } from '../records/record.ts';
+import { JOB_FLAG, hasFlag, isHeldJob, isOpenState } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { plainError } from '../records/secrets.ts';
 import { Jobs } from '../records/state.ts';
-import { endJob, setSide, updateJob } from '../records/write.ts';
+import { endJob, setSide, storeJob, updateJob } from '../records/write.ts';
 
 const NO_VALUE = new Uint8Array(0);
 
@@ -24,25 +26,61 @@ export function withDependencies(context: PlanContext, job: Job, ids: readonly s
   const { tenant, serial } = job;
   const flags = job.flags | JOB_FLAG.DEPENDENT;
   const list = ids.map((id): Dependency => [id, jobs.serialOf(tenant, id)]);
-  setSide(context, sideKey(tenant, SIDE.DEPENDENCIES, serial), encodeUtf8(JSON.stringify(list)));
+  const stored = storeData(context, serial, encodeUtf8(JSON.stringify(list)));
+  setSide(context, sideKey(tenant, SIDE.DEPENDENCIES, serial), stored);
+  const failed = list.find(([, other]) => hasFailed(jobs, other));
+  if (failed !== undefined) {
+    const error = plainError(failureOf(failed[0], jobs.stateOf(failed[1])));
+    return { ...job, flags, state: 'failed', error };
+  }
   let blockers = 0;
-  for (const [id, other] of new Map(list)) {
-    const dependency = jobs.stateOf(other);
+  for (const other of new Map(list).values()) {
     const isOpen = jobs.isPending(other);
-    if (!isOpen && dependency !== 'completed')
-      return { ...job, flags, state: 'failed', error: plainError(failureOf(id, dependency)) };
     blockers += Number(isOpen);
     setSide(context, sideKey(tenant, isOpen ? SIDE.WAITER : SIDE.READER, other, serial), NO_VALUE);
   }
   return { ...job, flags, blockers };
 }
 
+/** Whether a dependency has ended without completing, or is gone. */
+export function hasFailed(jobs: Jobs, serial: number): boolean {
+  return !jobs.isPending(serial) && jobs.stateOf(serial) !== 'completed';
+}
+
+/** Removes the links of a job that has ended while it was waiting, because its dependencies may stay open for long. */
+export function unlinkDependencies(context: PlanContext, job: Job): Job {
+  const { state } = context;
+  const { side } = state.feature(Jobs);
+  for (const [, other] of dependenciesOf(state, job) ?? []) {
+    chargeWork(state, WORK.ROW);
+    for (const kind of [SIDE.WAITER, SIDE.READER]) {
+      const key = sideKey(job.tenant, kind, other, job.serial);
+      if (side.get(key) !== undefined) setSide(context, key);
+    }
+  }
+  return storeJob(context, job, { ...job, blockers: 0 });
+}
+
+/** The first link by which a dependent may need the result of a job. */
+export function firstDependentLink(
+  jobs: Jobs,
+  { state, tenant, serial }: Job,
+): Uint8Array | undefined {
+  if (state !== 'completed') return undefined;
+  return jobs.firstEdge(tenant, SIDE.READER, serial) ?? jobs.firstEdge(tenant, SIDE.WAITER, serial);
+}
+
+/** Whether the dependent of a link is open, or can be retried. */
+export function mayStillRun(jobs: Jobs, link: Uint8Array): boolean {
+  const dependent = jobs.get(lastNumber(link));
+  return isOpenState(dependent?.state) || Boolean(dependent?.letter);
+}
+
 /** The dependencies of a job, in their order. */
 export function dependenciesOf(state: State, job: Job): Dependency[] | undefined {
   if (!hasFlag(job, JOB_FLAG.DEPENDENT)) return undefined;
-  const { value } = state
-    .feature(Jobs)
-    .side.get(sideKey(job.tenant, SIDE.DEPENDENCIES, job.serial))!;
+  const row = state.feature(Jobs).side.get(sideKey(job.tenant, SIDE.DEPENDENCIES, job.serial))!;
+  const value = loadData(state, row.value);
   return JSON.parse(decodeUtf8(value, 0, value.length)!) as Dependency[];
 }
 
@@ -72,6 +110,6 @@ export function tellWaiter(context: PlanContext, tenant: string, note: Row): voi
   updateJob(context, waiter, { blockers: waiter.blockers - 1 });
 }
 
-function failureOf(id: string, dependency: JobState | undefined): string {
+export function failureOf(id: string, dependency: JobState | undefined): string {
   return `its dependency ${id} ${dependency === undefined ? 'has no record any more' : `has ended as ${dependency}`}`;
 }

@@ -4,8 +4,8 @@
 import { JOB_STATES } from '@queen-ts/protocol/internal';
 import type { JobState } from '@queen-ts/protocol/internal';
 import type { EngineView, Read } from '../../../state/view.ts';
-import type { OrderedTable } from '../../../tables/ordered-table.ts';
-import { BEYOND, hashOfNames, lastNumber, numbersKey } from '../records/keys.ts';
+import type { SortedRows } from '../../../tables/sorted-rows.ts';
+import { BEYOND } from '../records/keys.ts';
 import { JOB_PAGE_BYTES, JOB_READ_UNITS, jobTallies, jobsOfView, viewOfJob } from './read.ts';
 import type { JobView } from './read.ts';
 import { Jobs } from '../records/state.ts';
@@ -25,7 +25,7 @@ export interface JobFilter {
 
 /** The serials under one prefix of an index. `head` is the highest that has not been passed, or 0. */
 interface Run {
-  readonly table: OrderedTable;
+  readonly index: SortedRows;
   readonly prefix: readonly number[];
   head: number;
 }
@@ -34,12 +34,9 @@ interface Run {
 function* newest(view: EngineView, runs: readonly Run[], max: number): Read<number> {
   let found = 0;
   for (const run of runs) {
-    const { table, prefix } = run;
+    const { index, prefix } = run;
     if (run.head > max) {
-      const key = table.floor(numbersKey(...prefix, max))?.key;
-      const isInside =
-        key !== undefined && prefix.every((it, i) => it === lastNumber(key, prefix.length - i));
-      run.head = isInside ? lastNumber(key) : 0;
+      run.head = index.floor([...prefix, max], prefix.length)?.at(-1) ?? 0;
       view.charge(JOB_READ_UNITS);
     }
     found = Math.max(found, run.head);
@@ -57,15 +54,15 @@ export function* entityRuns(
   const { state, scope } = view;
   const jobs = state.feature(Jobs);
   const runs = new Map<string, Run>();
-  const queues = jobs.tenants.get(scope.tenant)?.queues;
+  const queues = jobs.lists.tenants.get(scope.tenant)?.queues;
   if (queues === undefined) return runs;
-  const [entity] = hashOfNames(state, scope.tenant, partition);
+  const entity = jobs.lists.entityOf({ tenant: scope.tenant, partition });
   for (let list = queue === undefined ? 0 : (queues.get(queue)?.list ?? BEYOND); ; list += 1) {
-    const key = jobs.byEntity.ceiling(numbersKey(entity, list))?.key;
-    const job = key && lastNumber(key, 2) === entity ? jobs.get(lastNumber(key)) : undefined;
+    const row = jobs.lists.byEntity.ceiling([entity, list], 1);
+    const job = row && jobs.get(row[2]!);
     if (job === undefined || job.queue !== (queue ?? job.queue)) return runs;
-    list = lastNumber(key!, 1);
-    runs.set(job.queue, { table: jobs.byEntity, prefix: [entity, list], head: Infinity });
+    list = row![1]!;
+    runs.set(job.queue, { index: jobs.lists.byEntity, prefix: [entity, list], head: Infinity });
     if (view.spend(JOB_READ_UNITS)) yield;
   }
 }
@@ -78,12 +75,16 @@ export function* readJobPage(
   const { queue, state, partition, limit } = filter;
   const jobs = jobsOfView(view);
   const positions = state === undefined ? [...JOB_STATES.keys()] : [JOB_STATES.indexOf(state)];
-  const all = jobs.tenants.get(view.scope.tenant);
+  const all = jobs.lists.tenants.get(view.scope.tenant);
   const lists = (yield* jobTallies(view, queue)).flatMap((it) =>
     it === all ? [all.list, ...all.merged.keys()] : it.list,
   );
   const byState = lists.flatMap((list) =>
-    positions.map((it): Run => ({ table: jobs.byState[it]!, prefix: [list], head: Infinity })),
+    positions.map((it): Run => ({
+      index: jobs.lists.byState[it]!,
+      prefix: [list],
+      head: Infinity,
+    })),
   );
   const byEntity =
     partition === undefined ? undefined : [...(yield* entityRuns(view, partition, queue)).values()];

@@ -15,7 +15,7 @@ import type { EngineView, Read } from '../../../state/view.ts';
 import { requireNewestGeneration } from '../../site/generations.ts';
 import { jobNotFound, visibleJob } from '../access.ts';
 import { dependenciesOf } from '../dependencies/links.ts';
-import { resultAddress, resultBytes, withResult } from '../records/logged-results.ts';
+import { dataBytes, loggedBytes, withLoadedData } from '../records/data.ts';
 import { heldMessage } from '../submit/message.ts';
 import { retainedRow } from '../places.ts';
 import {
@@ -27,7 +27,7 @@ import {
   isResultLost,
 } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
-import type { JobTally } from '../records/state.ts';
+import type { JobTally } from '../records/lists.ts';
 import { Jobs } from '../records/state.ts';
 import { JOB_BYTES } from '../records/write.ts';
 
@@ -52,14 +52,13 @@ export type JobMessage = SealedPayload &
 
 export function viewOfJob(view: EngineView, job: Job): JobView {
   const dependsOn = dependenciesOf(view.state, job)?.map(([id]) => id);
-  const sizeBytes =
-    JOB_BYTES + resultBytes(job) + (job.error?.length ?? 0) + 64 * (dependsOn?.length ?? 0);
-  view.keep(sizeBytes - JOB_BYTES + (job.progress?.length ?? 0));
+  const sizeBytes = JOB_BYTES + dataBytes(job) + 64 * (dependsOn?.length ?? 0);
+  view.keep(sizeBytes - JOB_BYTES);
   const cause = job.blockers > 0 || job.dueUs === 0 ? 'dependencies' : 'delay';
   const waitingFor = isHeldJob(job) ? cause : awaitsResult(job) ? 'result' : undefined;
-  if (resultAddress(job.result)) view.charge(BLOCK_READ_UNITS);
+  if (loggedBytes(job) > 0) view.charge(BLOCK_READ_UNITS);
   const resultLost = isResultLost(job) || undefined;
-  return { job: withResult(view.state, job), dependsOn, waitingFor, resultLost, sizeBytes };
+  return { job: withLoadedData(view.state, job), dependsOn, waitingFor, resultLost, sizeBytes };
 }
 
 /** Throws `cluster_version` until the broker keeps the records. */
@@ -180,9 +179,9 @@ export function* readDependencies(view: EngineView, id: string): Read<Job[]> {
         'job_not_found',
         `the result of dependency ${other} was lost, erased or deleted, or has expired`,
       );
-    view.keep(resultBytes(job));
-    found.push(withResult(view.state, job));
-    if (view.spend(JOB_READ_UNITS)) yield;
+    view.keep(dataBytes(job));
+    found.push(withLoadedData(view.state, job));
+    if (view.spend(JOB_READ_UNITS + (loggedBytes(job) && BLOCK_READ_UNITS))) yield;
   }
   return found;
 }
@@ -190,7 +189,7 @@ export function* readDependencies(view: EngineView, id: string): Read<Job[]> {
 /** The tallies that cover the caller's jobs, or those of one queue. */
 export function* jobTallies(view: EngineView, queue: string | undefined): Read<JobTally[]> {
   const { tenant, grants } = view.scope;
-  const all = jobsOfView(view).tenants.get(tenant);
+  const all = jobsOfView(view).lists.tenants.get(tenant);
   if (queue !== undefined) view.queueNamed(queue);
   if (queue !== undefined || grants === undefined) {
     const tally = queue === undefined ? all : all?.queues.get(queue);
@@ -218,5 +217,5 @@ export function* readJobCounts(
 /** The jobs of all tenants, by position in `JOB_STATES`. */
 export function* readJobTotals({ state }: EngineView): Read<number[]> {
   yield;
-  return [...state.feature(Jobs).counts];
+  return [...state.feature(Jobs).lists.counts];
 }

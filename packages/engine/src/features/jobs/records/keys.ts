@@ -1,10 +1,11 @@
 // The keys of the tables of jobs (docs/internals/format/jobs.md).
 
 import { Slab, decodeUtf8, hash128 } from '@queen-ts/base';
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import type { State } from '../../../state/state.ts';
-import { putSerial, serialAt, serialSize, uintAt } from '../../../tables/key-numbers.ts';
+import { uintAt } from '../../../tables/key-numbers.ts';
 import type { Row } from '../../../tables/page.ts';
-import { slabKey, splitTableKey, tableKey } from '../../../tables/table-keys.ts';
+import { slabKey } from '../../../tables/table-keys.ts';
 import type { JobPlace } from './record.ts';
 
 /** The size of a serial, an offset or a hash in a key. */
@@ -47,6 +48,9 @@ export const SIDE = {
   RETRY_DELAY: 'b',
 } as const;
 
+/** The side rows whose value may be an address in the log. */
+export const DATA_SIDES = [SIDE.MESSAGE, SIDE.DEPENDENCIES] as const;
+
 /** Keys are not kept, and a table copies them. */
 const SLAB = new Slab();
 
@@ -69,28 +73,25 @@ export function lastNumber(key: Uint8Array, back = 0): number {
   return uintAt(key, key.length - WIDE * (back + 1), WIDE);
 }
 
+/** The key of a record. */
+export function serialKey(serial: number): Uint8Array {
+  const key = SLAB.bytes(WIDE);
+  putWide(key, 0, serial);
+  return key;
+}
+
 export function jobIdKey(tenant: string, id: string): Uint8Array {
   return slabKey(SLAB, tenant, [id]);
 }
 
 export function sideKey(tenant: string, kind: string, ...numbers: readonly number[]): Uint8Array {
-  return tableKey(tenant, kind, numbersKey(...numbers));
+  return slabKey(SLAB, tenant, [kind, numbersKey(...numbers)]);
 }
 
 /** The tenant and the kind of a side row. */
-export function splitSideKey(key: Uint8Array): [tenant: string, ...kind: string[]] {
-  return splitTableKey(key.subarray(0, key.indexOf(0) + 2), 1);
-}
-
-export function jobPlaceKey({ queue, partition, offset }: JobPlace): Uint8Array {
-  const key = SLAB.bytes(serialSize(queue) + serialSize(partition) + WIDE);
-  putWide(key, putSerial(key, putSerial(key, 0, queue), partition), offset);
-  return key;
-}
-
-export function jobPlaceOf(key: Uint8Array): JobPlace {
-  const queue = serialAt(key, 0);
-  return { queue, partition: serialAt(key, serialSize(queue)), offset: lastNumber(key) };
+export function splitSideKey(key: Uint8Array): [tenant: string, kind: string] {
+  const end = key.indexOf(0);
+  return [decodeUtf8(key, 0, end) || DEFAULT_TENANT, String.fromCharCode(key[end + 1]!)];
 }
 
 /** The place with which the key of a side row ends. */

@@ -32,14 +32,17 @@ export const JOB_FLAG = {
   UNACKED: 256,
   /** It is held and became due while its message could not be stored. */
   PARKED: 512,
+  /** Its submitter may use only some partitions of its queue. */
+  CONFINED: 1024,
 } as const;
 
 /** The first byte of sealed data, with which no JSON starts. */
 export const SEALED = 1;
 
-/** The first byte of the address of a result that is in the log. */
-export const LOGGED = 2;
-export const LOGGED_SEALED = 3;
+/** The first byte of the address of data in the log. The second is {@link SEALED} if that data is. */
+export const ADDRESS = 0;
+
+export const DATA_FIELDS = ['progress', 'result', 'error', 'extra'] as const;
 
 /** Times are microseconds of log time, and 0 where there is none. */
 export interface Job {
@@ -72,7 +75,7 @@ export interface Job {
   readonly finishedUs: number;
   readonly updatedUs: number;
   readonly places: readonly JobPlace[];
-  /** Each is JSON or its sealed form, and `result` may be an address in the log. `extra` has the other members of a row that was written through KV. */
+  /** Each is JSON, its sealed form, or the address of either. `extra` has the other members of a row that was written through KV. */
   readonly progress: Uint8Array | undefined;
   readonly result: Uint8Array | undefined;
   readonly error: Uint8Array | undefined;
@@ -81,6 +84,8 @@ export interface Job {
   readonly rowBytes: number | undefined;
   /** The {@link leaseMark} or the receipt's attempt of an ack without a result. Only that worker may add one. */
   readonly acker: number | undefined;
+  /** A hash of the subject and grants of its submitter. It is 0 if those had no limits, or before cluster version 7. */
+  readonly submitter: number;
 }
 
 type NewJob = Pick<Job, 'queue' | 'partition' | 'group' | 'key' | 'ttlSeconds' | 'keepSeconds'>;
@@ -123,6 +128,7 @@ export function newJob(
     extra: undefined,
     rowBytes: undefined,
     acker: undefined,
+    submitter: 0,
   };
 }
 
@@ -150,9 +156,11 @@ export function isCancelledJob(job: Job): boolean {
 }
 
 export function hasSealedData({ progress, result, error, extra }: Job): boolean {
-  return [progress, result, error, extra].some(
-    (it) => it?.[0] === SEALED || it?.[0] === LOGGED_SEALED,
-  );
+  return isSealed(progress) || isSealed(result) || isSealed(error) || isSealed(extra);
+}
+
+function isSealed(stored: Uint8Array | undefined): boolean {
+  return stored?.[stored[0] === ADDRESS ? 1 : 0] === SEALED;
 }
 
 export function hasFlag(job: Job, flag: number): boolean {
@@ -180,6 +188,11 @@ export function isPending(job: Pick<Job, 'state' | 'flags'> | undefined): boolea
     : isOpenState(job?.state);
 }
 
+/** Whether it has ended, and no result is due. */
+export function isFinished(job: Job | undefined): boolean {
+  return job !== undefined && !isPending(job);
+}
+
 /** Whether its message is acked, and its waits go on for its result. */
 export function awaitsResult(job: Job): boolean {
   return hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.RESULT_DUE) && isPending(job);
@@ -204,39 +217,39 @@ export function decodeJobHead(value: Uint8Array): Pick<Job, 'state' | 'flags'> {
 
 /** The result is valid until the next call. */
 export function encodeJob(job: Job): Uint8Array {
-  const { submittedUs } = job;
-  WRITER.clear();
-  WRITER.u8(JOB_STATES.indexOf(job.state));
-  WRITER.varint(job.serial - submittedUs);
-  WRITER.varint(job.flags);
-  WRITER.string(job.tenant === DEFAULT_TENANT ? '' : job.tenant);
-  for (const text of [job.id, job.queue, job.partition, job.group, job.key])
-    WRITER.string(text ?? '');
-  for (const count of [
-    job.version,
-    job.ttlSeconds,
-    job.keepSeconds,
-    job.attempts,
-    job.runner,
-    job.letter,
-    job.blockers,
-  ])
-    WRITER.varint(count);
-  for (const us of [job.dueUs, job.enteredUs, job.startedUs, job.finishedUs, job.updatedUs])
-    WRITER.varint(us === 0 ? 0 : us - submittedUs + 1);
-  WRITER.varint(job.places.length);
-  for (const { queue, partition, offset } of job.places) {
-    WRITER.varint(queue);
-    WRITER.varint(partition);
-    WRITER.varint(offset);
-  }
-  for (const bytes of [job.progress, job.result, job.error, job.extra]) {
-    WRITER.varint(bytes?.length ?? 0);
-    if (bytes !== undefined) WRITER.raw(bytes);
-  }
-  if ((job.rowBytes ?? job.acker) !== undefined) WRITER.varint(job.rowBytes ?? 0);
-  if (job.acker !== undefined) WRITER.varint(job.acker);
-  return WRITER.written();
+  const { submittedUs, rowBytes = 0, acker = 0, submitter } = job;
+  const out = WRITER;
+  out.clear();
+  out.u8(JOB_STATES.indexOf(job.state));
+  out.varint(job.serial - submittedUs);
+  out.varint(job.flags);
+  out.string(job.tenant === DEFAULT_TENANT ? '' : job.tenant);
+  out.string(job.id);
+  out.string(job.queue);
+  out.string(job.partition);
+  out.string(job.group ?? '');
+  out.string(job.key ?? '');
+  out.varint(job.version);
+  out.varint(job.ttlSeconds);
+  out.varint(job.keepSeconds);
+  out.varint(job.attempts);
+  out.varint(job.runner);
+  out.varint(job.letter);
+  out.varint(job.blockers);
+  writeTime(out, job.dueUs, submittedUs);
+  writeTime(out, job.enteredUs, submittedUs);
+  writeTime(out, job.startedUs, submittedUs);
+  writeTime(out, job.finishedUs, submittedUs);
+  writeTime(out, job.updatedUs, submittedUs);
+  writePlaces(out, job.places);
+  writeData(out, job.progress);
+  writeData(out, job.result);
+  writeData(out, job.error);
+  writeData(out, job.extra);
+  if (rowBytes + acker + submitter > 0) out.varint(rowBytes);
+  if (acker + submitter > 0) out.varint(acker);
+  if (submitter > 0) out.varint(submitter);
+  return out.written();
 }
 
 /** The result keeps nothing of `value`. */
@@ -274,6 +287,7 @@ export function decodeJob(serial: number, value: Uint8Array): Job {
     extra: readData(reader),
     rowBytes: readOptional(reader),
     acker: readOptional(reader),
+    submitter: readOptional(reader) ?? 0,
   };
 }
 
@@ -281,19 +295,49 @@ function readOptional(reader: ByteReader): number | undefined {
   return (reader.remaining > 0 && reader.varint()) || undefined;
 }
 
+function writeTime(out: ByteWriter, us: number, submittedUs: number): void {
+  out.varint(us === 0 ? 0 : us - submittedUs + 1);
+}
+
 function readTime(reader: ByteReader, submittedUs: number): number {
   const stored = reader.varint();
   return stored === 0 ? 0 : submittedUs + stored - 1;
 }
 
-function readPlaces(reader: ByteReader): JobPlace[] {
+/** How many places two lists have in common at their start. */
+export function sharedPlaces(left: readonly JobPlace[], right: readonly JobPlace[]): number {
+  if (left === right) return left.length;
+  let count = 0;
+  for (; count < Math.min(left.length, right.length); count += 1) {
+    const { queue, partition, offset } = left[count]!;
+    const other = right[count]!;
+    if (queue !== other.queue || partition !== other.partition || offset !== other.offset) break;
+  }
+  return count;
+}
+
+export function writePlaces(out: ByteWriter, places: readonly JobPlace[]): void {
+  out.varint(places.length);
+  for (const { queue, partition, offset } of places) {
+    out.varint(queue);
+    out.varint(partition);
+    out.varint(offset);
+  }
+}
+
+export function readPlaces(reader: ByteReader): JobPlace[] {
   const places: JobPlace[] = [];
   for (let left = reader.varint(); left > 0; left -= 1)
     places.push({ queue: reader.varint(), partition: reader.varint(), offset: reader.varint() });
   return places;
 }
 
-function readData(reader: ByteReader): Uint8Array | undefined {
+export function writeData(out: ByteWriter, bytes: Uint8Array | undefined): void {
+  out.varint(bytes?.length ?? 0);
+  if (bytes !== undefined) out.raw(bytes);
+}
+
+export function readData(reader: ByteReader): Uint8Array | undefined {
   const size = reader.varint();
   return size === 0 ? undefined : new Uint8Array(reader.raw(size));
 }

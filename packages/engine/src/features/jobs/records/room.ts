@@ -1,14 +1,17 @@
-// Decides which of a worker's data a record has room for. A report is never refused for its size, because the job
-// would then run again.
+// Decides which of a worker's data a record has room for. A report is never refused for a full budget or quota, because
+// the job would then run again.
 
 import { utf8Size } from '@queen-ts/base';
 import type { Refused } from '@queen-ts/protocol';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { JOB_LIMITS, resultSize } from '@queen-ts/protocol/internal';
+import type { JobReport } from '@queen-ts/protocol/internal';
+import { refuseCost } from '../../../state/cost.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
+import { refuseFinishingOverQuota } from '../../quotas/enforce.ts';
 import { refuseKvGrowth } from '../../quotas/feature-limits.ts';
 import { queueHolder } from '../../quotas/holders.ts';
 import { Reserve } from '../../quotas/reserve.ts';
-import { logResult } from './logged-results.ts';
+import { hasCompactJobs, sizeOfData } from './data.ts';
 import { isOpenState, isResultLost } from './record.ts';
 import type { Job } from './record.ts';
 import { plainError, sealSecret } from './secrets.ts';
@@ -23,7 +26,30 @@ const NOT_KEPT = {
   quota: "its result was not stored: the tenant's quota of bytes was full",
 };
 
-/** Takes room for more bytes of a record, from the reserve if need be. */
+/** Refuses reports that no entry can take, and large results while a disk is full. */
+export function refuseResults(
+  context: PlanContext,
+  reports: readonly (JobReport | null)[],
+): Refused | undefined {
+  const { entryBytesMax } = context.limits;
+  let bytes = 0;
+  for (const report of reports) {
+    const { result = '', progress = '' } = report ?? {};
+    const size = resultSize(result);
+    bytes += size + utf8Size(progress);
+    if (size > entryBytesMax) {
+      const message = `a job's result may have at most ${entryBytesMax} bytes as JSON, as a message may: send a reference to the data, or raise QUEEN_RAFT_ENTRY_MAX_BYTES`;
+      return { kind: 'refused', code: 'payload_too_large', message };
+    }
+    if (size > JOB_LIMITS.resultBytes && context.isDiskFull) {
+      const message = `a disk is full, so a job's result may have at most ${JOB_LIMITS.resultBytes} bytes: free space, then send it again`;
+      return { kind: 'refused', code: 'storage_full', message };
+    }
+  }
+  return bytes === 0 ? undefined : refuseCost(context, { bytes, work: 0 });
+}
+
+/** Takes room for more data. In the log, only a quota limits that. In memory, it may use the reserve. */
 function refuseMore(context: PlanContext, job: Job, bytes: number): Refused | undefined {
   if (bytes <= 0) return undefined;
   // A sweep has no caller.
@@ -32,16 +58,23 @@ function refuseMore(context: PlanContext, job: Job, bytes: number): Refused | un
     const growth = { bytes, isFinishing: true, parts };
     return (
       refuseKvGrowth(context, { rows: 0, ...growth }) ??
-      context.quotas.refuseStateGrowth(context, growth)
+      (hasCompactJobs(context.state)
+        ? refuseFinishingOverQuota(context, bytes)
+        : context.quotas.refuseStateGrowth(context, growth))
     );
   });
 }
 
 /** A short result always has room. */
-function refuseResult(context: PlanContext, job: Job, json: string): Refused | undefined {
-  const size = utf8Size(json);
+function refuseResult(
+  context: PlanContext,
+  job: Job,
+  json: string | Uint8Array,
+): Refused | undefined {
+  if (json.length * 3 <= SHORT_RESULT_BYTES) return undefined;
+  const size = resultSize(json);
   if (size <= SHORT_RESULT_BYTES) return undefined;
-  const freed = isOpenState(job.state) ? SHORT_RESULT_BYTES : (job.result?.length ?? 0);
+  const freed = isOpenState(job.state) ? SHORT_RESULT_BYTES : sizeOfData(job.result);
   return refuseMore(context, job, size - freed);
 }
 
@@ -49,20 +82,16 @@ function refuseResult(context: PlanContext, job: Job, json: string): Refused | u
 export function fitResult(
   context: PlanContext,
   job: Job,
-  json: string | undefined,
+  json: JobReport['result'],
 ): Pick<Job, 'result' | 'error'> {
   const { state } = context;
   const refusal = json === undefined ? undefined : refuseResult(context, job, json);
-  // A quota also limits the bytes on disk.
-  const mayLog =
-    refusal?.code === 'state_full' && state.clusterVersion >= SINCE_VERSION.loggedResults;
-  if (refusal !== undefined && !mayLog) {
+  if (refusal !== undefined) {
     state.feature(Reserve).lostResults += Number(!isResultLost(job));
     const cause = NOT_KEPT[refusal.code === 'state_full' ? 'budget' : 'quota'];
     return { result: undefined, error: plainError(cause) };
   }
-  const stored = sealSecret(state, job, 'result', json);
-  const result = mayLog && stored && stored !== job.result ? logResult(context, stored) : stored;
+  const result = sealSecret(state, job, 'result', json);
   return { result, error: result === undefined && isResultLost(job) ? job.error : undefined };
 }
 
@@ -72,7 +101,7 @@ export function fitProgress(
   job: Job,
   json: string | undefined,
 ): Uint8Array | undefined {
-  if (json === undefined || refuseMore(context, job, utf8Size(json) - (job.progress?.length ?? 0)))
+  if (json === undefined || refuseMore(context, job, utf8Size(json) - sizeOfData(job.progress)))
     return job.progress;
   return sealSecret(context.state, job, 'progress', json);
 }
@@ -80,7 +109,7 @@ export function fitProgress(
 /** The stored form of a worker's error. Without room, it is cut to the size of a short result. */
 export function fitError(context: PlanContext, job: Job, text: string): Uint8Array | undefined {
   const full = text.slice(0, ERROR_LENGTH_MAX);
-  const growth = utf8Size(full) - Math.max(SHORT_RESULT_BYTES, job.error?.length ?? 0);
+  const growth = utf8Size(full) - Math.max(SHORT_RESULT_BYTES, sizeOfData(job.error));
   const kept = refuseMore(context, job, growth) ? full.slice(0, SHORT_RESULT_BYTES) : full;
   return sealSecret(context.state, job, 'error', JSON.stringify(kept.toWellFormed()));
 }

@@ -45,7 +45,7 @@ function isSecretAck(state: State, tenant: string, command: AckCommand | SettleC
     if (queue === undefined) return Boolean(report);
     if (queue.options.encryptionEnabled) return Boolean(report) || queue.jobCount > 0;
     return (
-      state.feature(Jobs).sealedPlaces.has(queue.number) ||
+      state.feature(Jobs).places.sealed.has(queue.number) ||
       isSecretId(state, tenant, report?.id ?? '') === true
     );
   });

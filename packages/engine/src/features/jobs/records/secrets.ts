@@ -37,11 +37,11 @@ export function sealSecret(
   state: State,
   job: Job,
   name: Secret,
-  json: string | undefined,
+  json: string | Uint8Array | undefined,
 ): Uint8Array | undefined {
   if (json === undefined || lacksKeyFor(state, job)) return job[name];
   const { cipherOf } = state.feature(Routes);
-  const plain = encodeUtf8(json);
+  const plain = typeof json === 'string' ? encodeUtf8(json) : json;
   if (cipherOf === undefined) return plain;
   return isSecretJob(state, job) ? cipherOf(job.tenant).seal(plain, bindingOf(job, name)) : plain;
 }
@@ -62,9 +62,18 @@ export function plainError(text: string): Uint8Array {
 
 /** The JSON of a secret. Throws `encryption_key_mismatch`. */
 export function openSecret(job: Job, name: Secret, opener: PayloadOpener): string | undefined {
-  const stored = job[name];
-  const plain = stored?.[0] === SEALED ? opener.open(stored, bindingOf(job, name)) : stored;
+  const plain = openSecretBytes(job, name, opener);
   return plain && decodeUtf8(plain, 0, plain.length);
+}
+
+/** The same in UTF-8. */
+export function openSecretBytes(
+  job: Job,
+  name: Secret,
+  opener: PayloadOpener,
+): Uint8Array | undefined {
+  const stored = job[name];
+  return stored?.[0] === SEALED ? opener.open(stored, bindingOf(job, name)) : stored;
 }
 
 /** The error of a job in its parts. Throws as {@link openSecret}. */

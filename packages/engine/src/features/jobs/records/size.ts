@@ -1,18 +1,23 @@
 // The memory of a job, as its queue and the state budget count it.
 
+import { DEFAULT_TENANT } from '@queen-ts/protocol';
 import { JOB_STATES } from '@queen-ts/protocol/internal';
 import { isOpenState } from './record.ts';
 import type { Job } from './record.ts';
+import { inlineBytes } from './data.ts';
 
 /** The budget counts this much for the result of each open job, so a result of up to this size is always kept. */
 export const SHORT_RESULT_BYTES = 64;
 
 /** About what the rows of a job take beside its texts, once it has ended and while it is open. */
-const ENDED_BYTES = 165;
-const OPEN_BYTES = 195;
+const ENDED_BYTES = 125;
+const OPEN_BYTES = 155;
+
+/** What a link to an open dependency takes beside its tenant. */
+const LINK_BYTES = 31;
 
 /** About what a route's copy of an open job takes. */
-export const COPY_BYTES = 40;
+export const COPY_BYTES = 32;
 
 const [WAITING, RUNNING] = [JOB_STATES.indexOf('waiting'), JOB_STATES.indexOf('running')];
 
@@ -21,17 +26,12 @@ export function promisedBytesOf(tally: { readonly counts: readonly number[] } | 
   return tally ? (tally.counts[WAITING]! + tally.counts[RUNNING]!) * SHORT_RESULT_BYTES : 0;
 }
 
-/** The size of its progress, result, error and other members. */
-export function dataBytes({ progress, result, error, extra }: Job): number {
-  return (
-    (progress?.length ?? 0) + (result?.length ?? 0) + (error?.length ?? 0) + (extra?.length ?? 0)
-  );
-}
-
 /** About what a record, its indexes and the room for its result take. */
 export function recordBytes(job: Job): number {
   const { id, queue, partition, group = '', key = '' } = job;
-  const names = 2 * id.length + queue.length + partition.length + group.length + key.length;
+  const tenant = job.tenant === DEFAULT_TENANT ? 0 : job.tenant.length;
+  const names =
+    2 * (id.length + tenant) + queue.length + partition.length + group.length + key.length;
   const fixed = isOpenState(job.state) ? OPEN_BYTES + SHORT_RESULT_BYTES : ENDED_BYTES;
-  return fixed + names + dataBytes(job);
+  return fixed + names + inlineBytes(job) + job.blockers * (LINK_BYTES + tenant);
 }

@@ -58,17 +58,18 @@ export class JobTurns {
     return tableKey(job.tenant, job.queue, numbersKey(this.#entityOf(job)));
   }
 
-  /** Follows the change of an `ENDED` row. Infinity stands for its removal. */
-  setEnded(tenant: string, serial: number, queue: string, deadlineUs = Infinity): void {
+  /** Follows the addition of an `ENDED` row. */
+  setEnded(tenant: string, serial: number, queue: string, deadlineUs: number): void {
     const key = numbersKey(serial);
-    const old = this.#endedOwners.get(key)?.value;
-    if (old !== undefined) {
-      this.ended.set({ tenant, queue: splitTableKey(old, 1)[1]! }, key, Infinity);
-      this.#endedOwners.delete(key);
-    }
-    if (deadlineUs === Infinity) return;
     this.ended.set({ tenant, queue }, key, deadlineUs);
     this.#endedOwners.set(key, tableKey(tenant, queue));
+  }
+
+  clearEnded(tenant: string, serial: number): void {
+    const key = numbersKey(serial);
+    const queue = splitTableKey(this.#endedOwners.get(key)!.value, 1)[1]!;
+    this.ended.set({ tenant, queue }, key, Infinity);
+    this.#endedOwners.delete(key);
   }
 
   #blockedKey(job: Job): Uint8Array {

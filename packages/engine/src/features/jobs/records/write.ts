@@ -1,14 +1,14 @@
 // Every change of a record passes here, so that its version, its deadline and its side rows follow.
 
-import { encodeUtf8 } from '@queen-ts/base';
-import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import { assert, encodeUtf8 } from '@queen-ts/base';
 import type { JobReport, JobState } from '@queen-ts/protocol/internal';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { WORK, chargeWork } from '../../../state/work.ts';
 import { KvState } from '../../kv/state.ts';
-import { SIDE, numbersKey, sideKey } from './keys.ts';
-import { PATCHED_BYTES_MIN, patchOf } from './patch.ts';
+import { dataBytes, hasCompactJobs, withStoredData } from './data.ts';
+import { encodeChange } from './delta.ts';
+import { SIDE, numbersKey, serialKey, sideKey } from './keys.ts';
 import {
   JOB_FLAG,
   awaitsResult,
@@ -22,8 +22,8 @@ import {
 import type { Job } from './record.ts';
 import { fitProgress, fitResult } from './room.ts';
 import { plainError } from './secrets.ts';
-import { dataBytes } from './size.ts';
 import { Jobs } from './state.ts';
+import { mayBecome } from './transitions.ts';
 
 const US_PER_SECOND = 1_000_000;
 
@@ -43,10 +43,10 @@ export interface Acked {
 }
 
 /** The work of changing a record with its indexes. */
-const JOB_WORK = 3 * WORK.ROW;
+const JOB_WORK = 2 * WORK.ROW;
 
 /** About what a record and its indexes take beside their texts. */
-export const JOB_BYTES = 256;
+export const JOB_BYTES = 208;
 
 type Draft = { -readonly [Name in keyof Job]: Job[Name] };
 
@@ -56,35 +56,47 @@ export function jobExpiryUs(job: Job): number {
   return job.updatedUs + seconds * US_PER_SECOND;
 }
 
-function deadlineOf(job: Job): number {
+function deadlineOf(state: State, job: Job): number {
   if (isHeldJob(job)) return job.blockers > 0 ? Infinity : job.dueUs || job.updatedUs;
+  if (hasStaleLinks(state, job)) return job.updatedUs;
   return awaitsResult(job) ? job.updatedUs + RESULT_WAIT_US : jobExpiryUs(job);
 }
 
-/** Replaces the current record `old` by `job` as it is, or removes it. */
-export function storeJob(
+/** Whether a job has ended while it was waiting for others. A leader of cluster version 6 would take its deadline for its expiry. */
+export function hasStaleLinks(state: State, job: Job): boolean {
+  return job.blockers > 0 && !isHeldJob(job) && hasCompactJobs(state);
+}
+
+/** Replaces the current record `old` by `wanted`, or removes it. Returns the record as it is stored. */
+export function storeJob<J extends Job | undefined>(
   context: PlanContext,
   old: Job | undefined,
-  job: Job | undefined,
-  dueUs = job && deadlineOf(job),
-): void {
+  wanted: J,
+  deadlineUs = wanted && deadlineOf(context.state, wanted),
+): J {
   const { state } = context;
-  const { serial, tenant, id } = (old ?? job)!;
-  const value = job && encodeJob(job);
-  chargeWork(state, JOB_WORK + (value?.length ?? 0) * WORK.BYTE);
-  state.feature(Jobs).planned = [old, job];
-  const key = numbersKey(serial);
-  if (dueUs === Infinity) dueUs = undefined;
-  if (
-    old &&
-    value &&
-    value.length >= PATCHED_BYTES_MIN &&
-    state.clusterVersion >= SINCE_VERSION.jobPatches
-  ) {
-    context.noteCopy(value.length);
-    context.emit({ kind: 'jobPatch', key, dueUs, ...patchOf(old, job) });
-  } else context.emit({ kind: 'jobSet', key, value, dueUs });
-  if (old === undefined) return;
+  const jobs = state.feature(Jobs);
+  assert(
+    !old || !wanted || mayBecome(old.state, wanted.state),
+    () => `a job that is ${old!.state} becomes ${wanted!.state}`,
+  );
+  const job = wanted && withStoredData(context, old, wanted);
+  const row = job && encodeJob(job);
+  const dueUs = deadlineUs === Infinity ? undefined : deadlineUs;
+  chargeWork(state, JOB_WORK + (row?.length ?? 0) * WORK.BYTE);
+  const change = { old, job, dueUs, row };
+  jobs.planned = change;
+  if (hasCompactJobs(state)) {
+    if (old && row) context.noteCopy(row.length);
+    context.emit({ kind: 'jobChange', bytes: encodeChange(change, row) });
+  } else context.emit({ kind: 'jobSet', key: serialKey((old ?? job)!.serial), value: row, dueUs });
+  if (old !== undefined && jobs.side.count > 0) updateSideRows(context, old, job);
+  return job as J;
+}
+
+function updateSideRows(context: PlanContext, old: Job, job: Job | undefined): void {
+  const { state } = context;
+  const { serial, tenant, id } = old;
   if (isHeldJob(old) && !(job && isHeldJob(job)))
     setSide(context, sideKey(tenant, SIDE.MESSAGE, serial));
   if (job === undefined && hasFlag(old, JOB_FLAG.DEPENDENT))
@@ -116,8 +128,11 @@ export function keepLink(
   job: Job,
   value = numbersKey(job.serial),
 ): void {
-  const seconds = Math.max(60, Math.min(job.keepSeconds, job.ttlSeconds) / 2);
-  setSide(context, key, value, context.state.nowUs + seconds * US_PER_SECOND);
+  const { nowUs, tenants } = context.state;
+  const keptUs = (Math.min(job.keepSeconds, job.ttlSeconds) * US_PER_SECOND) / 2;
+  const mayGoSooner = tenants.queuesOf(job.tenant).get(job.queue)?.options.keepFinishedJobs;
+  const waitUs = mayGoSooner ? Math.min(keptUs, nowUs - job.submittedUs) : keptUs;
+  setSide(context, key, value, nowUs + Math.max(60 * US_PER_SECOND, waitUs));
 }
 
 /** The record after a change that clients see. */
@@ -129,7 +144,8 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
   const isOpen = isOpenState(job.state);
   job.finishedUs = isOpen ? 0 : old.finishedUs || job.updatedUs;
   // A job that opens again leaves its key to the one that has taken it meanwhile.
-  if (isOpen && !isOpenState(old.state) && state.feature(Jobs).isKeyTaken(job)) job.key = undefined;
+  if (isOpen && !isOpenState(old.state) && state.feature(Jobs).lists.keyHolders(job).length > 0)
+    job.key = undefined;
   if (!isOpen && isHeldJob(old)) job.places = [];
   if (old.rowBytes !== undefined)
     job.rowBytes = change.rowBytes ?? Math.max(1, old.rowBytes + dataBytes(job) - dataBytes(old));
@@ -138,20 +154,15 @@ export function changedJob(state: State, old: Job, change: Partial<Job>): Job {
 
 /** Changes the current record `old`. */
 export function updateJob(context: PlanContext, old: Job, change: Partial<Job>): Job {
-  const job = changedJob(context.state, old, change);
-  storeJob(context, old, job);
-  return job;
+  return storeJob(context, old, changedJob(context.state, old, change));
 }
 
 /** Stores a worker's progress, which never shortens the wait for its result. */
 export function storeProgress(context: PlanContext, old: Job, json: string | undefined): Job {
   const { state } = context;
   const job = changedJob(state, old, { progress: fitProgress(context, old, json) });
-  const promisedUs = awaitsResult(old)
-    ? state.feature(Jobs).table.get(numbersKey(old.serial))!.deadlineUs
-    : 0;
-  storeJob(context, old, job, Math.max(promisedUs, deadlineOf(job)));
-  return job;
+  const promisedUs = awaitsResult(old) ? state.feature(Jobs).deadlineOf(old) : 0;
+  return storeJob(context, old, job, Math.max(promisedUs, deadlineOf(state, job)));
 }
 
 /** Ends a job for a cause that the broker names. */
@@ -218,7 +229,7 @@ export function completionOf(
   };
 }
 
-/** Ends the wait for a result. If a worker was known to be at it, the record says that it is lost. */
+/** Ends the wait for a result. If the worker announced one, marks the result as lost. */
 export function giveUpResult(context: PlanContext, job: Job): void {
   if (!hasFlag(job, JOB_FLAG.ACKED | JOB_FLAG.KV_WORKER))
     return clearFlag(context, job, JOB_FLAG.RESULT_DUE);

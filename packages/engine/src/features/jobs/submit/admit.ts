@@ -1,7 +1,7 @@
 // Decides which jobs of a submit can be stored, before the first effect.
 
 import { utf8Size } from '@queen-ts/base';
-import type { Refused } from '@queen-ts/protocol';
+import type { Refused, TransactionCommand } from '@queen-ts/protocol';
 import { SEALING, shown } from '@queen-ts/protocol';
 import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/internal';
 import { mintedJobId } from '@queen-ts/protocol/internal';
@@ -23,34 +23,43 @@ import { refuseBeyondHorizon, refuseKvGrowth } from '../../quotas/feature-limits
 import { queueHolder } from '../../quotas/holders.ts';
 import { jobNotFound, plannedJob } from '../access.ts';
 import { plainJobRow } from '../../../legacy/job-adoption/index.ts';
-import { refuseRememberedId } from './message.ts';
+import { mayBeEnding } from '../catch-up.ts';
+import { INLINE_BYTES_MAX, hasCompactJobs } from '../records/data.ts';
+import { jobIdsOfPush, refuseRememberedId } from './message.ts';
 import { rowNamed } from '../places.ts';
 import type { Job } from '../records/record.ts';
 import { SHORT_RESULT_BYTES } from '../records/size.ts';
 import { Jobs } from '../records/state.ts';
-import { Submission, jobOfAlias, jobOfKey } from './submit.ts';
+import { Submitter, jobOfAlias } from './names.ts';
+import { Submission } from './submit.ts';
+import type { Found } from './submit.ts';
 import { JOB_BYTES } from '../records/write.ts';
 
 /** What a side row takes beside its tenant and value. */
 const SIDE_BYTES = 48;
 
+/** What a dependency takes in its job's list beside its id, and what a key takes in its index. */
+const LISTED_BYTES = 22;
+const KEY_BYTES = 64;
+
 /** Plans `POST /jobs`, whose items fail each by itself. */
 export function planJobs(context: PlanContext, command: JobsCommand): JobsOutcome | Refused {
-  const decision = prepareJobs(context, command, false);
+  const decision = prepareJobs(context, command);
   return decision.kind === 'refused' ? decision : commitAlone(context, decision);
 }
 
-/** Decides a submit. If it `isAtomic`, the refusal of one item is that of all. */
+/** Decides a submit. In a transaction, the refusal of one item is that of all. */
 export function prepareJobs(
   context: PlanContext,
   command: JobsCommand,
-  isAtomic = true,
+  transaction?: TransactionCommand,
 ): PreparedRider<JobsOutcome> | Refused {
-  const admission = new Admission(context, command);
+  const isAtomic = transaction !== undefined;
+  const admission = new Admission(context, command, transaction);
   const ids = command.items.map((item, i) => item.id ?? mintedJobId(command.idBase, i));
   const refused: JobsOutcome['refused'][number][] = [];
   for (const [position, item] of command.items.entries()) {
-    const refusal = admission.add(position, item, ids[position]!, isAtomic);
+    const refusal = admission.add(position, item, ids[position]!);
     if (refusal === undefined) continue;
     const { code, message } = refusal;
     if (isAtomic || code === 'encryption_required')
@@ -67,10 +76,10 @@ export function prepareJobs(
       cost: { bytes: bytes + growthBytes, work },
       partitions: [...partitions.values()],
       commit() {
-        const submission = new Submission(context, command);
+        const submission = new Submission(context, command, admission.submitter);
         const skipped = new Set(refused.map(({ position }) => position));
         for (const [position, id] of ids.entries())
-          if (!skipped.has(position)) submission.add(position, id, admission.repeats.get(position));
+          if (!skipped.has(position)) submission.add(position, id, admission.found.get(position));
         submission.flush();
         refused.push(...submission.refused);
         return { kind: 'jobs', idBase: command.idBase, found: submission.found, refused };
@@ -86,33 +95,57 @@ class Admission {
   work = 0;
   /** The partitions that do not exist yet. */
   readonly partitions = new Map<string, PartitionAddress>();
-  /** The jobs that items repeat, by position. */
-  readonly repeats = new Map<number, Job>();
+  /** By position. */
+  readonly found = new Map<number, Found>();
+  readonly submitter: Submitter;
+  /** What the new jobs keep in the log. */
+  #loggedBytes = 0;
+  readonly #transaction: TransactionCommand | undefined;
+  /** The transaction ids of jobs that the transaction's push has too. */
+  readonly #pushedIds: ReadonlySet<string>;
   readonly #newQueues = new Set<string>();
   readonly #ids = new Set<string>();
   readonly #context: PlanContext;
   readonly #subBytes: number;
   /** The new jobs, each with its part of `growthBytes`. */
   readonly #rows: (readonly [JobItem, number])[] = [];
+  /** The part of the items that find the job of their key, and store only their transaction id. */
+  #aliasBytes = 0;
 
-  constructor(context: PlanContext, { producerSub }: JobsCommand) {
+  constructor(
+    context: PlanContext,
+    { producerSub }: JobsCommand,
+    transaction?: TransactionCommand,
+  ) {
+    this.submitter = new Submitter(context.scope);
+    this.#transaction = transaction;
+    this.#pushedIds = jobIdsOfPush(transaction?.push);
     this.#context = context;
     this.#subBytes = utf8Size(producerSub ?? '');
   }
 
-  add(position: number, item: JobItem, id: string, isAtomic: boolean): ItemError | undefined {
+  add(position: number, item: JobItem, id: string): ItemError | undefined {
     const { state, scope } = this.#context;
     const isTaken =
       state.feature(Jobs).serialOf(scope.tenant, id) !== 0 ||
       plainJobRow(state, scope.tenant, id) !== undefined;
     const repeated = isTaken ? plannedJob(this.#context, id) : jobOfAlias(scope, item);
-    if (repeated !== undefined) this.repeats.set(position, repeated);
-    else if (isTaken)
+    if (isTaken && (repeated === undefined || !this.submitter.repeats(repeated, item)))
       return { code: 'bad_request', message: `the id ${shown(id)} is taken: choose another` };
-    else {
+    const job = repeated ?? this.#lastingJobOfKey(item);
+    if (job !== undefined) {
+      this.found.set(position, { job, isByKey: job !== repeated });
+      if (job !== repeated && item.transactionId !== undefined) {
+        this.#aliasBytes += SIDE_BYTES + scope.tenant.length;
+        this.growthBytes += SIDE_BYTES + scope.tenant.length;
+      }
+    } else if (this.#pushedIds.has(id)) {
+      const message = `a push of this transaction has the transaction id of job ${shown(id)}: choose another`;
+      return { code: 'bad_request', message };
+    } else {
       const queue = scope.queueNamed(item.queue);
       // The push of any other job finds a duplicate in time, without a second look-up.
-      const checksId = isAtomic || item.delayUs + item.dependsOn.length > 0;
+      const checksId = this.#transaction !== undefined || item.delayUs + item.dependsOn.length > 0;
       const refusal =
         (checksId ? refuseRememberedId(this.#context, item, id) : undefined) ??
         this.#refuseWait(item) ??
@@ -125,9 +158,19 @@ class Admission {
     return undefined;
   }
 
+  /** The open job with an item's key, unless the rest of the transaction or background work may end it first. */
+  #lastingJobOfKey(item: JobItem): Job | undefined {
+    const { acks = [], settles = [], riders = [] } = this.#transaction ?? {};
+    const job =
+      acks.length + settles.length === 0 && riders.length <= 1
+        ? this.submitter.jobOfKey(item)
+        : undefined;
+    return job !== undefined && !mayBeEnding(this.#context.state, job) ? job : undefined;
+  }
+
   /** A submit that only repeats earlier ones always passes. */
   refusal(): Refused | undefined {
-    if (this.#rows.length === 0) return undefined;
+    if (this.growthBytes === 0) return undefined;
     const context = this.#context;
     const { entryBytesMax } = context.limits;
     if (this.bytes > entryBytesMax) {
@@ -137,7 +180,10 @@ class Admission {
     const bytes = this.bytes + this.growthBytes + this.partitions.size * OBJECT_BYTES.PARTITION;
     return (
       refuseDemandOverQuota(context, { queues: this.#newQueues, bytes }) ??
-      refuseKvGrowth(context, { rows: this.#rows.length, bytes: this.growthBytes })
+      refuseKvGrowth(context, {
+        rows: this.#rows.length,
+        bytes: this.growthBytes + this.#loggedBytes,
+      })
     );
   }
 
@@ -150,14 +196,15 @@ class Admission {
   growthParts(): GrowthPart[] {
     const { scope } = this.#context;
     const keys = new Set<string | undefined>();
-    return this.#rows.map(([item, bytes]) => {
+    const parts = this.#rows.map(([item, bytes]) => {
       const { key, transactionId } = item;
       const isAlias =
-        key && transactionId !== undefined && (keys.has(key) || jobOfKey(scope, item));
+        key && transactionId !== undefined && (keys.has(key) || this.submitter.jobOfKey(item));
       keys.add(key);
       const holder = isAlias ? undefined : queueHolder(scope, item.queue);
       return { holder, bytes: bytes + SHORT_RESULT_BYTES };
     });
+    return [...parts, { holder: undefined, bytes: this.#aliasBytes }];
   }
 
   /** Whether an earlier item has this id, or the caller may see such a job. */
@@ -226,10 +273,20 @@ class Admission {
     this.growthBytes +=
       JOB_BYTES +
       names +
-      (key === '' ? 0 : SIDE_BYTES) +
+      (key === '' ? 0 : KEY_BYTES) +
       (item.transactionId === undefined ? 0 : sideBytes);
-    if (item.delayUs + dependsOn.length > 0) this.growthBytes += 3 * sideBytes + message;
-    for (const dependency of dependsOn) this.growthBytes += sideBytes + dependency.length;
+    if (item.delayUs + dependsOn.length > 0)
+      this.growthBytes += 3 * sideBytes + this.#inMemory(message);
+    const listBytes = dependsOn.reduce((sum, it) => sum + it.length + LISTED_BYTES, 0);
+    this.bytes += listBytes;
+    this.growthBytes += dependsOn.length * (sideBytes - LISTED_BYTES) + this.#inMemory(listBytes);
     this.#rows.push([item, this.growthBytes - before]);
+  }
+
+  /** What data of this size takes in memory. It counts the rest for the log. */
+  #inMemory(bytes: number): number {
+    const kept = hasCompactJobs(this.#context.state) ? Math.min(bytes, INLINE_BYTES_MAX) : bytes;
+    this.#loggedBytes += bytes - kept;
+    return kept;
   }
 }

@@ -1,16 +1,33 @@
 // The message of a job: its push, and its side row while the job is held.
 
-import { ByteReader, ByteWriter, hash128, putUtf8, utf8Size, cloneBytes } from '@queen-ts/base';
-import { ID_WORDS, PUSH_ITEM, PUSH_STATUS, SEALING, ZERO_ID, shown } from '@queen-ts/protocol';
+import {
+  ByteReader,
+  ByteWriter,
+  decodeUtf8,
+  hash128,
+  putUtf8,
+  utf8Size,
+  cloneBytes,
+} from '@queen-ts/base';
+import {
+  ID_WORDS,
+  MINTED_TXN,
+  PUSH_ITEM,
+  PUSH_STATUS,
+  SEALING,
+  ZERO_ID,
+  shown,
+} from '@queen-ts/protocol';
 import type { Id128, PushCommand } from '@queen-ts/protocol';
 import type { JobItem } from '@queen-ts/protocol/internal';
-import { jobTransactionId } from '@queen-ts/protocol/internal';
+import { jobIdIn, jobTransactionId } from '@queen-ts/protocol/internal';
 import { checkPush, planUnchargedPush } from '../../../messaging/push/push.ts';
 import type { ItemError } from '../../../messaging/push/push-plan.ts';
 import { derivedId } from '../../../messaging/push/single-push.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
 import type { State } from '../../../state/state.ts';
 import { chargeWork, partitionWork } from '../../../state/work.ts';
+import { loadData, storeData } from '../records/data.ts';
 import { SIDE, sideKey } from '../records/keys.ts';
 import { isAhead, placeAt, rowNamed } from '../places.ts';
 import { JOB_FLAG, hasFlag, newJob } from '../records/record.ts';
@@ -99,6 +116,22 @@ export function refuseRememberedId(
   return checkPush(context, push)?.reason === 'duplicate' ? idRemembered(id) : undefined;
 }
 
+/** The ids of the jobs whose transaction ids a client's push has. */
+export function jobIdsOfPush(push: PushCommand | undefined): Set<string> {
+  const ids = new Set<string>();
+  for (let at = 0; push !== undefined && at < push.itemColumns.length; at += PUSH_ITEM.WIDTH) {
+    const { text, itemColumns } = push;
+    const [start, length] = [
+      itemColumns[at + PUSH_ITEM.TXN_START]!,
+      itemColumns[at + PUSH_ITEM.TXN_LENGTH]!,
+    ];
+    const id =
+      length === MINTED_TXN ? undefined : jobIdIn(decodeUtf8(text, start, start + length) ?? '');
+    if (id !== undefined) ids.add(id);
+  }
+  return ids;
+}
+
 /** The change of a job whose message has just got an offset. */
 export function entryOfJob({ state, scope }: PlanContext, job: Job, offset: number): Partial<Job> {
   const queue = scope.queueNamed(job.queue)!;
@@ -120,7 +153,11 @@ export function holdMessage(
   const writer = new ByteWriter({ capacity: content.length + 16 });
   writer.string(JSON.stringify(producerSub));
   writer.raw(content);
-  setSide(context, sideKey(job.tenant, SIDE.MESSAGE, job.serial), writer.written());
+  setSide(
+    context,
+    sideKey(job.tenant, SIDE.MESSAGE, job.serial),
+    storeData(context, job.serial, writer.written()),
+  );
 }
 
 /** A copy of the message of a held job. */
@@ -128,7 +165,8 @@ export function heldMessage(
   state: State,
   job: Job,
 ): { readonly producerSub: string | null; readonly content: Uint8Array } {
-  const { value } = state.feature(Jobs).side.get(sideKey(job.tenant, SIDE.MESSAGE, job.serial))!;
+  const row = state.feature(Jobs).side.get(sideKey(job.tenant, SIDE.MESSAGE, job.serial))!;
+  const value = loadData(state, row.value);
   const reader = new ByteReader(value, 0, value.length);
   return {
     producerSub: JSON.parse(reader.string()) as string | null,
@@ -139,7 +177,6 @@ export function heldMessage(
 /** Appends the message of a held job. Returns false if there is no room for it now. */
 export function releaseJob(context: PlanContext, job: Job): boolean {
   const { state } = context;
-
   const { content, producerSub } = heldMessage(state, job);
   state.openBlocks.charge(content.length);
   return context.within({ access: { tenant: job.tenant } }, () => {

@@ -7,57 +7,27 @@ import type { JobItem, JobsCommand, JobsOutcome } from '@queen-ts/protocol/inter
 import { planUnchargedPush } from '../../../messaging/push/push.ts';
 import { ensureQueue } from '../../../messaging/queues/create.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
-import { firstKeys } from '../../../state/scans.ts';
-import type { Scope } from '../../../state/tenancy/scope.ts';
-import { mayUseJob } from '../access.ts';
 import { withDependencies } from '../dependencies/links.ts';
-import { SIDE, hashOfNames, lastNumber, numbersKey, sideKey } from '../records/keys.ts';
 import { entryOfJob, holdMessage, idRemembered, pushOfJobs } from './message.ts';
-import { JOB_FLAG, newJob } from '../records/record.ts';
+import { JOB_FLAG, isOpenState, newJob } from '../records/record.ts';
 import type { Job } from '../records/record.ts';
 import { Jobs } from '../records/state.ts';
 import { changedJob, keepLink, storeJob } from '../records/write.ts';
+import { CatchUp } from '../catch-up.ts';
+import { aliasKey, jobOfAlias } from './names.ts';
+import type { Submitter } from './names.ts';
+
+/** The job that an item repeats, or that has its key. */
+export interface Found {
+  readonly job: Job;
+  readonly isByKey: boolean;
+}
 
 /** A new job with its item. */
 interface Entering {
   readonly position: number;
   readonly item: JobItem;
   readonly job: Job;
-}
-
-function aliasKey(
-  { state, tenant }: Scope,
-  { queue, partition, transactionId }: JobItem,
-): Uint8Array {
-  return sideKey(
-    tenant,
-    SIDE.ALIAS,
-    ...hashOfNames(state, tenant, queue, partition, transactionId!),
-  );
-}
-
-/** The job that an earlier submit to the partition got for this transaction id. */
-export function jobOfAlias(scope: Scope, item: JobItem): Job | undefined {
-  if (item.transactionId === undefined) return undefined;
-  const jobs = scope.state.feature(Jobs);
-  const row = jobs.side.get(aliasKey(scope, item));
-  const job = row && jobs.get(lastNumber(row.value));
-  return job !== undefined && job.state !== 'erased' && mayUseJob(scope, job, 'see')
-    ? job
-    : undefined;
-}
-
-/** The open job with an item's key. Callers that are confined to different partitions do not share keys. */
-export function jobOfKey(scope: Scope, { queue, partition, key }: JobItem): Job | undefined {
-  if (key === undefined) return undefined;
-  const { state, tenant } = scope;
-  const jobs = state.feature(Jobs);
-  const hash = hashOfNames(state, tenant, queue, key);
-  const [entity] = hashOfNames(state, tenant, partition);
-  return [numbersKey(...hash, entity), numbersKey(...hash)]
-    .flatMap((prefix) => firstKeys(jobs.byKey, prefix, 1))
-    .map((it) => jobs.get(lastNumber(it))!)
-    .find((job) => mayUseJob(scope, job, 'see'));
 }
 
 /** The jobs of one command. Those that can start at once share a push. */
@@ -67,6 +37,8 @@ export class Submission {
   readonly #context: PlanContext;
   readonly #command: JobsCommand;
   readonly #jobs: Jobs;
+  readonly #submitter: Submitter;
+  readonly #catchUp: CatchUp;
   #ready: Entering[] = [];
   /** The ids, keys and transaction ids of `#ready`. An item that names one must find it stored. */
   readonly #names = new Set<string | undefined>();
@@ -74,22 +46,28 @@ export class Submission {
   readonly #substitutes = new Map<string, string>();
   #serial: number;
 
-  constructor(context: PlanContext, command: JobsCommand) {
+  constructor(context: PlanContext, command: JobsCommand, submitter: Submitter) {
     this.#context = context;
     this.#command = command;
     this.#jobs = context.state.feature(Jobs);
+    this.#submitter = submitter;
+    this.#catchUp = new CatchUp(context);
     this.#serial = Math.max(this.#jobs.lastSerial + 1, context.state.nowUs);
   }
 
-  /** @param earlier the job that the item repeated at its admission. */
-  add(position: number, id: string, earlier: Job | undefined): void {
+  /** @param earlier the job that the item found at its admission. */
+  add(position: number, id: string, earlier: Found | undefined): void {
     const context = this.#context;
     const { state, scope } = context;
     const item = this.#command.items[position]!;
     const names = [id, item.key, item.transactionId];
-    if (item.dependsOn.length > 0 || names.some((it) => this.#names.has(it))) this.flush();
-    const repeated = earlier ?? this.#jobs.find(scope.tenant, id) ?? jobOfAlias(scope, item);
-    const known = repeated ?? jobOfKey(scope, item);
+    const isNamed = names.some((it) => this.#names.has(it));
+    if (item.dependsOn.length > 0 || isNamed) this.flush();
+    const repeated =
+      earlier?.isByKey === false
+        ? earlier.job
+        : (this.#jobs.find(scope.tenant, id) ?? jobOfAlias(scope, item));
+    const known = repeated ?? earlier?.job ?? this.#openJobOfKey(item);
     if (known !== undefined) {
       this.found.push({ position, id: known.id });
       this.#substitutes.set(id, known.id);
@@ -101,7 +79,9 @@ export class Submission {
       { serial: this.#serial++, tenant: scope.tenant, id, submittedUs: state.nowUs },
       item,
     );
-    if (item.sealing === SEALING.SEALED) job = { ...job, flags: JOB_FLAG.SEALED };
+    const flags =
+      this.#submitter.flagIn(item.queue) | (item.sealing === SEALING.SEALED ? JOB_FLAG.SEALED : 0);
+    if (flags + this.#submitter.hash > 0) job = { ...job, flags, submitter: this.#submitter.hash };
     if (item.dependsOn.length > 0)
       job = withDependencies(
         context,
@@ -141,12 +121,17 @@ export class Submission {
     });
   }
 
+  #openJobOfKey(item: JobItem): Job | undefined {
+    for (;;) {
+      const job = this.#submitter.jobOfKey(item);
+      if (job === undefined || isOpenState(this.#catchUp.of(job).state)) return job;
+    }
+  }
+
   #store(item: JobItem, job: Job, change: Partial<Job>): void {
-    storeJob(
-      this.#context,
-      undefined,
-      this.#jobs.withListing(changedJob(this.#context.state, job, change)),
-    );
+    const listing = this.#jobs.lists.listingFlag(job.tenant);
+    const listed = listing === 0 ? job : { ...job, flags: job.flags | listing };
+    storeJob(this.#context, undefined, changedJob(this.#context.state, listed, change));
     this.#alias(item, job);
   }
 

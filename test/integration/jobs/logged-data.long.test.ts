@@ -1,4 +1,4 @@
-// Results that a full state budget has left in the log, on a real disk.
+// The data that jobs keep in the log, on a real disk.
 
 import { hash } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
@@ -14,12 +14,10 @@ import { fetchBackup } from '../../support/restored-broker.ts';
 import { callsOf } from './over-http.ts';
 
 const ENV = {
-  QUEEN_STATE_MAX_BYTES: 1024 * 1024,
   QUEEN_ENCRYPTION_KEY: 'ab'.repeat(32),
   QUEEN_ERASE_WITHIN_S: 10,
 };
 
-/** Too large for the reserve. */
 const resultOf = (id: string): string => hash('sha256', id).repeat(850);
 
 async function open(dir: string) {
@@ -48,11 +46,21 @@ test('they outlast a move, a compaction, a restart and a restore, and leave with
   await node.post('/configure', { queue: 'secret', options: { encryptionEnabled: true } });
   await node.submit('moved', 'recent', { id: 'sealed', queue: 'secret' });
   await node.submit({ id: 'erased', queue: 'people', partition: 'ann' });
-  for (const length of [50_000, 1000]) {
-    const body = { value: 'x'.repeat(length), forever: true };
-    for (let i = 0; (await node.send('PUT', `/kv/large/${length}-${i}`, body)).status === 200;)
-      i += 1;
-  }
+  const dependsOn = ['moved', 'moved', 'moved', 'sealed'];
+  const held = (id: string, partition: string) => ({
+    id,
+    queue: 'people',
+    partition,
+    payload: resultOf(id),
+    dependsOn,
+    delayMs: 1e7,
+  });
+  await node.submit(held('held', 'bob'), held('held-erased', 'ann'));
+  const expectHeld = async () =>
+    expect(await node.job('held?payload=true')).toMatchObject({
+      payload: resultOf('held'),
+      dependsOn,
+    });
   await node.complete('moved');
   await node.complete('sealed', 'secret');
   await node.complete('erased', 'people');
@@ -64,6 +72,11 @@ test('they outlast a move, a compaction, a restart and a restore, and leave with
 
   expect((await node.send('DELETE', '/resources/queues/people/partitions/ann')).status).toBe(200);
   await eventually('the erasure', async () => (await filesOf('erased')).length === 0, 60_000);
+  await eventually(
+    'the held payload',
+    async () => (await filesOf('held-erased')).length === 0,
+    60_000,
+  );
   await node.complete('recent');
   await node.expectResults('moved', 'sealed', 'recent');
   writeFileSync(file, await (await fetchBackup(node.broker.url)).bytes());
@@ -73,10 +86,11 @@ test('they outlast a move, a compaction, a restart and a restore, and leave with
   for (const it of [copy, dir]) {
     node = await open(it);
     await node.expectResults('moved', 'sealed', 'recent');
+    await expectHeld();
     await node.broker.close();
   }
 
-  for (const it of await filesOf('moved')) rmSync(it);
+  for (const it of new Set([...(await filesOf('moved')), ...(await filesOf('held'))])) rmSync(it);
   const { code, stdout, stderr } = await cli(
     'recover',
     '--dir',
@@ -88,8 +102,12 @@ test('they outlast a move, a compaction, a restart and a restore, and leave with
   );
   expect(code, stderr).toBe(0);
   expect(JSON.parse(stdout).lost).toContainEqual(
-    expect.objectContaining({ kind: 'jobResult', name: 'moved' }),
+    expect.objectContaining({ kind: 'jobData', name: 'moved' }),
   );
   node = await open(dir);
   expect(await node.job('moved')).toMatchObject({ state: 'completed', resultLost: true });
+  expect(await node.job('held')).toMatchObject({
+    state: 'removed',
+    error: expect.stringContaining('message was lost'),
+  });
 }, 180_000);

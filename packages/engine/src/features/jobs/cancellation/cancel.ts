@@ -1,0 +1,50 @@
+// The one way in which a job becomes cancelled. The other files of this folder keep its message from its groups.
+
+import { EFFECT, EXIT } from '@queen-ts/protocol';
+import { readCursor, released } from '../../../messaging/groups/cursor-row.ts';
+import type { GroupAt } from '../../../state/job-events.ts';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import { groupsAt } from '../places.ts';
+import type { Job } from '../records/record.ts';
+import { changedJob, storeJob } from '../records/write.ts';
+import { isInLease } from '../sweep.ts';
+import { unblockGroup, withholdJob } from './unblock.ts';
+
+/** Cancels an open job, together with the other changes of its record. */
+export function cancelJob(
+  context: PlanContext,
+  old: Job,
+  change: Partial<Job> = { error: undefined },
+  deadlineUs?: number,
+): Job {
+  const wanted = changedJob(context.state, old, { ...change, state: 'cancelled' });
+  const job = storeJob(context, old, wanted, deadlineUs);
+  withholdJob(context, job);
+  return job;
+}
+
+/** Ends the leases that hold a cancelled job, so that its partition goes on without its worker. */
+export function endLeases(context: PlanContext, job: Job): void {
+  for (const place of job.places)
+    for (const at of groupsAt(context.state, job, place)) endLease(context, at, place.offset);
+}
+
+function endLease(context: PlanContext, at: GroupAt, offset: number): void {
+  const { state } = context;
+  const { cursors, handouts, partitions } = state;
+  const cursorRow = cursors.find(at.row, at.group.number);
+  if (cursorRow === 0) return;
+  if (isInLease(state, cursorRow, offset)) context.emit(released(readCursor(state, cursorRow)));
+  else if (at.group.isPopMode && handouts.find(cursorRow, offset) !== 0) {
+    const [partition, group] = [partitions.number.get(at.row), at.group.number];
+    context.emit({
+      kind: EFFECT.HANDOUT_SETTLE,
+      partition,
+      group,
+      offset,
+      count: 1,
+      exit: EXIT.ACKED,
+    });
+  }
+  unblockGroup(context, at, offset);
+}

@@ -1,0 +1,102 @@
+// The data of a job: its progress, result and error, its held message and its list of dependencies. From cluster
+// version 7, all but short data stays in the log, and the row in memory has its address.
+
+import { ByteReader, ByteWriter, CodecError, cloneBytes } from '@queen-ts/base';
+import { SINCE_VERSION } from '@queen-ts/protocol/internal';
+import type { PlanContext } from '../../../state/plan-context.ts';
+import type { State } from '../../../state/state.ts';
+import { ADDRESS, DATA_FIELDS, SEALED } from './record.ts';
+import type { Job } from './record.ts';
+
+/** Data of up to this size stays in its row, where it takes little more than an address and needs no read. */
+export const INLINE_BYTES_MAX = 64;
+
+/** Where data lies in the payload of an entry. */
+export interface DataAddress {
+  readonly entryIndex: number;
+  readonly blockStart: number;
+  readonly blockSize: number;
+}
+
+/** Whether rows keep addresses, and effects carry only what has changed. */
+export function hasCompactJobs({ clusterVersion }: State): boolean {
+  return clusterVersion >= SINCE_VERSION.compactJobs;
+}
+
+/** What a row keeps for `bytes`. The row must be written in the same entry. */
+export function storeData(context: PlanContext, serial: number, bytes: Uint8Array): Uint8Array {
+  const { payload, state } = context;
+  if (bytes.length <= INLINE_BYTES_MAX || !hasCompactJobs(state)) return bytes;
+  const [recordStart, recordSize] = [payload.length, bytes.length];
+  payload.raw(bytes);
+  context.emit({ kind: 'jobData', serial, recordStart, recordSize });
+  const writer = new ByteWriter({ capacity: 32 });
+  writer.u8(ADDRESS);
+  writer.u8(bytes[0] === SEALED ? SEALED : 0);
+  for (const it of [state.entryIndex, recordStart, recordSize]) writer.varint(it);
+  return writer.copy();
+}
+
+/** The record to store, with its new data in the log where that is long. */
+export function withStoredData(context: PlanContext, old: Job | undefined, job: Job): Job {
+  if (inlineBytes(job) <= INLINE_BYTES_MAX) return job;
+  const stored = { ...job };
+  for (const name of DATA_FIELDS) {
+    const bytes = job[name];
+    if (bytes !== undefined && bytes !== old?.[name])
+      stored[name] = storeData(context, job.serial, bytes);
+  }
+  return stored;
+}
+
+/** Undefined unless the data is in the log. */
+export function addressOf(stored: Uint8Array | undefined): DataAddress | undefined {
+  if (stored?.[0] !== ADDRESS) return undefined;
+  const reader = new ByteReader(stored, 2, stored.length);
+  return { entryIndex: reader.varint(), blockStart: reader.varint(), blockSize: reader.varint() };
+}
+
+/** The bytes that a row keeps or points to. The result is valid until the next read or write. */
+export function loadData(state: State, stored: Uint8Array): Uint8Array {
+  const address = addressOf(stored);
+  if (address === undefined) return stored;
+  const { entryIndex: index, blockStart: from, blockSize } = address;
+  const bytes = state.payload.payload({ index, from, toExclusive: from + blockSize });
+  if (bytes.length === blockSize) return bytes;
+  throw new CodecError(`job data at ${index}:${from} has ${bytes.length} of ${blockSize} bytes`);
+}
+
+/** The job with the bytes of its data, for a response. It must not be stored. */
+export function withLoadedData(state: State, job: Job): Job {
+  if (loggedBytes(job) === 0) return job;
+  const loaded = { ...job };
+  for (const name of DATA_FIELDS)
+    if (addressOf(job[name])) loaded[name] = cloneBytes(loadData(state, job[name]!));
+  return loaded;
+}
+
+/** The size of data, wherever it is. */
+export function sizeOfData(stored: Uint8Array | undefined): number {
+  return addressOf(stored)?.blockSize ?? stored?.length ?? 0;
+}
+
+/** The size of a job's progress, result, error and other members, wherever they are. */
+export function dataBytes({ progress, result, error, extra }: Job): number {
+  return sizeOfData(progress) + sizeOfData(result) + sizeOfData(error) + sizeOfData(extra);
+}
+
+/** What they take in its row. */
+export function inlineBytes({ progress, result, error, extra }: Job): number {
+  return (
+    (progress?.length ?? 0) + (result?.length ?? 0) + (error?.length ?? 0) + (extra?.length ?? 0)
+  );
+}
+
+/** What they take in the log. */
+export function loggedBytes({ progress, result, error, extra }: Job): number {
+  return sizeInLog(progress) + sizeInLog(result) + sizeInLog(error) + sizeInLog(extra);
+}
+
+export function sizeInLog(stored: Uint8Array | undefined): number {
+  return addressOf(stored)?.blockSize ?? 0;
+}

@@ -1,0 +1,45 @@
+import { expect, it } from 'vitest';
+import { decodeChange, encodeChange } from './delta.ts';
+import { encodeJob, newJob } from './record.ts';
+
+const submittedUs = 1_800_000_000_000_000;
+const names = { queue: 'q', partition: 'p', group: 'g', key: 'k', ttlSeconds: 1, keepSeconds: 2 };
+const place = (offset: number) => ({ queue: 1, partition: 2, offset });
+const OLD = {
+  ...newJob({ serial: submittedUs + 3, tenant: 't', id: 'a', submittedUs }, names),
+  places: [place(1), place(2)],
+};
+
+/** No change of a job touches these. */
+const FIXED = new Set(['serial', 'tenant', 'id', 'group', 'submittedUs', 'submitter']);
+
+function otherValue(name: string) {
+  if (name === 'state') return 'failed';
+  if (name === 'places') return [place(1), place(3), place(4)];
+  if (['progress', 'result', 'error', 'extra'].includes(name)) return Uint8Array.of(49);
+  if (name.endsWith('Us')) return submittedUs + 7;
+  return typeof OLD[name] === 'string' ? 'é' : 2 ** 32;
+}
+
+it.each(Object.keys(OLD).filter((it) => !FIXED.has(it)))(
+  'carries a change of %s alone, and back',
+  (name) => {
+    const changed = { ...OLD, [name]: otherValue(name) };
+    for (const [old, job] of [
+      [OLD, changed],
+      [changed, OLD],
+    ]) {
+      const bytes = encodeChange({ old, job, dueUs: 5 }).slice();
+      expect(bytes.length).toBeLessThan(24);
+      expect(decodeChange(bytes, () => old)).toEqual({ old, job, dueUs: 5 });
+    }
+  },
+);
+
+it('carries a new record and a removal', () => {
+  const job = { ...OLD, submitter: 2 ** 51 };
+  const added = { old: undefined, job, dueUs: undefined };
+  expect(decodeChange(encodeChange(added, encodeJob(job)), () => undefined)).toEqual(added);
+  const removed = { old: job, job: undefined, dueUs: undefined };
+  expect(decodeChange(encodeChange(removed), () => job)).toEqual(removed);
+});

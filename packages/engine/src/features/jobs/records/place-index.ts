@@ -1,0 +1,143 @@
+// Finds jobs by the places of their messages, without reading a message. All of it is derived from the records.
+
+import { StateBudget } from '../../../state/state-budget.ts';
+import type { State } from '../../../state/state.ts';
+import { SortedRows } from '../../../tables/sorted-rows.ts';
+import type { Numbers } from '../../../tables/sorted-rows.ts';
+import { addTo } from '../../../tables/sums.ts';
+import {
+  JOB_FLAG,
+  hasFlag,
+  isCancelledJob,
+  isPending,
+  isWithheld,
+  sharedPlaces,
+} from './record.ts';
+import type { Job, JobPlace } from './record.ts';
+
+const NO_PLACES: readonly JobPlace[] = [];
+
+/** A place with the serial of its job. */
+export interface Placed extends JobPlace {
+  readonly serial: number;
+}
+
+export class PlaceIndex {
+  /** By queue number: its active places that are of sealed jobs. */
+  readonly sealed = new Map<number, number>();
+  /** The active places beyond the first of each job: the copies that routes have made. */
+  copyCount = 0;
+  /** (queue, partition, offset, serial) of the active places: those whose delivery changes a record or is prevented. */
+  readonly #active: SortedRows;
+  /** (partition, offset) of the latter. */
+  readonly #withheld: SortedRows;
+  /** (partition, offset, 1 if it is a former place, serial) of the other messages of jobs that can still be cancelled. */
+  readonly #dormant: SortedRows;
+  /** By queue number and group: the active places of jobs for that group. */
+  readonly #namedGroups = new Map<number, Map<string, number>>();
+  readonly #state: State;
+
+  constructor(state: State) {
+    const budget = state.feature(StateBudget);
+    this.#state = state;
+    this.#active = new SortedRows(4, budget);
+    this.#withheld = new SortedRows(2, budget);
+    this.#dormant = new SortedRows(4, budget);
+  }
+
+  get withheldCount(): number {
+    return this.#withheld.count;
+  }
+
+  /** The serial of the job at an active place, or 0. */
+  serialAt({ queue, partition, offset }: JobPlace): number {
+    return this.#active.first([queue, partition, offset])?.[3] ?? 0;
+  }
+
+  /** The first active place from a place on, in its partition or in all of its queue. */
+  activeFrom(
+    { queue, partition, offset }: JobPlace,
+    within: 'partition' | 'queue' = 'partition',
+  ): Placed | undefined {
+    const row = this.#active.ceiling([queue, partition, offset], within === 'queue' ? 1 : 2);
+    return row && { queue, partition: row[1]!, offset: row[2]!, serial: row[3]! };
+  }
+
+  /** The first offset from a place on whose message must be kept from a group, or Infinity. */
+  withheldFrom({ partition, offset }: JobPlace): number {
+    return this.#withheld.ceiling([partition, offset], 1)?.[1] ?? Infinity;
+  }
+
+  /** The first dormant place of a partition from a place on. Its record may be gone. */
+  dormantFrom({ queue, partition, offset }: JobPlace): Placed | undefined {
+    const row = this.#dormant.ceiling([partition, offset], 1);
+    return row && { queue, partition, offset: row[1]!, serial: row[3]! };
+  }
+
+  /** The number of a queue's held jobs. */
+  countHeld(queue: number): number {
+    return this.#active.countOf([queue, 0]);
+  }
+
+  /** The serials of the oldest of them. */
+  firstHeld(queue: number, countMax: number): number[] {
+    return this.#active.firstRows([queue, 0], countMax).map((row: Numbers) => row[3]!);
+  }
+
+  /** Whether an open job in a queue names this group. */
+  namesGroup(queue: number, group: string): boolean {
+    return this.#namedGroups.get(queue)?.has(group) === true;
+  }
+
+  /** Follows the change of a record, in time proportional to the places that change. */
+  update(old: Job | undefined, job: Job | undefined): void {
+    const [before, after] = [activePlaces(old), activePlaces(job)];
+    const kept = isWithheld(old) === isWithheld(job) ? sharedPlaces(before, after) : 0;
+    for (let i = kept; i < before.length; i += 1) this.#placeActive(old!, before[i]!, -1);
+    for (let i = kept; i < after.length; i += 1) this.#placeActive(job!, after[i]!, 1);
+    this.copyCount += Math.max(0, after.length - 1) - Math.max(0, before.length - 1);
+    const [was, is] = [dormantPlaces(old), dormantPlaces(job)];
+    const same = sharedPlaces(was, is);
+    for (let i = same; i < was.length; i += 1) this.placeDormant(was[i]!, 0, old!.serial, -1);
+    for (let i = same; i < is.length; i += 1) this.placeDormant(is[i]!, 0, job!.serial, 1);
+  }
+
+  placeDormant(place: JobPlace, isFormer: 0 | 1, serial: number, change: number): void {
+    this.#dormant.toggle([place.partition, place.offset, isFormer, serial], change);
+    this.count(place.queue, change);
+  }
+
+  /** While a queue's count is 0, messaging does not call `JobEvents`. */
+  count(number: number, change: number): void {
+    const queue = this.#state.queues.get(number);
+    if (queue !== undefined) queue.jobCount += change;
+    this.#state.jobCount += change;
+  }
+
+  #placeActive(job: Job, { queue, partition, offset }: JobPlace, change: number): void {
+    this.#active.toggle([queue, partition, offset, job.serial], change);
+    if (isWithheld(job)) this.#withheld.toggle([partition, offset], change);
+    if (hasFlag(job, JOB_FLAG.SEALED)) addTo(this.sealed, queue, change);
+    if (job.group !== undefined) this.#countGroup(queue, job.group, change);
+    this.count(queue, change);
+  }
+
+  #countGroup(queue: number, group: string, change: number): void {
+    const groups = this.#namedGroups.get(queue) ?? new Map<string, number>();
+    if (groups.size === 0) this.#namedGroups.set(queue, groups);
+    addTo(groups, group, change);
+    if (groups.size === 0) this.#namedGroups.delete(queue);
+  }
+}
+
+/** A cancelled job must not be delivered, and a skipped one runs again if a seek brings it back. */
+function activePlaces(job: Job | undefined): readonly JobPlace[] {
+  if (job === undefined || (hasFlag(job, JOB_FLAG.ACKED) && !isCancelledJob(job))) return NO_PLACES;
+  return isPending(job) || isWithheld(job) || job.state === 'removed' ? job.places : NO_PLACES;
+}
+
+/** A failed job can run again and then be cancelled, and so can one that awaits its result. */
+function dormantPlaces(job: Job | undefined): readonly JobPlace[] {
+  if (job?.state === 'failed') return job.places;
+  return job?.state === 'running' && hasFlag(job, JOB_FLAG.ACKED) ? job.places : NO_PLACES;
+}

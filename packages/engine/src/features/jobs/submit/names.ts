@@ -1,0 +1,96 @@
+// Finds the job that an id, a transaction id or a key names. A name that a caller with limited grants has chosen never
+// answers another caller's submit, unless that is to the same partition.
+
+import { allows } from '@queen-ts/protocol/internal';
+import type { JobItem } from '@queen-ts/protocol/internal';
+import type { Scope } from '../../../state/tenancy/scope.ts';
+import { chargeWork } from '../../../state/work.ts';
+import { mayUseJob } from '../access.ts';
+import { hasCompactJobs } from '../records/data.ts';
+import { SIDE, hashOfNames, lastNumber, sideKey } from '../records/keys.ts';
+import { JOB_FLAG } from '../records/record.ts';
+import type { Job } from '../records/record.ts';
+import { Jobs } from '../records/state.ts';
+
+/** Records from before cluster version 7 do not tell submitters apart, so a caller may have to pass those of others. */
+const SEARCHED_MAX = 64;
+
+export function aliasKey(
+  { state, tenant }: Scope,
+  { queue, partition, transactionId }: JobItem,
+): Uint8Array {
+  return sideKey(
+    tenant,
+    SIDE.ALIAS,
+    ...hashOfNames(state, tenant, queue, partition, transactionId!),
+  );
+}
+
+/** The job that an earlier submit to the partition got for this transaction id. */
+export function jobOfAlias(scope: Scope, item: JobItem): Job | undefined {
+  if (item.transactionId === undefined) return undefined;
+  const jobs = scope.state.feature(Jobs);
+  const row = jobs.side.get(aliasKey(scope, item));
+  const job = row && jobs.get(lastNumber(row.value));
+  return job !== undefined && job.state !== 'erased' && mayUseJob(scope, job, 'see')
+    ? job
+    : undefined;
+}
+
+/** The caller of a submit. */
+export class Submitter {
+  /** See `Job.submitter`. */
+  readonly hash: number;
+  readonly #scope: Scope;
+
+  constructor(scope: Scope) {
+    const { state, tenant, grants, narrowing } = scope;
+    const name = hasCompactJobs(state) ? (narrowing?.id ?? grants?.join('\n')) : undefined;
+    this.hash = name === undefined ? 0 : hashOfNames(state, tenant, 'submitter', name)[0];
+    this.#scope = scope;
+  }
+
+  /** `CONFINED` if the caller may submit only to some partitions of a queue, or else 0. */
+  flagIn(name: string): number {
+    const { narrowing } = this.#scope;
+    const mayUseAll =
+      this.hash === 0 ||
+      narrowing === undefined ||
+      allows(narrowing.layers, { kind: 'queue', op: 'produce', name, partition: { prefix: '' } });
+    return mayUseAll ? 0 : JOB_FLAG.CONFINED;
+  }
+
+  /** Whether an item with the id of a job that the caller sees is a repeat of its submit. */
+  repeats(job: Job, { queue, partition }: JobItem): boolean {
+    if (job.submitter === 0 || job.submitter === this.hash) return true;
+    return (
+      job.queue === queue && (job.partition === partition || (job.flags & JOB_FLAG.CONFINED) === 0)
+    );
+  }
+
+  /** The open job with an item's key: in its partition, of this caller, or of a caller that may use every partition. */
+  jobOfKey({ queue, partition, key }: JobItem): Job | undefined {
+    if (key === undefined) return undefined;
+    const scope = this.#scope;
+    const { state, tenant } = scope;
+    const jobs = state.feature(Jobs);
+    const wanted = {
+      tenant,
+      queue,
+      partition,
+      key,
+      flags: this.flagIn(queue),
+      submitter: this.hash,
+    };
+    for (const keyScope of new Set([...jobs.lists.keyScopes(wanted), 0])) {
+      let left = SEARCHED_MAX;
+      for (const serial of jobs.lists.withKey(wanted, keyScope)) {
+        const job = jobs.get(serial)!;
+        if (mayUseJob(scope, job, 'see')) return job;
+        chargeWork(state, 1);
+        if (--left === 0) break;
+      }
+    }
+    return undefined;
+  }
+}

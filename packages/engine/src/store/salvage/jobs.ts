@@ -1,0 +1,74 @@
+// Changes the jobs whose data was lost with damaged storage, so that no row keeps its address.
+
+import { encodeUtf8 } from '@queen-ts/base';
+import { FAMILY } from '@queen-ts/base/internal';
+import type { Effect } from '@queen-ts/protocol';
+import { addressOf } from '../../features/jobs/records/data.ts';
+import { encodeChange } from '../../features/jobs/records/delta.ts';
+import { DATA_SIDES, SIDE, lastNumber, sideKey } from '../../features/jobs/records/keys.ts';
+import { DATA_FIELDS, JOB_FLAG, decodeJob } from '../../features/jobs/records/record.ts';
+import type { Job } from '../../features/jobs/records/record.ts';
+import { plainError } from '../../features/jobs/records/secrets.ts';
+import { Jobs } from '../../features/jobs/records/state.ts';
+import { jobExpiryUs } from '../../features/jobs/records/write.ts';
+import type { Survey } from './survey.ts';
+
+/** It names no job, so reading the results of the dependencies fails. */
+const LOST_LIST = encodeUtf8('[["lost",0]]');
+
+const lossOf = (what: string): Uint8Array =>
+  plainError(`its ${what} was lost with damaged storage`);
+
+export function* lostJobData(survey: Survey): Generator<Effect> {
+  const { table, side, loggedCount } = survey.state.feature(Jobs);
+  const isLost = (stored: Uint8Array | undefined): boolean => {
+    const address = addressOf(stored);
+    return address !== undefined && survey.isLost(FAMILY.TIMERS, address);
+  };
+  for (const { key, value, deadlineUs } of loggedCount === 0 ? [] : table.rows()) {
+    const old = decodeJob(lastNumber(key), value);
+    const { tenant, queue, id, serial } = old;
+    const fields = DATA_FIELDS.filter((it) => isLost(old[it]));
+    const sides = DATA_SIDES.filter((it) => isLost(side.get(sideKey(tenant, it, serial))?.value));
+    if (fields.length + sides.length === 0) continue;
+    survey.note({ kind: 'jobData', tenant, queue, name: id, offset: null, count: 1 });
+    let job: Job = { ...old, ...Object.fromEntries(fields.map((it) => [it, undefined])) };
+    let dueUs = deadlineUs === Infinity ? undefined : deadlineUs;
+    if (fields.includes('error')) job = { ...job, error: lossOf('error') };
+    if (fields.includes('result') && job.state === 'completed')
+      job = {
+        ...job,
+        flags: job.flags | JOB_FLAG.BARE | JOB_FLAG.KV_WORKER,
+        error: lossOf('result'),
+      };
+    if (sides.includes(SIDE.MESSAGE)) {
+      const updatedUs = Math.max(job.updatedUs, survey.state.nowUs);
+      job = {
+        ...job,
+        state: 'removed',
+        places: [],
+        error: lossOf('message'),
+        updatedUs,
+        finishedUs: updatedUs,
+      };
+      dueUs = jobExpiryUs(job);
+      // Its dependents fail.
+      yield {
+        kind: 'jobSideSet',
+        key: sideKey(tenant, SIDE.ENDED, serial),
+        value: encodeUtf8(id),
+        dueUs: 1,
+      };
+    }
+    yield { kind: 'jobChange', bytes: encodeChange({ old, job, dueUs }).slice() };
+    for (const kind of sides) {
+      const rest = kind === SIDE.MESSAGE ? undefined : LOST_LIST;
+      yield {
+        kind: 'jobSideSet',
+        key: sideKey(tenant, kind, serial),
+        value: rest,
+        dueUs: undefined,
+      };
+    }
+  }
+}
