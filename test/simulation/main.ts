@@ -14,8 +14,8 @@ function say(text: string): void {
 }
 
 /** Replays one seed in this thread. */
-async function replay(seed: number, { mutant, profile, enforce }: SimArguments): Promise<boolean> {
-  const report = await runTask({ seed, mutant, profile, enforce });
+async function replay(seed: number, { mutant, profile }: SimArguments): Promise<boolean> {
+  const report = await runTask({ seed, mutant, profile });
   const totals = new Totals();
   totals.add(report);
   say(totals.text({ base: seed, elapsedMs: report.cpuUs / 1000, workers: 1 }));
@@ -26,7 +26,7 @@ async function replay(seed: number, { mutant, profile, enforce }: SimArguments):
 }
 
 async function runMany(options: SimArguments): Promise<boolean> {
-  const { seeds, base, minutes, workers, mutant, profile, enforce } = options;
+  const { seeds, base, minutes, workers, mutant, profile } = options;
   const failuresMax = options.failures;
   const totals = new Totals();
   const startMs = performance.now();
@@ -39,7 +39,7 @@ async function runMany(options: SimArguments): Promise<boolean> {
       const isTimeOver = elapsedMs() > minutes * MS_PER_MINUTE;
       if (position >= seeds || isTimeOver || failures >= failuresMax) return undefined;
       position += 1;
-      return { seed: base + position - 1, mutant, profile, enforce };
+      return { seed: base + position - 1, mutant, profile };
     },
     report: (report) => {
       totals.add(report);

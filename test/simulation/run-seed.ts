@@ -20,7 +20,6 @@ import { playEphemeral } from './ephemeral/play.ts';
 import { playLastingFault } from './faults/lasting-fault.ts';
 import { Nemesis } from './faults/nemesis.ts';
 import { scheduleUpgrade } from './faults/rolling-upgrade.ts';
-import { enforcing } from './invariants/unenforced.ts';
 import { Cluster } from './nodes/cluster.ts';
 import type { Mutant } from './mutants/mutant.ts';
 import { NO_DISK_BUGS } from './nodes/disk-bugs.ts';
@@ -41,8 +40,6 @@ export interface RunOptions {
   readonly mutant?: Mutant | undefined;
   /** Settings, or the name of a profile. The default is the mutant's profile, or else `current`. */
   readonly profile?: Profile | ProfileName | undefined;
-  /** Names from `UNENFORCED` that this run enforces. */
-  readonly enforce?: readonly string[] | undefined;
 }
 
 /** What a run came to. */
@@ -77,8 +74,7 @@ export async function runSeed(options: RunOptions): Promise<RunResult> {
   await Promise.resolve();
   const { seed, mutant } = options;
   const chosen = options.profile ?? mutant?.profile ?? 'current';
-  const settings = typeof chosen === 'string' ? PROFILES[chosen](seed) : chosen;
-  const profile = enforcing(settings, options.enforce ?? []);
+  const profile = typeof chosen === 'string' ? PROFILES[chosen](seed) : chosen;
   const world = new World({ seed, profile, isTraced: options.isTraced ?? false });
   // Only these runs load the server and the command line.
   const playSites = profile.sites && (await import('./sites/play.ts')).playSites;

@@ -54,6 +54,8 @@ export const JOBS: Section = {
         jobs: [{ state: 'cancelled' }],
         missing: ['?'],
       });
+      const removal = await scene.send('DELETE', `/jobs?queue=${scene.queue}&state=cancelled`);
+      expect(JSON.parse(removal.text)).toEqual({ removed: 1, kept: 0 });
     }),
   ],
 };

@@ -2,7 +2,6 @@
 
 import { positiveNumber, readToolOptions, wholeNumber } from '@queen-ts/bench/tool-options';
 import { freshSeed } from '../../support/seeds.ts';
-import { UNENFORCED } from '../invariants/unenforced.ts';
 import { PROFILES } from '../world/profiles.ts';
 import type { ProfileName } from '../world/profiles.ts';
 
@@ -21,8 +20,6 @@ export interface SimArguments {
   /** A planted bug to run with; only for replays. */
   readonly mutant: string | undefined;
   readonly profile: ProfileName | undefined;
-  /** Names from `UNENFORCED`. */
-  readonly enforce: readonly string[] | undefined;
 }
 
 /** Reads the command line of this process; prints usage, or what is wrong, and exits when it is told so. */
@@ -41,19 +38,8 @@ export function readArguments(tool: 'sim' | 'sim:mutants'): SimArguments {
         type: 'string',
         what: `one of ${Object.keys(PROFILES).join(', ')}; the default is current`,
       },
-      enforce: { type: 'string', what: 'unenforced properties to check, with commas, or all' },
     },
-    ({
-      seed,
-      seeds,
-      base,
-      minutes,
-      workers,
-      failures,
-      mutant,
-      profile,
-      enforce,
-    }): SimArguments => ({
+    ({ seed, seeds, base, minutes, workers, failures, mutant, profile }): SimArguments => ({
       seed: seed === undefined ? undefined : wholeNumber('seed', seed, 0),
       seeds: wholeNumber('seeds', seeds, 0),
       base: base === undefined ? freshSeed() : wholeNumber('base', base, 0),
@@ -62,7 +48,6 @@ export function readArguments(tool: 'sim' | 'sim:mutants'): SimArguments {
       failures: wholeNumber('failures', failures, 1),
       mutant,
       profile: profile === undefined ? undefined : profileName(profile),
-      enforce: enforce === undefined ? undefined : unenforcedNames(enforce),
     }),
   );
 }
@@ -70,11 +55,4 @@ export function readArguments(tool: 'sim' | 'sim:mutants'): SimArguments {
 function profileName(text: string): ProfileName {
   if (Object.hasOwn(PROFILES, text)) return text as ProfileName;
   throw new Error(`--profile must be one of ${Object.keys(PROFILES).join(', ')}, not "${text}"`);
-}
-
-function unenforcedNames(text: string): string[] {
-  const known = Object.keys(UNENFORCED);
-  const names = text === 'all' ? known : text.split(',');
-  if (names.every((name) => known.includes(name))) return names;
-  throw new Error(`--enforce takes all, or some of ${known.join(', ')}, not "${text}"`);
 }

@@ -10,13 +10,12 @@ export function describeFailure({ task, result, isReproduced }: WorkerReport): s
   const { violation, trace } = result;
   const mutant = task.mutant === undefined ? '' : ` --mutant ${task.mutant}`;
   const profile = task.profile === undefined ? '' : ` --profile ${task.profile}`;
-  const enforce = task.enforce === undefined ? '' : ` --enforce ${task.enforce.join()}`;
   return [
     `seed ${task.seed} violates: ${violation?.property ?? 'nothing'}`,
     `  ${violation?.message ?? ''}`,
     'last events:',
     ...trace.slice(-LINES_SHOWN).map((line) => `  ${line}`),
-    `replay:  npm run sim -- --seed ${task.seed}${mutant}${profile}${enforce}`,
+    `replay:  npm run sim -- --seed ${task.seed}${mutant}${profile}`,
     ...remarks(isReproduced),
   ].join('\n');
 }

@@ -13,7 +13,6 @@ export interface WorkerTask {
   /** A planted bug. */
   readonly mutant?: string | undefined;
   readonly profile?: ProfileName | undefined;
-  readonly enforce?: readonly string[] | undefined;
 }
 
 /** What a worker answers. */
@@ -29,13 +28,13 @@ export interface WorkerReport {
 /** Runs a task in this thread. */
 export async function runTask(task: WorkerTask): Promise<WorkerReport> {
   const mutant = task.mutant === undefined ? undefined : mutantOf(task.mutant);
-  const { seed, profile, enforce } = task;
+  const { seed, profile } = task;
   const before = process.threadCpuUsage();
-  const result = await runSeed({ seed, mutant, profile, enforce });
+  const result = await runSeed({ seed, mutant, profile });
   const { user, system } = process.threadCpuUsage(before);
   const cpuUs = user + system;
   if (result.violation === undefined) return { task, result, cpuUs, isReproduced: true };
-  const again = await runSeed({ seed, mutant, profile, enforce, isTraced: true });
+  const again = await runSeed({ seed, mutant, profile, isTraced: true });
   const isReproduced =
     again.fingerprint === result.fingerprint && withoutStack(again) === withoutStack(result);
   return { task, result: again, cpuUs, isReproduced };

@@ -112,8 +112,6 @@ export interface NeighboursProfile {
   readonly quietTenant: string;
   /** The requests that the noisy user has open at once. */
   readonly noisyClients: number;
-  /** The properties whose violations do not end the run. */
-  readonly unenforced: readonly string[];
 }
 
 /** Everything that a run depends on besides its luck. */

@@ -4,7 +4,6 @@ import { LOG_LIMITS_DEFAULT } from '@queen-ts/cluster';
 import { CLUSTER_VERSION_MAX, DEFAULT_TENANT } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { STORE_LIMITS_DEFAULT } from '@queen-ts/storage/internal';
-import { UNENFORCED } from '../invariants/unenforced.ts';
 import { SCALED_BROKER_LIMITS, SCALED_ENGINE_LIMITS } from '../neighbours/scale.ts';
 import { ephemeralSettings } from '../ephemeral/settings.ts';
 import { Dice } from './dice.ts';
@@ -124,7 +123,6 @@ function neighbours(seed: number): Profile {
       noisyTenant,
       quietTenant: dice.pick(['quiet', noisyTenant]),
       noisyClients: dice.pick([2, 4, 4, 64]),
-      unenforced: Object.values(UNENFORCED).map(({ property }) => property),
     },
     nodes: 3,
     spares: 0,

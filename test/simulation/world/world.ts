@@ -141,7 +141,6 @@ export class World {
   /** Reports that a property does not hold. Never throws: the product must not catch it. */
   violate(property: string, message: string): void {
     if (this.source !== undefined) return this.source.violate(property, `standby: ${message}`);
-    if (this.profile.neighbours?.unenforced.includes(property) === true) return;
     if (this.#violation !== undefined) return;
     this.#violation = { property, message };
     this.trace.add(() => `VIOLATION of ${property}: ${message}`);

@@ -6,7 +6,7 @@ import { SINCE_VERSION } from '../features/cluster-version/table.ts';
 import { FEATURE_COMMANDS } from '../features/feature-records.ts';
 import type { FeatureCommand, FeatureTraits } from '../features/feature-records.ts';
 import type { CommandTraits, Priority, Trait } from '../features/feature.ts';
-import { bytesOfReports, versionOfReports } from '../features/jobs/convention.ts';
+import { bytesOfReports, hasLargeResult, versionOfReports } from '../features/jobs/convention.ts';
 import { clusterVersionOfOptions } from '../messaging/queues/queue-options.ts';
 import type { Command, CommandOf, Outcome, OutcomeOf } from './unions.ts';
 import { namesWidePartition } from './wide-partitions.ts';
@@ -66,6 +66,7 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     ...IN_SCOPE,
     outcome: { kind: 'ack' },
     clusterVersion: ackVersion,
+    growsDisk: hasLargeResult,
     payloadBytes: bytesOfReports,
     nextStep: resume,
   },
@@ -75,17 +76,11 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     namedQueues: (command) => partsOf(command).flatMap((part) => namedQueuesOf(part) ?? []),
     growsDisk: (command) => partsOf(command).some(growsDisk),
     clusterVersion: (command) =>
-      Math.max(
+      partsOf(command).reduce(
+        (version, part) => Math.max(version, clusterVersionOf(part)),
         command.requiredLeases ? SINCE_VERSION.requiredLeases : 1,
-        ...partsOf(command).map(clusterVersionOf),
-        command.acks.reduce((version, ack) => Math.max(version, ackVersion(ack)), 1),
-        ...(command.settles ?? []).map(({ reports }) => versionOfReports(reports)),
       ),
-    payloadBytes: (command) =>
-      [...partsOf(command), ...command.acks, ...(command.settles ?? [])].reduce(
-        (sum, it) => sum + payloadBytesOf(it),
-        0,
-      ),
+    payloadBytes: (command) => partsOf(command).reduce((sum, it) => sum + payloadBytesOf(it), 0),
   },
   extend: {
     ...SETTLE,
@@ -165,7 +160,8 @@ const CORE: { readonly [K in CoreKind]: CommandTraits<CommandOf<K>, OutcomeFor<K
     ...SETTLE,
     ...IN_SCOPE,
     outcome: { kind: 'settle' },
-    clusterVersion: ({ reports }) => versionOfReports(reports),
+    clusterVersion: versionOfReports,
+    growsDisk: hasLargeResult,
     payloadBytes: bytesOfReports,
     nextStep: resume,
   },
@@ -246,18 +242,23 @@ export function nextStep(command: Command, outcome: Outcome): Command | undefine
   return traits.nextStep(command, outcome);
 }
 
-function ackVersion({ acceptsLate, delaysMs, reports }: CommandOf<'ack'>): number {
+function ackVersion(ack: CommandOf<'ack'>): number {
+  const { acceptsLate, delaysMs } = ack;
   return Math.max(
-    versionOfReports(reports),
+    versionOfReports(ack),
     acceptsLate ? SINCE_VERSION.lateAcks : 1,
     delaysMs ? SINCE_VERSION.retryDelays : 1,
   );
 }
 
-/** The push and the riders of a transaction, from which its traits follow. */
-function partsOf({ push, riders = [] }: CommandOf<'transaction'>): readonly Command[] {
-  const commands = riders as readonly FeatureCommand[];
-  return push === undefined ? commands : [push, ...commands];
+/** The parts of a transaction, from which its traits follow. */
+function partsOf({
+  push,
+  acks,
+  settles = [],
+  riders = [],
+}: CommandOf<'transaction'>): readonly Command[] {
+  return [...(push ? [push] : []), ...(riders as readonly FeatureCommand[]), ...acks, ...settles];
 }
 
 function traitsOf(kind: Command['kind']): CommandTraits<Command, Outcome> {

@@ -12,7 +12,7 @@ const LEVELS = [
   ['public', /^(GET \/link\/v1\/|POST \/link\/v1\/fence$)/],
   ['public', /^GET \/(auth\/me|api\/v1\/capabilities)$/],
   ['admin', /^\w+ \/api\/v1\/(system\/|stats\/refresh$|resources\/(tenant|quota)$)/],
-  ['admin', /^DELETE \/api\/v1\/(consumer-groups\/|resources\/queues\/|dlq$)/],
+  ['admin', /^DELETE \/api\/v1\/(consumer-groups\/|resources\/queues\/|dlq$|jobs$)/],
   ['admin', /^POST \/api\/v1\/(dead-letters|resources\/queues\/:queue)\/purge$/],
   ['admin', /^\w+ \/api\/(cp\/|v1\/tokens$)/],
   ['read-only', /^(GET \/api\/v1\/watch\/|POST \/api\/v1\/feed$)/],

@@ -297,6 +297,7 @@ export const CASES: Readonly<Record<string, readonly ((ids: OwnerIds) => Call)[]
     post('/jobs', { jobs: [{ ...JOB, dependsOn: ['running'] }] }),
   ],
   listJobs: [get('/jobs'), get('/jobs?queue=orders'), get('/jobs?partition=work')],
+  removeJobs: [() => ['DELETE', '/jobs?queue=orders']],
   countJobs: [get('/jobs/counts'), get('/jobs/counts?queue=orders')],
   readJobs: [post('/jobs/read', { ids: ['running'] })],
   getJob: [get('/jobs/running?payload=true')],

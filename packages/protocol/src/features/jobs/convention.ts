@@ -47,17 +47,19 @@ export interface JobReport {
   readonly id?: string | undefined;
 }
 
-/** Whether a result needs cluster version 7. */
+/** Whether a result needs cluster version 7, and room on the disks. */
 export function isLargeResult(json: JobReport['result']): boolean {
   return typeof json === 'object';
 }
 
+type WithReports = { readonly reports?: readonly (JobReport | null)[] | undefined };
+
+export function hasLargeResult({ reports }: WithReports): boolean {
+  return reports?.some((it) => isLargeResult(it?.result)) === true;
+}
+
 /** About the size of the results of an ack. */
-export function bytesOfReports({
-  reports,
-}: {
-  readonly reports?: readonly (JobReport | null)[] | undefined;
-}): number {
+export function bytesOfReports({ reports }: WithReports): number {
   return reports?.reduce((sum, it) => sum + (it?.result?.length ?? 0), 0) ?? 0;
 }
 
@@ -67,9 +69,9 @@ export function resultSize(json: JobReport['result'] = ''): number {
 }
 
 /** The cluster version that the reports of an ack need. */
-export function versionOfReports(reports: readonly (JobReport | null)[] | undefined): number {
-  if (reports === undefined) return 1;
-  return SINCE_VERSION[reports.some((it) => isLargeResult(it?.result)) ? 'compactJobs' : 'jobs'];
+export function versionOfReports(ack: WithReports): number {
+  if (ack.reports === undefined) return 1;
+  return SINCE_VERSION[hasLargeResult(ack) ? 'compactJobs' : 'jobs'];
 }
 
 /** Whether a job may have this id. */

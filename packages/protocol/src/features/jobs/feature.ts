@@ -84,7 +84,7 @@ const CHANGE: FeatureCommandTraits<ChangeJobCommand, RecordOf<typeof CHANGE_OUTC
   kind: 'changeJob',
   outcome: CHANGE_OUTCOME,
   priority: 'settle',
-  growsDisk: ({ action }) => action === 'progress',
+  growsDisk: ({ action, result }) => action === 'progress' || isLargeResult(result),
   clusterVersion: ({ force, result }) =>
     SINCE_VERSION[force === true || isLargeResult(result) ? 'compactJobs' : 'jobs'],
   // The planner checks the grant for the job's queue.

@@ -63,6 +63,7 @@ const ack = {
   errors: [
     ...WRITE_ERRORS,
     'payload_too_large',
+    'storage_full',
     'encryption_key_missing',
     'feature_gated',
     'storage_quota_exceeded',

@@ -64,7 +64,10 @@ test('only tenant routes list the tenant header, and they list the errors that a
 test('a full disk refuses what brings payloads, and nothing else', () => {
   const refused = ROUTES.filter(({ errors }) => errors.includes('storage_full'));
   expect(refused.map(({ id }) => id).toSorted()).toEqual([
+    'ack',
+    'ackBatch',
     'commitStreamCycle',
+    'completeJob',
     'fireTimer',
     'kvCall',
     'kvPut',

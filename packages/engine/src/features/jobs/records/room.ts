@@ -3,7 +3,7 @@
 
 import { utf8Size } from '@queen-ts/base';
 import type { Refused } from '@queen-ts/protocol';
-import { JOB_LIMITS, resultSize } from '@queen-ts/protocol/internal';
+import { resultSize } from '@queen-ts/protocol/internal';
 import type { JobReport } from '@queen-ts/protocol/internal';
 import { refuseCost } from '../../../state/cost.ts';
 import type { PlanContext } from '../../../state/plan-context.ts';
@@ -26,7 +26,7 @@ const NOT_KEPT = {
   quota: "its result was not stored: the tenant's quota of bytes was full",
 };
 
-/** Refuses reports that no entry can take, and large results while a disk is full. */
+/** Refuses reports that no entry can take. */
 export function refuseResults(
   context: PlanContext,
   reports: readonly (JobReport | null)[],
@@ -40,10 +40,6 @@ export function refuseResults(
     if (size > entryBytesMax) {
       const message = `a job's result may have at most ${entryBytesMax} bytes as JSON, as a message may: send a reference to the data, or raise QUEEN_RAFT_ENTRY_MAX_BYTES`;
       return { kind: 'refused', code: 'payload_too_large', message };
-    }
-    if (size > JOB_LIMITS.resultBytes && context.isDiskFull) {
-      const message = `a disk is full, so a job's result may have at most ${JOB_LIMITS.resultBytes} bytes: free space, then send it again`;
-      return { kind: 'refused', code: 'storage_full', message };
     }
   }
   return bytes === 0 ? undefined : refuseCost(context, { bytes, work: 0 });
