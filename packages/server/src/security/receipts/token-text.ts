@@ -3,7 +3,7 @@
 import { decodeReceipt, RECEIPT, RECEIPT_LENGTH_MAX, RECEIPT_PREFIX } from '@queen-ts/protocol';
 import type { ReceiptKey } from '@queen-ts/protocol';
 import { putVarint } from '@queen-ts/base';
-import { DIGEST_SIZE, PADDING_SIZE_MAX, ShortHmac } from './short-hmac.ts';
+import { DIGEST_SIZE, ShortHmac } from './short-hmac.ts';
 
 /** Size of the tag in bytes, and of its text. */
 const TAG_SIZE = 16;
@@ -72,7 +72,7 @@ export function genuineFields(
 
 function useTenant(tenant: string): void {
   if (tenant === textTenant) return;
-  const capacity = 3 * tenant.length + 1 + RECEIPT_LENGTH_MAX + PADDING_SIZE_MAX;
+  const capacity = 3 * tenant.length + 1 + RECEIPT_LENGTH_MAX;
   if (text.length < capacity) text = Buffer.alloc(capacity);
   tokenStart = text.write(`${tenant}\n`);
   textTenant = tenant;
