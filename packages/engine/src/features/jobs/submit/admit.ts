@@ -77,9 +77,11 @@ export function prepareJobs(
       partitions: [...partitions.values()],
       commit() {
         const submission = new Submission(context, command, admission.submitter);
+        const mayExist = isAtomic || new Set(ids).size < ids.length;
         const skipped = new Set(refused.map(({ position }) => position));
         for (const [position, id] of ids.entries())
-          if (!skipped.has(position)) submission.add(position, id, admission.found.get(position));
+          if (!skipped.has(position))
+            submission.add(position, id, admission.found.get(position), mayExist);
         submission.flush();
         refused.push(...submission.refused);
         return { kind: 'jobs', idBase: command.idBase, found: submission.found, refused };

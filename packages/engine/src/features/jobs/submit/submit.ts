@@ -55,8 +55,11 @@ export class Submission {
     this.#serial = Math.max(this.#jobs.lastSerial + 1, context.state.nowUs);
   }
 
-  /** @param earlier the job that the item found at its admission. */
-  add(position: number, id: string, earlier: Found | undefined): void {
+  /**
+   * @param earlier the job that the item found at its admission.
+   * @param mayExist whether a job may have got this id since then.
+   */
+  add(position: number, id: string, earlier: Found | undefined, mayExist: boolean): void {
     const context = this.#context;
     const { state, scope } = context;
     const item = this.#command.items[position]!;
@@ -66,7 +69,7 @@ export class Submission {
     const repeated =
       earlier?.isByKey === false
         ? earlier.job
-        : (this.#jobs.find(scope.tenant, id) ?? jobOfAlias(scope, item));
+        : ((mayExist ? this.#jobs.find(scope.tenant, id) : undefined) ?? jobOfAlias(scope, item));
     const known = repeated ?? earlier?.job ?? this.#openJobOfKey(item);
     if (known !== undefined) {
       this.found.push({ position, id: known.id });
