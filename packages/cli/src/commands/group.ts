@@ -1,6 +1,12 @@
 // `queen-ts group`: list, lag, seek, mode and delete. Its other subcommands have files of their own.
 
-import type { GroupMode, GroupPartition, ModeChange, SeekTarget } from '@queen-ts/client';
+import type {
+  GroupMode,
+  ModeState,
+  GroupPartition,
+  ModeChange,
+  SeekTarget,
+} from '@queen-ts/client';
 import { Argument, Option } from 'commander';
 import type { Command } from 'commander';
 import { confirm, withYes } from '../conventions/confirm.ts';
@@ -184,9 +190,16 @@ async function showMode(
     ['Mode', state.mode],
     ['State', state.state],
     ['In flight', `${state.inFlight.leased} leased, ${state.inFlight.waiting} waiting`],
-    ...(state.mode === 'pop' ? Object.entries(state.options) : []),
+    ...(state.mode === 'pop' ? Object.entries({ ...state.options, ...unsetCap(state) }) : []),
   ]);
   if (dryRun) out.note('Dry run: nothing was changed.');
+}
+
+/** `options` has a number for `maxUnsettled` even if that is not set, and so not in force. */
+function unsetCap({ ownOptions }: ModeState): { maxUnsettled?: string } {
+  return ownOptions === undefined || 'maxUnsettled' in ownOptions
+    ? {}
+    : { maxUnsettled: 'not set' };
 }
 
 /** The broker checks names and ranges, and reads numbers from text. */

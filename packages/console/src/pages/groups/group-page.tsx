@@ -209,10 +209,15 @@ function Settings({ row }: { readonly row: GroupRow }): ReactNode {
   );
 }
 
-function popOptions({ mode, options }: ModeState): Record<string, ReactNode> {
+function popOptions({ mode, options, ownOptions }: ModeState): Record<string, ReactNode> {
   if (mode !== 'pop') return {};
   const entries = Object.entries(options);
+  // `options` has a number for it even then.
+  const isUnset = ownOptions !== undefined && ownOptions.maxUnsettled === undefined;
   return Object.fromEntries(
-    entries.map(([name, value]) => [name, <code>{JSON.stringify(value)}</code>]),
+    entries.map(([name, value]) => [
+      name,
+      name === 'maxUnsettled' && isUnset ? 'Not set' : <code>{JSON.stringify(value)}</code>,
+    ]),
   );
 }
