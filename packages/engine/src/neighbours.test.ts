@@ -253,7 +253,7 @@ describe('at the limit of partitions', () => {
     push({ ...NOISY, queue: 'filler' }, [{}]);
     pass(10);
     const before = fires.failed;
-    pass(10);
+    expect(pass(70)).toEqual([]);
     expect(fires.failed - before).toBeLessThan(5000);
     driver.deleteQueue('filler');
     driver.cycle(() => engine.planHousekeeping(10));
@@ -281,22 +281,38 @@ describe('at the limit of partitions', () => {
     expect([attempts, dueUs - driver.nowUs < 1e6]).toEqual([1, true]);
   });
 
+  test('many waiting timers write nothing, and fire when a push has created their partition', () => {
+    const { driver, allow, push, pass, setTimers, stored } = startWaiting(300);
+    const quiet = { ...NOISY, queue: 'quiet' };
+    setTimers(quiet, 40, (i) => `p${i % 2}`);
+    pass(5);
+    expect(pass(70)).toEqual([]);
+    allow(2);
+    push(quiet, [{ partition: 'p1' }]);
+    pass(2);
+    expect([stored(quiet), stored(NOISY)]).toEqual([21, 0]);
+    expect(dump(restoredFrom(driver))).toEqual(dump(driver.engine));
+  });
+
   test('a timer that still has no room is not retried for each one that fires @slow', () => {
     const { allow, pass, stored, timers } = startWaiting(20_000);
     allow(20_000);
     pass(3);
     expect(stored(NOISY)).toBe(19_999);
-    expect(timers.nextWaiting()!.attempts).toBeLessThan(10);
+    const parked = timers.parked.next(NOISY.tenant)!;
+    expect(timers.nextWaiting(parked).row.attempts).toBeLessThan(10);
   });
 
-  test('a new leader fires the last of very many timers without their long pauses @slow', () => {
+  test('a new leader knows the rest of very many timers, which fire without a pause @slow', () => {
     const { driver, engine, allow, pass, step, stored, timers } = startWaiting(20_000);
     allow(30_000);
     while (timers.waitingCount > 16_000) {
       driver.nowUs = Math.max(driver.nowUs, engine.nextDeadlineUs());
       step();
     }
-    timers.retryCredit = 0;
+    expect(restoredFrom(driver).state.feature(Timers).parked.next(NOISY.tenant)!.count).toBe(
+      timers.waitingCount,
+    );
     pass(5);
     expect(stored(NOISY)).toBe(20_000);
   });

@@ -5,7 +5,7 @@ import { joinContent, PUSH_STATUS, SEALING } from '@queen-ts/protocol';
 import type { EffectOf } from '@queen-ts/protocol';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import { dueRows } from '../../state/background/due-rows.ts';
-import type { BackgroundWork, Progress } from '../../state/background/work.ts';
+import type { BackgroundWork, Progress, Task } from '../../state/background/work.ts';
 import { planUnchargedPush } from '../../messaging/push/push.ts';
 import { singlePush } from '../../messaging/push/single-push.ts';
 import { refuseAnotherQueue } from '../../messaging/queues/create.ts';
@@ -14,6 +14,7 @@ import type { State } from '../../state/state.ts';
 import { StateSwitches } from '../state-switches/feature.ts';
 import { addressOf } from './key.ts';
 import { sortKeyOf } from './order.ts';
+import { PARKED_US } from './parked.ts';
 import { readHead, readRecord } from './record.ts';
 import type { TimerHead, TimerRecord } from './record.ts';
 import { dropsForPurge } from './remove-delayed.ts';
@@ -26,12 +27,11 @@ const FIRE_COUNT_MAX = 256;
 const BACKOFF_US_MIN = 1_000_000;
 const BACKOFF_US_MAX = 60_000_000;
 
-/** When more timers of a queue than this wait for room, their retries are spread out to one in {@link RETRY_GAP_US} on average. */
-const SPREAD_COUNT_MIN = 16_384;
-const RETRY_GAP_US = 4000;
+/** When more timers of a queue than this wait for room, they are parked instead of retried. */
+const RETRIED_COUNT_MAX = 16;
 
-/** Consecutive retries take this many evenly spaced times in turn. */
-const SPREAD_STEPS = 4096;
+/** After so many of a tenant's parked timers have failed in a row, the scheduler pauses them. */
+const FAILED_PROBES_MAX = 16;
 
 /** The errors that stop every timer of a partition. Any other concerns one timer, which must not hold up the rest. */
 const NO_ROOM = new Set([
@@ -49,7 +49,7 @@ export function mayFire({ state, isDiskFull }: PlanContext): boolean {
 
 const JOB = 'timer firing';
 
-/** Fires the timers that are due, and those whose retries were spread out once there is room for them. */
+/** Fires the timers that are due, and parked ones once there is room for them. */
 export const TIMER_FIRING: readonly BackgroundWork[] = [
   dueRows({
     job: JOB,
@@ -59,51 +59,55 @@ export const TIMER_FIRING: readonly BackgroundWork[] = [
     isHeld,
     plan(context, row) {
       if (!mayFire(context)) return 'blocked';
-      const timers = context.state.feature(Timers);
-      const { waitingCount } = timers;
       fireInOrder(context, decodeRow(row));
-      if (timers.waitingCount < waitingCount && mayBeSpread(context.state)) timers.retryCredit += 1;
       return 'planned';
     },
   }),
   {
     job: JOB,
     itemsMax: FIRE_COUNT_MAX,
-    nextUs: (state) => (state.feature(Timers).retryCredit > 0 && !isHeld(state) ? 0 : Infinity),
-    planItem: retryWaiting,
+    nextUs: (state) =>
+      state.feature(Timers).parked.byTenant.size > 0 && !isHeld(state) ? 0 : Infinity,
+    dueTenants: (state) => state.feature(Timers).parked.byTenant.keys(),
+    planItem: probeParked,
   },
 ];
 
-/** Whether retries may have been spread out. Such retries remain after the number of waiting timers has fallen. */
-function mayBeSpread(state: State): boolean {
+/** Tries the first timer of a tenant's next partition that is waited for. Without room, it writes nothing. */
+function probeParked(context: PlanContext, task: Task): Progress {
+  const { state } = context;
   const timers = state.feature(Timers);
-  if (timers.waitingCount > SPREAD_COUNT_MIN) return true;
-  return (timers.nextWaiting()?.dueUs ?? 0) > state.nowUs + BACKOFF_US_MAX;
-}
-
-/** Tries the first timer of the next partition that is waited for. This goes on while most attempts succeed. */
-function retryWaiting(context: PlanContext): Progress {
-  const timers = context.state.feature(Timers);
   if (!mayFire(context)) return 'blocked';
-  const row = timers.retryCredit > 0 ? timers.nextWaiting() : undefined;
-  if (row === undefined) {
-    timers.retryCredit = 0;
-    return 'idle';
+  const queue = timers.parked.next(task.tenant);
+  if (queue === undefined) return 'idle';
+  if (task.isNewTurn) timers.failedProbes = 0;
+  const { row, stay } = timers.nextWaiting(queue);
+  const error = fire(context, row);
+  if (error !== undefined && NO_ROOM.has(error)) {
+    timers.failedProbes += 1;
+    return timers.failedProbes < FAILED_PROBES_MAX ? 'planned' : 'blocked';
   }
-  const change = fireInOrder(context, row) ? 1 : -1;
-  // More credit than this would only try the same timers again.
-  timers.retryCredit = Math.min(timers.retryCredit + change, timers.waitingCount);
+  if (error !== undefined) context.emit(postponed(state, row, error, undefined));
+  timers.failedProbes = 0;
+  stay();
   return 'planned';
 }
 
-/** Tries a due timer, or first an earlier one that waits for the same partition. Returns whether that one is gone. */
-function fireInOrder(context: PlanContext, due: TimerRow): boolean {
+/** Tries a due timer, or first an earlier one that waits for the same partition. */
+function fireInOrder(context: PlanContext, due: TimerRow): void {
   const { state } = context;
-  const timers = state.feature(Timers);
-  const head =
-    timers.waitingCount > 0 && isAdmitted(context, due) ? readHead(state, due) : undefined;
+  const hasWaiting = state.feature(Timers).waitingCount > 0;
+  const head = hasWaiting && isAdmitted(context, due) ? readHead(state, due) : undefined;
   const row = (head && waitingBefore(state, due.key, head)) ?? due;
-  const { tenant, queue } = timers.ownerOf(row.key);
+  const error = fire(context, row);
+  if (error !== undefined)
+    context.emit(postponed(state, NO_ROOM.has(error) ? due : row, error, head));
+}
+
+/** Appends a timer's message and removes its row. Returns the code of what prevented that, if anything did. */
+function fire(context: PlanContext, row: TimerRow): string | undefined {
+  const { state } = context;
+  const { tenant, queue } = state.feature(Timers).ownerOf(row.key);
   const error = isAdmitted(context, row)
     ? context.within({ access: { tenant } }, () =>
         dropsForPurge(state, row)
@@ -112,8 +116,7 @@ function fireInOrder(context: PlanContext, due: TimerRow): boolean {
       )
     : 'internal';
   if (error === undefined) context.emit({ kind: 'timerDelete', key: row.key });
-  else context.emit(postponed(state, NO_ROOM.has(error) ? due : row, error, head));
-  return error === undefined;
+  return error;
 }
 
 function isAdmitted({ state, quarantine }: PlanContext, { key }: TimerRow): boolean {
@@ -167,7 +170,7 @@ export function appendMessage(
   return error;
 }
 
-/** The row after a failed attempt: it is tried again with exponential backoff, and never dropped. */
+/** The row after a failed attempt: it is tried again with exponential backoff or parked, and never dropped. */
 export function postponed(
   state: State,
   row: TimerRow,
@@ -178,25 +181,21 @@ export function postponed(
   const lastError = keepsOrder
     ? `${error} ${sortKeyOf(state, row.key, head ?? readHead(state, row))}`
     : error;
-  const retryUs = state.nowUs + backoffUs(row.attempts);
   return {
     ...row,
     kind: 'timerPut',
-    dueUs: keepsOrder ? spread(state, row, retryUs) : retryUs,
+    dueUs: keepsOrder && isCrowded(state, row) ? PARKED_US : state.nowUs + backoffUs(row.attempts),
     attempts: row.attempts + 1,
     lastError,
   };
 }
 
-/** Delays a retry, so that very many timers without room do not keep the leader busy. Those of one second share an entry. */
-function spread(state: State, { key }: TimerRow, retryUs: number): number {
+/** Whether a timer's queue has too many waiting to retry each. A leader of an older release would not fire parked ones. */
+function isCrowded(state: State, { key }: TimerRow): boolean {
+  if (state.clusterVersion < SINCE_VERSION.parkedTimers) return false;
   const timers = state.feature(Timers);
   const { tenant, queue } = timers.ownerOf(key);
-  const own = timers.usage.get(tenant)?.queues.get(queue)?.waiting ?? 0;
-  if (own <= SPREAD_COUNT_MIN) return retryUs;
-  const part = (timers.fires.failed % SPREAD_STEPS) / SPREAD_STEPS;
-  const laterUs = retryUs + part * own * 2 * RETRY_GAP_US;
-  return Math.ceil(laterUs / BACKOFF_US_MIN) * BACKOFF_US_MIN;
+  return (timers.usage.get(tenant)?.queues.get(queue)?.waiting ?? 0) > RETRIED_COUNT_MAX;
 }
 
 /** How long to wait after a failed attempt that followed `attempts` others. */

@@ -6,12 +6,12 @@ import type { State } from '../../state/state.ts';
 import { addressOf } from './key.ts';
 
 /** The length of the part of a sort key that stands for the partition. */
-export const PARTITION_DIGITS = 16;
+const PARTITION_DIGITS = 16;
 
 const TIME_DIGITS = 14;
 
 /** The length of a sort key. */
-export const SORT_KEY_DIGITS = PARTITION_DIGITS + TIME_DIGITS;
+const SORT_KEY_DIGITS = PARTITION_DIGITS + TIME_DIGITS;
 
 const HASH = new Uint32Array(HASH_WORDS);
 
@@ -33,12 +33,27 @@ export function splitError(lastError: string): { code: string; sortKey: string |
   return { code, sortKey };
 }
 
-/** Orders timers by partition, requested time and key. */
+/** Orders timers by queue, partition, requested time and key. */
 export function waitingKey(sortKey: string, key: Uint8Array): Uint8Array {
+  const at = key.lastIndexOf(0) + 1;
   const bytes = new Uint8Array(sortKey.length + key.length);
-  bytes.set(encodeUtf8(sortKey));
-  bytes.set(key, sortKey.length);
+  bytes.set(key.subarray(0, at));
+  bytes.set(encodeUtf8(sortKey), at);
+  bytes.set(key.subarray(at), at + sortKey.length);
   return bytes;
+}
+
+/** The key that was passed to {@link waitingKey}. */
+export function keyOfWaiting(bytes: Uint8Array): Uint8Array {
+  const at = bytes.lastIndexOf(0) + 1;
+  const key = bytes.slice(0, -SORT_KEY_DIGITS);
+  key.set(bytes.subarray(at + SORT_KEY_DIGITS), at);
+  return key;
+}
+
+/** The start that a {@link waitingKey} shares with the others of its partition. */
+export function partitionOfWaiting(bytes: Uint8Array): Uint8Array {
+  return bytes.subarray(0, bytes.lastIndexOf(0) + 1 + PARTITION_DIGITS);
 }
 
 function hex(value: number, digits: number): string {

@@ -14,7 +14,9 @@ import { ROW_OVERHEAD_BYTES } from '../../tables/page.ts';
 import type { Row } from '../../tables/page.ts';
 import { prefixRange, tableKey } from '../../tables/table-keys.ts';
 import { addressOf, delayedKey } from './key.ts';
-import { PARTITION_DIGITS, SORT_KEY_DIGITS, splitError, waitingKey } from './order.ts';
+import { keyOfWaiting, partitionOfWaiting, splitError, waitingKey } from './order.ts';
+import { PARKED_US, ParkedQueues } from './parked.ts';
+import type { ParkedQueue } from './parked.ts';
 
 /** A row, decoded. It shares no memory with the table. */
 export type TimerRow = Omit<EffectOf<'timerPut'>, 'kind'>;
@@ -62,16 +64,15 @@ export interface FireCounts {
 export class Timers {
   readonly table: OrderedTable;
   readonly fires: FireCounts = { appended: 0, duplicate: 0, failed: 0 };
-  /** How many more waiting timers may fail before the leader stops trying them early. Not replicated. */
-  retryCredit = 0;
+  readonly parked = new ParkedQueues();
+  /** The attempts at parked timers that have failed in a row in the current turn. Not replicated. */
+  failedProbes = 0;
   /** Derived from the rows: the timer key of a delayed push, by tenant, queue and deduplication key. */
   readonly #index: OrderedTable;
   /** Derived from the rows: the {@link waitingKey} of each timer that waits for its partition. */
   readonly #waiting: OrderedTable;
   /** Usage by tenant, derived from the rows. Tenants and queues without timers have no entry. */
   readonly #usage = new Map<string, TenantUsage>();
-  /** Where {@link nextWaiting} goes on. */
-  #waitingFrom: Uint8Array = new Uint8Array(0);
   #queueCount = 0;
   readonly #value = new ByteWriter({ capacity: 64 });
   /** Caches the owner of the last key. Adjacent keys usually share it, so it is seldom decoded. */
@@ -98,21 +99,26 @@ export class Timers {
     return this.#waiting.count;
   }
 
-  /** The first waiting timer of each partition in turn; undefined when none waits. */
-  nextWaiting(): TimerRow | undefined {
-    const row =
-      this.#waiting.ceiling(this.#waitingFrom) ?? this.#waiting.ceiling(new Uint8Array(0));
-    if (row === undefined) return undefined;
-    this.#waitingFrom = prefixRange(row.key.subarray(0, PARTITION_DIGITS)).toExclusive;
-    return this.get(row.key.slice(SORT_KEY_DIGITS));
+  /** The first waiting timer of each partition of a queue in turn. If it fires, call `stay` to get the next of that partition. */
+  nextWaiting(queue: ParkedQueue): { readonly row: TimerRow; readonly stay: () => void } {
+    const { prefix, from } = queue;
+    const next = this.#waiting.ceiling(from)?.key;
+    const isOwn =
+      next !== undefined &&
+      next.length > prefix.length &&
+      equalBytes(next, 0, prefix, 0, prefix.length);
+    const key = isOwn ? next : this.#waiting.ceiling(prefix)!.key;
+    const partition = prefixRange(partitionOfWaiting(key));
+    queue.from = partition.toExclusive;
+    return { row: this.get(keyOfWaiting(key))!, stay: () => void (queue.from = partition.from) };
   }
 
   /** The first timer that waits for the same partition, if it comes before the given one. */
   waitingBefore(sortKey: string, key: Uint8Array): TimerRow | undefined {
     const own = waitingKey(sortKey, key);
-    const [first] = this.#waiting.rows({ prefix: own.subarray(0, PARTITION_DIGITS) });
+    const [first] = this.#waiting.rows({ prefix: partitionOfWaiting(own) });
     if (first === undefined || compareBytes(first.key, own) >= 0) return undefined;
-    return this.get(first.key.slice(sortKey.length));
+    return this.get(keyOfWaiting(first.key));
   }
 
   /** The returned row shares the `key` array with the caller. */
@@ -192,7 +198,7 @@ export class Timers {
     else this.#index.delete(indexKey);
   }
 
-  #count({ key, headSize, payloadSize, dedupKey, lastError }: TimerRow, sign: 1 | -1): void {
+  #count({ key, dueUs, headSize, payloadSize, dedupKey, lastError }: TimerRow, sign: 1 | -1): void {
     const { tenant, queue } = this.ownerOf(key);
     const ofTenant: TenantUsage = this.#usage.get(tenant) ?? {
       count: 0,
@@ -216,6 +222,7 @@ export class Timers {
       ofQueue.waiting = (ofQueue.waiting ?? 0) + sign;
       if (ofQueue.waiting === 0) delete ofQueue.waiting;
     }
+    if (dueUs === PARKED_US) this.parked.count({ tenant, queue }, key, sign);
     ofQueue.count += sign;
     ofQueue.bytes += bytes;
     if (dedupKey !== undefined) {

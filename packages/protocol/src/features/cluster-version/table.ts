@@ -81,6 +81,7 @@ export const SINCE_VERSION = {
   compactJobs: 7,
   idClasses: 7,
   sharedTerms: 7,
+  parkedTimers: 7,
 } as const;
 
 /** The cluster version from which commands carry a tenant or grants. */
