@@ -22,7 +22,7 @@ const WORKER = `
   const { Queen } = await import(sdk);
   await new Queen(url).queue(queue).group('render').concurrency(4).each().consume(({ data }, { progress }) => {
     if (data === 'completed') return 'by the release';
-    if (data === 'retrying') throw new Error('no paper');
+    if (data === 'retrying') throw Object.assign(new Error('no paper'), { stack: 'Error: no paper at worker.js:1:1' });
     progress(0.5);
     return new Promise(() => {});
   });`;
