@@ -25,6 +25,7 @@ export const BENCHMARKS: Record<string, () => Promise<{ readonly benchmark: Benc
   latency: () => import('./benchmarks/latency.ts'),
   neighbours: () => import('./benchmarks/neighbours.ts'),
   outbox: () => import('./benchmarks/outbox.ts'),
+  'outbox-stress': () => import('./benchmarks/outbox-stress.ts'),
   parked: () => import('./benchmarks/parked.ts'),
   watchers: () => import('./benchmarks/watchers.ts'),
   partitions: () => import('./benchmarks/partitions.ts'),

@@ -3,7 +3,7 @@
 import { execFile, spawn } from 'node:child_process';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { chownSync, globSync, mkdtempSync, realpathSync, rmSync } from 'node:fs';
+import { chownSync, globSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -13,7 +13,7 @@ import { until } from '../runner/timing.ts';
 import { findProgram } from './programs.ts';
 
 /** PostgreSQL refuses to run as root, so root runs it as `nobody`. */
-const USER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
+export const USER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
 
 /** The folder of PostgreSQL's programs. Throws `NotInstalled`. */
 export function findPostgres(): string {
@@ -30,15 +30,57 @@ export class Postgres {
   #server: ChildProcess | undefined;
   #databaseCount = 0;
 
-  static async create(): Promise<Postgres> {
+  /** `files` replace those of its data folder, such as `pg_hba.conf`. */
+  static async create(files: Readonly<Record<string, string>> = {}): Promise<Postgres> {
+    const it = await Postgres.#prepare();
+    await it.tool(
+      'initdb',
+      ...'-D data -U postgres -A trust -E UTF8 --no-locale --no-sync'.split(' '),
+    );
+    for (const [name, text] of Object.entries(files)) {
+      const path = join(it.#folder, 'data', name);
+      writeFileSync(path, text, { mode: 0o600 });
+      if (USER !== undefined) chownSync(path, USER.uid, USER.gid);
+    }
+    await it.start();
+    return it;
+  }
+
+  static async #prepare(): Promise<Postgres> {
     const it = new Postgres();
     process.once('exit', it.#remove);
     it.#port = await reservePort();
     if (USER !== undefined) chownSync(it.#folder, USER.uid, USER.gid);
-    const args = '-D data -U postgres -A trust -E UTF8 --no-locale --no-sync'.split(' ');
-    await promisify(execFile)(join(it.#programs, 'initdb'), args, it.#place);
-    await it.start();
     return it;
+  }
+
+  get port(): number {
+    return this.#port;
+  }
+
+  /** Starts a streaming replica. From then on, a commit waits for it. */
+  async replica(): Promise<Postgres> {
+    const it = await Postgres.#prepare();
+    await it.tool(
+      'pg_basebackup',
+      '-d',
+      this.#urlOf('postgres'),
+      ...'-D data -R -N -c fast'.split(' '),
+    );
+    await it.start();
+    await this.#run(`ALTER SYSTEM SET synchronous_standby_names = '*'`);
+    await this.#run('SELECT pg_reload_conf()');
+    return it;
+  }
+
+  /** Makes a replica the primary. */
+  promote(): Promise<void> {
+    return this.#run('SELECT pg_promote()');
+  }
+
+  /** Runs one of PostgreSQL's programs, and returns its output. */
+  async tool(name: string, ...args: string[]): Promise<string> {
+    return (await promisify(execFile)(join(this.#programs, name), args, this.#place)).stdout;
   }
 
   async start(): Promise<void> {
@@ -61,9 +103,9 @@ export class Postgres {
   }
 
   /** Returns the URL of a new database. */
-  async database(): Promise<string> {
+  async database(encoding = 'UTF8'): Promise<string> {
     const name = `d${(this.#databaseCount += 1)}`;
-    await this.#run(`CREATE DATABASE ${name}`);
+    await this.#run(`CREATE DATABASE ${name} TEMPLATE template0 ENCODING '${encoding}'`);
     return this.#urlOf(name);
   }
 

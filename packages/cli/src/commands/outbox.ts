@@ -29,7 +29,8 @@ interface RelayOptions extends Options {
   readonly metricsHost?: string;
 }
 
-const UNDEFINED_TABLE = '42P01';
+/** PostgreSQL's codes for a table and a schema that do not exist. */
+const NOT_INSTALLED = new Set<string | undefined>(['42P01', '3F000']);
 
 const REFUSED_COLUMNS: readonly Column<RefusedRow>[] = [
   { header: 'ID', value: (it) => it.id },
@@ -54,6 +55,12 @@ export function addOutbox(program: Command, context: CliContext): void {
       new Output(context, options).result({ installed: true }, 'The outbox is installed.');
     },
   );
+  withOutput(
+    withDatabase(local('upgrade', 'add what older tables lack, without blocking writers')),
+  ).action(async (options: Options) => {
+    await onDatabase(context, options, (it, url) => it.upgrade(url));
+    new Output(context, options).result({ upgraded: true }, 'The outbox is up to date.');
+  });
   withOutput(withDatabase(local('status', 'show the backlog and the refused rows'))).action(
     (options: Options) => showStatus(context, options),
   );
@@ -100,7 +107,7 @@ async function onDatabase<T>(
   } catch (error) {
     if (error instanceof QueenError) throw error;
     const { message, code } = error as NodeJS.ErrnoException;
-    const advice = code === UNDEFINED_TABLE ? '. Run "queen-ts outbox install" first' : '';
+    const advice = NOT_INSTALLED.has(code) ? '. Run "queen-ts outbox install" first' : '';
     throw new CliError(`cannot use the database: ${message || code}${advice}`);
   }
 }
@@ -108,13 +115,19 @@ async function onDatabase<T>(
 async function showStatus(context: CliContext, options: Options): Promise<void> {
   const status = await onDatabase(context, options, (it, url) => it.status(url));
   const out = new Output(context, options);
+  const count = (rows: number): number | string =>
+    status.isEstimate && rows >= 100_000 ? `about ${rows}` : rows;
   out.record(status, [
     ['Relay', status.relay ?? 'none'],
-    ['Pending', status.pending],
-    ['Refused', status.refused],
+    ['Pending', count(status.pending)],
+    ['Refused', count(status.refused)],
     ['Lag', formatDuration(Math.round(status.lagSeconds))],
   ]);
   out.section(status.refusedRows, REFUSED_COLUMNS);
+  if (status.needsUpgrade)
+    out.note(
+      'The table lacks an index, so a burst holds up all later rows. Run "queen-ts outbox upgrade".',
+    );
 }
 
 async function runRelay(
@@ -122,7 +135,9 @@ async function runRelay(
   { queen, out }: Session,
   options: RelayOptions,
 ): Promise<void> {
-  const { listen, poll: pollMillis, metricsPort, metricsHost } = options;
+  const { poll: pollMillis, metricsPort, metricsHost } = options;
+  // Without the flag, the URL decides.
+  const listen = options.listen && undefined;
   if (metricsHost !== undefined && metricsPort === undefined)
     throw new CliError('--metrics-host needs --metrics-port');
   const signal = context.interrupts();

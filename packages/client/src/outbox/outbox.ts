@@ -10,19 +10,22 @@ import { mintJobId } from '../platform/ids.ts';
 import { backoffMs, SYSTEM_TIMERS } from '../platform/time.ts';
 import { encodePayload, readItem } from '../produce/items.ts';
 import type { SendOptions } from '../produce/push-types.ts';
-import { withDatabase } from './postgres.ts';
+import { queryOf, transactionQueryOf } from './drivers.ts';
+import type { AnyDatabase, Query } from './drivers.ts';
+import { insertRows } from './insert.ts';
+import type { NewRow } from './insert.ts';
+import { withConnection } from './postgres.ts';
 import { startRelay } from './relay.ts';
 import type { Relay, RelayOptions } from './relay.ts';
 import { readStatus } from './status.ts';
 import type { OutboxStatus } from './status.ts';
-import { installationOf, schemaOf, tableNamed } from './table.ts';
-import type { Database, Table } from './table.ts';
-
-/** PostgreSQL's text cannot hold NUL, and the driver would replace an unpaired surrogate in silence. */
-const UNSTORABLE = /[\0\p{Surrogate}]/u;
+import { installationOf, replaces, schemaOf, tableNamed, upgradeTable } from './table.ts';
+import type { Table } from './table.ts';
+import { prismaOptionsOf } from './url.ts';
 
 const SENT_POLL = { baseMs: 5, capMs: 500 };
 
+const SEND_OPTIONS = ['partition', 'headers', 'transactionId'];
 const SUBMIT_OPTIONS = ['partition', 'headers', 'group', 'delay', 'dependsOn', 'ttl', 'keep'];
 
 export interface OutboxOptions {
@@ -40,6 +43,12 @@ export interface OutboxSubmitOptions extends Omit<SubmitOptions, 'key' | 'transa
   readonly group?: string | undefined;
 }
 
+/** One of several messages or jobs that a call adds. */
+export type OutboxRow<Options> = Options & { readonly queue: string; readonly payload: unknown };
+
+type Sent = { readonly transactionId: string };
+type Submitted = { readonly id: string };
+
 /**
  * A table of messages that reach the broker if their PostgreSQL transaction commits.
  *
@@ -50,12 +59,14 @@ export interface OutboxSubmitOptions extends Omit<SubmitOptions, 'key' | 'transa
  * await client.query('COMMIT');
  */
 export class Outbox {
+  readonly #name: string;
   readonly #table: Table;
   readonly #telemetry: Telemetry | undefined;
 
   constructor(options: OutboxOptions = {}) {
     knownKeys('Outbox', options, ['table', 'openTelemetry']);
-    this.#table = tableNamed(options.table ?? 'queen_outbox');
+    this.#name = options.table ?? 'queen_outbox';
+    this.#table = tableNamed(this.#name);
     this.#telemetry = options.openTelemetry && new Telemetry(options.openTelemetry, []);
   }
 
@@ -65,41 +76,71 @@ export class Outbox {
   }
 
   /** Creates the tables unless they exist. Every process may call it at its start, with a pool, a connection or a URL. */
-  async install(database: Database | string): Promise<void> {
-    await withDatabase(database, (it) => it.query(installationOf(this.#table)));
+  async install(database: AnyDatabase | string): Promise<void> {
+    const table = await this.#tableIn(database);
+    await withQuery(database, (query) => query(installationOf(table)));
   }
 
+  /**
+   * Adds what a table of 0.5.0 lacks, and blocks neither writers nor relays. It waits for the transactions that are open.
+   * `database` is a URL or the options of a `pg.Client`, and must not be a pooler in transaction mode.
+   */
+  async upgrade(database: string | object): Promise<void> {
+    checkOwnDatabase(database);
+    const table = await this.#tableIn(database);
+    await withConnection(database, (it) => upgradeTable(it, table), { query_timeout: 0 });
+  }
+
+  /** Adds messages in their order, with one statement. */
+  send(connection: AnyDatabase, messages: readonly OutboxRow<OutboxSendOptions>[]): Promise<Sent[]>;
   /** Adds a message to the open transaction of `connection`. Rejects with `invalid_argument` or the database's error. */
-  async send(
-    connection: Database,
+  send(
+    connection: AnyDatabase,
     queue: string,
     payload: unknown,
-    options: OutboxSendOptions = {},
-  ): Promise<{ readonly transactionId: string }> {
-    checkOptions('send()', options, ['partition', 'headers', 'transactionId']);
-    return { transactionId: await this.#insert(connection, queue, { ...options, payload }) };
+    options?: OutboxSendOptions,
+  ): Promise<Sent>;
+  async send(connection: AnyDatabase, ...input: unknown[]): Promise<Sent | Sent[]> {
+    const query = transactionQueryOf(connection);
+    const rows = readRows<OutboxSendOptions>('send()', input, SEND_OPTIONS).map((it) =>
+      this.#newRow(it),
+    );
+    await insertRows(query, this.#table, rows);
+    const sent = rows.map(({ transactionId }) => ({ transactionId }));
+    return Array.isArray(input[0]) ? sent : sent[0]!;
   }
 
+  /** Adds jobs in their order, with one statement. */
+  submit(
+    connection: AnyDatabase,
+    jobs: readonly OutboxRow<OutboxSubmitOptions>[],
+  ): Promise<Submitted[]>;
   /** Like {@link send}, for a job. The broker knows its id once the relay has sent the row. */
-  async submit(
-    connection: Database,
+  submit(
+    connection: AnyDatabase,
     queue: string,
     payload: unknown,
-    options: OutboxSubmitOptions = {},
-  ): Promise<{ readonly id: string }> {
-    checkOptions('submit()', options, SUBMIT_OPTIONS);
-    const { group, headers, ...rest } = options;
-    const id = mintJobId();
-    const text = encodeJob({ id, queue, partition: undefined, group }, 'null', rest, undefined);
-    const { partition, ...fields } = JSON.parse(text) as Record<string, unknown>;
-    const job = { ...fields, queue: undefined, payload: undefined };
-    await this.#insert(connection, queue, { partition, headers, payload }, job);
-    return { id };
+    options?: OutboxSubmitOptions,
+  ): Promise<Submitted>;
+  async submit(connection: AnyDatabase, ...input: unknown[]): Promise<Submitted | Submitted[]> {
+    const query = transactionQueryOf(connection);
+    const submitted: Submitted[] = [];
+    const rows = readRows<OutboxSubmitOptions>('submit()', input, SUBMIT_OPTIONS).map((row) => {
+      const { queue, payload, group, headers, ...rest } = row;
+      const id = mintJobId();
+      submitted.push({ id });
+      const text = encodeJob({ id, queue, partition: undefined, group }, 'null', rest, undefined);
+      const { partition, ...fields } = JSON.parse(text) as { partition: string };
+      const job = { ...fields, queue: undefined, payload: undefined };
+      return this.#newRow({ queue, payload, partition, headers }, job);
+    });
+    await insertRows(query, this.#table, rows);
+    return Array.isArray(input[0]) ? submitted : submitted[0]!;
   }
 
   /** Call it after the commit. It resolves once the job has left the table, or rejects with `job_timeout`, by default after `'30s'`. */
   async sent(
-    database: Database,
+    database: AnyDatabase,
     jobId: string,
     options: { readonly timeout?: string | undefined } = {},
   ): Promise<void> {
@@ -107,7 +148,7 @@ export class Outbox {
     const endMs = SYSTEM_TIMERS.now() + durationMs('timeout', options.timeout ?? '30s');
     const sql = `SELECT error FROM ${this.#table.rows} WHERE job IS NOT NULL AND job ->> 'id' = $1`;
     for (let tries = 1; ; tries += 1) {
-      const { rows } = await database.query(sql, [nonEmpty('the job id', jobId)]);
+      const rows = await queryOf(database)(sql, nonEmpty('the job id', jobId));
       const [row] = rows as { error: string | null }[];
       if (row === undefined) return;
       const cause = row.error ?? 'see "queen-ts outbox status"';
@@ -122,55 +163,88 @@ export class Outbox {
   }
 
   /** Counts the rows that wait, and lists the first that the broker has refused. */
-  status(database: Database | string): Promise<OutboxStatus> {
-    return withDatabase(database, (it) => readStatus(it, this.#table));
+  async status(database: AnyDatabase | string): Promise<OutboxStatus> {
+    const table = await this.#tableIn(database);
+    return withQuery(database, (query) => readStatus(query, table));
   }
 
   /** Starts a relay. It rejects if it cannot use the database now, and outlasts every later outage. */
-  relay(options: RelayOptions): Promise<Relay> {
-    return startRelay(this.#table, options);
+  async relay(options: RelayOptions): Promise<Relay> {
+    checkOwnDatabase(options.database);
+    return startRelay(await this.#tableIn(options.database), options);
   }
 
-  async #insert(
-    connection: Database,
-    queue: string,
-    envelope: object,
-    job?: object,
-  ): Promise<string> {
-    if (typeof connection?.query !== 'function' || 'idleCount' in connection)
-      throw invalidArgument(
-        'pass the connection that runs your transaction, not a pool: use pool.connect()',
-      );
-    const item = readItem(envelope, {
-      queue: nonEmpty('the queue name', queue),
-      partition: undefined,
-    });
+  /** Up to 0.5.0 the URL's `schema` was ignored. So if that has no outbox, one that a relay has used stays in use. */
+  async #tableIn(database: unknown): Promise<Table> {
+    const table = tableNamed(this.#name, prismaOptionsOf(database).schema);
+    if (table.rows === this.#table.rows) return table;
+    const isKept = await withQuery(database as string, (query) =>
+      replaces(query, this.#table, table),
+    );
+    return isKept ? this.#table : table;
+  }
+
+  #newRow({ queue, ...envelope }: OutboxRow<OutboxSendOptions>, job?: object): NewRow {
+    const item = readItem(envelope, { queue, partition: undefined });
     const { partition, transactionId, headers } = withTraceContext(
       item,
       this.#telemetry?.activeHeaders(),
     );
-    const names = [queue, partition, transactionId];
-    if ([...names, ...Object.values(headers ?? {})].some((it) => UNSTORABLE.test(it)))
-      throw invalidArgument(
-        'PostgreSQL cannot store NUL or an unpaired surrogate in a name, id or header',
-      );
-    // As text, so that no driver encodes the JSON a second time.
-    await connection.query(
-      `INSERT INTO ${this.#table.rows} (queue, partition, transaction_id, payload, headers, job)
-       VALUES ($1, $2, $3, $4::text::json, $5::text::jsonb, $6::text::jsonb)`,
-      [
-        ...names,
-        encodePayload(item.payload),
-        JSON.stringify(headers) ?? null,
-        JSON.stringify(job) ?? null,
-      ],
-    );
-    return transactionId;
+    return { queue, partition, transactionId, headers, job, payload: encodePayload(item.payload) };
   }
+}
+
+/** Reads the arguments of a call with one row, or with a list of them. */
+function readRows<Options>(
+  method: string,
+  input: readonly unknown[],
+  known: readonly string[],
+): OutboxRow<Options>[] {
+  const read = (queue: unknown, payload: unknown, options: object): OutboxRow<Options> => {
+    checkOptions(method, options, known);
+    return { ...(options as Options), queue: nonEmpty('the queue name', queue), payload };
+  };
+  const [first, payload, options = {}] = input;
+  if (!Array.isArray(first)) return [read(first, payload, options as object)];
+  if (input.length > 1)
+    throw invalidArgument(`with a list, ${method} takes the options in each row`);
+  return Array.from(first, (row: unknown) => {
+    if (typeof row !== 'object' || row === null)
+      throw invalidArgument(`each row of ${method} must be an object, such as { queue, payload }`);
+    const { queue, payload: data, ...rest } = row as OutboxRow<object>;
+    return read(queue, data, rest);
+  });
 }
 
 function checkOptions(method: string, options: object, known: readonly string[]): void {
   if (typeof options !== 'object' || options === null)
     throw invalidArgument(`the options of ${method} must be an object`);
   knownKeys(`the outbox's ${method}`, options, known);
+}
+
+function checkOwnDatabase(database: unknown): void {
+  if (typeof database === 'string' ? database !== '' : isClientOptions(database)) return;
+  throw invalidArgument(
+    'database must be a URL or the options of a pg.Client, such as pool.options',
+  );
+}
+
+/** Anything that runs SQL itself would be read as options without a host, which means the local server. */
+function isClientOptions(it: unknown): boolean {
+  if (typeof it !== 'object' || it === null) return false;
+  return !['query', 'execute', 'executeQuery', '$queryRawUnsafe'].some((name) => name in it);
+}
+
+/** Runs `use` with a database, or with a connection to a URL that it closes afterwards. */
+async function withQuery<T>(
+  database: AnyDatabase | string,
+  use: (query: Query) => Promise<T>,
+): Promise<T> {
+  if (typeof database !== 'string') return use(queryOf(database));
+  return withConnection(database, async (client) => {
+    // The statements are bounded, and a limit that is meant for the application's requests may be shorter.
+    const text = (sql: string): string =>
+      `SET LOCAL statement_timeout = '1 min'; SET LOCAL jit = off; ${sql}`;
+    return use(async (sql) => [await client.query(text(sql))].flat().at(-1)!.rows);
+  });
 }

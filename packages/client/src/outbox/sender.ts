@@ -1,215 +1,274 @@
-// Moves rows to the broker exactly once (ADR 0100). A batch is one transaction, which also writes the set of its rows to
-// a KV row, the receipt. It expects the receipt's last version, whose rows were deleted before the batch was read. So a
-// repeat, a late request or a second relay stores nothing.
+// Moves rows to the broker: the oldest first, and between their batches those whose turn it is. It finds a row that
+// fails by halving its batch, and holds it.
 
-import type { Connection } from '../core/connection.ts';
-import { QueenError, toQueenError } from '../errors.ts';
-import { api } from '../http/paths.ts';
-import { withMember } from '../input/json-text.ts';
+import { messageOf, QueenError, toQueenError } from '../errors.ts';
+import { SYSTEM_TIMERS } from '../platform/time.ts';
+import { dependenciesOf, Receipt } from './receipt.ts';
+import type { BrokerAccess } from './receipt.ts';
+import type { Session } from './session.ts';
+import { isEncodingError } from './sql.ts';
 import type { RelayCounts } from './status.ts';
-import { setOf } from './store.ts';
-import type { Row, RowSet, Store } from './store.ts';
-
-const NAMESPACE = 'queen-outbox';
+import { addressOf, BATCH_BYTES, setOf } from './store.ts';
+import type { Candidate, Row, RowSet, Store } from './store.ts';
+import { Turns } from './turns.ts';
 
 /** The receipt of so many rows fits a KV value. */
-const BATCH_ROWS_MAX = 1000;
+const BATCH_ROWS = 1000;
 
 /** Refused rows that one review releases. Each that fails again costs requests, for which other rows wait. */
 const RETRIES = { min: 8, max: 1000, growth: 4 };
 
-const EXCEPTED_QUEUES_MAX = 100;
+/**
+ * A turn ends after so many refusals. Finding its rows and its refusals takes at most this share of the time. Turns are
+ * rarer while only one queue has rows, because they cost more than batches of the oldest rows.
+ */
+const TURN = { refusalsMax: 8, share: 0.2, pauseMsOfOneQueue: 100, pauseMsMax: 10_000 };
 
 /** These refuse any message, whatever it is. */
 const OUTAGES = new Set(['maintenance', 'storage_full']);
 
 /** What a sender needs of its relay. */
-interface SenderHost {
-  readonly connection: Connection;
+interface SenderHost extends BrokerAccess {
+  readonly session: Session;
   readonly store: Store;
   readonly counts: RelayCounts;
-  /** Runs a request to the broker, and keeps the lease meanwhile. */
-  call<T>(request: (signal: AbortSignal) => Promise<T>): Promise<T>;
 }
 
-/** Which rows the next batch has. */
-interface Selection {
-  /** It halves after a failure and doubles after a success, which finds the row that the broker refuses. */
-  batchRows: number;
-  readonly exceptQueues: Set<string>;
-}
-
-interface Response {
-  readonly success?: boolean;
-  readonly reason: string;
-  readonly error: string;
-  readonly results: readonly {
-    readonly op?: string;
-    readonly version?: number;
-    readonly value?: RowSet;
-    readonly duplicate?: boolean;
-    readonly created?: boolean;
-  }[];
-}
+/** `sent`: all rows but those `left` are gone. `refused`: that row is held. `failed`: the cause is in one of several. */
+type Outcome =
+  | { readonly kind: 'sent'; readonly left: readonly Candidate[] }
+  | { readonly kind: 'refused'; readonly row: Candidate }
+  | { readonly kind: 'failed' };
 
 /** It serves one tenure of a relay, and must not be used after it has thrown. */
 export class Sender {
+  /** The outbox's key in the broker. */
+  readonly key: string;
   readonly #host: SenderHost;
-  readonly #receipt: { readonly ns: string; readonly key: string };
-  #version: number | undefined;
-  readonly #all: Selection = { batchRows: BATCH_ROWS_MAX, exceptQueues: new Set() };
-  /** Refused rows are found one by one. Meanwhile the other queues get every second batch. */
-  readonly #others: Selection = { batchRows: BATCH_ROWS_MAX, exceptQueues: new Set() };
+  readonly #receipt: Receipt;
+  readonly #turns: Turns;
+  #isFenced = false;
+  /** It halves after a failure and doubles after a success. */
+  #batchRows = BATCH_ROWS;
+  #turnAtMs = 0;
   #retryRows = RETRIES.min;
+  #hasFollowers = false;
+  /** While batches have repeats, it asks for them first. */
+  #expectsRepeats = false;
   /** The error codes that rows were found to cause since the last review. */
   readonly #codesOfRows = new Set<string>();
 
   constructor(host: SenderHost, key: string) {
+    this.key = key;
     this.#host = host;
-    this.#receipt = { ns: NAMESPACE, key };
+    this.#receipt = new Receipt(host, key);
+    this.#turns = new Turns(host.session, host.store);
   }
 
   /** Handles the next rows. False if there were none. */
   async step(): Promise<boolean> {
-    if (this.#version === undefined) await this.#fence();
-    if (this.#all.batchRows === BATCH_ROWS_MAX) this.#others.exceptQueues.clear();
-    if (this.#others.exceptQueues.size > 0) await this.#sendBatch(this.#others);
-    return this.#sendBatch(this.#all);
-  }
-
-  async #sendBatch(selection: Selection): Promise<boolean> {
-    const { store, counts } = this.#host;
-    const rows = await store.read(selection.batchRows, selection.exceptQueues);
-    const blocked = rows.filter(({ payload }) => payload === null);
-    if (blocked.length > 0) await store.hold(setOf(blocked));
-    const batch = oneKindPerPartition(rows.filter(({ payload }) => payload !== null));
-    if (batch.length > 0) {
-      const sent = setOf(batch);
-      let duplicates: number;
-      try {
-        duplicates = await this.#commit(batch, sent);
-      } catch (error) {
-        selection.batchRows = Math.ceil(batch.length / 2);
-        await this.#onFailure(batch, toQueenError(error, 'internal'));
-        return true;
-      }
-      const deleted = await store.delete(sent);
-      counts.sent += Math.max(0, deleted - duplicates);
-      counts.duplicates += duplicates;
+    const { store } = this.#host;
+    if (!this.#isFenced) await this.#fence();
+    const count = this.#batchRows;
+    const oldest = await store.oldest(count);
+    if (oldest.length === 0) {
+      if (!this.#hasFollowers) return false;
+      await this.#release(0);
+      return true;
     }
-    selection.batchRows = Math.min(2 * selection.batchRows, BATCH_ROWS_MAX);
-    return rows.length > 0;
+    const isWhole = await this.#send(await this.#batchOf(oldest), false);
+    const hasBacklog = !isWhole || oldest.length === count || bytesOf(oldest) >= BATCH_BYTES;
+    if (hasBacklog && store.isUpgraded && SYSTEM_TIMERS.now() >= this.#turnAtMs)
+      await this.#takeTurn();
+    return true;
   }
 
   /** Releases the held rows that may go now. */
   async review(): Promise<void> {
-    const { store } = this.#host;
     this.#codesOfRows.clear();
-    const count = await store.releaseDue(this.#retryRows);
+    const count = await this.#release(this.#retryRows);
     this.#retryRows = Math.min(Math.max(count * RETRIES.growth, RETRIES.min), RETRIES.max);
-    await store.releaseFollowers();
+  }
+
+  async #release(dueMax: number): Promise<number> {
+    const { due, followers } = await this.#host.store.review(dueMax);
+    this.#hasFollowers = followers > 0;
+    return due;
+  }
+
+  async #takeTurn(): Promise<void> {
+    const startMs = SYSTEM_TIMERS.now();
+    const candidates = await this.#turns.next();
+    const foundMs = SYSTEM_TIMERS.now();
+    const isWhole = await this.#send(await this.#batchOf(candidates), true);
+    const costMs = (isWhole ? foundMs : SYSTEM_TIMERS.now()) - startMs;
+    const isOneQueue = candidates.every(({ queue }) => queue === candidates[0]!.queue);
+    const pauseMs = Math.max(costMs / TURN.share, isOneQueue ? TURN.pauseMsOfOneQueue : 0);
+    this.#turnAtMs = startMs + Math.min(pauseMs, TURN.pauseMsMax);
+  }
+
+  /** Holds the rows that are blocked, and returns those of the others that fit a batch, by id. */
+  async #batchOf(candidates: readonly Candidate[]): Promise<Candidate[]> {
+    const blocked = candidates.filter((it) => it.isBlocked);
+    if (blocked.length > 0) await this.#host.store.hold(setOf(blocked));
+    let bytes = 0;
+    return candidates
+      .filter((it) => !it.isBlocked && (bytes += Number(it.bytes)) - Number(it.bytes) < BATCH_BYTES)
+      .toSorted(({ id: a }, { id: b }) => a.length - b.length || (a < b ? -1 : 1));
+  }
+
+  /** Sends rows until one is refused. A turn then goes on without that row's key or queue. True if one request took all. */
+  async #send(batch: readonly Candidate[], isTurn: boolean): Promise<boolean> {
+    const refusals: Candidate[] = [];
+    // So many of the first rows include one that fails.
+    let suspects = 0;
+    for (let rest = batch; rest.length > 0;) {
+      const part = suspects > 0 ? rest.slice(0, Math.ceil(suspects / 2)) : rest;
+      const outcome = await this.#attempt(part, isTurn, part === batch && 'payload' in part[0]!);
+      if (!isTurn && (outcome.kind !== 'sent' || part === batch))
+        this.#batchRows =
+          outcome.kind === 'sent'
+            ? Math.min(2 * this.#batchRows, BATCH_ROWS)
+            : Math.ceil(part.length / 2);
+      if (outcome.kind === 'failed') suspects = part.length;
+      else if (outcome.kind === 'sent') {
+        if (part === batch) return outcome.left.length === 0;
+        const waiting = new Set(outcome.left.map(addressOf));
+        rest = rest.slice(part.length).filter((it) => !waiting.has(addressOf(it)));
+        suspects = Math.max(0, suspects - part.length);
+      } else {
+        const { row } = outcome;
+        const isQueue = refusals.some(({ queue }) => queue === row.queue);
+        if (!isTurn || refusals.push(row) === TURN.refusalsMax) break;
+        rest = rest.filter(
+          (it) => it.queue !== row.queue || (!isQueue && keyOf(it) !== keyOf(row)),
+        );
+        suspects = 0;
+      }
+    }
+    return batch.length === 0;
+  }
+
+  /** After a failure it must read the rows anew, because a fence may have deleted them. */
+  async #attempt(part: readonly Candidate[], isTurn: boolean, isLoaded: boolean): Promise<Outcome> {
+    let rows: readonly Row[];
+    try {
+      rows = isLoaded ? (part as (Candidate & Row)[]) : await this.#host.store.load(setOf(part));
+    } catch (error) {
+      if (!isEncodingError(error)) throw error;
+      if (part.length > 1) return { kind: 'failed' };
+      return this.#refuse(
+        part[0]!,
+        new QueenError('invalid_encoding', `the row cannot be read as UTF-8: ${messageOf(error)}`),
+      );
+    }
+    const batch = sendable(rows, isTurn);
+    const error = batch.length === 0 ? undefined : await this.#deliver(batch);
+    if (error !== undefined && !(await this.#onFailure(batch, error))) {
+      if (batch.length > 1) return { kind: 'failed' };
+      return this.#refuse(
+        part.find(({ id }) => id === batch[0]!.id)!,
+        error,
+        batch[0],
+      );
+    }
+    if (batch.length === rows.length) return { kind: 'sent', left: [] };
+    const [loaded, sent] = [setOf(rows), setOf(batch)];
+    return { kind: 'sent', left: part.filter(({ id }) => id in loaded && !(id in sent)) };
+  }
+
+  /** Stores a batch and deletes its rows, or returns the broker's error. */
+  async #deliver(batch: readonly Row[]): Promise<QueenError | undefined> {
+    const { store, counts } = this.#host;
+    const [set, hasAsked] = [setOf(batch), this.#expectsRepeats];
+    const repeats = hasAsked ? await this.#receipt.findRepeats(batch) : new Set<Row>();
+    this.#expectsRepeats = repeats.size > 0;
+    let duplicates = repeats.size;
+    try {
+      duplicates += await this.#receipt.commit(
+        batch.filter((it) => !repeats.has(it)),
+        set,
+      );
+    } catch (cause) {
+      const error = toQueenError(cause, 'internal');
+      if (error.code !== 'duplicate' || hasAsked || batch.length === 1) return error;
+      this.#expectsRepeats = true;
+      return this.#deliver(batch);
+    }
+    counts.sent += Math.max(0, (await store.delete(set)) - duplicates);
+    counts.duplicates += duplicates;
+    return undefined;
   }
 
   /** Deletes the rows of the last batch that was stored, and makes every request that is still on its way fail. */
-  async #fence(): Promise<void> {
+  async #fence(stored?: RowSet): Promise<RowSet> {
     const { store, counts } = this.#host;
-    const { results } = await this.#post(
-      api`/kv`,
-      JSON.stringify([{ op: 'get', ...this.#receipt }]),
-    );
-    const { version, value } = results[0]!;
-    if (value) counts.sent += await store.delete(value);
-    this.#version = version ?? 0;
-    await this.#commit([], {});
+    const set = stored ?? (await this.#receipt.read());
+    if (Object.keys(set).length > 0) counts.sent += await store.delete(set);
+    await this.#receipt.commit([], {});
+    this.#isFenced = true;
+    return set;
   }
 
-  async #onFailure(batch: readonly Row[], error: QueenError): Promise<void> {
-    const { store, counts, connection } = this.#host;
-    if (error.code === 'kv_precondition' || OUTAGES.has(error.code)) throw error;
-    const isKnown = error.outcomeKnown && !error.retryable && this.#codesOfRows.has(error.code);
-    // If the broker takes this empty batch, the cause was in the rows.
-    if (error.code !== 'duplicate' && !isKnown) await this.#fence();
-    this.#codesOfRows.add(error.code);
-    if (batch.length > 1) return;
-    if (error.status === 429) throw error;
-    if (error.code === 'duplicate') {
-      counts.duplicates += await store.delete(setOf(batch));
-      return;
+  /** True if the broker has the batch after all. Throws unless the cause may be in the rows. */
+  async #onFailure(batch: readonly Row[], error: QueenError): Promise<boolean> {
+    const { store, counts } = this.#host;
+    const isOwn = (set: RowSet): boolean => batch.every(({ id, nonce }) => set[id] === nonce);
+    if (OUTAGES.has(error.code)) throw error;
+    if (error.code === 'kv_precondition') {
+      // The repeat of a request whose response was lost fails like a second relay's request.
+      const stored = await this.#receipt.read();
+      if (!isOwn(stored)) throw error;
+      return isOwn(await this.#fence(stored));
     }
+    if (error.code === 'duplicate') {
+      if (batch.length === 1) counts.duplicates += await store.delete(setOf(batch));
+      return batch.length === 1;
+    }
+    const isKnown = error.outcomeKnown && !error.retryable && this.#codesOfRows.has(error.code);
+    // If the broker takes the fence's empty batch, the cause was in the rows.
+    if (!isKnown && isOwn(await this.#fence())) return true;
+    this.#codesOfRows.add(error.code);
+    if (batch.length === 1 && error.status === 429) throw error;
+    return false;
+  }
+
+  async #refuse(row: Candidate, error: QueenError, names?: Row): Promise<Outcome> {
     this.#retryRows = RETRIES.min;
-    const attempts = await store.refuse(setOf(batch), `${error.code}: ${error.message}`);
-    const { id, queue, partition } = batch[0]!;
-    const { exceptQueues } = this.#others;
-    if (exceptQueues.size < EXCEPTED_QUEUES_MAX) exceptQueues.add(queue);
-    if (attempts === 1)
-      connection.log(
+    if ((await this.#host.store.refuse(setOf([row]), `${error.code}: ${error.message}`)) === 1)
+      this.#host.connection.log(
         'error',
         `a row of the outbox was refused, and holds up its partition: ${error.message}`,
-        { id, queue, partition },
+        { id: row.id, queue: names?.queue, partition: names?.partition },
       );
-  }
-
-  /** Returns how many rows the broker dropped as repeats. */
-  async #commit(batch: readonly Row[], value: RowSet): Promise<number> {
-    const items = batch.filter(({ job }) => job === null).map(encode);
-    const jobs = batch.filter(({ job }) => job !== null).map(encode);
-    const put = {
-      op: 'put',
-      ...this.#receipt,
-      value,
-      forever: true,
-      expect: this.#version,
-      required: true,
-    };
-    const push = items.length === 0 ? '' : `{"type":"push","items":[${items.join()}]}`;
-    let body = withMember({ kv: [put] }, 'operations', `[${push}]`);
-    if (jobs.length > 0) {
-      if (!(await this.#host.connection.http.capabilities.has('jobs')))
-        throw new QueenError('cluster_version', 'jobs need cluster version 6: upgrade the brokers');
-      body = `${body.slice(0, -1)},"jobs":[${jobs.join()}]}`;
-    }
-    const { success, reason, error, results } = await this.#post(api`/transaction`, body);
-    if (success !== true)
-      throw new QueenError(
-        reason,
-        reason === 'kv_precondition' ? 'another request has sent rows meanwhile' : error,
-      );
-    this.#version = results.findLast(({ op }) => op === 'put')!.version;
-    return results.filter(({ duplicate, created }) => duplicate || created === false).length;
-  }
-
-  #post(path: string, body: string): Promise<Response> {
-    const request = { method: 'POST', path, body, repeat: 'safe', parseJson: JSON.parse } as const;
-    return this.#host.call((signal) =>
-      this.#host.connection.http.send<Response>({ ...request, signal }),
-    );
+    return { kind: 'refused', row };
   }
 }
 
-/** A transaction has one list of messages and one of jobs. Where a partition changes between them, its rest must wait. */
-function oneKindPerPartition(rows: readonly Row[]): readonly Row[] {
+/**
+ * The rows that one transaction can take. It has one list of messages and one of jobs, so where a partition changes
+ * between them, its rest must wait. So must a job that would overtake its dependency, until it is the oldest row.
+ */
+function sendable(rows: readonly Row[], isTurn: boolean): readonly Row[] {
   if (rows.every(({ job }) => job === null)) return rows;
-  const kinds = new Map<string, 'message' | 'job' | 'both'>();
-  return rows.filter(({ queue, partition, job }) => {
-    const [key, kind] = [`${queue}\0${partition}`, job === null ? 'message' : 'job'] as const;
-    const isSame = (kinds.get(key) ?? kind) === kind;
-    kinds.set(key, isSame ? kind : 'both');
-    return isSame;
+  if (!isTurn && rows[0]!.dependencies !== null) return rows.slice(0, 1);
+  const kinds = new Map<string, 'message' | 'job' | 'waits'>();
+  const taken = new Set<string>();
+  return rows.filter((row) => {
+    const [address, kind] = [addressOf(row), row.job === null ? 'message' : 'job'] as const;
+    const mayGo =
+      (kinds.get(address) ?? kind) === kind && dependenciesOf(row).every((id) => taken.has(id));
+    kinds.set(address, mayGo ? kind : 'waits');
+    if (mayGo) taken.add(row.id);
+    return mayGo;
   });
 }
 
-function encode({ queue, partition, transactionId, payload, headers, job }: Row): string {
-  const options = job === null ? undefined : (JSON.parse(job) as { id?: unknown });
-  // A job's own id tells a repeat already.
-  const fields = {
-    transactionId: options?.id ? undefined : transactionId,
-    ...options,
-    queue,
-    partition,
-  };
-  return withMember(
-    fields,
-    'payload',
-    headers === null ? payload! : `${payload},"headers":${headers}`,
-  );
+/** The partition's name up to its first "/". */
+function keyOf({ partition }: Candidate): string {
+  return /^(?:..)*?2f/.exec(partition)?.[0] ?? partition;
+}
+
+function bytesOf(candidates: readonly Candidate[]): number {
+  return candidates.reduce((sum, { bytes }) => sum + Number(bytes), 0);
 }

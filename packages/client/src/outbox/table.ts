@@ -1,35 +1,77 @@
-// The outbox's tables: their names, and the SQL that creates them.
+// The outbox's tables: their names, and the SQL that creates and upgrades them.
 
 import { invalidArgument } from '../errors.ts';
+import type { Query } from './drivers.ts';
+import type { PostgresClient } from './postgres.ts';
+import { literal } from './sql.ts';
 
 /** PostgreSQL cuts names at 63 bytes, and the table's gets suffixes. */
 const TABLE_NAME = /^(?:([a-z_][a-z0-9_]{0,62})\.)?([a-z_][a-z0-9_]{0,49})$/;
 
-/** A connection of `pg`, or anything else that runs SQL with `$1` parameters. */
-export interface Database {
-  query(text: string, values?: unknown[]): PromiseLike<{ readonly rows: unknown[] }>;
-}
+/** `install()` blocks writers while it indexes a table of 0.5.0, so it does that only up to this size. */
+const SMALL_TABLE_BYTES = 4 << 20;
 
 /** The names of one outbox. All but `name` are quoted and qualified for SQL. */
 export interface Table {
   /** Also the channel of its notifications. */
   readonly name: string;
+  readonly schema: string | undefined;
   readonly rows: string;
   readonly relay: string;
   readonly notify: string;
+  /** The index by queue and partition, which tables of 0.5.0 lack. */
+  readonly turns: string;
 }
 
-/** Throws `invalid_argument`. */
-export function tableNamed(text: string): Table {
-  const [, schema, name] = (typeof text === 'string' && TABLE_NAME.exec(text)) || [];
+/** A name without a schema is in `defaultSchema`, or else in the search path. Throws `invalid_argument`. */
+export function tableNamed(text: string, defaultSchema?: string): Table {
+  const [, schemaName = defaultSchema, name] =
+    (typeof text === 'string' && TABLE_NAME.exec(text)) || [];
   if (name === undefined)
     throw invalidArgument('table must be a name or schema.name, of at most 50 of a-z, 0-9 and "_"');
-  const quoted = (suffix: string): string => `${schema ? `"${schema}".` : ''}"${name}${suffix}"`;
-  return { name, rows: quoted(''), relay: quoted('_relay'), notify: quoted('_notify') };
+  const schema = schemaName && `"${schemaName.replaceAll('"', '""')}"`;
+  const quoted = (suffix: string): string => `${schema ? `${schema}.` : ''}"${name}${suffix}"`;
+  const [rows, relay, notify, turns] = [
+    quoted(''),
+    quoted('_relay'),
+    quoted('_notify'),
+    quoted('_turns'),
+  ];
+  return { name, schema, rows, relay, notify, turns };
+}
+
+/** SQL for: the table has the index {@link Table.turns}, and that is complete. */
+export function isUpgraded({ turns }: Table): string {
+  return `EXISTS (SELECT FROM pg_index WHERE indexrelid = to_regclass(${literal(turns)}) AND indisvalid)`;
+}
+
+/** Whether a relay has run on the table `used`, and `missing` does not exist. */
+export async function replaces(query: Query, used: Table, missing: Table): Promise<boolean> {
+  const isAlone = await query(`SELECT 1 WHERE to_regclass(${literal(missing.rows)}) IS NULL
+    AND has_table_privilege(to_regclass(${literal(used.relay)}), 'SELECT')`);
+  return isAlone.length > 0 && (await query(`SELECT 1 FROM ${used.relay}`)).length > 0;
+}
+
+/** In the order of bytes, the partitions of one key are adjacent. */
+function turnsIndex({ name, rows }: Table): string {
+  return `"${name}_turns" ON ${rows} (queue COLLATE "C", partition COLLATE "C", id) WHERE NOT is_held`;
+}
+
+/** `CREATE SCHEMA IF NOT EXISTS` needs the right to create one even if it exists. */
+function schemaCreation({ schema }: Table): string {
+  if (schema === undefined) return '';
+  return `IF to_regnamespace(${literal(schema)}) IS NULL THEN CREATE SCHEMA ${schema}; END IF;`;
+}
+
+/** The SQL for a migration tool. */
+export function schemaOf(table: Table): string {
+  const creation = schemaCreation(table);
+  return `${creation && `DO $$ BEGIN ${creation} END $$;\n\n`}${tablesOf(table)}`;
 }
 
 /** `payload` is `json`, because `jsonb` would rewrite numbers, reorder keys and refuse `\u0000`. */
-export function schemaOf({ name, rows, relay, notify }: Table): string {
+function tablesOf(table: Table): string {
+  const { name, rows, relay, notify } = table;
   return `CREATE TABLE ${rows} (
   id bigint GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
   queue text NOT NULL,
@@ -53,6 +95,7 @@ export function schemaOf({ name, rows, relay, notify }: Table): string {
   CONSTRAINT row_fits_64_mib CHECK (bytes <= 67108864)
 ) WITH (autovacuum_vacuum_scale_factor = 0, autovacuum_vacuum_threshold = 10000);
 CREATE INDEX "${name}_ready" ON ${rows} (id) WHERE NOT is_held;
+CREATE INDEX ${turnsIndex(table)};
 CREATE INDEX "${name}_held" ON ${rows} (queue, partition, id) WHERE is_held;
 CREATE INDEX "${name}_refused" ON ${rows} (queue, partition, id) WHERE error IS NOT NULL;
 CREATE INDEX "${name}_jobs" ON ${rows} ((job ->> 'id')) WHERE job IS NOT NULL;
@@ -70,11 +113,45 @@ CREATE TRIGGER wake_relay AFTER INSERT ON ${rows} EXECUTE FUNCTION ${notify}();
 `;
 }
 
-/** Creates what is missing. Unlike `IF NOT EXISTS`, it is safe beside itself, and locks no table that exists. */
+/**
+ * Creates what is missing. Unlike `IF NOT EXISTS`, it is safe beside itself, and locks no table that is up to date.
+ * It leaves a table of 0.5.0 as it is if that is large, busy or another role's.
+ */
 export function installationOf(table: Table): string {
-  return `DO $install$ BEGIN
-  IF to_regclass('${table.rows}') IS NULL THEN ${schemaOf(table)} END IF;
-EXCEPTION WHEN duplicate_table OR duplicate_object OR unique_violation THEN
-  IF to_regclass('${table.rows}') IS NULL THEN RAISE; END IF;
-END $install$`;
+  const rows = `to_regclass(${literal(table.rows)})`;
+  return `DO ${literal(`DECLARE timeout text := current_setting('lock_timeout'); BEGIN
+  IF ${rows} IS NULL THEN
+    BEGIN ${schemaCreation(table)} EXCEPTION WHEN duplicate_schema OR unique_violation THEN END;
+    BEGIN ${tablesOf(table)}
+    EXCEPTION WHEN duplicate_table OR duplicate_object OR unique_violation THEN
+      IF ${rows} IS NULL THEN RAISE; END IF;
+    END;
+  ELSIF to_regclass(${literal(table.turns)}) IS NULL AND pg_relation_size(${rows}) <= ${SMALL_TABLE_BYTES} THEN
+    BEGIN
+      SET LOCAL lock_timeout = 100;
+      LOCK ${table.rows} IN SHARE MODE;
+      IF pg_relation_size(${rows}) <= ${SMALL_TABLE_BYTES} THEN CREATE INDEX ${turnsIndex(table)}; END IF;
+      PERFORM set_config('lock_timeout', timeout, true);
+    EXCEPTION WHEN lock_not_available OR insufficient_privilege OR read_only_sql_transaction
+      OR duplicate_table OR unique_violation THEN
+    END;
+  END IF;
+END`)}`;
+}
+
+/** Builds the missing index while writers and relays go on. It replaces what an interrupted build has left. */
+export async function upgradeTable(client: PostgresClient, table: Table): Promise<void> {
+  const holds = async (condition: string): Promise<boolean> =>
+    (await client.query(`SELECT WHERE ${condition}`)).rows.length > 0;
+  if (await holds(isUpgraded(table))) return;
+  if (
+    !(await holds(
+      `pg_try_advisory_lock(${literal(table.rows)}::regclass::oid::int, hashtext('queen-ts upgrade'))`,
+    ))
+  )
+    throw new Error('another process is upgrading the outbox: wait for it to end');
+  await client.query('SET statement_timeout = 0; SET lock_timeout = 0');
+  if (await holds(isUpgraded(table))) return;
+  await client.query(`DROP INDEX CONCURRENTLY IF EXISTS ${table.turns}`);
+  await client.query(`CREATE INDEX CONCURRENTLY ${turnsIndex(table)}`);
 }

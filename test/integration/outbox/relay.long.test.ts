@@ -1,4 +1,4 @@
-// The outbox against a real PostgreSQL. The queue `q` has no deduplication, so every repeat would show.
+// The outbox sends each row once and in order, against a real PostgreSQL.
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -6,68 +6,16 @@ import { join } from 'node:path';
 import * as openTelemetry from '@opentelemetry/api';
 import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
 import { reservePort } from '@queen-ts/base/testing';
-import { JsonText, Queen } from '@queen-ts/client';
+import { JsonText } from '@queen-ts/client';
 import { Outbox } from '@queen-ts/client/outbox';
 import { startBroker } from '@queen-ts/server/embed';
-import { Pool } from 'pg';
-import { expect, onTestFinished, test as anyTest, vi } from 'vitest';
-import { eventually } from '../support/eventually.ts';
-import { usePostgres, USES_POSTGRES } from '../support/postgres.ts';
-import { startCli } from './cli/fixture.ts';
+import { expect, onTestFinished, vi } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
+import { usePostgres } from '../../support/postgres.ts';
+import { outbox, range, startOutbox, storedIn, test } from './fixture.ts';
 
-const test = anyTest.runIf(USES_POSTGRES);
 const postgres = usePostgres();
-const outbox = new Outbox();
-const range = (count: number) => Array.from({ length: count }, (_, i) => i);
-
-/** Decides what becomes of a request that carries messages. */
-type Intercept = (forward: () => Promise<Response>) => Promise<Response>;
-
-/** The payloads in a partition of `q`. */
-async function storedIn(queen: Queen, partition: string) {
-  const reader = queen.queue('q').partition(partition).group(crypto.randomUUID());
-  return (await reader.batch(10_000).wait(false).pop()).map(({ data }) => data);
-}
-
-async function start(env = {}) {
-  const database = await (await postgres()).database();
-  const pool = new Pool({ connectionString: database }).on('error', () => {});
-  onTestFinished(() => pool.end());
-  const cli = await startCli(env);
-  await cli.queen.queue('q').config({ dedupWindowSeconds: 0 }).create();
-  await outbox.install(pool);
-  const errors: string[] = [];
-  const logger = { info() {}, warn() {}, error: (text: string) => errors.push(text) };
-  const relay = (intercept: Intercept = (forward) => forward(), options = {}) => {
-    const fetch = (url, init) => {
-      const forward = async () => cli.broker.fetch(url, { ...init, signal: undefined });
-      return init.body?.includes('"payload"') ? intercept(forward) : forward();
-    };
-    const queen = new Queen({
-      url: 'http://127.0.0.1',
-      fetch,
-      logger,
-      retryDelayMillis: 1,
-      handleSignals: false,
-    });
-    onTestFinished(() => queen.close());
-    return outbox.relay({ queen, database: pool.options, ...options });
-  };
-  const connect = async () => {
-    const client = await pool.connect();
-    onTestFinished(() => client.release());
-    return client;
-  };
-  const add = (partition: string, ...payloads: unknown[]) =>
-    pool.query(
-      `INSERT INTO queen_outbox (queue, partition, payload) SELECT 'q', $1, json_array_elements($2)`,
-      [partition, JSON.stringify(payloads)],
-    );
-  const left = (count = 0) =>
-    eventually(`${count} rows`, async () => (await outbox.status(pool)).pending === count, 30_000);
-  const stored = (partition = 'a') => storedIn(cli.queen, partition);
-  return { ...cli, database, pool, errors, relay, connect, add, left, stored };
-}
+const start = (env = {}) => startOutbox(postgres, { env });
 
 test('a transaction that commits late is sent late and holds up nothing; one that rolls back is never sent', async () => {
   const { relay, connect, add, left, stored } = await start();

@@ -1,0 +1,117 @@
+// Runs SQL with the application's own driver or ORM. Each is known by its shape, so that none is a dependency.
+
+import { invalidArgument } from '../errors.ts';
+
+/** A connection of `pg`, or anything else that runs SQL with `$1` parameters. */
+export interface Database {
+  query(text: string, values?: unknown[]): PromiseLike<{ readonly rows: unknown[] }>;
+}
+
+/** A {@link Database}, one whose `query()` gives a list, or an object of TypeORM, Prisma, Kysely, Knex, Drizzle, Sequelize or postgres.js. */
+export type AnyDatabase =
+  | {
+      query(
+        text: string,
+        values?: unknown[],
+      ): PromiseLike<Awaited<ReturnType<Database['query']>> | unknown[]>;
+    }
+  | { getQueryInterface: unknown }
+  | { $queryRawUnsafe: unknown }
+  | { executeQuery: unknown }
+  | { raw: unknown }
+  | { execute: unknown }
+  | { unsafe: unknown }
+  | { afterCommit: unknown };
+
+/** Runs one statement, which has at most the parameter `$1`, and gives its rows. */
+export type Query = (text: string, value?: string) => Promise<unknown[]>;
+
+// oxlint-disable-next-line typescript/no-explicit-any -- The shapes are checked where they are used.
+type Shape = Record<string, any>;
+
+interface Driver {
+  /** What to pass in its place, if the object runs each statement on any connection of a pool. */
+  readonly advice: string | false;
+  run(text: string, values: string[]): unknown;
+}
+
+/** Throws `invalid_argument` for an unknown object. */
+export function queryOf(database: AnyDatabase): Query {
+  return queryWith(driverOf(database));
+}
+
+/** Also throws for a pool, whose statement would outlast the rollback of the caller's transaction. */
+export function transactionQueryOf(connection: AnyDatabase): Query {
+  const driver = driverOf(connection);
+  if (driver.advice === false) return queryWith(driver);
+  throw invalidArgument(
+    `pass the connection that runs your transaction, not a pool: use ${driver.advice}`,
+  );
+}
+
+function queryWith(driver: Driver): Query {
+  return async (text, value) => {
+    const result = await driver.run(text, value === undefined ? [] : [value]);
+    return Array.isArray(result) ? result : ((Object(result) as Shape)['rows'] as unknown[]);
+  };
+}
+
+function driverOf(database: unknown): Driver {
+  const it = Object(database) as Shape;
+  const has = (method: string): boolean => typeof it[method] === 'function';
+  const inCallback = 'the argument of the callback of transaction()';
+  if (has('$queryRawUnsafe'))
+    return {
+      advice: has('$connect') && 'the argument of the callback of $transaction()',
+      run: (text, values) => it['$queryRawUnsafe'](text, ...values),
+    };
+  if (has('executeQuery') && has('selectFrom'))
+    return {
+      advice: !it['isTransaction'] && 'the argument of the callback of transaction().execute()',
+      run: (sql, parameters) => {
+        const query = { kind: 'RawNode', sqlFragments: [sql], parameters: [] };
+        return it['executeQuery']({ sql, parameters, query, queryId: { queryId: 'outbox' } });
+      },
+    };
+  if (has('raw') && has('queryBuilder'))
+    return {
+      advice: !it['isTransaction'] && inCallback,
+      run: (text, values) => it['raw'](text.replace('$1', '?'), values),
+    };
+  if (has('unsafe'))
+    return {
+      advice:
+        has('end') &&
+        !has('savepoint') &&
+        !has('release') &&
+        'the argument of the callback of begin()',
+      run: (text, values) => it['unsafe'](text, values),
+    };
+  // Drizzle's session and Sequelize's transaction have the driver's own connection.
+  if (has('execute') && it['session']?.client) {
+    const driver = driverOf(it['session'].client);
+    return { ...driver, advice: driver.advice && inCallback };
+  }
+  if (has('afterCommit') && it['connection']) {
+    if (it['finished']) throw invalidArgument('the transaction has ended');
+    return driverOf(it['connection']);
+  }
+  if (!has('query'))
+    throw invalidArgument(
+      'pass a connection with query(text, values), or a transaction of a supported ORM',
+    );
+  if (has('getQueryInterface'))
+    return {
+      advice: inCallback,
+      run: (text, bind) => it['query'](text, { type: 'SELECT', ...(bind.length > 0 && { bind }) }),
+    };
+  const advice = 'idleCount' in it ? 'pool.connect()' : isPoolOfOrm(it) && inCallback;
+  return { advice, run: (text, values) => it['query'](text, values) };
+}
+
+/** The database object of pg-promise, TypeORM's `DataSource`, or a manager or repository that has no query runner. */
+function isPoolOfOrm(it: Shape): boolean {
+  if ('$pool' in it || 'createQueryRunner' in it) return true;
+  const manager = Object(it['manager'] ?? it) as Shape;
+  return 'getRepository' in manager && manager['queryRunner'] === undefined;
+}

@@ -1,0 +1,149 @@
+// The relay's requests to the broker (ADR 0100). A batch is one transaction, which also writes the set of its rows to
+// a KV row, the receipt. It expects the receipt's last version, whose rows were deleted before the batch was read. So a
+// repeat, a late request or a second relay stores nothing.
+
+import type { Connection } from '../core/connection.ts';
+import { QueenError } from '../errors.ts';
+import { api } from '../http/paths.ts';
+import { withMember } from '../input/json-text.ts';
+import type { Row, RowSet } from './store.ts';
+
+const NAMESPACE = 'queen-outbox';
+
+/** The capability of a broker that takes a job's `missingDependency`. */
+const FAILS_DEPENDANTS = 'missingDependencies';
+
+/** What the requests need of their relay. */
+export interface BrokerAccess {
+  readonly connection: Connection;
+  /** Runs a request to the broker, and keeps the lease meanwhile. */
+  call<T>(request: (signal: AbortSignal) => Promise<T>): Promise<T>;
+}
+
+interface Response {
+  readonly success?: boolean;
+  readonly reason: string;
+  readonly error: string;
+  readonly results: readonly {
+    readonly op?: string;
+    readonly version?: number;
+    readonly value?: RowSet;
+    readonly duplicate?: boolean;
+    readonly created?: boolean;
+  }[];
+}
+
+/** The receipt of one outbox, and the version that the next batch expects. */
+export class Receipt {
+  readonly #access: BrokerAccess;
+  readonly #address: { readonly ns: string; readonly key: string };
+  #version = 0;
+
+  constructor(access: BrokerAccess, key: string) {
+    this.#access = access;
+    this.#address = { ns: NAMESPACE, key };
+  }
+
+  /** The rows of the last batch that was stored. The caller must delete them before it reads the next batch. */
+  async read(): Promise<RowSet> {
+    const body = JSON.stringify([{ op: 'get', ...this.#address }]);
+    const { version, value } = (await this.#post<Response>(api`/kv`, body)).results[0]!;
+    this.#version = version ?? 0;
+    return value ?? {};
+  }
+
+  /** Stores a batch, with `value` as its receipt. Returns how many rows the broker dropped as repeats. */
+  async commit(batch: readonly Row[], value: RowSet): Promise<number> {
+    const items = batch.filter(({ job }) => job === null).map((row) => encode(row, false));
+    const put = {
+      op: 'put',
+      ...this.#address,
+      value,
+      forever: true,
+      expect: this.#version,
+      required: true,
+    };
+    const push = items.length === 0 ? '' : `{"type":"push","items":[${items.join()}]}`;
+    let body = withMember({ kv: [put] }, 'operations', `[${push}]`);
+    if (items.length < batch.length)
+      body = `${body.slice(0, -1)},"jobs":[${await this.#encodeJobs(batch)}]}`;
+    const { success, reason, error, results } = await this.#post<Response>(api`/transaction`, body);
+    if (success !== true) throw new QueenError(reason, error);
+    this.#version = results.findLast(({ op }) => op === 'put')!.version!;
+    return results.filter(({ duplicate, created }) => duplicate || created === false).length;
+  }
+
+  /**
+   * The messages whose transaction ids the broker has, each of which would roll a batch back. It pushes their ids with
+   * a condition that no partition meets. That stores nothing, and a duplicate is reported whatever it expects.
+   */
+  async findRepeats(batch: readonly Row[]): Promise<ReadonlySet<Row>> {
+    const messages = batch.filter(({ job }) => job === null);
+    if (messages.length === 0) return new Set();
+    const items = messages.map(({ queue, partition, transactionId }) => {
+      return {
+        queue,
+        partition,
+        transactionId,
+        payload: 0,
+        expectedOffset: Number.MAX_SAFE_INTEGER,
+      };
+    });
+    // If the broker refuses this, the batch's own request tells why, or its repeats are found one by one.
+    const results = await this.#post<readonly { status: string }[]>(
+      api`/push/conditional`,
+      JSON.stringify({ items }),
+    ).catch(() => []);
+    return new Set(messages.filter((_, i) => results[i]?.status === 'duplicate'));
+  }
+
+  async #encodeJobs(batch: readonly Row[]): Promise<string> {
+    const { capabilities } = this.#access.connection.http;
+    const has = (name: string): Promise<boolean | undefined> =>
+      this.#access.call(() => capabilities.has(name));
+    if (!(await has('jobs')))
+      throw new QueenError('cluster_version', 'jobs need cluster version 6: upgrade the brokers');
+    const jobs = batch.filter(({ job }) => job !== null);
+    const canFail =
+      jobs.some(({ job }) => job!.includes('"dependsOn"')) &&
+      (await has(FAILS_DEPENDANTS)) === true;
+    const ids = new Set(batch.map(({ id }) => id));
+    // A dependency that stays in the table is not missing: its dependant is refused, and tried again.
+    const isComplete = (row: Row): boolean =>
+      dependenciesOf(row).every((id) => ids.has(id) && BigInt(id) < BigInt(row.id));
+    return jobs.map((row) => encode(row, canFail && isComplete(row))).join();
+  }
+
+  #post<T>(path: string, body: string): Promise<T> {
+    const request = { method: 'POST', path, body, repeat: 'safe', parseJson: JSON.parse } as const;
+    return this.#access.call((signal) =>
+      this.#access.connection.http.send<T>({ ...request, signal }),
+    );
+  }
+}
+
+/** The ids of the rows whose jobs a row depends on. */
+export function dependenciesOf({ dependencies }: Row): string[] {
+  return dependencies?.split(',') ?? [];
+}
+
+function encode(
+  { queue, partition, transactionId, payload, headers, job }: Row,
+  mayFail: boolean,
+): string {
+  const options =
+    job === null ? undefined : (JSON.parse(job) as { id?: unknown; dependsOn?: unknown });
+  // A job's own id tells a repeat already.
+  const fields = {
+    transactionId: options?.id ? undefined : transactionId,
+    missingDependency: mayFail && options?.dependsOn ? 'fail' : undefined,
+    ...options,
+    queue,
+    partition,
+  };
+  return withMember(
+    fields,
+    'payload',
+    headers === null ? payload : `${payload},"headers":${headers}`,
+  );
+}

@@ -1,0 +1,194 @@
+// What the outbox is given: lists of rows, databases in other encodings, and URLs.
+
+import { Postgres } from '@queen-ts/bench/postgres';
+import { reservePort, TestAuthority } from '@queen-ts/base/testing';
+import { JsonText } from '@queen-ts/client';
+import { Outbox } from '@queen-ts/client/outbox';
+import { expect, onTestFinished, vi } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
+import { usePostgres } from '../../support/postgres.ts';
+import { outbox, range, startOutbox, test } from './fixture.ts';
+
+const postgres = usePostgres();
+
+test('a list of rows is one statement, and keeps its order', async () => {
+  const { relay, connect, left, stored, queen } = await startOutbox(postgres);
+  const client = await connect();
+  const query = vi.fn(
+    async (text: string, values?: unknown[]) => (await client.query(text, values)).rows,
+  );
+  const rows = range(300).map((payload) => ({ queue: 'q', partition: 'a', payload }));
+  const sent = await outbox.send({ query }, [
+    ...rows,
+    { queue: 'q', payload: null, transactionId: 't' },
+  ]);
+  const jobs = await outbox.submit({ query }, [
+    { ...rows[0]!, delay: '1h' },
+    { ...rows[1]!, group: 'g' },
+  ]);
+  expect(await outbox.send({ query }, [])).toEqual([]);
+  await expect(outbox.send({ query }, [rows[0]!, { queue: 'q' } as never])).rejects.toThrow('JSON');
+  await expect(outbox.send({ query }, [{ ...rows[0]!, priority: 1 } as never])).rejects.toThrow(
+    'no option',
+  );
+  expect([query.mock.calls.length, sent.length, sent[300]]).toEqual([
+    2,
+    301,
+    { transactionId: 't' },
+  ]);
+  await outbox.sent({ query }, 'unknown');
+  expect(await outbox.status({ query })).toMatchObject({ pending: 303, isEstimate: false });
+  await relay();
+  await left();
+  expect([await stored(), await stored('Default')]).toEqual([[...range(300), 1], [null]]);
+  expect(await Promise.all(jobs.map(({ id }) => queen.job(id).status()))).toMatchObject([
+    { waitingFor: 'delay' },
+    { group: 'g' },
+  ]);
+});
+
+// Each has a name that it can store, and bytes that have no form in UTF-8.
+test.each([
+  ['UTF8', 'é😀', undefined],
+  ['SQL_ASCII', 'é😀', 'e9'],
+  ['LATIN1', 'é', undefined],
+  ['WIN1252', '€', '81'],
+  ['EUC_JP', '日本', 'f5a1'],
+  ['KOI8R', 'ж', undefined],
+])(
+  'a database in %s carries every payload, and a bad row holds up only its partition',
+  async (encoding, name, bytes) => {
+    const { relay, connect, add, left, stored, pool } = await startOutbox(postgres, { encoding });
+    const client = await connect();
+    const payload = { 'ключ\\': '😀 é ¦ ¥ 日本 \\u00e9 \u0001 \0 \ud800 $1 ?' };
+    await outbox.send(client, 'q', payload, { partition: name, headers: { a: name } });
+    await outbox.send(client, 'q', new JsonText('"\ud800"'), { partition: name });
+    // The broker's error quotes this header's name, and shortens it with "…".
+    await pool.query(
+      `INSERT INTO queen_outbox (queue, partition, payload, headers) VALUES ('q', 'b', '0', $1)`,
+      [{ [name.repeat(200)]: 'x' }],
+    );
+    const text = (start: string) => `convert_from(decode('${start}', 'hex'), '${encoding}')`;
+    if (bytes !== undefined)
+      await pool.query(`INSERT INTO queen_outbox (queue, partition, payload)
+      VALUES ('q', 'c', ${text(`22${bytes}22`)}::json), ('q', 'c', '1'), ('q', ${text(bytes)}, '0')`);
+    await add('a', ...range(1100));
+    await add(name, 'last');
+    await relay();
+    await left(bytes === undefined ? 1 : 4);
+    expect([await stored(), await stored(name)]).toEqual([
+      range(1100),
+      [payload, '\ud800', 'last'],
+    ]);
+    const { refusedRows } = await outbox.status(pool);
+    const unreadable = Array(bytes === undefined ? 0 : 2).fill(/^invalid_encoding/);
+    expect(refusedRows.map(({ error }) => error)).toEqual(
+      [/has the name .*(…|\\u2026|\\[0-7]{3})"/, ...unreadable].map((it) =>
+        expect.stringMatching(it),
+      ),
+    );
+  },
+);
+
+test.each([
+  ['LATIN1', '😀'],
+  ['EUC_JP', '¦'],
+])('a name that %s cannot store is refused', async (encoding, partition) => {
+  const { connect, pool } = await startOutbox(postgres, { encoding });
+  await expect(outbox.send(await connect(), 'q', 0, { partition })).rejects.toMatchObject({
+    code: 'invalid_argument',
+    message: expect.stringContaining('encoding lacks a character'),
+  });
+  expect((await outbox.status(pool)).pending).toBe(0);
+});
+
+test("a URL's schema names the table, unless that has a schema of its own", async () => {
+  const { relay, json, run, pool, database, add, stored, errors } = await startOutbox(postgres);
+  const url = `${database}?schema=My%20App&connection_limit=5&pgbouncer=true`;
+  expect((await run(`outbox status --database ${url}`)).error).toContain('outbox install');
+  await outbox.install(url);
+  await pool.query(
+    `INSERT INTO "My App".queen_outbox (queue, partition, payload) VALUES ('q', 'a', '1'), ('q', 'a', '2')`,
+  );
+  await add('a', 0);
+  expect(await json(`outbox status --database ${url}`)).toMatchObject({ pending: 2 });
+  expect(await new Outbox({ table: 'public.queen_outbox' }).status(url)).toMatchObject({
+    pending: 1,
+  });
+  await relay(undefined, { database: url });
+  await eventually('the rows', async () => (await outbox.status(url)).pending === 0);
+  expect([await stored(), errors]).toEqual([
+    [1, 2],
+    [expect.stringContaining('public.queen_outbox')],
+  ]);
+});
+
+test('an outbox that has run outside the schema of its URL stays in use', async () => {
+  const { relay, database, add, left } = await startOutbox(postgres);
+  const url = `${database}?schema=app`;
+  await (await relay()).close();
+  await outbox.install(url);
+  await add('a', 0);
+  expect(await outbox.status(url)).toMatchObject({ pending: 1 });
+  await relay(undefined, { database: url });
+  await left();
+});
+
+test('a URL may have several hosts', async () => {
+  const { database } = await startOutbox(postgres);
+  const [{ port }, closed, name] = [
+    await postgres(),
+    await reservePort(),
+    new URL(database).pathname.slice(1),
+  ];
+  for (const url of [
+    `postgresql://postgres@127.0.0.1:${closed},127.0.0.1:${port}/${name}?target_session_attrs=read-write`,
+    `postgres:///?host=127.0.0.1,127.0.0.1&port=${closed},${port}&user=postgres&dbname=${name}`,
+  ])
+    expect(await outbox.status(url)).toMatchObject({ pending: 0 });
+  await expect(
+    outbox.status(
+      `postgres://postgres@127.0.0.1:${closed},127.0.0.1:${port}/${name}?options=-c%20default_transaction_read_only%3Don`,
+    ),
+  ).rejects.toThrow(/host 1: .*ECONNREFUSED.*host 2: it is read-only/);
+});
+
+test('sslmode means what it means to psql', async () => {
+  const { file, database: plain } = await startOutbox(postgres);
+  const authority = new TestAuthority();
+  const { cert, key } = authority.issue({ names: 'DNS:another.test' });
+  const server = await Postgres.create({
+    'server.crt': cert,
+    'server.key': key,
+    'postgresql.auto.conf': 'ssl = on',
+    'pg_hba.conf': 'host postgres all 127.0.0.1/32 trust\nhostssl all all 127.0.0.1/32 trust',
+  });
+  onTestFinished(() => server.close());
+  const secure = await server.database();
+  await outbox.install(secure);
+  const [root, otherRoot] = [file(authority.cert), file(new TestAuthority('other').cert)];
+  const works = (url: string) =>
+    outbox.status(url).then(
+      () => true,
+      () => false,
+    );
+  const expected = {
+    '': [true, true],
+    'sslmode=disable': [true, false],
+    'sslmode=allow': [true, true],
+    'sslmode=prefer': [true, true],
+    'sslmode=require': [false, true],
+    [`sslmode=require&sslrootcert=${otherRoot}`]: [false, false],
+    [`sslmode=verify-ca&sslrootcert=${root}`]: [false, true],
+    [`sslmode=verify-full&sslrootcert=${root}`]: [false, false],
+    'sslmode=verify-full': [false, false],
+    'sslmode=require&sslaccept=strict': [false, false],
+    [`sslmode=require&sslcert=${root}`]: [false, true],
+    'ssl=true': [false, false],
+    'sslmode=requir': [false, false],
+  };
+  const results = {};
+  for (const query of Object.keys(expected))
+    results[query] = [await works(`${plain}?${query}`), await works(`${secure}?${query}`)];
+  expect(results).toEqual(expected);
+});
