@@ -12,6 +12,7 @@ import {
   jobsCommand,
   restoredFrom,
   setMode,
+  settle,
 } from '@queen-ts/engine/testing';
 import { expect, it } from 'vitest';
 import { Dice } from '../simulation/world/dice.ts';
@@ -34,6 +35,7 @@ const STEPS = {
   reset: 1,
   delay: 3,
   failBatch: 3,
+  fullBatch: 5,
 };
 
 class Run {
@@ -186,6 +188,41 @@ class Run {
     );
     this.#next[group] = batch.at(-1).offset + 1;
     this.pop(group);
+  }
+
+  /** A pop is full, whatever lies between its messages. Only jobs are marked, and any form of ack settles all of it. */
+  fullBatch(group = this.#dice.pick(['ordered', 'pop'])): void {
+    const [driver, batch] = [this.#driver, this.#dice.between(2, 5)];
+    for (let i = this.#dice.below(8); i > 0; i -= 1) {
+      this.append();
+      if (i % 2 === 0) this.cancel(this.#log.at(-1));
+    }
+    this.#finishDueWork();
+    const offsets = this.#pending(group).slice(0, batch);
+    // A longer range may have more cancelled jobs than this engine's scans allow.
+    if (offsets.length === 0 || offsets.at(-1) - offsets[0] > 12) return;
+    const how = this.#dice.pick(['autoAck', 'byMessage', 'byLease']);
+    const fields = { queue: 'q', group, batch, autoAck: how === 'autoAck' };
+    const request = { words: driver.mintId(), isClientKey: false };
+    const { messages } = driver.pop(fields, request);
+    expect(driver.pop(fields, request).messages, 'a repeat').toEqual(messages);
+    expect(messages.map(({ offset }) => offset)).toEqual(offsets);
+    for (const { offset, isJob } of messages)
+      if (isJob) expect([group, null]).toContain(this.#log[offset].group);
+    if (how !== 'autoAck' && group === 'pop') settle(driver, messages);
+    else if (how === 'byMessage')
+      driver.ack(
+        messages.map((it) => ({ ...it, partition: it.partitionNumber })),
+        group,
+      );
+    else if (how === 'byLease')
+      driver.plan({
+        kind: 'ackLeases',
+        leases: [{ leaseId: messages[0].lease, except: [] }],
+        acceptsLate: false,
+      });
+    this.#next[group] = offsets.at(-1) + 1;
+    this.inspect();
   }
 
   #lease(group: string) {

@@ -239,7 +239,7 @@ export class Engine {
     if (this.#context.subjects.length > 0) this.#context.subjects.length = 0;
     if (request === undefined) return this.#planCommand(command);
     const { head } = this.#context;
-    const repeated = recall(this.#state, command, request);
+    const repeated = recall(this.#context, command, request);
     if (repeated !== undefined) return repeated;
     const hasBegun = this.#begun.has(request);
     if (!hasBegun) {

@@ -196,3 +196,5 @@ export type { SealedPayload } from './block/stored-message.ts';
 export { JOBS_RIDER } from './features/jobs/rider.ts';
 export { parseJobs } from './features/jobs/request.ts';
 export { parseReport } from './features/jobs/report.ts';
+export { isSameBlock } from './block/span-reader.ts';
+export { isMarked } from './features/jobs/marks.ts';

@@ -126,7 +126,7 @@ test.each([
   ['a', 'failed failed failed', 'cancelled waiting waiting', ''],
   ['a', 'failed completed -', 'cancelled completed waiting', 'c'],
   ['a', 'retry - completed', 'cancelled waiting waiting', 'bc'],
-  ['b', '- failed completed', 'waiting cancelled waiting', 'a'],
+  ['b', '- failed completed', 'waiting cancelled waiting', 'ac'],
 ])('with %s cancelled, the ack "%s" counts for the other jobs', async (id, acks, ends, again) => {
   const { submit, pop, post, states } = await start({ backoffMs: [60_000] });
   await submit('a', 'b', 'c');

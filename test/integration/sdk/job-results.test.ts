@@ -1,7 +1,8 @@
 // The progress and results of jobs, with automatic acks and with a handler's own.
 
 import { describe, expect, test } from 'vitest';
-import { endOf, start, times } from './job-scene.ts';
+import { endOf, start, times, withoutMarks } from './job-scene.ts';
+import { start as overHttp } from '../jobs/over-http.ts';
 import { intercepted, scene } from './on-test-broker.ts';
 
 describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
@@ -77,8 +78,42 @@ describe.each(['ordered', 'pop'] as const)('in %s mode', (mode) => {
   });
 });
 
-test('a result that cannot be stored fails its job without a retry', async () => {
-  const { queue, clock, letters } = await scene();
+test.each(['ordered', 'pop'] as const)(
+  'in %s mode, a result may be as large as a message, and a larger one fails only its job',
+  async (mode) => {
+    const env = { QUEEN_MAX_BODY_BYTES: 2 ** 21, QUEEN_RAFT_ENTRY_MAX_BYTES: 2 ** 20 };
+    const { broker, clock } = await overHttp({}, mode, env);
+    const queue = () =>
+      broker
+        .connect({ logger: { info() {}, warn() {}, error() {} } })
+        .queue<number>('q')
+        .group('g');
+    const sizes = [1, 3e6, 1e6, 1.5e6, 1e6, 1e6, 1];
+    const jobs = await Promise.all(sizes.map((size) => queue().submit(size)));
+    let calls = 0;
+    void queue()
+      .batch(10)
+      .each()
+      .consume(({ data }) => ((calls += 1), 'x'.repeat(data)));
+    await clock.advance(5000);
+    const ends = await Promise.all(
+      jobs.map((job) =>
+        job.result().then(
+          (it) => it.length,
+          ({ message }) => message,
+        ),
+      ),
+    );
+    const refusal = expect.stringMatching(/result is too large.*QUEEN_/s);
+    expect([calls, ends]).toEqual([7, sizes.map((size) => (size > 1e6 ? refusal : size))]);
+  },
+);
+
+test('before cluster version 7, a result that cannot be stored fails its job without a retry', async () => {
+  const parts = await scene();
+  const { clock, letters } = parts;
+  const client = withoutMarks(parts);
+  const queue = () => client.queue<number>('q').group('g');
   const jobs = await Promise.all(times(3, (n) => queue().submit(n)));
   const results = ['€'.repeat(20_000), 1n, 'x'.repeat(57_000)];
   void queue()
@@ -89,6 +124,8 @@ test('a result that cannot be stored fails its job without a retry', async () =>
   await expect(jobs[1]!.result()).rejects.toThrow('BigInt');
   expect(await jobs[2]!.result()).toBe(results[2]);
   expect(await letters()).toMatchObject([{ retryCount: 0 }, { retryCount: 0 }]);
+  const message = { transactionId: 'queen-job:a', partitionId: '1' };
+  await expect(client.ack(message, true, { result: results[0] })).rejects.toThrow('57344');
 });
 
 test('a worker that does its own acks stores results and skips cancelled jobs', async () => {

@@ -1,7 +1,7 @@
 // Messages whose producer has given them the transaction id of a job or of a fan-out's child.
 
 import { describe, expect, test } from 'vitest';
-import { endOf, start } from './job-scene.ts';
+import { counted, endOf, start, withoutMarks } from './job-scene.ts';
 
 const forged = (id: string, options = {}) => ({
   transactionId: `queen-job:${id}`,
@@ -68,6 +68,44 @@ describe.each(['ordered', 'pop'] as const)('in %s mode, a forged message', (mode
     expect([seen, await letters()]).toEqual([[2, 3].map((data) => [data, false]), []]);
   });
 
+  test.each(['cancelled', 'running'])(
+    'in the partition of a %s job of another queue runs as a plain message, without a request',
+    async (state) => {
+      const parts = await start(mode);
+      const { queen, queue, clock } = parts;
+      const job = await queen.queue('other').submit(1, { partition: 'mallory' });
+      await (state === 'cancelled' ? job.cancel() : queen.queue('other').pop());
+      await queue().send(666, forged(job.id));
+      const { client, count } = counted(parts);
+      const seen: unknown[] = [];
+      void client
+        .queue('q')
+        .group('g')
+        .each()
+        .consume(async ({ jobId }, { signal, progress }) => {
+          progress(1);
+          await clock.sleep(2000);
+          seen.push([jobId, signal.aborted]);
+          return 'x'.repeat(100_000);
+        });
+      await clock.advance(5000);
+      expect([seen, count('/jobs'), await parts.pending()]).toEqual([[[undefined, false]], 0, 0]);
+      expect(await job.status()).toMatchObject({ state });
+    },
+  );
+
+  test('has no mark in a reading queue with other partitions, where the job has one', async () => {
+    const { queen, queue } = await start(mode);
+    const reader = () => queen.queue('r').group('g');
+    await reader().config({ from: 'q', partitionBy: 'data.region' }).create();
+    if (mode === 'pop') await reader().setMode(mode);
+    const { id } = await queen.queue('q').submit({ region: 'eu' });
+    await queue().send({ region: 'eu' } as never, forged(`${id}:g`));
+    await expect.poll(async () => (await queen.admin.getQueueDepth('r', 'g')).pending).toBe(2);
+    const marks = (await reader().batch(2).pop()).map((it) => [it.transactionId, it.jobId]);
+    expect(Object.fromEntries(marks)).toEqual({ [`queen-job:${id}`]: id });
+  });
+
   test('is not confused with the copy of a job in a reading queue with other partitions', async () => {
     const { queen, clock, errors } = await start(mode);
     const reader = () => queen.queue('r').group('g');
@@ -82,6 +120,55 @@ describe.each(['ordered', 'pop'] as const)('in %s mode, a forged message', (mode
     await clock.advance(3000);
     expect([await endOf(second), errors]).toEqual([[[[[]]]], []]);
   });
+});
+
+test('before cluster version 7, the record decides which message is the job', async () => {
+  const parts = await start('ordered');
+  await parts.queue().send(666, forged('real'));
+  const body = JSON.stringify({
+    jobs: [{ id: 'real', queue: 'q', partition: 'alice', payload: 1 }],
+  });
+  await parts.broker.fetch('/api/v1/jobs', { method: 'POST', body });
+  const client = withoutMarks(parts);
+  void client
+    .queue('q')
+    .group('g')
+    .each()
+    .consume(({ data }) => data)
+    .onSuccess((message) => client.ack(message));
+  await parts.clock.advance(3000);
+  expect([await endOf(parts.queen.job('real')), await parts.pending()]).toEqual([1, 0]);
+});
+
+test('a later group gets the results of dependencies, and a link to the job runs without them', async () => {
+  const { broker, queen, clock, errors } = await start('ordered');
+  const first = await queen.queue('first').submit(0);
+  const job = await queen.queue('q').submit(1, { dependsOn: [first] });
+  await queen.ack(await queen.queue('first').pop(), true, { result: 'secret' });
+  await clock.advance(1000);
+  const [{ transactionId, partitionId, leaseId, offset }] = await queen.queue('q').group('g').pop();
+  const operations = [
+    { type: 'ack', transactionId, partitionId, leaseId, consumerGroup: 'g' },
+    {
+      type: 'link',
+      queue: 'copies',
+      from: { partitionId, offset, transactionId, consumerGroup: 'g' },
+    },
+  ];
+  const init = { method: 'POST', body: JSON.stringify({ operations }) };
+  expect(await (await broker.fetch('/api/v1/transaction', init)).json()).toMatchObject({
+    success: true,
+  });
+  const seen = {};
+  for (const name of ['q', 'copies'])
+    void queen
+      .queue(name)
+      .group('late')
+      .each()
+      .consume(({ jobId }, { results }) => void (seen[name] = [jobId, results]));
+  await clock.advance(5000);
+  expect([seen, errors]).toEqual([{ q: [undefined, ['secret']], copies: [undefined, []] }, []]);
+  expect(await job.status()).toMatchObject({ state: 'completed', attempts: 1 });
 });
 
 test("a later group runs a completed job whose dependency's record has expired", async () => {

@@ -5,6 +5,7 @@ import type { WatchedPlace } from '@queen-ts/engine/internal';
 import { ackCommand, popCommand } from '@queen-ts/engine/testing';
 import type { AckItem, PopFields } from '@queen-ts/engine/testing';
 import { NO_OPENER } from '@queen-ts/protocol';
+import { isMarked } from '@queen-ts/protocol/internal';
 import type { Access, Outcome, PopOutcome } from '@queen-ts/protocol';
 import { renderEvents } from '@queen-ts/protocol/internal';
 import { leaseText } from '../facts/ledger.ts';
@@ -37,6 +38,7 @@ export function* work(scene: Scene): Script {
   const options = scene.host.ledger.liveQueues.find((it) => it.name === fields.queue)?.options;
   const outcome = yield* submit(group === GROUP.some ? { ...pop, where: FILTERS[1]! } : pop);
   if (outcome?.kind !== 'pop') return;
+  checkJobs(scene, outcome);
   if (outcome.attempts?.[0]?.expiriesLeft) scene.spared.set(leaseText(outcome.leaseId), options);
   if (dice.chance(0.25)) return;
   if (dice.chance(0.05))
@@ -78,8 +80,29 @@ export function* consume(
 ): Script<Outcome | undefined> {
   const pop = popCommand({ leaseSeconds: 1, partitions: 0, ...fields }, scene.mint());
   const outcome = yield* submit(pop, access);
-  if (outcome?.kind === 'pop') yield* settle(scene, outcome, 'completed', access);
+  if (outcome?.kind !== 'pop') return outcome;
+  checkJobs(scene, outcome);
+  yield* settle(scene, outcome, 'completed', access);
   return outcome;
+}
+
+/** A response has no job that was cancelled before its lease, and marks nothing but jobs. */
+function checkJobs(
+  { host, leftOut, jobPlaces }: Scene,
+  { claims, leaseId, group }: PopOutcome,
+): void {
+  for (const { partitionNumber, spans, jobs = [] } of claims) {
+    const offsets = spans.flatMap((it) =>
+      Array.from({ length: it.count }, (_, i) => it.baseOffset + it.first + i),
+    );
+    for (const offset of offsets) {
+      const place = `${partitionNumber} ${offset}`;
+      if (leftOut.has(`${leaseId.join()} ${place}`))
+        host.violate('a cancelled job never runs', `${group} gets ${place}`);
+      if (isMarked(jobs, offset) && !jobPlaces.has(place))
+        host.violate('only a job is marked', `${group} gets ${place} as a job`);
+    }
+  }
 }
 
 function* settle(

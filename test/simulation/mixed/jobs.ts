@@ -28,13 +28,13 @@ export class MixedJobs {
   readonly #sweeps = new Set<string>();
   /** By id, the group that must not get a job, also when its record is gone. Undefined stands for all. */
   readonly #cancelled = new Map<string, string | undefined>();
-  /** By partition and offset, the id of the job that was ever there. */
-  readonly #places = new Map<string, string>();
+  readonly #places: Scene['jobPlaces'];
   /** By partition and offset, the messages that an ack without a lease has passed. */
   readonly #ackedWithoutLease = new Set<string>();
 
   constructor(scene: Scene) {
     this.#scene = scene;
+    this.#places = scene.jobPlaces;
   }
 
   /** A job that is still held, although none of its dependencies is open. */
@@ -191,7 +191,12 @@ export class MixedJobs {
         deliveredCopies.set(serial, [...(deliveredCopies.get(serial) ?? []), partition]);
     }
     for (let offset = leaseFrom; offset < leaseToExclusive; offset += 1) {
-      if (this.#places.has(`${partition} ${offset}`) && this.isCancelled(partition, offset, name))
+      if (!this.#places.has(`${partition} ${offset}`) || !this.isCancelled(partition, offset, name))
+        continue;
+      // The worker checks that its response leaves these out.
+      if (offset > leaseFrom && offset < leaseToExclusive - 1)
+        this.#scene.leftOut.add(`${leaseId.join()} ${partition} ${offset}`);
+      else
         this.#scene.host.violate(
           'a cancelled job never runs',
           `${name} gets offset ${offset} of partition ${partition}`,

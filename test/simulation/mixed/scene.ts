@@ -95,6 +95,10 @@ export class Scene {
   readonly leaselessAcks = new Set<string>();
   /** By the serial of a job that is not erased, the partitions from which a copy of it was delivered. */
   readonly deliveredCopies = new Map<number, number[]>();
+  /** By lease, partition and offset, the jobs that were cancelled when the lease began. */
+  readonly leftOut = new Set<string>();
+  /** By partition and offset, the id of the job that was ever there. */
+  readonly jobPlaces = new Map<string, string>();
   /** By transaction id, the lease that the push of a message has required. */
   readonly fences = new Map<string, string>();
   /** The leases of suspects that were said to have expiries left, with their queue's options before the pop. */

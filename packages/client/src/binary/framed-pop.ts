@@ -48,7 +48,9 @@ export function decodeFramedPop(bytes: Uint8Array, parseJson: ParseJson): { mess
   source.skip(MAGIC.length);
   const version = source.u8();
   if (version > 1) throw new RangeError(`unknown version ${version}`);
-  const side = version === 0 ? {} : (JSON.parse(source.text(source.u32())) as object);
+  const { jobRuns = [], ...side } = (
+    version === 0 ? {} : JSON.parse(source.text(source.u32()))
+  ) as { jobRuns?: [first: number, count: number][] };
   source.skip(source.u16());
   const shared = {
     id: '',
@@ -73,6 +75,9 @@ export function decodeFramedPop(bytes: Uint8Array, parseJson: ParseJson): { mess
     shared.deliveryAttempt = source.u32();
     for (let records = source.u32(); records > 0; records--) readRecord(source, reading);
   }
+  for (const [first, count] of jobRuns)
+    for (const message of reading.messages.slice(first, first + count))
+      message.jobId = message.transactionId.split(':', 2)[1]!;
   return { ...side, messages: reading.messages };
 }
 

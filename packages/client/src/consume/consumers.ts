@@ -8,6 +8,7 @@ import type { QueenError } from '../errors.ts';
 import { FanOutRows } from '../features/fan-out/rows.ts';
 import { Jobs } from '../features/jobs/jobs.ts';
 import { isJobMessage, markFinal, runningJobs } from '../features/jobs/own-acks.ts';
+import { isLongResult, requireLongResults } from '../features/jobs/values.ts';
 import { ISOLATES_REQUESTS } from '../platform/isolation.ts';
 import { clientClosed } from '../http/http-client.ts';
 import { api } from '../http/paths.ts';
@@ -163,6 +164,7 @@ export class Consumers {
   }
 
   #prepareAcks(ofJobs: readonly AckItem[], { result }: AckOptions): Promise<void> | undefined {
+    if (isLongResult(ofJobs[0]?.jobMembers)) return requireLongResults(this.connection.http);
     if (result !== undefined)
       return this.jobRoutes.isSupported ? undefined : this.jobRoutes.checkSupport();
     // In workerd no request may wait for another, so later acks could overtake these.

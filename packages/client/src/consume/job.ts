@@ -5,7 +5,7 @@ import { isError, toQueenError } from '../errors.ts';
 import type { QueenError } from '../errors.ts';
 import { Attempt, CANCELLED } from '../features/jobs/attempt.ts';
 import type { AttemptHost, Cancellations } from '../features/jobs/attempt.ts';
-import { namedJobOf } from '../features/jobs/job-message.ts';
+import { namedJobOf } from '../features/jobs/own-acks.ts';
 import { invalidPayload } from '../input/schema.ts';
 import type { StandardSchema } from '../input/schema.ts';
 import type { Claim, ClaimHolder, Claims } from './claims.ts';
@@ -151,7 +151,9 @@ export class Job implements ClaimHolder, ContextOwner {
     const hold = this.#host.delays.hold(messages[0]!);
     if (hold !== undefined && !(await hold)) return this.#giveBack(claim);
     let lastTry = this.#host.lastTries.resume(messages[0]!);
-    let aloneTo = lastTry === undefined ? 0 : lastTry.finalOffset + 1 - messages[0]!.offset;
+    let aloneTo = lastTry
+      ? messages.findLastIndex((it) => it.offset <= lastTry!.finalOffset) + 1
+      : 0;
     let parsedCount = 0;
     let sliceStartMs = messages.length > 1 ? Date.now() : 0;
     for (let from = 0; from < messages.length && !claim.isReleased;) {
@@ -292,6 +294,7 @@ export class Job implements ClaimHolder, ContextOwner {
   #attempt(attempt: Attempt, input: Message | Message[]): Promise<unknown> {
     const context = this.#context;
     this.#cancellations ??= {
+      arrivedAtMs: this.#times.arrivedAtMs,
       knownAtMs: this.#times.arrivedAtMs,
       knownTo: Infinity,
       ids: undefined,

@@ -61,7 +61,12 @@ export class LastTries {
     if (this.#unfinished.size === 0) return undefined;
     const lastTry = this.#unfinished.get(first.partitionId);
     this.#unfinished.delete(first.partitionId);
-    return lastTry?.nextOffset === first.offset ? lastTry : undefined;
+    if (lastTry === undefined) return undefined;
+    // Cancelled jobs leave gaps between the offsets.
+    const isNext =
+      first.offset === lastTry.nextOffset ||
+      (first.jobId !== undefined && first.offset > lastTry.nextOffset);
+    return isNext && first.offset <= lastTry.finalOffset ? lastTry : undefined;
   }
 
   async #afterOrdered(queue: string, group: string, first: Message): Promise<LastTry | undefined> {

@@ -4,10 +4,12 @@
 import type { Connection } from '../core/connection.ts';
 import { messageOf, QueenError } from '../errors.ts';
 import { NO_RESULT, isJobMessage } from '../features/jobs/own-acks.ts';
+import { refusedResult } from '../features/jobs/values.ts';
 import { ackItem } from './acks.ts';
 import type { AckItem, Acks } from './acks.ts';
 import type { Claim } from './claims.ts';
 import type { Listeners } from './events.ts';
+import { ackOf } from './failure.ts';
 import type { WorkerSettings } from './handler.ts';
 import type { AckOptions, AckResult, AckStatus, Message } from './message.ts';
 import { leaseLost } from './watch.ts';
@@ -128,11 +130,11 @@ export class MessageAcks {
   #onResultFailure(span: Span, cause: QueenError): void {
     const { claim } = span;
     if (claim.resultFailure !== undefined) return;
-    const error = new Error("the job's result was not stored", { cause });
+    const error = refusedResult(cause);
     claim.resultFailure = cause;
     if (!claim.isEnded) claim.lose(leaseLost(error.message));
     if (cause.outcomeKnown && !cause.retryable)
-      this.send(span, { status: 'failed', error, isOfResult: true });
+      this.send(span, { status: ackOf(error).status, error, isOfResult: true });
   }
 
   #onRejected(claim: Claim, message: Message, verdict: Verdict, result: AckResult): void {

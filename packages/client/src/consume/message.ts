@@ -6,6 +6,8 @@ export interface Message<T = unknown> {
   transactionId: string;
   /** Only in a replayed dead letter, whose `transactionId` is `dlq:<id>`: the id that it was first pushed with. */
   originalTransactionId?: string;
+  /** Only if the message is a job for this group. The broker sets it, and no producer can. */
+  jobId?: string;
   traceId: string | null;
   data: T;
   /** Absent when the message has none. */

@@ -41,6 +41,11 @@ export class Capabilities {
     return this.has(name);
   }
 
+  /** Whether the list that was read last has it. */
+  wasListed(name: string): boolean {
+    return this.#names?.includes(name) === true;
+  }
+
   /** Whether the broker is known to have it. Never rejects: it is for callers that can go on without the list. */
   async isListed(name: string): Promise<boolean> {
     if (ISOLATES_REQUESTS) this.#quickRead = undefined;

@@ -3,6 +3,7 @@
 
 import { assert } from '@queen-ts/base';
 import type { BlockAddress, PayloadReader, PopOutcome } from '@queen-ts/protocol';
+import { isSameBlock } from '@queen-ts/protocol/internal';
 
 /** One block, addressed as in {@link BlockAddress}. */
 interface FetchedBlock {
@@ -27,8 +28,8 @@ export function missingBlocks({ claims }: PopOutcome, index: number): readonly B
   const groups: BlockAddress[][] = [];
   let bytes = Infinity;
   for (const { spans, partitionNumber } of claims) {
-    for (const span of spans) {
-      if (span.entryIndex <= index) continue;
+    for (const [i, span] of spans.entries()) {
+      if (span.entryIndex <= index || (i > 0 && isSameBlock(spans[i - 1]!, span))) continue;
       if (bytes + span.blockSize > CALL_BYTES_MAX) {
         groups.push([]);
         bytes = 0;

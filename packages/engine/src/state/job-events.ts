@@ -1,7 +1,7 @@
 // What messaging tells the jobs, which are in a higher layer. A caller first checks the `jobCount` of its queue, so
 // other queues pay nothing more.
 
-import type { AckCommand, Effect, Refused, SettleCommand } from '@queen-ts/protocol';
+import type { AckCommand, BlockSpan, Effect, Refused, SettleCommand } from '@queen-ts/protocol';
 import type { GroupState, QueueState } from './queue-state.ts';
 
 /** Why messages leave their partition. */
@@ -55,8 +55,10 @@ export interface JobEvents {
    * record that uses the room up is included.
    */
   fittingEnd(at: GroupAt, from: number, toExclusive: number, room: { bytes: number }): number;
-  /** Call it after the effect of a lease, and before that of an `autoAck`. */
-  delivered(at: GroupAt, from: number, toExclusive: number, autoAck: boolean): void;
+  /** Call it after the effect of a lease, and before that of an `autoAck`. Returns the `jobs` of the claim. */
+  delivered(at: GroupAt, spans: readonly BlockSpan[], autoAck: boolean): number[];
+  /** The `jobs` of a claim that was delivered before. */
+  marksOf(at: GroupAt, spans: readonly BlockSpan[]): number[];
   /** Runs `move`, which settles the batch. */
   settling<T>(batch: AckedBatch, move: () => T): T;
   /** Whether the effects on many cursors (ADR 0058) can lease and complete this one. No cancellation may concern it. */

@@ -12,6 +12,8 @@ import {
   PUSH_STATUS,
   splitContent,
 } from '@queen-ts/protocol';
+import type { RequestId } from '@queen-ts/protocol';
+import { isMarked } from '@queen-ts/protocol/internal';
 import { SINCE_VERSION } from '@queen-ts/protocol/internal';
 import type {
   AdminCommand,
@@ -65,6 +67,7 @@ export interface PoppedMessage extends StoredMessage {
   readonly partitionNumber: number;
   readonly attempt: number;
   readonly lease: Id128;
+  readonly isJob?: true;
   /** In pop mode, the receipt as `RECEIPT.WIDTH` numbers. */
   readonly receipt: readonly number[] | undefined;
   readonly failures: number;
@@ -272,8 +275,9 @@ export class EngineDriver {
   }
 
   /** Pops; throws when the pop is refused. */
-  pop(fields: PopFields): Popped {
-    const outcome: Outcome = this.plan(popCommand(fields, this.mintId()));
+  pop(fields: PopFields, request?: RequestId): Popped {
+    const command = popCommand(fields, request?.words ?? this.mintId());
+    const outcome = this.cycle(() => this.engine.plan(command, request));
     assert(outcome.kind === 'pop', () => `refused: ${JSON.stringify(outcome)}`);
     return {
       lease: outcome.leaseId,
@@ -425,6 +429,7 @@ export class EngineDriver {
         partition: claim.partition,
         partitionNumber,
         attempt,
+        ...(isMarked(claim.jobs ?? [], message.offset) && { isJob: true as const }),
         lease,
         receipt: handouts && [
           partitionNumber,

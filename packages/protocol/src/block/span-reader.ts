@@ -15,6 +15,11 @@ export interface OpenSpan {
   readonly frames: BlockFrames;
 }
 
+/** A claim that leaves messages out has several spans of one block, which is read only once. */
+export function isSameBlock(a: BlockSpan, b: BlockSpan): boolean {
+  return a.entryIndex === b.entryIndex && a.blockStart === b.blockStart;
+}
+
 /** The spans of some claims, in order. Throws CodecError when a stored block is damaged. */
 export class SpanReader {
   /** An upper bound on the stored bytes of the messages, and on their partition names in UTF-16 units. */
@@ -30,8 +35,12 @@ export class SpanReader {
   constructor(payloads: PayloadReader, claims: readonly Claim[]) {
     this.#payloads = payloads;
     for (const { spans, partition, partitionNumber } of claims) {
-      for (const span of spans)
-        this.sizeMax += this.#measure(span, partitionNumber) + span.count * partition.length;
+      for (let i = 0; i < spans.length; i += 1) {
+        const span = spans[i]!;
+        const isShared = i > 0 && isSameBlock(spans[i - 1]!, span);
+        this.sizeMax +=
+          this.#measure(span, partitionNumber, isShared) + span.count * partition.length;
+      }
     }
   }
 
@@ -55,9 +64,12 @@ export class SpanReader {
     return this.#small;
   }
 
-  #measure(span: BlockSpan, partitionNumber: number): number {
-    if (span.blockSize <= SMALL_BLOCK_BYTES_MAX) return span.blockSize;
-    const block = new BlockReader(this.#payloads, span, partitionNumber);
+  /** @param isShared whether the span before it is in the same block. */
+  #measure(span: BlockSpan, partitionNumber: number, isShared: boolean): number {
+    if (span.blockSize <= SMALL_BLOCK_BYTES_MAX) return isShared ? 0 : span.blockSize;
+    const block = isShared
+      ? this.#large.at(-1)!.block
+      : new BlockReader(this.#payloads, span, partitionNumber);
     const frames = block.frames(span.first, span.count);
     this.#large.push({ block, frames });
     return frames.bytes.length;

@@ -88,6 +88,8 @@ export interface Claim {
   readonly spans: readonly BlockSpan[];
   /** The fields of the messages' receipts. It is set only in pop mode. */
   readonly handouts?: ClaimedHandouts;
+  /** The messages that are jobs for this group: the first offset and the exclusive end of each run, ascending. */
+  readonly jobs?: readonly number[];
 }
 
 /** Deliveries of a group in pop mode: columns in the order of the messages. */

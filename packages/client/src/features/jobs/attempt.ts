@@ -12,16 +12,17 @@ import { messageOf } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
 import { api } from '../../http/paths.ts';
 import { repeatPersistently } from '../../http/send-persistently.ts';
-import { isRecordOf, namedJobOf } from './job-message.ts';
+import { isRecordOf } from '../../legacy/job-record-check.ts';
 import type { Jobs } from './jobs.ts';
-import { NO_RESULT, runningJobs } from './own-acks.ts';
+import { NO_RESULT, namedJobOf, runningJobs } from './own-acks.ts';
 import { isOpen, jobCancelled } from './status.ts';
 import type { JobState, JobStatus } from './status.ts';
-import { memberOf } from './values.ts';
+import { isLongResult, memberOf, refusedResult, requireLongResults } from './values.ts';
 import { JOBS_MAX } from './waits.ts';
 
-/** Producers cannot write a header with this prefix, but a link copies it. */
+/** Producers cannot write headers with this prefix. A link copies the first, and adds the second. */
 const DEPENDENCIES_HEADER = 'queen-job-dependencies';
+const LINK_HEADER = 'queen-link';
 
 /** An attempt makes its first request after this time, and sends its progress at most this often. */
 const TICK_MS = 500;
@@ -45,6 +46,8 @@ export interface AttemptHost extends AckHost {
 
 /** What the attempts at the jobs of one claim know about cancellations, and since when. */
 export interface Cancellations {
+  /** When the pop arrived. */
+  readonly arrivedAtMs: number;
   knownAtMs: number;
   /** The position in the claim up to which they are known. */
   knownTo: number;
@@ -71,6 +74,7 @@ export class Attempt {
   #endWait: (() => void) | undefined;
   #endInterrupt: (() => void) | undefined;
   #check: Promise<boolean> | undefined;
+  #arrivedAtMs = 0;
 
   constructor(host: AttemptHost, id: string, span: Span, context: Context) {
     this.#host = host;
@@ -83,6 +87,7 @@ export class Attempt {
 
   /** Settles like `call`, unless the job is cancelled, or the broker cannot give or take what it needs. */
   async run(call: () => unknown, known: Cancellations): Promise<unknown> {
+    this.#arrivedAtMs = known.arrivedAtMs;
     try {
       if (!this.#isReady(known)) await this.#prepare(known);
     } catch (error) {
@@ -143,21 +148,26 @@ export class Attempt {
     const { jobRoutes, connection } = this.#host;
     const { from } = this.#span;
     if (!jobRoutes.isSupported) await jobRoutes.checkSupport();
-    if (!this.#isFresh(known)) {
+    const hasMarks = await jobRoutes.hasMarks(known.arrivedAtMs);
+    const isPlain = hasMarks && this.#message.jobId === undefined;
+    if (!isPlain && !this.#isFresh(known)) {
       const ids = this.#claim.messages
         .slice(from, from + JOBS_MAX)
-        .flatMap((it) => namedJobOf(it) ?? []);
+        .flatMap((it) => (hasMarks ? it.jobId : namedJobOf(it)) ?? []);
       const statuses = await Promise.all(ids.map((id) => jobRoutes.read(id)));
       known.ids = new Set(ids.filter((_, i) => statuses[i]?.state === 'cancelled'));
       known.knownAtMs = connection.http.now();
       known.knownTo = from + JOBS_MAX;
     }
     this.#isCancelled = known.ids?.has(this.#id) === true && (await this.#isJob());
-    if (this.#isCancelled || this.#message.headers?.[DEPENDENCIES_HEADER] === undefined) return;
-    if (await this.#isJob()) await this.#loadResults();
+    const { headers } = this.#message;
+    if (this.#isCancelled || headers?.[DEPENDENCIES_HEADER] === undefined) return;
+    // Once another group has ended the job, its message has no mark. Only the broker can have written these headers.
+    if (isPlain ? headers[LINK_HEADER] === undefined : await this.#isJob())
+      await this.#loadResults(isPlain);
   }
 
-  async #loadResults(): Promise<void> {
+  async #loadResults(isPlain: boolean): Promise<void> {
     const { jobRoutes } = this.#host;
     try {
       const path = api`/jobs/${this.#id}/results`;
@@ -165,7 +175,7 @@ export class Attempt {
     } catch (error) {
       // The results are kept only until the job ends, which another group or an earlier delivery may have caused.
       const isGone = (error as QueenError).code === 'job_not_found';
-      if (!isGone || isOpen((await jobRoutes.read(this.#id))?.state)) throw error;
+      if (!isGone || (!isPlain && isOpen((await jobRoutes.read(this.#id))?.state))) throw error;
     }
   }
 
@@ -179,6 +189,8 @@ export class Attempt {
 
   async #checkRecord(): Promise<boolean> {
     const { jobRoutes, settings } = this.#host;
+    if (this.#message.jobId !== undefined) return true;
+    if (await jobRoutes.hasMarks(this.#arrivedAtMs)) return false;
     const held = { claim: this.#claim, message: this.#message, queue: settings.queue };
     const isJob = isRecordOf(await jobRoutes.read(this.#id), held);
     return isJob ?? (await this.#report('progress', '')) !== undefined;
@@ -255,8 +267,8 @@ export class Attempt {
     await this.#sending;
     await this.#sendProgress();
     try {
-      const status = await this.#host.jobRoutes.read(this.#id);
-      this.#isCancelled ||= status?.state === 'cancelled' && (await this.#isJob());
+      if (!(await this.#isJob())) return;
+      this.#isCancelled ||= (await this.#host.jobRoutes.read(this.#id))?.state === 'cancelled';
     } catch (error) {
       this.#log('warn', 'a job that failed was not read', error);
     }
@@ -269,29 +281,35 @@ export class Attempt {
     const isAcked = this.#isAcked;
     // The handler has failed its message itself.
     if (claim.isReleased && !isAcked) return;
-    let members = this.#progress;
+    let [members, isLong] = [this.#progress, false];
     try {
-      if (result !== undefined) members += memberOf('result', result);
+      const member = result === undefined ? '' : memberOf('result', result);
+      isLong = isLongResult(member);
+      members += member;
     } catch (cause) {
       // Another attempt would repeat the work, and return the same.
       if (await this.#isJob().catch(() => true))
         throw new NonRetryableError("the job's result cannot be stored", { cause });
     }
     const { autoAck = true, onSuccess, onError } = this.#host.settings;
-    if (autoAck && (onSuccess ?? onError) === undefined && !isAcked)
+    // A long result has a request of its own, so that its refusal comes before the acks of the jobs behind it.
+    if (autoAck && (onSuccess ?? onError) === undefined && !isAcked && !isLong)
       this.jobMembers = members || NO_RESULT;
     else if (!isAcked && claim.loss !== undefined) throw GIVE_BACK;
-    else await this.#storeApart(members);
+    else await this.#storeApart(members, isLong);
   }
 
-  async #storeApart(members: string): Promise<void> {
+  async #storeApart(members: string, isLong = false): Promise<void> {
     const { http } = this.#host.connection;
     const startMs = http.now();
     const shouldRetry = (): boolean =>
       !this.#host.isStopping && (this.#isAcked || mayStillAck(this.#claim, http.now() - startMs));
     // True if the job has no use for the result.
-    const store = async (): Promise<JobState | true | undefined> =>
-      (await this.#isJob()) ? this.#report('complete', members) : true;
+    const store = async (): Promise<JobState | true | undefined> => {
+      if (!(await this.#isJob())) return true;
+      if (isLong) await requireLongResults(http);
+      return this.#report('complete', members);
+    };
     let state: JobState | true | undefined;
     try {
       state = await repeatPersistently(http, store, { retryMs: RETRY_MS, shouldRetry });
@@ -300,7 +318,7 @@ export class Attempt {
       if (code === 'job_not_found') return;
       const text = "the job's result was not stored";
       if (retryable || !outcomeKnown) this.#retryLater(text, cause);
-      throw new Error(text, { cause });
+      throw refusedResult(cause as QueenError);
     }
     this.#isCancelled = state === 'cancelled';
     if (state !== undefined || this.#isAcked) return;

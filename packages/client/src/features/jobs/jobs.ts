@@ -16,6 +16,9 @@ import type { Found, Waiter } from './waits.ts';
 
 const CHECK_PAUSE_MS_MAX = 4000;
 
+/** How often a worker asks whether its cluster has been upgraded. */
+const RECHECK_MS = 60_000;
+
 /** A stored job. `created` is false if its `transactionId` or `key` named an earlier one. */
 export interface Submitted {
   readonly id: string;
@@ -38,6 +41,9 @@ export class Jobs {
   #latest: { readonly scope: string; readonly waits: Waits } | undefined;
   #check: Promise<boolean> | undefined;
   #submitBytes = 0;
+  /** The pops that arrived after this time have marked their jobs. */
+  #marksSinceMs = Infinity;
+  #marksCheckedAtMs = -Infinity;
 
   constructor(connection: Connection) {
     this.#connection = connection;
@@ -56,7 +62,21 @@ export class Jobs {
         'jobs need cluster version 6: upgrade every broker and let the version rise, or use the SDK of release 0.4.0 until then';
       throw new QueenError('not_supported', message);
     }
+    if (this.isSupported) return;
     this.isSupported = true;
+    const { http } = this.#connection;
+    this.#marksCheckedAtMs = http.now();
+    if (http.capabilities.wasListed('compactJobs')) this.#marksSinceMs = -Infinity;
+  }
+
+  /** Whether a pop that arrived at this time has a `jobId` on each of its jobs. Call {@link checkSupport} first. */
+  async hasMarks(arrivedAtMs: number): Promise<boolean> {
+    const { http } = this.#connection;
+    if (this.#marksSinceMs === Infinity && http.now() - this.#marksCheckedAtMs >= RECHECK_MS) {
+      this.#marksCheckedAtMs = http.now();
+      if (await http.capabilities.isListed('compactJobs')) this.#marksSinceMs = http.now();
+    }
+    return arrivedAtMs > this.#marksSinceMs;
   }
 
   /** Sends a request to a job route. By default it is a GET that may be repeated. */

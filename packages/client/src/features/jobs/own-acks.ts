@@ -6,7 +6,9 @@ import type { AckTarget, Message } from '../../consume/message.ts';
 import type { HttpClient } from '../../http/http-client.ts';
 
 /** What the transaction id of a job's message starts with. */
-export const JOB_PREFIX = 'queen-job:';
+const JOB_PREFIX = 'queen-job:';
+
+const TRANSACTION_ID = /^queen-job:([\w-]{1,64})(?::(.+))?$/s;
 
 /** The member of an ack after which no result comes. */
 export const NO_RESULT = ',"resultFollows":false';
@@ -18,6 +20,15 @@ export const runningJobs = new WeakMap<object, Claims>();
 export function isJobMessage(target: AckTarget): boolean {
   const { originalTransactionId, transactionId } = target as Partial<Message>;
   return (originalTransactionId ?? transactionId)?.startsWith(JOB_PREFIX) === true;
+}
+
+/** The job that a message is or claims to be, for the group that got it. Only `jobId` proves it. */
+export function namedJobOf(message: Message): string | undefined {
+  if (message.jobId !== undefined) return message.jobId;
+  const transactionId = message.originalTransactionId ?? message.transactionId;
+  if (!transactionId.startsWith(JOB_PREFIX)) return undefined;
+  const match = TRANSACTION_ID.exec(transactionId);
+  return (match?.[2] ?? message.consumerGroup) === message.consumerGroup ? match?.[1] : undefined;
 }
 
 /** Makes the acks of jobs final, unless they have or announce a result. Never rejects. */

@@ -1,15 +1,48 @@
-// The JSON of a job's progress and result, within the broker's limits.
+// The JSON of a job's progress and result. The limit of a result is a setting of the broker, which checks it.
 
+import { NonRetryableError } from '../../consume/failure.ts';
 import { invalidArgument } from '../../errors.ts';
+import type { QueenError } from '../../errors.ts';
+import type { HttpClient } from '../../http/http-client.ts';
 import { encodePayload } from '../../produce/items.ts';
 
-const BYTES_MAX = { result: 56 * 1024, progress: 1024 };
+const PROGRESS_BYTES_MAX = 1024;
 
-/** A member of a JSON object with a comma in front, as in `,"result":1`. Throws if the broker would refuse the value. */
-export function memberOf(name: keyof typeof BYTES_MAX, value: unknown): string {
-  const [text, bytesMax] = [encodePayload(value), BYTES_MAX[name]];
-  // A UTF-16 unit takes at most three bytes.
-  if (text.length * 3 > bytesMax && new TextEncoder().encode(text).length > bytesMax)
-    throw invalidArgument(`the ${name} must have at most ${bytesMax} bytes as JSON`);
+/** The limit of a result before cluster version 7. */
+const SHORT_RESULT_BYTES = 56 * 1024;
+
+/** A member of a JSON object with a comma in front, as in `,"result":1`. Throws for what is not JSON, and for long progress. */
+export function memberOf(name: 'result' | 'progress', value: unknown): string {
+  const text = encodePayload(value);
+  if (name === 'progress' && exceeds(text, PROGRESS_BYTES_MAX))
+    throw invalidArgument(`the progress must have at most ${PROGRESS_BYTES_MAX} bytes as JSON`);
   return `,"${name}":${text}`;
+}
+
+/** Whether the member of a result needs cluster version 7. */
+export function isLongResult(member = ''): boolean {
+  return exceeds(member, SHORT_RESULT_BYTES + ',"result":'.length);
+}
+
+/** Rejects with `invalid_argument` unless the broker takes long results. */
+export async function requireLongResults({ capabilities }: HttpClient): Promise<void> {
+  if (await capabilities.has('compactJobs')) return;
+  throw invalidArgument(
+    `the result must have at most ${SHORT_RESULT_BYTES} bytes as JSON before cluster version 7: upgrade every broker`,
+  );
+}
+
+function exceeds(text: string, bytesMax: number): boolean {
+  // A UTF-16 unit takes one to three bytes.
+  if (text.length > bytesMax || text.length * 3 <= bytesMax) return text.length > bytesMax;
+  return new TextEncoder().encode(text).length > bytesMax;
+}
+
+/** The failure of an attempt whose result the broker has refused. One that is too large would be so again. */
+export function refusedResult(cause: QueenError): Error {
+  return cause.status === 413 || cause.code === 'invalid_argument'
+    ? new NonRetryableError("the job's result is too large: return a reference to the data", {
+        cause,
+      })
+    : new Error("the job's result was not stored", { cause });
 }

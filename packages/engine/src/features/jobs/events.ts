@@ -1,10 +1,10 @@
 // Changes the records of jobs with their messages. Deliveries, acks and removals name their cause. Whatever else
 // moves a cursor is seen by its effect, so no command can pass a job and leave it open.
 
-import { assert } from '@queen-ts/base';
 import { ACK_STATUS, EFFECT, EXIT } from '@queen-ts/protocol';
 import type {
   AckCommand,
+  BlockSpan,
   CursorPutEffect,
   Effect,
   Refused,
@@ -31,7 +31,7 @@ import type { State } from '../../state/state.ts';
 import { hasCancelledIn } from '../../state/totals/partition-tally.ts';
 import { isCancelledAt, passCancelled, uncancelledEnd } from './cancellation/cancelled.ts';
 import { isKeyTaken } from './catch-up.ts';
-import { linkToCopy } from './copies.ts';
+import { marksOf, startJobs } from './deliveries.ts';
 import { hasCompactJobs } from './records/data.ts';
 import { eachJobIn, fittingEnd, isAwaited, placeAt, rowNamed } from './places.ts';
 import {
@@ -50,7 +50,7 @@ import {
   leaseMark,
 } from './records/record.ts';
 import type { Job, JobPlace } from './records/record.ts';
-import { reopenFailed, wasSecretJob } from './redelivered.ts';
+import { wasSecretJob } from './redelivered.ts';
 import { noteRetryDelay } from './cancellation/retry-delays.ts';
 import { fitError, fitProgress } from './records/room.ts';
 import { hasCipher, isSecretJob } from './records/secrets.ts';
@@ -219,21 +219,12 @@ export class JobTracker implements JobEvents {
     return fittingEnd(this.#state, at.row, [from, toExclusive], room);
   }
 
-  delivered(at: GroupAt, from: number, toExclusive: number, autoAck: boolean): void {
-    reopenFailed(this.#context, at, from, toExclusive);
-    eachJobIn(this.#state, at, [from, toExclusive], (job) => {
-      assert(!isWithheld(job), 'a cancelled job is delivered');
-      const started = updateJob(this.#context, job, {
-        state: 'running',
-        flags: job.flags & ~JOB_FLAG.KV_WORKER,
-        attempts: job.attempts + 1,
-        runner: at.group.number,
-        startedUs: this.#state.nowUs,
-        error: job.state === 'removed' ? undefined : job.error,
-      });
-      if (at.group.queue.base.isReader) linkToCopy(this.#context, started, at);
-      if (autoAck) completeJob(this.#context, started);
-    });
+  delivered(at: GroupAt, spans: readonly BlockSpan[], autoAck: boolean): number[] {
+    return startJobs(this.#context, at, spans, autoAck);
+  }
+
+  marksOf(at: GroupAt, spans: readonly BlockSpan[]): number[] {
+    return marksOf(this.#state, at, spans);
   }
 
   settling<T>({ cursorRow, command, marks }: AckedBatch, move: () => T): T {
@@ -364,7 +355,10 @@ export class JobTracker implements JobEvents {
             : this.#jobs.at(placeAt(state, row, offset));
       if (job === undefined || !lacksResult(job) || !isJobFor(job, group)) continue;
       const isNews = report?.result !== undefined || isPending(job);
-      if (isNews && job.places.some((it) => it.partition === partition))
+      if (
+        isNews &&
+        job.places.some((it) => it.partition === partition && it.offset === (offset ?? it.offset))
+      )
         completeJob(this.#context, job, report, { resultDueUs: state.nowUs + RESULT_GRACE_US });
     }
   }

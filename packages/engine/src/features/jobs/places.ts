@@ -112,14 +112,14 @@ export function eachJobIn(
   state: State,
   { group, row }: GroupAt,
   [from, toExclusive]: readonly [number, number],
-  visit: (job: Job) => void,
+  visit: (job: Job, offset: number) => void,
 ): void {
   const jobs = state.feature(Jobs);
   for (let offset = from; offset < toExclusive;) {
     const place = jobs.places.activeFrom(placeAt(state, row, offset));
     if (place === undefined || place.offset >= toExclusive) return;
     const job = jobs.get(place.serial)!;
-    if (concernsGroup(job, group)) visit(job);
+    if (concernsGroup(job, group)) visit(job, place.offset);
     offset = place.offset + 1;
   }
 }

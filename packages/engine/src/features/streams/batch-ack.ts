@@ -7,7 +7,9 @@ import { searchBatch } from '../../messaging/ack/ack-search.ts';
 import { settle } from '../../messaging/ack/settle.ts';
 import { deadLetterCostMax } from '../../messaging/dead-letters/file.ts';
 import { readCursor, released, withRetries } from '../../messaging/groups/cursor-row.ts';
+import { leasedOffsets } from '../../messaging/pop/job-claims.ts';
 import { isConflated } from '../../messaging/pop/leases.ts';
+import type { GroupAt } from '../../state/job-events.ts';
 import type { PlanContext } from '../../state/plan-context.ts';
 import type { QueueState } from '../../state/queue-state.ts';
 
@@ -66,13 +68,18 @@ export function prepareBatchAck(
   const isSingle = isConflated(context.state, group!, cursorRow);
   // A gate that admits the one delivered message of a conflated batch admits all of the batch.
   const isWhole = !isPartial || (isSingle && ack.count !== 0);
-  const end = isWhole ? leaseToExclusive : admittedEnd(context, ack, { ...open, leaseFrom });
+  const at = { group: group!, row: partitionRow };
+  const end = isWhole ? leaseToExclusive : admittedEnd(context, ack, { ...open, leaseFrom, at });
   if (end === undefined) return 'the message is not in the unsettled part of the leased batch';
   return () => {
     const count = end - open.from;
     // Completing a message completes those before it. A failure is reported for each delivered one.
     const length = isCompleted || isSingle ? Math.min(count, 1) : count;
-    const offsets = Array.from({ length }, (_, i) => end - length + i);
+    const all = Array.from({ length }, (_, i) => end - length + i);
+    // All marks share one status, which must not become that of a cancelled job.
+    const uncancelled =
+      queue.jobCount > 0 ? all.filter((it) => !context.jobs.isCancelled(at, it)) : all;
+    const offsets = uncancelled.length > 0 ? uncancelled : all;
     const marks = { offsets, items: offsets.map(() => 0), statuses: item.statuses };
     const settling = { queue, cursorRow, marks, command: item };
     const { isReleased, deadLettered } = settle(context, settling);
@@ -114,7 +121,7 @@ export function letterBytesMax(
 function admittedEnd(
   context: PlanContext,
   { item, count }: StreamAck,
-  open: Span & { readonly leaseFrom: number },
+  open: Span & { readonly leaseFrom: number; readonly at: GroupAt },
 ): number | undefined {
   const { from, leaseFrom } = open;
   if (count === 0) return from;
@@ -125,7 +132,13 @@ function admittedEnd(
   // Without deduplication an earlier message may have the same id.
   if (count !== undefined && find({ from: counted - 1, toExclusive: counted }) >= 0) return counted;
   const named = find({});
-  if (named >= 0) return Math.min(named + 1, counted);
+  if (named >= 0) {
+    if (count === undefined || open.at.group.queue.jobCount === 0)
+      return Math.min(named + 1, counted);
+    // The runner has not counted the cancelled jobs that its pop left out.
+    const last = leasedOffsets(context, open.at, from, open.toExclusive)[count - 1];
+    return Math.min(named, last ?? named) + 1;
+  }
   return isFirstCycle && count !== undefined ? counted : undefined;
 }
 

@@ -183,7 +183,7 @@ function applyExceptions(step: Step, held: Held, exceptions: readonly LeaseExcep
   budget.beginTarget();
   if (exceptions.some(({ status }) => status === EXCEPTION_STATUS.release)) {
     if (exceptions.length > 1) return ACK_ERROR.UNRESOLVABLE;
-    refund(context, cursorRow, countUnstarted(context.state, cursorRow, []));
+    refund(context, cursorRow, countUnstarted(context, cursorRow, []));
     releaseCursor(context, cursorRow);
     return ACK_ERROR.NONE;
   }

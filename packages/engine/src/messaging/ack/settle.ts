@@ -14,6 +14,7 @@ import { noteError } from '../delivery-notes/plan.ts';
 import { pauseAfterFailure } from '../flow-control/failure-pauses.ts';
 import { countUnstarted, refund } from '../flow-control/refund.ts';
 import { movedTo, NO_ATTEMPT, readCursor, released, withRetries } from '../groups/cursor-row.ts';
+import { countCancelled } from '../pop/job-claims.ts';
 import { CANCELLED, isCancelledStatus, withCancelledStatuses } from './cancelled-signals.ts';
 import { Failures, failuresAt } from './failures.ts';
 
@@ -56,7 +57,7 @@ interface Mark {
 
 /** Settles a target and applies the effects. */
 export function settle(context: PlanContext, settling: Settling): SettleResult {
-  const unstarted = countUnstarted(context.state, settling.cursorRow, settling.marks.offsets);
+  const unstarted = countUnstarted(context, settling.cursorRow, settling.marks.offsets);
   const move = mayConcernJobs(settling.queue, settling.command) ? moveWithJobs : moveCursor;
   const result = move(context, settling);
   if (result.isReleased) {
@@ -158,8 +159,13 @@ function passHead(
   let isStopped = false;
   let offset = at.head;
   for (const [marked, { status, item }] of strongestFrom(marks, at.head)) {
-    // A message that no item names is skipped only if a later one was completed.
-    if (marked > offset && offset >= completedTo) break;
+    // A message that no item names is skipped only if a later one was completed, or if it is a cancelled job.
+    if (
+      marked > offset &&
+      offset >= completedTo &&
+      countCancelled(context, settling.cursorRow, offset, marked) < marked - offset
+    )
+      break;
     offset = marked;
     if (status === CANCELLED.RETRIED) completedTo = 0;
     if (offset < logStart || status === CANCELLED.RETRIED || status === CANCELLED.GIVEN_UP) {

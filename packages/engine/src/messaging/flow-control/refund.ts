@@ -2,11 +2,16 @@
 
 import type { PlanContext } from '../../state/plan-context.ts';
 import { wakeGroup } from '../../state/readiness.ts';
-import type { State } from '../../state/state.ts';
+import { countCancelled } from '../pop/job-claims.ts';
 import { isConflated } from '../pop/leases.ts';
 
-/** The messages of a cursor's lease behind all of `named`. It is 0 in a group without flow control. */
-export function countUnstarted(state: State, cursorRow: number, named: readonly number[]): number {
+/** The messages of a cursor's lease behind all of `named`, without cancelled jobs. It is 0 in a group without flow control. */
+export function countUnstarted(
+  context: PlanContext,
+  cursorRow: number,
+  named: readonly number[],
+): number {
+  const { state } = context;
   const { cursors, groups, flow } = state;
   const group = groups.get(cursors.index.groupOf(cursorRow));
   if (group === undefined || !flow.covers(group) || !cursors.hasLease(cursorRow)) return 0;
@@ -16,7 +21,7 @@ export function countUnstarted(state: State, cursorRow: number, named: readonly 
     ? end - 1
     : Math.max(cursors.next.get(cursorRow), leaseFrom.get(cursorRow));
   for (const offset of named) from = Math.max(from, offset + 1);
-  return Math.max(0, end - from);
+  return from < end ? end - from - countCancelled(context, cursorRow, from, end) : 0;
 }
 
 /** Puts `count` tokens back into the buckets of a cursor's group and partition. */

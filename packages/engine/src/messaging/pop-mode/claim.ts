@@ -1,6 +1,7 @@
 // Plans the claims of a pop mode group: redeliveries and fresh messages, up to the in-flight
 // limits. Other workers may hold messages of the same partition.
 
+import { assert } from '@queen-ts/base';
 import { EFFECT, EXIT, POP_OPTION_RULES, ZERO_ID } from '@queen-ts/protocol';
 import type {
   BlockSpan,
@@ -22,6 +23,7 @@ import { readCursor, released } from '../groups/cursor-row.ts';
 import { seedOfTarget, visibleEnd } from '../pop/claiming.ts';
 import type { Claiming, ClaimTarget } from '../pop/claiming.ts';
 import { holdsForeignKey } from '../pop/foreign-key.ts';
+import { allowsGaps, takeOffsets, uncancelledOffsets, withMarks } from '../pop/job-claims.ts';
 import { reserveSolo } from '../pop/solo.ts';
 import { takeSpans } from '../pop/spans.ts';
 import { batchChargeMax, mustBeAlone } from './delivery-limit.ts';
@@ -36,6 +38,8 @@ interface Room {
   /** The total number of messages, and how many of them may be fresh. */
   readonly messages: number;
   readonly fresh: number;
+  /** Where the fresh messages end, if there are any. */
+  readonly freshEnd: number;
   /** The limit that is reached first. */
   readonly reason: EmptyReason;
 }
@@ -91,9 +95,19 @@ export function claimShared(
   const freshCount = Math.min(room.fresh, Math.min(budget, claiming.messagesLeft) - ready.length);
   if (ready.length + freshCount === 0) return blocked(target, room.reason);
   const offsets = ready.map((it) => state.handouts.offset.get(it));
-  for (let i = 0; i < freshCount; i += 1) offsets.push(freshFrom + i);
+  const freshTo = addFresh(
+    context,
+    claiming,
+    { target, offsets },
+    { from: freshFrom, toExclusive: room.freshEnd, countMax: freshCount },
+  );
   const isShortened = target.queue.jobCount > 0 && keepFitting(context, target, offsets);
-  const taken = take(context, claiming, row, offsets);
+  const taken = take(
+    context,
+    claiming,
+    { row, offsets },
+    freshTo - freshFrom > offsets.length - ready.length ? ready.length : Infinity,
+  );
   if (holdsForeignKey(state, claiming.command, row, taken.spans)) {
     arm(state, group, row);
     claiming.isForeign = true;
@@ -103,8 +117,10 @@ export function claimShared(
   claimTaken(context, claiming, { target, cursorRow }, taken);
   if (isShortened || !context.hasRoom()) claiming.bytesLeft = 0;
   // Mark the partition as ready again if this claim may have left messages for another worker.
-  const freshTo = freshFrom + freshCount;
-  const isAtGap = freshCount > 0 && freshEnd(context, target, freshFrom, freshTo + 1) === freshTo;
+  const isAtGap =
+    freshCount > 0 &&
+    (unreservedEnd(state, target, freshFrom) === freshTo ||
+      (target.queue.jobCount > 0 && context.jobs.isCancelled(target, freshTo)));
   if (claiming.messagesLeft === 0 || taken.isCut || isShortened || isAtGap) arm(state, group, row);
   return undefined;
 }
@@ -123,7 +139,26 @@ function isFreshTurn(
   return isMany && group.unsettledMax === Infinity && hashPair(0, leaseId[2], leaseId[3]) % 2 === 0;
 }
 
-/** Where the fresh messages of a range meet one that is reserved for another group, or is a cancelled job. */
+/** Adds the offsets of fresh messages that are not cancelled jobs, and returns their end. */
+function addFresh(
+  context: PlanContext,
+  claiming: Claiming,
+  { target, offsets }: { readonly target: ClaimTarget; readonly offsets: number[] },
+  fresh: Readonly<Record<'from' | 'toExclusive' | 'countMax', number>>,
+): number {
+  const { from, countMax } = fresh;
+  const end = from + countMax;
+  if (
+    countMax > 0 &&
+    target.queue.jobCount > 0 &&
+    context.jobs.uncancelledEnd(target, from, end) < end
+  )
+    return offsets[offsets.push(...uncancelledOffsets(context, claiming, target, fresh)) - 1]! + 1;
+  for (let offset = from; offset < end; offset += 1) offsets.push(offset);
+  return end;
+}
+
+/** Where the fresh messages of a range meet one that is reserved for another group, or a cancelled job that a claim cannot span. */
 function freshEnd(
   { state, jobs }: PlanContext,
   target: ClaimTarget,
@@ -131,7 +166,9 @@ function freshEnd(
   toExclusive: number,
 ): number {
   const end = Math.min(toExclusive, unreservedEnd(state, target, from));
-  return target.queue.jobCount === 0 ? end : jobs.uncancelledEnd(target, from, end);
+  return target.queue.jobCount === 0 || allowsGaps(state)
+    ? end
+    : jobs.uncancelledEnd(target, from, end);
 }
 
 /** Drops the last offsets if the entry has no room for their jobs' records. Returns whether it did. */
@@ -163,19 +200,20 @@ function claimTaken(
   const { state } = context;
   const { row } = target;
   const handouts = handOut(context, claiming, { target, cursorRow, offsets: taken.offsets });
-  if (target.queue.jobCount > 0) {
-    for (const { from, count } of runsOf(taken.offsets, () => true))
-      context.jobs.delivered(target, from, from + count, claiming.command.autoAck);
-  }
+  const marks =
+    target.queue.jobCount > 0
+      ? context.jobs.delivered(target, taken.spans, claiming.command.autoAck)
+      : undefined;
   const { partitions } = state;
-  claiming.claims.push({
+  const claim = {
     queue: target.queue.name,
     partition: partitions.names.nameText(row),
     partitionNumber: partitions.number.get(row),
     deliveryAttempt: handouts?.attempts[0] ?? 1,
     spans: taken.spans,
     ...(handouts !== undefined && { handouts }),
-  });
+  };
+  claiming.claims.push(withMarks(claim, marks));
   claiming.messageCount += taken.offsets.length;
   claiming.messagesLeft -= taken.offsets.length;
   if (taken.isCut) claiming.bytesLeft = 0;
@@ -253,7 +291,7 @@ function roomFor(
   const { maxInFlight, shareWorkers } = group.popOptions;
   const open = handouts.open(cursorRow);
   const leased = handouts.leased(cursorRow);
-  const nothing = (reason: EmptyReason): Room => ({ messages: 0, fresh: 0, reason });
+  const nothing = (reason: EmptyReason): Room => ({ messages: 0, fresh: 0, freshEnd: 0, reason });
   if (!command.autoAck && leased >= maxInFlight) return nothing('inflight_cap');
   if (shareWorkers > 0 && !mayShare(context, cursorRow, shareWorkers, command.shared?.worker)) {
     const ordinal = state.partitions.ordinal.get(row);
@@ -261,7 +299,7 @@ function roomFor(
     return nothing('share_limit');
   }
   const messages = command.autoAck ? Infinity : maxInFlight - leased;
-  const none = (reason: EmptyReason): Room => ({ messages, fresh: 0, reason });
+  const none = (reason: EmptyReason): Room => ({ messages, fresh: 0, freshEnd: 0, reason });
   const fresh = handouts.fresh(cursorRow, cursors.next.get(cursorRow));
   const visibleTo = visibleEnd(state, queue, { row, from: fresh });
   const idle = open > leased ? 'delayed' : leased > 0 ? 'leased' : 'empty';
@@ -270,7 +308,7 @@ function roomFor(
   if (visibleTo <= fresh) return none('delayed');
   const end = freshEnd(context, target, fresh, visibleTo);
   if (group.consumption.drain !== undefined) return none('draining');
-  if (command.autoAck) return { messages, fresh: end - fresh, reason: idle };
+  if (command.autoAck) return { messages, fresh: end - fresh, freshEnd: end, reason: idle };
   if (open >= group.unsettledMax) return none('unsettled_cap');
   const room = Math.max(0, handoutRoomOf(state, group, open));
   if (room < Math.min(end - fresh, messages, claiming.messagesLeft)) {
@@ -278,7 +316,7 @@ function roomFor(
   }
   if (room === 0) return none('node_cap');
   const free = Math.min(group.unsettledMax - open, room);
-  return { messages, fresh: Math.min(end - fresh, free), reason: idle };
+  return { messages, fresh: Math.min(end - fresh, free), freshEnd: end, reason: idle };
 }
 
 /** Whether a worker may join those that hold messages of the partition, under `shareWorkers`. */
@@ -307,13 +345,17 @@ function blocked({ group }: ClaimTarget, reason: EmptyReason): EmptyReason {
   return reason;
 }
 
-/** Finds the messages in the log, as many as fit. */
+/**
+ * Finds the messages in the log, as many as fit.
+ * @param gapsFrom the position from which only cancelled jobs lie between the offsets.
+ */
 function take(
-  { state, limits }: PlanContext,
+  context: PlanContext,
   claiming: Claiming,
-  row: number,
-  offsets: readonly number[],
+  { row, offsets }: { readonly row: number; readonly offsets: readonly number[] },
+  gapsFrom: number,
 ): Taken {
+  const { state, limits } = context;
   const { headersReadMax } = limits;
   const spans: BlockSpan[] = [];
   let count = 0;
@@ -321,11 +363,14 @@ function take(
     const from = offsets[count]!;
     let toExclusive = from + 1;
     for (let i = count + 1; offsets[i] === toExclusive; i += 1) toExclusive += 1;
-    const range = { row, from, toExclusive, headersReadMax };
-    const part = takeSpans(state, range, claiming.bytesLeft);
+    if (count >= gapsFrom) toExclusive = offsets.at(-1)! + 1;
+    const part =
+      count >= gapsFrom
+        ? takeOffsets(context, claiming, row, offsets.slice(count))
+        : takeSpans(state, { row, from, toExclusive, headersReadMax }, claiming.bytesLeft);
     spans.push(...part.spans);
     claiming.bytesLeft -= part.sizeBytes;
-    count += part.toExclusive - from;
+    count += part.toExclusive - from - (part.leftOut ?? 0);
     if (part.toExclusive < toExclusive) break;
   }
   return { spans, offsets: offsets.slice(0, count), isCut: count < offsets.length };
@@ -349,6 +394,7 @@ function handOut(
   if (command.autoAck) {
     target.group.count('acked', offsets.length);
     for (const { from, count } of runsOf(offsets, () => true)) {
+      passGap(context, taken, from);
       const exit = EXIT.ACKED;
       context.emit({ kind: EFFECT.HANDOUT_SETTLE, partition, group, offset: from, count, exit });
     }
@@ -373,6 +419,7 @@ function handOut(
     return row === 0 || before === 0 ? row === before : areAlike(context, before, row);
   };
   for (const { from, count } of runsOf(offsets, isAlike)) {
+    passGap(context, taken, from);
     const row = handouts.find(cursorRow, from);
     target.group.count(row === 0 ? 'delivered' : 'redelivered', count);
     const effect: HandoutPutEffect =
@@ -397,6 +444,20 @@ function handOut(
     if (isLimited) claiming.limited = { cursorRow, handoutRow: handouts.find(cursorRow, from) };
   }
   return receiptFieldsOf(state, cursorRow, offsets);
+}
+
+/** Settles the cancelled jobs between the messages that were handed out and the next run. */
+function passGap(
+  { state: { handouts, cursors }, jobs }: PlanContext,
+  { target, cursorRow }: { readonly target: ClaimTarget; readonly cursorRow: number },
+  toExclusive: number,
+): void {
+  if (target.queue.jobCount === 0) return;
+  for (let offset = handouts.fresh(cursorRow, cursors.next.get(cursorRow)); offset < toExclusive;) {
+    const count = jobs.passCancelled(target, offset);
+    assert(count > 0, 'a claim leaves out a message that is not a cancelled job');
+    offset += count;
+  }
 }
 
 function redelivery(

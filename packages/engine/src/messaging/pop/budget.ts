@@ -8,6 +8,7 @@ import type { PlanContext } from '../../state/plan-context.ts';
 import type { GroupState, QueueState } from '../../state/queue-state.ts';
 import type { State } from '../../state/state.ts';
 import type { Claiming } from './claiming.ts';
+import { withMarks } from './job-claims.ts';
 import { takeSpans } from './spans.ts';
 import type { TakenSpans } from './spans.ts';
 
@@ -87,18 +88,20 @@ export function recordClaim(
     readonly from: number;
     readonly end: number;
     readonly attempt: number;
+    readonly jobs: readonly number[] | undefined;
   },
-  { spans, toExclusive, sizeBytes }: TakenSpans,
+  { spans, toExclusive, sizeBytes, leftOut = 0 }: TakenSpans,
 ): void {
-  claiming.claims.push({
+  const made = {
     queue: claim.queue.name,
     partition: partitions.names.nameText(claim.row),
     partitionNumber: partitions.number.get(claim.row),
     deliveryAttempt: claim.attempt,
     spans,
-  });
-  claiming.messageCount += toExclusive - claim.from;
-  claiming.messagesLeft -= toExclusive - claim.from;
+  };
+  claiming.claims.push(withMarks(made, claim.jobs));
+  claiming.messageCount += toExclusive - claim.from - leftOut;
+  claiming.messagesLeft -= toExclusive - claim.from - leftOut;
   claiming.partitionsLeft -= 1;
   // End the pop if the byte budget cut this claim short. Otherwise a committed partition could be claimed again at
   // once.

@@ -29,14 +29,14 @@ import { leaseEndUs, seedOfTarget, visibleEnd } from './claiming.ts';
 import type { Claiming, ClaimTarget } from './claiming.ts';
 import { countExpiry, mustBeAlone } from './expiries.ts';
 import { holdsForeignKey } from './foreign-key.ts';
+import { SCANS_PER_CANCELLED, allowsGaps, takeOffsets, uncancelledOffsets } from './job-claims.ts';
 import { leaseStartUs } from './leases.ts';
 import { SEARCH_STEP, newestUncancelledEnd } from './newest-uncancelled.ts';
 import { noteLimited, reserveSolo } from './solo.ts';
+import type { TakenSpans } from './spans.ts';
 
 /** Writing this many bytes of dead letters counts as one scan. */
 const COST_BYTES_PER_SCAN = 256;
-
-const SCANS_PER_CANCELLED = 8;
 
 /** Most hand-outs without a message that one move of an ordered cursor drops. */
 const REMOVED_STEP = 1024;
@@ -115,10 +115,14 @@ function claimOrdered(
   if (start >= visibleTo) return 'delayed';
   const uncancelledTo = hasJobs ? jobs.uncancelledEnd(target, start, visibleTo) : visibleTo;
   if (uncancelledTo === start) return jobs.passCancelled(target, start);
+  const hasGaps =
+    uncancelledTo < Math.min(visibleTo, start + claiming.messagesLeft) &&
+    !group.conflation &&
+    allowsGaps(state);
   const end =
     group.conflation && (uncancelledTo < visibleTo || state.feature(Reservations).table.count > 0)
       ? newestUncancelledEnd(context, target, { from: start, toExclusive: visibleTo })
-      : Math.min(uncancelledTo, unreservedEnd(state, target, start));
+      : Math.min(hasGaps ? visibleTo : uncancelledTo, unreservedEnd(state, target, start));
   if (end === undefined) return SEARCH_STEP;
   if (start >= end) return 'empty';
   const cursor =
@@ -129,24 +133,71 @@ function claimOrdered(
   const isSolo = !claiming.command.autoAck && mustBeAlone(group, cursor, from);
   if (isSolo && !reserveSolo(state, claiming, target)) return 'empty';
   const visible = rest === undefined ? end : Math.min(end, rest.toExclusive);
-  const wanted = Math.min(visible, from + claiming.messagesLeft);
-  const fitting = hasJobs
-    ? jobs.fittingEnd(target, from, wanted, { bytes: context.roomBytes })
-    : wanted;
-  const taken = takeWithinBudget(context, claiming, row, from, fitting);
-  const { toExclusive } = taken;
-  if (holdsForeignKey(state, claiming.command, row, taken.spans)) {
+  return deliver(context, claiming, target, { cursor, start, from, toExclusive: visible, hasGaps });
+}
+
+/** What a claim may take. `from` is its first message, and only conflation lets its lease `start` before that. */
+interface Offer {
+  readonly cursor: CursorPutEffect;
+  readonly start: number;
+  readonly from: number;
+  readonly toExclusive: number;
+  readonly hasGaps: boolean;
+}
+
+function deliver(
+  context: PlanContext,
+  claiming: Claiming,
+  target: ClaimTarget,
+  offer: Offer,
+): EmptyReason | undefined {
+  const { state, jobs } = context;
+  const { queue, row } = target;
+  const { cursor, from } = offer;
+  const { autoAck } = claiming.command;
+  const hasJobs = queue.jobCount > 0;
+  const taken = hasJobs
+    ? takeJobs(context, claiming, target, offer)
+    : takeWithinBudget(context, claiming, row, from, offer.toExclusive);
+  const { spans, toExclusive } = taken;
+  if (holdsForeignKey(state, claiming.command, row, spans)) {
     return leaveForeign(state, claiming, target);
   }
-  if (hasJobs && claiming.command.autoAck) jobs.delivered(target, from, toExclusive, true);
-  const attempt = claiming.command.autoAck
+  let marks = hasJobs && autoAck ? jobs.delivered(target, spans, true) : undefined;
+  const attempt = autoAck
     ? commit(context, cursor, toExclusive)
-    : lease(context, claiming, target, { cursor, from: start, toExclusive });
-  if (claiming.command.autoAck) passReserved(context, target);
-  else if (hasJobs) jobs.delivered(target, from, toExclusive, false);
-  recordClaim(state, claiming, { queue: target.queue, row, from, end: visible, attempt }, taken);
+    : lease(context, claiming, target, { cursor, from: offer.start, toExclusive });
+  if (autoAck) passReserved(context, target);
+  else if (hasJobs) marks = jobs.delivered(target, spans, false);
+  // Cancelled jobs at the end are no sign that the bytes have run out.
+  const end =
+    offer.hasGaps && jobs.isCancelled(target, toExclusive) ? toExclusive : offer.toExclusive;
+  recordClaim(state, claiming, { queue, row, from, end, attempt, jobs: marks }, taken);
   if (!context.hasRoom()) claiming.bytesLeft = 0;
   return undefined;
+}
+
+/** Finds the messages of a range that fit the budget, and whose records fit the entry. */
+function takeJobs(
+  context: PlanContext,
+  claiming: Claiming,
+  target: ClaimTarget,
+  range: Offer,
+): TakenSpans {
+  const { from, toExclusive } = range;
+  const countMax = claiming.messagesLeft;
+  const offsets = range.hasGaps
+    ? uncancelledOffsets(context, claiming, target, { ...range, countMax })
+    : undefined;
+  const wanted = offsets ? offsets.at(-1)! + 1 : Math.min(toExclusive, from + countMax);
+  const end = context.jobs.fittingEnd(target, from, wanted, { bytes: context.roomBytes });
+  if (offsets === undefined) return takeWithinBudget(context, claiming, target.row, from, end);
+  return takeOffsets(
+    context,
+    claiming,
+    target.row,
+    offsets.filter((offset) => offset < end),
+  );
 }
 
 /** Why an ordered group may not claim from a partition, whatever messages it holds. */

@@ -77,7 +77,9 @@ export class FirstDeliveries {
     const end = hasJobs ? this.#fittingEnd(row, from, tail) : tail;
     const taken = takeWithinBudget(this.#context, claiming, row, from, end);
     if (holdsForeignKey(state, claiming.command, row, taken.spans)) return false;
-    if (hasJobs) jobs.delivered({ group, row }, from, taken.toExclusive, claiming.command.autoAck);
+    const marks = hasJobs
+      ? jobs.delivered({ group, row }, taken.spans, claiming.command.autoAck)
+      : undefined;
     const partition = partitions.number.get(row);
     if (claiming.command.autoAck) this.#completions.move(group, partition, taken.toExclusive);
     else {
@@ -85,7 +87,12 @@ export class FirstDeliveries {
       this.#froms.push(from);
       this.#sizes.push(taken.toExclusive - from);
     }
-    recordClaim(state, claiming, { queue: group.queue, row, from, end: tail, attempt: 1 }, taken);
+    recordClaim(
+      state,
+      claiming,
+      { queue: group.queue, row, from, end: tail, attempt: 1, jobs: marks },
+      taken,
+    );
     if (hasJobs && !this.#context.hasRoom()) claiming.bytesLeft = 0;
     return true;
   }

@@ -28,6 +28,7 @@ import type { Claiming, ClaimTarget } from './claiming.ts';
 import { waitsForPartition } from './cold.ts';
 import { FirstDeliveries } from './first-deliveries.ts';
 import { foreignKey } from './foreign-key.ts';
+import { withRecalledMarks } from './job-claims.ts';
 import { admitGroup, claimQueue, countBlocked, isUnfit } from './pop-queue.ts';
 import { noteSolo } from './solo.ts';
 import { admitFilter } from '../routing/filtered-groups.ts';
@@ -46,7 +47,8 @@ export function planPop(context: PlanContext, command: PopCommand): PopOutcome |
   if (context.state.maintenance.popPaused) claiming.reason = 'paused';
   else {
     const repeated = recallAttempt(context, command);
-    if (repeated !== undefined) return withAttempts(context.state, repeated);
+    if (repeated !== undefined)
+      return withRecalledMarks(context, withAttempts(context.state, repeated));
     const { scope } = command;
     const noQueue = scope.kind === 'queue' ? refuseNewQueue(context, scope.queue) : undefined;
     if (noQueue !== undefined) return noQueue;

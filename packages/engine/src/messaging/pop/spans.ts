@@ -31,6 +31,8 @@ export interface TakenSpans {
   readonly spans: readonly BlockSpan[];
   readonly toExclusive: number;
   readonly sizeBytes: number;
+  /** How many cancelled jobs lie between the spans. */
+  readonly leftOut?: number;
 }
 
 /**

@@ -24,6 +24,7 @@ import type { RecentRequests } from '../../tables/recent-requests.ts';
 import { splitSubjects, withSubjects } from '../../tables/result-subjects.ts';
 import { recallHandouts } from '../pop-mode/recall.ts';
 import { withAttempts } from '../pop/attempts.ts';
+import { leasedOffsets, spansAt, withRecalledMarks } from '../pop/job-claims.ts';
 import { isConflated, liveLeases } from '../pop/leases.ts';
 import { takeSpans } from '../pop/spans.ts';
 import { resultMemoryFactor } from './reserve.ts';
@@ -49,10 +50,15 @@ export function memoryOf(state: State, request: RequestId): RecentRequests {
 }
 
 /** The original outcome of a repeated request; undefined for a new request. */
-export function recall(state: State, command: Command, request: RequestId): Outcome | undefined {
+export function recall(
+  context: PlanContext,
+  command: Command,
+  request: RequestId,
+): Outcome | undefined {
+  const { state } = context;
   if (command.kind === 'pop' && !command.autoAck) {
-    const claimed = recallClaim(state, command);
-    return claimed && withAttempts(state, claimed);
+    const claimed = recallClaim(context, command);
+    return claimed && withRecalledMarks(context, withAttempts(state, claimed));
   }
   const bytes = memoryOf(state, request).find(request.words);
   if (bytes === undefined) return undefined;
@@ -120,12 +126,13 @@ function retainedPart(span: BlockSpan, logStart: number): BlockSpan[] {
  * Rebuilds a repeated pop's outcome from its lease. If the lease has expired, or was released
  * because the response could not be delivered, the pop claims anew.
  */
-function recallClaim(state: State, command: PopCommand): PopOutcome | undefined {
+function recallClaim(context: PlanContext, command: PopCommand): PopOutcome | undefined {
+  const { state } = context;
   const rows = liveLeases(state, command.leaseId);
   // One pop may have claimed for ordered groups and for those in pop mode.
   const shared = recallHandouts(state, command, command.leaseId);
   if (rows.length === 0) return shared;
-  const claims = rows.flatMap((row) => claimOf(state, command, row)).concat(shared?.claims ?? []);
+  const claims = rows.flatMap((row) => claimOf(context, command, row)).concat(shared?.claims ?? []);
   const spans = claims.flatMap((claim) => claim.spans);
   if (spans.length === 0) return undefined;
   const groupOf = (row: number) => state.groups.get(state.cursors.index.groupOf(row));
@@ -147,7 +154,8 @@ function recallClaim(state: State, command: PopCommand): PopOutcome | undefined 
 }
 
 /** One partition of a claim; none when the lease is another group's or its messages are gone. */
-function claimOf(state: State, command: PopCommand, row: number): Claim[] {
+function claimOf(context: PlanContext, command: PopCommand, row: number): Claim[] {
+  const { state } = context;
   const { cursors, partitions } = state;
   const group = state.groups.get(cursors.index.groupOf(row));
   const partitionRow = cursors.index.partitionOf(row);
@@ -162,7 +170,12 @@ function claimOf(state: State, command: PopCommand, row: number): Claim[] {
   // Read the whole range, or the rest would wait for the lease to end. The header reads need no
   // limit here, because the original pop's appends were bounded.
   const range = { row: partitionRow, from, toExclusive, headersReadMax: Infinity };
-  const { spans } = takeSpans(state, range, Infinity);
+  const whole = takeSpans(state, range, Infinity).spans;
+  const at = { group, row: partitionRow };
+  const spans =
+    group.queue.jobCount === 0
+      ? whole
+      : spansAt(whole, leasedOffsets(context, at, from, toExclusive));
   return [
     {
       queue: group.queue.name,

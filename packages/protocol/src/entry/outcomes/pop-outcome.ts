@@ -1,7 +1,8 @@
 // The outcome of a pop that commits on delivery, as it is remembered for a repeat. A leased pop needs none.
-//   u8 flags (1 conflation, 2 conflict), varint claims, then for each claim:
+//   u8 flags (1 conflation, 2 conflict, 4 jobs), varint claims, then for each claim:
 //   queue (in the compact form, empty for that of the claim before), partition, varint number, attempt, spans,
 //   then for each span: varint entry, block start, block size, base offset, first, count
+//   With jobs, then for each claim: varint length of its `jobs`, and each as its distance from the one before
 
 import type { ByteReader, ByteWriter } from '@queen-ts/base';
 import type { PopCommand } from '../../commands/commands.ts';
@@ -9,7 +10,7 @@ import type { BlockSpan, Claim, PopOutcome } from '../../commands/outcomes.ts';
 import { SINCE_VERSION } from '../../features/cluster-version/table.ts';
 import { ZERO_ID } from '../effects.ts';
 
-const FLAG = { CONFLATION: 1, CONFLICT: 2 } as const;
+const FLAG = { CONFLATION: 1, CONFLICT: 2, JOBS: 4 } as const;
 
 /** Writes an outcome with claims. From cluster version 5 on, it omits the partitions' names, which may be erased. */
 export function writePopOutcome(
@@ -17,8 +18,13 @@ export function writePopOutcome(
   outcome: PopOutcome,
   clusterVersion: number,
 ): void {
+  const hasJobs =
+    clusterVersion >= SINCE_VERSION.compactJobs &&
+    outcome.claims.some((it) => it.jobs !== undefined);
   writer.u8(
-    (outcome.conflation ? FLAG.CONFLATION : 0) | (outcome.conflationConflict ? FLAG.CONFLICT : 0),
+    (outcome.conflation ? FLAG.CONFLATION : 0) |
+      (outcome.conflationConflict ? FLAG.CONFLICT : 0) |
+      (hasJobs ? FLAG.JOBS : 0),
   );
   writeClaims(
     writer,
@@ -26,6 +32,17 @@ export function writePopOutcome(
     clusterVersion >= SINCE_VERSION.batchEntries,
     clusterVersion < SINCE_VERSION.erasableResults,
   );
+  for (const { jobs = [] } of hasJobs ? outcome.claims : []) {
+    writer.varint(jobs.length);
+    for (const [i, offset] of jobs.entries()) writer.varint(offset - (jobs[i - 1] ?? 0));
+  }
+}
+
+function withJobs(reader: ByteReader, claim: Claim): Claim {
+  const jobs: number[] = [];
+  for (let left = reader.varint(); left > 0; left -= 1)
+    jobs.push((jobs.at(-1) ?? 0) + reader.varint());
+  return jobs.length === 0 ? claim : { ...claim, jobs };
 }
 
 /** Writes claims without hand-outs. The compact form needs cluster version 3. */
@@ -63,7 +80,8 @@ export function readClaims(reader: ByteReader): Claim[] {
 /** Reads the outcome of a pop. */
 export function readPopOutcome(reader: ByteReader, command: PopCommand): PopOutcome {
   const flags = reader.u8();
-  const claims = readClaims(reader);
+  const stored = readClaims(reader);
+  const claims = flags & FLAG.JOBS ? stored.map((claim) => withJobs(reader, claim)) : stored;
   const spans = claims.flatMap((claim) => claim.spans);
   return {
     kind: 'pop',

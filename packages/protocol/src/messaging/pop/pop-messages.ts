@@ -10,6 +10,7 @@ import { ID_WORDS, MINTED_TXN } from '../../commands/commands.ts';
 import type { BlockSpan, Claim } from '../../commands/outcomes.ts';
 import { partitionIdText, writePartitionNumber } from '../../commands/partition-id.ts';
 import type { Calendar } from '../../features/clock/calendar.ts';
+import { isMarked, writeJobId } from '../../features/jobs/marks.ts';
 import { writeContent } from '../../responses/content.ts';
 import { fragment, isPowerOfTen } from '../../responses/json-writer.ts';
 import type { JsonWriter } from '../../responses/json-writer.ts';
@@ -74,7 +75,7 @@ export class PopMessages {
     }
     open.block.writeMessageId(first, MESSAGE_ID, 0);
     this.#writeHead(open, first, 0);
-    writeContent(writer, open.frames, 0);
+    this.#writeContent(claim, open, 0, span.baseOffset + first);
     // From the payload to the offset, all messages of a block have the same text.
     const tailStart = writer.size;
     this.#writeOrigin(claim, open.block);
@@ -100,7 +101,7 @@ export class PopMessages {
       }
       gapStart = start;
       gapEnd = writer.size;
-      writeContent(writer, open.frames, i);
+      this.#writeContent(claim, open, i, offsetBefore + 1);
     }
     if (count > 1) writer.again(tailStart, tailEnd);
     this.#writeOffset(span.baseOffset + first + count - 1);
@@ -119,7 +120,7 @@ export class PopMessages {
       const offset = span.baseOffset + span.first + i;
       open.block.writeMessageId(span.first + i, MESSAGE_ID, 0);
       this.#writeHead(open, span.first + i, i);
-      writeContent(writer, open.frames, i);
+      this.#writeContent(claim, open, i, offset);
       if (i > 0) writer.again(originStart, originEnd);
       else {
         originStart = writer.size;
@@ -155,6 +156,11 @@ export class PopMessages {
     writer.raw(TRACE_ID);
     writer.uuid(traceId, 0);
     writer.raw(DATA);
+  }
+
+  #writeContent({ jobs }: Claim, { frames }: OpenSpan, i: number, offset: number): void {
+    writeContent(this.#writer, frames, i);
+    if (jobs !== undefined && isMarked(jobs, offset)) writeJobId(this.#writer, frames, i);
   }
 
   #writeOffset(offset: number): void {

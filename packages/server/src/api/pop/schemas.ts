@@ -27,6 +27,10 @@ const PoppedMessage = z.object({
   data: Payload,
   originalTransactionId: OriginalTransactionId,
   headers: Headers,
+  jobId: z
+    .string()
+    .optional()
+    .describe('Only if the message is a job for this group. No producer can set it.'),
   producerSub: z.string().nullable(),
   createdAt: Microseconds.describe(
     'When the leader accepted the message; the same for all messages of one request.',

@@ -6,6 +6,7 @@ import { MERGED_BYTES_MAX } from '@queen-ts/cluster/internal';
 import type { PopPayloads } from '@queen-ts/cluster/internal';
 import { BlockReader } from '@queen-ts/protocol';
 import type { BlockSpan, PayloadReader, PopOutcome } from '@queen-ts/protocol';
+import { isSameBlock } from '@queen-ts/protocol/internal';
 import { JoinedBytes } from '../batch-codec.ts';
 
 /** Up to this size a block is sent whole, without looking into it. */
@@ -32,7 +33,10 @@ export function readClaimed(
 ): ClaimedBytes<JoinedBytes> | Promise<ClaimedBytes<JoinedBytes>> {
   const reading = new Reading(payloads);
   for (const { spans, partitionNumber } of claims)
-    for (const span of spans) reading.add(span, partitionNumber);
+    for (let i = 0; i < spans.length; i += 1) {
+      if (i > 0 && isSameBlock(spans[i - 1]!, spans[i]!)) reading.addToBlock(spans[i]!);
+      else reading.add(spans[i]!, partitionNumber);
+    }
   return reading.finish();
 }
 
@@ -46,6 +50,8 @@ class Reading {
   #index = 0;
   #from = 0;
   #toExclusive = 0;
+  /** The latest block that was too large to send whole. */
+  #large: BlockReader | undefined;
 
   constructor(payloads: PopPayloads) {
     this.#payloads = payloads;
@@ -55,14 +61,15 @@ class Reading {
     const { entryIndex, blockStart, blockSize } = span;
     const end = blockStart + blockSize;
     const isAdjacent = entryIndex === this.#index && blockStart === this.#toExclusive;
+    this.#large = undefined;
     if (isAdjacent && end - this.#from <= MERGED_BYTES_MAX) {
       this.#toExclusive = end;
       return;
     }
     this.#endRange();
     if (blockSize > WHOLE_BLOCK_BYTES_MAX) {
-      new BlockReader(this, span, stream).frames(span.first, span.count);
-      return;
+      this.#large = new BlockReader(this, span, stream);
+      return this.addToBlock(span);
     }
     // Segments, and payloads that were fetched from the leader, can be read only block by block.
     if (!this.#payloads.coldReader || entryIndex <= (this.#payloads.stored?.movedIndex ?? 0)) {
@@ -72,6 +79,11 @@ class Reading {
     this.#index = entryIndex;
     this.#from = blockStart;
     this.#toExclusive = end;
+  }
+
+  /** Adds a span of the block that was added last. */
+  addToBlock({ first, count }: BlockSpan): void {
+    this.#large?.frames(first, count);
   }
 
   /** Reads a range now, and records it. */

@@ -1,4 +1,4 @@
-// Keeps cancelled jobs from their groups. A claim ends before one, and the group passes it when it is next.
+// Keeps cancelled jobs from their groups. A claim leaves them out, and the group passes it when it is next.
 // A job that was completed before its ack counts as cancelled for the group that ran it.
 
 import { EFFECT, EXIT } from '@queen-ts/protocol';

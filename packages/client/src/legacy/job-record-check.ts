@@ -1,27 +1,17 @@
-// Decides whether a message is the job that its transaction id names. Any producer can write that id, so the broker's
-// record decides. An ack needs no such check, because the broker finds its job by the position of the message.
+// For brokers that do not mark their jobs (cluster version 6): guesses from the record whether a message is the job
+// that its transaction id names. Any producer can write that id.
 
-import type { Claim } from '../../consume/claims.ts';
-import type { Message } from '../../consume/message.ts';
-import { JOB_PREFIX } from './own-acks.ts';
-import { isOpen } from './status.ts';
-import type { JobStatus } from './status.ts';
-
-const TRANSACTION_ID = /^queen-job:([\w-]{1,64})(?::(.+))?$/s;
+import type { Claim } from '../consume/claims.ts';
+import type { Message } from '../consume/message.ts';
+import { namedJobOf } from '../features/jobs/own-acks.ts';
+import { isOpen } from '../features/jobs/status.ts';
+import type { JobStatus } from '../features/jobs/status.ts';
 
 /** A message in the hands of a worker. `queue` is undefined if the worker pops by label. */
 interface Held {
   readonly claim: Claim;
   readonly message: Message;
   readonly queue: string | undefined;
-}
-
-/** The job that a message claims to be, for the group that got it. */
-export function namedJobOf(message: Message): string | undefined {
-  const transactionId = message.originalTransactionId ?? message.transactionId;
-  if (!transactionId.startsWith(JOB_PREFIX)) return undefined;
-  const match = TRANSACTION_ID.exec(transactionId);
-  return (match?.[2] ?? message.consumerGroup) === message.consumerGroup ? match?.[1] : undefined;
 }
 
 /**
