@@ -60,7 +60,7 @@ export type { FanOutProgress, FanOutResult } from './features/fan-out/convention
 export type { FanOutOptions, FanOutStart, SubmitFanOutOptions } from './features/fan-out/send.ts';
 export type { JobState, JobStatus } from './features/jobs/status.ts';
 export type { JobHandle, ResultOptions } from './features/jobs/handle.ts';
-export type { JobListOptions, JobPage } from './features/jobs/list.ts';
+export type { JobListOptions, JobPage, JobRemovalOptions } from './features/jobs/list.ts';
 export type { SubmitOptions } from './features/jobs/submit.ts';
 export type { Kv } from './features/kv/kv.ts';
 export type {

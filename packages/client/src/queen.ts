@@ -23,8 +23,8 @@ import type { QueenOptions } from './core/options.ts';
 import { invalidArgument, QueenError } from './errors.ts';
 import { Ephemeral } from './features/ephemeral.ts';
 import { JobHandle } from './features/jobs/handle.ts';
-import { countJobs, listJobs } from './features/jobs/list.ts';
-import type { JobListOptions, JobPage } from './features/jobs/list.ts';
+import { countJobs, listJobs, removeJobs } from './features/jobs/list.ts';
+import type { JobListOptions, JobPage, JobRemovalOptions } from './features/jobs/list.ts';
 import type { JobState } from './features/jobs/status.ts';
 import { Keys, Tokens } from './features/keys.ts';
 import { Kv } from './features/kv/kv.ts';
@@ -244,6 +244,14 @@ export class Queen implements AsyncDisposable {
   /** The number of jobs in each state, in one queue or in all. A job counts until its record expires. */
   countJobs(options: Pick<JobListOptions, 'queue'> = {}): Promise<Record<JobState, number>> {
     return countJobs(this.#parts, options);
+  }
+
+  /**
+   * Removes the records of a queue's finished jobs, with their results. It needs the role `admin`. `kept` counts those that
+   * are still needed, for example by a dependent job. Messages and dead letters stay.
+   */
+  removeJobs(options: JobRemovalOptions): Promise<{ removed: number; kept: number }> {
+    return removeJobs(this.#parts, options);
   }
 
   /** A handle for one holder of a lock. Nothing is sent before it is acquired. */

@@ -99,3 +99,18 @@ test('the name of a route is no job', async () => {
   const { run } = await startCli();
   expect((await run('job get counts --payload')).error).toContain('there is no job');
 });
+
+test('a forced cancellation frees the partition, and finished records are removed by state and age', async () => {
+  const { queen, run } = await startCli();
+  const { id } = await queen.queue('q').submit(1);
+  await queen.queue('q').submit(2);
+  await queen.queue('q').batch(1).pop();
+  expect(await run(`job cancel ${id} --force --yes`)).toMatchObject({ code: 0 });
+  await queen.ack(await queen.queue('q').pop(), true, { result: 2 });
+  expect((await run('job remove --queue q')).code).not.toBe(0);
+  expect((await run('job remove --queue q --state running --yes')).code).toBe(1);
+  expect((await run('job remove --queue q --older-than 1h --yes')).code).toBe(4);
+  const { out } = await run('job remove --queue q --state completed --yes -o json');
+  expect(JSON.parse(out)).toEqual({ removed: 1, kept: 0 });
+  expect(await queen.countJobs()).toMatchObject({ completed: 0, cancelled: 1 });
+});

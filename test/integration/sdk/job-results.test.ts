@@ -188,3 +188,12 @@ test("a handler's own ack does not overtake the result of the job before", async
   await parts.clock.advance(1000);
   expect(await results).toEqual([0, 1]);
 });
+
+test('before cluster version 7, a forced cancellation and a removal are refused', async () => {
+  const parts = await scene();
+  const client = withoutMarks(parts);
+  const job = await client.queue('q').submit(1);
+  await expect(job.cancel({ force: true })).rejects.toMatchObject({ code: 'not_supported' });
+  await expect(client.removeJobs({ queue: 'q' })).rejects.toMatchObject({ code: 'not_supported' });
+  expect(await job.status()).toMatchObject({ state: 'waiting' });
+});

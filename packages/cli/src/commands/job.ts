@@ -1,7 +1,7 @@
 // `queen-ts job`: submitted jobs and fan-outs.
 
-import type { JobListOptions, JobStatus } from '@queen-ts/client';
-import { JOB_STATES } from '@queen-ts/client/internal';
+import type { JobListOptions, JobRemovalOptions, JobStatus } from '@queen-ts/client';
+import { JOB_STATES, isJobOpen } from '@queen-ts/client/internal';
 import { Option } from 'commander';
 import type { Command } from 'commander';
 import { confirm, withYes } from '../conventions/confirm.ts';
@@ -12,7 +12,7 @@ import { CliError, EXIT } from '../conventions/exit.ts';
 import { withExamples } from '../conventions/help.ts';
 import { stringifyJson } from '../conventions/json.ts';
 import { printPages } from '../conventions/pages.ts';
-import { parseCount, parseName } from '../conventions/values.ts';
+import { parseCount, parseDuration, parseName } from '../conventions/values.ts';
 import type { CliContext } from '../host.ts';
 import { shortTime } from './message-columns.ts';
 
@@ -23,10 +23,11 @@ export function addJob(program: Command, context: CliContext): void {
   const job = program
     .command('job')
     .alias('jobs')
-    .description('list, count, show, retry and cancel jobs');
+    .description('list, count, show, retry, cancel and remove jobs');
   addLists(job, context);
   addGet(job, context);
   addChanges(job, context);
+  addRemove(job, context);
 }
 
 function addLists(job: Command, context: CliContext): void {
@@ -125,16 +126,47 @@ function addChanges(job: Command, context: CliContext): void {
     `queen-ts job cancel ${ID} --yes`,
   ])
     .argument('<id>', 'the id of the job', parseName)
-    .action((id: string, options: ConnectionOptions & ConfirmOptions) =>
+    .option('--force', 'also end the lease that holds it')
+    .action((id: string, options: ConnectionOptions & ConfirmOptions & { force?: boolean }) =>
       withBroker(context, options, async ({ queen, out }) => {
         const handle = queen.job(id);
         const { queue } = await handle.status();
         await confirm(context, options, `Cancel the job ${id} in ${queue}?`);
-        if (await handle.cancel())
+        if (await handle.cancel({ force: options.force }))
           return out.result({ id, state: 'cancelled' }, `Cancelled the job ${id}.`);
         const { state } = await handle.status();
         throw new CliError(`the job has already ended as ${state}`, EXIT.NOTHING);
       }),
+    );
+}
+
+function addRemove(job: Command, context: CliContext): void {
+  const ends = JOB_STATES.filter((it) => !isJobOpen(it));
+  withExamples(withYes(brokerCommand(job, 'remove', 'remove the records of finished jobs')), [
+    'queen-ts job remove --queue reports --state completed --older-than 1h --yes',
+  ])
+    .requiredOption('--queue <queue>', 'their queue', parseName)
+    .addOption(new Option('--state <state>', 'only in this state').choices(ends))
+    .option(
+      '--older-than <duration>',
+      'only those that ended at least this long ago',
+      parseDuration,
+    )
+    .action(
+      (options: ConnectionOptions & ConfirmOptions & JobRemovalOptions & { olderThan?: number }) =>
+        withBroker(context, options, async ({ queen, out }) => {
+          const { queue, state, olderThan } = options;
+          const age = olderThan ? ` that ended at least ${Math.ceil(olderThan / 1000)} s ago` : '';
+          const question = `Remove the records and results of the ${state ?? 'finished'} jobs in ${queue}${age}?`;
+          await confirm(context, options, question);
+          const { removed, kept } = await queen.removeJobs({ queue, state, olderThan });
+          const rest = kept === 0 ? '' : `; ${kept} still needed`;
+          if (removed === 0) throw new CliError(`no record was removed${rest}`, EXIT.NOTHING);
+          out.result(
+            { removed, kept },
+            `Removed ${removed} record${removed === 1 ? '' : 's'}${rest}.`,
+          );
+        }),
     );
 }
 

@@ -20,6 +20,6 @@ export async function checkStateBudget(queen: Queen): Promise<Finding> {
   return {
     status: usedRatio >= HEALTH_THRESHOLDS.stateFullRatio ? 'fail' : 'warn',
     detail: `${used}. ${budgetHoldersText(budget, formatBytes)}`,
-    fix: 'Finish or cancel jobs, delete keys or timers, keep records and keys for less time, or raise QUEEN_STATE_MAX_BYTES.',
+    fix: 'Finish or cancel jobs, remove finished ones with `queen-ts job remove --queue NAME` or the queue option keepFinishedJobs, delete keys or timers, keep records and keys for less time, or raise QUEEN_STATE_MAX_BYTES.',
   };
 }

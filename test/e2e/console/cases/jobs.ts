@@ -89,6 +89,21 @@ export function jobCases(scene: () => Scene): void {
     expect(await queen.countJobs()).toMatchObject({ waiting: 1, cancelled: 1, failed: 1 });
   });
 
+  test('removes the records of finished jobs after a confirmation', async () => {
+    const claims = { role: 'admin', tenant: 'finished-jobs' };
+    const queen = scene().connect(claims);
+    await (await queen.queue('q').submit(1)).cancel();
+    await queen.queue('q').submit(2);
+    const page = await scene().open(`${at('jobs')}?queue=q`, { token: tokenOf(claims) });
+    const dialog = await openDialog(page, 'Remove records');
+    await dialog.getByLabel('Older than').fill('soon');
+    await button(dialog, 'Remove records').click();
+    await expectText(dialog, 'olderThan');
+    await dialog.getByLabel('Older than').fill('');
+    await confirm(dialog, 'Remove records', 'Removed 1 record.');
+    await expectText(page.getByLabel('States'), 'All 1 Waiting 1');
+  });
+
   test('keeps the state of selected jobs current when they leave the filter', async () => {
     const claims = { role: 'read-write', tenant: 'selected-jobs' };
     const queen = scene().connect(claims);

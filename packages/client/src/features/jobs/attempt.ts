@@ -12,7 +12,7 @@ import { messageOf } from '../../errors.ts';
 import type { QueenError } from '../../errors.ts';
 import { api } from '../../http/paths.ts';
 import { repeatPersistently } from '../../http/send-persistently.ts';
-import { isRecordOf } from '../../legacy/job-record-check.ts';
+import { isRecordOf } from '../../legacy/job-record-check/index.ts';
 import type { Jobs } from './jobs.ts';
 import { NO_RESULT, namedJobOf, runningJobs } from './own-acks.ts';
 import { isOpen, jobCancelled } from './status.ts';

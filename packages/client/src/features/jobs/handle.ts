@@ -82,15 +82,22 @@ export class JobHandle<Result = unknown> {
 
   /**
    * Ends the job: it does not start any more, and a running handler's `signal` aborts. Resolves with whether the job is
-   * cancelled now, which is false if it had ended in another way.
+   * cancelled now, which is false if it had ended in another way. `force` also ends the lease that holds it,
+   * so its partition does not wait for a worker that is gone.
    */
-  async cancel(): Promise<boolean> {
+  async cancel(options: { readonly force?: boolean | undefined } = {}): Promise<boolean> {
+    knownKeys('cancel()', options, ['force']);
+    const { force = false } = options;
+    if (typeof force !== 'boolean') throw invalidArgument('force must be true or false');
     if (this.#fanOutKey !== undefined) {
+      if (force) throw invalidArgument('a fan-out cannot be cancelled by force: leave out force');
       await countRestAsDead(this.#parts, this.#fanOutKey, 'cancelled');
       return (await this.status()).state === 'cancelled';
     }
     const { jobRoutes } = this.#parts.consumers;
-    const { job } = await jobRoutes.send<{ job: JobStatus }>(api`/jobs/${this.id}/cancel`, WRITE);
+    if (force) await jobRoutes.requireCompact('a forced cancellation');
+    const path = api`/jobs/${this.id}/cancel` + (force ? '?force=true' : '');
+    const { job } = await jobRoutes.send<{ job: JobStatus }>(path, WRITE);
     return job.state === 'cancelled';
   }
 

@@ -79,6 +79,14 @@ export class Jobs {
     return arrivedAtMs > this.#marksSinceMs;
   }
 
+  /** Rejects with `not_supported` below cluster version 7, where an older broker might ignore what `call` asks for. */
+  async requireCompact(call: string): Promise<void> {
+    await this.checkSupport();
+    if (await this.#connection.http.capabilities.has('compactJobs')) return;
+    const message = `${call} needs cluster version 7: upgrade every broker and let the version rise`;
+    throw new QueenError('not_supported', message);
+  }
+
   /** Sends a request to a job route. By default it is a GET that may be repeated. */
   async send<T>(path: string, request: Partial<Request> = {}): Promise<T> {
     if (!this.isSupported) await this.checkSupport();

@@ -1,11 +1,11 @@
-// Lists and counts jobs.
+// Lists, counts and removes the records of jobs.
 
 import type { ClientParts } from '../../core/client-parts.ts';
 import { invalidArgument } from '../../errors.ts';
 import { api, queryString } from '../../http/paths.ts';
-import { identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
+import { durationMs, identifier, knownKeys, nonEmpty, wholeNumber } from '../../input/arguments.ts';
 import { listFanOuts } from '../fan-out/job.ts';
-import { JOB_STATES } from './status.ts';
+import { JOB_STATES, isOpen } from './status.ts';
 import type { JobState, JobStatus } from './status.ts';
 import { JOBS_MAX } from './waits.ts';
 
@@ -27,6 +27,18 @@ export interface JobPage {
   readonly rows: JobStatus[];
   readonly nextAfter: string | null;
 }
+
+/** Which records of finished jobs to remove. */
+export interface JobRemovalOptions {
+  readonly queue: string;
+  /** Default: every end. */
+  readonly state?: Exclude<JobState, 'waiting' | 'running'> | undefined;
+  /** Only the jobs that ended at least this long ago: milliseconds, or a duration such as `'1h'`. */
+  readonly olderThan?: number | string | undefined;
+}
+
+/** How long the broker may take for millions of records. */
+const REMOVAL_MS = 600_000;
 
 /** Reads one page. It goes on through the empty pages that the broker returns during a long search. */
 export async function listJobs(parts: ClientParts, options: JobListOptions): Promise<JobPage> {
@@ -64,4 +76,25 @@ export async function countJobs(
   if (options.queue !== undefined) nonEmpty('queue', options.queue);
   const path = api`/jobs/counts` + queryString(options);
   return (await consumers.jobRoutes.send<{ counts: Record<JobState, number> }>(path)).counts;
+}
+
+/** Removes records. `kept` counts those that are still needed. */
+export async function removeJobs(
+  { consumers: { jobRoutes } }: ClientParts,
+  options: JobRemovalOptions,
+): Promise<{ removed: number; kept: number }> {
+  knownKeys('removeJobs()', options, ['queue', 'state', 'olderThan']);
+  const { queue, state, olderThan = 0 } = options;
+  nonEmpty('queue', queue);
+  const ends = JOB_STATES.filter((it) => !isOpen(it));
+  if (state !== undefined && !ends.includes(state))
+    throw invalidArgument(`state must be one of ${ends.join(', ')}: cancel an open job instead`);
+  const ms =
+    typeof olderThan === 'string'
+      ? durationMs('olderThan', olderThan)
+      : wholeNumber('olderThan', olderThan, 0);
+  const olderThanSeconds = Math.ceil(ms / 1000);
+  await jobRoutes.requireCompact('removeJobs()');
+  const path = api`/jobs` + queryString({ queue, state, olderThanSeconds });
+  return jobRoutes.send(path, { method: 'DELETE', repeat: 'keyed', waitMs: REMOVAL_MS });
 }

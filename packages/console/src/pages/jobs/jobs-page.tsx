@@ -17,6 +17,7 @@ import { SwitchNotice } from '../state/switch-notice.tsx';
 import { findJob, JobDrawer } from './job-drawer.tsx';
 import { JobTable } from './job-table.tsx';
 import { TONES } from './job-values.tsx';
+import { RemoveJobs } from './remove-jobs.tsx';
 
 const CODE = `const job = await queen.queue('reports').submit({ month: 5 });`;
 const FAN_OUT_CODE = `await queen.queue('pages').submitFanOut([1, 2, 3]);`;
@@ -39,13 +40,16 @@ export function JobsPage(): ReactNode {
       id ? pageOf(id.trim()) : queen.listJobs({ ...filter, after, limit: PAGE_SIZE }),
     placeholderData: keepPreviousData,
   });
-  const other = (
-    <a className="button" href={links.jobs(fanOuts ? {} : { show: 'fan-outs' })}>
-      {fanOuts ? 'Show jobs' : 'Show fan-outs'}
-    </a>
+  const actions = (
+    <>
+      {!fanOuts && <RemoveJobs queue={queue} state={state} />}
+      <a className="button" href={links.jobs(fanOuts ? {} : { show: 'fan-outs' })}>
+        {fanOuts ? 'Show jobs' : 'Show fan-outs'}
+      </a>
+    </>
   );
   return (
-    <Page title={fanOuts ? 'Fan-outs' : 'Jobs'} actions={other}>
+    <Page title={fanOuts ? 'Fan-outs' : 'Jobs'} actions={actions}>
       {fanOuts ? <SwitchNotice of="kvEnabled" /> : <Counts {...filter} />}
       <Card>
         <div className="card-body row job-filters">

@@ -37,8 +37,8 @@ export function refuseOverShare(context: PlanContext, growth: Growth): Refused |
       : `the tenant's state takes ${own} bytes, and ${growth.bytes} more would exceed its share of the memory budget`;
   const message =
     `${excess} of ${limits.stateBytesMax}${largestOf(context, parts)}: ` +
-    'run `queen-ts doctor` to see what holds it, then finish or cancel jobs, delete keys or timers, ' +
-    'keep records and keys for less time, or raise QUEEN_STATE_MAX_BYTES';
+    'run `queen-ts doctor` to see what holds it, then finish or cancel jobs, remove finished ones with `queen-ts job remove` ' +
+    'or the queue option keepFinishedJobs, delete keys or timers, keep records and keys for less time, or raise QUEEN_STATE_MAX_BYTES';
   return { kind: 'refused', code: 'state_full', message };
 }
 

@@ -1,11 +1,11 @@
 // For brokers that do not mark their jobs (cluster version 6): guesses from the record whether a message is the job
 // that its transaction id names. Any producer can write that id.
 
-import type { Claim } from '../consume/claims.ts';
-import type { Message } from '../consume/message.ts';
-import { namedJobOf } from '../features/jobs/own-acks.ts';
-import { isOpen } from '../features/jobs/status.ts';
-import type { JobStatus } from '../features/jobs/status.ts';
+import type { Claim } from '../../consume/claims.ts';
+import type { Message } from '../../consume/message.ts';
+import { namedJobOf } from '../../features/jobs/own-acks.ts';
+import { isOpen } from '../../features/jobs/status.ts';
+import type { JobStatus } from '../../features/jobs/status.ts';
 
 /** A message in the hands of a worker. `queue` is undefined if the worker pops by label. */
 interface Held {
